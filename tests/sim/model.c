@@ -272,7 +272,10 @@ static size_t take_stock(struct model *m, struct txn *x, const char *whose)
         for (size_t i = 0; i < t->n_changes; i++) {
             if (is_only_a_reason(m, t->changes[i]))
                 continue;
-            if (n++ == 0)
+            n++;
+            if (m->silent)
+                continue;
+            if (n == 1)
                 fprintf(stderr, "%s loops would still change something:\n", whose);
             m->trace = true;
             trace_change(m, t->changes[i], true);

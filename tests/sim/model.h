@@ -40,6 +40,7 @@ struct model {
     void (*watch)(void *arg, struct model *m, const struct view_change *c);
     void *arg;
     bool trace;
+    bool silent;             /* model_is_quiet() does not print what it finds */
     bool orchestrator_first; /* order of the steps in a round; both must do */
 };
 

@@ -298,8 +298,7 @@ static void record_made(struct oracle *o, const Swarm__V1__Task *t)
         o->made = sw_realloc(o->made, o->cap_made * sizeof(*o->made));
         assert(o->made != NULL);
     }
-    o->made[o->n_made++] =
-        (struct made){ t->meta->key, t->service, t->slot, t->spec_version, false };
+    o->made[o->n_made++] = (struct made){ t->meta->key, t->service, t->slot, t->spec_version, 0 };
 }
 
 static void record_failure(struct oracle *o, const struct view_task *vt)
@@ -314,8 +313,10 @@ static void record_failure(struct oracle *o, const struct view_task *vt)
     if (t->status->running_ns != 0 &&
         t->status->applied_ns > t->status->running_ns + (uint64_t)monitor_of(spec->update))
         return;
-    for (size_t i = 0; i < o->n_made; i++)
-        o->made[i].failed |= o->made[i].task == vt->o->key;
+    for (size_t i = 0; i < o->n_made; i++) {
+        if (o->made[i].task == vt->o->key)
+            o->made[i].failed_index = t->meta->version;
+    }
 }
 
 /* All that failed must have been counted, also what is deleted since. */
@@ -344,7 +345,8 @@ static void check_completed(struct oracle *o, const Swarm__V1__Service *s)
         if (m->service != s->meta->key || m->version != s->spec_version)
             continue;
         made++;
-        failed += m->failed;
+        failed += m->failed_index != 0 &&
+                  (o->w->decided_index == 0 || m->failed_index <= o->w->decided_index);
     }
     if (made > 0 && (double)failed / made > (c != NULL ? c->max_failure_ratio : 0))
         oracle_fail(o->w, "O8: update of service %lu completed with %u failures of %u",

@@ -14,7 +14,7 @@ struct restart { /* a replacement made by the restart supervisor */
 
 struct made { /* a task of a rolling update */
     uint64_t task, service, slot, version;
-    bool failed;
+    uint64_t failed_index; /* of the entry that recorded its failure, or 0 */
 };
 
 struct oracle {

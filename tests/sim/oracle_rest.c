@@ -197,11 +197,12 @@ static const char *image_of(const Swarm__V1__TaskSpec *spec)
     return spec != NULL && spec->container != NULL ? spec->container->image : "";
 }
 
-/* Global services are not updated on paused nodes. */
-static bool paused_node(const struct view_task *vt)
+/* Global services are not updated on nodes that are paused or down. */
+static bool is_exempt_from_updates(const struct view_task *vt)
 {
     return vt->node != NULL &&
-           vt->node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE;
+           (vt->node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE ||
+            vt->node->n->status->state != NODE_STATE(READY));
 }
 
 /* A start-first service keeps an older running task until the right one finds a place. */
@@ -216,6 +217,13 @@ static bool has_newer(const struct view_service *vs, const struct view_task *vt)
             return true;
     }
     return false;
+}
+
+/* A replacement that no node can take waits next to the old task. Scaling the service meanwhile
+ * clears its update status. */
+static bool waits_for_a_node(const struct view_task *vt)
+{
+    return vt->t->desired == TASK_STATE(READY) && status_state(vt->t) <= TASK_STATE(PENDING);
 }
 
 static void check_service(struct oracle *o, const struct view_service *vs)
@@ -255,12 +263,12 @@ static void check_service(struct oracle *o, const struct view_service *vs)
                    vt->t->spec_version == vs->s->spec_version;
         check_wanted_task(o, vs, vt);
         check_pending_is_justified(o, vs, vt);
-        if (settled && always && !paused_node(vt) &&
+        if (settled && always && !is_exempt_from_updates(vt) &&
             strcmp(image_of(view_task_spec(vt, NULL)), image_of(vs->s->spec->task)) != 0 &&
             !has_newer(vs, vt))
             oracle_fail(o->w, "12.7: task %lu still runs an older image", ul(vt->o->key));
         /* A start-first service keeps an older running task until the right one finds a place. */
-        if (sw_map_get(&slots, slot) != NULL && settled && !start_first)
+        if (sw_map_get(&slots, slot) != NULL && settled && !start_first && !waits_for_a_node(vt))
             oracle_fail(o->w, "O2: two tasks in slot %lu of service %lu", ul(slot), ul(vs->o->key));
         wanted -= sw_map_get(&slots, slot) != NULL;
         (void)sw_map_put(&slots, slot, o);

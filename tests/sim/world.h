@@ -82,10 +82,11 @@ struct world {
     bool crowded;        /* many others write during a round: many conflicts */
     bool leader_lost;
     bool in_round;
-    bool disturbed;   /* something else was written during this round */
-    unsigned names;   /* for unique ones */
-    int64_t still_ns; /* when the clock last moved */
-    unsigned still;   /* events since then */
+    bool disturbed;         /* something else was written during this round */
+    uint64_t decided_index; /* if not 0, the transaction was made from the state at this index */
+    unsigned names;         /* for unique ones */
+    int64_t still_ns;       /* when the clock last moved */
+    unsigned still;         /* events since then */
     struct oracle *oracle;
     uint64_t actions, rounds, leaders;
 };

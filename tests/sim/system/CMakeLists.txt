@@ -2,8 +2,8 @@
 # replaces; the others are redirected with --wrap.
 file(GLOB sources CONFIGURE_DEPENDS *.c ${CMAKE_SOURCE_DIR}/agent/session/*.c)
 add_executable(sim_system ${sources} ${CMAKE_SOURCE_DIR}/tests/unit/manager/consensus/memdisk.c
-               ${CMAKE_SOURCE_DIR}/agent/member/join.c)
-target_link_libraries(sim_system PRIVATE sim_oracle sim_history manager_daemon agent_worker swarm_version)
+               ${CMAKE_SOURCE_DIR}/agent/member/join.c ${CMAKE_SOURCE_DIR}/agent/member/role.c)
+target_link_libraries(sim_system PRIVATE sim_oracle sim_history manager_daemon agent_worker agent_net swarm_version)
 # The manager has a function of the same name, so agent/session is compiled again here.
 target_compile_definitions(sim_system PRIVATE session_free=agent_session_free)
 set_target_properties(sim_system PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
@@ -14,3 +14,22 @@ string(REGEX MATCHALL "[\n ]WRAP\\([_A-Za-z]+\\);" wrapped "${wrapped}")
 list(FILTER wrapped INCLUDE REGEX WRAP)
 list(TRANSFORM wrapped REPLACE ".*\\((.*)\\)" "-Wl,--wrap=\\1")
 target_link_options(sim_system PRIVATE ${wrapped})
+
+# One seed takes about a second, or four with sanitizers. Seed 50 has hundreds of nodes.
+function(sim_system_test name)
+    add_test(NAME ${name} COMMAND sim_system --keep-going ${ARGN})
+    set_tests_properties(${name} PROPERTIES TIMEOUT 600)
+endfunction()
+if(SWARM_SANITIZE)
+    sim_system_test(sim_system --seed 101 --seeds 8)
+else()
+    sim_system_test(sim_system --seed 1 --seeds 30)
+    sim_system_test(sim_system_large --seed 50)
+    sim_system_test(sim_system_replay --seed 31 --seeds 3 --replay)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS seeds.txt)
+    file(STRINGS seeds.txt lines REGEX "^[0-9]")
+    foreach(line ${lines})
+        string(REGEX MATCH "^[0-9]+" seed "${line}")
+        sim_system_test(sim_system_seed_${seed} --seed ${seed})
+    endforeach()
+endif()

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * agent.c - a simulated swarmd: the real join, session and worker, connected as agent/member does.
  * Network tables and keys are recorded (tables.h) instead of being applied to a kernel. */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -36,7 +37,10 @@ Swarm__V1__NodeDescription *agent_describe(void *node)
 {
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
     const struct node *n = node;
+    char peer[32];
 
+    (void)snprintf(peer, sizeof(peer), "%s:7946", n->host.address);
+    (void)pb_set_string(&d->peer_addr, peer);
     d->resources = pb_new(&swarm__v1__resources__descriptor);
     d->resources->nano_cpus = SIM_S(2 + n->host.index % 5);
     d->resources->memory_bytes = (int64_t)(2 + n->host.index % 7) << 30;
@@ -63,7 +67,7 @@ Swarm__V1__NodeDescription *agent_describe(void *node)
 static void follow_epochs(struct node *n, const Swarm__V1__DataPlaneKeys *plane)
 {
     Swarm__V1__NodeDataKey keys[2];
-    Swarm__V1__NodeDataKey *list[2];
+    Swarm__V1__NodeDataKey *list[2] = { &keys[0], &keys[1] };
     uint64_t epochs[2] = { 0, 0 };
     uint64_t material[2][8] = { { 0 } };
     size_t count = SW_MIN(plane->n_epochs, SW_ARRAY_LEN(keys));
@@ -76,7 +80,6 @@ static void follow_epochs(struct node *n, const Swarm__V1__DataPlaneKeys *plane)
         keys[i].epoch = epochs[i];
         keys[i].start_key = (ProtobufCBinaryData){ 32, (uint8_t *)material[i] };
         keys[i].signature = (ProtobufCBinaryData){ 64, (uint8_t *)material[i] };
-        list[i] = &keys[i];
     }
     if (memcmp(epochs, n->key_epochs, sizeof(epochs)) != 0)
         (void)session_data_keys(n->session, count, list);
@@ -100,41 +103,48 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
 {
     struct node *n = arg;
 
-    if (down->data_plane != NULL) {
-        Swarm__V1__DataPlaneKeysDiff k = SWARM__V1__DATA_PLANE_KEYS_DIFF__INIT;
-        k.complete = true;
-        k.settings = down->data_plane;
-        k.peers = down->data_plane->peers;
-        k.n_peers = down->data_plane->n_peers;
-        tables_apply_keys(&n->tables, &k);
-        follow_epochs(n, down->data_plane);
-    }
-    for (size_t i = 0; i < down->n_networks; i++) {
-        Swarm__V1__NetworkTableDiff k = SWARM__V1__NETWORK_TABLE_DIFF__INIT;
-        Swarm__V1__NetworkTable *t = down->networks[i];
-        k.complete = true;
-        k.key = t->key;
-        k.settings = t;
-        k.endpoints = t->endpoints;
-        k.n_endpoints = t->n_endpoints;
-        k.services = t->services;
-        k.n_services = t->n_services;
-        k.nodes = t->nodes;
-        k.n_nodes = t->n_nodes;
-        tables_apply_network(&n->tables, &k);
-    }
-    if (down->sequence == 1) {
-        uint64_t keys[64];
-        for (size_t i = 0; i < down->n_networks; i++)
-            keys[i] = down->networks[i]->key;
-        tables_retain_networks(&n->tables, keys, down->n_networks);
-    }
     for (size_t i = 0; i < down->n_networks_gone; i++)
         tables_remove_network(&n->tables, down->networks_gone[i]);
     if (down->assignments != NULL)
         worker_assign(n->worker, down->assignments);
-    if (down->info != NULL)
+    if (down->info != NULL) {
         save_managers(n);
+        role_follow(n, down->info);
+    }
+}
+
+/* A node that cannot apply a change asks for a complete copy. */
+static int on_network(void *arg, const Swarm__V1__NetworkTableDiff *diff)
+{
+    struct node *n = arg;
+
+    if (n->failing_updates > 0) {
+        n->failing_updates--;
+        return -ENOMEM;
+    }
+    tables_apply_network(&n->tables, diff);
+    return 0;
+}
+
+static int on_keys(void *arg, const Swarm__V1__DataPlaneKeysDiff *diff)
+{
+    struct node *n = arg;
+
+    tables_apply_keys(&n->tables, diff);
+    if (diff->settings != NULL)
+        follow_epochs(n, diff->settings);
+    return 0;
+}
+
+static int on_node_list(void *arg, const Swarm__V1__TableUpdate *update)
+{
+    tables_apply_node_list(&((struct node *)arg)->tables, update);
+    return 0;
+}
+
+static void on_synced(void *arg, const uint64_t *networks, size_t count)
+{
+    tables_retain_networks(&((struct node *)arg)->tables, networks, count);
 }
 
 static void on_state(void *arg, bool up, const struct sw_err *err)
@@ -180,6 +190,36 @@ static int ask_content(void *arg, const Swarm__V1__ContentRequest *request,
     return session_ask_content(n->session, request, done, done_arg, err);
 }
 
+static void on_announced(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SessionInfo *info = NULL;
+    const struct node *n = sim.current->owner;
+    struct sw_err err;
+
+    (void)arg;
+    if (pb_unpack(&swarm__v1__session_info__descriptor, bytes, len, &info, &err) < 0)
+        sim_fail("the leader's announcement: %s", err.msg);
+    session_told(n->session, info);
+    sw_rpc_reply(s, "", 0);
+}
+
+/* The leader calls this port if the node knows only former managers. */
+static int listen_for_leader(const struct node *n, struct sw_err *err)
+{
+    static const struct sw_rpc_method announce = { .method = SWARM__V1__METHOD__METHOD_RALLY,
+                                                   .name = "node.rally",
+                                                   .allow = SW_RPC_MANAGER,
+                                                   .on_call = on_announced };
+    const struct sw_rpc_listen listen = { .loop = &sim.current->loop,
+                                          .address = "0.0.0.0:7946",
+                                          .identity = n->identity,
+                                          .methods = &announce,
+                                          .n_methods = 1 };
+    struct sw_rpc_server *server;
+
+    return sw_rpc_server_new(&server, &listen, err);
+}
+
 static void open_session(void *arg)
 {
     struct node *n = arg;
@@ -187,13 +227,15 @@ static void open_session(void *arg)
                                              .identity = identity,
                                              .describe = agent_describe,
                                              .on_down = on_down,
+                                             .tables = { on_network, on_keys, on_node_list,
+                                                         on_synced },
                                              .on_state = on_state,
                                              .on_refused = on_refused,
                                              .arg = n };
     struct sw_err err;
 
     memset(n->key_epochs, 0, sizeof(n->key_epochs));
-    if (session_new(&n->session, &options, &err) < 0 ||
+    if (session_new(&n->session, &options, &err) < 0 || listen_for_leader(n, &err) < 0 ||
         session_start(n->session, (const char *const *)n->managers.v, n->managers.n, &err) < 0)
         sim_fail("start a session: %s", err.msg);
 }

@@ -26,8 +26,8 @@ struct digest {
 struct log_reader {
     struct digest digest;
     struct consensus_fsm fsm; /* the manager's own */
-    uint64_t applied;         /* the index of its last entry; 0 after it has loaded a snapshot */
-    bool restored;
+    uint64_t applied;         /* the index of its last entry */
+    bool restored;            /* it has loaded a snapshot since then */
 };
 
 struct proposal {
@@ -213,13 +213,12 @@ static bool was_overtaken(const struct proposal *p)
     return false;
 }
 
-/* A membership change may have made the quorum larger since the entry was committed, so the check
- * applies only when that is not possible. */
+/* The managers that formed the cluster are a lower bound for the voters, unless some are demoted. */
 static void check_durable(uint64_t index)
 {
     unsigned copies = 0;
 
-    if (!cluster.clients_active)
+    if (!cluster.clients_active || cluster.plan.role_changes)
         return;
     for (unsigned i = 0; i < cluster.n_managers; i++)
         copies += disk_last_index(cluster.managers[i]->host.disk) >= index;
@@ -240,6 +239,7 @@ static void commit(uint64_t index, const uint8_t *data, size_t len, uint64_t has
     check_durable(index);
     sim_note("entry %" PRIu64 " is committed", index);
     committing = index;
+    world.decided_index = p->seen;
     world.disturbed = was_overtaken(p);
     if (store_apply(store, index, data, len, &result, &err) < 0)
         sim_fail("log: entry %" PRIu64 " cannot be applied: %s", index, err.msg);
@@ -301,9 +301,11 @@ static int on_apply(void *arg, uint64_t index, const uint8_t *data, size_t len)
     if (!r->restored && e->previous != r->applied)
         sim_fail("log: %s applies entry %" PRIu64 " after %" PRIu64 " instead of %" PRIu64,
                  n->host.name, index, r->applied, e->previous);
+    result = r->fsm.apply(arg, index, data, len);
+    if (result == CONSENSUS_APPLY_AGAIN)
+        return result;
     r->applied = index;
     r->restored = false;
-    result = r->fsm.apply(arg, index, data, len);
     if (r->digest.sum == e->digest)
         return result;
     note_differences(n->manager->view, index);
@@ -335,6 +337,8 @@ static void check_manager_at_rest(const struct node *n)
     struct digest fresh = { 0 };
     struct sw_err err;
 
+    if (!n->is_manager)
+        return;
     if (!manager_is_voter(n))
         sim_fail("liveness: the manager on %s is not a running voter", n->host.name);
     digest_on_reset(&fresh, n->manager->view);
@@ -354,7 +358,7 @@ void check_managers_at_rest(void)
         check_manager_at_rest(cluster.managers[i]);
     world.m.now_ns = host_wall_ns(NULL);
     world.m.next_key = view_next_key(cluster.committed);
-    world.m.trace = sim.verbose;
+    world.m.silent = !sim.verbose;
     model_new_leader(&world.m);
     oracle_quiescent(world.oracle);
 }

@@ -174,9 +174,24 @@ static void expect_node(struct sw_map *entries, const Swarm__V1__Node *n,
     entries_put_node(entries, &out);
 }
 
+static bool is_small_cluster(void)
+{
+    return view_count(cluster.committed, VIEW_NODE) <= cluster.plan.small_cluster;
+}
+
+/* In a large cluster, two nodes without a task on the ingress network do not know each other. */
+static bool sees(const struct view_node *self, const struct view_node *other,
+                 const Swarm__V1__Network *net)
+{
+    if (has_task_on(other, net->meta->key) || other == self)
+        return true;
+    return net->spec->ingress && (is_small_cluster() || has_task_on(self, net->meta->key));
+}
+
 static void check_network(const struct node *n, const Swarm__V1__Network *net, struct sw_map *peers)
 {
     const struct table *actual = sw_map_get(&n->tables.networks, net->meta->key);
+    const struct view_node *self = node_object(n);
     Swarm__V1__NetworkTable settings = SWARM__V1__NETWORK_TABLE__INIT;
     struct sw_map expected;
     char what[96];
@@ -200,7 +215,7 @@ static void check_network(const struct node *n, const Swarm__V1__Network *net, s
     }
     EACH(o, VIEW_NODE)
     {
-        if (!is_member(view_as_node(o), net))
+        if (!sees(self, view_as_node(o), net))
             continue;
         expect_node(&expected, view_as_node(o)->n, net);
         expect_peer(peers, view_as_node(o)->n);
@@ -248,6 +263,31 @@ static void check_networks_and_keys(const struct node *n, const struct view_node
     entries_clear(&keys);
 }
 
+/* In a large cluster, a worker that has no image to serve needs to know only the present and former managers. */
+static void check_node_list(const struct node *n, const Swarm__V1__Node *self)
+{
+    bool all = is_small_cluster() || self->role == SWARM__V1__NODE_ROLE__MANAGER ||
+               self->description->n_images > 0;
+    struct sw_map expected;
+    char what[64];
+
+    sw_map_init(&expected);
+    EACH(o, VIEW_NODE)
+    {
+        const Swarm__V1__Node *other = view_as_node(o)->n;
+        Swarm__V1__NodeListEntry e = SWARM__V1__NODE_LIST_ENTRY__INIT;
+
+        e.node_id = other->meta->id;
+        e.min_serial = other->certificate->min_serial;
+        e.ended_serial = other->certificate->ended_serial;
+        if (all || other->role == SWARM__V1__NODE_ROLE__MANAGER || e.min_serial != 0)
+            entries_put_listed(&expected, &e);
+    }
+    (void)snprintf(what, sizeof(what), "tables: node list on %s", n->host.name);
+    entries_compare(&n->tables.node_list.entries, &expected, what);
+    entries_clear(&expected);
+}
+
 void check_node_at_rest(struct node *n)
 {
     const struct view_node *self = node_object(n);
@@ -263,6 +303,9 @@ void check_node_at_rest(struct node *n)
     }
     if (!session_is_up(n->session) || self->n->status->state != SWARM__V1__NODE_STATE__NODE_READY)
         sim_fail("liveness: %s has no session or is not ready", n->host.name);
+    if (n->is_manager != (self->n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER))
+        sim_fail("liveness: %s does not have the role that it should have", n->host.name);
     check_tasks(n, self);
     check_networks_and_keys(n, self);
+    check_node_list(n, self->n);
 }

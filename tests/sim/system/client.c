@@ -171,5 +171,9 @@ void client_call(struct node *n, json_t *body, client_done *done, void *arg, con
 
 struct node *client_any_manager(void)
 {
-    return cluster.managers[sim_below(cluster.n_managers)];
+    unsigned at = (unsigned)sim_below(cluster.n_managers);
+
+    for (unsigned i = 0; i < cluster.n_managers && !cluster.managers[at]->is_manager; i++)
+        at = (at + 1) % cluster.n_managers;
+    return cluster.managers[at];
 }

@@ -28,6 +28,7 @@ enum fault {
     FAULT_SLOW_DISK,
     FAULT_FULL_DISK,
     FAULT_CLOCK,
+    FAULT_TABLE_UPDATE,
     FAULTS
 };
 
@@ -38,9 +39,12 @@ struct plan {
     int64_t fault_gap_ns;       /* the longest time between two faults */
     int64_t disk_ns;
     unsigned snapshot_entries, trailing_entries;
-    bool calm;         /* containers never fail and nodes are never down, so that O7 must hold */
-    bool stable;       /* containers do not fail by themselves */
-    bool late_manager; /* one more manager joins during the faults */
+    size_t piece_bytes;   /* the size at which the leader splits tables and assignments */
+    size_t small_cluster; /* as in struct dispatcher_options */
+    bool calm;            /* containers never fail and nodes are never down, so that O7 must hold */
+    bool stable;          /* containers do not fail by themselves */
+    bool role_changes;    /* nodes are promoted and demoted */
+    bool late_manager;    /* one more manager joins during the faults */
 };
 
 struct node {
@@ -52,14 +56,17 @@ struct node {
     struct sw_identity *identity; /* NULL until it has joined */
     struct sw_strs managers;
     struct ctr_table *containers;
-    unsigned manager_starts;
+    unsigned promotions;     /* each has a new state directory */
+    unsigned manager_starts; /* since the last promotion */
 
     /* swarmd. */
     struct process *agent;
     struct session *session; /* NULL until the worker has started */
     struct worker *worker;
+    bool renewing;
     struct tables tables;
-    uint64_t key_epochs[2]; /* for which it has published a data plane key */
+    unsigned failing_updates; /* the next so many changes of a network cannot be applied */
+    uint64_t key_epochs[2];   /* for which it has published a data plane key */
 
     /* swarm-manager. */
     struct process *manager_process;
@@ -71,14 +78,15 @@ struct cluster {
     struct plan plan;
     struct node *nodes[SIM_HOSTS_MAX];
     unsigned n_nodes;
-    struct node *managers[8];
+    struct node *managers[8]; /* present and former ones */
     unsigned n_managers;
     bool clients_active;
     bool healed;            /* nothing fails any more, not even a container */
     struct view *committed; /* the state after the newest entry that any manager has applied */
     int64_t committed_ns;   /* when that entry was applied */
     struct {
-        unsigned faults, entries, leaders, restores, sessions, containers, operations, updates;
+        unsigned faults, entries, promotions, demotions, restores, sessions, containers, operations,
+            updates;
     } count;
 };
 
@@ -89,6 +97,8 @@ struct node *node_add(bool is_manager);
 /** node_start() - power it on and start whichever of its programs is not running. */
 void node_start(struct node *n);
 void node_start_after(struct node *n, int64_t delay_ns);
+/** node_set_manager() - start a manager with an empty disk, or end it for good. */
+void node_set_manager(struct node *n, bool is_manager);
 void node_kill_agent(struct node *n);
 void node_kill_manager(struct node *n);
 void node_power_off(struct node *n);
@@ -98,6 +108,10 @@ struct view_node *node_object(const struct node *n);
 /* agent.c */
 void agent_start(struct node *n);
 Swarm__V1__NodeDescription *agent_describe(void *node);
+
+/* role.c */
+/** role_follow() - promote or demote @n as the leader says in @info. */
+void role_follow(struct node *n, const Swarm__V1__SessionInfo *info);
 
 /* containers.c */
 struct ctr_table *containers_new(struct node *n);
@@ -110,6 +124,8 @@ bool containers_task_runs(const struct ctr_table *t, uint64_t task);
 void manager_process_run(struct node *n);
 /** manager_process_terminate() - as SIGTERM does: hand over the leadership and stop. */
 void manager_process_terminate(struct node *n);
+/** manager_process_new_identity() - pass the renewed certificate of @n to its manager, if any. */
+void manager_process_new_identity(struct node *n);
 /** manager_first_identity() - create the root CA and the identity of the first node. */
 void manager_first_identity(struct node *n);
 /** manager_leader() - the running manager that leads in the highest term, or NULL. */

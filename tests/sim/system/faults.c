@@ -168,6 +168,11 @@ static void jump_clock(struct node *n)
     n->host.wall_offset_ns = sim_chance(50) ? error_ns : -error_ns;
 }
 
+static void fail_table_updates(struct node *n)
+{
+    n->failing_updates = (unsigned)sim_between(1, 3);
+}
+
 static const struct {
     const char *name;
     struct node *(*pick)(void);
@@ -186,7 +191,25 @@ static const struct {
     [FAULT_SLOW_DISK] = { "slow disk", pick_manager, slow_disk },
     [FAULT_FULL_DISK] = { "full disk", pick_manager, fill_disk },
     [FAULT_CLOCK] = { "clock jump", pick_node, jump_clock },
+    [FAULT_TABLE_UPDATE] = { "fail to apply a table", pick_node, fail_table_updates },
 };
+
+/* While two managers believe that they lead, nodes reconnect, and some reach the earlier one. */
+static void reconnect_nodes(void *arg)
+{
+    unsigned leaders = 0;
+
+    (void)arg;
+    if (cluster.healed)
+        return;
+    for (unsigned i = 0; i < cluster.n_managers; i++)
+        leaders += manager_leads(cluster.managers[i]);
+    for (unsigned i = 0; leaders > 1 && i < cluster.n_nodes; i++) {
+        if (cluster.nodes[i]->agent != NULL)
+            network_reset(cluster.nodes[i]->agent, 25);
+    }
+    (void)sim_post(NULL, SIM_MS(200), reconnect_nodes, NULL);
+}
 
 static void on_fault(void *arg)
 {
@@ -209,6 +232,8 @@ static void on_fault(void *arg)
 void faults_start(void)
 {
     cluster.healed = false;
+    if ((cluster.plan.faults & SW_BIT(FAULT_RESET)) != 0)
+        reconnect_nodes(NULL);
     (void)sim_post(NULL, sim_between(0, cluster.plan.fault_gap_ns), on_fault, NULL);
 }
 
@@ -223,7 +248,8 @@ void faults_heal(void)
         struct node *n = cluster.nodes[i];
 
         n->host.wall_offset_ns = 0;
-        if (n->is_manager)
+        n->failing_updates = 0;
+        if (n->host.disk != NULL)
             repair_disk(n->host.disk);
         if (n->manager_process != NULL)
             n->manager_process->writes_left = 0;

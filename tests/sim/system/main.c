@@ -36,11 +36,11 @@ static void print_summary(void)
 {
     printf("seed %" PRIu64 " passed: managers=%u nodes=%u seconds=%" PRId64 " events=%" PRIu64
            " faults=%u entries=%u restores=%u sessions=%u containers=%u updates=%u operations=%u"
-           " trace=%016" PRIx64 "\n",
+           " promotions=%u demotions=%u trace=%016" PRIx64 "\n",
            sim.seed, cluster.n_managers, cluster.n_nodes, sim.now_ns / SIM_S(1), sim.steps,
            cluster.count.faults, cluster.count.entries, cluster.count.restores,
            cluster.count.sessions, cluster.count.containers, cluster.count.updates,
-           cluster.count.operations, sim.trace);
+           cluster.count.operations, cluster.count.promotions, cluster.count.demotions, sim.trace);
 }
 
 /* The child ends with _exit(): killed processes leave their memory behind, so a leak check would

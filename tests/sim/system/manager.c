@@ -67,6 +67,30 @@ int __wrap_consensus_open(struct consensus **out, const struct consensus_options
     return __real_consensus_open(out, &checked, err);
 }
 
+/* The next three lower some thresholds, so that small clusters use the code for large ones. */
+int __wrap_dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o,
+                          struct sw_err *err)
+{
+    struct dispatcher_options lowered = *o;
+
+    lowered.small_cluster = cluster.plan.small_cluster;
+    return __real_dispatcher_new(out, &lowered, err);
+}
+
+int __wrap_subscriptions_write(struct subscriptions *all, struct sw_buf *out, size_t limit_bytes,
+                               size_t *work)
+{
+    return __real_subscriptions_write(
+        all, out, SW_MIN(limit_bytes, out->len + cluster.plan.piece_bytes), work);
+}
+
+int __wrap_task_stream_write(struct task_stream *ts, const struct task_stream_source *from,
+                             struct sw_buf *out, size_t limit_bytes, size_t *work)
+{
+    return __real_task_stream_write(ts, from, out,
+                                    SW_MIN(limit_bytes, out->len + cluster.plan.piece_bytes), work);
+}
+
 void manager_first_identity(struct node *n)
 {
     struct sw_cert_grant grant = { .role = SW_ROLE_MANAGER, .serial = 1, .now_ns = sw_now_ns() };
@@ -130,7 +154,7 @@ static Swarm__V1__ManagerSetup *setup_of(struct node *n)
     if (n->manager_starts++ > 0)
         return s;
     s->mode = SWARM__V1__MANAGER_SETUP__MODE__JOIN;
-    if (n->host.index == 0) {
+    if (n->host.index == 0 && n->promotions == 0) {
         s->mode = SWARM__V1__MANAGER_SETUP__MODE__BOOTSTRAP;
         s->bootstrap = bootstrap_of(n);
     }
@@ -195,7 +219,8 @@ static void on_control_up(struct sw_rpc_conn *conn, void *arg)
 static void manager_main(void *arg)
 {
     struct node *n = arg;
-    const struct manager_options options = { .state_dir = n->host.name, .run_dir = n->host.name };
+    char *dir = sw_asprintf("%s.%u", n->host.name, n->promotions);
+    const struct manager_options options = { .state_dir = dir, .run_dir = dir };
     struct sw_rpc_end swarmd = { .sees = { .purpose = SW_RPC_UNIX, .kind = SW_RPC_LOCAL },
                                  .on_up = on_control_up,
                                  .arg = n };
@@ -215,6 +240,20 @@ void manager_process_run(struct node *n)
 {
     n->manager_process = process_new(&n->host, "manager", on_exit_called, n);
     (void)sim_post(n->manager_process, SIM_MS(5), manager_main, n);
+}
+
+static void on_new_identity(void *arg)
+{
+    const struct node *n = arg;
+
+    if (n->manager != NULL && !n->manager->stopping)
+        manager_set_identity(n->manager, sw_identity_ref(n->identity));
+}
+
+void manager_process_new_identity(struct node *n)
+{
+    if (n->manager_process != NULL)
+        (void)sim_post(n->manager_process, SIM_MS(1), on_new_identity, n);
 }
 
 static void on_sigterm(void *arg)

@@ -4,14 +4,18 @@
 #include "tests/sim/system/network.h"
 
 #include <arpa/inet.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/base/map.h"
+#include "tests/sim/system/wrap.h"
 
 #define FIRST_ADDRESS     0xac100001u /* 172.16.0.1 */
+#define SOCKET_FD         1000000
 #define RETRANSMIT_NS     SIM_MS(200)
 #define RETRANSMIT_MAX_NS SIM_MS(3200)
 #define GIVE_UP_NS        SIM_S(120) /* for a socket that its process has closed */
@@ -51,6 +55,7 @@ struct socket {
     struct sw_list writes;
     struct sw_list in_flight;
     int64_t retransmit_ns;
+    int64_t acknowledged_ns; /* when a packet last came from the peer's kernel */
 };
 
 struct network_settings network;
@@ -58,8 +63,9 @@ struct network_settings network;
 static struct host *hosts[SIM_HOSTS_MAX];
 static unsigned n_hosts;
 static bool blocked[SIM_HOSTS_MAX][SIM_HOSTS_MAX];
-static struct socket *listeners[SIM_HOSTS_MAX]; /* one port per host is enough */
+static struct sw_map listeners; /* by listener_key() */
 static uint16_t last_port;
+static const struct socket *last_fileno;
 
 #define SOCKET(h) ((struct socket *)(h)->u.reserved[1])
 
@@ -146,11 +152,16 @@ static void drop_in_flight(struct socket *s)
         free(sw_list_entry(l, struct packet, link));
 }
 
+static uint64_t listener_key(const struct socket *s)
+{
+    return (uint64_t)s->host->index << 16 | s->port;
+}
+
 static void receive_syn(struct socket *s)
 {
-    struct socket *listener = listeners[s->host->index];
+    struct socket *listener = sw_map_get(&listeners, listener_key(s));
 
-    if (listener == NULL || listener->closed || listener->port != s->port) {
+    if (listener == NULL || listener->closed) {
         s->closed = true;
         transmit(s, RST, NULL, 0);
         return;
@@ -195,6 +206,9 @@ static void on_arrival(void *arg)
         if (to->powered && !blocked[s->host->index][to->index]) {
             s->retransmit_ns = 0;
             sw_list_del(&p->link);
+            s->peer->acknowledged_ns = sim.now_ns;
+            if (!blocked[to->index][s->host->index])
+                s->acknowledged_ns = sim.now_ns;
             receive(s->peer, p);
             free(p);
         } else if (!s->host->powered ||
@@ -318,7 +332,7 @@ static void read_some(struct socket *s)
     memcpy(buf.base, s->received.data, n);
     sw_buf_consume(&s->received, n);
     s->read += n;
-    sim_trace(buf.base, SW_MIN(n, (size_t)64));
+    sim_trace(&s->read, sizeof(s->read));
     if (s->peer->unsent.len > 0)
         wake(s->peer);
     if (s->received.len > 0 || s->got_fin || s->error != 0)
@@ -386,12 +400,13 @@ int uv_tcp_bind(uv_tcp_t *handle, const struct sockaddr *address, unsigned flags
 int uv_listen(uv_stream_t *stream, int backlog, uv_connection_cb cb)
 {
     struct socket *s = SOCKET(stream);
-    struct socket **listener = &listeners[s->host->index];
+    const struct socket *listener = sw_map_get(&listeners, listener_key(s));
 
     (void)backlog;
-    if (*listener != NULL && !(*listener)->closed)
+    if (listener != NULL && !listener->closed)
         return UV_EADDRINUSE;
-    *listener = s;
+    if (sw_map_put(&listeners, listener_key(s), s) < 0)
+        return UV_ENOMEM;
     s->listening = true;
     stream->connection_cb = cb;
     return 0;
@@ -537,9 +552,30 @@ int uv_tcp_nodelay(uv_tcp_t *handle, int enable)
     return 0;
 }
 
+/* Callers pass the descriptor straight to getsockopt() or setsockopt(), so one is enough. */
 int uv_fileno(const uv_handle_t *handle, uv_os_fd_t *out)
 {
-    (void)handle;
-    *out = -1;
-    return UV_EBADF;
+    last_fileno = SOCKET(handle);
+    *out = SOCKET_FD;
+    return last_fileno != NULL && !last_fileno->closed ? 0 : UV_EBADF;
+}
+
+int __wrap_getsockopt(int fd, int level, int name, void *value, socklen_t *len)
+{
+    const struct socket *s = last_fileno;
+    struct tcp_info info = { 0 };
+
+    if (fd != SOCKET_FD || level != IPPROTO_TCP || name != TCP_INFO)
+        sim_fail("socket option %d is not simulated", name);
+    info.tcpi_state = s->established && s->error == 0 ? TCP_ESTABLISHED : TCP_CLOSE;
+    info.tcpi_rtt = s->host != s->peer->host ? (uint32_t)(3 * network.latency_ns / SIM_US(1)) : 40;
+    info.tcpi_last_ack_recv = (uint32_t)((sim.now_ns - s->acknowledged_ns) / SIM_MS(1));
+    *len = SW_MIN(*len, (socklen_t)sizeof(info));
+    memcpy(value, &info, *len);
+    return 0;
+}
+
+int __wrap_setsockopt(int fd, int level, int name, const void *value, socklen_t len)
+{
+    return fd == SOCKET_FD ? 0 : __real_setsockopt(fd, level, name, value, len);
 }

@@ -6,21 +6,41 @@
 
 struct cluster cluster;
 
+static void become_manager(struct node *n)
+{
+    if (n->host.disk == NULL)
+        cluster.managers[cluster.n_managers++] = n;
+    n->host.disk = disk_new(sim_spread(cluster.plan.disk_ns / 2, 2 * cluster.plan.disk_ns));
+    n->is_manager = true;
+    n->manager_starts = 0;
+}
+
 struct node *node_add(bool is_manager)
 {
     struct node *n = sim_alloc(sizeof(*n));
 
     network_add(&n->host);
-    n->is_manager = is_manager;
     n->containers = containers_new(n);
     cluster.nodes[cluster.n_nodes++] = n;
-    if (is_manager) {
-        n->host.disk = disk_new(sim_spread(cluster.plan.disk_ns / 2, 2 * cluster.plan.disk_ns));
-        cluster.managers[cluster.n_managers++] = n;
-    }
+    if (is_manager)
+        become_manager(n);
     if (n->host.index == 0)
         manager_first_identity(n);
     return n;
+}
+
+void node_set_manager(struct node *n, bool is_manager)
+{
+    sim_note("the node is %s", is_manager ? "promoted" : "demoted");
+    node_kill_manager(n);
+    n->is_manager = false;
+    cluster.count.demotions += !is_manager;
+    if (!is_manager)
+        return;
+    cluster.count.promotions++;
+    n->promotions++;
+    become_manager(n);
+    node_start(n);
 }
 
 void node_start(struct node *n)
@@ -54,6 +74,7 @@ void node_kill_agent(struct node *n)
     containers_agent_killed(n->containers);
     tables_clear(&n->tables);
     n->agent = NULL;
+    n->renewing = false;
     n->session = NULL;
     n->worker = NULL;
 }

@@ -22,6 +22,7 @@ static void choose_plan(void)
         (unsigned)(sim.seed % LARGE_EVERY == 0 ? sim_between(110, 300) : sim_spread(1, 12));
     p->calm = sim_chance(10);
     p->stable = p->calm || sim_chance(40);
+    p->role_changes = !p->calm && sim_chance(30);
     p->late_manager = sim_chance(30);
     /* A run with few kinds of fault reaches states that the others would prevent. */
     while (p->faults == 0) {
@@ -36,6 +37,8 @@ static void choose_plan(void)
     p->disk_ns = sim_spread(SIM_US(100), SIM_MS(12));
     p->snapshot_entries = (unsigned)sim_spread(16, 1000);
     p->trailing_entries = (unsigned)sim_spread(2, 200);
+    p->piece_bytes = (size_t)sim_spread(200, 64 << 10);
+    p->small_cluster = (size_t)sim_spread(4, 100);
     network.latency_ns = sim_spread(SIM_US(50), SIM_MS(50));
     network.send_buffer = (size_t)sim_spread(16 << 10, 512 << 10);
     network.packet_max = (size_t)sim_spread(1400, 64 << 10);
@@ -119,8 +122,11 @@ static void lose_node(void)
 {
     struct node *n = cluster.nodes[sim_below(cluster.n_nodes)];
     int64_t deadline_ns = sim.now_ns + NODE_DOWN_NS;
+    unsigned managers = 0;
 
-    if (cluster.plan.calm || node_object(n) == NULL || (n->is_manager && cluster.n_managers < 3))
+    for (unsigned i = 0; i < cluster.n_managers; i++)
+        managers += cluster.managers[i]->is_manager;
+    if (cluster.plan.calm || node_object(n) == NULL || (n->is_manager && managers < 3))
         return;
     sim_note("fault: %s fails for good", n->host.name);
     n->retired = true;

@@ -9,9 +9,11 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "proto/pb.h"
 #include "tests/sim/system/machine.h"
 
-#define NAME_BYTES 48
+#define NAME_BYTES   48
+#define READ_ENTRIES 16
 
 struct entry {
     char name[NAME_BYTES];
@@ -146,6 +148,7 @@ static void table_clear(struct table *t)
 {
     entries_clear(&t->entries);
     entries_clear(&t->copy);
+    replica_free(t->replica);
     memset(t, 0, sizeof(*t));
 }
 
@@ -178,22 +181,11 @@ static void end_change(struct table *t, bool more, uint64_t version)
     t->copying = false;
 }
 
-void tables_apply_network(struct tables *all, const Swarm__V1__NetworkTableDiff *d)
+static void record_network(struct table *t, const Swarm__V1__NetworkTableDiff *d)
 {
-    struct table *t = sw_map_get(&all->networks, d->key);
-    struct sw_map *entries;
+    struct sw_map *entries = begin_change(t, d->complete, d->base_version);
     char name[NAME_BYTES];
 
-    if (t == NULL && !d->complete)
-        sim_fail("tables: %s gets a change for network %" PRIu64 ", which it does not have",
-                 sim.current->host->name, d->key);
-    if (t == NULL) {
-        t = sim_alloc(sizeof(*t));
-        t->key = d->key;
-        if (sw_map_put(&all->networks, d->key, t) < 0)
-            abort();
-    }
-    entries = begin_change(t, d->complete, d->base_version);
     for (size_t i = 0; i < d->n_removed_endpoints; i++)
         erase(entries, d->removed_endpoints[i]);
     for (size_t i = 0; i < d->n_removed_services; i++)
@@ -211,9 +203,9 @@ void tables_apply_network(struct tables *all, const Swarm__V1__NetworkTableDiff 
     end_change(t, d->more, d->version);
 }
 
-void tables_apply_keys(struct tables *all, const Swarm__V1__DataPlaneKeysDiff *d)
+static void record_keys(struct table *t, const Swarm__V1__DataPlaneKeysDiff *d)
 {
-    struct sw_map *entries = begin_change(&all->keys, d->complete, d->base_version);
+    struct sw_map *entries = begin_change(t, d->complete, d->base_version);
     char name[NAME_BYTES];
 
     for (size_t i = 0; i < d->n_removed_peers; i++)
@@ -222,7 +214,59 @@ void tables_apply_keys(struct tables *all, const Swarm__V1__DataPlaneKeysDiff *d
         entries_put_epochs(entries, d->settings);
     for (size_t i = 0; i < d->n_peers; i++)
         entries_put_peer(entries, d->peers[i]);
-    end_change(&all->keys, d->more, d->version);
+    end_change(t, d->more, d->version);
+}
+
+/* Return: the next change of the replica, to be released with pb_free(); NULL if there is none. */
+static void *read_change(struct table *t, const ProtobufCMessageDescriptor *type)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+    void *change = NULL;
+    struct sw_err err;
+
+    if (replica_has_unread(t->replica, REPLICA_NETD) &&
+        (replica_read(t->replica, REPLICA_NETD, READ_ENTRIES, &bytes) < 0 ||
+         pb_unpack(type, bytes.data, bytes.len, &change, &err) < 0))
+        sim_fail("tables: the replica of table %" PRIu64 " cannot be read", t->key);
+    return change;
+}
+
+void tables_apply_network(struct tables *all, const Swarm__V1__NetworkTableDiff *diff)
+{
+    struct table *t = sw_map_get(&all->networks, diff->key);
+    Swarm__V1__NetworkTableDiff *change;
+    struct sw_err err;
+
+    if (t == NULL) {
+        t = sim_alloc(sizeof(*t));
+        t->key = diff->key;
+        t->replica = replica_new_table(diff->key);
+        if (sw_map_put(&all->networks, diff->key, t) < 0)
+            abort();
+    }
+    if (replica_apply_table(t->replica, diff, &err) < 0)
+        sim_fail("tables: %s refuses a change of network %" PRIu64 ": %s", sim.current->host->name,
+                 diff->key, err.msg);
+    while ((change = read_change(t, &swarm__v1__network_table_diff__descriptor)) != NULL) {
+        record_network(t, change);
+        pb_free(change);
+    }
+}
+
+void tables_apply_keys(struct tables *all, const Swarm__V1__DataPlaneKeysDiff *diff)
+{
+    struct table *t = &all->keys;
+    Swarm__V1__DataPlaneKeysDiff *change;
+    struct sw_err err;
+
+    if (t->replica == NULL)
+        t->replica = replica_new_keys();
+    if (replica_apply_keys(t->replica, diff, &err) < 0)
+        sim_fail("tables: %s refuses a change of the keys: %s", sim.current->host->name, err.msg);
+    while ((change = read_change(t, &swarm__v1__data_plane_keys_diff__descriptor)) != NULL) {
+        record_keys(t, change);
+        pb_free(change);
+    }
 }
 
 void tables_apply_node_list(struct tables *all, const Swarm__V1__TableUpdate *u)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * tables.h - what a node has been told about networks, keys and other nodes.
  *
- * Each entry is kept as a line of text, so that a table can be compared with one that was derived
+ * A change is applied to the real replica of agent/net, and then read from that as it would be for
+ * swarm-netd. Each entry is kept as a line of text, so that a table can be compared with one that was derived
  * from the store, and a difference can be printed. The rules for applying a change are those in
  * network.proto, and a change that breaks them fails the run. */
 #ifndef SWARM_TESTS_SIM_SYSTEM_TABLES_H
@@ -9,10 +10,12 @@
 
 #include <stdbool.h>
 
+#include "agent/net/model/replica.h"
 #include "common/base/map.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
 struct table {
+    struct replica *replica;
     uint64_t key, version;
     struct sw_map entries;
     struct sw_map copy; /* the pieces of an unfinished complete copy */

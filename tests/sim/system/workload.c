@@ -10,6 +10,7 @@
 
 #define SERVICES_MAX 10
 #define NETWORKS_MAX 5
+#define ROLE_NODES   6u /* only the first nodes change their role */
 #define PICK(...)                                                                                  \
     ((const char *const[]){ __VA_ARGS__ })[sim_below(                                              \
         sizeof((const char *const[]){ __VA_ARGS__ }) / sizeof(const char *))]
@@ -233,17 +234,19 @@ static void remove_service(void)
         client_call(client_any_manager(), NULL, NULL, NULL, "DELETE", "/services/%s", o->id);
 }
 
+/* A small network runs out of addresses and soon uses them again. */
 static void create_network(void)
 {
+    bool small = !cluster.plan.calm && sim_chance(30);
     json_t *spec;
 
     if (view_count(cluster.committed, VIEW_NETWORK) >= NETWORKS_MAX)
         return;
     spec = json_pack("{s:o,s:s}", "Name", json_sprintf("net%u", ++names), "Driver", "overlay");
-    if (cluster.n_nodes > 20) /* a /24 would run out of addresses */
+    if (small || cluster.n_nodes > 20)
         set(spec, "IPAM",
             json_pack("{s:[{s:o}]}", "Config", "Subnet",
-                      json_sprintf("10.%u.0.0/16", 100 + names % 100)));
+                      json_sprintf("10.%u.0.0/%d", 100 + names % 100, small ? 28 : 16)));
     client_call(client_any_manager(), spec, NULL, NULL, "POST", "/networks/create");
 }
 
@@ -267,14 +270,16 @@ static void create_secret(void)
                 NULL, "POST", "/secrets/create");
 }
 
+/* @arg: the node whose role is to change, or NULL for another change. */
 static void on_node_read(void *arg, int status, json_t *node)
 {
     json_t *spec = json_object_get(node, "Spec");
 
-    (void)arg;
     if (status != 200)
         return;
-    if (sim_chance(50))
+    if (arg != NULL)
+        set(spec, "Role", json_string(((struct node *)arg)->is_manager ? "worker" : "manager"));
+    else if (sim_chance(50))
         set(spec, "Labels", json_pack("{s:s}", "zone", PICK("east", "west", "north")));
     else
         set(spec, "Availability", json_string(PICK("active", "active", "pause", "drain")));
@@ -288,11 +293,19 @@ static void update_node(void)
     client_call(client_any_manager(), NULL, on_node_read, NULL, "GET", "/nodes/%s", o->id);
 }
 
+static void change_role(void)
+{
+    struct node *n = cluster.nodes[sim_below(SW_MIN(cluster.n_nodes, ROLE_NODES))];
+
+    if (cluster.plan.role_changes && node_object(n) != NULL)
+        client_call(client_any_manager(), NULL, on_node_read, n, "GET", "/nodes/%s",
+                    node_object(n)->o->id);
+}
+
 static void add_node(void)
 {
-    bool manager = cluster.plan.late_manager && cluster.n_managers == cluster.plan.managers;
-
-    node_start(node_add(manager));
+    node_start(node_add(cluster.plan.late_manager));
+    cluster.plan.late_manager = false;
 }
 
 /* The node keeps running and keeps trying to open a session. */
@@ -300,7 +313,7 @@ static void remove_node(void)
 {
     const struct view_node *n = view_as_node(pick(VIEW_NODE));
 
-    if (n->n->role == SWARM__V1__NODE_ROLE__WORKER)
+    if (n->n->role == SWARM__V1__NODE_ROLE__WORKER && !cluster.plan.role_changes)
         client_call(client_any_manager(), NULL, NULL, NULL, "DELETE", "/nodes/%s?force=1",
                     n->o->id);
 }
@@ -331,10 +344,10 @@ static void act(void *arg)
         unsigned weight;
         bool calm; /* it takes no running task away */
     } actions[] = {
-        { create_service, 16, true }, { update_service, 36, true }, { remove_service, 6, false },
-        { create_network, 8, true },  { remove_network, 4, true },  { create_secret, 2, true },
-        { update_node, 12, false },   { add_node, 5, true },        { remove_node, 2, false },
-        { rotate_keys, 3, true },     { list_objects, 6, true },
+        { create_service, 16, true }, { update_service, 30, true }, { change_role, 6, false },
+        { remove_service, 6, false }, { create_network, 8, true },  { remove_network, 4, true },
+        { create_secret, 2, true },   { update_node, 12, false },   { add_node, 5, true },
+        { remove_node, 2, false },    { rotate_keys, 3, true },     { list_objects, 6, true },
     };
     uint64_t choice = sim_below(100);
     size_t i = 0;

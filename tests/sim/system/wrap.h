@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/random.h>
+#include <sys/socket.h>
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -16,6 +17,9 @@
 #include "common/log/log.h"
 #include "common/rpc/rpc.h"
 #include "manager/consensus/consensus.h"
+#include "manager/dispatcher/dispatcher.h"
+#include "manager/dispatcher/table/subscription.h"
+#include "manager/dispatcher/task_stream.h"
 
 #define WRAP(name) __typeof__(name) __wrap_##name, __real_##name
 
@@ -24,6 +28,10 @@ WRAP(clock_gettime);
 WRAP(getrandom);
 WRAP(_Exit);
 __attribute__((format(printf, 2, 3))) WRAP(sw_log);
+
+/* network.c */
+WRAP(getsockopt);
+WRAP(setsockopt);
 
 /* disk.c */
 WRAP(flock);
@@ -38,6 +46,9 @@ WRAP(http_server_listen_unix);
 WRAP(http_server_close);
 WRAP(sw_rpc_server_new);
 WRAP(consensus_open);
+WRAP(dispatcher_new);
+WRAP(subscriptions_write);
+WRAP(task_stream_write);
 
 /* check_log.c */
 WRAP(consensus_propose);
