@@ -2,7 +2,8 @@
  * manager_backup.c - GET /swarm/backup: an encrypted copy of the cluster state and this node's
  * identity.
  *
- * 1. Ask the leader for its index, and wait until the local store has reached it.
+ * 1. Ask the leader for its index, which it confirms with a quorum, and wait until the local store
+ *    has reached it.
  * 2. Take a snapshot in steps (manager/store/snapshot.h).
  * 3. On a worker thread, encrypt it, and verify the result by decrypting and decoding it.
  *
@@ -12,6 +13,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/crypto/backup.h"
 #include "common/log/log.h"
@@ -134,6 +136,28 @@ static void on_leaders_index(const uint8_t *bytes, size_t len, const struct sw_e
     sw_timer_start(&b->timer, POLL_MS);
 }
 
+static void on_own_index(void *arg, int status, uint64_t index, int result)
+{
+    struct backup *b = arg;
+
+    (void)index; /* it may be that of an entry which the store never sees */
+    (void)result;
+    if (status == 0)
+        b->index = view_index(b->m->view);
+    else
+        (void)sw_err_set(&b->err, status, "it has lost the leadership");
+    sw_timer_start(&b->timer, status == 0 ? 0 : POLL_MS);
+}
+
+static int ask_quorum(struct backup *b)
+{
+    int r = consensus_read_barrier(b->m->consensus, on_own_index, b, &b->err);
+
+    if (r == CONSENSUS_READ_NOW)
+        on_own_index(b, 0, 0, 0);
+    return r;
+}
+
 static int ask_leader(struct backup *b)
 {
     Swarm__V1__Empty empty = SWARM__V1__EMPTY__INIT;
@@ -149,8 +173,8 @@ static int ask_leader(struct backup *b)
 
 static bool is_ready(const struct backup *b)
 {
-    return b->m->state == MANAGER_RUNNING && manager_is_current(b->m) &&
-           (b->m->leading || (b->index != 0 && view_index(b->m->view) >= b->index));
+    return b->m->state == MANAGER_RUNNING && manager_is_current(b->m) && b->index != 0 &&
+           view_index(b->m->view) >= b->index;
 }
 
 static void poll_backup(void *arg)
@@ -168,7 +192,7 @@ static void poll_backup(void *arg)
                          b->m->leader_addr);
         finish(b);
     } else if (!is_ready(b)) {
-        if (b->index != 0 || ask_leader(b) < 0)
+        if (b->index != 0 || (b->m->leading ? ask_quorum(b) : ask_leader(b)) < 0)
             sw_timer_start(&b->timer, POLL_MS);
     } else if (store_is_applying(b->m->store)) {
         sw_timer_start(&b->timer, POLL_MS);
@@ -209,14 +233,61 @@ void manager_on_backup(struct http_request *req, void *arg)
     }
 }
 
-void manager_on_index(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+/* ---- the leader's answer to a follower that makes a backup ----------------------------------- */
+
+struct index_request {
+    const struct manager *m;
+    struct sw_rpc_stream *stream; /* NULL if the follower has gone */
+};
+
+static void reply_index(const struct manager *m, struct sw_rpc_stream *s, bool confirmed)
 {
     Swarm__V1__ManagerInfo info = SWARM__V1__MANAGER_INFO__INIT;
+
+    info.leader = confirmed;
+    info.index = view_index(m->view);
+    sw_rpc_reply_msg(s, &info.base);
+}
+
+static void on_confirmed(void *arg, int status, uint64_t index, int result)
+{
+    SW_CLEANUP(sw_free_ptr) struct index_request *q = arg;
+
+    (void)index;
+    (void)result;
+    if (q->stream == NULL)
+        return;
+    sw_rpc_stream_set_cb(q->stream, NULL, NULL);
+    reply_index(q->m, q->stream, status == 0);
+}
+
+static void on_request_closed(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
+{
+    struct index_request *q = arg;
+
+    (void)s;
+    (void)err;
+    q->stream = NULL;
+}
+
+void manager_on_index(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    static const struct sw_rpc_stream_cb cb = { .on_close = on_request_closed };
     const struct manager *m = arg;
+    struct index_request *q = m->leading ? sw_malloc(sizeof(*q)) : NULL;
+    struct sw_err err;
+    int r = SW_E_NO_LEADER;
 
     (void)bytes;
     (void)len;
-    info.leader = m->leading;
-    info.index = view_index(m->view);
-    sw_rpc_reply_msg(s, &info.base);
+    if (q != NULL) {
+        *q = (struct index_request){ m, s };
+        r = consensus_read_barrier(m->consensus, on_confirmed, q, &err);
+    }
+    if (r == 0) {
+        sw_rpc_stream_set_cb(s, &cb, q);
+        return;
+    }
+    sw_free(q);
+    reply_index(m, s, r == CONSENSUS_READ_NOW);
 }

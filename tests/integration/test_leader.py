@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The leader is killed: writes are not lost, updates go on, nodes stay."""
+import subprocess
+
 import pytest
 
 from conftest import ApiError, make_lab, wait_for
@@ -75,6 +77,18 @@ def test_a_leader_that_falls_silent_takes_no_other_node_with_it(lab):
     finally:
         lab.run("heal")
     wait_for("all are back", lambda: {n["Status"]["State"] for n in lab.nodes(new)} == {"ready"}, 30)
+
+
+def test_leader_that_was_just_cut_off_makes_no_backup(lab):
+    old = wait_for("a leader", lab.leader, 20)
+    lab.run("partition", old)
+    try:
+        r = subprocess.run(["curl", "-s", "-H", "X-Backup-Key: SWMKEY-1-" + "A" * 43, "--unix-socket",
+                            lab.sock(old), "http://localhost/swarm/backup"], capture_output=True, timeout=60)
+        assert b"may not have the latest state" in r.stdout
+    finally:
+        lab.run("heal")
+    wait_for("all nodes to be ready", lambda: {n["Status"]["State"] for n in lab.nodes(old)} == {"ready"}, 40)
 
 
 def test_without_a_quorum_writes_fail_clearly_and_tasks_go_on(lab):
