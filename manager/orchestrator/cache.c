@@ -411,6 +411,19 @@ void cache_mark_node(struct orchestrator *o, struct node_mark mark)
     o->nodes[o->n_nodes++] = mark;
 }
 
+static bool same_problems(const Swarm__V1__NodeStatus *a, const Swarm__V1__NodeStatus *b)
+{
+    size_t n = a != NULL ? a->n_problems : 0;
+
+    if (n != (b != NULL ? b->n_problems : 0))
+        return false;
+    for (size_t i = 0; i < n; i++) {
+        if (!same_message(a->problems[i], b->problems[i]))
+            return false;
+    }
+    return true;
+}
+
 static void note_node(struct orchestrator *o, uint64_t key, const Swarm__V1__Node *before,
                       const Swarm__V1__Node *after)
 {
@@ -427,7 +440,7 @@ static void note_node(struct orchestrator *o, uint64_t key, const Swarm__V1__Nod
         mark.fit = before->role != after->role || !same_message(before->spec, after->spec) ||
                    !same_message(before->description, after->description) ||
                    strcmp(a != NULL ? a->addr : "", b != NULL ? b->addr : "") != 0 ||
-                   (a != NULL ? a->n_problems : 0) != (b != NULL ? b->n_problems : 0);
+                   !same_problems(a, b);
         mark.health = (a != NULL ? a->state : 0) != (b != NULL ? b->state : 0) ||
                       (before->spec != NULL ? before->spec->availability : 0) !=
                           (after->spec != NULL ? after->spec->availability : 0);

@@ -167,6 +167,42 @@ static void update_keeps_a_global_task_until_its_node_can_start_the_next(void **
     assert_int_equal(running(agent), 1);
 }
 
+/* Sets the only problem in the status of the node, which is where the allocator records its own. */
+static void record_in_status(uint32_t prevents)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeStatus *status = txn_edit_node(x, view_node(m.view, node))->status;
+
+    if (status->n_problems == 0) {
+        Swarm__V1__NodeProblem *p = pb_new(&swarm__v1__node_problem__descriptor);
+
+        assert_int_equal(pb_add(&status->n_problems, &status->problems, p), 0);
+    }
+    status->problems[0]->prevents = prevents;
+    model_commit(&m, x);
+    model_run(&m);
+}
+
+static void update_of_a_global_task_resumes_when_a_warning_replaces_the_problem(void **state)
+{
+    uint64_t agent = create(build_global("agent"));
+    uint64_t first = model_on_node(&m, agent, node);
+    Swarm__V1__Service *s;
+
+    (void)state;
+    record_in_status(PREVENTS(TASKS));
+    s = model_edit(&m, agent);
+    build_image(s, "agent:2");
+    model_update(&m, s);
+    model_run(&m);
+    model_advance(&m, MODEL_S(30));
+    model_run(&m);
+    assert_int_equal(model_on_node(&m, agent, node), first);
+    record_in_status(PREVENTS(NOTHING));
+    assert_int_not_equal(model_on_node(&m, agent, node), first);
+    model_delete(&m, node); /* a new allocator would remove a problem that it did not find itself */
+}
+
 static void leader_bounds_the_problems_that_a_node_reports(void **state)
 {
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
@@ -193,6 +229,7 @@ int main(void)
         T(running_tasks_stay_and_pending_ones_name_the_problem),
         T(global_task_waits_for_its_node_and_says_why),
         T(update_keeps_a_global_task_until_its_node_can_start_the_next),
+        T(update_of_a_global_task_resumes_when_a_warning_replaces_the_problem),
         T(leader_bounds_the_problems_that_a_node_reports),
     };
 
