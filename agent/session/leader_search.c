@@ -13,6 +13,8 @@
 #define ANSWER_MS         2000 /* for the connection, and for each answer */
 #define REPEAT_MS         200  /* between questions to the same manager */
 #define MANAGER_REPEAT_MS 50   /* managers are few, and a user may be waiting */
+#define LARGE_REPEAT_MS   1000 /* in a large cluster */
+#define BUSY_MS           1500 /* longer than the interval between the pings of a busy manager */
 #define NEXT_MS           1000 /* at most, before the next manager is tried */
 
 static void try_next_manager(struct session *s)
@@ -32,6 +34,13 @@ static bool names_other_leader(const struct session *s, const Swarm__V1__Session
     return false;
 }
 
+static uint64_t repeat_ms(const struct session *s)
+{
+    if (s->o.identity(s->o.arg)->cert.role == SW_ROLE_MANAGER)
+        return MANAGER_REPEAT_MS;
+    return session_cluster_is_large(s) ? LARGE_REPEAT_MS : REPEAT_MS;
+}
+
 static void on_answer(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__SessionInfo *info = NULL;
@@ -46,9 +55,7 @@ static void on_answer(const uint8_t *bytes, size_t len, const struct sw_err *err
     } else if (names_other_leader(s, info)) {
         session_move(s, info);
     } else {
-        bool is_manager = s->o.identity(s->o.arg)->cert.role == SW_ROLE_MANAGER;
-
-        sw_timer_start(&s->search.timer, is_manager ? MANAGER_REPEAT_MS : REPEAT_MS);
+        sw_timer_start(&s->search.timer, repeat_ms(s));
     }
 }
 
@@ -98,6 +105,15 @@ static const char *next_address(struct session *s)
     return NULL;
 }
 
+/* Only workers: a manager's input is never deferred. */
+static bool manager_is_busy(const struct session *s)
+{
+    return s->conn != NULL && sw_rpc_conn_is_up(s->conn) &&
+           s->o.identity(s->o.arg)->cert.role != SW_ROLE_MANAGER &&
+           (int64_t)sw_rpc_conn_silent_ms(s->conn) <
+               SW_MIN((sw_mono_ns() - s->search.armed_ns) / SW_NS_PER_MS, BUSY_MS);
+}
+
 static void on_timer(void *arg)
 {
     struct session *s = arg;
@@ -111,6 +127,11 @@ static void on_timer(void *arg)
                              .arg = s };
     struct sw_err err;
 
+    if (manager_is_busy(s)) {
+        leader_search_stop(s);
+        leader_search_arm(s, BUSY_MS);
+        return;
+    }
     if (s->search.conn != NULL) {
         ask(s);
         return;
@@ -141,6 +162,7 @@ void leader_search_arm(struct session *s, uint64_t ms)
         (sw_timer_is_running(&s->search.timer) && s->search.start_ns <= start_ns))
         return;
     s->search.start_ns = start_ns;
+    s->search.armed_ns = sw_mono_ns();
     sw_timer_start(&s->search.timer, ms);
 }
 

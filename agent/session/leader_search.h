@@ -6,7 +6,10 @@
  * short silence would also give up a leader that is only busy. So it keeps the session, and asks
  * the other managers in turn over a second connection. It moves only when one of them names a
  * different leader. Managers of earlier versions do not answer the question; the session then ends
- * at its connection's idle timeout. */
+ * at its connection's idle timeout.
+ *
+ * A leader that is behind with its input sends pings. They end the search, because thousands of
+ * searching nodes would overload the other managers as well. */
 #ifndef SWARM_AGENT_SESSION_LEADER_SEARCH_H
 #define SWARM_AGENT_SESSION_LEADER_SEARCH_H
 
@@ -19,6 +22,7 @@ struct leader_search {
     struct sw_timer timer;
     struct sw_rpc_conn *conn;        /* to another manager; NULL if there is none */
     int64_t start_ns;                /* monotonic time at which the search starts */
+    int64_t armed_ns;                /* monotonic time since which the manager has been awaited */
     size_t next;                     /* index of the next manager to ask */
     char silent[SW_RPC_ADDRESS_MAX]; /* the session's manager, as in the list of managers */
 };

@@ -11,7 +11,13 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define DIAL_MS             4000
+#define DIAL_MS 4000
+/* After an election, thousands of nodes wait in the leader's accept queue. With a short timeout, most
+ * would give up just before their turn. The leader search finds out if the manager is dead. */
+#define LARGE_DIAL_MS 30000
+#define LARGE_SEARCH_MS                                                                            \
+    10000 /* for a manager that was just named as the leader; below the grace period */
+#define SMALL_HEARTBEAT_MS  1000 /* the leader asks for a longer interval above 2500 nodes */
 #define BACKOFF_MS          100
 #define BACKOFF_MAX         4000 /* below the full lease and the grace period after an election */
 #define MANAGER_BACKOFF_MAX 500  /* managers are few, and may have a short grace period */
@@ -91,6 +97,12 @@ static void request_failed_tables(struct session *s)
     up.resend = &table;
     while (table_receiver_next_resend(&s->tables, &table.key))
         send_up(s, &up);
+}
+
+bool session_cluster_is_large(const struct session *s)
+{
+    /* If the user has raised the heartbeat period, the interval says nothing about the size. */
+    return s->fast_heartbeat_ms > SMALL_HEARTBEAT_MS && s->heartbeat_ms <= HEARTBEAT_MS;
 }
 
 /* How long a manager may be silent before the others are asked who leads. The interval grows with
@@ -399,7 +411,7 @@ static void dial(void *arg)
         .purpose = SW_RPC_NODE,
         .identity = s->o.identity(s->o.arg),
         .expect = SW_RPC_MANAGER,
-        .timeout_ms = DIAL_MS,
+        .timeout_ms = session_cluster_is_large(s) ? LARGE_DIAL_MS : DIAL_MS,
         .limits = &limits,
         .methods = s->o.methods,
         .n_methods = s->o.n_methods,
@@ -418,7 +430,8 @@ static void dial(void *arg)
     (void)snprintf(s->search.silent, sizeof(s->search.silent), "%s", d.address);
     if (s->leader >= 0)
         (void)snprintf(s->tried_leader, sizeof(s->tried_leader), "%s", d.address);
-    leader_search_arm(s, 2 * silence_ms(s));
+    leader_search_arm(s, s->leader >= 0 && session_cluster_is_large(s) ? LARGE_SEARCH_MS
+                                                                       : 2 * silence_ms(s));
     if (s->o.reach != NULL)
         d.address = s->o.reach(s->o.arg, d.address);
     s->leader = -1; /* one try; then the others */

@@ -51,6 +51,9 @@ struct session {
 };
 
 /* session.c */
+/** session_cluster_is_large() - true if the last leader's heartbeat interval shows that the cluster
+ * has thousands of nodes. */
+bool session_cluster_is_large(const struct session *s);
 /** session_move() - end the session and dial the leader that @info names. */
 void session_move(struct session *s, const Swarm__V1__SessionInfo *info);
 

@@ -225,6 +225,10 @@ static void on_tick(void *arg)
     struct sw_err why;
 
     rpc_conn_hold(c);
+    if (c->deferred.paused) { /* the answer to a ping would not be read */
+        c->heard_ms = now;
+        c->pinged_ms = 0;
+    }
     if (check_life(c, now, &why) < 0) {
         rpc_conn_die(c, &why, true, true);
     } else {
@@ -347,6 +351,7 @@ struct sw_rpc_conn *rpc_conn_new(struct uv_loop_s *loop, const struct sw_rpc_lim
     sw_list_init(&c->writable);
     sw_list_init(&c->server_link);
     sw_list_init(&c->deferred.link);
+    sw_list_init(&c->deferred.ping_link);
     for (int i = 0; i < PRIORITIES; i++)
         sw_list_init(&c->ready[i]);
     c->next_id = 2;
@@ -478,6 +483,11 @@ void *sw_rpc_conn_data(const struct sw_rpc_conn *c)
 bool sw_rpc_conn_has_input(const struct sw_rpc_conn *c)
 {
     return !sw_list_empty(&c->deferred.link);
+}
+
+uint64_t sw_rpc_conn_silent_ms(const struct sw_rpc_conn *c)
+{
+    return rpc_conn_now_ms(c) - c->heard_ms;
 }
 
 bool sw_rpc_conn_tcp_info(const struct sw_rpc_conn *c, struct sw_rpc_tcp_info *out)

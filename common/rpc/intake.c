@@ -17,11 +17,21 @@
 #define WAITING_PER_BUDGET 256u
 #define BUDGETS_MAX        4u
 /* Beyond this, further input stays in the kernel. Below it, no system call is needed to defer. */
-#define PAUSE_BYTES (16u * 1024u)
+#define PAUSE_BYTES    (16u * 1024u)
+#define PING_MS        1000u
+#define PINGS_PER_TURN 128u
+#define BEHIND_MS      10000u /* covers a node's back-off and its visit to another manager */
 
 static size_t cost_of_bytes(const struct sw_rpc_conn *c, size_t n)
 {
     return (c->state == CONN_HANDSHAKE ? HANDSHAKE_COST : READ_COST) + n / BYTES_PER_COST;
+}
+
+static void schedule_ping(struct intake *in, struct sw_rpc_conn *c)
+{
+    c->deferred.ping_ms = rpc_conn_now_ms(c) + PING_MS;
+    sw_list_del(&c->deferred.ping_link);
+    sw_list_push_back(&in->to_ping, &c->deferred.ping_link);
 }
 
 /* Return: true if @c is now in the queue. Otherwise @cost has been charged. */
@@ -40,6 +50,7 @@ static bool must_wait(struct sw_rpc_conn *c, size_t cost)
     /* The budget is renewed only here, so that a quiet server needs no additional turns. */
     sw_list_push_back(&in->waiting, &c->deferred.link);
     in->n_waiting++;
+    schedule_ping(in, c);
     sw_turn_ask(&in->turn);
     return true;
 }
@@ -81,6 +92,7 @@ void rpc_intake_drop(struct sw_rpc_conn *c)
     if (!sw_list_empty(&c->deferred.link))
         c->deferred.intake->n_waiting--;
     sw_list_del(&c->deferred.link);
+    sw_list_del(&c->deferred.ping_link);
     sw_buf_fini(&c->deferred.bytes);
 }
 
@@ -110,6 +122,30 @@ static void serve(struct intake *in, struct sw_rpc_conn *c)
     }
 }
 
+void rpc_intake_note_behind(struct intake *in, uint64_t now_ms)
+{
+    in->behind_until_ms = now_ms + BEHIND_MS;
+}
+
+static void ping_waiting(struct intake *in)
+{
+    const struct frame ping = { .type = FRAME_PING };
+
+    for (unsigned n = 0; n < PINGS_PER_TURN && !sw_list_empty(&in->to_ping); n++) {
+        struct sw_rpc_conn *c =
+            sw_list_entry(in->to_ping.next, struct sw_rpc_conn, deferred.ping_link);
+
+        if (c->deferred.ping_ms > rpc_conn_now_ms(c))
+            return;
+        rpc_intake_note_behind(in, rpc_conn_now_ms(c));
+        schedule_ping(in, c);
+        if (c->state == CONN_UP && c->deferred.close_status == 0) {
+            rpc_frame_put(&c->control, &ping);
+            rpc_conn_kick(c);
+        }
+    }
+}
+
 static void on_turn(void *arg)
 {
     struct intake *in = arg;
@@ -122,10 +158,12 @@ static void on_turn(void *arg)
         struct sw_rpc_conn *c = sw_list_entry(l, struct sw_rpc_conn, deferred.link);
 
         in->n_waiting--;
+        sw_list_del(&c->deferred.ping_link);
         rpc_conn_hold(c);
         serve(in, c);
         rpc_conn_release(c);
     }
+    ping_waiting(in);
     if (!sw_list_empty(&in->waiting))
         sw_turn_ask(&in->turn);
 }
@@ -133,7 +171,9 @@ static void on_turn(void *arg)
 int rpc_intake_init(struct intake *in, struct uv_loop_s *loop, struct sw_err *err)
 {
     sw_list_init(&in->waiting);
+    sw_list_init(&in->to_ping);
     in->n_waiting = 0;
+    in->behind_until_ms = 0;
     in->spent = 0;
     return sw_turn_init(&in->turn, loop, on_turn, in, err);
 }

@@ -7,6 +7,9 @@
  * one budget per turn, or a few if the queue is long. Costs are fixed estimates rather than measured times, so that the order of
  * events is reproducible.
  *
+ * A connection that has waited for a second gets a ping each second, so that its peer does not take
+ * the busy server for dead.
+ *
  * Managers are exempt once they are authenticated: Raft must not wait behind the workers. */
 #ifndef SWARM_COMMON_RPC_INTAKE_H
 #define SWARM_COMMON_RPC_INTAKE_H
@@ -24,13 +27,17 @@ struct sw_rpc_conn;
 struct intake { /* of a server */
     struct sw_turn turn;
     struct sw_list waiting; /* sw_rpc_conn.deferred.link */
+    struct sw_list to_ping; /* the same connections by deferred.ping_link, in order of ping_ms */
     size_t n_waiting;
     size_t spent;
+    uint64_t behind_until_ms; /* loop time; see sw_rpc_server_is_behind() */
 };
 
 struct deferred_input {    /* of a connection */
     struct intake *intake; /* NULL: nothing is ever deferred */
     struct sw_list link;
+    struct sw_list ping_link;
+    uint64_t ping_ms; /* loop time */
     struct sw_buf bytes;
     int close_status; /* why the transport ended after @bytes; 0 while it is open */
     bool paused;      /* the transport does not read */
@@ -44,6 +51,8 @@ void rpc_intake_fini(struct intake *in);
 bool rpc_intake_defer_bytes(struct sw_rpc_conn *c, const uint8_t *bytes, size_t n);
 /** rpc_intake_defer_close() - the same for the end of the transport. @status is negative. */
 bool rpc_intake_defer_close(struct sw_rpc_conn *c, int status);
+/** rpc_intake_note_behind() - peers have to wait for the server at the loop time @now_ms. */
+void rpc_intake_note_behind(struct intake *in, uint64_t now_ms);
 /** rpc_intake_drop() - discard the deferred input of a connection that is being closed. */
 void rpc_intake_drop(struct sw_rpc_conn *c);
 

@@ -286,6 +286,8 @@ void *sw_rpc_conn_data(const struct sw_rpc_conn *conn);
 size_t sw_rpc_conn_queued(const struct sw_rpc_conn *conn);
 /** sw_rpc_conn_has_input() - true if input has been read and waits for a later turn. */
 bool sw_rpc_conn_has_input(const struct sw_rpc_conn *conn);
+/** sw_rpc_conn_silent_ms() - the time since anything arrived from the peer, including a ping. */
+uint64_t sw_rpc_conn_silent_ms(const struct sw_rpc_conn *conn);
 
 struct sw_rpc_tcp_info {
     uint32_t rtt_ms;     /* smoothed round-trip time */
@@ -336,6 +338,9 @@ int sw_rpc_server_new(struct sw_rpc_server **out, const struct sw_rpc_listen *li
 void sw_rpc_server_free(struct sw_rpc_server *server);
 /** sw_rpc_server_port() - the bound TCP port (for address ":0"), 0 for Unix sockets. */
 uint16_t sw_rpc_server_port(const struct sw_rpc_server *server);
+/** sw_rpc_server_is_behind() - true if, within the last 10 s, input has waited for a second or all
+ * handshake slots were in use. Peers may then have been unable to connect. */
+bool sw_rpc_server_is_behind(const struct sw_rpc_server *server);
 /** sw_rpc_server_set_identity() - for handshakes from now on; live connections keep theirs until
  * the old certificate expires. */
 void sw_rpc_server_set_identity(struct sw_rpc_server *server, struct sw_identity *identity);

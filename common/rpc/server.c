@@ -175,6 +175,8 @@ static uint64_t drop_oldest(struct sw_rpc_server *s)
     uint64_t age_ms = uv_now(s->loop) - oldest->started_ms;
     struct sw_err why;
 
+    if (sw_rpc_conn_has_input(oldest))
+        return RETRY_MS; /* it is waiting for this server */
     if (age_ms >= patience_ms(oldest) && oldest->overdue) {
         (void)sw_err_set(&why, SW_E_EXHAUSTED, "too many unfinished handshakes");
         rpc_conn_die(oldest, &why, false, true);
@@ -192,6 +194,8 @@ static bool make_room(struct sw_rpc_server *s)
 
     /* a slot freed by the drop below is used here, so do not resume accepting for it */
     s->waits = false;
+    if (s->n_half_open >= handshake_slots(s))
+        rpc_intake_note_behind(&s->intake, uv_now(s->loop));
     wait_ms = s->n_half_open < handshake_slots(s) ? 0 : drop_oldest(s);
     s->waits = wait_ms > 0;
     if (s->waits)
@@ -566,6 +570,11 @@ void sw_rpc_server_free(struct sw_rpc_server *s)
 uint16_t sw_rpc_server_port(const struct sw_rpc_server *s)
 {
     return s->port;
+}
+
+bool sw_rpc_server_is_behind(const struct sw_rpc_server *s)
+{
+    return uv_now(s->loop) < s->intake.behind_until_ms;
 }
 
 void sw_rpc_server_set_identity(struct sw_rpc_server *s, struct sw_identity *identity)

@@ -160,11 +160,19 @@ static bool is_reachable(void *arg, uint64_t raft_id)
     return false;
 }
 
+static bool is_behind(void *arg)
+{
+    const struct manager *m = arg;
+
+    return m->server != NULL && sw_rpc_server_is_behind(m->server);
+}
+
 static int build_core(struct manager *m, struct sw_err *err)
 {
     struct dispatcher_options d = { .loop = m->loop,
                                     .managers = session_managers,
                                     .is_reachable = is_reachable,
+                                    .is_behind = is_behind,
                                     .on_described = on_described,
                                     .arg = m };
     struct leader_link_options l = {

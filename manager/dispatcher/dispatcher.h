@@ -28,6 +28,9 @@ struct dispatcher_options {
     /** is_reachable() - true if the Raft member @raft_id is this manager or has been heard
      * recently. May be NULL. */
     bool (*is_reachable)(void *arg, uint64_t raft_id);
+    /** is_behind() - true if this manager may have been too busy to accept a node's connection.
+     * May be NULL. */
+    bool (*is_behind)(void *arg);
     /** on_described() - the result of dispatcher_description() may have changed. May be NULL. */
     void (*on_described)(void *arg);
     void *arg;

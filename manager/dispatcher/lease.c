@@ -22,6 +22,9 @@
  * may be waiting behind its handshake. BUSY_MAX_NS covers their longest back-off. */
 #define RETURN_NS   (10 * SW_NS_PER_MS)
 #define BUSY_MAX_NS (4 * SW_NS_PER_S)
+/* Anybody who can reach the port can keep the handshake slots in use. That must not hide the failure
+ * of a node for long. */
+#define EXTENDED_MAX_NS (60 * SW_NS_PER_S)
 
 /* ---- durations ------------------------------------------------------------------------------- */
 
@@ -118,6 +121,7 @@ void session_touch(struct session *s)
     if (l->state == LEASE_GRACE)
         all->busy_ns = SW_MIN(all->busy_ns + RETURN_NS, BUSY_MAX_NS);
     l->heard_ns = clock_ns(all);
+    l->extended_ns = 0;
     if (l->interval_ns == 0 || l->interval_ns + MARGIN_NS >= full_ns(s->d) || !allows_short(s->d))
         grant_full(s);
     else
@@ -207,13 +211,28 @@ static void expire(struct session *s)
     register_down(s);
 }
 
+/* Return: true if the node's silence may be the fault of the leader. */
+static bool waits_for_leader(const struct session *s)
+{
+    const struct dispatcher_options *o = &s->d->o;
+
+    if (s->stream != NULL && sw_rpc_conn_has_input(sw_rpc_stream_conn(s->stream)))
+        return true;
+    if (s->lease.extended_ns >= EXTENDED_MAX_NS)
+        return false;
+    if (s->stream == NULL)
+        return o->is_behind != NULL && o->is_behind(o->arg);
+    /* A node sends no heartbeats before it has received the first message of its session. */
+    return s->greeted && s->out.sequence == 0;
+}
+
 static void on_due(struct session *s, int64_t now_ns)
 {
     struct lease *l = &s->lease;
 
-    if (s->stream != NULL && sw_rpc_conn_has_input(sw_rpc_stream_conn(s->stream))) {
-        schedule(s, l->state,
-                 clock_ns(&s->d->leases) + CHECK_NS); /* it is the leader that is behind */
+    if (waits_for_leader(s)) {
+        l->extended_ns += CHECK_NS;
+        schedule(s, l->state, clock_ns(&s->d->leases) + CHECK_NS);
     } else if (l->state == LEASE_SHORT) {
         l->probed_ns = now_ns;
         send_empty(s);

@@ -10,7 +10,8 @@
  *   data, if flow control keeps the probe from being sent, or if its manager is reachable.
  *
  * Both grow with the measured lateness of the node's heartbeats. They run on a clock that stops
- * while this process is stalled, and while nodes are reconnecting after an election.
+ * while this process is stalled, and while nodes are reconnecting after an election. No lease
+ * expires while its node is waiting for the leader.
  *
  * Leases are kept in a timer wheel, so a check visits only those that are due. */
 #ifndef SWARM_MANAGER_DISPATCHER_LEASE_H
@@ -47,6 +48,7 @@ struct lease {               /* part of a session */
     int64_t probed_ns;    /* monotonic */
     int64_t interval_ns;  /* as announced by the last heartbeat; 0: the full lease applies */
     int64_t late_ns;      /* recent peak of the heartbeats' lateness */
+    int64_t extended_ns;  /* since the last message, because the leader was behind */
 };
 
 struct leases { /* part of the dispatcher */

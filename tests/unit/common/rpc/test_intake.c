@@ -180,6 +180,36 @@ static void server_is_freed_with_deferred_input(void **state)
     assert_int_equal(from_workers, delivered);
 }
 
+static void waiting_peers_are_pinged(void **state)
+{
+    struct sw_rpc_conn *conns[DIALERS];
+    struct fixture *f = *state;
+    unsigned heard = 0;
+    uint64_t since_ms;
+
+    dial_all(f, conns);
+    run_until(&f->w, &f->at_dialer.ups, DIALERS);
+    for (int i = 0; i < DIALERS; i++)
+        send_one(f, conns[i]);
+    (void)most_in_one_turn(f, &from_workers, 4);
+    since_ms = uv_now(&f->w.loop);
+    uv_sleep(1100);
+    (void)most_in_one_turn(f, &from_workers, DIALERS / 2);
+    assert_true(sw_rpc_server_is_behind(f->server));
+    for (int i = 0; i < DIALERS; i++)
+        heard += sw_rpc_conn_silent_ms(conns[i]) < uv_now(&f->w.loop) - since_ms;
+    assert_in_range(heard, DIALERS * 3 / 4, DIALERS);
+    close_all(conns);
+}
+
+static void idle_server_is_not_behind(void **state)
+{
+    struct fixture *f = *state;
+
+    listen_plain(f);
+    assert_false(sw_rpc_server_is_behind(f->server));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -189,6 +219,8 @@ int main(void)
         T(manager_does_not_wait_behind_workers),
         T(deferred_message_is_delivered_before_the_close),
         T(server_is_freed_with_deferred_input),
+        T(waiting_peers_are_pinged),
+        T(idle_server_is_not_behind),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

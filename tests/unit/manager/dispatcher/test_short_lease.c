@@ -29,6 +29,7 @@ static struct {
     unsigned answers; /* empty messages that the node has received */
     bool kernel_acknowledges;
     bool has_input;
+    bool is_behind;
     bool manager_is_reachable;
 } f;
 
@@ -52,6 +53,12 @@ static bool is_reachable(void *arg, uint64_t raft_id)
 {
     (void)arg;
     return raft_id == RAFT_ID && f.manager_is_reachable;
+}
+
+static bool is_behind(void *arg)
+{
+    (void)arg;
+    return f.is_behind;
 }
 
 static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
@@ -88,7 +95,9 @@ static void complete_write(void)
 
 static int setup(void **state)
 {
-    struct dispatcher_options o = { .loop = &f.loop, .is_reachable = is_reachable };
+    struct dispatcher_options o = { .loop = &f.loop,
+                                    .is_reachable = is_reachable,
+                                    .is_behind = is_behind };
     struct sw_err err;
 
     (void)state;
@@ -291,6 +300,36 @@ static void lease_does_not_expire_while_input_is_queued(void **state)
     assert_in_range(ms_until_down(), 200, 1200);
 }
 
+static void disconnected_node_is_kept_while_the_leader_is_behind(void **state)
+{
+    (void)state;
+    start_with_node();
+    close_stream(SW_E_UNAVAILABLE);
+    f.is_behind = true;
+    test_clock_pass(20000);
+    f.is_behind = false;
+    assert_in_range(ms_until_down(), 200, 1200);
+}
+
+static void leader_that_stays_behind_finds_a_dead_node_a_minute_later(void **state)
+{
+    (void)state;
+    start_with_node();
+    close_stream(SW_E_UNAVAILABLE);
+    f.is_behind = true;
+    assert_int_equal(ms_until_down(), 3800 + 60000);
+}
+
+static void lease_does_not_expire_before_the_leaders_first_message(void **state)
+{
+    (void)state;
+    start_with_node();
+    session()->greeted = true;
+    test_clock_pass(20000);
+    session()->out.sequence = 1;
+    assert_in_range(ms_until_down(), 200, 1200);
+}
+
 static void late_heartbeat_lengthens_the_lease(void **state)
 {
     (void)state;
@@ -402,6 +441,9 @@ int main(void)
         T(answers_are_not_queued_for_a_node_that_does_not_read),
         T(killed_agent_of_a_reachable_manager_has_the_full_lease),
         T(lease_does_not_expire_while_input_is_queued),
+        T(disconnected_node_is_kept_while_the_leader_is_behind),
+        T(leader_that_stays_behind_finds_a_dead_node_a_minute_later),
+        T(lease_does_not_expire_before_the_leaders_first_message),
         T(late_heartbeat_lengthens_the_lease),
         T(late_heartbeat_is_forgotten_after_two_minutes),
         T(raised_heartbeat_period_turns_the_short_lease_off),
