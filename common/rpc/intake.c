@@ -8,14 +8,14 @@
 
 /* Costs are roughly microseconds of processor time, including the work of the stream's owner. */
 #define BUDGET         2000u
-#define READ_COST      10u
+#define READ_COST      30u /* mostly the system call that sends the answer */
 #define BYTES_PER_COST 16u
 #define HANDSHAKE_COST 200u /* each of the server's two steps */
 #define CLOSE_COST     40u
 /* A long queue gets up to BUDGETS_MAX budgets per turn. Otherwise, while other work makes turns
  * long, heartbeats would arrive faster than they are served. */
 #define WAITING_PER_BUDGET 256u
-#define BUDGETS_MAX        4u
+#define BUDGETS_MAX        3u
 /* Beyond this, further input stays in the kernel. Below it, no system call is needed to defer. */
 #define PAUSE_BYTES    (16u * 1024u)
 #define PING_MS        1000u

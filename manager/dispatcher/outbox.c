@@ -12,7 +12,7 @@
 /* Tasks and epochs wait for at most this many messages behind tables that are large or keep changing. */
 #define OVERTAKEN_MAX 16
 
-#define MESSAGE_WORK   15 /* units, mostly for the system call */
+#define MESSAGE_WORK   40 /* units, mostly for the system call */
 #define BYTES_PER_WORK 400
 
 /* ---- marks ----------------------------------------------------------------------------------- */

@@ -98,6 +98,8 @@ static bool constraints_fit(const struct filter_run *f, const Swarm__V1__Node *n
 
 static const Swarm__V1__NodeProblem *problem_of(const struct filter_run *f, uint32_t node)
 {
+    if (!f->nodes->rare[node].has_problems)
+        return NULL;
     return node_problem_for(f->view, f->nodes->rare[node].msg, f->spec->task, f->spec->ingress);
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/view/problems.h"
 #include "proto/pb.h"
 
 void nodes_init(struct nodes *t)
@@ -102,6 +103,7 @@ int nodes_put(struct nodes *t, const Swarm__V1__Node *n)
         t->n++;
     }
     t->rare[i].msg = n;
+    t->rare[i].has_problems = node_problem_at(n, 0) != NULL;
     t->ready[i] = is_ready(n);
     t->total_cpu[i] = r != NULL ? r->nano_cpus : 0;
     t->total_mem[i] = r != NULL ? r->memory_bytes : 0;

@@ -24,6 +24,7 @@ struct node_claim { /* of a generic resource */
 struct node_rare {
     uint64_t key;
     const Swarm__V1__Node *msg; /* borrowed from the view; NULL: the node is gone */
+    bool has_problems;          /* saves a pass over all nodes two cache misses for each */
     struct node_claim *claims;
     size_t n_claims;
     uint32_t *ports; /* host-mode ports in use: protocol << 16 | port; one entry a user */

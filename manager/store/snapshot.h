@@ -15,7 +15,7 @@
 #include "manager/store/store.h"
 
 #define STORE_SNAPSHOT_MAX_MIB    2000 /* libraft cannot write a file of 2 GiB */
-#define STORE_SNAPSHOT_STEP_TASKS 2048 /* the most tasks that one step reads */
+#define STORE_SNAPSHOT_STEP_TASKS 1024 /* the most tasks that one step reads */
 
 struct store_snapshot; /* opaque */
 
