@@ -224,7 +224,7 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
     s->peer = peer;
     s->stream = stream;
     s->greeted = false;
-    session_touch(s);
+    lease_on_open(s);
     sw_rpc_stream_set_cb(stream, &session_cb, s);
 }
 

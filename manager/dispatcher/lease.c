@@ -20,8 +20,9 @@
 #define HEARTBEATS_PER_S 2500
 /* Each node that returns after an election stops the lease clock for RETURN_NS, because the others
  * may be waiting behind its handshake. BUSY_MAX_NS covers their longest back-off. */
-#define RETURN_NS   (10 * SW_NS_PER_MS)
-#define BUSY_MAX_NS (4 * SW_NS_PER_S)
+#define RETURN_NS       (10 * SW_NS_PER_MS)
+#define LARGE_RETURN_NS (100 * SW_NS_PER_MS) /* above DISPATCHER_SMALL_CLUSTER nodes */
+#define BUSY_MAX_NS     (4 * SW_NS_PER_S)
 /* Anybody who can reach the port can keep the handshake slots in use. That must not hide the failure
  * of a node for long. */
 #define EXTENDED_MAX_NS (60 * SW_NS_PER_S)
@@ -113,13 +114,29 @@ static void grant_full(struct session *s)
     schedule(s, LEASE_FULL, s->lease.heard_ns + full_ns(s->d) + LATE_TIMES * s->lease.late_ns);
 }
 
+static int64_t add_return(const struct dispatcher *d, int64_t ns)
+{
+    return SW_MIN(ns + (d->by_node.len > DISPATCHER_SMALL_CLUSTER ? LARGE_RETURN_NS : RETURN_NS),
+                  BUSY_MAX_NS);
+}
+
+/* Unlike a return after an election, a node can repeat this at will. So it does not stop the clock,
+ * and only leads to the bounded extension in waits_for_leader(). */
+void lease_on_open(struct session *s)
+{
+    struct leases *all = &s->d->leases;
+
+    all->reconnects_ns = add_return(s->d, all->reconnects_ns);
+    session_touch(s);
+}
+
 void session_touch(struct session *s)
 {
     struct leases *all = &s->d->leases;
     struct lease *l = &s->lease;
 
     if (l->state == LEASE_GRACE)
-        all->busy_ns = SW_MIN(all->busy_ns + RETURN_NS, BUSY_MAX_NS);
+        all->busy_ns = add_return(s->d, all->busy_ns);
     l->heard_ns = clock_ns(all);
     l->extended_ns = 0;
     if (l->interval_ns == 0 || l->interval_ns + MARGIN_NS >= full_ns(s->d) || !allows_short(s->d))
@@ -221,7 +238,7 @@ static bool waits_for_leader(const struct session *s)
     if (s->lease.extended_ns >= EXTENDED_MAX_NS)
         return false;
     if (s->stream == NULL)
-        return o->is_behind != NULL && o->is_behind(o->arg);
+        return s->d->leases.reconnects_ns > 0 || (o->is_behind != NULL && o->is_behind(o->arg));
     /* A node sends no heartbeats before it has received the first message of its session. */
     return s->greeted && s->out.sequence == 0;
 }
@@ -256,6 +273,7 @@ static int64_t advance_clock(struct leases *all, int64_t now_ns)
     int64_t busy_ns = SW_MIN(all->busy_ns, counted_ns);
 
     all->busy_ns -= busy_ns;
+    all->reconnects_ns -= SW_MIN(all->reconnects_ns, counted_ns);
     all->paused_ns += passed_ns - counted_ns + busy_ns;
     all->looked_ns = now_ns;
     return now_ns - all->paused_ns;
@@ -329,7 +347,7 @@ void leases_start(struct dispatcher *d)
     int64_t now_ns = sw_mono_ns();
 
     all->looked_ns = now_ns;
-    all->paused_ns = all->busy_ns = 0;
+    all->paused_ns = all->busy_ns = all->reconnects_ns = 0;
     all->next_slot = now_ns / CHECK_NS;
     sw_list_each(l, view_list(d->view, VIEW_NODE))
     {

@@ -60,6 +60,7 @@ struct leases { /* part of the dispatcher */
     int64_t looked_ns;       /* monotonic time of the last check */
     int64_t paused_ns;       /* the monotonic clock minus the lease clock */
     int64_t busy_ns;         /* how much longer the lease clock stays stopped */
+    int64_t reconnects_ns;   /* grows with each new session; while positive, more are expected */
     uint64_t visits;         /* leases examined by checks, for tests */
 };
 
@@ -77,6 +78,8 @@ void lease_fill_info(const struct dispatcher *d, Swarm__V1__SessionInfo *info);
 void lease_init(struct session *s);
 /** lease_fini() - may be called more than once. */
 void lease_fini(struct session *s);
+/** lease_on_open() - the node has opened a session: renew its lease. */
+void lease_on_open(struct session *s);
 /** session_touch() - renew the lease; call it for each message of the node. */
 void session_touch(struct session *s);
 /** lease_on_heartbeat() - measure the heartbeat's lateness, renew the lease and answer. */

@@ -394,6 +394,32 @@ static void failed_leader_of_an_earlier_version_keeps_the_long_grace_period(void
     assert_int_equal(ms_until_down(), 13200);
 }
 
+/* All connections are reset under the same leader, and 20 nodes return each second. */
+static void nodes_that_reconnect_slowly_are_kept(void **state)
+{
+    static uint64_t nodes[400];
+    const size_t n = SW_ARRAY_LEN(nodes);
+    struct txn *x = model_begin(&f.m);
+
+    (void)state;
+    for (size_t i = 0; i < n; i++)
+        nodes[i] = txn_create(x, VIEW_NODE, pb_new(&swarm__v1__node__descriptor));
+    model_commit(&f.m, x);
+    start_with_node();
+    close_stream(SW_E_UNAVAILABLE);
+    for (size_t i = 0; i < n; i++)
+        heartbeat(session_get(f.d, nodes[i]));
+    for (size_t back = 0; back < n; back += 20) {
+        for (size_t i = 0; i < back; i++)
+            heartbeat(session_get(f.d, nodes[i]));
+        for (size_t i = back; i < back + 20; i++)
+            lease_on_open(session_get(f.d, nodes[i]));
+        test_clock_pass(1000);
+    }
+    assert_int_equal(proposals.attempts, 0);
+    assert_in_range(ms_until_down(), 200, 4400); /* the one that does not return */
+}
+
 /* The leader accepts only 100 sessions per second. The old leader's node is the last. */
 static void many_nodes_return_slowly_and_then_cost_nothing(void **state)
 {
@@ -450,6 +476,7 @@ int main(void)
         T(lease_does_not_expire_while_the_manager_is_stalled),
         T(node_of_a_failed_leader_has_a_short_grace_period),
         T(failed_leader_of_an_earlier_version_keeps_the_long_grace_period),
+        T(nodes_that_reconnect_slowly_are_kept),
         T(many_nodes_return_slowly_and_then_cost_nothing),
     };
 
