@@ -98,8 +98,6 @@ static bool constraints_fit(const struct filter_run *f, const Swarm__V1__Node *n
 
 static const Swarm__V1__NodeProblem *problem_of(const struct filter_run *f, uint32_t node)
 {
-    if (!f->nodes->rare[node].has_problems)
-        return NULL;
     return node_problem_for(f->view, f->nodes->rare[node].msg, f->spec->task, f->spec->ingress);
 }
 
@@ -136,7 +134,7 @@ enum filter filter_refusal(const struct filter_run *f, uint32_t i)
         return FILTER_CONSTRAINTS;
     if (!platform_fits(f, n))
         return FILTER_PLATFORM;
-    if (problem_of(f, i) != NULL)
+    if (f->nodes->rare[i].has_problems && problem_of(f, i) != NULL)
         return FILTER_PROBLEM;
     if (!nodes_ports_free(f->nodes, i, f->spec))
         return FILTER_HOST_PORT;
