@@ -91,30 +91,31 @@ static bool is_member(const struct view_node *n, const Swarm__V1__Network *net)
     return net->spec->ingress || has_task_on(n, net->meta->key);
 }
 
-/* Return: true if the service has an endpoint on the network. */
-static bool expect_endpoints(struct sw_map *entries, const struct view_service *s, uint64_t network)
+/* A task keeps its endpoint until it ends, even if its service has been removed. */
+static void expect_endpoint(struct sw_map *entries, const struct view_task *t, uint64_t network)
 {
-    bool any = false;
+    Swarm__V1__NetworkEndpoint e = SWARM__V1__NETWORK_ENDPOINT__INIT;
 
+    e.addr = address_on(t->t, network);
+    if (e.addr == 0)
+        return;
+    e.task_id = t->o->id;
+    e.task = t->o->key;
+    e.service = t->t->service;
+    e.node = t->t->node;
+    e.serving = status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING && status_wanted(t->t) &&
+                t->node != NULL && t->node->n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN;
+    entries_put_endpoint(entries, &e);
+}
+
+static bool has_endpoint_on(const struct view_service *s, uint64_t network)
+{
     sw_list_each(l, &s->tasks)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-        Swarm__V1__NetworkEndpoint e = SWARM__V1__NETWORK_ENDPOINT__INIT;
-
-        e.addr = address_on(t->t, network);
-        if (e.addr == 0)
-            continue;
-        e.task_id = t->o->id;
-        e.task = t->o->key;
-        e.service = s->o->key;
-        e.node = t->t->node;
-        e.serving = status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING &&
-                    status_wanted(t->t) && t->node != NULL &&
-                    t->node->n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN;
-        entries_put_endpoint(entries, &e);
-        any = true;
+        if (address_on(sw_list_entry(l, struct view_task, of_service)->t, network) != 0)
+            return true;
     }
-    return any;
+    return false;
 }
 
 static void expect_service(struct sw_map *entries, const struct view_service *s,
@@ -123,7 +124,7 @@ static void expect_service(struct sw_map *entries, const struct view_service *s,
     Swarm__V1__NetworkService out = SWARM__V1__NETWORK_SERVICE__INIT;
     const Swarm__V1__Endpoint *endpoint = s->s->endpoint;
     const Swarm__V1__TaskSpec *spec = s->s->spec->task;
-    bool shown = expect_endpoints(entries, s, net->meta->key);
+    bool shown = has_endpoint_on(s, net->meta->key);
     Swarm__V1__PortConfig *ports[8];
 
     out.key = s->o->key;
@@ -209,6 +210,10 @@ static void check_network(const struct node *n, const Swarm__V1__Network *net, s
     settings.vni = net->vni;
     settings.encrypted = net->spec->encrypted;
     entries_put_settings(&expected, &settings);
+    EACH(o, VIEW_TASK)
+    {
+        expect_endpoint(&expected, view_as_task(o), net->meta->key);
+    }
     EACH(o, VIEW_SERVICE)
     {
         expect_service(&expected, view_as_service(o), net);
