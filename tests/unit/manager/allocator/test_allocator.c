@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/alloc.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -93,12 +94,19 @@ static void networks_get_the_next_free_block_and_vni(void **state)
     assert_int_equal(net(f, c)->vni, 4098);
 }
 
-static void add_site(Swarm__V1__Node *n, uint32_t subnet, uint32_t len)
+static Swarm__V1__SiteSubnet *new_site(uint32_t subnet, uint32_t len)
 {
     Swarm__V1__SiteSubnet *s = pb_new(&swarm__v1__site_subnet__descriptor);
 
     s->subnet = subnet;
     s->subnet_len = len;
+    return s;
+}
+
+static void add_site(Swarm__V1__Node *n, uint32_t subnet, uint32_t len)
+{
+    Swarm__V1__SiteSubnet *s = new_site(subnet, len);
+
     assert_int_equal(pb_add(&n->description->n_site_subnets, &n->description->site_subnets, s), 0);
 }
 
@@ -132,11 +140,17 @@ static void many_routes_of_nodes_cost_little(void **state)
     struct fixture *f = *state;
     struct txn *x = model_begin(&f->m);
     Swarm__V1__Node *n = txn_edit_node(x, view_node(f->m.view, f->node));
+    Swarm__V1__NodeDescription *d = n->description;
+    const uint32_t blocks = 50000;
     clock_t began;
     uint64_t a;
 
-    for (uint32_t i = 1; i < 50000; i++)
-        add_site(n, 0x0a000000 + (i << 8), 24);
+    /* Not add_site(): AddressSanitizer would copy the array for each element that is added. */
+    assert_null(d->site_subnets);
+    d->site_subnets = sw_calloc(blocks, sizeof(*d->site_subnets));
+    assert_non_null(d->site_subnets);
+    for (uint32_t i = 1; i < blocks; i++)
+        d->site_subnets[d->n_site_subnets++] = new_site(0x0a000000 + (i << 8), 24);
     model_commit(&f->m, x);
     began = clock();
     a = model_network(&f->m, "a", NULL);
