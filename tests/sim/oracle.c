@@ -193,7 +193,8 @@ static void check_policy(struct oracle *o, const struct view_task *vt, const str
     if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__NONE &&
         vt->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL)
         oracle_fail(o->w, "11.3: task %lu restarted though the condition is none", ul(vt->o->key));
-    if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE &&
+    /* A task that lost its node may complete while its replacement is being committed. */
+    if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE && !vt->t->moved &&
         status_state(old->t) == TASK_STATE(COMPLETE))
         oracle_fail(o->w, "11.3: task %lu restarted though it completed", ul(old->o->key));
 }
