@@ -76,14 +76,16 @@ void allocator_retry(struct allocator *a, const struct view *v,
     if (a->stale)
         return;
     for (size_t i = 0; i < failed->n_changes; i++) {
-        const struct view_object *o;
+        const Swarm__V1__Change *c = failed->changes[i];
+        const struct view_object *o = NULL;
         enum view_kind kind;
         void *msg;
 
-        if (!view_change_object(failed->changes[i], &kind, &msg) ||
-            failed->changes[i]->action != SWARM__V1__CHANGE__ACTION__UPDATE)
-            continue;
-        o = view_object(v, view_meta(msg)->key);
+        if (c->action == SWARM__V1__CHANGE__ACTION__DELETE) /* skipped, but it may stay after all */
+            o = view_object(v, c->key);
+        else if (c->action == SWARM__V1__CHANGE__ACTION__UPDATE &&
+                 view_change_object(c, &kind, &msg))
+            o = view_object(v, view_meta(msg)->key);
         if (o != NULL)
             redo(a, o);
     }

@@ -291,15 +291,19 @@ void scheduler_retry(struct scheduler *s, const struct view *v,
     for (size_t i = 0; i < failed->n_changes; i++) {
         const Swarm__V1__Change *c = failed->changes[i];
         const struct view_task *vt;
+        uint64_t key = c->key;
 
         s->volume_nodes.sweep |= c->action == SWARM__V1__CHANGE__ACTION__DELETE;
         if (c->object_case == SWARM__V1__CHANGE__OBJECT_VOLUME &&
             volume_nodes_note(&s->volume_nodes, c->volume->task) < 0)
             s->stale = true;
-        if (c->object_case != SWARM__V1__CHANGE__OBJECT_TASK || c->task == NULL)
+        /* A task that was to be deleted has left its queue, but may now stay after all. */
+        if (c->object_case == SWARM__V1__CHANGE__OBJECT_TASK && c->task != NULL)
+            key = c->task->meta->key;
+        else if (c->action != SWARM__V1__CHANGE__ACTION__DELETE)
             continue;
-        drop_tentative(s, c->task->meta->key);
-        vt = view_task(v, c->task->meta->key);
+        drop_tentative(s, key);
+        vt = view_task(v, key);
         if (vt != NULL && is_unplaced(vt->t))
             enqueue(s, vt->t);
     }

@@ -106,6 +106,45 @@ static void reservations_are_filled_but_never_exceeded(void **state)
                      TASK_STATE(RUNNING));
 }
 
+struct race {
+    uint64_t old, replacement;
+};
+
+/* Makes the next transaction that touches the replacement fail, and ends the old task. */
+static bool fail_old_task(void *arg, struct model *m)
+{
+    const struct race *r = arg;
+    struct txn *x = model_begin(m);
+
+    m->interfere = NULL;
+    assert_non_null(txn_edit_task(x, view_task(m->view, r->replacement)));
+    model_commit(m, x);
+    model_report(m, r->old, TASK_STATE(FAILED));
+    return true;
+}
+
+static void pending_task_whose_deletion_was_refused_is_still_placed(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_service("db", 4);
+    struct race r;
+    uint64_t db, node;
+
+    f->m.orchestrator_first = true;
+    build_reserve(s, 4 * CPU, 0);
+    db = create(f, s);
+    r.old = model_in_slot(&f->m, db, 1);
+    node = model_task(&f->m, r.old)->node;
+    model_node_state(&f->m, node, NODE_STATE(DOWN));
+    model_advance(&f->m, MODEL_S(1));
+    r.replacement = model_in_slot(&f->m, db, 1);
+    model_node_state(&f->m, node, NODE_STATE(READY)); /* so the replacement is to be dropped */
+    f->m.interfere = fail_old_task;
+    f->m.arg = &r;
+    model_advance(&f->m, MODEL_S(1));
+    assert_int_equal(model_task(&f->m, r.replacement)->node, node);
+}
+
 static void least_reserved_of_equals_is_chosen(void **state)
 {
     struct fixture *f = *state;
@@ -442,6 +481,7 @@ int main(void)
         T(tasks_of_a_service_spread_before_all_tasks_do),
         T(reservations_are_filled_but_never_exceeded),
         T(least_reserved_of_equals_is_chosen),
+        T(pending_task_whose_deletion_was_refused_is_still_placed),
         T(a_node_takes_no_more_than_a_thousand_tasks),
         T(the_explanation_is_sorted_by_number_of_nodes),
         T(without_any_node_there_is_nothing_to_explain),
