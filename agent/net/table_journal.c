@@ -57,11 +57,18 @@ static uint32_t crc32c(uint32_t crc, const void *data, size_t n)
     return ~crc;
 }
 
+/* The checksum covers the length, in little-endian order, and the data. */
+static uint32_t record_checksum(const void *data, size_t len)
+{
+    const uint8_t length[4] = { len & 0xff, len >> 8 & 0xff, len >> 16 & 0xff, len >> 24 & 0xff };
+
+    return crc32c(crc32c(0, length, sizeof(length)), data, len);
+}
+
 static void record_put(struct sw_buf *out, const void *data, size_t len)
 {
-    uint32_t header[2] = { htole32((uint32_t)len), 0 };
+    uint32_t header[2] = { htole32((uint32_t)len), htole32(record_checksum(data, len)) };
 
-    header[1] = htole32(crc32c(crc32c(0, &header[0], sizeof(header[0])), data, len));
     sw_buf_add(out, header, sizeof(header));
     sw_buf_add(out, data, len);
 }
@@ -78,7 +85,7 @@ static const uint8_t *record_next(const struct sw_buf *journal, size_t *at, size
     data = journal->data + *at + RECORD_HEADER;
     *len = le32toh(header[0]);
     if (*len > journal->len - *at - RECORD_HEADER ||
-        le32toh(header[1]) != crc32c(crc32c(0, &header[0], sizeof(header[0])), data, *len))
+        le32toh(header[1]) != record_checksum(data, *len))
         return NULL;
     *at += RECORD_HEADER + *len;
     return data;
