@@ -356,7 +356,7 @@ def test_nonsense_on_the_control_socket_ends_the_connection_only(pair):
     n = pair.netds[1]
     for junk in (b"\xff\xff\xff\xff", b"\0\0\0\0", b"\4\0\0\0\xff\xff\xff\xff", b"\2\0\0\0\x08\0"):
         n.sock.sendall(junk)
-        assert n.sock.recv(1) == b""
+        assert any(n.sock.recv(65536) == b"" for _ in range(10))  # a report of a silent peer may come first
         n.sock.close()
         n.connect()
     n.request("add_network { key: 5 vni: 0 mtu: 1418 }", expect=-10000)
