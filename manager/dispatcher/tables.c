@@ -233,7 +233,7 @@ static int add_standalone_endpoints(Swarm__V1__NetworkTable *tab, const struct v
     return 0;
 }
 
-Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network, bool ingress)
+Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__NetworkNode *out = pb_new(&swarm__v1__network_node__descriptor);
@@ -242,8 +242,6 @@ Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network,
         return NULL;
     out->key = n->o->key;
     out->data_port = n->n->description->data_port;
-    if (ingress)
-        out->addr = n->n->ingress_addr;
     for (size_t i = 0; i < n->n->n_network_addrs; i++) {
         if (n->n->network_addrs[i]->network == network)
             out->addr = n->n->network_addrs[i]->addr;
@@ -317,7 +315,7 @@ Swarm__V1__NetworkTable *tables_network(const struct view *v, const Swarm__V1__N
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
         if (n->n->description != NULL && tables_node_takes_part(n, net) &&
-            add(&tab->n_nodes, &tab->nodes, tables_node(n, tab->key, tab->ingress)) < 0)
+            add(&tab->n_nodes, &tab->nodes, tables_node(n, tab->key)) < 0)
             return NULL;
         if (add_standalone_endpoints(tab, n) < 0)
             return NULL;

@@ -35,7 +35,7 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
 Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64_t network,
                                           bool ingress);
 /** tables_node() - @n must have a description. */
-Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network, bool ingress);
+Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network);
 /** tables_peer() - tables_node_has_keys() must be true. */
 Swarm__V1__DataPeer *tables_peer(const struct view_node *n);
 /** tables_epochs() - tables_keys() without the peers. */

@@ -74,6 +74,7 @@ def test_the_ingress_network_can_have_another_subnet(lab, web):
     assert ingress(lab, "mesh") == "10.99.0.0/22"
     answers_everywhere(lab)
     assert "mtu 1300" in lab.run("exec", 1, "--", "ip", "link", "show", "swgw")
+    assert "outside of the subnet" not in lab.log(1) + lab.log(2)  # no table had a node's former address
 
 
 def test_published_ports_survive_a_firewall_reload(lab, web):

@@ -47,7 +47,7 @@ void catalog_put_member(struct catalog *c, struct feed *f, const struct catalog_
         return;
     }
     if (network != NULL) {
-        entry = tables_node(n, network->key, network->ingress);
+        entry = tables_node(n, network->key);
         c->broken |= entry == NULL;
     }
     if (tables_node_has_keys(n->n)) {

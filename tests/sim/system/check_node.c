@@ -167,7 +167,6 @@ static void expect_node(struct sw_map *entries, const Swarm__V1__Node *n,
     out.key = n->meta->key;
     out.data_addr = n->description->data_addr;
     out.data_port = n->description->data_port;
-    out.addr = net->spec->ingress ? n->ingress_addr : 0;
     for (size_t i = 0; i < n->n_network_addrs; i++) {
         if (n->network_addrs[i]->network == net->meta->key)
             out.addr = n->network_addrs[i]->addr;
