@@ -134,14 +134,19 @@ static void scaling_by_one_does_not_evaluate_the_other_slots(void **state)
     assert_int_equal(running(big), REPLICAS + 1);
 }
 
+static void begin_scaling_down(uint64_t service)
+{
+    for (unsigned i = 0; i < 100 && running(service) == REPLICAS; i++)
+        (void)model_round(&m);
+}
+
 static void large_scale_down_stays_balanced_across_a_leader_change(void **state)
 {
     uint64_t big = create(build_service("big", REPLICAS));
 
     (void)state;
     model_scale(&m, big, 2 * NODES);
-    for (unsigned i = 0; i < 12; i++)
-        (void)model_round(&m);
+    begin_scaling_down(big);
     assert_in_range(running(big), 2 * NODES + 1, REPLICAS - 1);
     model_new_leader(&m);
     run();
@@ -156,8 +161,7 @@ static void scale_down_that_is_taken_back_restores_all_replicas(void **state)
 
     (void)state;
     model_scale(&m, big, 0);
-    for (unsigned i = 0; i < 12; i++)
-        (void)model_round(&m);
+    begin_scaling_down(big);
     model_scale(&m, big, REPLICAS);
     run();
     assert_int_equal(running(big), REPLICAS);
