@@ -35,6 +35,22 @@ const char *session_manager_address(const struct session *s, const Swarm__V1__Ma
     return m->addr;
 }
 
+/* Only the leader's own list, which comes with the node's key, is certainly current. Another one may
+ * lack this node's manager. If that becomes the only manager, nobody else would name it. */
+static bool lacks_own_manager(const struct session *s, const Swarm__V1__SessionInfo *info,
+                              const char *const *list, size_t n)
+{
+    const struct sw_identity *id = s->o.identity(s->o.arg);
+
+    if (info->node_key != 0 || s->o.self == NULL || id == NULL || id->cert.role != SW_ROLE_MANAGER)
+        return false;
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(list[i], s->o.self(s->o.arg)) == 0)
+            return false;
+    }
+    return true;
+}
+
 void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *info)
 {
     const char *list[64];
@@ -50,6 +66,8 @@ void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *inf
             leader = (int)n;
         list[n++] = address;
     }
+    if (n > 0 && n < SW_ARRAY_LEN(list) && lacks_own_manager(s, info, list, n))
+        list[n++] = s->o.self(s->o.arg);
     if (n > 0 && session_keep_managers(s, list, n) == 0)
         s->leader = leader;
 }

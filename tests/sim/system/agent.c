@@ -220,6 +220,14 @@ static int listen_for_leader(const struct node *n, struct sw_err *err)
     return sw_rpc_server_new(&server, &listen, err);
 }
 
+static const char *own_address(void *arg)
+{
+    struct node *n = arg;
+
+    (void)snprintf(n->manager_address, sizeof(n->manager_address), "%s:2377", n->host.address);
+    return n->manager_address;
+}
+
 static void open_session(void *arg)
 {
     struct node *n = arg;
@@ -231,6 +239,7 @@ static void open_session(void *arg)
                                                          on_synced },
                                              .on_state = on_state,
                                              .on_refused = on_refused,
+                                             .self = own_address,
                                              .arg = n };
     struct sw_err err;
 

@@ -54,6 +54,7 @@ struct node {
 
     /* Kept on its disk. */
     struct sw_identity *identity; /* NULL until it has joined */
+    char manager_address[24];
     struct sw_strs managers;
     struct ctr_table *containers;
     unsigned promotions;     /* each has a new state directory */
