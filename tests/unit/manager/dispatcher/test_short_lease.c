@@ -417,7 +417,12 @@ static void nodes_that_reconnect_slowly_are_kept(void **state)
         test_clock_pass(1000);
     }
     assert_int_equal(proposals.attempts, 0);
-    assert_in_range(ms_until_down(), 200, 4400); /* the one that does not return */
+    for (unsigned second = 0; second < 5; second++) {
+        for (size_t i = 0; i < n; i++)
+            heartbeat(session_get(f.d, nodes[i]));
+        test_clock_pass(1000);
+    }
+    assert_int_equal(proposals.attempts, 1); /* the one that does not return */
 }
 
 /* The leader accepts only 100 sessions per second. The old leader's node is the last. */
