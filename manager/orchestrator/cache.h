@@ -60,6 +60,7 @@ struct slot {
     uint32_t failures; /* tasks of the running update that ended early */
     enum slot_class class;
     bool touched;        /* by the running update */
+    uint32_t evaluated;  /* in this step; see orchestrator.step */
     struct sw_list busy; /* svc.busy: the update waits for it */
     int64_t busy_until_ns;
     int64_t done_ns; /* when the update's task got to RUNNING or ended; 0: not yet */
@@ -114,6 +115,7 @@ struct node_mark { /* a node to be looked at */
 struct orchestrator {
     bool stale; /* rebuild from the view */
     struct view_loader loader;
+    uint32_t step; /* the number of the current step; never 0 during one */
     struct sw_map svcs;
     struct sw_list dirty_svcs, globals;
     struct sw_list queue; /* services with dirty slots or a sweep */

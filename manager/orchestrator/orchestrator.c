@@ -150,9 +150,14 @@ static void look_at_slot(struct orch_step *x, struct svc *s)
         struct slot *slot = sw_list_entry(s->dirty_slots.next, struct slot, dirty);
 
         step_spend(x, SW_MAX(slot->n_tasks, 1));
+        slot->evaluated = x->o->step;
         slot_evaluate(x, slot);
     } else if (s->sweep_next != &s->slots) {
-        cache_dirty_slot(x->o, sw_list_entry(s->sweep_next, struct slot, order));
+        struct slot *slot = sw_list_entry(s->sweep_next, struct slot, order);
+
+        /* A second evaluation would not see the task that the first one created. */
+        if (slot->evaluated != x->o->step)
+            cache_dirty_slot(x->o, slot);
         s->sweep_next = s->sweep_next->next;
     } else if (s->nodes_missing && s->msg != NULL) {
         global_add_slot(x, s);
@@ -229,6 +234,7 @@ int64_t orchestrator_step(struct orchestrator *o, const struct view *v, int64_t 
 
     if (!load(o, v))
         return now_ns;
+    o->step = o->step % UINT32_MAX + 1;
     (void)cache_run_timers(o, now_ns);
     run_phase(&x, look_at_nodes);
     run_phase(&x, look_at_slots);

@@ -233,11 +233,27 @@ static void tasks_that_wait_for_their_services_port_all_start_when_it_is_free(vo
     assert_int_equal(running(waiter), 100);
 }
 
+static void slot_that_is_dirty_when_its_service_changes_gets_one_replacement(void **state)
+{
+    uint64_t web = create(build_service("web", 1));
+    Swarm__V1__Service *s = model_edit(&m, web);
+
+    (void)state;
+    model_report(&m, model_in_slot(&m, web, 1), TASK_STATE(FAILED));
+    (void)build_update(s, 2, 0, 0);
+    model_update(&m, s);
+    (void)model_round(&m);
+    assert_int_equal(view_service(m.view, web)->n_tasks, 2);
+    model_advance(&m, MODEL_S(6));
+    run();
+}
+
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T(slot_that_is_dirty_when_its_service_changes_gets_one_replacement),
         T(every_pending_task_gives_the_current_reason),
         T(pending_tasks_are_not_all_retried_after_an_unrelated_change),
         T(scaling_by_one_does_not_evaluate_the_other_slots),
