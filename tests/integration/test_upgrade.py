@@ -232,6 +232,7 @@ def lab(build, commit):
         lab.up(4, join=False)
         for node in (1, 2, 3):
             lab.run("kill", node, "all")
+            shutil.rmtree(f"{programs}-{node}", ignore_errors=True)  # from an earlier lab of the same commit
             lab.env["SWARM_BIN"] = shutil.copytree(programs, f"{programs}-{node}")
             lab.run("start", node)
         lab.docker("swarm", "init", "--advertise-addr", lab.ip(1), "--dispatcher-heartbeat", "20s")
