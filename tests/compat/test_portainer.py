@@ -49,7 +49,7 @@ def test_each_agent_finds_itself(lab):
     assert set(found) == {1, 2}
     addresses = sorted(address for address, _ in found.values())
     for _, pid in found.values():
-        assert ask(pid, "tasks.agent") == (0, addresses)
+        wait_for("both tasks to be in DNS", lambda: ask(pid, "tasks.agent") == (0, addresses), 10)
     assert lab.api("GET", f"/nodes/{lab.api('GET', '/info')['Swarm']['NodeID']}")["ManagerStatus"]["Leader"] is True
 
 
