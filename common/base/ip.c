@@ -126,3 +126,40 @@ bool sw_prefix_overlap(struct sw_prefix a, struct sw_prefix b)
 {
     return same_leading_bits(&a.ip, &b.ip, SW_MIN(a.bits, b.bits));
 }
+
+/* The host bits among the last 32 bits of an IPv6 subnet. */
+static uint32_t embedded_mask(struct sw_prefix p)
+{
+    return p.bits <= 96 ? UINT32_MAX : (uint32_t)((1ull << (128 - p.bits)) - 1);
+}
+
+struct sw_ip sw_ip6_embed(struct sw_prefix p, uint32_t number)
+{
+    struct sw_ip low = sw_ip4(number & embedded_mask(p));
+
+    if (p.ip.len != 16 || number == 0)
+        return (struct sw_ip){ 0 };
+    for (size_t i = 0; i < 4; i++)
+        p.ip.b[12 + i] |= low.b[i];
+    return p.ip;
+}
+
+uint32_t sw_ip6_extract(struct sw_prefix p, uint32_t high, struct sw_ip ip)
+{
+    struct sw_ip low = { 4, { ip.b[12], ip.b[13], ip.b[14], ip.b[15] } };
+    uint32_t number = (high & ~embedded_mask(p)) | (sw_ip4_number(low) & embedded_mask(p));
+
+    return ip.len == 16 && sw_ip_equal(sw_ip6_embed(p, number), ip) ? number : 0;
+}
+
+struct sw_prefix sw_prefix_unique_local(const char *seed)
+{
+    struct sw_prefix p = { { 16, { 0xfd } }, 64 };
+    uint64_t hash = 0xcbf29ce484222325u; /* FNV-1a */
+
+    for (; *seed != '\0'; seed++)
+        hash = (hash ^ (uint8_t)*seed) * 0x100000001b3u;
+    for (size_t i = 1; i < 8; i++, hash >>= 8)
+        p.ip.b[i] = (uint8_t)hash;
+    return p;
+}

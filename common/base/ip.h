@@ -47,4 +47,15 @@ bool sw_prefix_is_subnet(struct sw_prefix p); /* true if no host bits are set */
 bool sw_prefix_has(struct sw_prefix p, struct sw_ip ip);
 bool sw_prefix_overlap(struct sw_prefix a, struct sw_prefix b);
 
+/** sw_ip6_embed() - the address in the IPv6 subnet @p that ends with the IPv4 address @number. A
+ * prefix longer than /96 has room only for the low bits of @number. Return: an empty address if @p
+ * is empty or @number is 0. */
+struct sw_ip sw_ip6_embed(struct sw_prefix p, uint32_t number);
+/** sw_ip6_extract() - the inverse of sw_ip6_embed(). Bits for which @p has no room are taken from
+ * the IPv4 address @high. Return: 0 if @ip is not a result of sw_ip6_embed(). */
+uint32_t sw_ip6_extract(struct sw_prefix p, uint32_t high, struct sw_ip ip);
+/** sw_prefix_unique_local() - a /64 in fd00::/8 (RFC 4193) that depends only on the string @seed.
+ * Nodes of different versions must agree on the result, so it must never change. */
+struct sw_prefix sw_prefix_unique_local(const char *seed);
+
 #endif

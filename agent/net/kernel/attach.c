@@ -47,7 +47,7 @@ int attach_port(const struct kern *k, struct kern_port *p, const struct net_atta
         return sw_err_set(err, SW_E_UNAVAILABLE, "network %llu could not be set up",
                           (unsigned long long)net->key);
     *p = (struct kern_port){ .net = net, .addr = a->addr };
-    if (net->t->local != NULL && net->t->local->subnet6.ip.len != 0)
+    if (net->t->local != NULL && net->t->subnet6.ip.len != 0)
         p->addr6 = a->addr6;
     memcpy(p->mac, a->mac, sizeof(p->mac));
     net->users++;

@@ -70,7 +70,7 @@ static void first_free_name(const struct kern_cont *c, char out[NET_IFNAME_MAX])
 void choose_ip6(struct kern_cont *c)
 {
     for (size_t i = 0; i < c->n_ports; i++)
-        if (c->ports[i].addr6.len == 0)
+        if (c->ports[i].addr6.len == 0 && c->ports[i].net->t->local != NULL)
             c->ports[i].addr6 = table_local_ip6(c->ports[i].net->t, c->ports[i].addr);
 }
 
@@ -165,7 +165,7 @@ void choose_fill_result(struct kern *k, struct kern_cont *c)
         r->ifaces[i].mtu = p->net->mtu;
         r->ifaces[i].ip6.ip = p->addr6;
         if (p->addr6.len != 0) {
-            r->ifaces[i].ip6.bits = p->net->t->local->subnet6.bits;
+            r->ifaces[i].ip6.bits = p->net->t->subnet6.bits;
             if (!p->net->t->internal)
                 r->ifaces[i].gateway6 = p->net->t->local->gateway6;
         }

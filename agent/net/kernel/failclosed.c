@@ -57,7 +57,7 @@ void failclosed_link(struct kern *k, int index, enum failclosed_program in)
 
 enum failclosed_program failclosed_gateway_program(const struct table *t)
 {
-    return t->local != NULL && t->local->subnet6.ip.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM;
+    return t->local != NULL && t->subnet6.ip.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM;
 }
 
 static void failclosed_link_by_name(struct kern *k, const char *name, enum failclosed_program in)

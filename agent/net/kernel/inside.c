@@ -130,7 +130,7 @@ static int inside_ip6(struct nlk *nl, const struct kern_port *p, struct sw_err *
     (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/disable_ipv6", p->inner_name);
     r = ns_sysctl(path, "0", err);
     if (r == 0)
-        link_addr6_add(nl, p->inner, &p->addr6, p->net->t->local->subnet6.bits);
+        link_addr6_add(nl, p->inner, &p->addr6, p->net->t->subnet6.bits);
     return r;
 }
 

@@ -224,7 +224,7 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
 static bool kern_needs_ip6(const struct inside_delta *d, size_t n)
 {
     for (size_t i = 0; i < n; i++)
-        if (d[i].new->local != NULL && d[i].new->local->subnet6.ip.len != 0)
+        if (d[i].new->local != NULL && d[i].new->subnet6.ip.len != 0)
             return true;
     return n == 0;
 }

@@ -75,7 +75,7 @@ static int leg_create(struct kern *k, const struct kern_net *n, const struct tab
 static int leg_up(struct kern *k, const struct kern_net *n, const struct table *t,
                   struct sw_err *err)
 {
-    bool ip6 = t->local->subnet6.ip.len != 0;
+    bool ip6 = t->subnet6.ip.len != 0;
     struct link_info l;
     int r = link_get(&k->node, t->local->link, &l, err);
 
@@ -93,7 +93,7 @@ static int leg_up(struct kern *k, const struct kern_net *n, const struct table *
         r = leg_sysctls(t->local->link, ip6, err);
     if (r < 0 || !ip6)
         return r;
-    link_addr6_add(&k->node, l.index, &t->local->gateway6, t->local->subnet6.bits);
+    link_addr6_add(&k->node, l.index, &t->local->gateway6, t->subnet6.bits);
     r = nlk_commit(&k->node, err);
     if (r == 0)
         r = forwarding_prepare(k, FORWARDING_IP6, err);
@@ -170,7 +170,7 @@ void local_text(struct sw_buf *b, const struct table *t, bool add)
 static bool has_ip6(const struct kern_net *n)
 {
     return !n->gone && n->t != NULL && n->t->local != NULL && !n->t->local->macvlan &&
-           n->t->local->subnet6.ip.len != 0;
+           n->t->subnet6.ip.len != 0;
 }
 
 static void text6(struct sw_buf *b, const struct table *t, bool drop_link_local)
@@ -192,7 +192,7 @@ static void text6(struct sw_buf *b, const struct table *t, bool drop_link_local)
     else if (!t->local->no_masquerade)
         sw_buf_printf(b,
                       "add rule ip6 swarm_local post ip6 saddr %s oifname != \"%s\" masquerade\n",
-                      sw_prefix_text(t->local->subnet6).s, link);
+                      sw_prefix_text(t->subnet6).s, link);
 }
 
 static void text6_base(struct sw_buf *b)
@@ -259,7 +259,7 @@ void local_admit(struct kern *k, const struct table *t, bool add)
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct sw_err err;
 
-    k->ip6_dirty = k->ip6_dirty || t->local->subnet6.ip.len != 0;
+    k->ip6_dirty = k->ip6_dirty || t->subnet6.ip.len != 0;
     if (k->node_dirty || k->node_hold)
         return; /* all rules are about to be rebuilt */
     local_text(&b, t, add);

@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/network_subnets.h"
+
 #define TABLE_VNI_MAX 0xffffffu
 
 uint32_t table_mask(uint8_t prefix_len)
@@ -29,9 +31,19 @@ struct table_subnet table_subnet_of(const struct table *t, uint32_t addr)
     return (struct table_subnet){ t->subnet, t->subnet_len, 0 };
 }
 
+struct sw_ip table_ip6(const struct table *t, uint32_t addr)
+{
+    return t->local != NULL ? table_local_ip6(t, addr) : sw_ip6_embed(t->subnet6, addr);
+}
+
+uint32_t table_ip4(const struct table *t, struct sw_ip ip)
+{
+    return sw_ip6_extract(t->subnet6, t->subnet, ip);
+}
+
 static int table_check_more(const Swarm__V1__NetworkTable *t, struct sw_err *err)
 {
-    if (t->n_more_subnets > (t->ingress ? TABLE_MORE_MAX : 0))
+    if (t->n_more_subnets > (t->local == NULL ? TABLE_MORE_MAX : 0))
         return sw_err_set(err, SW_E_INVALID, "network %s: too many subnets", t->name);
     for (size_t i = 0; i < t->n_more_subnets; i++) {
         const Swarm__V1__Subnet *s = t->more_subnets[i];
@@ -65,6 +77,8 @@ static int table_check(const Swarm__V1__NetworkTable *t, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID, "network %s: subnet has host bits", t->name);
     if (table_check_more(t, err) < 0)
         return err->code;
+    if (t->subnet6[0] != '\0' && table_subnet6(t).ip.len == 0)
+        return sw_err_set(err, SW_E_INVALID, "network %s: invalid IPv6 subnet", t->name);
     if (t->local == NULL && (t->vni == 0 || t->vni > TABLE_VNI_MAX))
         return sw_err_set(err, SW_E_INVALID, "network %s: VNI %u", t->name, t->vni);
     if (t->mtu != 0 && (t->mtu < 576 || t->mtu > 65000))
@@ -107,13 +121,14 @@ int table_new(struct table **out, const Swarm__V1__NetworkTable *src, struct sw_
     t->subnet = src->subnet;
     t->subnet_len = (uint8_t)src->subnet_len;
     table_fill_more(t, src);
+    t->subnet6 = table_subnet6(src);
     t->gateway = src->gateway;
     t->vni = src->vni;
     t->encrypted = src->encrypted;
     t->internal = src->internal;
     t->ingress = src->ingress;
     t->mtu = src->mtu;
-    if (src->local != NULL && table_local_new(&t->local, src, err) < 0)
+    if (src->local != NULL && table_local_fill(t, src, err) < 0)
         return err->code;
     *out = sw_steal(t);
     return 0;

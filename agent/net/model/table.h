@@ -41,15 +41,14 @@ struct table_service {
 struct table_local {
     char name[256]; /* possibly truncated; used for ordering and in messages */
     char link[IFNAMSIZ];
-    char alt_name[IFNAMSIZ];  /* alternative name of @link; "": none */
-    bool macvlan;             /* macvlan or ipvlan: there is no bridge, and @link is the parent */
-    bool ipvlan;              /* ipvlan: containers share the parent's MAC */
-    uint32_t macvlan_mode;    /* MACVLAN_MODE_*, IPVLAN_MODE_* */
-    bool isolated;            /* enable_icc=false: containers cannot reach each other */
-    bool no_masquerade;       /* outbound traffic keeps the containers' addresses */
-    uint32_t host_addr;       /* default host address of published ports; 0: all */
-    uint32_t first, last;     /* the range of container addresses */
-    struct sw_prefix subnet6; /* ip.len 0: none */
+    char alt_name[IFNAMSIZ]; /* alternative name of @link; "": none */
+    bool macvlan;            /* macvlan or ipvlan: there is no bridge, and @link is the parent */
+    bool ipvlan;             /* ipvlan: containers share the parent's MAC */
+    uint32_t macvlan_mode;   /* MACVLAN_MODE_*, IPVLAN_MODE_* */
+    bool isolated;           /* enable_icc=false: containers cannot reach each other */
+    bool no_masquerade;      /* outbound traffic keeps the containers' addresses */
+    uint32_t host_addr;      /* default host address of published ports; 0: all */
+    uint32_t first, last;    /* the range of container addresses */
     struct sw_ip gateway6;
     uint32_t *reserved; /* auxiliary addresses, which are never allocated */
     size_t n_reserved;
@@ -68,8 +67,9 @@ struct table {
     uint64_t version;
     uint32_t subnet;
     uint8_t subnet_len;
-    struct table_subnet more[TABLE_MORE_MAX]; /* added to the ingress network; only ever appended */
+    struct table_subnet more[TABLE_MORE_MAX]; /* further subnets; only ever appended */
     size_t n_more;
+    struct sw_prefix subnet6; /* ip.len 0: none */
     uint32_t gateway;
     uint32_t vni;
     bool encrypted;
@@ -105,15 +105,14 @@ void table_drop_lists(struct table *t);
 void table_free(struct table *t);
 SW_DEFINE_CLEANUP(table_free, struct table *);
 
-/** table_local_new() - extract the settings of a local network. Release @out with
- * table_local_free(). Return: 0 or -ENOMEM. */
-int table_local_new(struct table_local **out, const Swarm__V1__NetworkTable *t, struct sw_err *err);
+/** table_local_fill() - set @out->local and @out->subnet6 from the settings of a local network.
+ * table_free() releases them. Return: 0 or -ENOMEM. */
+int table_local_fill(struct table *out, const Swarm__V1__NetworkTable *t, struct sw_err *err);
 void table_local_free(struct table_local *l);
 /** table_local_is_assignable() - whether @addr is a host address of the subnet and is neither the
  * gateway nor reserved. Does not check whether a container uses it. */
 bool table_local_is_assignable(const struct table *t, uint32_t addr);
-/** table_local_ip6() - the IPv6 address derived from @addr; its len is 0 on an IPv4-only
- * network. */
+/** table_local_ip6() - table_ip6() for a local network. */
 struct sw_ip table_local_ip6(const struct table *t, uint32_t addr);
 /** table_local_pick() - the lowest assignable address that is not among the @n in @used, which is
  * sorted in place. Return: 0 if there is none. */
@@ -121,6 +120,12 @@ uint32_t table_local_pick(const struct table *t, uint32_t *used, size_t n);
 
 /** table_subnet_of() - the subnet of @t that contains @addr; its first one if none does. */
 struct table_subnet table_subnet_of(const struct table *t, uint32_t addr);
+
+/** table_ip6() - the IPv6 address of the container, VIP or node with the IPv4 address @addr. Its
+ * len is 0 if the network has no IPv6 subnet or @addr is 0. */
+struct sw_ip table_ip6(const struct table *t, uint32_t addr);
+/** table_ip4() - the inverse of table_ip6() on an overlay. Return: 0 for any other address. */
+uint32_t table_ip4(const struct table *t, struct sw_ip ip);
 
 /** table_service_find() - Return: the service with @key; NULL if it is not listed or @t is NULL. */
 const struct table_service *table_service_find(const struct table *t, uint64_t key);

@@ -46,24 +46,23 @@ struct sw_ip table_local_ip6(const struct table *t, uint32_t addr)
 {
     struct sw_ip ip = { 0 };
 
-    if (t->local == NULL || t->local->subnet6.ip.len == 0)
+    if (t->subnet6.ip.len == 0 || addr == 0)
         return ip;
-    ip = ip6_at(t->local->subnet6, addr - t->subnet);
+    ip = ip6_at(t->subnet6, addr - t->subnet);
     /* the IPv4 and IPv6 gateways may have different offsets */
     if (sw_ip_equal(ip, t->local->gateway6))
-        ip = ip6_at(t->local->subnet6, (uint32_t)1 << 31 | (addr - t->subnet));
+        ip = ip6_at(t->subnet6, (uint32_t)1 << 31 | (addr - t->subnet));
     return ip;
 }
 
-static void fill_ip6(struct table_local *l, const struct sw_prefix *p,
-                     const Swarm__V1__LocalSubnet *s)
+static void fill_gateway6(struct table_local *l, const struct sw_prefix *p,
+                          const Swarm__V1__LocalSubnet *s)
 {
-    l->subnet6 = *p;
     if (!sw_ip_parse(s->gateway, &l->gateway6))
         l->gateway6 = ip6_at(*p, 1);
 }
 
-int table_local_new(struct table_local **out, const Swarm__V1__NetworkTable *t, struct sw_err *err)
+int table_local_fill(struct table *out, const Swarm__V1__NetworkTable *t, struct sw_err *err)
 {
     const char *host = net_local_option(t->local, NET_LOCAL_HOST_ADDR);
     struct table_local *l = sw_calloc(1, sizeof(*l));
@@ -86,8 +85,10 @@ int table_local_new(struct table_local **out, const Swarm__V1__NetworkTable *t, 
         if (!sw_prefix_parse(s->subnet, &p))
             continue;
         if (p.ip.len == 16) {
-            if (t->local->ipv6)
-                fill_ip6(l, &p, s);
+            if (t->local->ipv6) {
+                out->subnet6 = p;
+                fill_gateway6(l, &p, s);
+            }
             continue;
         }
         r = fill_reserved(l, s);
@@ -100,7 +101,7 @@ int table_local_new(struct table_local **out, const Swarm__V1__NetworkTable *t, 
         table_local_free(l);
         return sw_err_set(err, r, "network %s", t->name);
     }
-    *out = l;
+    out->local = l;
     return 0;
 }
 
