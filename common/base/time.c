@@ -43,6 +43,7 @@ void sw_rfc3339(int64_t ns, char out[SW_RFC3339_MAX])
     time_t sec = (time_t)(ns / SW_NS_PER_S);
     char text[12];
     struct tm tm;
+    size_t len;
 
     if (ns == 0) {
         memcpy(out, "0001-01-01T00:00:00Z", sizeof("0001-01-01T00:00:00Z"));
@@ -54,9 +55,8 @@ void sw_rfc3339(int64_t ns, char out[SW_RFC3339_MAX])
     }
     (void)gmtime_r(&sec, &tm);
     fraction(frac, text);
-    (void)snprintf(out, SW_RFC3339_MAX, "%04d-%02d-%02dT%02d:%02d:%02d%sZ",
-                   (tm.tm_year + 1900) % 10000, tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min,
-                   tm.tm_sec, text);
+    len = strftime(out, SW_RFC3339_MAX, "%Y-%m-%dT%H:%M:%S", &tm);
+    (void)snprintf(out + len, SW_RFC3339_MAX - len, "%sZ", text);
 }
 
 void sw_rfc3339_fixed(int64_t ns, char out[SW_RFC3339_MAX])
