@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/net/hosts.h"
+#include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
@@ -46,6 +47,11 @@ int attach_port(const struct kern *k, struct kern_port *p, const struct net_atta
     if (net->bridge == 0 && !net_is_macvlan(net))
         return sw_err_set(err, SW_E_UNAVAILABLE, "network %llu could not be set up",
                           (unsigned long long)net->key);
+    if (net->t->subnet6.ip.len != 0 && !net->t->ingress && !k->ip6_in_kernel)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "the network with subnet %s needs IPv6, which is disabled in this "
+                          "node's kernel",
+                          sw_prefix_text(net->t->subnet6).s);
     *p = (struct kern_port){ .net = net, .addr = a->addr };
     if (net->t->local != NULL && net->t->subnet6.ip.len != 0)
         p->addr6 = a->addr6;
@@ -177,7 +183,8 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
             return r;
         c->has_filters = !adopt || !k->node_hold;
         if (c->has_filters)
-            failclosed_link(k, index, FAILCLOSED_FROM);
+            failclosed_link(k, index,
+                            c->egress_addr6.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM);
         r = egress_link(k, c, name, index, err);
     }
     return r;
@@ -216,7 +223,7 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
         r = egress_addr_take(k, c->bridge, &c->egress_addr, err);
     if (r < 0)
         return r;
-    choose_ip6(c);
+    ip6_choose(k, c);
     choose_names(c);
     choose_fill_result(k, c);
     r = cont_veths(k, c, adopt, err);

@@ -67,13 +67,6 @@ static void first_free_name(const struct kern_cont *c, char out[NET_IFNAME_MAX])
     memcpy(out, name, sizeof(name));
 }
 
-void choose_ip6(struct kern_cont *c)
-{
-    for (size_t i = 0; i < c->n_ports; i++)
-        if (c->ports[i].addr6.len == 0 && c->ports[i].net->t->local != NULL)
-            c->ports[i].addr6 = table_local_ip6(c->ports[i].net->t, c->ports[i].addr);
-}
-
 void choose_names(struct kern_cont *c)
 {
     if (c->bridge && c->egress_addr != 0 && c->egress_name[0] == '\0')
@@ -166,7 +159,7 @@ void choose_fill_result(struct kern *k, struct kern_cont *c)
         r->ifaces[i].ip6.ip = p->addr6;
         if (p->addr6.len != 0) {
             r->ifaces[i].ip6.bits = p->net->t->subnet6.bits;
-            if (!p->net->t->internal)
+            if (p->net->t->local != NULL && !p->net->t->internal)
                 r->ifaces[i].gateway6 = p->net->t->local->gateway6;
         }
         if (p->net->t->local != NULL && !p->net->t->internal)

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/ns.h"
@@ -106,7 +107,6 @@ static int egress_link_sysctls(const char *name, struct sw_err *err)
         "rp_filter",      /* no foreign source from the container */
         "forwarding",
     };
-    struct sw_err ignored;
     char path[128];
     int r = 0;
 
@@ -114,8 +114,6 @@ static int egress_link_sysctls(const char *name, struct sw_err *err)
         snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", name, on[i]);
         r = ns_sysctl(path, "1", err);
     }
-    snprintf(path, sizeof(path), "net/ipv6/conf/%s/disable_ipv6", name);
-    (void)ns_sysctl(path, "1", &ignored); /* no IPv6 in this kernel is as good */
     return r;
 }
 
@@ -177,6 +175,8 @@ int egress_link(struct kern *k, const struct kern_cont *c, const char *name, int
         return r;
     ns_leave(k->home);
     r = egress_link_sysctls(name, err);
+    if (r == 0)
+        r = ip6_egress_link(k, c, name, index, err);
     if (ns_enter(c->ns, err) < 0)
         return err->code;
     return r;

@@ -80,7 +80,8 @@ static void failclosed_adopted(struct kern *k)
         if (c->has_filters || c->egress_addr == 0)
             continue;
         name_of_port(name, c->id, 0);
-        failclosed_link_by_name(k, name, FAILCLOSED_FROM);
+        failclosed_link_by_name(k, name,
+                                c->egress_addr6.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM);
         c->has_filters = true;
     }
     for (size_t it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;) {

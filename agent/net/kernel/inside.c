@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/nft.h"
@@ -119,19 +120,18 @@ static int inside_all_return_routes(struct nlk *nl, const struct kern_port *p, s
     return 0;
 }
 
-/* Enable IPv6 on the interface if it has an IPv6 address. It is disabled everywhere else. */
-static int inside_ip6(struct nlk *nl, const struct kern_port *p, struct sw_err *err)
+/* All subnets of an overlay are on one link. The ingress network needs no such routes. */
+static void inside_subnet_routes(struct nlk *nl, const struct kern_port *p)
 {
-    char path[80];
-    int r;
+    const struct table *t = p->net->t;
 
-    if (p->addr6.len == 0)
-        return 0;
-    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/disable_ipv6", p->inner_name);
-    r = ns_sysctl(path, "0", err);
-    if (r == 0)
-        link_addr6_add(nl, p->inner, &p->addr6, p->net->t->subnet6.bits);
-    return r;
+    for (size_t i = 0; !t->ingress && i <= t->n_more; i++) {
+        struct table_subnet s = i < t->n_more ? t->more[i] : table_subnet_of(t, t->subnet);
+        struct link_route route = { .dst = s.base, .dst_len = s.len, .oif = p->inner };
+
+        if (s.base != table_subnet_of(t, p->addr).base)
+            link_route_add(nl, &route);
+    }
 }
 
 static int inside_port(struct nlk *nl, struct kern_port *p, struct sw_err *err)
@@ -145,9 +145,10 @@ static int inside_port(struct nlk *nl, struct kern_port *p, struct sw_err *err)
     link_addr_add(nl, p->inner, p->addr, table_subnet_of(p->net->t, p->addr).len);
     if (!(l.flags & IFF_UP))
         link_up(nl, p->inner);
-    if (p->net->t->ingress && inside_all_return_routes(nl, p, err) < 0)
+    inside_subnet_routes(nl, p);
+    if (ip6_inside_port(nl, p, &l, err) < 0)
         return err->code;
-    return inside_ip6(nl, p, err);
+    return p->net->t->ingress ? inside_all_return_routes(nl, p, err) : 0;
 }
 
 static int inside_egress(struct kern *k, struct nlk *nl, struct kern_cont *c, struct sw_err *err)
@@ -172,7 +173,7 @@ static int inside_egress(struct kern *k, struct nlk *nl, struct kern_cont *c, st
         route.dst_len = range.bits;
         link_route_add(nl, &route);
     }
-    return 0;
+    return ip6_inside_egress(nl, c, &l, err);
 }
 
 int inside_links(struct kern *k, struct kern_cont *c, struct sw_err *err)

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/nft.h"
@@ -65,6 +66,7 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
         kern_free(k);
         return sw_err_wrap(err, "node network");
     }
+    ip6_init(k);
     *out = k;
     return 0;
 }
@@ -207,6 +209,7 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
                              (unsigned long long)n->key);
 
     n->dirty = n->dirty || r < 0;
+    n->has_ip6 = ip6_is_usable(k, t, n->mtu);
 
     kern_note(k, r, &one, first, err);
     if (r < 0 || !t->ingress)
@@ -621,7 +624,7 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
         sw_buf_puts(&b, "add table ip swarm\ndelete table ip swarm\n");
         if (ip6_table)
             sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
-        k->has_ip6_table = false;
+        k->has_ip6_table = k->ip6_routed = false;
         ruleset_check_note(k, KERN_RULES_IP6, false);
         rules_guard(&b, 0, NULL, 0);
         guard_forget(k);

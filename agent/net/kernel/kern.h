@@ -52,8 +52,15 @@ struct kern_net {
     bool gone;    /* no table any more: goes with its last user */
     bool dirty;   /* kernel entries unknown: compare with a dump */
     bool has_leg;
+    bool has_ip6;     /* see kern_net_has_ip6() */
     bool has_filters; /* failclosed.c has attached the tc filters to its interfaces */
 };
+
+/** kern_net_has_ip6() - whether this node gives the containers on @n IPv6 addresses. */
+static inline bool kern_net_has_ip6(const struct kern_net *n)
+{
+    return n->has_ip6;
+}
 
 struct kern_port { /* a container's interface on a network; not its egress link */
     struct kern_net *net;
@@ -70,7 +77,8 @@ struct kern_cont {
     int ns; /* owned */
     struct kern_port *ports;
     size_t n_ports;
-    uint32_t egress_addr; /* 0: none */
+    uint32_t egress_addr;      /* 0: none */
+    struct sw_ip egress_addr6; /* len 0: none */
     char egress_name[NET_IFNAME_MAX];
     uint8_t mac[6];  /* of the egress link; all zero: derived from the address */
     bool bridge;     /* net_attach.bridge */
@@ -145,6 +153,9 @@ struct kern {
     bool closed; /* egress_open() disabled forwarding because the rules are missing */
     bool drop_link_local;
     char *foreign;      /* other software's chains that drop forwarded traffic, as last logged */
+    bool ip6_in_kernel; /* false if it was booted with ipv6.disable=1 or built without IPv6 */
+    bool ip6_on_node;   /* and the sysctl disable_ipv6 was not set when swarmd started */
+    bool ip6_routed;    /* ip6_forwarding_start() was called */
     bool has_ip6_table; /* the table "ip6 swarm_local" exists */
     bool ip6_dirty;     /* that table must be rebuilt */
     char *guard;        /* rules of unencrypted networks in force; NULL: none, or unknown */

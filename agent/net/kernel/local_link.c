@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local_link.c - creates the bridge, the gateway link and the IPv6 rules of a local network.
+ * local_link.c - creates the bridge and the gateway link of a local network.
  *
  * local.h has a drawing. The gateway link ("leg") is the veth pair between the bridge and the
  * node's namespace. */
@@ -13,9 +13,6 @@
 #include "common/log/log.h"
 
 #define LOCAL_MTU 1500
-/* The IPv6 addresses of the metadata services of Amazon and Google. Link-local IPv6 addresses need
- * no rule because they are never forwarded. */
-#define LOCAL_METADATA6 "{ fd00:ec2::254, fd20:ce::254 }"
 
 static int leg_sysctls(const char *link, bool ip6, struct sw_err *err)
 {
@@ -165,93 +162,6 @@ void local_text(struct sw_buf *b, const struct table *t, bool add)
 
     if (!t->local->macvlan)
         rules_local(b, &l, add);
-}
-
-static bool has_ip6(const struct kern_net *n)
-{
-    return !n->gone && n->t != NULL && n->t->local != NULL && !n->t->local->macvlan &&
-           n->t->subnet6.ip.len != 0;
-}
-
-static void text6(struct sw_buf *b, const struct table *t, bool drop_link_local)
-{
-    const char *link = t->local->link;
-
-    sw_buf_printf(b,
-                  "add rule ip6 swarm_local guard iifname \"%s\" ip6 saddr != { ::, fe80::/10 } "
-                  "fib saddr . iif oif missing drop\n",
-                  link);
-    sw_buf_printf(b, "add rule ip6 swarm_local forward oifname \"%s\" drop\n", link);
-    if (drop_link_local)
-        sw_buf_printf(b,
-                      "add rule ip6 swarm_local forward iifname \"%s\" ip6 daddr " LOCAL_METADATA6
-                      " th dport != 53 counter drop\n",
-                      link);
-    if (t->internal)
-        sw_buf_printf(b, "add rule ip6 swarm_local forward iifname \"%s\" drop\n", link);
-    else if (!t->local->no_masquerade)
-        sw_buf_printf(b,
-                      "add rule ip6 swarm_local post ip6 saddr %s oifname != \"%s\" masquerade\n",
-                      sw_prefix_text(t->subnet6).s, link);
-}
-
-static void text6_base(struct sw_buf *b)
-{
-    sw_buf_puts(b,
-                "add table ip6 swarm_local\n"
-                "add chain ip6 swarm_local guard { type filter hook prerouting priority -300 ; }\n"
-                "add chain ip6 swarm_local forward { type filter hook forward priority 0 ; }\n"
-                "add chain ip6 swarm_local post { type nat hook postrouting priority 99 ; }\n"
-                "add rule ip6 swarm_local forward ct state established,related accept\n");
-}
-
-/* These rules follow those of all networks, which drop traffic from one network to another. */
-static void text6_forward_drop(struct sw_buf *b, const struct kern *k)
-{
-    const struct kern_net *n;
-    size_t it = 0;
-
-    sw_buf_puts(b, "add rule ip6 swarm_local forward ct status dnat accept\n");
-    while ((n = sw_map_next(&k->nets, &it)) != NULL)
-        if (has_ip6(n))
-            sw_buf_printf(b, "add rule ip6 swarm_local forward iifname \"%s\" accept\n",
-                          n->t->local->link);
-    rules_forward_drop(b, "ip6 swarm_local");
-}
-
-int local_rules6(struct kern *k, struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    const struct kern_net *n;
-    size_t it = 0;
-    bool restricted = forwarding_is_restricted(k, FORWARDING_IP6);
-    bool any = restricted; /* forwarding stays enabled after the last network is removed */
-    int r = 0;
-
-    if (!k->ip6_dirty || k->node_hold)
-        return 0;
-    sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
-    if (any)
-        text6_base(&b);
-    while ((n = sw_map_next(&k->nets, &it)) != NULL) {
-        if (!has_ip6(n))
-            continue;
-        if (!any)
-            text6_base(&b);
-        any = true;
-        text6(&b, n->t, k->drop_link_local);
-    }
-    if (restricted)
-        text6_forward_drop(&b, k);
-    /* If swarmd enabled forwarding, the table of an earlier run may exist without any network. */
-    if (any || k->has_ip6_table || (k->forwarding.record & FORWARDING_IP6))
-        r = kern_nft(k, k->nft, &b, err);
-    ruleset_check_note(k, KERN_RULES_IP6, any && r == 0);
-    if (r == 0)
-        r = forwarding_enable(k, FORWARDING_IP6, err);
-    k->has_ip6_table = any;
-    k->ip6_dirty = r < 0;
-    return r < 0 ? sw_err_wrap(err, "rules for IPv6") : 0;
 }
 
 void local_admit(struct kern *k, const struct table *t, bool add)

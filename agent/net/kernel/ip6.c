@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * ip6.c - the IPv6 addresses and routes of a container's interfaces. */
+#include "agent/net/kernel/ip6.h"
+
+#include <stdio.h>
+
+#include "agent/net/kernel/kern_priv.h"
+#include "agent/net/netlink/ns.h"
+#include "agent/net/netlink/peer6.h"
+
+/* The node's end of every egress link has this address. */
+static const struct sw_ip egress_gateway = { 16, { 0xfe, 0x80, [15] = 1 } };
+
+static int set_sysctl(const char *link, const char *name, const char *value, struct sw_err *err)
+{
+    char path[80];
+
+    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/%s", link, name);
+    return ns_sysctl(path, value, err);
+}
+
+/* Link-local addresses are derived from unique MACs, so they need no duplicate address detection.
+ * Router advertisements could only come from a container (CVE-2020-13401). */
+static int enable(const char *link, struct sw_err *err)
+{
+    int r = set_sysctl(link, "accept_dad", "0", err);
+
+    if (r == 0)
+        r = set_sysctl(link, "accept_ra", "0", err);
+    return r == 0 ? set_sysctl(link, "disable_ipv6", "0", err) : r;
+}
+
+static void disable(const char *link)
+{
+    struct sw_err ignored; /* the sysctl is missing if the kernel has no IPv6 */
+
+    (void)set_sysctl(link, "disable_ipv6", "1", &ignored);
+}
+
+void ip6_init(struct kern *k)
+{
+    long disabled = 0;
+
+    k->ip6_in_kernel = ns_sysctl_get("net/ipv6/conf/all/disable_ipv6", &disabled) == 0;
+    k->ip6_on_node = k->ip6_in_kernel && disabled == 0;
+}
+
+bool ip6_is_usable(const struct kern *k, const struct table *t, uint32_t mtu)
+{
+    if (t->local != NULL)
+        return t->subnet6.ip.len != 0;
+    if (t->ingress)
+        return false;
+    return t->subnet6.ip.len != 0 && k->ip6_in_kernel && mtu >= IP6_MTU_MIN;
+}
+
+struct sw_prefix ip6_egress_subnet(void)
+{
+    return sw_prefix_unique_local("egress");
+}
+
+static bool has_egress(const struct kern *k, const struct kern_cont *c)
+{
+    uint32_t mtu = k->defaults.bridge_mtu != 0 ? k->defaults.bridge_mtu : k->underlay_mtu;
+
+    if (!k->ip6_on_node || mtu < IP6_MTU_MIN || kern_gateway_port(c) != NULL)
+        return false;
+    for (size_t i = 0; i < c->n_ports; i++) {
+        const struct table *t = c->ports[i].net->t;
+
+        if (c->ports[i].addr6.len != 0 && t->local == NULL && !t->ingress && !t->internal)
+            return true;
+    }
+    return false;
+}
+
+void ip6_choose(const struct kern *k, struct kern_cont *c)
+{
+    bool had_egress = c->egress_addr6.len != 0;
+
+    for (size_t i = 0; i < c->n_ports; i++) {
+        struct kern_port *p = &c->ports[i];
+
+        if (p->addr6.len == 0 && kern_net_has_ip6(p->net))
+            p->addr6 = table_ip6(p->net->t, p->addr);
+    }
+    c->egress_addr6 = sw_ip6_embed(ip6_egress_subnet(), has_egress(k, c) ? c->egress_addr : 0);
+    if (had_egress && c->egress_addr6.len == 0 && c->egress_name[0] != '\0')
+        disable(c->egress_name); /* removes the address and the default route */
+}
+
+int ip6_inside_port(struct nlk *nl, const struct kern_port *p, const struct link_info *l,
+                    struct sw_err *err)
+{
+    bool local = p->net->t->local != NULL;
+    int r;
+
+    /* An adopted interface keeps the MTU that it was created with. */
+    if (p->addr6.len == 0 || (!local && l->mtu < IP6_MTU_MIN))
+        return 0;
+    /* A macvlan network may have a router that advertises itself. */
+    r = local ? set_sysctl(l->name, "disable_ipv6", "0", err) : enable(l->name, err);
+    if (r == 0)
+        link_addr6_add(nl, l->index, &p->addr6, p->net->t->subnet6.bits);
+    return r;
+}
+
+int ip6_inside_egress(struct nlk *nl, const struct kern_cont *c, const struct link_info *l,
+                      struct sw_err *err)
+{
+    if (c->egress_addr6.len == 0)
+        return 0;
+    if (enable(l->name, err) < 0)
+        return err->code;
+    link_addr6_add(nl, l->index, &c->egress_addr6, 128);
+    link_route6_add(nl, l->index, &egress_gateway);
+    return 0;
+}
+
+int ip6_egress_link(struct kern *k, const struct kern_cont *c, const char *name, int index,
+                    struct sw_err *err)
+{
+    if (c->egress_addr6.len == 0) {
+        disable(name);
+        return 0;
+    }
+    if (ip6_forwarding_start(k, err) < 0 || enable(name, err) < 0)
+        return err->code;
+    link_addr6_add(&k->node, index, &egress_gateway, 64);
+    link_host_route6_add(&k->node, index, &c->egress_addr6);
+    return nlk_commit(&k->node, err);
+}
