@@ -36,6 +36,9 @@ int ip6_egress_link(struct kern *k, const struct kern_cont *c, const char *name,
                     struct sw_err *err);
 
 /* ip6_rules.c */
+/** local_rules6() - rebuild the IPv6 rules of local networks and egress links if k->ip6_dirty is set. After a
+ * failure no IPv6 is routed for them. */
+int local_rules6(struct kern *k, struct sw_err *err);
 /** ip6_forwarding_start() - install the rules and enable IPv6 forwarding, for egress links or the
  * routing mesh. Does nothing if that has been done; it lasts until swarmd stops or purges. */
 int ip6_forwarding_start(struct kern *k, struct sw_err *err);

@@ -40,9 +40,6 @@ int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, st
 /** local_apply() - like overlay_apply(), for a local network: its bridge and its gateway link. */
 int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
 void local_text(struct sw_buf *b, const struct table *t, bool add);
-/** local_rules6() - rebuild the IPv6 rules of all local networks if k->ip6_dirty is set. After a
- * failure no IPv6 is routed for them. */
-int local_rules6(struct kern *k, struct sw_err *err);
 /** local_admit() - add or remove the node's rules for one local network. After a failure all rules
  * are marked for rebuilding. */
 void local_admit(struct kern *k, const struct table *t, bool add);
@@ -181,8 +178,6 @@ void choose_names(struct kern_cont *c);
 /** choose_addr() - allocate or check an address on a local network. Return: 0; SW_E_FORBIDDEN if
  * the requested address is in use; SW_E_EXHAUSTED; -ENOMEM. */
 int choose_addr(const struct kern *k, struct kern_port *p, struct sw_err *err);
-/** choose_ip6() - derive an IPv6 address for each port that requested none. */
-void choose_ip6(struct kern_cont *c);
 /** choose_host_addr() - apply the network's host_binding_ipv4 to ports without a host address. */
 void choose_host_addr(struct kern_cont *c);
 /** choose_mac() - @asked, or the MAC derived from @addr if @asked is all zero. */

@@ -11,8 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/netlink/ns.h"
+#include "agent/net/netlink/peer6.h"
 #include "agent/netd/netd_open.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
@@ -65,6 +67,9 @@ static uint32_t overlay_mtu(const struct kern *k, const struct table *t)
     uint32_t fits =
         k->underlay_mtu > overhead + OVERLAY_MTU_MIN ? k->underlay_mtu - overhead : OVERLAY_MTU_MIN;
 
+    /* IPv6 needs its minimum MTU even if the encapsulated packets must then be fragmented. */
+    if (t->subnet6.ip.len != 0 && !t->ingress)
+        fits = SW_MAX(fits, IP6_MTU_MIN);
     return t->mtu != 0 ? t->mtu : fits;
 }
 
@@ -250,25 +255,45 @@ static void overlay_scan_fdb(void *arg, uint32_t addr, const struct sw_ip *dst)
         s->seen[at] |= SCAN_DST;
 }
 
+/* The bridge answers neighbor solicitations from these entries, as it answers ARP. */
+static void overlay_neigh6(struct kern *k, const struct kern_net *n, const struct table *t,
+                           uint32_t addr, bool put)
+{
+    struct sw_ip ip = table_ip6(t, addr);
+    uint8_t mac[6];
+
+    if (!ip6_is_usable(k, t, n->mtu))
+        return;
+    link_mac_of(addr, mac);
+    if (put)
+        link_neigh6_put(&k->over, n->bridge, &ip, mac);
+    else
+        link_neigh6_del(&k->over, n->bridge, &ip);
+}
+
+/* IPv6 neighbors are not dumped. They are all written again, and deleted with their IPv4 ones. */
 static void overlay_scan_apply(struct kern *k, struct kern_net *n, const struct overlay_scan *s)
 {
     unsigned want = SCAN_NEIGH | SCAN_FDB | (s->t->encrypted ? 0 : SCAN_DST);
     const struct overlay_gone *gone = (const void *)s->gone.data;
 
     for (size_t i = 0; i < s->gone.len / sizeof(*gone); i++) {
-        if (gone[i].what == SCAN_NEIGH)
+        if (gone[i].what == SCAN_NEIGH) {
+            overlay_neigh6(k, n, s->t, gone[i].addr, false);
             link_neigh_del(&k->over, n->bridge, gone[i].addr);
-        else
+        } else {
             link_fdb_del(&k->over, n->uplink, gone[i].addr,
                          gone[i].what == SCAN_DST ? &gone[i].dst : NULL);
+        }
     }
     for (size_t i = 0; i < s->t->n_remotes; i++) {
         const struct table_remote *m = &s->t->remotes[i];
 
-        if ((s->seen[i] & want) == want)
-            continue;
-        link_neigh_put(&k->over, n->bridge, m->addr);
-        link_fdb_put(&k->over, n->uplink, m->addr, s->t->encrypted ? NULL : &m->dst);
+        if ((s->seen[i] & want) != want) {
+            link_neigh_put(&k->over, n->bridge, m->addr);
+            link_fdb_put(&k->over, n->uplink, m->addr, s->t->encrypted ? NULL : &m->dst);
+        }
+        overlay_neigh6(k, n, s->t, m->addr, true);
     }
 }
 
@@ -301,7 +326,9 @@ static void overlay_entry(struct kern *k, struct kern_net *n, const struct table
     if (put) {
         link_neigh_put(&k->over, n->bridge, m->addr);
         link_fdb_put(&k->over, n->uplink, m->addr, dst);
+        overlay_neigh6(k, n, t, m->addr, true);
     } else {
+        overlay_neigh6(k, n, t, m->addr, false);
         link_neigh_del(&k->over, n->bridge, m->addr);
         link_fdb_del(&k->over, n->uplink, m->addr, dst);
     }
