@@ -212,6 +212,8 @@ static int do_plain(struct netd_control *c, const Swarm__V1__NetdRequest *m, str
     case SWARM__V1__NETD_REQUEST__WHAT_DNS_ATTACH:
     case SWARM__V1__NETD_REQUEST__WHAT__NOT_SET: /* the watchdog's ping */
         return 0;
+    case SWARM__V1__NETD_REQUEST__WHAT_START_PING:
+    case SWARM__V1__NETD_REQUEST__WHAT_GET_PATHS:
     case _SWARM__V1__NETD_REQUEST__WHAT__CASE_IS_INT_SIZE:
         break;
     }
