@@ -185,6 +185,9 @@ void ctr_start(struct ctr *ctr);
  * task with networks is first given a moment to leave service discovery. It is answered when no
  * process is left, and must not be called again before that. */
 void ctr_stop(struct ctr *ctr, int64_t grace_ms);
+/** ctr_set_draining() - while @draining is true, other nodes may still route to the container, and
+ * the stop signal of ctr_stop() waits for up to 5 seconds. Legal before and during the stop. */
+void ctr_set_draining(struct ctr *ctr, bool draining);
 /** ctr_remove() - kill the container and remove everything that was created for it. Legal in every
  * stage once adoption is over, but only once. */
 void ctr_remove(struct ctr *ctr);

@@ -50,6 +50,8 @@ struct ctr {
     bool reused;                 /* after ctr_reset(): keeps its image, writable layer and ports */
     int64_t grace_ms;            /* of the last ctr_stop() */
     struct sw_timer stop_delay;  /* sends the stop request after draining, or retries it */
+    int64_t delayed_ns; /* monotonic time since which the stop signal is delayed; 0: it is not */
+    bool draining;      /* see ctr_set_draining() */
     int pid;
     int64_t created_ns, started_ns, finished_ns;
     struct container_exit exit;

@@ -7,13 +7,16 @@
 #include "agent/container/ctr_priv.h"
 #include "agent/container/publish.h"
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/log/log.h"
 
-/* Time between the removal of a task from service discovery and its stop signal, in which the other
- * nodes stop sending it new connections. Docker waits 2 s for gossip; here one update reaches all
- * nodes. */
-#define DRAIN_MS      250
-#define STOP_RETRY_MS 1000 /* after a stop request could not be sent to the shim */
+/* The limits of the time between the stop of a task and its stop signal. Docker always waits 2 s for
+ * gossip. The minimum is all that nodes get which do not acknowledge the removal of the task. */
+#define DRAIN_MIN_MS 250
+#define DRAIN_MAX_MS 5000
+/* After the last acknowledgement, for the requests that are already on their way to the task. */
+#define DRAIN_SETTLE_MS 150
+#define STOP_RETRY_MS   1000 /* after a stop request could not be sent to the shim */
 
 /* ---- start ----------------------------------------------------------------------------------- */
 
@@ -81,6 +84,7 @@ void ctr_send_stop(void *arg)
     struct ctr *ctr = arg;
     struct sw_err err;
 
+    ctr->delayed_ns = 0;
     if (container_stop(ctr->container, 0, ctr->grace_ms, &err) == 0) {
         if (ctr->stage == CTR_RUNNING)
             ctr_emit_stop_signal(ctr);
@@ -99,10 +103,23 @@ void ctr_stop_sandbox(struct ctr *ctr)
         ctr_wake_if_stopped(ctr);
     } else if (ctr->stage == CTR_RUNNING && spec->owner[0] != '\0' && spec->n_networks > 0 &&
                !ctr_has_no_interfaces(ctr)) {
-        sw_timer_start(&ctr->stop_delay, DRAIN_MS);
+        ctr->delayed_ns = sw_mono_ns();
+        sw_timer_start(&ctr->stop_delay, ctr->draining ? DRAIN_MAX_MS : DRAIN_MIN_MS);
     } else {
         ctr_send_stop(ctr);
     }
+}
+
+void ctr_set_draining(struct ctr *ctr, bool draining)
+{
+    int64_t waited_ms = (sw_mono_ns() - ctr->delayed_ns) / SW_NS_PER_MS;
+    int64_t total_ms = draining ? DRAIN_MAX_MS : SW_MAX(DRAIN_MIN_MS, waited_ms + DRAIN_SETTLE_MS);
+
+    ctr->draining = draining;
+    if (ctr->delayed_ns == 0)
+        return;
+    total_ms = SW_MIN(total_ms, DRAIN_MAX_MS);
+    sw_timer_start(&ctr->stop_delay, (uint64_t)SW_MAX(total_ms - waited_ms, 0));
 }
 
 void ctr_stop(struct ctr *ctr, int64_t grace_ms)
@@ -178,6 +195,7 @@ static void stop_timers(struct ctr *ctr)
 {
     ctr_health_stop(ctr);
     sw_timer_stop(&ctr->stop_delay);
+    ctr->delayed_ns = 0;
 }
 
 static void on_exited(struct container *c, const struct container_exit *exit, void *data)

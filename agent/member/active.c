@@ -138,10 +138,24 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
     apply_networks(m, down);
     for (size_t i = 0; i < down->n_networks_gone; i++)
         net_remove_network(m->with.net, down->networks_gone[i]);
+    worker_drain(m->with.worker, down);
     if (down->assignments != NULL)
         worker_assign(m->with.worker, down->assignments);
     if (down->info != NULL)
         apply_info(m, down->info);
+}
+
+static void on_tables_applied(void *arg)
+{
+    struct member *m = arg;
+
+    if (m->session != NULL)
+        session_acknowledge(m->session);
+}
+
+static void on_acknowledge(void *arg)
+{
+    net_when_applied(((struct member *)arg)->with.net, on_tables_applied, arg);
 }
 
 static void on_state(void *arg, bool up, const struct sw_err *err)
@@ -198,6 +212,7 @@ int member_active_new_session(struct member *m, struct sw_err *err)
         .describe = describe_node,
         .on_down = on_down,
         .tables = { on_network, on_keys, peers_on_node_list, on_synced },
+        .on_acknowledge = on_acknowledge,
         .on_state = on_state,
         .on_refused = on_refused,
         .verify = peers_verify_manager,

@@ -46,6 +46,7 @@ static void repair_done(struct net_job *j)
         log_info("network repaired");
         sw_backoff_reset(&j->net->repair_pause);
         resume_tables(j->net);
+        net_applied_again(j->net);
     }
     sw_free(j);
 }

@@ -183,6 +183,11 @@ void net_remove_network(struct net *net, uint64_t key);
 /** net_retain_networks() - the managers' complete list: forget every network not in it. */
 void net_retain_networks(struct net *net, const uint64_t *keys, size_t n);
 
+/** net_when_applied() - call @done on the loop once the tables received so far are in effect in the
+ * kernel and in swarm-netd. After a failure, that includes the repair. A later call replaces this
+ * one. @done is not called if memory runs out, or after net_free(). */
+void net_when_applied(struct net *net, void (*done)(void *arg), void *arg);
+
 /** net_apply_keys() - peers and epochs of the data plane; replaces what was known. @k is borrowed.
  * Return: 0; SW_E_INVALID; -ENOMEM. */
 int net_apply_keys(struct net *net, const Swarm__V1__DataPlaneKeys *k, struct sw_err *err);

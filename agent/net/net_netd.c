@@ -123,6 +123,7 @@ static void netd_on_down(void *ctx, const struct sw_err *why)
         return;
     log_warn("swarm-netd lost error=%s", why->msg);
     start_later(net);
+    net_applied_check(net);
 }
 
 static void netd_on_event(void *ctx, const Swarm__V1__NetdEvent *e)

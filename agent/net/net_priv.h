@@ -4,6 +4,7 @@
  *   net.c             lifetime, identity and the repair timer
  *   net_table.c       tables from the managers
  *   net_flush.c       sending their changes to the kernel
+ *   net_applied.c     finding out when they are in effect
  *   net_save.c        saving them, for a start without managers
  *   net_cont.c        containers: waiting for tables, attach, adopt, detach
  *   net_connect.c     connecting and disconnecting running containers
@@ -125,6 +126,12 @@ struct net_netd {
 
 /* ---------------------------------------------------------------------------------------- whole */
 
+struct net_applied {
+    void (*done)(void *arg); /* NULL: nobody waits */
+    void *arg;
+    unsigned fences; /* empty jobs that are not done yet */
+};
+
 struct net_readopt; /* net_readopt.c: a readopt under way */
 
 struct net {
@@ -169,6 +176,7 @@ struct net {
     struct sw_list changes;      /* struct change_job, waiting for the managers */
     struct net_readopt *readopt; /* NULL: not under way */
     struct net_netd netd;
+    struct net_applied applied;
     uint64_t netd_starts;
     uint64_t failures;
     uint64_t stat_netlink, stat_nft; /* copied from kern after each job */
@@ -199,6 +207,10 @@ void net_flush_fire(void *arg);        /* the flush timer */
 void net_flush_again(struct net *net); /* send the kernel a complete copy of every table */
 /** net_node_silent() - exclude a node's endpoints from load balancing, or include them again. */
 void net_node_silent(struct net *net, uint64_t node, bool silent);
+
+/* net_applied.c */
+void net_applied_check(struct net *net); /* call when netd has answered a piece or is gone */
+void net_applied_again(struct net *net); /* call after a repair */
 
 /* net_problem.c */
 /** net_problem_table() - a table of network @key was rejected because of @err; NULL: accepted. */

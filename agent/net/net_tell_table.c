@@ -53,6 +53,7 @@ static void table_on_reply(void *ctx, const struct sw_err *status,
         net_problem_netd_table(t->key, NULL);
     if (!sw_list_empty(&d->tables))
         net_tell_more_soon(net);
+    net_applied_check(net);
 }
 
 static int send_piece(struct net *net, struct net_table *t, struct sw_err *err)
@@ -142,6 +143,7 @@ void net_tell_send_fire(void *arg)
 {
     send_tables(arg);
     net_tell_more_peers(arg);
+    net_applied_check(arg);
 }
 
 void net_tell_retry_fire(void *arg)
@@ -152,4 +154,5 @@ void net_tell_retry_fire(void *arg)
     for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
         net_netd_table(net, t);
     net_tell_more_peers(net);
+    net_applied_check(net);
 }

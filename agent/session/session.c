@@ -99,6 +99,29 @@ static void request_failed_tables(struct session *s)
         send_up(s, &up);
 }
 
+/* A table that could not be applied delays the request until its new copy has arrived. */
+static void pass_acknowledge(struct session *s)
+{
+    if (s->to_acknowledge == 0 || s->acknowledging || s->o.on_acknowledge == NULL ||
+        !table_receiver_is_current(&s->tables))
+        return;
+    s->acknowledging = true;
+    s->o.on_acknowledge(s->o.arg);
+}
+
+void session_acknowledge(struct session *s)
+{
+    Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
+
+    if (!s->acknowledging)
+        return;
+    up.what_case = SWARM__V1__NODE_UP__WHAT_APPLIED;
+    up.applied = s->to_acknowledge;
+    s->to_acknowledge = 0;
+    s->acknowledging = false;
+    send_up(s, &up);
+}
+
 bool session_cluster_is_large(const struct session *s)
 {
     /* If the user has raised the heartbeat period, the interval says nothing about the size. */
@@ -278,7 +301,12 @@ static void receive(struct session *s, Swarm__V1__SessionDown *down)
         lost(s, &err);
         return;
     }
+    if (down->acknowledge) {
+        s->to_acknowledge = down->sequence;
+        s->acknowledging = false;
+    }
     request_failed_tables(s);
+    pass_acknowledge(s);
     if (s->state == UP)
         pass_down(s, down);
 }
@@ -356,6 +384,7 @@ static int open_stream(struct session *s, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "open a session");
     req->description = s->o.describe(s->o.arg);
     req->names = names_now(s);
+    req->acknowledges = s->o.on_acknowledge != NULL;
     for (size_t i = 0; s->keys != NULL && i < s->keys->n_keys; i++) {
         void *copy = pb_clone(s->keys->keys[i]);
 
@@ -454,6 +483,8 @@ static void disconnect(struct session *s)
     report_queue_clear(&s->reports);
     task_receiver_reset(&s->tasks);
     s->full = false;
+    s->to_acknowledge = 0;
+    s->acknowledging = false;
     /* The leader gives a longer lease to a node that closes its session in order. */
     (void)sw_err_set(&why, SW_E_CANCELED, "the node closed its session");
     if (conn != NULL && sw_rpc_conn_is_up(conn))

@@ -31,6 +31,9 @@ struct session_options {
      * version. Those of a current leader go to @tables first. */
     void (*on_down)(void *arg, const Swarm__V1__SessionDown *down);
     struct table_sink tables;
+    /** on_acknowledge() - the leader waits for session_acknowledge(), which is to be called when all
+     * tables received so far are in effect. This replaces an earlier request. May be NULL. */
+    void (*on_acknowledge)(void *arg);
     /** on_state() - the session is up or not; with why it is not. */
     void (*on_state)(void *arg, bool up, const struct sw_err *err);
     /** on_refused() - this node is no longer a member (it was removed or its certificate was
@@ -80,6 +83,9 @@ size_t session_managers(const struct session *s, const char *const **out);
 /** session_report() - a task's status, sent with others of the same moment. While the session is
  * down nothing is kept: after every new session all statuses are reported anew by the owner. */
 void session_report(struct session *s, uint64_t task, const Swarm__V1__TaskStatus *status);
+/** session_acknowledge() - answer the last on_acknowledge(). Does nothing if the session has ended
+ * since. */
+void session_acknowledge(struct session *s);
 /** session_tell_names() - while this node is a manager, send the image names from @names() with
  * each node description. The session releases the result, which may be NULL, with pb_free(). */
 void session_tell_names(struct session *s, Swarm__V1__ImageNames *(*names)(void *arg), void *arg);

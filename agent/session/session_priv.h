@@ -38,6 +38,8 @@ struct session {
     int64_t hurried_ns; /* monotonic time at which a call last skipped the back-off */
     struct usage usage;
     uint64_t sequence;
+    uint64_t to_acknowledge; /* the sequence number of the leader's unanswered request; 0: none */
+    bool acknowledging;      /* the request has been passed to the owner */
     struct table_receiver tables;
     struct task_receiver tasks;
     struct sw_turn slice;           /* passes on the next slice of @tasks */

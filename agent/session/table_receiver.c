@@ -346,6 +346,16 @@ int table_receiver_take(struct table_receiver *r, const Swarm__V1__SessionDown *
 
 /* ---- after a failure ------------------------------------------------------------------------- */
 
+bool table_receiver_is_current(const struct table_receiver *r)
+{
+    sw_list_each(l, &r->tables)
+    {
+        if (sw_list_entry(l, struct table, link)->state != TABLE_LIVE)
+            return false;
+    }
+    return true;
+}
+
 bool table_receiver_next_resend(struct table_receiver *r, uint64_t *key)
 {
     bool any_failed = false;

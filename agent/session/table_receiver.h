@@ -52,6 +52,8 @@ int table_receiver_open(struct table_receiver *r, Swarm__V1__SessionRequest *req
  * and the session must end. */
 int table_receiver_take(struct table_receiver *r, const Swarm__V1__SessionDown *down,
                         struct sw_err *err);
+/** table_receiver_is_current() - true if the sink has every update that was received. */
+bool table_receiver_is_current(const struct table_receiver *r);
 /** table_receiver_next_resend() - find a table that failed and should now be requested again.
  * Return: false if there is none. */
 bool table_receiver_next_resend(struct table_receiver *r, uint64_t *key);

@@ -92,6 +92,7 @@ static void set_status(struct task *t, Swarm__V1__TaskState state, const char *m
     if (state < t->status->state || (state == t->status->state && t->status->timestamp_ns != 0))
         return; /* never back */
     t->status->state = state;
+    t->status->stopping = false;
     t->status->timestamp_ns = 0; /* task_step() knows the time */
     /* Without memory the texts stay as they were: the state matters more. */
     (void)pb_set_string(&t->status->message, message);
@@ -153,6 +154,8 @@ static void adopt(struct task *t, const struct task_adopt *a)
     case TASK_FOUND_STARTED:
         t->phase = STARTED;
         t->healthy = a->healthy;
+        t->unreported = t->status->stopping; /* the health check decides again */
+        t->status->stopping = false;
         break;
     case TASK_FOUND_EXITED:
         t->phase = has_ended(t) ? STOPPED : STARTED;
@@ -412,6 +415,12 @@ int64_t task_stop_grace_ns(const struct task *t)
 
 static void stop(struct task *t)
 {
+    /* The managers do not know of this stop, and must take the task out of load balancing. */
+    if (t->verdict == STATE(FAILED) && t->phase == STARTED && t->status->state == STATE(RUNNING) &&
+        !t->status->has_exit_code) {
+        t->status->stopping = true;
+        t->unreported = true;
+    }
     go(t, STOPPING);
     t->ops->stop(t->arg, t, task_stop_grace_ns(t));
 }
@@ -445,6 +454,7 @@ static void run(struct task *t)
 {
     if (t->again && t->status->state == STATE(RUNNING)) { /* the same state, with a new process */
         (void)pb_set_string(&t->status->err, "");
+        t->status->stopping = false;
         t->status->timestamp_ns = 0;
         t->unreported = true;
     }

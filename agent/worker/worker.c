@@ -190,6 +190,22 @@ void worker_assign(struct worker *w, const Swarm__V1__Assignments *a)
     }
 }
 
+static void set_draining(struct worker *w, const uint64_t *tasks, size_t n, bool draining)
+{
+    for (size_t i = 0; i < n; i++) {
+        struct unit *u = sw_map_get(&w->by_key, tasks[i]);
+
+        if (u != NULL && u->ctr != NULL)
+            ctr_set_draining(u->ctr, draining);
+    }
+}
+
+void worker_drain(struct worker *w, const Swarm__V1__SessionDown *down)
+{
+    set_draining(w, down->draining, down->n_draining, true);
+    set_draining(w, down->drained, down->n_drained, false);
+}
+
 void worker_report_all(struct worker *w)
 {
     sw_list_each(l, &w->units)

@@ -69,6 +69,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     else if (c->kind == VIEW_NODE)
         node_changed(d, c->key, c->before, c->after);
     push_on_change(d, c);
+    drains_on_change(d, c);
 }
 
 static void on_reset(void *arg, const struct view *v)
@@ -121,6 +122,8 @@ static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
         keep_keys(s, up);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_RESEND && up->resend != NULL) {
         outbox_resend(s, up->resend->key);
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_APPLIED) {
+        drain_on_applied(s, up->applied);
     }
 }
 
@@ -142,6 +145,7 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
         return;
     }
     outbox_open(s, s->request);
+    drain_on_open(s, s->request->differences && s->request->acknowledges);
     names_on_report(s->d->names, s->node, sw_steal(s->request->names), true);
     register_describe(s, sw_steal(s->request->description));
     register_node(s);
@@ -260,6 +264,7 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     }
     sw_list_init(&d->sessions);
     sw_map_init(&d->by_node);
+    drains_init(&d->drains);
     d->observer.on_change = on_change;
     d->observer.on_reset = on_reset;
     d->observer.arg = d;
@@ -296,6 +301,7 @@ void dispatcher_stop(struct dispatcher *d)
         session_close(s, &err);
         session_free(s);
     }
+    drains_clear(&d->drains);
     push_stop(d);
     image_index_clear(d->images); /* it has seen descriptions that were never stored */
 }

@@ -72,7 +72,12 @@ void outbox_mark_task(struct session *s, uint64_t task)
     if (n == NULL)
         return;
     task_stream_mark(&s->out.tasks, task, n->n_tasks);
-    if (!s->d->push.large) {
+    outbox_wake_paced(s);
+}
+
+void outbox_wake_paced(struct session *s)
+{
+    if (!s->d->push.large || !s->up) {
         outbox_wake(s);
     } else if (sw_list_empty(&s->out.paced_link)) {
         sw_list_push_back(&s->d->push.paced, &s->out.paced_link);
@@ -186,6 +191,7 @@ static int fill_differences(struct message *m)
     if (r < 0)
         return r;
     m->more = r > 0;
+    m->head->acknowledge = !m->more && drain_take_request(m->s, out->sequence + 1);
     if (m->more && (++out->overtaken < OVERTAKEN_MAX ||
                     (!out->synced && !subscriptions_are_whole(&out->tables))))
         return 0;
@@ -244,6 +250,7 @@ static int fill(struct message *m)
     if (out->info && fill_info(m) < 0)
         return -ENOMEM;
     out->info = false;
+    drain_fill_tasks(m->s, m->head);
     if (!m->s->d->push.catalog->ready)
         return 0;
     if (out->review && review_tables(m) < 0)
@@ -256,7 +263,8 @@ static int fill(struct message *m)
 static bool is_empty(const struct message *m)
 {
     return m->body->len == 0 && m->head->info == NULL && m->head->assignments == NULL &&
-           m->head->n_networks_gone == 0 && !m->head->synced;
+           m->head->n_networks_gone == 0 && !m->head->synced && !m->head->acknowledge &&
+           m->head->n_draining + m->head->n_drained == 0;
 }
 
 static int fill_and_send(struct message *m, struct sw_err *err)

@@ -39,6 +39,8 @@ void outbox_clear(struct session *s);
 
 /** outbox_wake() - queue the session for outbox_send(), if it is up and has credit. */
 void outbox_wake(struct session *s);
+/** outbox_wake_paced() - likewise, within the rate limit for changed tasks (push.h). */
+void outbox_wake_paced(struct session *s);
 void outbox_on_writable(struct session *s);
 /* These remember something to send and wake the session. */
 void outbox_mark_task(struct session *s, uint64_t task);

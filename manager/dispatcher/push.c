@@ -276,6 +276,7 @@ static int64_t lead(struct dispatcher *d)
 {
     struct push *p = &d->push;
     int64_t now_ns = sw_mono_ns();
+    int64_t drains_ns;
     int64_t paced_ns;
     int64_t next_ns;
 
@@ -287,7 +288,9 @@ static int64_t lead(struct dispatcher *d)
         drop_broken_catalog(d);
     if (p->catalog == NULL)
         return RETRY_MS;
+    drains_ns = drains_run(d, now_ns); /* first, because waking a feed renews its rate limit */
     next_ns = wake_readers(p->catalog, now_ns);
+    next_ns = SW_MIN(next_ns, drains_ns);
     paced_ns = wake_paced(d, now_ns);
     next_ns = SW_MIN(next_ns, paced_ns);
     send_to_queue(p);

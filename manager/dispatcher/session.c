@@ -29,6 +29,7 @@ void session_free(struct session *s)
         (void)sw_map_del(&s->d->by_node, s->node);
     sw_list_del(&s->link);
     lease_fini(s);
+    drain_forget(s);
     session_detach(s);
     if (s->writing) { /* the write's callback frees it */
         s->node = 0;

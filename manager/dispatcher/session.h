@@ -12,6 +12,7 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "manager/dispatcher/dispatcher.h"
+#include "manager/dispatcher/drain.h"
 #include "manager/dispatcher/image/names.h"
 #include "manager/dispatcher/image/node_index.h"
 #include "manager/dispatcher/lease.h"
@@ -38,6 +39,7 @@ struct session {
     int64_t used_cpus; /* billionths, as the last heartbeat said */
     int64_t used_memory;
     struct outbox out;
+    struct drain_session drain;
     bool greeted;                       /* the first message of this stream was read */
     Swarm__V1__SessionRequest *request; /* to be written to the store */
     Swarm__V1__SessionRequest *sent;    /* being written */
@@ -57,6 +59,7 @@ struct dispatcher {
     struct sw_map by_node;
     struct leases leases;
     struct push push;
+    struct drains drains;
     bool leading;
 };
 

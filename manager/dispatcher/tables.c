@@ -19,6 +19,12 @@ bool tables_task_is_live(const Swarm__V1__Task *t)
 bool tables_task_serves(const Swarm__V1__Task *t)
 {
     return t->status != NULL && t->status->state == SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           !t->status->stopping && t->desired <= SWARM__V1__TASK_STATE__TASK_COMPLETE;
+}
+
+static bool task_is_starting(const Swarm__V1__Task *t)
+{
+    return t->status != NULL && t->status->state == SWARM__V1__TASK_STATE__TASK_STARTING &&
            t->desired <= SWARM__V1__TASK_STATE__TASK_COMPLETE;
 }
 
@@ -27,7 +33,8 @@ bool tables_differ(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
     if (before == NULL || after == NULL)
         return true;
     return tables_task_is_live(before) != tables_task_is_live(after) ||
-           tables_task_serves(before) != tables_task_serves(after) || assign_differs(before, after);
+           tables_task_serves(before) != tables_task_serves(after) ||
+           task_is_starting(before) != task_is_starting(after) || assign_differs(before, after);
 }
 
 bool tables_node_takes_part(const struct view_node *n, const Swarm__V1__Network *net)
@@ -100,6 +107,7 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
     e->node = t->t->node;
     e->addr = at->addr;
     e->serving = tables_task_serves(t->t) && !view_task_is_away(t);
+    e->starting = task_is_starting(t->t) && !view_task_is_away(t);
     if (hostname_of_task(t, &hostname, &err) == -ENOMEM ||
         (hostname != NULL && pb_set_string(&e->hostname, hostname) < 0) ||
         pb_set_string(&e->task_id, t->o->id) < 0 || pb_set_string(&e->container_name, name) < 0 ||
@@ -242,6 +250,7 @@ Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network)
         return NULL;
     out->key = n->o->key;
     out->data_port = n->n->description->data_port;
+    out->down = tables_node_is_down(n->n);
     for (size_t i = 0; i < n->n->n_network_addrs; i++) {
         if (n->n->network_addrs[i]->network == network)
             out->addr = n->n->network_addrs[i]->addr;

@@ -11,7 +11,8 @@
 
 /** tables_task_is_live() - holds its addresses and has an endpoint: assigned and not ended. */
 bool tables_task_is_live(const Swarm__V1__Task *t);
-/** tables_task_serves() - behind VIPs and names: RUNNING and meant to. */
+/** tables_task_serves() - behind VIPs and names: RUNNING, meant to, and not being stopped by its
+ * node. */
 bool tables_task_serves(const Swarm__V1__Task *t);
 /** tables_differ() - does this change of a task show in a network's table? */
 bool tables_differ(const Swarm__V1__Task *before, const Swarm__V1__Task *after);

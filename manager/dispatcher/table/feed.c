@@ -172,6 +172,16 @@ bool feed_has(const struct feed *f, uint64_t key)
     return r != NULL && !r->removed;
 }
 
+bool feed_next_key(const struct feed *f, size_t *it, uint64_t *key)
+{
+    const struct record *r;
+
+    do
+        r = sw_map_next_key(&f->by_key, it, key);
+    while (r != NULL && r->removed);
+    return r != NULL;
+}
+
 void feed_checkpoint(struct feed *f)
 {
     struct feed_checkpoint *c = f->checkpoints;

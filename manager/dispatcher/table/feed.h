@@ -67,6 +67,9 @@ int feed_put(struct feed *f, uint64_t key, const struct sw_buf *bytes);
  * Return: 0; -ENOMEM, the feed is then unchanged. */
 int feed_remove(struct feed *f, uint64_t key, const struct sw_buf *bytes);
 bool feed_has(const struct feed *f, uint64_t key);
+/** feed_next_key() - iterate over the keys of the records, in no particular order. *@it is 0 at
+ * first. Return: false after the last one. */
+bool feed_next_key(const struct feed *f, size_t *it, uint64_t *key);
 /** feed_checkpoint() - remember the current state for feed_resume(), if memory allows. */
 void feed_checkpoint(struct feed *f);
 

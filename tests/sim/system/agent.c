@@ -105,6 +105,7 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
 
     for (size_t i = 0; i < down->n_networks_gone; i++)
         tables_remove_network(&n->tables, down->networks_gone[i]);
+    worker_drain(n->worker, down);
     if (down->assignments != NULL)
         worker_assign(n->worker, down->assignments);
     if (down->info != NULL) {
@@ -145,6 +146,12 @@ static int on_node_list(void *arg, const Swarm__V1__TableUpdate *update)
 static void on_synced(void *arg, const uint64_t *networks, size_t count)
 {
     tables_retain_networks(&((struct node *)arg)->tables, networks, count);
+}
+
+/* A change of a table is in effect at once here. */
+static void on_acknowledge(void *arg)
+{
+    session_acknowledge(((struct node *)arg)->session);
 }
 
 static void on_state(void *arg, bool up, const struct sw_err *err)
@@ -237,6 +244,7 @@ static void open_session(void *arg)
                                              .on_down = on_down,
                                              .tables = { on_network, on_keys, on_node_list,
                                                          on_synced },
+                                             .on_acknowledge = on_acknowledge,
                                              .on_state = on_state,
                                              .on_refused = on_refused,
                                              .self = own_address,

@@ -103,8 +103,12 @@ static void expect_endpoint(struct sw_map *entries, const struct view_task *t, u
     e.task = t->o->key;
     e.service = t->t->service;
     e.node = t->t->node;
-    e.serving = status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING && status_wanted(t->t) &&
-                t->node != NULL && t->node->n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN;
+    e.serving = status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING &&
+                !t->t->status->stopping && status_wanted(t->t) && t->node != NULL &&
+                t->node->n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN;
+    e.starting = status_state(t->t) == SWARM__V1__TASK_STATE__TASK_STARTING &&
+                 status_wanted(t->t) && t->node != NULL &&
+                 t->node->n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN;
     entries_put_endpoint(entries, &e);
 }
 
@@ -167,6 +171,7 @@ static void expect_node(struct sw_map *entries, const Swarm__V1__Node *n,
     out.key = n->meta->key;
     out.data_addr = n->description->data_addr;
     out.data_port = n->description->data_port;
+    out.down = n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
     for (size_t i = 0; i < n->n_network_addrs; i++) {
         if (n->network_addrs[i]->network == net->meta->key)
             out.addr = n->network_addrs[i]->addr;

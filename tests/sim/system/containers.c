@@ -255,6 +255,16 @@ void ctr_stop(struct ctr *c, int64_t grace_ms)
     begin_ending(c, CTR_STOP, SIM_MS(1 + SW_MIN(grace_ms, 2000)));
 }
 
+/* A fault may make a node miss the deadline, and the leader then stops waiting for it. */
+void ctr_set_draining(struct ctr *c, bool draining)
+{
+    for (unsigned i = 0; !draining && cluster.count.faults == 0 && i < cluster.n_nodes; i++) {
+        if (tables_task_is_serving(&cluster.nodes[i]->tables, c->task))
+            sim_fail("draining: %s still routes to task %llu", cluster.nodes[i]->host.name,
+                     (unsigned long long)c->task);
+    }
+}
+
 void ctr_remove(struct ctr *c)
 {
     begin_ending(c, CTR_REMOVE, SIM_MS(100));

@@ -63,8 +63,8 @@ void entries_put_settings(struct sw_map *entries, const Swarm__V1__NetworkTable 
 void entries_put_endpoint(struct sw_map *entries, const Swarm__V1__NetworkEndpoint *e)
 {
     put(entries, e->task_id,
-        "task=%" PRIu64 " service=%" PRIu64 " node=%" PRIu64 " addr=%08x serving=%d", e->task,
-        e->service, e->node, e->addr, e->serving);
+        "task=%" PRIu64 " service=%" PRIu64 " node=%" PRIu64 " addr=%08x serving=%d starting=%d",
+        e->task, e->service, e->node, e->addr, e->serving, e->starting);
 }
 
 void entries_put_service(struct sw_map *entries, const Swarm__V1__NetworkService *s)
@@ -82,8 +82,8 @@ void entries_put_node(struct sw_map *entries, const Swarm__V1__NetworkNode *n)
 {
     char name[NAME_BYTES];
 
-    put(entries, named(name, "node", n->key), "%s:%u addr=%08x", n->data_addr, n->data_port,
-        n->addr);
+    put(entries, named(name, "node", n->key), "%s:%u addr=%08x down=%d", n->data_addr, n->data_port,
+        n->addr, n->down);
 }
 
 void entries_put_epochs(struct sw_map *entries, const Swarm__V1__DataPlaneKeys *keys)
@@ -309,4 +309,21 @@ void tables_clear(struct tables *all)
     tables_retain_networks(all, NULL, 0);
     table_clear(&all->keys);
     table_clear(&all->node_list);
+}
+
+bool tables_task_is_serving(const struct tables *t, uint64_t task)
+{
+    const struct table *table;
+    char prefix[32];
+
+    (void)snprintf(prefix, sizeof(prefix), "task=%" PRIu64 " ", task);
+    for (size_t i = 0; (table = sw_map_next(&t->networks, &i)) != NULL;) {
+        const struct entry *e;
+
+        for (size_t k = 0; (e = sw_map_next(&table->entries, &k)) != NULL;) {
+            if (strstr(e->text, prefix) == e->text && strstr(e->text, "serving=1") != NULL)
+                return true;
+        }
+    }
+    return false;
 }

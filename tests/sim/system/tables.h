@@ -34,6 +34,8 @@ void tables_remove_network(struct tables *t, uint64_t key);
 void tables_retain_networks(struct tables *t, const uint64_t *keys, size_t n);
 void tables_apply_keys(struct tables *t, const Swarm__V1__DataPlaneKeysDiff *diff);
 void tables_apply_node_list(struct tables *t, const Swarm__V1__TableUpdate *update);
+/** tables_task_is_serving() - whether some network lists the task as serving. */
+bool tables_task_is_serving(const struct tables *t, uint64_t task);
 
 /* Each of these adds or replaces one entry in @entries. */
 void entries_put_settings(struct sw_map *entries, const Swarm__V1__NetworkTable *settings);

@@ -153,6 +153,23 @@ void worker_assign(struct worker *w, const Swarm__V1__Assignments *a)
     record("assign", a->n_tasks);
 }
 
+void worker_drain(struct worker *w, const Swarm__V1__SessionDown *down)
+{
+    (void)w;
+    (void)down;
+}
+
+void net_when_applied(struct net *net, void (*done)(void *arg), void *arg)
+{
+    (void)net;
+    done(arg);
+}
+
+void session_acknowledge(struct session *s)
+{
+    (void)s;
+}
+
 void worker_report_all(struct worker *w)
 {
     (void)w;

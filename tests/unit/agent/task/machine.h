@@ -68,7 +68,8 @@ static inline void on_report(void *arg, struct task *t, const Swarm__V1__TaskSta
     (void)t;
     (void)snprintf(f->states + n, sizeof(f->states) - n, "%s ", v->name + 5);
     (void)snprintf(f->err, sizeof(f->err), "%s", s->err);
-    assert_int_equal(s->timestamp_ns, f->now);
+    if (!s->stopping) /* which keeps the time since when the task runs */
+        assert_int_equal(s->timestamp_ns, f->now);
 }
 
 static const struct task_exec_ops ops = { on_prepare, on_start, on_stop, on_remove, on_report };

@@ -75,7 +75,8 @@ static void an_unhealthy_container_is_stopped_and_failed(void **state)
     task_on_health(f->t, TASK_UNHEALTHY);
     (void)step(f);
     assert_string_equal(f->orders, "psk");
-    task_on_exited(f->t, 0, NULL); /* its clean exit does not change the verdict */
+    assert_true(task_status(f->t)->stopping); /* takes it out of load balancing */
+    task_on_exited(f->t, 0, NULL);            /* its clean exit does not change the verdict */
     (void)step(f);
     stopped(f);
     assert_int_equal(task_status(f->t)->state, STATE(FAILED));
@@ -335,7 +336,7 @@ static void a_container_of_no_use_is_stopped_and_its_task_fails(void **state)
     assert_string_equal(f->orders, "k");
     task_on_exited(f->t, 0, NULL); /* as it was told to */
     stopped(f);
-    assert_string_equal(f->states, "FAILED ");
+    assert_string_equal(f->states, "RUNNING FAILED "); /* the first one announces the stop */
     assert_string_equal(f->err, "nobody reaches it");
 }
 

@@ -59,24 +59,84 @@ static void stop_uses_the_grace_period_of_the_service(void **state)
     world_expect_calls(w, "stop 0 2500, ");
 }
 
-/* The delay lets the other nodes stop sending it new connections. */
-static void task_with_a_network_is_drained_before_the_stop_signal(void **state)
+static void run_on_a_network(struct world *w)
 {
-    struct world *w = *state;
-    Swarm__V1__NetworkAttachment front = SWARM__V1__NETWORK_ATTACHMENT__INIT;
+    static Swarm__V1__NetworkAttachment front = SWARM__V1__NETWORK_ATTACHMENT__INIT;
+    static Swarm__V1__NetworkAttachment *networks[] = { &front };
 
     front.network = 5;
     front.addr = 0x0a000102;
-    w->task.networks = (Swarm__V1__NetworkAttachment *[]){ &front };
+    w->task.networks = networks;
     w->task.n_networks = 1;
     world_assign(w, STATE(RUNNING));
     world_settle(w);
     world_expect_calls(w, "create, attach 5:a000102, start, ");
-    world_assign(w, STATE(SHUTDOWN));
-    test_clock_pass(249);
+}
+
+static void set_draining(struct world *w, bool draining)
+{
+    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
+
+    down.draining = down.drained = &w->task.key;
+    down.n_draining = draining;
+    down.n_drained = !draining;
+    worker_drain(w->worker, &down);
+}
+
+static void expect_stop_signal_after(struct world *w, unsigned ms)
+{
+    test_clock_pass(ms - 1);
     world_expect_calls(w, "");
     test_clock_pass(1);
     world_expect_calls(w, "stop 0 10000, ");
+}
+
+/* The delay lets the other nodes stop sending it new connections. */
+static void task_with_a_network_is_drained_before_the_stop_signal(void **state)
+{
+    struct world *w = *state;
+
+    run_on_a_network(w);
+    world_assign(w, STATE(SHUTDOWN));
+    expect_stop_signal_after(w, 250);
+}
+
+static void prompt_acknowledgements_do_not_delay_the_stop_signal(void **state)
+{
+    struct world *w = *state;
+
+    run_on_a_network(w);
+    set_draining(w, true);
+    world_assign(w, STATE(SHUTDOWN));
+    test_clock_pass(40);
+    set_draining(w, false);
+    expect_stop_signal_after(w, 210);
+}
+
+static void stop_signal_follows_a_late_acknowledgement(void **state)
+{
+    struct world *w = *state;
+
+    run_on_a_network(w);
+    world_assign(w, STATE(SHUTDOWN));
+    test_clock_pass(10);
+    set_draining(w, true);
+    test_clock_pass(2000);
+    set_draining(w, false);
+    expect_stop_signal_after(w, 150);
+}
+
+static void stop_signal_waits_five_seconds_for_a_missing_leader(void **state)
+{
+    struct world *w = *state;
+
+    run_on_a_network(w);
+    set_draining(w, true);
+    world_assign(w, STATE(SHUTDOWN));
+    expect_stop_signal_after(w, 5000);
+    set_draining(w, false);
+    test_clock_pass(1000);
+    world_expect_calls(w, ""); /* no second signal */
 }
 
 static void task_on_the_host_network_is_not_attached(void **state)
@@ -367,6 +427,9 @@ int main(void)
         WORLD_CASE(stop_uses_the_grace_period_of_the_service),
         WORLD_CASE(task_in_a_later_slice_of_a_complete_assignment_is_kept),
         WORLD_CASE(task_with_a_network_is_drained_before_the_stop_signal),
+        WORLD_CASE(prompt_acknowledgements_do_not_delay_the_stop_signal),
+        WORLD_CASE(stop_signal_follows_a_late_acknowledgement),
+        WORLD_CASE(stop_signal_waits_five_seconds_for_a_missing_leader),
         WORLD_CASE(task_on_the_host_network_is_not_attached),
         WORLD_CASE(the_network_bridge_has_no_interface_of_its_own),
         WORLD_CASE(attach_gets_the_host_names_and_dns_settings),

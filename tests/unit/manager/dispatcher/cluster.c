@@ -60,6 +60,10 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     (void)s;
     assert_int_equal(pb_unpack(&swarm__v1__session_down__descriptor, bytes, len, &down, &err), 0);
     assert_int_equal(down->sequence, ++n->sequence);
+    if (down->acknowledge)
+        n->to_acknowledge = down->sequence;
+    n->draining += down->n_draining;
+    n->drained += down->n_drained;
     n->messages++;
     n->bytes += len;
     n->largest_bytes = SW_MAX(n->largest_bytes, len);
@@ -187,6 +191,7 @@ void cluster_connect(struct cluster *c, struct node *n)
     else
         assert_int_equal(table_receiver_open(&n->tables, request), 0);
     n->sequence = 0;
+    request->acknowledges = n->acknowledges;
     assert_int_equal(sw_rpc_stream_open(&n->stream, n->ends[1], &open, &err), 0);
     assert_int_equal(sw_rpc_stream_send_msg(n->stream, &request->base, &err), 0);
     pb_free(request);

@@ -14,11 +14,14 @@
 #define CLUSTER_NODES_MAX 256
 
 struct node {
-    uint64_t key; /* 0: it was removed */
-    bool whole;   /* it is of an earlier version, from its next session on */
+    uint64_t key;      /* 0: it was removed */
+    bool whole;        /* it is of an earlier version, from its next session on */
+    bool acknowledges; /* SessionRequest.acknowledges of its next session */
     struct sw_rpc_conn *ends[2];
     struct sw_rpc_stream *stream; /* NULL without a session */
     uint64_t sequence;
+    uint64_t to_acknowledge;  /* the last message that asked for it */
+    size_t draining, drained; /* tasks received in these lists */
     struct table_receiver tables;
     struct task_receiver tasks;
     struct replica replica;

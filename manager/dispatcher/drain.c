@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/drain.h"
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/log/log.h"
+#include "manager/dispatcher/session.h"
+#include "manager/dispatcher/tables.h"
+
+struct drain_task {
+    uint64_t key;
+    uint64_t node;
+    size_t refs; /* one for each network whose round has not ended */
+};
+
+struct drain_network {
+    struct sw_list link; /* drains.networks */
+    uint64_t key;
+    uint64_t round;      /* the number of the round in progress; 0: none */
+    size_t unanswered;   /* the nodes that it waits for */
+    int64_t deadline_ns; /* monotonic */
+    struct sw_buf tasks; /* array of struct drain_task *, oldest first */
+    size_t n_in_round;   /* the others wait for the next round */
+};
+
+/* ---- tasks ----------------------------------------------------------------------------------- */
+
+static void tell_node(struct session *s, struct sw_buf *list, uint64_t task)
+{
+    sw_buf_add(list, &task, sizeof(task));
+    outbox_wake_paced(s);
+}
+
+/* @d: NULL if the node is not to be told. */
+static void task_unref(struct dispatcher *d, struct drain_task *t)
+{
+    struct session *s;
+
+    if (--t->refs > 0)
+        return;
+    s = d != NULL ? sw_map_get(&d->by_node, t->node) : NULL;
+    if (s != NULL && !s->drain.unsupported)
+        tell_node(s, &s->drain.drained, t->key);
+    sw_free(t);
+}
+
+static void release_tasks(struct dispatcher *d, struct drain_network *n, size_t count)
+{
+    struct drain_task **tasks = (void *)n->tasks.data;
+
+    for (size_t i = 0; i < count; i++)
+        task_unref(d, tasks[i]);
+    sw_buf_consume(&n->tasks, count * sizeof(*tasks));
+}
+
+static size_t count_tasks(const struct drain_network *n)
+{
+    return n->tasks.len / sizeof(struct drain_task *);
+}
+
+static void join_next_round(struct drains *all, uint64_t network, struct drain_task *t)
+{
+    struct drain_network *n = sw_map_get(&all->by_network, network);
+
+    if (n == NULL) {
+        n = sw_calloc(1, sizeof(*n));
+        if (n == NULL || sw_map_put(&all->by_network, network, n) < 0) {
+            sw_free(n);
+            return;
+        }
+        n->key = network;
+        sw_list_push_back(&all->networks, &n->link);
+    }
+    sw_buf_add(&n->tasks, &t, sizeof(t));
+    t->refs += !sw_buf_failed(&n->tasks);
+}
+
+static void on_task_change(struct dispatcher *d, const Swarm__V1__Task *before,
+                           const Swarm__V1__Task *after)
+{
+    struct drain_task *t;
+    struct session *s;
+
+    if (!tables_task_serves(before) || tables_task_serves(after) || !tables_task_is_live(after) ||
+        after->n_networks == 0 || view_task_is_away(view_task(d->view, after->meta->key)))
+        return;
+    s = sw_map_get(&d->by_node, after->node);
+    t = s != NULL && !s->drain.unsupported ? sw_malloc(sizeof(*t)) : NULL;
+    if (t == NULL)
+        return;
+    *t = (struct drain_task){ after->meta->key, after->node, 1 };
+    tell_node(s, &s->drain.draining, t->key);
+    for (size_t i = 0; i < after->n_networks; i++)
+        join_next_round(&d->drains, after->networks[i]->network, t);
+    task_unref(d, t);
+    push_arm(d);
+}
+
+void drains_on_change(struct dispatcher *d, const struct view_change *change)
+{
+    struct session *s;
+
+    if (change->before == NULL || change->after == NULL)
+        return;
+    if (change->kind == VIEW_TASK)
+        on_task_change(d, change->before, change->after);
+    else if (change->kind == VIEW_NODE && tables_node_is_down(change->after) &&
+             (s = sw_map_get(&d->by_node, change->key)) != NULL)
+        drain_forget(s);
+}
+
+/* ---- sessions -------------------------------------------------------------------------------- */
+
+static size_t count_rounds(const struct drain_session *ds)
+{
+    return ds->rounds.len / sizeof(uint64_t);
+}
+
+/* The oldest @count rounds of the session no longer wait for it. */
+static void leave_rounds(struct session *s, size_t count)
+{
+    const uint64_t *rounds = (const void *)s->drain.rounds.data;
+
+    for (size_t i = 0; i < count; i++) {
+        struct drain_network *n = sw_map_get(&s->d->drains.by_round, rounds[i]);
+
+        if (n != NULL && --n->unanswered == 0)
+            push_arm(s->d);
+    }
+    sw_buf_consume(&s->drain.rounds, count * sizeof(*rounds));
+    if (s->drain.rounds.len == 0)
+        sw_buf_fini(&s->drain.rounds);
+    s->drain.n_covered = 0;
+}
+
+void drain_forget(struct session *s)
+{
+    leave_rounds(s, count_rounds(&s->drain));
+    sw_buf_fini(&s->drain.draining);
+    sw_buf_fini(&s->drain.drained);
+}
+
+void drain_on_open(struct session *s, bool supported)
+{
+    struct drain_session *ds = &s->drain;
+
+    if (!supported)
+        drain_forget(s);
+    ds->unsupported = !supported;
+    ds->late = false;
+    ds->asked = 0;
+    ds->must_ask = count_rounds(ds) > 0;
+}
+
+bool drain_take_request(struct session *s, uint64_t sequence)
+{
+    struct drain_session *ds = &s->drain;
+
+    if (!ds->must_ask || ds->asked != 0)
+        return false;
+    ds->must_ask = false;
+    ds->asked = sequence;
+    ds->n_covered = count_rounds(ds);
+    return true;
+}
+
+void drain_on_applied(struct session *s, uint64_t sequence)
+{
+    struct drain_session *ds = &s->drain;
+
+    if (ds->asked == 0 || sequence != ds->asked)
+        return;
+    ds->asked = 0;
+    ds->late = false;
+    leave_rounds(s, ds->n_covered);
+    if (ds->must_ask)
+        outbox_wake(s);
+}
+
+static void take_keys(struct sw_buf *from, size_t *n, uint64_t **out)
+{
+    size_t count = from->len / sizeof(**out);
+
+    *out = count > 0 ? (void *)sw_buf_steal(from) : NULL;
+    *n = *out != NULL ? count : 0;
+    sw_buf_fini(from);
+}
+
+void drain_fill_tasks(struct session *s, Swarm__V1__SessionDown *down)
+{
+    take_keys(&s->drain.draining, &down->n_draining, &down->draining);
+    take_keys(&s->drain.drained, &down->n_drained, &down->drained);
+}
+
+/* ---- rounds ---------------------------------------------------------------------------------- */
+
+/* Iterates over the sessions of the nodes on a network, including those without a stream. */
+static struct session *next_member(const struct dispatcher *d,
+                                   const struct catalog_network *network, size_t *it)
+{
+    uint64_t node;
+
+    while (network != NULL && feed_next_key(&network->members, it, &node)) {
+        struct session *s = sw_map_get(&d->by_node, node);
+
+        if (s != NULL)
+            return s;
+    }
+    return NULL;
+}
+
+static bool is_awaited(const struct session *s)
+{
+    const struct view_node *n = view_node(s->d->view, s->node);
+
+    return !s->drain.unsupported && !s->drain.late && n != NULL && !tables_node_is_down(n->n);
+}
+
+static void begin_round(struct dispatcher *d, struct drain_network *n,
+                        const struct catalog_network *network, int64_t now_ns)
+{
+    struct session *s;
+
+    n->round = ++d->drains.rounds;
+    n->n_in_round = count_tasks(n);
+    n->deadline_ns = now_ns + DRAIN_ROUND_MS * SW_NS_PER_MS;
+    /* Without memory here or below, the round lasts until its deadline. */
+    (void)sw_map_put(&d->drains.by_round, n->round, n);
+    n->unanswered = 0;
+    for (size_t it = 0; (s = next_member(d, network, &it)) != NULL;) {
+        if (!is_awaited(s))
+            continue;
+        n->unanswered++;
+        sw_buf_add(&s->drain.rounds, &n->round, sizeof(n->round));
+        s->drain.must_ask = true;
+        outbox_wake(s);
+    }
+}
+
+static bool is_in_round(const struct drain_session *ds, uint64_t round)
+{
+    const uint64_t *rounds = (const void *)ds->rounds.data;
+
+    for (size_t i = 0; i < count_rounds(ds); i++) {
+        if (rounds[i] == round)
+            return true;
+    }
+    return false;
+}
+
+/* One stalled node must not delay every step of an update. */
+static void mark_late_nodes(struct dispatcher *d, const struct drain_network *n,
+                            const struct catalog_network *network)
+{
+    const struct view_node *example = NULL;
+    size_t count = n->unanswered;
+    struct session *s;
+
+    for (size_t it = 0; (s = next_member(d, network, &it)) != NULL;) {
+        if (!is_in_round(&s->drain, n->round))
+            continue;
+        s->drain.late = true;
+        leave_rounds(s, count_rounds(&s->drain));
+        example = view_node(d->view, s->node);
+    }
+    if (example != NULL)
+        log_warn("stopping tasks although nodes may still route to them nodes=%zu node=%s", count,
+                 example->o->id);
+}
+
+static void end_round(struct dispatcher *d, struct drain_network *n)
+{
+    (void)sw_map_del(&d->drains.by_round, n->round);
+    n->round = 0;
+    release_tasks(d, n, n->n_in_round);
+}
+
+static void network_free(struct drains *all, struct drain_network *n)
+{
+    release_tasks(NULL, n, count_tasks(n));
+    (void)sw_map_del(&all->by_network, n->key);
+    sw_list_del(&n->link);
+    sw_buf_fini(&n->tasks);
+    sw_free(n);
+}
+
+/* Return: as drains_run(). */
+static int64_t run_network(struct dispatcher *d, struct drain_network *n, int64_t now_ns)
+{
+    const struct catalog_network *network = sw_map_get(&d->push.catalog->networks, n->key);
+
+    if (n->round != 0 && n->unanswered > 0 && now_ns < n->deadline_ns)
+        return n->deadline_ns;
+    if (n->round != 0 && n->unanswered > 0)
+        mark_late_nodes(d, n, network);
+    if (n->round != 0)
+        end_round(d, n);
+    if (count_tasks(n) == 0) {
+        network_free(&d->drains, n);
+        return INT64_MAX;
+    }
+    /* The request travels with the change, so it observes the rate limit of the feed. */
+    if (network != NULL && network->entries.wake_ns > now_ns)
+        return network->entries.wake_ns;
+    begin_round(d, n, network, now_ns);
+    return n->unanswered > 0 ? n->deadline_ns : now_ns;
+}
+
+int64_t drains_run(struct dispatcher *d, int64_t now_ns)
+{
+    int64_t next_ns = INT64_MAX;
+
+    if (!d->push.catalog->ready)
+        return next_ns;
+    sw_list_each_safe(l, &d->drains.networks)
+    {
+        int64_t due_ns = run_network(d, sw_list_entry(l, struct drain_network, link), now_ns);
+
+        next_ns = SW_MIN(next_ns, due_ns);
+    }
+    return next_ns;
+}
+
+void drains_init(struct drains *all)
+{
+    sw_list_init(&all->networks);
+    sw_map_init(&all->by_network);
+    sw_map_init(&all->by_round);
+}
+
+void drains_clear(struct drains *all)
+{
+    sw_list_each_safe(l, &all->networks)
+    {
+        network_free(all, sw_list_entry(l, struct drain_network, link));
+    }
+    sw_map_fini(&all->by_network);
+    sw_map_fini(&all->by_round);
+}
