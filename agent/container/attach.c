@@ -11,6 +11,7 @@
 #include "agent/net/hosts.h"
 #include "common/base/alloc.h"
 #include "common/base/ip.h"
+#include "common/rules/label.h"
 #include "proto/pb.h"
 
 /* ---- the argument of net_attach() ------------------------------------------------------------ */
@@ -121,6 +122,9 @@ static int attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
     /* The name the container sees: what it looks up to find its own address. */
     if (c->hostname[0] != '\0')
         out->a.hostname = c->hostname;
+    for (size_t i = 0; i < c->n_labels; i++)
+        if (strcmp(c->labels[i]->key, SW_LABEL_STACK) == 0)
+            out->a.stack = c->labels[i]->value;
     if (s->options != NULL) {
         out->a.domainname = s->options->domainname;
         out->a.single_use = s->options->single_use;

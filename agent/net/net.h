@@ -268,6 +268,7 @@ struct net_attach {
     const char *container_name; /* web.1.<task id> */
     const char *hostname;       /* NULL: the first 12 characters of the id */
     const char *domainname;     /* NULL: none */
+    const char *stack;          /* its services take precedence in DNS; NULL: none */
     int netns_fd;               /* the container's namespace; < 0: that of @pid */
     int pid;
     bool again;    /* it had a network before, and lost it: left-over rules inside are replaced */

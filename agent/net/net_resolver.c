@@ -72,6 +72,7 @@ static void dns_tell(struct net *net, struct net_cont *c, const int *fds, size_t
 
     m.container_id = (char *)(uintptr_t)c->a.container_id;
     m.container_name = (char *)(uintptr_t)c->a.container_name;
+    m.stack = (char *)(uintptr_t)c->a.stack;
     m.networks = networks;
     for (size_t i = 0; i < c->a.n_attachments; i++)
         networks[m.n_networks++] = c->a.attachments[i].network;

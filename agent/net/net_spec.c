@@ -44,6 +44,7 @@ void net_spec_free(struct net_attach *a)
     sw_free((void *)(uintptr_t)a->container_name);
     sw_free((void *)(uintptr_t)a->hostname);
     sw_free((void *)(uintptr_t)a->domainname);
+    sw_free((void *)(uintptr_t)a->stack);
     sw_free((void *)(uintptr_t)a->ports);
     list_free(a->dns.servers, a->dns.n_servers);
     list_free(a->dns.search, a->dns.n_search);
@@ -86,15 +87,16 @@ int net_spec_copy(struct net_attach *to, const struct net_attach *from)
     to->container_name = sw_strdup(from->container_name != NULL ? from->container_name : "");
     to->hostname = sw_strdup(from->hostname != NULL ? from->hostname : "");
     to->domainname = sw_strdup(from->domainname != NULL ? from->domainname : "");
+    to->stack = sw_strdup(from->stack != NULL ? from->stack : "");
     to->ports = sw_memdup(from->ports, from->n_ports * sizeof(*from->ports));
     to->dns.servers = list_copy(from->dns.servers, from->dns.n_servers);
     to->dns.search = list_copy(from->dns.search, from->dns.n_search);
     to->dns.options = list_copy(from->dns.options, from->dns.n_options);
     to->hosts = list_copy(from->hosts, from->n_hosts);
     good = good && to->container_id != NULL && to->container_name != NULL && to->hostname != NULL &&
-           to->domainname != NULL && (from->n_ports == 0 || to->ports != NULL) &&
-           to->dns.servers != NULL && to->dns.search != NULL && to->dns.options != NULL &&
-           to->hosts != NULL;
+           to->domainname != NULL && to->stack != NULL &&
+           (from->n_ports == 0 || to->ports != NULL) && to->dns.servers != NULL &&
+           to->dns.search != NULL && to->dns.options != NULL && to->hosts != NULL;
     to->n_ports = to->ports != NULL ? from->n_ports : 0;
     to->dns.n_servers = to->dns.servers != NULL ? from->dns.n_servers : 0;
     to->dns.n_search = to->dns.search != NULL ? from->dns.n_search : 0;

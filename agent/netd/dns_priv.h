@@ -41,6 +41,7 @@ struct dns_container {
     struct dns_nameserver servers[DNS_SERVERS_MAX];
     size_t n_links;
     struct dns_link *links; /* the strings are owned */
+    char stack[64];         /* "": none; a stack's name is shorter than those of its services */
     bool forward;
     unsigned n_flights;
     struct sw_list flights;

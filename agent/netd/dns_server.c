@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -79,6 +80,7 @@ void dns_take(struct dns_container *c, const struct dns_client *from, const uint
     s->queries++;
     for (size_t i = 0; i < c->n_networks; i++)
         names[i] = s->names(s->ctx, c->networks[i]);
+    a.stack = c->stack[0] != '\0' ? c->stack : NULL;
     a.forward = c->forward;
     a.tcp = from->conn != NULL;
     sw_random(&a.random, sizeof(a.random));
@@ -282,6 +284,8 @@ static bool nameserver_set(struct dns_nameserver *o, const Swarm__V1__NetdNamese
 
 static void container_set(struct dns_container *c, const Swarm__V1__NetdDnsAttach *m)
 {
+    if ((size_t)snprintf(c->stack, sizeof(c->stack), "%s", m->stack) >= sizeof(c->stack))
+        c->stack[0] = '\0';
     c->forward = m->forward;
     set_links(c, m);
     c->n_networks = SW_MIN(m->n_networks, (size_t)DNS_NETWORKS_MAX);

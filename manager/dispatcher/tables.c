@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/label.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
 #include "proto/pb.h"
@@ -149,8 +150,10 @@ Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64
     Swarm__V1__NetworkService *out = pb_new(&swarm__v1__network_service__descriptor);
     const Swarm__V1__NetworkAttachmentSpec *as = attachment_spec(svc->s, network);
     const Swarm__V1__Annotations *a = view_annotations(VIEW_SERVICE, svc->s);
+    const char *stack = ingress ? NULL : view_label(a, SW_LABEL_STACK);
 
-    if (out == NULL || pb_set_string(&out->name, a != NULL ? a->name : "") < 0)
+    if (out == NULL || pb_set_string(&out->name, a != NULL ? a->name : "") < 0 ||
+        (stack != NULL && pb_set_string(&out->stack, stack) < 0))
         return NULL;
     out->key = svc->o->key;
     out->vip = vip_on(svc->s, network);

@@ -287,19 +287,28 @@ static bool encode_name(const char *a, const char *b, uint8_t *out, size_t cap, 
 
 /* -------------------------------------------------------------------------------------- look-up */
 
-static bool find_in(const struct dns_names *d, const char *name, struct dns_record *rec)
+static bool find_exact(const struct dns_names *d, const char *stack, const char *name,
+                       struct dns_record *rec)
+{
+    return stack != NULL ? dns_names_find_in_stack(d, stack, name, rec)
+                         : dns_names_find(d, name, rec);
+}
+
+/* @name may end with the network's name. @stack: NULL for the names of all containers. */
+static bool find_in(const struct dns_names *d, const char *stack, const char *name,
+                    struct dns_record *rec)
 {
     const char *network = dns_names_network(d);
     size_t n = strlen(name), k = strlen(network);
     char head[DNS_NAME_MAX + 1];
 
-    if (dns_names_find(d, name, rec))
+    if (find_exact(d, stack, name, rec))
         return true;
     if (k == 0 || n < k + 2 || name[n - k - 1] != '.' || strcmp(name + n - k, network) != 0)
         return false;
     memcpy(head, name, n - k - 1);
     head[n - k - 1] = 0;
-    return dns_names_find(d, head, rec);
+    return find_exact(d, stack, head, rec);
 }
 
 static const char *resolve_link_alias(const struct dns_asker *a, const char *name)
@@ -310,18 +319,26 @@ static const char *resolve_link_alias(const struct dns_asker *a, const char *nam
     return name;
 }
 
-/* Look up a name on the client's networks in order. Return: the names of the network that has it,
- * or NULL. */
+static const struct dns_names *find_on_networks(const struct dns_asker *a, const char *stack,
+                                                const char *name, struct dns_record *rec)
+{
+    for (size_t i = 0; i < a->n_networks; i++) {
+        if (a->networks[i] != NULL && find_in(a->networks[i], stack, name, rec))
+            return a->networks[i];
+    }
+    return NULL;
+}
+
+/* Look up a name on the client's networks in order, first among the services of its own stack.
+ * Return: the names of the network that has it, or NULL. */
 static const struct dns_names *find(const struct dns_asker *a, const char *asked,
                                     struct dns_record *rec)
 {
     const char *name = resolve_link_alias(a, asked);
+    const struct dns_names *own =
+        a->stack != NULL ? find_on_networks(a, a->stack, name, rec) : NULL;
 
-    for (size_t i = 0; i < a->n_networks; i++) {
-        if (a->networks[i] != NULL && find_in(a->networks[i], name, rec))
-            return a->networks[i];
-    }
-    return NULL;
+    return own != NULL ? own : find_on_networks(a, NULL, name, rec);
 }
 
 /* "4.3.2.1.in-addr.arpa" -> 1.2.3.4. Return: false when it is no whole address. */

@@ -59,6 +59,7 @@ struct dns_asker {
     bool forward; /* unknown names may be asked of others */
     bool tcp;
     uint64_t random;
+    const char *stack; /* its names take precedence on all networks; NULL: none */
 };
 
 /**

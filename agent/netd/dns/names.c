@@ -4,6 +4,7 @@
 #include "agent/netd/dns/names.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/netd/dns/addr_set.h"
@@ -134,33 +135,77 @@ static void owner_remove(struct dns_names *d, struct owner *o, uint32_t addr)
         at->older = o->older;
 }
 
+/* A stack's services contribute to each of their names a second time, behind the prefix of their
+ * stack. It ends with a space, which no name in a query has. */
+struct prefixes {
+    char plain[DNS_NAME_MAX + 1];
+    char tasks[DNS_NAME_MAX + sizeof("tasks.")];
+};
+
+static const struct prefixes no_stack = { "", "tasks." };
+
+/* Return: false if @stack is none. */
+static bool stack_prefixes(const char *stack, struct prefixes *out)
+{
+    if (stack[0] == '\0' || strlen(stack) >= DNS_NAME_MAX)
+        return false;
+    (void)snprintf(out->plain, sizeof(out->plain), "%s ", stack);
+    (void)snprintf(out->tasks, sizeof(out->tasks), "%s tasks.", stack);
+    return true;
+}
+
+/* Return: the entry of the service's name, like contribute(). */
+static struct name *contribute_service_names(struct dns_names *d, bool add,
+                                             const Swarm__V1__NetworkService *m,
+                                             const struct prefixes *p)
+{
+    enum kind kind = m->vip != 0 ? KIND_VIP : KIND_TASK;
+
+    for (size_t i = 0; i < m->n_aliases; i++) {
+        contribute(d, add, p->plain, m->aliases[i], kind, m->vip);
+        contribute(d, add, p->tasks, m->aliases[i], KIND_TASK, 0);
+    }
+    contribute(d, add, p->tasks, m->name, KIND_TASK, 0);
+    return contribute(d, add, p->plain, m->name, kind, m->vip);
+}
+
 /* The names of a service exist even if it has no tasks. */
 static void contribute_service(struct dns_names *d, bool add, struct service *s)
 {
-    const Swarm__V1__NetworkService *m = s->m;
-    enum kind kind = m->vip != 0 ? KIND_VIP : KIND_TASK;
+    struct prefixes stack;
 
-    s->owner.name = contribute(d, add, "", m->name, kind, m->vip);
-    contribute(d, add, "tasks.", m->name, KIND_TASK, 0);
-    for (size_t i = 0; i < m->n_aliases; i++) {
-        contribute(d, add, "", m->aliases[i], kind, m->vip);
-        contribute(d, add, "tasks.", m->aliases[i], KIND_TASK, 0);
-    }
-    (add ? owner_add : owner_remove)(d, &s->owner, m->vip);
+    if (stack_prefixes(s->m->stack, &stack))
+        contribute_service_names(d, add, s->m, &stack);
+    s->owner.name = contribute_service_names(d, add, s->m, &no_stack);
+    (add ? owner_add : owner_remove)(d, &s->owner, s->m->vip);
 }
 
-/* What an endpoint contributes to the names of its service. */
-static void contribute_backend(struct dns_names *d, bool add, const struct endpoint *e)
+static void contribute_backend_names(struct dns_names *d, bool add, const struct endpoint *e,
+                                     const struct prefixes *p)
 {
     const Swarm__V1__NetworkService *s = e->service->m;
 
-    for (size_t i = 0; s != NULL && e->m->serving && i <= s->n_aliases; i++) {
+    for (size_t i = 0; i <= s->n_aliases; i++) {
         const char *text = i < s->n_aliases ? s->aliases[i] : s->name;
 
         if (s->vip == 0)
-            contribute(d, add, "", text, KIND_TASK, e->m->addr);
-        contribute(d, add, "tasks.", text, KIND_TASK, e->m->addr);
+            contribute(d, add, p->plain, text, KIND_TASK, e->m->addr);
+        contribute(d, add, p->tasks, text, KIND_TASK, e->m->addr);
     }
+}
+
+/* What an endpoint contributes to the names of its service and of its stack. */
+static void contribute_backend(struct dns_names *d, bool add, const struct endpoint *e)
+{
+    struct prefixes stack;
+
+    if (e->service->m == NULL || !e->m->serving)
+        return;
+    contribute_backend_names(d, add, e, &no_stack);
+    if (!stack_prefixes(e->service->m->stack, &stack))
+        return;
+    contribute_backend_names(d, add, e, &stack);
+    contribute(d, add, stack.plain, e->m->hostname, KIND_HOSTNAME, e->m->addr);
 }
 
 static void contribute_endpoint(struct dns_names *d, bool add, struct endpoint *e)
@@ -359,6 +404,17 @@ bool dns_names_find(const struct dns_names *d, const char *name, struct dns_reco
         kind++;
     *out = (struct dns_record){ kind == KIND_VIP, n->addrs[kind].n, n->addrs[kind].addrs };
     return true;
+}
+
+bool dns_names_find_in_stack(const struct dns_names *d, const char *stack, const char *name,
+                             struct dns_record *out)
+{
+    char full[DNS_NAME_MAX + 1];
+
+    if ((size_t)snprintf(full, sizeof(full), "%s %s", stack, name) >= sizeof(full))
+        return false;
+    lower(full);
+    return dns_names_find(d, full, out);
 }
 
 const uint8_t *dns_names_ip6(const struct dns_names *d, uint32_t addr)

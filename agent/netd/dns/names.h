@@ -47,6 +47,10 @@ const char *dns_names_network(const struct dns_names *d);
 /** dns_names_find() - @name: lower case, without final dot. Return: false when unknown; a known
  * name may have no address at the moment. */
 bool dns_names_find(const struct dns_names *d, const char *name, struct dns_record *out);
+/** dns_names_find_in_stack() - like dns_names_find(), but only the services of @stack and their
+ * tasks count. */
+bool dns_names_find_in_stack(const struct dns_names *d, const char *stack, const char *name,
+                             struct dns_record *out);
 /** dns_names_ip6() - the 16-byte IPv6 address of the endpoint at @addr, or NULL if it has none. */
 const uint8_t *dns_names_ip6(const struct dns_names *d, uint32_t addr);
 /** dns_names_reverse() - Return: what is at @addr, unqualified; NULL when nobody is. */

@@ -386,6 +386,48 @@ static void an_answer_belongs_to_the_question_it_repeats(void **state)
     assert_false(dns_same_question(f->query, f->n, f->query, f->n)); /* no answer at all */
 }
 
+static const char *ask_as(struct fixture *f, const char *stack, const char *name)
+{
+    f->asker.stack = stack;
+    assert_int_equal(ask(f, name, LDNS_RR_TYPE_A), DNS_ANSWER);
+    return answers(f);
+}
+
+static void names_of_the_askers_stack_take_precedence_on_all_networks(void **state)
+{
+    struct fixture *f = *state;
+    struct test_net *shared = &f->net[0], *own = &f->net[1];
+
+    net_begin(shared, "shared", 0x0a5a0000);
+    net_service(shared, 1, "Blue_db", 0x0a5a0002, "db");
+    net_service(shared, 2, "red_db", 0x0a5a0003, "db");
+    net_service(shared, 3, "red_cache", 0x0a5a0004, "cache");
+    net_service(shared, 4, "red_api", 0x0a5a0005, "api");
+    shared->s[0].stack = (char[]){ "Blue" };
+    shared->s[1].stack = shared->s[2].stack = shared->s[3].stack = (char[]){ "red" };
+    net_endpoint(shared, 1, "Blue_db.1.a", 0x0a5a000b, 1, "db");
+    net_endpoint(shared, 2, "red_db.1.b", 0x0a5a000c, 1, "db");
+    shared->e[0].hostname = shared->e[1].hostname = (char[]){ "primary" };
+    net_begin(own, "blue_default", 0x0a5b0000);
+    net_service(own, 5, "Blue_cache", 0x0a5b0002, "cache");
+    own->s[0].stack = shared->s[0].stack;
+    for (unsigned i = 0; i < 2; i++) {
+        dns_names_free(f->names[i]);
+        assert_int_equal(dns_names_new(&f->names[i], &f->net[i].t, &f->err), 0);
+    }
+    assert_string_equal(ask_as(f, "Blue", "db"), "600 A 10.90.0.2");
+    assert_string_equal(ask_as(f, "red", "db"), "600 A 10.90.0.3");
+    assert_string_equal(ask_as(f, "red", "db.shared"), "600 A 10.90.0.3");
+    assert_string_equal(ask_as(f, "red", "tasks.db"), "5 A 10.90.0.12");
+    assert_string_equal(ask_as(f, "red", "primary"), "5 A 10.90.0.12");
+    assert_string_equal(ask_as(f, "Blue", "cache"), "600 A 10.91.0.2");
+    assert_string_equal(ask_as(f, "Blue", "cache.shared"), "600 A 10.90.0.4");
+    assert_string_equal(ask_as(f, "Blue", "api"), "600 A 10.90.0.5");
+    assert_string_equal(ask_as(f, "Blue", "red_db"), "600 A 10.90.0.3");
+    assert_string_equal(ask_as(f, NULL, "db"), "600 A 10.90.0.2, 600 A 10.90.0.3");
+    assert_int_equal(ask(f, "red db", LDNS_RR_TYPE_A), DNS_FORWARD);
+}
+
 int main(void)
 {
 #define TEST(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
@@ -397,6 +439,7 @@ int main(void)
         TEST(addresses_are_answered_with_qualified_names),
         TEST(names_that_are_too_long_for_the_wire_are_left_out),
         TEST(a_container_sees_its_own_networks_only),
+        TEST(names_of_the_askers_stack_take_precedence_on_all_networks),
         TEST(the_order_of_addresses_changes_with_the_random_number),
         TEST(answers_are_cut_to_what_the_client_takes),
         TEST(edns_is_answered_with_edns_and_never_unasked),

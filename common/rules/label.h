@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * label.h - labels that clients set and that managers or nodes act on. */
+#ifndef SWARM_COMMON_RULES_LABEL_H
+#define SWARM_COMMON_RULES_LABEL_H
+
+/* The name of the stack that an object or a container belongs to. */
+#define SW_LABEL_STACK "com.docker.stack.namespace"
+
+#endif
