@@ -124,6 +124,8 @@ static void attach_done(struct net_job *j)
     struct attach_job *a = (struct attach_job *)j;
     struct net_cont *c = a->c;
 
+    if (c->state == CONT_ATTACHING && net_netd_wait_for_taps(j, &c->a))
+        return;
     if (c->state == CONT_LEAVING) { /* its detach job comes next and frees it */
         for (size_t i = 0; i < NETD_DNS_FDS; i++)
             sw_close_ptr(&a->dns[i]);

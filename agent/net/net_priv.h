@@ -245,6 +245,10 @@ void net_netd_identity(struct net *net);
 /** net_netd_keys() - make missing start keys, send the peers, and report the result. */
 void net_netd_keys(struct net *net);
 void net_netd_table(struct net *net, struct net_table *t);
+/** net_netd_wait_for_taps() - for the done() of a job that has attached @a. A TAP without queues
+ * drops the container's first packets. If queues are still being opened, done() is called again
+ * afterwards. Return: true in that case. */
+bool net_netd_wait_for_taps(struct net_job *j, const struct net_attach *a);
 void net_netd_table_gone(struct net *net, uint64_t key);
 void net_netd_dns(struct net *net, struct net_cont *c);
 /* resend its settings; netd keeps the sockets */

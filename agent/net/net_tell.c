@@ -160,6 +160,24 @@ void net_netd_table(struct net *net, struct net_table *t)
     net_tell_table(net, t);
 }
 
+static void taps_wait_run(struct net_job *j)
+{
+    (void)j;
+}
+
+bool net_netd_wait_for_taps(struct net_job *j, const struct net_attach *a)
+{
+    for (size_t i = 0; j->run != taps_wait_run && j->result == 0 && i < a->n_attachments; i++) {
+        const struct net_table *t = sw_map_get(&j->net->tables, a->attachments[i].network);
+
+        if (t != NULL && t->tap_job) {
+            net_job_submit(j->net, j, taps_wait_run, j->done); /* jobs run in order */
+            return true;
+        }
+    }
+    return false;
+}
+
 void net_netd_table_gone(struct net *net, uint64_t key)
 {
     Swarm__V1__NetdRemoveNetwork m = SWARM__V1__NETD_REMOVE_NETWORK__INIT;

@@ -29,10 +29,12 @@ struct netd_owners *netd_owners_new(const Swarm__V1__NetworkTable *settings)
     sw_map_init(&o->endpoints);
     sw_map_init(&o->nodes);
     o->net = vtep_net_new(settings->subnet, settings->subnet_len);
-    if (o->net != NULL)
-        return o;
-    sw_free(o);
-    return NULL;
+    if (o->net == NULL) {
+        sw_free(o);
+        return NULL;
+    }
+    o->net->multicast = !settings->ingress;
+    return o;
 }
 
 static void free_claims(struct sw_map *claims)
@@ -80,7 +82,8 @@ static int node_set(struct netd_owners *o, const Swarm__V1__NetworkNode *n)
 {
     struct claim *c;
 
-    if (claim_remove(o, sw_map_del(&o->nodes, n->key)) < 0)
+    if (claim_remove(o, sw_map_del(&o->nodes, n->key)) < 0 ||
+        vtep_net_set_member(o->net, n->key, true) < 0)
         return -ENOMEM;
     c = claim_new(n->key, n->addr, "");
     if (c == NULL || sw_map_put(&o->nodes, n->key, c) < 0) {
@@ -88,6 +91,13 @@ static int node_set(struct netd_owners *o, const Swarm__V1__NetworkNode *n)
         return -ENOMEM;
     }
     return vtep_net_add(o->net, n->addr, n->key);
+}
+
+static int node_remove(struct netd_owners *o, uint64_t key)
+{
+    if (claim_remove(o, sw_map_del(&o->nodes, key)) < 0)
+        return -ENOMEM;
+    return vtep_net_set_member(o->net, key, false);
 }
 
 static int endpoint_set(struct netd_owners *o, const Swarm__V1__NetworkEndpoint *e)
@@ -113,7 +123,7 @@ int netd_owners_change(struct netd_owners *o, const Swarm__V1__NetworkTableDiff 
     for (size_t i = 0; r == 0 && i < d->n_removed_endpoints; i++)
         r = claim_remove(o, sw_strmap_del(&o->endpoints, d->removed_endpoints[i]));
     for (size_t i = 0; r == 0 && i < d->n_removed_nodes; i++)
-        r = claim_remove(o, sw_map_del(&o->nodes, d->removed_nodes[i]));
+        r = node_remove(o, d->removed_nodes[i]);
     for (size_t i = 0; r == 0 && i < d->n_nodes; i++)
         r = node_set(o, d->nodes[i]);
     for (size_t i = 0; r == 0 && i < d->n_endpoints; i++)

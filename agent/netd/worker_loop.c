@@ -15,6 +15,7 @@
 
 #define EVENTS_MAX 32
 #define ROOM_MS    10
+#define HOLD_MS    5 /* between checks for a new table while frames are held */
 #define SPIN_NS    (50 * SW_NS_PER_US)
 
 #define DATAGRAMS_MAX 128u
@@ -44,7 +45,7 @@ static int wait_events(struct netd_worker *w, struct epoll_event *ev)
         } while (n == 0 && sw_mono_ns() < until);
     }
     if (n == 0)
-        n = epoll_wait(w->epoll, ev, EVENTS_MAX, -1);
+        n = epoll_wait(w->epoll, ev, EVENTS_MAX, netd_receiver_is_holding(w) ? HOLD_MS : -1);
     return n < 0 ? 0 : n;
 }
 
@@ -113,6 +114,8 @@ void *netd_worker_main(void *arg)
         int n = w->sender.full ? wait_room(w, ev) : wait_events(w, ev);
         const struct vtep_table *t = go_online(w);
 
+        if (t != NULL)
+            netd_receiver_release(w, t);
         for (int i = 0; t != NULL && i < n; i++)
             handle(w, t, ev[i].data.u32);
         netd_sender_flush(w);

@@ -83,6 +83,10 @@ int netd_receiver_init(struct netd_worker *w, struct sw_err *err);
 void netd_receiver_fini(struct netd_worker *w);
 /** netd_receiver_step() - one batch from the socket into the TAPs. */
 void netd_receiver_step(struct netd_worker *w, const struct vtep_table *t);
+/** netd_receiver_release() - deliver or drop held frames (packet/hold.h) if @t is new or their time
+ * is over. It begins each turn of the loop. */
+void netd_receiver_release(struct netd_worker *w, const struct vtep_table *t);
+bool netd_receiver_is_holding(const struct netd_worker *w);
 
 /** netd_worker_map() - zeroed pages. Return: NULL when memory is gone. */
 uint8_t *netd_worker_map(size_t n);

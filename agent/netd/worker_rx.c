@@ -18,7 +18,7 @@
 struct netd_receiver {
     struct netd_worker *w;
     const struct vtep_table *table;
-    int64_t now_ns;
+    uint64_t released; /* the generation of the table that the held frames were last checked with */
     struct vtep_rx rx;
     uint8_t *room;
     struct mmsghdr msgs[BATCH];
@@ -33,7 +33,8 @@ static void write_tap(void *ctx, int slot, const uint8_t *p, size_t n)
 {
     struct netd_receiver *r = ctx;
     const struct vtep_merge *m = &r->rx.merge;
-    unsigned queue = vtep_steer(&r->w->ws->steer, p + VTEP_VNET_LEN, &m->f, r->w->ws->n, r->now_ns);
+    unsigned queue =
+        vtep_steer(&r->w->ws->steer, p + VTEP_VNET_LEN, &m->f, r->w->ws->n, r->rx.now_ns);
 
     if (m->f.proto != VTEP_L4_TCP)
         r->w->datagrams += m->segs;
@@ -59,7 +60,7 @@ void netd_receiver_step(struct netd_worker *w, const struct vtep_table *t)
     int n = fd >= 0 ? recvmmsg(fd, r->msgs, BATCH, MSG_DONTWAIT, NULL) : -1;
 
     r->table = t;
-    r->now_ns = sw_mono_ns();
+    r->rx.now_ns = sw_mono_ns();
     r->rx.merge.uso = atomic_load_explicit(&w->ws->uso, memory_order_relaxed);
     for (int i = 0; i < n; i++) {
         struct msghdr *m = &r->msgs[i].msg_hdr;
@@ -73,6 +74,25 @@ void netd_receiver_step(struct netd_worker *w, const struct vtep_table *t)
         m->msg_controllen = sizeof(r->control[0]);
     }
     vtep_merge_flush(&r->rx.merge);
+}
+
+bool netd_receiver_is_holding(const struct netd_worker *w)
+{
+    return w->receiver->rx.hold.n > 0;
+}
+
+void netd_receiver_release(struct netd_worker *w, const struct vtep_table *t)
+{
+    struct netd_receiver *r = w->receiver;
+    uint64_t gen = atomic_load_explicit(&w->seen, memory_order_relaxed);
+
+    if (!netd_receiver_is_holding(w))
+        return;
+    r->table = t;
+    r->rx.now_ns = sw_mono_ns();
+    if (gen != r->released || vtep_hold_has_expired(&r->rx.hold, r->rx.now_ns))
+        vtep_rx_release(&r->rx, t);
+    r->released = gen;
 }
 
 int netd_receiver_init(struct netd_worker *w, struct sw_err *err)

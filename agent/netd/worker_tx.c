@@ -165,6 +165,7 @@ void netd_sender_drain(struct netd_worker *w, const struct vtep_table *t,
     uint8_t *p = s->frame + VTEP_HEADROOM;
     size_t bytes = 0;
 
+    s->tx.now_ns = sw_mono_ns();
     for (unsigned i = 0; i < FRAMES_MAX && bytes < BYTES_MAX; i++) {
         struct vtep_vnet vnet;
         ssize_t n;

@@ -194,13 +194,13 @@ def test_a_node_cannot_speak_for_another_nodes_container(lab):
     lab.ip(c3, "link", "set", "eth0", "address", "02:42:0a:5a:00:01", "up")
     lab.ip(c3, "addr", "add", "10.90.0.1/24", "dev", "eth0")
     assert lab.ping(3, 2, count=2) == 0
-    assert lab.netds[2].drops()["bad_source"] >= 2
+    lab.wait(lambda: lab.netds[2].drops().get("bad_source", 0) >= 2)  # they are held first
     # Own MAC, foreign address.
     lab.ip(c3, "link", "set", "eth0", "down")
     lab.ip(c3, "link", "set", "eth0", "address", "02:42:0a:5a:00:03", "up")
     before = lab.netds[2].drops()["bad_source"]
     assert lab.ping(3, 2, count=2) == 0
-    assert lab.netds[2].drops()["bad_source"] >= before + 2
+    lab.wait(lambda: lab.netds[2].drops()["bad_source"] >= before + 2)
     assert lab.ping(1, 2) == 3
 
 
@@ -210,7 +210,7 @@ def test_a_node_that_is_no_member_is_not_heard(lab):
     assert "task: 1" not in table
     lab.netds[2].request(table)
     assert lab.ping(1, 2, count=2) == 0
-    assert lab.netds[2].drops()["bad_source"] >= 2
+    lab.wait(lambda: lab.netds[2].drops().get("bad_source", 0) >= 2)  # they are held first
     lab.netds[2].request("remove_network { key: %d }" % Lab.KEY)
     assert lab.ping(1, 2, count=2) == 0
     assert lab.netds[2].drops()["bad_network"] >= 2

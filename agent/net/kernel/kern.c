@@ -77,6 +77,7 @@ static void kern_net_free(struct kern *k, struct kern_net *n)
     if (k->mesh == n)
         k->mesh = NULL;
     k->guard_stale = k->guard_stale || (n->t != NULL && n->t->local == NULL && !n->t->encrypted);
+    flood_forget(n);
     table_index_free(n->index);
     table_free(n->t);
     sw_free(n);
@@ -592,6 +593,8 @@ int kern_taps(struct kern *k, uint64_t key, size_t n, int *fds, struct sw_err *e
         return r;
     r = netd_tap_open(name, n, fds, err);
     ns_leave(k->home);
+    if (r == 0)
+        link_settle(&k->over, name);
     return r;
 }
 

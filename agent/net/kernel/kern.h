@@ -48,9 +48,10 @@ struct kern_net {
     uint32_t mtu;       /* of the containers' interfaces */
     struct sw_ip local; /* underlay address the uplink was made with */
     uint16_t port;
-    size_t users; /* attached containers */
-    bool gone;    /* no table any more: goes with its last user */
-    bool dirty;   /* kernel entries unknown: compare with a dump */
+    size_t users;              /* attached containers */
+    bool gone;                 /* no table any more: goes with its last user */
+    bool dirty;                /* kernel entries unknown: compare with a dump */
+    struct sw_map flood_peers; /* flood.c: the multicast destinations of its VXLAN device */
     bool has_leg;
     bool has_ip6;     /* see kern_net_has_ip6() */
     bool has_filters; /* failclosed.c has attached the tc filters to its interfaces */
@@ -164,6 +165,7 @@ struct kern {
     struct sw_map silent;      /* the set of keys of unreachable nodes */
     uint32_t next_egress,
         next_default_bridge; /* where egress_addr_take() continues; 0: at the start */
+    bool has_flood_rules;    /* flood.c has installed its table in the overlay namespace */
     uint64_t nft_runs;
     uint64_t failures;
 };

@@ -36,6 +36,17 @@ void overlay_delete(struct kern *k, struct kern_net *n);
 /** overlay_bridge() - create or find the bridge n->bridge and set its MTU to n->mtu. */
 int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
 
+/* flood.c: multicast and broadcast */
+/** flood_prepare() - install the rules that the uplink of @t needs. Return: the kind of bridge port
+ * that the uplink is to be. A failure is logged. */
+enum link_port flood_prepare(struct kern *k, const struct table *t);
+/** flood_add(), flood_remove() - count the remotes of @t, and queue in k->over the changes of the
+ * VXLAN device's destinations that result. Return: 0 or -ENOMEM. */
+int flood_add(struct kern *k, struct kern_net *n, const struct table *t);
+void flood_remove(struct kern *k, struct kern_net *n, const struct table *t);
+bool flood_has(const struct kern_net *n, struct sw_ip dst);
+void flood_forget(struct kern_net *n); /* frees the counts and leaves the kernel as it is */
+
 /* local_link.c: local networks */
 /** local_apply() - like overlay_apply(), for a local network: its bridge and its gateway link. */
 int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);

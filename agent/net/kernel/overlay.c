@@ -50,6 +50,7 @@ int overlay_ns(struct kern *k, struct sw_err *err)
     r = ns_enter(k->overlay, err);
     if (r < 0)
         return r;
+    k->has_flood_rules = false;
     r = nlk_open(&k->over, NETLINK_ROUTE, err);
     for (size_t i = 0; made && i < SW_ARRAY_LEN(knobs); i++)
         (void)ns_sysctl(knobs[i][0], knobs[i][1], &ignored); /* absent: nothing to turn off */
@@ -158,6 +159,7 @@ static int overlay_uplink(struct kern *k, struct kern_net *n, const struct table
                           struct sw_err *err)
 {
     char name[NET_IFNAME_MAX];
+    enum link_port port;
     struct link_info l;
     int r = overlay_remove_link(k, t->encrypted ? 'X' : 'T', n->key, err); /* switched */
 
@@ -182,11 +184,12 @@ static int overlay_uplink(struct kern *k, struct kern_net *n, const struct table
     }
     if (r < 0)
         return sw_err_wrap(err, "uplink");
+    port = flood_prepare(k, t);
     if (l.mtu != n->mtu)
         link_set_mtu(&k->over, l.index, n->mtu);
     if (l.master != n->bridge)
         link_set_master(&k->over, l.index, n->bridge);
-    link_set_port(&k->over, l.index, LINK_PORT_UPLINK);
+    link_set_port(&k->over, l.index, port);
     if (!(l.flags & IFF_UP))
         link_up(&k->over, l.index);
     n->uplink = l.index;
@@ -201,7 +204,7 @@ struct overlay_scan {
     unsigned char *seen; /* per remote: bits of SCAN_* */
     struct sw_buf gone;  /* struct overlay_gone: not to be changed while the dump is read */
 };
-enum { SCAN_NEIGH = 1, SCAN_FDB = 2, SCAN_DST = 4 };
+enum { SCAN_NEIGH = 1, SCAN_FDB = 2, SCAN_DST = 4, SCAN_FLOOD = 8 };
 
 struct overlay_gone {
     uint32_t addr;
@@ -255,6 +258,15 @@ static void overlay_scan_fdb(void *arg, uint32_t addr, const struct sw_ip *dst)
         s->seen[at] |= SCAN_DST;
 }
 
+/* Whether the destination is still wanted is decided in overlay_scan_apply(). */
+static void overlay_scan_flood(void *arg, const struct sw_ip *dst)
+{
+    struct overlay_scan *s = arg;
+    struct overlay_gone gone = { 0, SCAN_FLOOD, *dst };
+
+    sw_buf_add(&s->gone, &gone, sizeof(gone));
+}
+
 /* The bridge answers neighbor solicitations from these entries, as it answers ARP. */
 static void overlay_neigh6(struct kern *k, const struct kern_net *n, const struct table *t,
                            uint32_t addr, bool put)
@@ -281,9 +293,11 @@ static void overlay_scan_apply(struct kern *k, struct kern_net *n, const struct 
         if (gone[i].what == SCAN_NEIGH) {
             overlay_neigh6(k, n, s->t, gone[i].addr, false);
             link_neigh_del(&k->over, n->bridge, gone[i].addr);
-        } else {
+        } else if (gone[i].what != SCAN_FLOOD) {
             link_fdb_del(&k->over, n->uplink, gone[i].addr,
                          gone[i].what == SCAN_DST ? &gone[i].dst : NULL);
+        } else if (!flood_has(n, gone[i].dst)) {
+            link_flood_del(&k->over, n->uplink, &gone[i].dst);
         }
     }
     for (size_t i = 0; i < s->t->n_remotes; i++) {
@@ -302,7 +316,7 @@ static int overlay_entries_scan(struct kern *k, struct kern_net *n, const struct
 {
     SW_CLEANUP(sw_free_ptr) unsigned char *seen = sw_calloc(t->n_remotes + 1, 1);
     struct overlay_scan s = { t, seen, SW_BUF_INIT };
-    struct link_entries e = { &s, overlay_scan_neigh, overlay_scan_fdb };
+    struct link_entries e = { &s, overlay_scan_neigh, overlay_scan_fdb, overlay_scan_flood };
     int r;
 
     if (seen == NULL)
@@ -311,8 +325,14 @@ static int overlay_entries_scan(struct kern *k, struct kern_net *n, const struct
     if (r == 0 && sw_buf_failed(&s.gone))
         r = sw_err_set(err, -ENOMEM, "forwarding entries");
     if (r == 0) {
+        bool complete;
+
+        flood_forget(n);
+        complete = flood_add(k, n, t) == 0;
         overlay_scan_apply(k, n, &s);
         r = nlk_commit(&k->over, err);
+        if (!complete)
+            r = sw_err_set(err, -ENOMEM, "multicast destinations");
     }
     sw_buf_fini(&s.gone);
     return r;
@@ -347,9 +367,12 @@ static int overlay_entries_all(struct kern *k, struct kern_net *n, struct sw_err
 static int overlay_entries_diff(struct kern *k, struct kern_net *n, const struct table *old,
                                 const struct table *new, struct sw_err *err)
 {
+    bool complete = flood_add(k, n, new) == 0;
     size_t i = 0;
     size_t j = 0;
+    int r;
 
+    flood_remove(k, n, old);
     while (i < old->n_remotes || j < new->n_remotes) {
         const struct table_remote *o = &old->remotes[i];
         const struct table_remote *w = &new->remotes[j];
@@ -367,7 +390,8 @@ static int overlay_entries_diff(struct kern *k, struct kern_net *n, const struct
             j++;
         }
     }
-    return nlk_commit(&k->over, err);
+    r = nlk_commit(&k->over, err);
+    return complete ? r : sw_err_set(err, -ENOMEM, "multicast destinations");
 }
 
 /* -------------------------------------------------------------------------------------- whole */

@@ -385,15 +385,15 @@ void link_set_port(struct nlk *k, int index, enum link_port kind)
 {
     struct ifinfomsg ifi = { .ifi_family = AF_BRIDGE, .ifi_index = index };
     struct nl_msg *m = nlk_msg(RTM_SETLINK, 0, &ifi, sizeof(ifi));
-    bool uplink = kind == LINK_PORT_UPLINK;
+    bool uplink = kind != LINK_PORT_CONTAINER && kind != LINK_PORT_ISOLATED;
     struct nlattr *p;
 
     if (m != NULL) {
         p = nla_nest_start(m, IFLA_PROTINFO | NLA_F_NESTED);
         nla_put_u8(m, IFLA_BRPORT_LEARNING, 0);
-        nla_put_u8(m, IFLA_BRPORT_UNICAST_FLOOD, 0);
-        nla_put_u8(m, IFLA_BRPORT_MCAST_FLOOD, !uplink);
-        nla_put_u8(m, IFLA_BRPORT_BCAST_FLOOD, !uplink);
+        nla_put_u8(m, IFLA_BRPORT_UNICAST_FLOOD, kind == LINK_PORT_FLOOD_ALL);
+        nla_put_u8(m, IFLA_BRPORT_MCAST_FLOOD, kind != LINK_PORT_UPLINK);
+        nla_put_u8(m, IFLA_BRPORT_BCAST_FLOOD, kind != LINK_PORT_UPLINK);
         nla_put_u8(m, IFLA_BRPORT_NEIGH_SUPPRESS, uplink);
         nla_put_u8(m, IFLA_BRPORT_ISOLATED, kind == LINK_PORT_ISOLATED);
         nla_nest_end(m, p);

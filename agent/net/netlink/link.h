@@ -99,9 +99,11 @@ void link_set_master(struct nlk *k, int index, int master);
 
 /* How a bridge treats one of its ports. */
 enum link_port {
-    LINK_PORT_UPLINK,    /* TAP or vxlan: nothing learnt or flooded, ARP answered on its behalf */
-    LINK_PORT_CONTAINER, /* nothing learnt, broadcasts only */
-    LINK_PORT_ISOLATED,  /* like LINK_PORT_CONTAINER, but isolated from other such ports */
+    LINK_PORT_UPLINK, /* TAP or vxlan: nothing learnt or flooded, ARP answered on its behalf */
+    LINK_PORT_FLOOD_MULTICAST, /* an uplink that gets multicast and broadcast frames */
+    LINK_PORT_FLOOD_ALL,       /* an uplink that also gets frames for unknown addresses */
+    LINK_PORT_CONTAINER,       /* nothing learnt, broadcasts only */
+    LINK_PORT_ISOLATED,        /* like LINK_PORT_CONTAINER, but isolated from other such ports */
 };
 void link_set_port(struct nlk *k, int index, enum link_port kind);
 
@@ -112,6 +114,10 @@ void link_neigh_del(struct nlk *k, int index, uint32_t addr);
  */
 void link_fdb_put(struct nlk *k, int index, uint32_t addr, const struct sw_ip *dst);
 void link_fdb_del(struct nlk *k, int index, uint32_t addr, const struct sw_ip *dst);
+/** link_flood_put(), link_flood_del() - add or remove one of the destinations to which a VXLAN
+ * device copies the frames that match no other entry. */
+void link_flood_put(struct nlk *k, int index, const struct sw_ip *dst);
+void link_flood_del(struct nlk *k, int index, const struct sw_ip *dst);
 /** link_fdb_mac(), link_neigh_mac() - like link_fdb_put() and link_neigh_put(), for a MAC that is
  * not derived from the address. */
 void link_fdb_mac(struct nlk *k, int index, const uint8_t mac[6]);
@@ -122,6 +128,7 @@ struct link_entries {
     void *arg;
     void (*neigh)(void *arg, uint32_t addr, bool usable);
     void (*fdb)(void *arg, uint32_t addr, const struct sw_ip *dst);
+    void (*flood)(void *arg, const struct sw_ip *dst); /* of link_flood_put(); may be NULL */
 };
 /** link_entries_list() - permanent entries with MACs of ours. Return: 0 or -errno. */
 int link_entries_list(struct nlk *k, int bridge, int uplink, const struct link_entries *e,

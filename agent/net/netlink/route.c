@@ -93,6 +93,28 @@ void link_fdb_del(struct nlk *k, int index, uint32_t addr, const struct sw_ip *d
         fdb_queue(k, RTM_DELNEIGH, index, addr, dst);
 }
 
+static const uint8_t zero_mac[6];
+
+void link_flood_put(struct nlk *k, int index, const struct sw_ip *dst)
+{
+    struct ndmsg nd = { .ndm_family = AF_BRIDGE,
+                        .ndm_ifindex = index,
+                        .ndm_state = NUD_PERMANENT | NUD_NOARP,
+                        .ndm_flags = NTF_SELF };
+    struct nl_msg *m = nlk_msg(RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_APPEND, &nd, sizeof(nd));
+
+    if (m != NULL) {
+        nla_put(m, NDA_LLADDR, sizeof(zero_mac), zero_mac);
+        nla_put(m, NDA_DST, dst->len, dst->b);
+    }
+    nlk_queue(k, m, 0, "multicast destination");
+}
+
+void link_flood_del(struct nlk *k, int index, const struct sw_ip *dst)
+{
+    fdb_mac_queue(k, RTM_DELNEIGH, index, zero_mac, dst);
+}
+
 struct entries_state {
     const struct link_entries *e;
     int bridge;
@@ -116,21 +138,26 @@ static void entries_one(void *arg, struct nlmsghdr *h)
     uint32_t mac_addr = 0;
     uint32_t addr;
     bool ours;
+    bool zero;
 
     if (h->nlmsg_type != RTM_NEWNEIGH || nlmsg_parse(h, sizeof(*nd), a, NDA_MAX, NULL) < 0)
         return;
     ours = a[NDA_LLADDR] != NULL && nla_len(a[NDA_LLADDR]) == 6 &&
            entry_is_ours(nla_data(a[NDA_LLADDR]), &mac_addr);
+    zero = a[NDA_LLADDR] != NULL && nla_memcmp(a[NDA_LLADDR], zero_mac, sizeof(zero_mac)) == 0;
     if (nd->ndm_family == AF_INET && nd->ndm_ifindex == s->bridge && a[NDA_DST] != NULL) {
         addr = ntohl(nla_get_u32(a[NDA_DST]));
         if (nd->ndm_state & NUD_PERMANENT)
             s->e->neigh(s->e->arg, addr, ours && mac_addr == addr);
-    } else if (nd->ndm_family == AF_BRIDGE && nd->ndm_ifindex == s->uplink && ours) {
+    } else if (nd->ndm_family == AF_BRIDGE && nd->ndm_ifindex == s->uplink && (ours || zero)) {
         if (nd->ndm_flags & NTF_SELF && a[NDA_DST] != NULL && nla_len(a[NDA_DST]) <= 16) {
             dst.len = (uint8_t)nla_len(a[NDA_DST]);
             nla_memcpy(dst.b, a[NDA_DST], sizeof(dst.b));
-            s->e->fdb(s->e->arg, mac_addr, &dst);
-        } else if (nd->ndm_flags & NTF_MASTER || a[NDA_MASTER] != NULL) {
+            if (ours)
+                s->e->fdb(s->e->arg, mac_addr, &dst);
+            else if (s->e->flood != NULL)
+                s->e->flood(s->e->arg, &dst);
+        } else if (ours && (nd->ndm_flags & NTF_MASTER || a[NDA_MASTER] != NULL)) {
             s->e->fdb(s->e->arg, mac_addr, NULL);
         }
     }

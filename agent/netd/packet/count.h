@@ -29,8 +29,8 @@ enum vtep_verdict {
     VTEP_BAD_FRAME,
     VTEP_TOO_BIG,
     VTEP_UNKNOWN_UNICAST,
-    VTEP_MULTICAST,
-    VTEP_SHED, /* to slow a TCP sender down */
+    VTEP_MULTICAST, /* on the ingress network, or above the rate limit */
+    VTEP_SHED,      /* to slow a TCP sender down */
     VTEP_VERDICTS
 };
 
@@ -39,6 +39,7 @@ struct vtep_net_count { /* one network, one worker; rx_ by its receiving thread,
     vtep_counter tx_packets, tx_bytes;
     vtep_counter rx_packets, rx_bytes;
     vtep_counter unknown_unicast, multicast;
+    _Atomic int64_t flood_paid_until_ns; /* flood.h; all workers use the element of worker 0 */
 };
 
 struct vtep_peer_count { /* one peer, one worker; tx_ by its sending thread, rx_ by the other */

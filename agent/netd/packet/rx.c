@@ -7,29 +7,95 @@
 
 /* A frame of a network here must come from its sender's own endpoint. It lies at vtep_merge_dst(),
  * behind room for a VXLAN header. */
+static enum vtep_verdict frame_deliver(struct vtep_rx *rx, const struct vtep_table *t, int slot,
+                                       const struct vtep_held *from, const uint8_t *frame)
+{
+    struct vtep_net_count *count = &t->slots[slot].count[rx->worker];
+    const struct vtep_net *net = t->slots[slot].net;
+    enum vtep_verdict v = VTEP_OK;
+    struct vtep_frame f;
+
+    if (!vtep_frame_parse(frame, from->len, &f) || (from->partial && f.proto == 0))
+        v = VTEP_BAD_FRAME;
+    else if (!vtep_source_ok(net, from->node, frame, from->len, &f))
+        v = VTEP_BAD_SOURCE;
+    else if ((frame[0] & 1) != 0 && !net->multicast)
+        v = VTEP_MULTICAST;
+    if (v != VTEP_OK) {
+        vtep_merge_cancel(&rx->merge);
+        return v;
+    }
+    vtep_count(&count->rx_packets, 1);
+    vtep_count(&count->rx_bytes, from->len);
+    vtep_merge_push(&rx->merge, slot, from->len, &f, from->partial);
+    return VTEP_OK;
+}
+
+/* Whether a later table could give the source MAC of @frame to @node. The address may still have
+ * its former owner here. */
+static bool source_is_unknown(const struct vtep_net *net, uint64_t node, const uint8_t *frame)
+{
+    uint32_t addr = vtep_mac_addr(frame + 6);
+
+    return addr != 0 && vtep_net_owner(net, addr) != node;
+}
+
 static enum vtep_verdict frame_in(struct vtep_rx *rx, const struct vtep_table *t,
                                   const struct vtep_rx_sa *sa, int slot, uint8_t *frame, size_t n,
                                   bool partial)
 {
-    struct vtep_net_count *count = &t->slots[slot].count[rx->worker];
-    enum vtep_verdict v = VTEP_OK;
-    struct vtep_frame f;
+    struct vtep_held from = { sa->node, rx->now_ns + VTEP_HOLD_NS, t->slots[slot].vni, (uint32_t)n,
+                              partial };
+    enum vtep_verdict v;
 
-    if (!vtep_frame_parse(frame, n, &f) || (partial && f.proto == 0))
-        v = VTEP_BAD_FRAME;
-    else if (!vtep_source_ok(t->slots[slot].net, sa->node, frame, n, &f))
-        v = VTEP_BAD_SOURCE;
-    else if ((frame[0] & 1) != 0)
-        v = VTEP_MULTICAST;
-    if (v != VTEP_OK) {
-        vtep_merge_cancel(&rx->merge);
-        vtep_count(&sa->count[rx->worker].rx_bad, 1);
-        return v;
+    if (n >= VTEP_ETH && source_is_unknown(t->slots[slot].net, sa->node, frame)) {
+        v = vtep_hold_add(&rx->hold, &from, frame) ? VTEP_OK : VTEP_BAD_SOURCE;
+        vtep_merge_cancel(&rx->merge); /* only now, because it overwrites the frame's headers */
+    } else {
+        v = frame_deliver(rx, t, slot, &from, frame);
     }
-    vtep_count(&count->rx_packets, 1);
-    vtep_count(&count->rx_bytes, n);
-    vtep_merge_push(&rx->merge, slot, n, &f, partial);
-    return VTEP_OK;
+    if (v != VTEP_OK)
+        vtep_count(&sa->count[rx->worker].rx_bad, 1);
+    return v;
+}
+
+struct release {
+    struct vtep_rx *rx;
+    const struct vtep_table *table;
+};
+
+/* Return: true if the frame has to wait longer. */
+static bool release_frame(void *arg, const struct vtep_held *held, const uint8_t *frame)
+{
+    const struct release *r = arg;
+    const struct vtep_peer *peer = vtep_table_peer(r->table, held->node);
+    int slot = vtep_table_vni(r->table, held->vni);
+    enum vtep_verdict v = VTEP_BAD_NETWORK;
+    struct vtep_rx *rx = r->rx;
+
+    if (slot >= 0 && source_is_unknown(r->table->slots[slot].net, held->node, frame)) {
+        if (rx->now_ns < held->until_ns)
+            return true;
+        v = VTEP_BAD_SOURCE;
+    } else if (slot >= 0) {
+        uint8_t *dst = vtep_merge_dst(&rx->merge) + VTEP_VXLAN;
+
+        memcpy(dst, frame, held->len);
+        v = frame_deliver(rx, r->table, slot, held, dst);
+    }
+    if (v != VTEP_OK)
+        vtep_count(&rx->drops->n[v], 1);
+    if (v != VTEP_OK && peer != NULL)
+        vtep_count(&peer->count[rx->worker].rx_bad, 1);
+    return false;
+}
+
+void vtep_rx_release(struct vtep_rx *rx, const struct vtep_table *t)
+{
+    struct release r = { rx, t };
+
+    vtep_hold_filter(&rx->hold, release_frame, &r);
+    vtep_merge_flush(&rx->merge);
 }
 
 /* Frames of a pack are judged one by one, as they would be in packets of their own. */

@@ -2,7 +2,8 @@
  * rx.h - from datagrams of one worker's socket to frames for its TAP queues. Pure.
  *
  * In this order: shape, index, replay window, tag, replay mark, VXLAN header, network, owner of the
- * inner source. Whatever fails is dropped and counted; nothing is ever answered. */
+ * inner source. Whatever fails is dropped and counted; nothing is ever answered. A frame whose source
+ * is not in the table is first held for a short time (hold.h). */
 #ifndef SWARM_AGENT_NETD_PACKET_RX_H
 #define SWARM_AGENT_NETD_PACKET_RX_H
 
@@ -10,14 +11,17 @@
 #include <stdint.h>
 
 #include "agent/netd/packet/count.h"
+#include "agent/netd/packet/hold.h"
 #include "agent/netd/packet/merge.h"
 #include "agent/netd/packet/table.h"
 
 struct vtep_rx {
     unsigned worker;
     struct vtep_drops *drops;
+    int64_t now_ns; /* set by the owner: monotonic time */
     struct vtep_merge merge;
     uint8_t pack[VTEP_PACK_MAX]; /* one opened pack */
+    struct vtep_hold hold;
 };
 
 /**
@@ -26,5 +30,9 @@ struct vtep_rx {
  */
 void vtep_rx_datagram(struct vtep_rx *rx, const struct vtep_table *t, const uint8_t *p, size_t n,
                       size_t size);
+
+/** vtep_rx_release() - deliver the held frames whose source is in @t, and drop those whose time is
+ * over. Call it before vtep_rx_datagram() with a new table, so that a flow keeps its order. */
+void vtep_rx_release(struct vtep_rx *rx, const struct vtep_table *t);
 
 #endif

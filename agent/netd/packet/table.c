@@ -30,6 +30,7 @@ int vtep_net_unshare(struct vtep_net **net)
         return -ENOMEM;
     copy->refs = 1;
     copy->owners = vtep_map_share(&(*net)->owners);
+    copy->members = vtep_map_share(&(*net)->members);
     (*net)->refs--;
     *net = copy;
     return 0;
@@ -45,6 +46,18 @@ int vtep_net_remove(struct vtep_net *net, uint32_t addr, uint64_t node)
     return vtep_map_remove(&net->owners, addr, node);
 }
 
+int vtep_net_set_member(struct vtep_net *net, uint64_t node, bool member)
+{
+    size_t it = 0;
+
+    if (node == 0 || (vtep_map_next(&net->members, node, &it) != 0) == member)
+        return 0;
+    if ((member ? vtep_map_add : vtep_map_remove)(&net->members, node, node) < 0)
+        return -ENOMEM;
+    net->n_members = member ? net->n_members + 1 : net->n_members - 1;
+    return 0;
+}
+
 struct vtep_net *vtep_net_ref(struct vtep_net *net)
 {
     net->refs++;
@@ -56,6 +69,7 @@ void vtep_net_unref(struct vtep_net *net)
     if (net == NULL || --net->refs > 0)
         return;
     vtep_map_clear(&net->owners);
+    vtep_map_clear(&net->members);
     sw_free(net);
 }
 

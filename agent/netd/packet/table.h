@@ -22,8 +22,11 @@
 /* The owner of every address of one network. It may be changed only while it has one reference. */
 struct vtep_net {
     uint32_t subnet, mask;
-    unsigned refs;          /* private */
-    struct vtep_map owners; /* address -> node */
+    bool multicast;          /* it carries multicast and broadcast frames */
+    unsigned refs;           /* private */
+    struct vtep_map owners;  /* address -> node */
+    struct vtep_map members; /* node -> node, for every node that takes part, this one included */
+    size_t n_members;
 };
 
 /** vtep_net_new() - Return: a network with one reference and no addresses; NULL if out of memory. */
@@ -35,6 +38,8 @@ int vtep_net_unshare(struct vtep_net **net);
  * counts. Return: 0 or -ENOMEM. */
 int vtep_net_add(struct vtep_net *net, uint32_t addr, uint64_t node);
 int vtep_net_remove(struct vtep_net *net, uint32_t addr, uint64_t node); /* Return: 0 or -ENOMEM */
+/** vtep_net_set_member() - add @node to the members or remove it. Return: 0 or -ENOMEM. */
+int vtep_net_set_member(struct vtep_net *net, uint64_t node, bool member);
 struct vtep_net *vtep_net_ref(struct vtep_net *net);
 void vtep_net_unref(struct vtep_net *net); /* NULL is legal */
 /** vtep_net_owner() - Return: key of the node that owns @addr, 0 when nobody does. */

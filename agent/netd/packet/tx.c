@@ -6,6 +6,7 @@
 
 #include "agent/netd/packet/ack.h"
 #include "agent/netd/packet/cut.h"
+#include "agent/netd/packet/flood.h"
 #include "common/base/macro.h"
 
 void vtep_tx_init(struct vtep_tx *tx, unsigned worker, uint8_t *buf)
@@ -203,6 +204,70 @@ static enum vtep_verdict frame_cut(struct vtep_tx *tx, const struct vtep_peer *p
     return v;
 }
 
+/* ---- multicast and broadcast ---- */
+
+struct flood {
+    struct vtep_tx *tx;
+    const struct vtep_table *table;
+    uint8_t contents;
+    const uint8_t *plain; /* VXLAN header and frame */
+    size_t len;
+};
+
+static void flood_to(void *arg, uint64_t node)
+{
+    const struct flood *f = arg;
+    const struct vtep_peer *peer = vtep_table_peer(f->table, node);
+    struct vtep_run *run;
+
+    if (node == f->table->self || peer == NULL || peer->tx == NULL)
+        return;
+    run = run_for(f->tx, peer);
+    pack_close(f->tx, run);
+    if (run_add(f->tx, run, f->contents, f->plain, f->len) != VTEP_OK)
+        vtep_count(&f->tx->drops->n[VTEP_NO_KEY], 1);
+}
+
+static enum vtep_verdict frame_flood(struct vtep_tx *tx, const struct vtep_table *t,
+                                     const struct vtep_slot *slot, struct vtep_cut *cut)
+{
+    struct vtep_net_count *count = &slot->count[tx->worker];
+    uint8_t *pkt;
+    size_t len;
+
+    while (vtep_cut_next(cut, &pkt, &len)) {
+        struct flood f = { tx, t, cut->partial ? VTEP_C_PARTIAL : 0, pkt - VTEP_VXLAN,
+                           len + VTEP_VXLAN };
+
+        if (len > (size_t)slot->mtu + cut->f.l3 || len < VTEP_ETH)
+            return VTEP_TOO_BIG;
+        if (!vtep_flood_admit(&slot->count[0].flood_paid_until_ns, slot->net->n_members,
+                              tx->now_ns))
+            return VTEP_MULTICAST;
+        vtep_put_vxlan(pkt - VTEP_VXLAN, slot->vni);
+        vtep_map_each(&slot->net->members, flood_to, &f);
+        vtep_count(&count->tx_packets, 1);
+        vtep_count(&count->tx_bytes, len);
+    }
+    return VTEP_OK;
+}
+
+/* The bridge answers ARP requests for other nodes' addresses and floods the rest. Those are for
+ * containers of this node, or for an address that the bridge is just about to learn, so they need
+ * to reach the owner at most. Return: the address in question (RFC 826) if @frame is ARP for the
+ * network's subnet, otherwise 0. */
+static uint32_t arp_target(const struct vtep_net *net, const uint8_t *frame, size_t n)
+{
+    uint32_t addr;
+
+    if (n < VTEP_ETH + 28u || vtep_be16(frame + 12) != VTEP_ETH_ARP)
+        return 0;
+    addr = vtep_be32(frame + VTEP_ETH + 24);
+    return (addr & net->mask) == net->subnet || vtep_net_owner(net, addr) != 0 ? addr : 0;
+}
+
+/* ---- interface ---- */
+
 static enum vtep_verdict frame_out(struct vtep_tx *tx, const struct vtep_table *t,
                                    const struct vtep_slot *slot, const struct vtep_vnet *vnet,
                                    uint8_t *frame, size_t n)
@@ -210,14 +275,21 @@ static enum vtep_verdict frame_out(struct vtep_tx *tx, const struct vtep_table *
     const struct vtep_peer *peer;
     struct vtep_cut cut;
     uint64_t node;
+    uint32_t addr;
+    bool group;
 
     if (n < VTEP_ETH)
         return VTEP_BAD_FRAME;
-    if ((frame[0] & 1) != 0)
+    group = (frame[0] & 1) != 0;
+    if (group && !slot->net->multicast)
         return VTEP_MULTICAST;
-    node = vtep_net_owner(slot->net, vtep_mac_addr(frame));
+    addr = group ? arp_target(slot->net, frame, n) : vtep_mac_addr(frame);
+    if (group && addr == 0)
+        return vtep_cut_start(&cut, vnet, frame, n) ? frame_flood(tx, t, slot, &cut)
+                                                    : VTEP_BAD_FRAME;
+    node = vtep_net_owner(slot->net, addr);
     if (node == 0 || node == t->self)
-        return VTEP_UNKNOWN_UNICAST;
+        return group ? VTEP_OK : VTEP_UNKNOWN_UNICAST;
     peer = vtep_table_peer(t, node);
     if (peer == NULL || peer->tx == NULL)
         return VTEP_NO_KEY;

@@ -41,7 +41,8 @@ struct vtep_tx {
     void *ctx;
     bool shed; /* set by the owner: the next TCP super-frame loses its first segment, or, where its
                   ends speak ECN (RFC 3168), is marked; cleared when that is done */
-    unsigned next; /* run to give up when all are taken */
+    int64_t now_ns; /* set by the owner: monotonic time, for the rate limit of multicast */
+    unsigned next;  /* run to give up when all are taken */
     struct vtep_run runs[VTEP_RUNS];
 };
 

@@ -104,6 +104,8 @@ static void frames_of_a_pack_are_judged_one_by_one(void **state)
     vtep_tx_flush(&f->tx);
     path_deliver(f);
     assert_int_equal(f->n_frames, 2);
+    f->rx.now_ns = VTEP_HOLD_NS;
+    vtep_rx_release(&f->rx, f->table[1]);
     assert_int_equal(path_drops(f, 1, VTEP_BAD_SOURCE), 1);
 }
 

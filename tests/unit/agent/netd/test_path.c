@@ -161,8 +161,178 @@ static void a_frame_from_somebody_elses_endpoint_is_dropped(void **state)
     path_transmit(f, &none, put_udp(path_frame(f), &fl, 64));
     vtep_tx_flush(&f->tx);
     path_deliver(f);
+    f->rx.now_ns = 2 * SW_NS_PER_S;
+    vtep_rx_release(&f->rx, f->table[1]);
     assert_int_equal(f->n_frames, 0);
     assert_int_equal(path_drops(f, 1, VTEP_BAD_SOURCE), 1);
+    assert_int_equal(f->rx.hold.n, 0);
+}
+
+#define ADDR_NEW 0x0a5a0009u
+
+static void send_from(struct path *f, uint32_t addr, uint16_t port, size_t n)
+{
+    const struct vtep_vnet none = { 0 };
+    struct flow fl = flow_a;
+
+    fl.src = addr;
+    fl.sport = port;
+    path_transmit(f, &none, put_udp(path_frame(f), &fl, n));
+}
+
+static void frames_of_a_new_endpoint_wait_for_its_table_entry(void **state)
+{
+    struct path *f = *state;
+
+    send_from(f, ADDR_NEW, 1, 64); /* in a pack */
+    send_from(f, ADDR_A, 2, 64);
+    send_from(f, ADDR_NEW + 1, 3, 700);
+    send_from(f, ADDR_NEW, 4, 1000);
+    vtep_tx_flush(&f->tx);
+    path_deliver(f);
+    f->rx.now_ns = 2 * SW_NS_PER_S - 1;
+    vtep_rx_release(&f->rx, f->table[1]);
+    assert_int_equal(f->n_frames, 1);
+    assert_int_equal(f->ports[0], 2);
+
+    vtep_net_add(f->net[1], ADDR_NEW, NODE_1);
+    vtep_rx_release(&f->rx, f->table[1]);
+    assert_int_equal(f->n_frames, 3);
+    assert_int_equal(f->ports[1], 1);
+    assert_int_equal(f->ports[2], 4);
+    assert_int_equal(f->last_len, 42 + 1000);
+    assert_memory_equal(f->last, path_frame(f), f->last_len);
+
+    vtep_net_add(f->net[1], ADDR_NEW + 1, NODE_1);
+    vtep_rx_release(&f->rx, f->table[1]);
+    assert_int_equal(f->n_frames, 4);
+    assert_int_equal(f->ports[3], 3);
+    assert_int_equal(path_drops(f, 1, VTEP_BAD_SOURCE), 0);
+}
+
+static void one_node_fills_only_a_quarter_of_the_held_frames(void **state)
+{
+    const struct vtep_held other = { .node = 103, .len = 60 };
+    struct path *f = *state;
+
+    for (uint16_t i = 0; i < 130; i++)
+        send_from(f, ADDR_NEW, i, 10);
+    vtep_tx_flush(&f->tx);
+    path_deliver(f);
+    assert_int_equal(f->rx.hold.n, 128);
+    assert_int_equal(path_drops(f, 1, VTEP_BAD_SOURCE), 2);
+    assert_true(vtep_hold_add(&f->rx.hold, &other, path_frame(f)));
+}
+
+static void held_frames_of_a_removed_network_are_dropped(void **state)
+{
+    struct path *f = *state;
+
+    send_from(f, ADDR_NEW, 1, 64);
+    vtep_tx_flush(&f->tx);
+    path_deliver(f);
+    f->table[1]->slots[1].vni = 9;
+    vtep_net_add(f->net[1], ADDR_NEW, NODE_1);
+    vtep_rx_release(&f->rx, f->table[1]);
+    assert_int_equal(f->n_frames, 0);
+    assert_int_equal(path_drops(f, 1, VTEP_BAD_NETWORK), 1);
+}
+
+static void enable_multicast(struct path *f)
+{
+    f->net[0]->multicast = f->net[1]->multicast = true;
+    for (uint64_t node = NODE_1; node <= 103; node++) /* 103 is no peer */
+        assert_int_equal(vtep_net_set_member(f->net[0], node, true), 0);
+}
+
+static void send_broadcast(struct path *f)
+{
+    const struct vtep_vnet none = { 0 };
+    size_t n = put_udp(path_frame(f), &flow_a, 64);
+
+    memset(path_frame(f), 0xff, 6);
+    path_transmit(f, &none, n);
+    vtep_tx_flush(&f->tx);
+}
+
+static void broadcast_goes_once_to_each_other_member(void **state)
+{
+    struct path *f = *state;
+
+    enable_multicast(f);
+    send_broadcast(f);
+    path_deliver(f);
+    assert_int_equal(f->n_frames, 1);
+    assert_memory_equal(f->last, path_frame(f), 42 + 64);
+    path_forget(f);
+    assert_int_equal(vtep_net_set_member(f->net[0], NODE_2, false), 0);
+    send_broadcast(f);
+    assert_int_equal(f->n_sent, 0);
+}
+
+static void ingress_network_accepts_no_broadcast(void **state)
+{
+    struct path *f = *state;
+
+    enable_multicast(f);
+    f->net[1]->multicast = false;
+    send_broadcast(f);
+    path_deliver(f);
+    assert_int_equal(f->n_frames, 0);
+    assert_int_equal(path_drops(f, 1, VTEP_MULTICAST), 1);
+}
+
+static unsigned broadcasts_sent(struct path *f, unsigned tries)
+{
+    unsigned sent = 0;
+
+    for (unsigned i = 0; i < tries; i++) {
+        send_broadcast(f);
+        sent += f->n_sent;
+        path_forget(f);
+    }
+    return sent;
+}
+
+static void broadcast_is_limited_in_frames_and_in_copies(void **state)
+{
+    struct path *f = *state;
+
+    enable_multicast(f);
+    assert_int_equal(broadcasts_sent(f, 1100), 1000);
+    assert_int_equal(path_drops(f, 0, VTEP_MULTICAST), 100);
+    f->tx.now_ns = 10 * SW_NS_PER_MS;
+    assert_int_equal(broadcasts_sent(f, 100), 10);
+    for (uint64_t node = NODE_1; node < NODE_1 + 200; node++)
+        assert_int_equal(vtep_net_set_member(f->net[0], node, true), 0);
+    f->tx.now_ns = 60 * SW_NS_PER_S;
+    assert_int_equal(broadcasts_sent(f, 200), 100);
+}
+
+static unsigned arp_requests_sent(struct path *f, uint32_t target)
+{
+    const struct vtep_vnet none = { 0 };
+    uint8_t *p = path_frame(f);
+
+    path_forget(f);
+    memset(p, 0, 42);
+    memset(p, 0xff, 6);
+    vtep_put_be16(p + 12, VTEP_ETH_ARP);
+    vtep_put_be32(p + 38, target);
+    path_transmit(f, &none, 42);
+    vtep_tx_flush(&f->tx);
+    return f->n_sent;
+}
+
+static void arp_request_for_the_subnet_goes_to_the_owner_at_most(void **state)
+{
+    struct path *f = *state;
+
+    enable_multicast(f);
+    assert_int_equal(arp_requests_sent(f, ADDR_B), 1);
+    assert_int_equal(arp_requests_sent(f, ADDR_A), 0);
+    assert_int_equal(arp_requests_sent(f, ADDR_NEW), 0);
+    assert_int_equal(arp_requests_sent(f, 0xc0000201), 1); /* a router's address is flooded */
 }
 
 static void a_frame_for_a_network_that_is_not_here_is_dropped(void **state)
@@ -235,6 +405,13 @@ int main(void)
         TEST(a_recorded_run_is_dropped_whole),
         TEST(one_altered_packet_is_lost_alone),
         TEST(a_frame_from_somebody_elses_endpoint_is_dropped),
+        TEST(frames_of_a_new_endpoint_wait_for_its_table_entry),
+        TEST(one_node_fills_only_a_quarter_of_the_held_frames),
+        TEST(held_frames_of_a_removed_network_are_dropped),
+        TEST(broadcast_goes_once_to_each_other_member),
+        TEST(ingress_network_accepts_no_broadcast),
+        TEST(broadcast_is_limited_in_frames_and_in_copies),
+        TEST(arp_request_for_the_subnet_goes_to_the_owner_at_most),
         TEST(a_frame_for_a_network_that_is_not_here_is_dropped),
         TEST(what_has_no_place_to_go_never_leaves_the_node),
         TEST(garbage_is_counted_and_harmless),

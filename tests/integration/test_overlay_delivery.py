@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What overlay networks deliver besides established unicast: first packets, multicast, broadcast."""
+import os
+import signal
+import socket
+import time
+
+import pytest
+
+from conftest import make_lab, wait_for
+from inside import Netns, ask
+
+NETWORKS = {"sealed": "10.61.0", "clear": "10.62.0"}
+GROUP = "239.1.2.3"
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("deliver", 3, managers=1)
+    try:
+        for name, prefix in NETWORKS.items():
+            lab.docker("network", "create", "-d", "overlay", "--attachable", "--subnet", prefix + ".0/24",
+                       "-o", f"encrypted={str(name == 'sealed').lower()}", name)
+        for node in (2, 3):
+            lab.images("busybox", node=node)
+        yield lab
+    finally:
+        lab.down()
+
+
+@pytest.fixture
+def start(lab):
+    """start(node, network, host): the process ID of a new container with that host number."""
+    started = []
+
+    def run(node, network, host):
+        cid = lab.docker("run", "-d", "--network", network, "--ip", f"{NETWORKS[network]}.{host}", "--name",
+                         f"c{host}", "busybox:1", "sleep", "1000", node=node).stdout.strip()
+        started.append((node, cid))
+        return lab.api("GET", f"/containers/{cid}/json", node=node)["State"]["Pid"]
+
+    yield run
+    for node, cid in started:
+        lab.docker("rm", "-f", cid, node=node)
+
+
+def udp(pid, port=0):
+    with Netns(pid):
+        s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    s.setsockopt(socket.SOL_SOCKET, 33, 8 << 20)  # SO_RCVBUFFORCE
+    s.bind(("", port))
+    s.settimeout(10)
+    return s
+
+
+def read_until(s, last):
+    got = []
+    while (data := s.recv(2000)) != last:
+        got.append(data)
+    return got
+
+
+@pytest.mark.parametrize("network", ["sealed"])
+def test_first_packet_is_answered_although_the_other_node_learns_of_its_sender_late(lab, start, network):
+    with udp(start(2, network, 100), 7000) as server:
+        swarmd = lab.pid("swarmd", 2)
+        os.kill(swarmd, signal.SIGSTOP)
+        try:
+            client = udp(start(1, network, 101))
+            client.sendto(b"first", (NETWORKS[network] + ".100", 7000))
+        finally:
+            os.kill(swarmd, signal.SIGCONT)
+        with client:
+            data, sender = server.recvfrom(100)
+            server.sendto(data.upper(), sender)
+            assert client.recv(100) == b"FIRST"
+
+
+@pytest.mark.parametrize("network", NETWORKS)
+def test_multicast_and_broadcast_arrive_once_and_are_rate_limited(lab, start, network):
+    prefix = NETWORKS[network]
+    hosts = {110: 1, 111: 1, 112: 2, 113: 2, 114: 3}
+    pids = {host: start(node, network, host) for host, node in hosts.items()}
+    for pid in pids.values():
+        wait_for("all names", lambda pid=pid: all(ask(pid, f"c{host}")[1] for host in hosts))
+    sender = udp(pids[110])
+    sender.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
+    sender.setsockopt(socket.IPPROTO_IP, socket.IP_MULTICAST_IF, socket.inet_aton(prefix + ".110"))
+    members = {host: udp(pids[host], 7001) for host in hosts if host != 110}
+    for host, s in members.items():
+        s.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP,
+                     socket.inet_aton(GROUP) + socket.inet_aton(f"{prefix}.{host}"))
+
+    def received(host):
+        sender.sendto(b"end", (f"{prefix}.{host}", 7001))
+        return read_until(members[host], b"end")
+
+    sent = {b"group": GROUP, b"subnet": prefix + ".255", b"large" * 380: GROUP}
+    for data, to in sent.items():
+        sender.sendto(data, (to, 7001))
+    for host, s in members.items():
+        assert sorted(s.recv(2000) for _ in sent) == sorted(sent)
+        assert received(host) == []
+
+    began = time.monotonic()
+    for i in range(5000):
+        sender.sendto(b"x", (GROUP, 7001))
+        if i % 100 == 0:
+            assert len(received(111)) <= 100  # paces the sender, so that no queue overflows
+    count = len(received(114))
+    assert 500 <= count <= 1010 + 1000 * (time.monotonic() - began)
+    for s in (sender, *members.values()):
+        s.close()
+
+
+def test_short_name_on_a_shared_network_is_the_service_of_the_own_stack(lab):
+    stack = """
+version: "3.8"
+services:
+  db: {image: "busybox:1", command: sleep 1000, stop_grace_period: 0s, networks: [sealed, default]}
+networks:
+  sealed: {external: true}
+"""
+    for name in ("blue", "red"):
+        lab.docker("stack", "deploy", "--resolve-image", "never", "-c", "-", name, stdin=stack)
+    for name in ("blue", "red"):
+        task = lab.wait_running(name + "_db", 1)[0]
+        pid = lab.container_pid(task, lab.number_of(task["NodeID"]))
+        wait_for("both stacks", lambda pid=pid: ask(pid, "tasks.blue_db")[1] and ask(pid, "tasks.red_db")[1])
+        for query in ("{}", "{}.sealed", "tasks.{}.sealed"):
+            own = ask(pid, query.format(name + "_db"))[1]
+            assert len(own) == 1 and ask(pid, query.format("db"))[1] == own
+    lab.docker("stack", "rm", "blue", "red")
