@@ -26,6 +26,7 @@ FEW_NODES, MANY_NODES = map(int, os.environ.get("GROWTH_NODES", "10,60").split("
 FEW_SERVICES, MANY_SERVICES = map(int, os.environ.get("GROWTH_SERVICES", "10,3000").split(","))
 PEER_SERVICES = int(os.environ.get("GROWTH_PEER_SERVICES", 1000))
 PARTS = os.environ.get("GROWTH_PARTS", "services,nodes,dockerd").split(",")
+PROFILES = os.environ.get("GROWTH_PROFILES")
 
 MANAGER, TASK_NODE = 1, 2
 CHANGES = 8
@@ -108,22 +109,45 @@ class Cluster:
         return Sample(time.monotonic(), {key: cpu_seconds(pid) for key, pid in self.pids.items()}, traffic)
 
     def load(self, seconds: float) -> float:
-        before = sum(map(cpu_seconds, self.pids.values()))
+        """Without swarm-netd, whose heartbeats between all pairs of nodes never stop."""
+        pids = [pid for (_, name), pid in self.pids.items() if name != "swarm-netd"]
+        before = sum(map(cpu_seconds, pids))
         time.sleep(seconds)
-        return (sum(map(cpu_seconds, self.pids.values())) - before) / seconds
+        return (sum(map(cpu_seconds, pids)) - before) / seconds
 
     def settle(self) -> None:
-        wait_for("idle daemons", lambda: self.load(0.5) < 0.02 + 0.003 * self.nodes, 90, every=0)
+        wait_for("idle daemons", lambda: self.load(0.5) < 0.02 + 0.003 * self.nodes, 45, every=0)
+
+    @contextlib.contextmanager
+    def profile(self, name: str) -> Iterator[None]:
+        """Records the manager, the node that runs the tasks and one other node, each in a file of its own."""
+        if not PROFILES:
+            yield
+            return
+        os.makedirs(PROFILES, exist_ok=True)
+        recorders = []
+        for who, node in (("manager", MANAGER), ("task_node", TASK_NODE), ("other_node", TASK_NODE + 1)):
+            pids = ",".join(str(pid) for (n, _), pid in self.pids.items() if n == node)
+            path = os.path.join(PROFILES, f"{self.nodes}_nodes_{self.services}_services.{name}.{who}")
+            recorders.append(subprocess.Popen(["perf", "record", "-q", "-g", "-N", "-B", "-o", path, "-p", pids],
+                                              stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL))
+        try:
+            self.settle()
+            yield
+        finally:
+            for recorder in recorders:
+                recorder.send_signal(signal.SIGINT)
+                recorder.wait(30)
 
     def cost(self, name: str, idle: tuple[Sample, Sample], times: int, change: Callable[[int], Any]) -> Costs:
         """The mean cost of change(i), less what the idle cluster uses in the same time. Nothing polls meanwhile."""
-        self.settle()
-        before = self.sample()
-        for i in range(times):
-            change(i)
-            time.sleep(PAUSE)
-        self.settle()
-        after = self.sample()
+        with self.profile(name):
+            before = self.sample()
+            for i in range(times):
+                change(i)
+                time.sleep(PAUSE)
+            self.settle()
+            after = self.sample()
         share = (after.time - before.time) / (idle[1].time - idle[0].time)
 
         def mean(of: Callable[[Sample], float]) -> float:
