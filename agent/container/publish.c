@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/fd.h"
 #include "common/base/ip.h"
 #include "common/base/macro.h"
 
@@ -39,12 +40,19 @@ static int listen_at(const struct net_port *p)
         bind(fd, (const struct sockaddr *)&sa, sizeof(sa)) < 0 ||
         (p->proto == NET_TCP && listen(fd, BACKLOG) < 0))
         return -errno;
-    return sw_steal_fd(&fd);
+    return sw_fd_aside(sw_steal_fd(&fd)); /* a range of ports takes thousands */
 }
 
 static bool is_ip6(const struct net_port *p)
 {
     return p->family != NET_IP4 && p->host_addr == 0 && p->proto != NET_SCTP;
+}
+
+/* Other errors mean that the node has no IPv6. */
+static bool is_in_use_or_exhausted(int error)
+{
+    return error == -EADDRINUSE || error == -EMFILE || error == -ENFILE || error == -ENOMEM ||
+           error == -ENOBUFS;
 }
 
 /* A node without IPv6 is not an error, unless the port asks for an IPv6 address. */
@@ -56,7 +64,7 @@ static int listen_all(const struct net_result *r, int *fds, struct sw_err *err)
         const struct net_port *p = &r->ports[i];
 
         fds[i] = is_ip6(p) ? listen_at(p) : -1;
-        if (fds[i] >= 0 || !is_ip6(p) || (fds[i] != -EADDRINUSE && p->family == NET_BOTH))
+        if (fds[i] >= 0 || !is_ip6(p) || (p->family == NET_BOTH && !is_in_use_or_exhausted(fds[i])))
             continue;
         (void)inet_ntop(AF_INET6, p->host_ip6, ip, sizeof(ip));
         return fds[i] == -EADDRINUSE

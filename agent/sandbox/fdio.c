@@ -10,18 +10,27 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/list.h"
 #include "common/base/macro.h"
 #include "common/io/unixsock.h"
 
 #define FDIO_CHUNK 32768
+
+/* Descriptors that are sent with one byte of the stream. */
+struct attachment {
+    struct sw_list link; /* fdio.attachments */
+    uint64_t position;   /* of that byte */
+    size_t n;
+    int fds[FDIO_FDS];
+};
 
 struct fdio {
     uv_poll_t poll;
     int fd;
     struct fdio_events events;
     struct sw_buf tx;
-    int fds[FDIO_FDS]; /* go with the byte at tx.data[fds_at] */
-    size_t n_fds, fds_at;
+    uint64_t sent;              /* the position of tx.data[0] in the stream */
+    struct sw_list attachments; /* in order of position */
     bool reads, paused, ended, shut, dead;
 };
 
@@ -62,6 +71,7 @@ int fdio_new(struct fdio **out, struct uv_loop_s *loop, int fd, bool reads,
         return sw_err_set(err, r, "watch descriptor: %s", uv_strerror(r));
     }
     io->poll.data = io;
+    sw_list_init(&io->attachments);
     io->fd = fd;
     io->reads = reads;
     io->events = *events;
@@ -70,11 +80,22 @@ int fdio_new(struct fdio **out, struct uv_loop_s *loop, int fd, bool reads,
     return 0;
 }
 
+static struct attachment *attachment_at(const struct fdio *io, struct sw_list *l)
+{
+    return l != &io->attachments ? sw_list_entry(l, struct attachment, link) : NULL;
+}
+
+static void attachment_free(struct attachment *a)
+{
+    for (size_t i = 0; i < a->n; i++)
+        (void)close(a->fds[i]);
+    sw_list_del(&a->link);
+    sw_free(a);
+}
+
 static void close_fds(struct fdio *io)
 {
-    for (size_t i = 0; i < io->n_fds; i++)
-        (void)close(io->fds[i]);
-    io->n_fds = 0;
+    sw_list_each_safe(l, &io->attachments) attachment_free(attachment_at(io, l));
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -121,15 +142,22 @@ static void do_shut(struct fdio *io)
     io->fd = -1;
 }
 
+/* Sends the bytes up to the next attachment, with the descriptors that belong to the first byte. */
 static ssize_t send_some(struct fdio *io)
 {
-    bool with_fds = io->n_fds > 0 && io->fds_at == 0;
-    size_t len = io->n_fds > 0 && !with_fds ? io->fds_at : io->tx.len;
+    struct attachment *first = attachment_at(io, io->attachments.next);
+    bool with_fds = first != NULL && first->position == io->sent;
+    const struct attachment *next = with_fds ? attachment_at(io, first->link.next) : first;
+    size_t len = next != NULL ? (size_t)(next->position - io->sent) : io->tx.len;
     struct iovec iov = { io->tx.data, len };
     ssize_t n;
 
-    if (with_fds)
-        return sw_unix_send(io->fd, &iov, 1, io->fds, io->n_fds);
+    if (with_fds) {
+        n = sw_unix_send(io->fd, &iov, 1, first->fds, first->n);
+        if (n > 0)
+            attachment_free(first);
+        return n;
+    }
     n = send(io->fd, io->tx.data, len, MSG_NOSIGNAL);
     if (n < 0 && errno == ENOTSOCK)
         n = write(io->fd, io->tx.data, len);
@@ -146,10 +174,7 @@ static int flush(struct fdio *io)
             return 0;
         if (n < 0)
             return (int)n;
-        if (io->n_fds > 0 && io->fds_at == 0)
-            close_fds(io);
-        else if (io->n_fds > 0)
-            io->fds_at -= (size_t)n;
+        io->sent += (size_t)n;
         sw_buf_consume(&io->tx, (size_t)n);
     }
     sw_buf_fini(&io->tx);
@@ -159,28 +184,32 @@ static int flush(struct fdio *io)
     return 0;
 }
 
+/* Return: 0, after taking @fds over; -ENOMEM. */
+static int enqueue(struct fdio *io, const void *p, size_t len, const int *fds, size_t n_fds)
+{
+    SW_CLEANUP(sw_free_ptr) struct attachment *a = n_fds > 0 ? sw_malloc(sizeof(*a)) : NULL;
+    uint64_t position = io->sent + io->tx.len;
+
+    if (n_fds > 0 && a == NULL)
+        return -ENOMEM;
+    sw_buf_add(&io->tx, p, len);
+    if (sw_buf_failed(&io->tx)) {
+        io->tx.failed = false;
+        return -ENOMEM;
+    }
+    if (a != NULL) {
+        *a = (struct attachment){ .position = position, .n = n_fds };
+        memcpy(a->fds, fds, n_fds * sizeof(*fds));
+        sw_list_push_back(&io->attachments, &sw_steal(a)->link);
+    }
+    return 0;
+}
+
 int fdio_write(struct fdio *io, const void *p, size_t len, const int *fds, size_t n_fds,
                struct sw_err *err)
 {
-    int r = 0;
+    int r = io->ended || io->shut || io->fd < 0 ? -EPIPE : enqueue(io, p, len, fds, n_fds);
 
-    if (io->ended || io->shut || io->fd < 0)
-        r = -EPIPE;
-    else if (n_fds > 0 && io->n_fds > 0)
-        r = -EAGAIN; /* one set at a time is under way */
-    else {
-        size_t at = io->tx.len;
-
-        sw_buf_add(&io->tx, p, len);
-        if (sw_buf_failed(&io->tx)) {
-            io->tx.failed = false;
-            r = -ENOMEM;
-        } else if (n_fds > 0) {
-            memcpy(io->fds, fds, n_fds * sizeof(*fds));
-            io->n_fds = n_fds;
-            io->fds_at = at;
-        }
-    }
     if (r < 0) {
         for (size_t i = 0; i < n_fds; i++)
             (void)close(fds[i]);
@@ -252,6 +281,7 @@ static void on_poll(uv_poll_t *handle, int status, int events)
     }
     if (r < 0) {
         sw_buf_clear(&io->tx); /* what it still says can be read */
+        close_fds(io);
         io->shut = true;
     }
     if (io->fd < 0)

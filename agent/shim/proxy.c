@@ -11,6 +11,7 @@
 #include <grp.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -27,7 +28,6 @@
 #define CHUNK     16384
 #define IDLE_MS   90000 /* timeout of a UDP flow, as in docker-proxy */
 #define EXITS_MAX 100   /* unexpected exits of the proxy before the ports are closed */
-#define FIRST_FD  512   /* the proxy process moves its sockets here */
 
 /* ---- in the shim ----------------------------------------------------------------------------- */
 
@@ -52,8 +52,6 @@ void proxy_add(struct shim *s, const Swarm__V1__ShimProxy *req, int fd)
     } else if (fd < 0) {
         for (size_t i = 0; i < s->n_ports; i++)
             s->ports[i].to.sin_addr = to.sin_addr;
-    } else if (s->n_ports == SHIM_PORTS_MAX) {
-        (void)close(fd);
     } else {
         struct shim_port *more = sw_realloc(s->ports, (s->n_ports + 1) * sizeof(*more));
 
@@ -292,6 +290,26 @@ static void poll_once(struct server *v, struct pollfd *fds)
     }
 }
 
+static int by_descriptor(const void *a, const void *b)
+{
+    return ((const struct shim_port *)a)->fd - ((const struct shim_port *)b)->fd;
+}
+
+static int close_other_descriptors(struct shim *s)
+{
+    unsigned from = STDERR_FILENO + 1;
+
+    qsort(s->ports, s->n_ports, sizeof(*s->ports), by_descriptor);
+    for (size_t i = 0; i < s->n_ports; i++) {
+        unsigned fd = (unsigned)s->ports[i].fd;
+
+        if (from < fd && close_range(from, fd - 1, 0) < 0)
+            return -1;
+        from = SW_MAX(from, fd + 1);
+    }
+    return close_range(from, ~0u, 0);
+}
+
 /* Close all descriptors but stdio and the ports, and drop privileges. */
 static int confine(struct shim *s)
 {
@@ -301,13 +319,7 @@ static int confine(struct shim *s)
         files.rlim_cur = files.rlim_max;
         (void)setrlimit(RLIMIT_NOFILE, &files);
     }
-    for (size_t i = 0; i < s->n_ports; i++) {
-        s->ports[i].fd = fcntl(s->ports[i].fd, F_DUPFD_CLOEXEC, FIRST_FD);
-        if (s->ports[i].fd != FIRST_FD + (int)i)
-            return -1;
-    }
-    if (close_range(3, FIRST_FD - 1, 0) < 0 ||
-        close_range(FIRST_FD + (unsigned)s->n_ports, ~0u, 0) < 0 || setgroups(0, NULL) < 0 ||
+    if (close_other_descriptors(s) < 0 || setgroups(0, NULL) < 0 ||
         setresgid(NOBODY, NOBODY, NOBODY) < 0 || setresuid(NOBODY, NOBODY, NOBODY) < 0 ||
         prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
         return -1;

@@ -52,7 +52,6 @@ struct shim_out {
     uint8_t *line;   /* LOGFILE_DATA_MAX bytes of static memory */
 };
 
-#define SHIM_PORTS_MAX 256
 struct shim_port {
     int fd; /* bound to an IPv6 address of the node */
     bool udp;

@@ -106,6 +106,20 @@ def test_published_port_works_over_ipv4_and_ipv6(lab):
     assert "8080" not in lab.run("exec", 1, "--", "ss", "-ltn")
 
 
+def test_every_port_of_a_large_range_works_over_ipv6(lab):
+    lab.docker("run", "-d", "--name", "web", "-p", "20000-21500:20000-21500", "busybox:1", "sh", "-c",
+               "echo hello >/index.html; exec httpd -f -p 21500 -h /")
+    wait_for("the last port", lambda: lab.run("exec", 1, "--", "curl", "-s", "--max-time", 3, "http://[::1]:21500/",
+                                              check=False) == "hello")
+    assert len(lab.run("exec", 1, "--", "ss", "-H6ltn", "sport >= :20000 and sport <= :21500").splitlines()) == 1501
+
+
+def test_last_of_many_tmpfs_options_takes_effect(lab):
+    options = ",".join([*(f"uid={i}" for i in range(1, 21)), "size=2m"])
+    out = lab.docker("run", "--rm", "--tmpfs", f"/t:{options}", "busybox:1", "grep", " /t ", "/proc/mounts").stdout
+    assert "size=2048k" in out and "uid=20" in out, out
+
+
 def test_udp_port_works_over_ipv6(lab):
     """Runs the host's Python in the container, because busybox has no UDP server."""
     server = ("import socket; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind(('0.0.0.0', 53))\n"

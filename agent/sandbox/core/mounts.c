@@ -235,14 +235,17 @@ static int shift_tmpfs(int fd, const struct mounts_opt *opts, const struct usern
 static int new_tmpfs(const Swarm__V1__ShimMount *mt, const struct userns_map *ids)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(mt->options);
-    struct mounts_opt opts[16] = { { "source", "tmpfs" } };
-    size_t n = 1;
+    /* An option and its comma take at least two bytes. "source" and the terminator are added. */
+    SW_CLEANUP(sw_free_ptr)
+    struct mounts_opt *opts = sw_calloc(strlen(mt->options) / 2 + 3, sizeof(*opts));
+    size_t n = 0;
     char *rest = copy;
     char *one;
 
-    if (copy == NULL)
+    if (copy == NULL || opts == NULL)
         return -ENOMEM;
-    while ((one = strsep(&rest, ",")) != NULL && n + 1 < SW_ARRAY_LEN(opts)) {
+    opts[n++] = (struct mounts_opt){ "source", "tmpfs" };
+    while ((one = strsep(&rest, ",")) != NULL) {
         char *value = strchr(one, '=');
 
         if (one[0] == '\0')
