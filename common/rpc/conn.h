@@ -105,6 +105,7 @@ struct sw_rpc_conn {
     struct sw_list server_link;
     bool half_open; /* counted by the server as such */
     bool overdue;   /* others wait for its place */
+    bool delayed;   /* it had to wait for a handshake slot */
 };
 
 enum item_kind { ITEM_OPEN, ITEM_MESSAGE, ITEM_END, ITEM_STATUS };

@@ -28,6 +28,7 @@
 #define ACCEPTS_PER_TURN 32u
 #define SILENT_MS        250
 #define SLOW_MS          1500
+#define DELAYED_MS       200
 #define TOKEN_DRAIN_MS   10000
 #define BURST_S          3
 #define RETRY_MS         5
@@ -52,8 +53,9 @@ struct sw_rpc_server {
     int fd; /* Unix */
     char *path;
     uint16_t port;
-    struct sw_timer pause; /* accept again when it fires */
-    bool waits;            /* for room among the half-open */
+    struct sw_timer pause;     /* accept again when it fires */
+    bool waits;                /* for room among the half-open */
+    uint64_t crowded_until_ms; /* all handshake slots were in use shortly before this loop time */
     struct sw_identity *identity;
     bool allow_join;
     bool allow_outdated;
@@ -93,6 +95,8 @@ void rpc_server_conn_up(struct sw_rpc_conn *c)
         return;
     if (!s->is_unix)
         rpc_limiter_pardon(&s->budgets->conns, c->peer.address, uv_now(s->loop));
+    if (c->delayed) /* only members count, because anybody can fill the slots */
+        rpc_intake_note_behind(&s->intake, uv_now(s->loop));
     c->half_open = false;
     s->n_half_open--;
     sw_list_del(&c->server_link);
@@ -195,7 +199,7 @@ static bool make_room(struct sw_rpc_server *s)
     /* a slot freed by the drop below is used here, so do not resume accepting for it */
     s->waits = false;
     if (s->n_half_open >= handshake_slots(s))
-        rpc_intake_note_behind(&s->intake, uv_now(s->loop));
+        s->crowded_until_ms = uv_now(s->loop) + SLOW_MS;
     wait_ms = s->n_half_open < handshake_slots(s) ? 0 : drop_oldest(s);
     s->waits = wait_ms > 0;
     if (s->waits)
@@ -236,6 +240,15 @@ static struct sw_rpc_conn *new_conn(struct sw_rpc_server *s, struct sw_err *err)
     return c;
 }
 
+/* Return: true if a new connection has waited in the kernel's queue for a handshake slot. */
+static bool was_delayed(const struct sw_rpc_server *s, struct transport *t)
+{
+    struct sw_rpc_tcp_info info;
+
+    return uv_now(s->loop) < s->crowded_until_ms && t->ops->tcp_info(t, &info) &&
+           info.ack_age_ms >= DELAYED_MS;
+}
+
 static int accept_tcp(struct sw_rpc_server *s, struct transport *t, const char *address,
                       struct sw_err *err)
 {
@@ -254,6 +267,7 @@ static int accept_tcp(struct sw_rpc_server *s, struct transport *t, const char *
     (void)snprintf(c->peer.address, sizeof(c->peer.address), "%s", address);
     c->own_not_after_ns = s->identity->cert.not_after_ns;
     c->deferred.intake = &s->intake;
+    c->delayed = was_delayed(s, t);
     rpc_conn_attach(c, t);
     r = rpc_handshake_new(&c->hs, &opt, err);
     if (r == 0)

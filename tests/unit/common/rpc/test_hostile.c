@@ -111,6 +111,28 @@ static void half_open_connections_are_bounded_and_the_oldest_goes(void **state)
     sw_rpc_conn_close(c);
 }
 
+static void server_is_behind_only_if_a_member_had_to_wait_for_a_slot(void **state)
+{
+    struct fixture *f = *state;
+    const struct sw_rpc_limits limits = { .half_open = 2 };
+    struct sw_rpc_conn *c;
+    int fd[8];
+
+    f->server = world_listen(&f->w, &(struct sw_rpc_listen){ .limits = &limits }, &f->at_server,
+                             f->address);
+    for (int i = 0; i < 4; i++)
+        fd[i] = raw_client(f, NULL, 0);
+    wait_closed(f, fd[1]);
+    assert_false(sw_rpc_server_is_behind(f->server));
+    for (int i = 4; i < 8; i++)
+        fd[i] = raw_client(f, NULL, 0);
+    c = dial_up(f, &(struct sw_rpc_dial){ 0 });
+    assert_true(sw_rpc_server_is_behind(f->server));
+    for (int i = 0; i < 8; i++)
+        (void)close(fd[i]);
+    sw_rpc_conn_close(c);
+}
+
 static void a_herd_of_honest_nodes_gets_in_without_a_loss(void **state)
 {
     struct fixture *f = *state;
@@ -377,6 +399,7 @@ int main(void)
         T(a_silent_peer_is_dropped_after_the_handshake_time),
         T(a_stranger_to_the_protocol_is_dropped_at_once),
         T(half_open_connections_are_bounded_and_the_oldest_goes),
+        T(server_is_behind_only_if_a_member_had_to_wait_for_a_slot),
         T(a_herd_of_honest_nodes_gets_in_without_a_loss),
         T(an_idle_connection_is_kept_alive_by_pings),
         T(a_peer_that_falls_silent_is_given_up),
