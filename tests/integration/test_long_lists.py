@@ -41,6 +41,17 @@ def test_long_network_responses_include_the_local_part(lab):
     assert verbose["Labels"] == labels and verbose["Services"] == {}
 
 
+def test_network_prune_reads_a_list_above_16_mib(lab):
+    labels = {"large": "", **{f"label{i}": "x" * 1000 for i in range(200)}}
+    names = [f"large{i}" for i in range(90)]
+    for name in names:
+        lab.api("POST", "/networks/create", {"Name": name, "Driver": "overlay", "Labels": labels})
+    lab.api("POST", "/networks/create", {"Name": "kept", "Driver": "overlay"})
+    out = lab.docker("network", "prune", "-f", "--filter", "label=large", node=follower(lab)).stdout
+    assert sorted(out.split()[2:]) == sorted(names)
+    lab.api("DELETE", "/networks/kept")
+
+
 def test_only_marked_answers_come_from_a_manager_that_is_cut_off(lab):
     def get(node, path):
         c = UnixHTTP(lab.sock(node), 30)

@@ -11,9 +11,12 @@
 #include "agent/api/network/local.h"
 #include "agent/net/local.h"
 #include "common/base/alloc.h"
+#include "common/base/buf.h"
 #include "common/base/time.h"
+#include "common/log/log.h"
 
-#define FETCH_MAX ((size_t)16 << 20)
+#define LIST_TIMEOUT_MS   10000
+#define NETWORK_BYTES_MAX ((size_t)16 << 20) /* of one network in the manager's list */
 
 struct prune {
     struct http_request *req;
@@ -25,6 +28,7 @@ struct prune {
     size_t at;
     struct http_call *call;
     int status;
+    struct sw_buf unparsed; /* the end of what has arrived of the manager's list */
 };
 
 static void finish(struct prune *p)
@@ -36,6 +40,7 @@ static void finish(struct prune *p)
     json_decref(p->deleted);
     json_decref(p->left);
     docker_filters_free(p->f);
+    sw_buf_fini(&p->unparsed);
     sw_free(p);
 }
 
@@ -109,9 +114,7 @@ static bool remove_from_swarm(struct prune *p, const json_t *n)
     struct http_call_options o = { .method = "DELETE", .target = target };
     struct sw_err err;
 
-    if (strcmp(text_of(n, "Driver"), "overlay") != 0 ||
-        json_is_true(json_object_get(n, "Ingress")) || !is_wanted(p, n) || target == NULL ||
-        !api_manager(p->a, &o.to, &err))
+    if (target == NULL || !api_manager(p->a, &o.to, &err))
         return false;
     p->status = 0;
     return http_call_start(&p->call, p->a->loop, &o, &ops, p, &err) == 0;
@@ -127,23 +130,66 @@ static void next_of_swarm(struct prune *p)
     finish(p);
 }
 
-static void on_list(int status, const char *body, size_t len, const struct sw_err *err, void *arg)
+static void add_candidate(struct prune *p, const json_t *n)
+{
+    if (strcmp(text_of(n, "Driver"), "overlay") == 0 &&
+        !json_is_true(json_object_get(n, "Ingress")) && is_wanted(p, n))
+        (void)json_array_append_new(
+            p->left, json_pack("{s:s,s:s}", "Id", text_of(n, "Id"), "Name", text_of(n, "Name")));
+}
+
+/* The list may be long, so its elements are decoded as they arrive. */
+static void on_list_part(struct http_call *c, const void *data, size_t len, void *arg)
+{
+    struct prune *p = arg;
+    size_t at = 0;
+
+    (void)c;
+    if (p->status != 200 || p->unparsed.len > NETWORK_BYTES_MAX)
+        return;
+    sw_buf_add(&p->unparsed, data, len);
+    while (!sw_buf_failed(&p->unparsed)) {
+        const char *text = sw_buf_str(&p->unparsed);
+        json_error_t parsed;
+        json_t *n;
+
+        at += strspn(text + at, "[], \n");
+        n = json_loadb(text + at, p->unparsed.len - at, JSON_DISABLE_EOF_CHECK, &parsed);
+        if (n == NULL)
+            break;
+        at += (size_t)parsed.position;
+        add_candidate(p, n);
+        json_decref(n);
+    }
+    if (at > 0)
+        sw_buf_consume(&p->unparsed, at);
+}
+
+/* As in Docker, the response names what was removed even if the swarm's part fails. */
+static void on_list_end(struct http_call *c, const struct sw_err *err, void *arg)
 {
     struct prune *p = arg;
 
-    json_decref(p->left);
-    p->left = err == NULL && status == 200 ? json_loadb(body, len, 0, NULL) : NULL;
-    p->at = 0;
+    (void)c;
+    if (err != NULL || p->status != 200 || p->unparsed.len > 0 || sw_buf_failed(&p->unparsed))
+        log_warn("network prune could not list all swarm networks status=%d: %s", p->status,
+                 err != NULL ? err->msg : "unexpected response");
     next_of_swarm(p);
 }
 
 static void ask_swarm(struct prune *p)
 {
-    struct http_daemon manager;
+    static const struct http_call_ops ops = { on_head, on_list_part, NULL, on_list_end };
+    struct http_call_options o = { .method = "GET",
+                                   .target = "/networks",
+                                   .head_timeout_ms = LIST_TIMEOUT_MS };
     struct sw_err err;
 
-    if (!api_has_manager(p->a) || !api_manager(p->a, &manager, &err) ||
-        http_fetch(p->a->loop, &manager, "/networks", FETCH_MAX, on_list, p, &err) < 0)
+    json_decref(p->left);
+    p->left = json_array();
+    p->at = 0;
+    if (!api_has_manager(p->a) || !api_manager(p->a, &o.to, &err) ||
+        http_call_start(&p->call, p->a->loop, &o, &ops, p, &err) < 0)
         finish(p);
 }
 
