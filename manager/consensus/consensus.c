@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "manager/consensus/core.h"
+#include "manager/consensus/heap.h"
 
 #define DISK_CHECK_TICKS 10
 #define GRACE_TURNS      16
@@ -300,6 +301,7 @@ static int init_raft(struct consensus *c, struct sw_err *err)
 {
     int code;
 
+    cons_heap_install();
     cons_io_init(c);
     cons_fsm_init(c);
     code = raft_init(&c->raft, &c->io, &c->fsm, c->o.member, c->o.address);
