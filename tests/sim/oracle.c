@@ -434,8 +434,10 @@ void oracle_change(struct oracle *o, const struct view_change *c)
     if (c->kind == VIEW_TASK && c->after != NULL) {
         const struct view_task *vt = view_task(o->w->m.view, c->key);
 
-        if (c->before == NULL)
+        if (c->before == NULL) {
             record_made(o, vt->t);
+            oracle_parallelism(o, vt);
+        }
         if (c->before == NULL && vt->service != NULL)
             check_restart(o, vt);
         if (c->before != NULL && status_state(c->before) != status_state(c->after))

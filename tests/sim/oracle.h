@@ -30,6 +30,9 @@ struct oracle {
  * ready. */
 void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__Task *before);
 
+/** oracle_parallelism() - check that a new task does not exceed the parallelism of its update. */
+void oracle_parallelism(struct oracle *o, const struct view_task *created);
+
 static inline unsigned long ul(uint64_t x)
 {
     return (unsigned long)x;

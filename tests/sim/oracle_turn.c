@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * oracle_turn.c - checks that a running task is not stopped before its slot has a replacement. */
+ * oracle_turn.c - checks that a running task is not stopped before its slot has a replacement, and
+ * the parts of O7 that hold even while nodes and containers fail. */
 #include "manager/scheduler/constraint.h"
 #include "tests/sim/oracle.h"
 
@@ -32,6 +33,48 @@ static bool may_stay(const struct view_task *vt)
     return ok;
 }
 
+/* Return: the settings of the update that has made @vt, if it is still in progress; or NULL. */
+static const Swarm__V1__UpdateConfig *update_of(const struct view_task *vt)
+{
+    const Swarm__V1__Service *s = vt->service != NULL ? vt->service->s : NULL;
+
+    return s != NULL && vt->t->by_update && vt->t->spec_version == s->spec_version &&
+                   update_state(s) == SWARM__V1__UPDATE_STATUS__STATE__UPDATING
+               ? s->spec->update
+               : NULL;
+}
+
+static void check_order(struct oracle *o, const struct view_task *old, const struct view_task *next)
+{
+    const Swarm__V1__UpdateConfig *c = update_of(next);
+
+    if (c != NULL && c->order == SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST &&
+        !next->t->in_place && status_state(next->t) != TASK_STATE(RUNNING))
+        oracle_fail(o->w, "O7: start-first stops task %lu before task %lu runs", ul(old->o->key),
+                    ul(next->o->key));
+}
+
+/* An update does not wait for a task whose node has failed or is drained. */
+static bool is_under_way(const struct view_task *vt)
+{
+    return update_of(vt) != NULL && status_wanted(vt->t) &&
+           status_state(vt->t) < TASK_STATE(RUNNING) && (vt->t->node == 0 || may_stay(vt));
+}
+
+void oracle_parallelism(struct oracle *o, const struct view_task *created)
+{
+    const Swarm__V1__UpdateConfig *c = update_of(created);
+    uint64_t n = 0;
+
+    if (o->w->disturbed || c == NULL || c->parallelism == 0)
+        return;
+    sw_list_each(l, &created->service->tasks) n +=
+        is_under_way(sw_list_entry(l, struct view_task, of_service));
+    if (n > c->parallelism)
+        oracle_fail(o->w, "O7: service %lu replaces %lu tasks at once, %lu allowed",
+                    ul(created->t->service), ul(n), ul(c->parallelism));
+}
+
 void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__Task *before)
 {
     if (o->w->disturbed || vt->service == NULL || before->desired >= TASK_STATE(SHUTDOWN) ||
@@ -43,8 +86,10 @@ void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__
     {
         const struct view_task *other = sw_list_entry(l, struct view_task, of_service);
 
-        if (other != vt && other->t->slot == vt->t->slot && takes_over(other->t))
+        if (other != vt && other->t->slot == vt->t->slot && takes_over(other->t)) {
+            check_order(o, vt, other);
             return;
+        }
     }
     oracle_fail(o->w, "12.5: task %lu has to stop and none can take over", ul(vt->o->key));
 }

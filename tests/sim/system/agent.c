@@ -159,8 +159,11 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
     struct node *n = arg;
 
     (void)err;
-    if (!up)
+    if (!up) {
+        check_session_lost(n);
         return;
+    }
+    check_session_up(n);
     sim_note("session is up");
     cluster.count.sessions++;
     worker_report_all(n->worker);
@@ -251,6 +254,7 @@ static void open_session(void *arg)
                                              .arg = n };
     struct sw_err err;
 
+    check_session_lost(n);
     memset(n->key_epochs, 0, sizeof(n->key_epochs));
     if (session_new(&n->session, &options, &err) < 0 || listen_for_leader(n, &err) < 0 ||
         session_start(n->session, (const char *const *)n->managers.v, n->managers.n, &err) < 0)

@@ -14,6 +14,8 @@
 
 struct manager;
 
+#define SECRET_PREFIX "the data of " /* followed by the secret's name */
+
 enum fault {
     FAULT_KILL_MANAGER,
     FAULT_CRASH_AT_WRITE,
@@ -65,9 +67,13 @@ struct node {
     struct session *session; /* NULL until the worker has started */
     struct worker *worker;
     bool renewing;
+    unsigned secret_buffers; /* locked memory that it has not released */
     struct tables tables;
     unsigned failing_updates; /* the next so many changes of a network cannot be applied */
     uint64_t key_epochs[2];   /* for which it has published a data plane key */
+
+    /* For check_session.c. */
+    bool had_session, lost_after_removal;
 
     /* swarm-manager. */
     struct process *manager_process;
@@ -87,7 +93,7 @@ struct cluster {
     int64_t committed_ns;   /* when that entry was applied */
     struct {
         unsigned faults, entries, promotions, demotions, restores, sessions, containers, operations,
-            updates;
+            updates, refusals, sessions_at_old_leader;
     } count;
 };
 
@@ -150,6 +156,8 @@ void registers_check(void);
 
 /* workload.c */
 void workload_start(void);
+/** workload_pick() - a random object of the committed state, or NULL if there is none. */
+const struct view_object *workload_pick(enum view_kind kind);
 
 /* faults.c */
 void faults_start(void);
@@ -162,6 +170,25 @@ void check_log_init(void);
 void check_log_attach(struct node *n, struct consensus_fsm *fsm);
 /** check_managers_at_rest() - all managers have the committed state, and the loops are done. */
 void check_managers_at_rest(void);
+
+/* check_session.c */
+/** check_session_lost() - @n has no session now, and will try to open one. */
+void check_session_lost(struct node *n);
+void check_session_up(struct node *n);
+
+/* check_join.c */
+/** check_join_token_rotated() - the rotation of the worker token @token has been acknowledged. */
+void check_join_token_rotated(const char *token);
+/** check_join_is_refused() - start a join that must fail. */
+void check_join_is_refused(void);
+
+/* check_secret.c */
+/** check_secret_files() - @files are the secrets of @task. */
+void check_secret_files(uint64_t task, const struct container_file *files, size_t n);
+/** check_secret_is_refused() - let a random node ask for secrets that it may not have. */
+void check_secret_is_refused(void);
+/** check_secrets_at_rest() - the agent on @n has no secret in its buffers or its database. */
+void check_secrets_at_rest(const struct node *n);
 
 /* check_node.c */
 /** check_node_at_rest() - @n has the tasks and tables that follow from the committed state. */

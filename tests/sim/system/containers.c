@@ -109,18 +109,12 @@ static void create(struct ctr *c)
     schedule(c, SIM_MS(1), SIM_MS(200), on_created);
 }
 
-/* The data of each secret is its own name, which is also the name of the file. */
 static void check_files(const struct ctr *c)
 {
     size_t n;
     const struct container_file *files = c->ops->files(c->arg, &n);
 
-    for (size_t i = 0; i < n; i++) {
-        const char *name = strrchr(files[i].target, '/') + 1;
-
-        if (files[i].len != strlen(name) || memcmp(files[i].data, name, files[i].len) != 0)
-            sim_fail("O6: task %llu got the wrong data for %s", (unsigned long long)c->task, name);
-    }
+    check_secret_files(c->task, files, n);
 }
 
 void ctr_files_ready(struct ctr *c, const struct sw_err *err)
@@ -255,11 +249,13 @@ void ctr_stop(struct ctr *c, int64_t grace_ms)
     begin_ending(c, CTR_STOP, SIM_MS(1 + SW_MIN(grace_ms, 2000)));
 }
 
-/* A fault may make a node miss the deadline, and the leader then stops waiting for it. */
+/* A fault may make a node miss the deadline, and the leader then stops waiting for it. A node
+ * that was removed gets no more tables. */
 void ctr_set_draining(struct ctr *c, bool draining)
 {
     for (unsigned i = 0; !draining && cluster.count.faults == 0 && i < cluster.n_nodes; i++) {
-        if (tables_task_is_serving(&cluster.nodes[i]->tables, c->task))
+        if (node_object(cluster.nodes[i]) != NULL &&
+            tables_task_is_serving(&cluster.nodes[i]->tables, c->task))
             sim_fail("draining: %s still routes to task %llu", cluster.nodes[i]->host.name,
                      (unsigned long long)c->task);
     }

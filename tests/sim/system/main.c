@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <getopt.h>
 #include <inttypes.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,27 +21,30 @@
 
 static const char usage[] =
     "usage: sim_system [--seed N] [--seeds COUNT] [--replay] [--keep-going] [--summary] [-v]\n"
+    "                  [--replaced-leader]\n"
     "  --seed N        the first seed (default 1)\n"
     "  --seeds COUNT   how many consecutive seeds to run (default 1)\n"
     "  --replay        run each seed twice and compare the hashes of the traces\n"
     "  --keep-going    continue after a seed has failed\n"
     "  --summary       print a line for each seed that passes\n"
-    "  -v              print all faults, requests, changes and log lines\n";
+    "  -v              print all faults, requests, changes and log lines\n"
+    "  --replaced-leader  run a fixed scenario instead of random faults\n";
 
 struct options {
     uint64_t seed, seeds;
-    bool replay, keep_going, summary, verbose;
+    bool replay, keep_going, summary, verbose, replaced_leader;
 };
 
 static void print_summary(void)
 {
     printf("seed %" PRIu64 " passed: managers=%u nodes=%u seconds=%" PRId64 " events=%" PRIu64
            " faults=%u entries=%u restores=%u sessions=%u containers=%u updates=%u operations=%u"
-           " promotions=%u demotions=%u trace=%016" PRIx64 "\n",
+           " promotions=%u demotions=%u refusals=%u trace=%016" PRIx64 "\n",
            sim.seed, cluster.n_managers, cluster.n_nodes, sim.now_ns / SIM_S(1), sim.steps,
            cluster.count.faults, cluster.count.entries, cluster.count.restores,
            cluster.count.sessions, cluster.count.containers, cluster.count.updates,
-           cluster.count.operations, cluster.count.promotions, cluster.count.demotions, sim.trace);
+           cluster.count.operations, cluster.count.promotions, cluster.count.demotions,
+           cluster.count.refusals, sim.trace);
 }
 
 /* The child ends with _exit(): killed processes leave their memory behind, so a leak check would
@@ -52,7 +56,10 @@ static void run_child(const struct options *o, uint64_t seed, const char *dir, u
     sim_init(seed, o->verbose);
     if (setrlimit(RLIMIT_CPU, &cpu) < 0 || chdir(dir) < 0)
         sim_fail("cannot set up the run: %s", strerror(errno));
-    scenario_run();
+    if (o->replaced_leader)
+        scenario_replaced_leader();
+    else
+        scenario_run();
     *trace = sim.trace;
     if (o->summary)
         print_summary();
@@ -87,6 +94,8 @@ static bool run_seed(const struct options *o, uint64_t seed, uint64_t *trace)
 
 static bool check_seed(const struct options *o, uint64_t seed, uint64_t *traces)
 {
+    bool passed;
+
     if (!run_seed(o, seed, &traces[0]))
         return false;
     if (!o->replay)
@@ -94,7 +103,11 @@ static bool check_seed(const struct options *o, uint64_t seed, uint64_t *traces)
     /* Moves the second run's memory, so that an order that depends on addresses is noticed. */
     for (size_t size = 8; size < 4096; size += 40)
         traces[1] = (uintptr_t)realloc(NULL, size);
-    if (!run_seed(o, seed, &traces[1]))
+    /* Uninitialized memory that is sent to another node then changes the trace. */
+    (void)mallopt(M_PERTURB, 0x5a);
+    passed = run_seed(o, seed, &traces[1]);
+    (void)mallopt(M_PERTURB, 0);
+    if (!passed)
         return false;
     if (traces[0] != traces[1])
         printf("seed %" PRIu64 ": two runs have different traces\n", seed);
@@ -112,9 +125,13 @@ static bool parse_number(const char *text, uint64_t *out)
 static bool parse_options(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        { "seed", required_argument, NULL, 's' }, { "seeds", required_argument, NULL, 'n' },
-        { "replay", no_argument, NULL, 'r' },     { "keep-going", no_argument, NULL, 'k' },
-        { "summary", no_argument, NULL, 'm' },    { NULL, 0, NULL, 0 },
+        { "seed", required_argument, NULL, 's' },
+        { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },
+        { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },
+        { "replaced-leader", no_argument, NULL, 'l' },
+        { NULL, 0, NULL, 0 },
     };
     int c;
 
@@ -125,6 +142,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
         o->replay |= c == 'r';
         o->keep_going |= c == 'k';
         o->summary |= c == 'm';
+        o->replaced_leader |= c == 'l';
         o->verbose |= c == 'v';
     }
     return optind == argc;
@@ -145,7 +163,8 @@ int main(int argc, char **argv)
     for (uint64_t i = 0; i < o.seeds && (failed == 0 || o.keep_going); i++) {
         if (check_seed(&o, o.seed + i, traces))
             continue;
-        printf("FAILED; to repeat it: %s --seed %" PRIu64 " -v\n", argv[0], o.seed + i);
+        printf("FAILED; to repeat it: %s --seed %" PRIu64 "%s -v\n", argv[0], o.seed + i,
+               o.replaced_leader ? " --replaced-leader" : "");
         failed++;
     }
     return failed != 0;

@@ -332,7 +332,7 @@ static void read_some(struct socket *s)
     memcpy(buf.base, s->received.data, n);
     sw_buf_consume(&s->received, n);
     s->read += n;
-    sim_trace(&s->read, sizeof(s->read));
+    sim_trace(buf.base, n);
     if (s->peer->unsent.len > 0)
         wake(s->peer);
     if (s->received.len > 0 || s->got_fin || s->error != 0)

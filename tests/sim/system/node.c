@@ -75,6 +75,7 @@ void node_kill_agent(struct node *n)
     tables_clear(&n->tables);
     n->agent = NULL;
     n->renewing = false;
+    n->secret_buffers = 0;
     n->session = NULL;
     n->worker = NULL;
 }

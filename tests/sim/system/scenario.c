@@ -55,8 +55,9 @@ static void wait_for_voter(const struct node *n)
     }
 }
 
-static void form_cluster(void)
+void scenario_form_cluster(void)
 {
+    check_log_init();
     for (unsigned i = 0; i < cluster.plan.managers; i++) {
         node_start(node_add(true));
         wait_for_voter(cluster.managers[i]);
@@ -68,8 +69,11 @@ static void form_cluster(void)
 
 static void check_at_rest(void)
 {
-    for (unsigned i = 0; i < cluster.n_nodes; i++)
+    for (unsigned i = 0; i < cluster.n_nodes; i++) {
         check_node_at_rest(cluster.nodes[i]);
+        if (node_object(cluster.nodes[i]) != NULL)
+            check_secrets_at_rest(cluster.nodes[i]);
+    }
     check_managers_at_rest();
 }
 
@@ -96,6 +100,11 @@ static void settle(void (*check)(void))
     sim_fail("liveness: the leader does not stop writing");
 }
 
+void scenario_settle(void)
+{
+    settle(check_at_rest);
+}
+
 /* The clients go on for a while after the faults. Otherwise the complete copies at the start of the
  * last sessions would hide a change that was lost. */
 static void run_round(void)
@@ -108,7 +117,7 @@ static void run_round(void)
     cluster.clients_active = false;
     sim_run(SIM_S(16)); /* the longest timeout of a client */
     registers_check();
-    settle(check_at_rest);
+    scenario_settle();
 }
 
 static void check_nodes(void)
@@ -142,8 +151,7 @@ static void lose_node(void)
 void scenario_run(void)
 {
     choose_plan();
-    check_log_init();
-    form_cluster();
+    scenario_form_cluster();
     workload_start();
     registers_start();
     for (int i = 0; i < ROUNDS; i++)

@@ -6,5 +6,12 @@
 /** scenario_run() - run the seed given to sim_init(), in the current directory, which must be
  * empty. Returns only if all checks pass. Call it once per process. */
 void scenario_run(void);
+/** scenario_replaced_leader() - the same for the fixed scenario of replaced_leader.c. */
+void scenario_replaced_leader(void);
+
+/** scenario_form_cluster() - start the managers and workers of cluster.plan. */
+void scenario_form_cluster(void);
+/** scenario_settle() - run until the cluster is at rest and passes all checks. */
+void scenario_settle(void);
 
 #endif

@@ -17,7 +17,7 @@
 
 static unsigned names;
 
-static const struct view_object *pick(enum view_kind kind)
+const struct view_object *workload_pick(enum view_kind kind)
 {
     size_t n = view_count(cluster.committed, kind);
     const struct sw_list *l = view_list(cluster.committed, kind);
@@ -111,7 +111,7 @@ static void choose_update_config(json_t *spec)
 
 static void choose_networks(json_t *spec)
 {
-    const struct view_object *o = pick(VIEW_NETWORK);
+    const struct view_object *o = workload_pick(VIEW_NETWORK);
     json_t *networks = json_array();
     json_t *ports = json_array();
 
@@ -126,7 +126,7 @@ static void choose_networks(json_t *spec)
 static void choose_extras(json_t *spec)
 {
     json_t *task = json_object_get(spec, "TaskTemplate");
-    const struct view_object *secret = pick(VIEW_SECRET);
+    const struct view_object *secret = workload_pick(VIEW_SECRET);
     json_int_t cpus = between(0, 2) * SIM_MS(500);
 
     if (!cluster.plan.calm && sim_chance(30))
@@ -170,11 +170,14 @@ static void create_service(void)
     client_call(client_any_manager(), spec, NULL, NULL, "POST", "/services/create");
 }
 
-static void on_updated(void *arg, int status, json_t *body)
+/* @rotated: owned; the join token that the update replaces, or NULL. */
+static void on_updated(void *rotated, int status, json_t *body)
 {
-    (void)arg;
     (void)body;
     cluster.count.updates += status == 200;
+    if (status == 200 && rotated != NULL)
+        check_join_token_rotated(json_string_value(rotated));
+    json_decref(rotated);
 }
 
 /* Writes back an object that was read from @path, with the version that was read. */
@@ -182,10 +185,12 @@ static void write_back(const char *path, json_t *object, const char *query)
 {
     const char *id = json_string_value(json_object_get(object, "ID"));
     json_t *version = json_object_get(json_object_get(object, "Version"), "Index");
+    json_t *token = json_object_get(json_object_get(object, "JoinTokens"), "Worker");
 
     client_call(client_any_manager(), json_incref(json_object_get(object, "Spec")), on_updated,
-                NULL, "POST", "%s%s/update?version=%lld%s", path,
-                strcmp(path, "/swarm") == 0 ? "" : id, json_integer_value(version), query);
+                strstr(query, "rotateWorkerToken") != NULL ? json_incref(token) : NULL, "POST",
+                "%s%s/update?version=%lld%s", path, strcmp(path, "/swarm") == 0 ? "" : id,
+                json_integer_value(version), query);
 }
 
 static void on_service_read(void *arg, int status, json_t *service)
@@ -219,7 +224,7 @@ static bool is_settled(const struct view_service *s)
 
 static void update_service(void)
 {
-    const struct view_object *o = pick(VIEW_SERVICE);
+    const struct view_object *o = workload_pick(VIEW_SERVICE);
 
     if (o != NULL && (!cluster.plan.calm || is_settled(view_as_service(o))))
         client_call(client_any_manager(), NULL, on_service_read, NULL, "GET", "/services/%s",
@@ -228,7 +233,7 @@ static void update_service(void)
 
 static void remove_service(void)
 {
-    const struct view_object *o = pick(VIEW_SERVICE);
+    const struct view_object *o = workload_pick(VIEW_SERVICE);
 
     if (o != NULL)
         client_call(client_any_manager(), NULL, NULL, NULL, "DELETE", "/services/%s", o->id);
@@ -252,7 +257,7 @@ static void create_network(void)
 
 static void remove_network(void)
 {
-    const struct view_object *o = pick(VIEW_NETWORK);
+    const struct view_object *o = workload_pick(VIEW_NETWORK);
 
     if (o != NULL && strncmp(o->name, "net", 3) == 0)
         client_call(client_any_manager(), NULL, NULL, NULL, "DELETE", "/networks/%s", o->id);
@@ -261,10 +266,12 @@ static void remove_network(void)
 static void create_secret(void)
 {
     char name[32];
-    char data[64];
+    char text[64];
+    char data[96];
 
     (void)snprintf(name, sizeof(name), "secret%u", ++names);
-    (void)sodium_bin2base64(data, sizeof(data), (const uint8_t *)name, strlen(name),
+    (void)snprintf(text, sizeof(text), SECRET_PREFIX "%s", name);
+    (void)sodium_bin2base64(data, sizeof(data), (const uint8_t *)text, strlen(text),
                             sodium_base64_VARIANT_ORIGINAL);
     client_call(client_any_manager(), json_pack("{s:s,s:s}", "Name", name, "Data", data), NULL,
                 NULL, "POST", "/secrets/create");
@@ -288,7 +295,7 @@ static void on_node_read(void *arg, int status, json_t *node)
 
 static void update_node(void)
 {
-    const struct view_object *o = pick(VIEW_NODE);
+    const struct view_object *o = workload_pick(VIEW_NODE);
 
     client_call(client_any_manager(), NULL, on_node_read, NULL, "GET", "/nodes/%s", o->id);
 }
@@ -311,7 +318,7 @@ static void add_node(void)
 /* The node keeps running and keeps trying to open a session. */
 static void remove_node(void)
 {
-    const struct view_node *n = view_as_node(pick(VIEW_NODE));
+    const struct view_node *n = view_as_node(workload_pick(VIEW_NODE));
 
     if (n->n->role == SWARM__V1__NODE_ROLE__WORKER && !cluster.plan.role_changes)
         client_call(client_any_manager(), NULL, NULL, NULL, "DELETE", "/nodes/%s?force=1",
@@ -344,15 +351,28 @@ static void act(void *arg)
         unsigned weight;
         bool calm; /* it takes no running task away */
     } actions[] = {
-        { create_service, 16, true }, { update_service, 30, true }, { change_role, 6, false },
-        { remove_service, 6, false }, { create_network, 8, true },  { remove_network, 4, true },
-        { create_secret, 2, true },   { update_node, 12, false },   { add_node, 5, true },
-        { remove_node, 2, false },    { rotate_keys, 3, true },     { list_objects, 6, true },
+        { create_service, 16, true },
+        { update_service, 30, true },
+        { change_role, 6, false },
+        { remove_service, 6, false },
+        { create_network, 8, true },
+        { remove_network, 4, true },
+        { create_secret, 2, true },
+        { update_node, 12, false },
+        { add_node, 5, true },
+        { remove_node, 2, false },
+        { rotate_keys, 3, true },
+        { list_objects, 6, true },
+        { check_join_is_refused, 4, true },
+        { check_secret_is_refused, 4, true },
     };
-    uint64_t choice = sim_below(100);
+    uint64_t choice = 0;
     size_t i = 0;
 
     (void)arg;
+    for (size_t k = 0; k < SW_ARRAY_LEN(actions); k++)
+        choice += actions[k].weight;
+    choice = sim_below(choice);
     while (choice >= actions[i].weight)
         choice -= actions[i++].weight;
     if (cluster.clients_active && (actions[i].calm || !cluster.plan.calm))

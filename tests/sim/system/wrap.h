@@ -13,10 +13,12 @@
 #include <unistd.h>
 
 #include "agent/session/usage.h"
+#include "agent/worker/locked_buf.h"
 #include "common/http/server.h"
 #include "common/log/log.h"
 #include "common/rpc/rpc.h"
 #include "manager/consensus/consensus.h"
+#include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/table/subscription.h"
 #include "manager/dispatcher/task_stream.h"
@@ -52,6 +54,14 @@ WRAP(task_stream_write);
 
 /* check_log.c */
 WRAP(consensus_propose);
+
+/* check_session.c */
+WRAP(manager_on_session);
+WRAP(dispatcher_on_session);
+
+/* check_secret.c */
+WRAP(locked_buf_new);
+WRAP(locked_buf_free);
 
 /* agent.c */
 WRAP(usage_sample);
