@@ -14,14 +14,21 @@
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/base/level.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
 #include "common/rules/log_driver.h"
 #include "proto/pb.h"
+#include "proto/pb_limits.h"
 
 /* Limit for the list of volumes in a description. */
 #define VOLUMES_BYTES (12 * 1024)
 #define ITEM_BYTES    10 /* maximum protobuf overhead of one entry */
+
+static size_t size_of(const Swarm__V1__NodeDescription *d)
+{
+    return protobuf_c_message_get_packed_size(&d->base);
+}
 
 static int add_plugin(Swarm__V1__NodeDescription *d, const char *type, const char *name)
 {
@@ -64,6 +71,12 @@ static int add_images(const struct member *m, Swarm__V1__NodeDescription *d)
         if (r < 0)
             return r;
     }
+    if (size_of(d) > DESCRIPTION_BYTES_MAX) /* the leader drops the end of the list */
+        problem_set("image-list", 0, PROBLEM_WARNING,
+                    "it has more images and tags than it can report, so other nodes do not find "
+                    "its oldest ones: remove some, for example with \"swarm image prune --all\"");
+    else
+        problem_clear("image-list", 0);
     return 0;
 }
 
@@ -80,13 +93,19 @@ static bool is_anonymous(const struct volume *v)
  * the list, the scheduler still finds it through the node on which the task last ran. */
 static int add_volumes(const struct member *m, Swarm__V1__NodeDescription *d)
 {
-    size_t bytes = 0;
+    size_t bytes = size_of(d);
+    size_t limit = SW_MIN(bytes + VOLUMES_BYTES, (size_t)DESCRIPTION_BYTES_MAX);
+    size_t named = 0;
 
-    for (size_t i = 0; i < volumes_count(m->with.volumes) && bytes < VOLUMES_BYTES; i++) {
+    for (size_t i = 0; i < volumes_count(m->with.volumes); i++) {
         const struct volume *v = volumes_at(m->with.volumes, i);
         Swarm__V1__NodeVolume *entry;
 
         if (is_anonymous(v))
+            continue;
+        named++;
+        bytes += strlen(v->name) + ITEM_BYTES;
+        if (bytes > limit)
             continue;
         entry = pb_new(&swarm__v1__node_volume__descriptor);
         if (entry == NULL || pb_set_string(&entry->name, v->name) < 0 ||
@@ -95,8 +114,14 @@ static int add_volumes(const struct member *m, Swarm__V1__NodeDescription *d)
             return -ENOMEM;
         }
         entry->mounted = v->record->n_options > 0;
-        bytes += strlen(v->name) + ITEM_BYTES;
     }
+    if (named > d->n_volumes)
+        problem_set("volume-list", 0, PROBLEM_WARNING,
+                    "it can report only %zu of %zu named volumes, so a new service that uses one "
+                    "of the others may be placed on another node: remove unused volumes",
+                    d->n_volumes, named);
+    else
+        problem_clear("volume-list", 0);
     return 0;
 }
 
@@ -160,13 +185,13 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         pb_set_string(&d->peer_addr, peer) < 0 || add_log_drivers(d) < 0 ||
         add_plugin(d, "Network", "overlay") < 0 || add_plugin(d, "Network", "bridge") < 0 ||
         add_plugin(d, "Network", "host") < 0 || add_plugin(d, "Volume", "local") < 0 ||
-        add_volumes(m, d) < 0 || add_labels(m, d) < 0 || host_routes_describe(d) < 0 ||
+        add_labels(m, d) < 0 || host_routes_describe(d) < 0 ||
         net_standalone_endpoints(m->with.net, d) < 0 || problem_describe(d) < 0)
         return -ENOMEM;
     if (m->identity != NULL && pb_set_bytes(&d->trust_root, m->identity->roots[0].record,
                                             m->identity->roots[0].record_len) < 0)
         return -ENOMEM;
-    return add_images(m, d);
+    return add_volumes(m, d) < 0 ? -ENOMEM : add_images(m, d); /* these get the room that is left */
 }
 
 Swarm__V1__NodeDescription *describe_node(void *arg)

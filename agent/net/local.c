@@ -209,7 +209,7 @@ static int find_taken(const struct net *net, struct taken *out, struct sw_err *e
     const struct net_table *t;
     size_t it = 0;
 
-    if (site == NULL || host_routes_describe(site) < 0)
+    if (site == NULL || host_routes_list(site) < 0)
         return sw_err_set(err, -ENOMEM, "create a network");
     add_prefix(&out->networks, net->kern->bridge_subnet, net->kern->bridge_len);
     while ((t = sw_map_next(&net->tables, &it)) != NULL) {

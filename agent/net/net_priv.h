@@ -172,6 +172,7 @@ struct net {
     char *save_dir;
     char *sysctl_dir;
     struct kernel_limits limits; /* what the kernel's limits were last checked against */
+    uint64_t ingress_subnets;    /* a hash of those that were last checked for conflicts */
     struct sw_map conts;         /* id -> struct net_cont */
     struct sw_list changes;      /* struct change_job, waiting for the managers */
     struct net_readopt *readopt; /* NULL: not under way */
@@ -223,7 +224,7 @@ void net_problem_kernel(struct net *net, const struct sw_err *err);
 void net_problem_forget(uint64_t key);  /* the network was removed */
 void net_problem_netd(struct net *net); /* call at every check of the watchdog */
 /** net_problem_limits() - check the kernel's limits if the tables need more or less than at the
- * last check, or if @always. */
+ * last check, and the ingress subnets if they have changed. With @always, check both. */
 void net_problem_limits(struct net *net, bool always);
 
 /* net_cont.c */

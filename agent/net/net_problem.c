@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * net_problem.c - reports to the managers what does not work in this node's network. */
+#include "agent/net/host_routes.h"
 #include "agent/net/net_priv.h"
 #include "agent/problem/problem.h"
+#include "common/base/alloc.h"
+#include "proto/pb.h"
 
 #define NETD_DOWN_MS 10000 /* a restart or an upgrade of swarm-netd takes far less */
 
@@ -12,6 +15,7 @@
 #define KIND_NETD       "netd-down"
 #define KIND_NEIGHBORS  "neighbor-limit"
 #define KIND_CONNTRACK  "conntrack-limit"
+#define KIND_SUBNET     "subnet-conflict"
 
 void net_problem_table(uint64_t key, const struct sw_err *err)
 {
@@ -96,12 +100,72 @@ static struct kernel_limits limits_needed(const struct net *net)
                                 services);
 }
 
+/* Return: true if the problem was set. A route that is wider than @subnet is no conflict. */
+static bool report_conflict(const struct net *net, const Swarm__V1__NodeDescription *routes,
+                            struct sw_prefix subnet)
+{
+    struct sw_prefix other = sw_prefix4(net->kern->bridge_subnet, net->kern->bridge_len);
+    const char *link = net->kern->bridge_name;
+    bool found = other.bits != 0 && sw_prefix_overlap(subnet, other);
+
+    for (size_t i = 0; !found && i < routes->n_site_subnets; i++) {
+        other = sw_prefix4(routes->site_subnets[i]->subnet, routes->site_subnets[i]->subnet_len);
+        link = routes->site_subnets[i]->link;
+        found = other.bits >= subnet.bits && sw_prefix_overlap(subnet, other);
+    }
+    if (found)
+        problem_set(KIND_SUBNET, 0, PROBLEM_WARNING,
+                    "the ingress subnet %s overlaps the node's network %s (%s), so some of these "
+                    "addresses are unreachable: change the node's network, or create the ingress "
+                    "network again with another --subnet",
+                    sw_prefix_text(subnet).s, sw_prefix_text(other).s, link);
+    return found;
+}
+
+static const Swarm__V1__NetworkTable *ingress_of(const struct net *net)
+{
+    const struct net_table *t;
+
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;) {
+        if (t->msg->ingress)
+            return t->msg;
+    }
+    return NULL;
+}
+
+/* The leader avoids the routes that it knows, but not later ones, and a user may choose the subnet. */
+static void check_ingress_subnets(struct net *net, bool always)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *routes = NULL;
+    const Swarm__V1__NetworkTable *m = ingress_of(net);
+    uint64_t subnets = m != NULL ? sw_hash_u64(m->key) + m->n_more_subnets : 0;
+    bool found;
+
+    if (!always && subnets == net->ingress_subnets)
+        return;
+    net->ingress_subnets = subnets;
+    if (m == NULL) {
+        problem_clear(KIND_SUBNET, 0);
+        return;
+    }
+    routes = pb_new(&swarm__v1__node_description__descriptor);
+    if (routes == NULL || host_routes_list(routes) < 0)
+        return;
+    found = report_conflict(net, routes, sw_prefix4(m->subnet, m->subnet_len));
+    for (size_t i = 0; !found && i < m->n_more_subnets; i++)
+        found = report_conflict(net, routes,
+                                sw_prefix4(m->more_subnets[i]->addr, m->more_subnets[i]->len));
+    if (!found)
+        problem_clear(KIND_SUBNET, 0);
+}
+
 void net_problem_limits(struct net *net, bool always)
 {
     struct kernel_limits need = limits_needed(net);
     const char *dir = net->sysctl_dir;
     struct sw_err err;
 
+    check_ingress_subnets(net, always);
     if (!always && need.neighbors == net->limits.neighbors &&
         need.connections == net->limits.connections)
         return;

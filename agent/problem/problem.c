@@ -14,6 +14,7 @@
 
 #define KIND_BYTES    32
 #define MESSAGE_BYTES 320
+#define ENTRIES_MAX   (4 * PROBLEM_MAX) /* more than are reported, so that an excess is noticed */
 
 struct report {
     unsigned prevents;
@@ -35,11 +36,11 @@ struct entry {
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct entry entries[PROBLEM_MAX];
+static struct entry entries[ENTRIES_MAX];
 
 static struct entry *find(const char *kind, uint64_t network)
 {
-    for (size_t i = 0; i < PROBLEM_MAX; i++) {
+    for (size_t i = 0; i < ENTRIES_MAX; i++) {
         if (entries[i].network == network && strncmp(entries[i].kind, kind, KIND_BYTES - 1) == 0)
             return &entries[i];
     }
@@ -53,7 +54,7 @@ static struct entry *add(const char *kind, uint64_t network)
     struct entry *oldest = NULL;
     size_t of_networks = 0;
 
-    for (size_t i = 0; i < PROBLEM_MAX; i++) {
+    for (size_t i = 0; i < ENTRIES_MAX; i++) {
         struct entry *e = &entries[i];
 
         if (e->set || e->seen || e->reported)
@@ -61,7 +62,7 @@ static struct entry *add(const char *kind, uint64_t network)
         else if (oldest == NULL || e->seen_ns < oldest->seen_ns)
             oldest = e;
     }
-    if (oldest == NULL || (network != 0 && of_networks >= PROBLEM_MAX / 2))
+    if (oldest == NULL || (network != 0 && of_networks >= ENTRIES_MAX / 2))
         return NULL;
     *oldest = (struct entry){ .network = network };
     (void)snprintf(oldest->kind, sizeof(oldest->kind), "%s", kind);
@@ -172,7 +173,7 @@ bool problem_publish(int64_t mono_ns, int64_t now_ns)
     bool changed = false;
 
     pthread_mutex_lock(&lock);
-    for (size_t i = 0; i < PROBLEM_MAX; i++)
+    for (size_t i = 0; i < ENTRIES_MAX; i++)
         changed = publish(&entries[i], mono_ns, now_ns) || changed;
     pthread_mutex_unlock(&lock);
     return changed;
@@ -194,17 +195,43 @@ static int describe(const struct entry *e, Swarm__V1__NodeDescription *d)
     return 0;
 }
 
+/* The problems that do not fit are reported as one, which prevents whatever any of them does. */
+static void summarize(struct entry *summary, const struct entry *e)
+{
+    if (!summary->reported || e->since_ns < summary->since_ns)
+        summary->since_ns = e->since_ns;
+    if (!summary->reported)
+        (void)snprintf(summary->sent.message, sizeof(summary->sent.message),
+                       "more problems than can be listed, see the log of swarmd; one is: %.250s",
+                       e->sent.message);
+    summary->reported = true;
+    summary->sent.prevents |= e->sent.prevents & ~PROBLEM_NETWORK;
+    if ((e->sent.prevents & PROBLEM_NETWORK) != 0)
+        summary->sent.prevents |= PROBLEM_OVERLAYS;
+}
+
 int problem_describe(Swarm__V1__NodeDescription *d)
 {
+    struct entry summary = { .kind = "more-problems" };
+    size_t listed = 0;
+    size_t of_networks = 0;
     int r = 0;
 
     pthread_mutex_lock(&lock);
-    for (size_t i = 0; r == 0 && i < PROBLEM_MAX; i++) {
-        if (entries[i].reported)
-            r = describe(&entries[i], d);
+    for (size_t i = 0; r == 0 && i < ENTRIES_MAX; i++) {
+        const struct entry *e = &entries[i];
+
+        if (!e->reported)
+            continue;
+        if (listed == PROBLEM_MAX - 1 || (e->network != 0 && ++of_networks > PROBLEM_MAX / 2)) {
+            summarize(&summary, e);
+            continue;
+        }
+        listed++;
+        r = describe(e, d);
     }
     pthread_mutex_unlock(&lock);
-    return r;
+    return r == 0 && summary.reported ? describe(&summary, d) : r;
 }
 
 void problem_reset(void)

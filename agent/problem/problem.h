@@ -19,7 +19,7 @@
 #define PROBLEM_INGRESS  ((unsigned)SWARM__V1__NODE_PROBLEM__PREVENTS__INGRESS)
 #define PROBLEM_NETWORK  ((unsigned)SWARM__V1__NODE_PROBLEM__PREVENTS__NETWORK)
 
-#define PROBLEM_MAX        16  /* problems at one time; at most half of them concern one network */
+#define PROBLEM_MAX        16  /* reported at one time; at most half of them concern a network */
 #define PROBLEM_HOLD_S     5   /* a cleared problem is still reported for this long */
 #define PROBLEM_HOLD_MAX_S 320 /* the hold time doubles up to this if the problem keeps returning */
 #define PROBLEM_REWORD_S   60  /* minimum time between two reported messages of one problem */
@@ -44,7 +44,8 @@ bool problem_is_set(const char *kind, uint64_t network);
  * @mono_ns: the monotonic clock. @now_ns: the wall clock, for NodeProblem.since_ns.
  * Return: true if the reported list has changed. */
 bool problem_publish(int64_t mono_ns, int64_t now_ns);
-/** problem_describe() - add the reported list to @d. Return: 0 or -ENOMEM. */
+/** problem_describe() - add the reported list to @d. Problems beyond the limits are combined into
+ * one of the kind "more-problems". Return: 0 or -ENOMEM. */
 int problem_describe(Swarm__V1__NodeDescription *d);
 /** problem_reset() - forget all problems and their history. */
 void problem_reset(void);

@@ -8,9 +8,9 @@
 #include <stdbool.h>
 
 #include "common/base/err.h"
+#include "proto/pb_limits.h"
 #include "swarm/v1/objects.pb-c.h"
 
-#define DESCRIPTION_BYTES_MAX                (64 * 1024)
 #define DESCRIPTION_STANDALONE_ENDPOINTS_MAX 1024 /* the allocator stores an address for each */
 
 /** description_fit() - cut the problems in @d to their limits, and drop its oldest images until it is

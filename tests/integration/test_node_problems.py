@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import resource
 import time
 
 import pytest
@@ -37,6 +38,11 @@ def on_node2(lab, script, *args):
 def problems(lab):
     status = lab.api("GET", "/nodes/node2")["Status"]
     return {p["Kind"]: p for p in status.get("Problems", []) if p["Prevents"]}
+
+
+def message(lab, node, kind):
+    found = lab.api("GET", f"/nodes/node{node}")["Status"].get("Problems", [])
+    return next((p["Message"] for p in found if p["Kind"] == kind), None)
 
 
 def swarm(lab, *args):
@@ -88,6 +94,47 @@ def test_node_that_cannot_create_cgroups_reports_its_runtime(lab):
     finally:
         on_node2(lab, remount, "rw")
     lab.wait_running("confined", 1, timeout=60)
+
+
+def test_node_without_free_descriptors_reports_it_and_recovers(lab):
+    pid = lab.pid("swarmd", 2)
+    limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    try:
+        problem = wait_for("the problem", lambda: problems(lab).get("open-files"))
+    finally:
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+    assert "LimitNOFILE" in problem["Message"] and problem["Prevents"] == ["tasks"]
+    lab.create("after", **ON_2)
+    lab.wait_running("after", 1, timeout=60)
+    assert "open-files" not in problems(lab)
+
+
+def test_ingress_subnet_that_overlaps_a_network_of_the_node_is_reported(lab):
+    def subnet(network):
+        return lab.api("GET", f"/networks/{network}")["IPAM"]["Config"][0]["Subnet"]
+
+    route = subnet("ingress").replace(".0/24", ".240/28")
+    on_node2(lab, 'ip route add "$1" dev eth0', route)
+    added = subnet("bridge").replace(".0.0/16", ".200.0/24")
+    swarm(lab, "network", "enlarge", "--subnet", added, "ingress")
+    for node, expected in ((1, f"{added} overlaps the node's network {subnet('bridge')}"),
+                           (2, f"{subnet('ingress')} overlaps the node's network {route} (eth0)")):
+        assert expected in wait_for("the problem", lambda: message(lab, node, "subnet-conflict"))
+    assert "subnet-conflict" not in problems(lab)
+
+
+def test_volumes_and_images_that_do_not_fit_into_the_description_are_reported(lab):
+    volumes = [f"v{i:0199}" for i in range(70)]
+    for name in volumes:
+        lab.api("POST", "/volumes/create", {"Name": name})
+    assert "of 70 named volumes" in wait_for("the problem", lambda: message(lab, 1, "volume-list"))
+    for i in range(200):
+        lab.api("POST", f"/images/busybox:1/tag?repo={'r' * 200}&tag=t{i:0100}")
+    assert "image prune" in wait_for("the problem", lambda: message(lab, 1, "image-list"))
+    for name in volumes:
+        lab.api("DELETE", f"/volumes/{name}")
+    wait_for("the end of the problem", lambda: not message(lab, 1, "volume-list"))
 
 
 def test_standalone_container_that_would_overflow_the_description_is_refused(lab):

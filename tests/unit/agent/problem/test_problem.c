@@ -102,8 +102,25 @@ static void problems_of_many_networks_leave_room_for_one_of_the_node(void **stat
         problem_set("network", network, PROBLEM_NETWORK, "cannot apply");
     problem_set("disk-full", 0, PROBLEM_TASKS, "full");
     (void)advance(1);
-    assert_int_equal(described()->n_problems, 9);
+    assert_int_equal(described()->n_problems, 10);
     assert_string_equal(last->problems[8]->kind, "disk-full");
+}
+
+static void problems_beyond_the_limit_are_reported_as_one(void **state)
+{
+    (void)state;
+    for (uint64_t network = 1; network <= 9; network++)
+        problem_set("network", network, PROBLEM_NETWORK, "cannot apply %d", (int)network);
+    (void)advance(1);
+    assert_int_equal(described()->n_problems, 9);
+    assert_string_equal(last->problems[8]->kind, "more-problems");
+    assert_non_null(strstr(last->problems[8]->message, "cannot apply 9"));
+    assert_int_equal(last->problems[8]->prevents, PROBLEM_OVERLAYS);
+    assert_int_equal(last->problems[8]->network, 0);
+    problem_clear("network", 1);
+    assert_int_equal(advance(5), 1);
+    assert_int_equal(described()->n_problems, 8);
+    assert_int_equal(last->problems[7]->network, 9);
 }
 
 static void message_is_cut_and_has_only_printable_characters(void **state)
@@ -123,6 +140,7 @@ int main(void)
         T(problem_that_keeps_returning_does_not_flap),
         T(changing_message_is_reported_once_a_minute),
         T(problems_of_many_networks_leave_room_for_one_of_the_node),
+        T(problems_beyond_the_limit_are_reported_as_one),
         T(message_is_cut_and_has_only_printable_characters),
     };
 

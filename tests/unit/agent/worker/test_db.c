@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "agent/problem/problem.h"
 #include "agent/worker/db.h"
 #include "common/io/remove.h"
 #include "proto/pb.h"
@@ -154,11 +155,31 @@ static void one_bad_row_hides_no_other_and_is_told(void **state)
     assert_non_null(strstr(f->err.msg, "2 unreadable rows"));
 }
 
+static void failed_write_is_a_node_problem_until_a_write_succeeds(void **state)
+{
+    Swarm__V1__AssignedTask t = SWARM__V1__ASSIGNED_TASK__INIT;
+    struct fixture *f = *state;
+
+    open_db(f);
+    put(f, 1, "one");
+    assert_false(problem_is_set("database", 0));
+    assert_int_equal(sqlite3_exec(f->file, "PRAGMA query_only=1", NULL, NULL, NULL), SQLITE_OK);
+    t.key = 2;
+    assert_true(db_put(&f->db, &t) < 0);
+    node_db_recheck(f->file);
+    assert_true(problem_is_set("database", 0));
+    assert_int_equal(sqlite3_exec(f->file, "PRAGMA query_only=0", NULL, NULL, NULL), SQLITE_OK);
+    node_db_recheck(f->file);
+    assert_false(problem_is_set("database", 0));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(rows_survive_a_restart, setup, teardown),
         cmocka_unit_test_setup_teardown(a_container_without_its_task_is_not_kept, setup, teardown),
+        cmocka_unit_test_setup_teardown(failed_write_is_a_node_problem_until_a_write_succeeds,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(nobody_else_may_read_it, setup, teardown),
         cmocka_unit_test_setup_teardown(one_bad_row_hides_no_other_and_is_told, setup, teardown),
     };

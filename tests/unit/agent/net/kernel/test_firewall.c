@@ -164,13 +164,35 @@ static void host_routes_skip_defaults_duplicates_and_own_links(void **state)
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
 
     (void)state;
-    assert_int_equal(host_routes_parse(routes, d), 0);
+    assert_int_equal(host_routes_parse(routes, HOST_ROUTES_MAX, d), 0);
     assert_int_equal(d->n_site_subnets, 2);
     assert_int_equal(d->site_subnets[0]->subnet, IP(10, 0, 0, 0));
     assert_int_equal(d->site_subnets[0]->subnet_len, 24);
     assert_string_equal(d->site_subnets[0]->link, "eth0");
     assert_int_equal(d->site_subnets[1]->subnet, IP(192, 168, 16, 0));
     assert_int_equal(d->site_subnets[1]->subnet_len, 20);
+    pb_free(d);
+}
+
+static void many_host_routes_are_merged_and_isolated_ones_stay_exact(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf routes = SW_BUF_INIT;
+    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+
+    (void)state;
+    sw_buf_printf(&routes, "eth0\t0001A8C0\t0\t0001\t0\t0\t0\t00FFFFFF\n"); /* 192.168.1.0/24 */
+    sw_buf_printf(&routes, "tun0\t0000000A\t0\t0001\t0\t0\t0\t000000FF\n"); /* 10.0.0.0/8 */
+    for (unsigned i = 0; i < 200; i++)                                      /* 10.7.i.0/24 */
+        sw_buf_printf(&routes, "tun0\t00%02X070A\t0\t0001\t0\t0\t0\t00FFFFFF\n", i);
+    assert_int_equal(host_routes_parse(sw_buf_str(&routes), HOST_ROUTES_MAX, d), 0);
+    assert_int_equal(d->n_site_subnets, 52);
+    assert_int_equal(d->site_subnets[0]->subnet_len, 8);
+    for (unsigned i = 0; i < 50; i++) {
+        assert_int_equal(d->site_subnets[1 + i]->subnet, IP(10, 7, 0, 0) + i * 1024);
+        assert_int_equal(d->site_subnets[1 + i]->subnet_len, 22);
+    }
+    assert_int_equal(d->site_subnets[51]->subnet, IP(192, 168, 1, 0));
+    assert_int_equal(d->site_subnets[51]->subnet_len, 24);
     pb_free(d);
 }
 
@@ -182,6 +204,7 @@ int main(void)
         cmocka_unit_test(link_with_a_custom_name_is_accepted_too),
         cmocka_unit_test(chain_drops_by_policy_or_by_an_unconditional_rule),
         cmocka_unit_test(host_routes_skip_defaults_duplicates_and_own_links),
+        cmocka_unit_test(many_host_routes_are_merged_and_isolated_ones_stay_exact),
         cmocka_unit_test(udp_ports_are_flushed_when_their_service_changes),
     };
 

@@ -1,0 +1,8 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * pb_limits.h - size limits of messages that both the sender and the receiver must know. */
+#ifndef SWARM_PROTO_PB_LIMITS_H
+#define SWARM_PROTO_PB_LIMITS_H
+
+#define DESCRIPTION_BYTES_MAX (64 * 1024) /* an encoded NodeDescription */
+
+#endif
