@@ -82,6 +82,8 @@ static int net_timers(struct net *net, struct sw_err *err)
         r = sw_timer_init(&net->save, net->loop, net_save_fire, net, err);
     if (r == 0)
         r = sw_timer_init(&net->guard, net->loop, net_watch_fire, net, err);
+    if (r == 0)
+        r = net_reset_init(net, err);
     return r;
 }
 
@@ -106,6 +108,8 @@ static void net_destroy(struct net *net)
     sw_timer_fini(&net->wait);
     sw_timer_fini(&net->save);
     sw_timer_fini(&net->guard);
+    net_reset_forget(net);
+    sw_timer_fini(&net->reset.timer);
     net_netd_free(net);
     kern_free(net->kern);
     sw_free(net->state_dir);
@@ -227,6 +231,7 @@ void net_free(struct net *net, void (*done)(void *arg), void *arg)
     sw_timer_stop(&net->repair);
     sw_timer_stop(&net->wait);
     sw_timer_stop(&net->save);
+    sw_timer_stop(&net->reset.timer);
     net_watch_close(net);
     net_cont_close_all(net);
     net_change_end(net);

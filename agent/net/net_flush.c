@@ -256,5 +256,6 @@ void net_node_silent(struct net *net, uint64_t node, bool silent)
         log_error("cannot update the backends of services error=out of memory");
     else if (!silent)
         (void)sw_map_del(&net->silent, node);
+    net_reset_node(net, node, silent);
     net_flush_soon(net);
 }

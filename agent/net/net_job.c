@@ -23,6 +23,7 @@ static void job_after(uv_work_t *w, int status)
     net->running = NULL;
     net->stat_netlink = net->kern->node.changes + net->kern->over.changes;
     net->stat_nft = net->kern->nft_runs;
+    net_reset_after_job(net);
     job_start(net);
     j->done(j); /* may free the job */
     net_idle(net);

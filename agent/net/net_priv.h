@@ -5,6 +5,7 @@
  *   net_table.c       tables from the managers
  *   net_flush.c       sending their changes to the kernel
  *   net_applied.c     finding out when they are in effect
+ *   net_reset.c       resetting the connections to nodes that are down
  *   net_save.c        saving them, for a start without managers
  *   net_cont.c        containers: waiting for tables, attach, adopt, detach
  *   net_connect.c     connecting and disconnecting running containers
@@ -132,6 +133,15 @@ struct net_applied {
     unsigned fences; /* empty jobs that are not done yet */
 };
 
+struct net_reset {
+    struct sw_map nodes;    /* those that are silent, or that the kernel half takes for it */
+    struct sw_list changes; /* those whose state the kernel half is yet to get */
+    int64_t changes_ns;     /* monotonic time at which the first of them is due, or earlier */
+    int64_t kernel_ns;      /* kern_reset_due_ns() after the last job */
+    struct sw_timer timer;
+    bool running; /* a job is under way */
+};
+
 struct net_readopt; /* net_readopt.c: a readopt under way */
 
 struct net {
@@ -178,6 +188,7 @@ struct net {
     struct net_readopt *readopt; /* NULL: not under way */
     struct net_netd netd;
     struct net_applied applied;
+    struct net_reset reset;
     uint64_t netd_starts;
     uint64_t failures;
     uint64_t stat_netlink, stat_nft; /* copied from kern after each job */
@@ -212,6 +223,13 @@ void net_node_silent(struct net *net, uint64_t node, bool silent);
 /* net_applied.c */
 void net_applied_check(struct net *net); /* call when netd has answered a piece or is gone */
 void net_applied_again(struct net *net); /* call after a repair */
+
+/* net_reset.c */
+int net_reset_init(struct net *net, struct sw_err *err);
+/** net_reset_node() - swarm-netd has found a node silent, or has heard from it again. */
+void net_reset_node(struct net *net, uint64_t key, bool silent);
+void net_reset_after_job(struct net *net); /* call between two jobs: it reads net->kern */
+void net_reset_forget(struct net *net);    /* forget all nodes and stop the timer */
 
 /* net_problem.c */
 /** net_problem_table() - a table of network @key was rejected because of @err; NULL: accepted. */

@@ -245,6 +245,7 @@ void net_purge(struct net *net, bool egress_too, void (*done)(void *arg, const s
         net_save_remove(net, t->key);
         net_table_drop(net, t);
     }
+    net_reset_forget(net);
     sw_map_fini(&net->silent);
     sw_map_init(&net->silent);
     sw_map_fini(&net->silent_changed);

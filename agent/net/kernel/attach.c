@@ -406,6 +406,8 @@ void kern_detach(struct kern *k, const char *const *ids, size_t n)
         struct kern_cont *c = kern_cont_find(k, ids[i]);
         const bool links = c != NULL && !links_die_with_namespace(c);
 
+        if (links && (c->n_ports > 0 || c->egress_addr != 0))
+            reset_container(k, c, NULL);
         if (c != NULL)
             cont_remove(k, c, links);
         any = any || links;

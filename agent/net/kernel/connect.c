@@ -88,6 +88,9 @@ static void doom_removed(struct change *h, struct kern_port *list, size_t n,
             delete_macvlan(h, &list[i]);
             continue;
         }
+        /* On a local network, connections survive if the container is connected again. */
+        if (list[i].net->t->local == NULL)
+            reset_container(h->k, h->c, &list[i]);
         name_of_port(name, h->c->id, list[i].net->key);
         link_doom(&h->k->over, name);
     }

@@ -6,11 +6,15 @@
  * hours, and indefinitely for a UDP client that keeps sending. After the entry is deleted, the next
  * packet starts a new connection: UDP reaches another endpoint, and TCP gets a reset from it.
  *
+ * A TCP client that waits for an answer sends no packet. It is probed first (reset.c), and its entry
+ * is kept meanwhile, because the probe and the reset need it.
+ *
  * A client that sends UDP to a port before it is published has an entry without DNAT and keeps it
  * alive by sending. That entry is deleted when the port is published. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <stdlib.h>
@@ -25,16 +29,21 @@
 /* An endpoint that gets no new connections. by_number() requires @addr to be first. */
 struct gone {
     uint32_t addr;
-    bool udp_only; /* the address may still answer, so established TCP is kept */
+    enum flush_mode mode;
+    size_t probes; /* result */
 };
 
 struct flush {
-    const struct gone *gone; /* sorted by address */
+    struct kern *k;
+    const struct kern_net *net; /* of @gone; NULL: they are the addresses of host-mode ports */
+    struct gone *gone;          /* sorted by address */
     size_t n_gone;
     const struct flush_port *ports; /* sorted by id */
     size_t n_ports;
-    struct sw_buf local; /* array of uint32_t: the addresses of this namespace */
-    struct sw_buf found; /* the CTA_TUPLE_ORIG attributes of the entries to delete */
+    uint16_t zone;       /* entries of other conntrack zones are ignored */
+    struct sw_buf local; /* array of struct sw_ip: the addresses of this namespace */
+    /* the CTA_TUPLE_ORIG attributes of the entries to delete, for IPv4 and for IPv6 */
+    struct sw_buf found[2];
 };
 
 static int by_number(const void *a, const void *b)
@@ -45,11 +54,30 @@ static int by_number(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+/* ---- one entry ------------------------------------------------------------------------------- */
+
 struct tuple {
-    uint32_t src, dst;
+    struct sw_ip src, dst;
     uint8_t proto;
-    uint16_t port; /* destination port */
+    uint16_t src_port, dst_port;
 };
+
+struct entry {
+    struct tuple orig, reply;
+    uint32_t status;
+    bool is_open; /* TCP, established, and the backend has sent no FIN */
+};
+
+static bool ip_read(const struct nlattr *v4, const struct nlattr *v6, struct sw_ip *out)
+{
+    *out = (struct sw_ip){ .len = v4 != NULL ? 4 : 16 };
+    return nla_memcpy(out->b, v4 != NULL ? v4 : v6, out->len) == out->len;
+}
+
+static uint16_t u16_read(const struct nlattr *a)
+{
+    return a != NULL ? ntohs(nla_get_u16(a)) : 0;
+}
 
 static bool tuple_read(struct nlattr *from, struct tuple *t)
 {
@@ -57,148 +85,191 @@ static bool tuple_read(struct nlattr *from, struct tuple *t)
     struct nlattr *ip[CTA_IP_MAX + 1];
     struct nlattr *p[CTA_PROTO_MAX + 1];
 
-    if (nla_parse_nested(a, CTA_TUPLE_MAX, from, NULL) < 0 || a[CTA_TUPLE_IP] == NULL ||
-        a[CTA_TUPLE_PROTO] == NULL || nla_parse_nested(ip, CTA_IP_MAX, a[CTA_TUPLE_IP], NULL) < 0 ||
+    if (from == NULL || nla_parse_nested(a, CTA_TUPLE_MAX, from, NULL) < 0 ||
+        a[CTA_TUPLE_IP] == NULL || a[CTA_TUPLE_PROTO] == NULL ||
+        nla_parse_nested(ip, CTA_IP_MAX, a[CTA_TUPLE_IP], NULL) < 0 ||
         nla_parse_nested(p, CTA_PROTO_MAX, a[CTA_TUPLE_PROTO], NULL) < 0 ||
-        ip[CTA_IP_V4_SRC] == NULL || ip[CTA_IP_V4_DST] == NULL || p[CTA_PROTO_NUM] == NULL)
+        p[CTA_PROTO_NUM] == NULL)
         return false;
-    t->src = ntohl(nla_get_u32(ip[CTA_IP_V4_SRC]));
-    t->dst = ntohl(nla_get_u32(ip[CTA_IP_V4_DST]));
     t->proto = nla_get_u8(p[CTA_PROTO_NUM]);
-    t->port = p[CTA_PROTO_DST_PORT] != NULL ? ntohs(nla_get_u16(p[CTA_PROTO_DST_PORT])) : 0;
-    return true;
+    t->src_port = u16_read(p[CTA_PROTO_SRC_PORT]);
+    t->dst_port = u16_read(p[CTA_PROTO_DST_PORT]);
+    return ip_read(ip[CTA_IP_V4_SRC], ip[CTA_IP_V6_SRC], &t->src) &&
+           ip_read(ip[CTA_IP_V4_DST], ip[CTA_IP_V6_DST], &t->dst);
 }
 
-static bool is_local(const struct flush *f, uint32_t addr)
+static bool is_open(struct nlattr *protoinfo)
 {
-    const uint32_t *v = (const void *)f->local.data;
+    struct nlattr *a[CTA_PROTOINFO_MAX + 1];
+    struct nlattr *tcp[CTA_PROTOINFO_TCP_MAX + 1];
+    struct nf_ct_tcp_flags backend = { 0 };
+    uint8_t state;
+
+    if (protoinfo == NULL || nla_parse_nested(a, CTA_PROTOINFO_MAX, protoinfo, NULL) < 0 ||
+        a[CTA_PROTOINFO_TCP] == NULL ||
+        nla_parse_nested(tcp, CTA_PROTOINFO_TCP_MAX, a[CTA_PROTOINFO_TCP], NULL) < 0 ||
+        tcp[CTA_PROTOINFO_TCP_STATE] == NULL)
+        return false;
+    state = nla_get_u8(tcp[CTA_PROTOINFO_TCP_STATE]);
+    (void)nla_memcpy(&backend, tcp[CTA_PROTOINFO_TCP_FLAGS_REPLY], sizeof(backend));
+    return state >= TCP_CONNTRACK_ESTABLISHED && state <= TCP_CONNTRACK_CLOSE_WAIT &&
+           (backend.flags & IP_CT_TCP_FLAG_CLOSE_INIT) == 0;
+}
+
+static bool is_local(const struct flush *f, struct sw_ip addr)
+{
+    const struct sw_ip *v = (const void *)f->local.data;
 
     for (size_t i = 0; i < f->local.len / sizeof(*v); i++)
-        if (v[i] == addr)
+        if (sw_ip_equal(v[i], addr))
             return true;
     return false;
 }
 
-/* Whether to delete an entry. @to is its destination after DNAT. Established TCP connections to an
- * unreachable node are kept. Unanswered ones are not: for two minutes the entry would capture every
- * new connection from the same source port. */
-static bool is_stale(const struct flush *f, const struct tuple *t, uint32_t to, uint32_t status)
+static struct gone *backend_of(const struct flush *f, const struct entry *e)
 {
-    const bool dnat = (status & IPS_DST_NAT) != 0;
-    struct flush_port key = { .id = FLUSH_PORT_ID(t->proto, t->port) };
-    const struct flush_port *p;
-    const struct gone *g;
+    uint32_t addr = f->net != NULL          ? table_addr_of(f->net->t, e->reply.src)
+                    : e->reply.src.len == 4 ? sw_ip4_number(e->reply.src)
+                                            : 0;
 
-    g = dnat && f->n_gone > 0 ? bsearch(&to, f->gone, f->n_gone, sizeof(*g), by_number) : NULL;
-    if (g != NULL && (!g->udp_only || t->proto == IPPROTO_UDP || (status & IPS_SEEN_REPLY) == 0))
-        return true;
-    if (t->proto != IPPROTO_UDP || f->n_ports == 0 || !is_local(f, t->dst))
+    if ((e->status & IPS_DST_NAT) == 0 || f->n_gone == 0)
+        return NULL;
+    return bsearch(&addr, f->gone, f->n_gone, sizeof(*f->gone), by_number);
+}
+
+/* Return: true if the probe was sent. */
+static bool probe_client(const struct flush *f, const struct entry *e, struct gone *backend)
+{
+    const struct table *t = f->net->t;
+    const struct tcp_probe p = {
+        .from_link = backend->addr,
+        .to_link = t->ingress ? t->own_addr : table_addr_of(t, e->reply.dst),
+        .from = e->reply.src,
+        .to = e->reply.dst,
+        .from_port = e->reply.src_port,
+        .to_port = e->reply.dst_port,
+    };
+
+    if (!e->is_open || !refuse_send_probe(f->k, f->net, &p))
+        return false;
+    backend->probes++;
+    return true;
+}
+
+/* Return: true if the entry is to be deleted. */
+static bool handle_backend(const struct flush *f, const struct entry *e, struct gone *backend)
+{
+    switch (backend->mode) {
+    case FLUSH_UNANSWERED:
+        /* For two minutes, such an entry would capture new connections from the same port. */
+        return e->orig.proto == IPPROTO_UDP || (e->status & IPS_SEEN_REPLY) == 0;
+    case FLUSH_RESET:
+        return !probe_client(f, e, backend);
+    case FLUSH_PROBE:
+        (void)probe_client(f, e, backend);
+        return false;
+    case FLUSH_DELETE:
+        break;
+    }
+    return true;
+}
+
+static bool port_is_stale(const struct flush *f, const struct entry *e)
+{
+    struct flush_port key = { .id = FLUSH_PORT_ID(e->orig.proto, e->orig.dst_port) };
+    const struct flush_port *p;
+
+    if (e->orig.proto != IPPROTO_UDP || f->n_ports == 0 || !is_local(f, e->orig.dst))
         return false;
     p = bsearch(&key, f->ports, f->n_ports, sizeof(key), by_number);
-    return p != NULL && (p->all || !dnat);
+    return p != NULL && (p->all || (e->status & IPS_DST_NAT) == 0);
 }
 
 static void flush_one(void *arg, struct nlmsghdr *h)
 {
     struct flush *f = arg;
     struct nlattr *a[CTA_MAX + 1];
-    struct tuple orig;
-    struct tuple reply;
+    struct gone *backend;
+    struct entry e;
 
     if (nlmsg_parse(h, sizeof(struct nfgenmsg), a, CTA_MAX, NULL) < 0 || a[CTA_STATUS] == NULL ||
-        a[CTA_TUPLE_ORIG] == NULL || a[CTA_TUPLE_REPLY] == NULL ||
-        !tuple_read(a[CTA_TUPLE_ORIG], &orig) || !tuple_read(a[CTA_TUPLE_REPLY], &reply))
+        u16_read(a[CTA_ZONE]) != f->zone || !tuple_read(a[CTA_TUPLE_ORIG], &e.orig) ||
+        !tuple_read(a[CTA_TUPLE_REPLY], &e.reply))
         return;
-    if (is_stale(f, &orig, reply.src, ntohl(nla_get_u32(a[CTA_STATUS]))))
-        sw_buf_add(&f->found, a[CTA_TUPLE_ORIG],
-                   (size_t)nla_total_size(nla_len(a[CTA_TUPLE_ORIG])));
+    e.status = ntohl(nla_get_u32(a[CTA_STATUS]));
+    e.is_open = is_open(a[CTA_PROTOINFO]);
+    backend = backend_of(f, &e);
+    if (!(backend != NULL && handle_backend(f, &e, backend)) && !port_is_stale(f, &e))
+        return;
+    sw_buf_add(&f->found[e.orig.src.len == 16], a[CTA_TUPLE_ORIG],
+               (size_t)nla_total_size(nla_len(a[CTA_TUPLE_ORIG])));
 }
 
-static struct nl_msg *ct_msg(int type, int flags)
+/* ---- one namespace --------------------------------------------------------------------------- */
+
+static struct nl_msg *ct_msg(int type, int flags, uint8_t family)
 {
-    struct nfgenmsg nf = { .nfgen_family = AF_INET, .version = NFNETLINK_V0 };
+    struct nfgenmsg nf = { .nfgen_family = family, .version = NFNETLINK_V0 };
 
     return nlk_msg(NFNL_SUBSYS_CTNETLINK << 8 | type, flags, &nf, sizeof(nf));
 }
 
-/* Delete the stale entries in the calling thread's namespace. */
-static int flush_here(struct flush *f, struct sw_err *err)
+static void queue_deletions(struct nlk *nl, struct sw_buf *tuples, uint8_t family, uint16_t zone)
 {
-    struct nlk nl;
-    size_t at = 0;
-    int r = nlk_open(&nl, NETLINK_NETFILTER, err);
-
-    if (r < 0)
-        return r;
-    r = nlk_dump(&nl, ct_msg(IPCTNL_MSG_CT_GET, NLM_F_DUMP), flush_one, f, err);
-    while (r == 0 && at < f->found.len) {
-        const struct nlattr *a = (const void *)(f->found.data + at);
-        struct nl_msg *m = ct_msg(IPCTNL_MSG_CT_DELETE, 0);
+    for (size_t at = 0; at < tuples->len;) {
+        const struct nlattr *a = (const void *)(tuples->data + at);
+        struct nl_msg *m = ct_msg(IPCTNL_MSG_CT_DELETE, 0, family);
 
         if (m != NULL)
             nla_put(m, CTA_TUPLE_ORIG | NLA_F_NESTED, nla_len(a), nla_data(a));
-        nlk_queue(&nl, m, ENOENT, "delete connection");
+        if (m != NULL && zone != 0)
+            nla_put_u16(m, CTA_ZONE, htons(zone));
+        nlk_queue(nl, m, ENOENT, "delete connection");
         at += (size_t)nla_total_size(nla_len(a));
     }
-    if (r == 0)
-        r = nlk_commit(&nl, err);
-    sw_buf_clear(&f->found);
+    sw_buf_fini(tuples);
+}
+
+/* Handle the entries of the network namespace @ns, with one dump. */
+static int flush_in(struct flush *f, int ns, struct sw_err *err)
+{
+    struct sw_err ignored;
+    struct nlk nl;
+    int r = ns_enter(ns, err);
+
+    if (r < 0)
+        return r;
+    r = nlk_open(&nl, NETLINK_NETFILTER, err);
+    ns_leave(f->k->home);
+    if (r < 0)
+        return r;
+    r = nlk_dump(&nl, ct_msg(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC), flush_one, f, err);
+    queue_deletions(&nl, &f->found[0], AF_INET, f->zone);
+    queue_deletions(&nl, &f->found[1], AF_INET6, f->zone);
+    if (nlk_commit(&nl, r == 0 ? err : &ignored) < 0)
+        r = err->code;
     nlk_close(&nl);
     return r;
 }
 
 static void local_add(void *arg, int index, const struct sw_ip *ip, uint8_t prefix_len)
 {
-    uint32_t addr = sw_ip4_number(*ip);
-
     (void)index;
     (void)prefix_len;
-    if (ip->len == 4)
-        sw_buf_add(arg, &addr, sizeof(addr));
+    sw_buf_add(arg, ip, sizeof(*ip));
 }
 
-/* Delete the stale entries in the node's namespace, where ports are published. */
-static void flush_node(struct kern *k, const struct gone *gone, size_t n_gone,
-                       const struct flush_port *ports, size_t n_ports)
+/* Ports are published in the node's namespace. */
+static void flush_node(struct flush *f)
 {
-    struct flush f = { gone, n_gone, ports, n_ports, SW_BUF_INIT, SW_BUF_INIT };
     struct sw_err err = { 0 };
 
-    if (n_gone == 0 && n_ports == 0)
+    if (f->n_gone == 0 && f->n_ports == 0)
         return;
-    if ((n_ports > 0 && link_addr_list(&k->node, local_add, &f.local, &err) < 0) ||
-        flush_here(&f, &err) < 0)
+    if ((f->n_ports > 0 && link_addr_list(&f->k->node, local_add, &f->local, &err) < 0) ||
+        flush_in(f, f->k->home, &err) < 0)
         log_warn("cannot flush stale conntrack entries error=%s", err.msg);
-    sw_buf_fini(&f.local);
-    sw_buf_fini(&f.found);
-}
-
-/* Write to @out the addresses of @a that are not in @b. Both are sorted. Return: their number. */
-static size_t flush_only_in(const uint32_t *a, size_t n_a, const uint32_t *b, size_t n_b,
-                            bool udp_only, struct gone *out)
-{
-    size_t n = 0;
-    size_t j = 0;
-
-    for (size_t i = 0; i < n_a; i++) {
-        while (j < n_b && b[j] < a[i])
-            j++;
-        if (j == n_b || b[j] != a[i])
-            out[n++] = (struct gone){ a[i], udp_only };
-    }
-    return n;
-}
-
-/* List the endpoints that were removed or became unreachable between @old and @new. @out needs
- * space for old->n_addrs + new->n_silent elements. Return: their number. */
-static size_t flush_gone(const struct table *old, const struct table *new, struct gone *out)
-{
-    size_t n = flush_only_in(old->addrs, old->n_addrs, new->addrs, new->n_addrs, false, out);
-
-    n += flush_only_in(new->silent, new->n_silent, old->silent, old->n_silent, true, out + n);
-    if (n > 1)
-        qsort(out, n, sizeof(*out), by_number);
-    return n;
+    sw_buf_fini(&f->local);
 }
 
 static bool flush_has_net(const struct kern_cont *c, const struct kern_net *net)
@@ -209,45 +280,95 @@ static bool flush_has_net(const struct kern_cont *c, const struct kern_net *net)
     return false;
 }
 
-/* DNAT for a VIP happens in the client's own namespace, so every container on @net has to be
+/* DNAT for a VIP happens in the client's own namespace, so every container on the network has to be
  * visited. */
-static void flush_clients(struct kern *k, const struct kern_net *net, const struct gone *gone,
-                          size_t n)
+static void flush_clients(struct flush *f)
 {
-    struct flush f = { .gone = gone, .n_gone = n };
-    struct kern_cont *c;
     struct sw_err err = { 0 };
-    size_t it = 0;
-    int r = 0;
+    struct kern_cont *c;
 
-    while ((c = sw_map_next(&k->conts, &it)) != NULL) {
-        if (!flush_has_net(c, net) || ns_enter(c->ns, &err) < 0)
-            continue;
-        if (flush_here(&f, &err) < 0)
-            r = err.code;
-        ns_leave(k->home);
-    }
-    sw_buf_fini(&f.found);
-    if (r < 0)
+    for (size_t it = 0; f->n_gone > 0 && (c = sw_map_next(&f->k->conts, &it)) != NULL;)
+        if (flush_has_net(c, f->net))
+            (void)flush_in(f, c->ns, &err);
+    if (err.code < 0)
         log_warn("cannot flush connections to removed endpoints network=%llu error=%s",
-                 (unsigned long long)net->key, err.msg);
+                 (unsigned long long)f->net->key, err.msg);
+}
+
+/* ---- networks -------------------------------------------------------------------------------- */
+
+static void flush_network(struct flush *f)
+{
+    if (f->n_gone > 1)
+        qsort(f->gone, f->n_gone, sizeof(*f->gone), by_number);
+    if (f->net->t->ingress)
+        flush_node(f);
+    else
+        flush_clients(f);
+}
+
+size_t flush_backends(struct kern *k, const struct kern_net *net, const struct sw_map *addrs,
+                      enum flush_mode mode)
+{
+    SW_CLEANUP(sw_free_ptr) struct gone *gone = sw_calloc(addrs->len + 1, sizeof(*gone));
+    struct flush f = { .k = k, .net = net, .gone = gone };
+    size_t probes = 0;
+    uint64_t addr;
+
+    if (gone == NULL) {
+        log_warn("cannot flush connections to removed endpoints error=out of memory");
+        return 0;
+    }
+    for (size_t it = 0; sw_map_next_key(addrs, &it, &addr) != NULL;)
+        gone[f.n_gone++] = (struct gone){ .addr = (uint32_t)addr, .mode = mode };
+    flush_network(&f);
+    for (size_t i = 0; i < f.n_gone; i++)
+        probes += gone[i].probes;
+    return probes;
+}
+
+/* Write to @out the addresses of @a that are not in @b. Both are sorted. Return: their number. */
+static size_t flush_only_in(const uint32_t *a, size_t n_a, const uint32_t *b, size_t n_b,
+                            enum flush_mode mode, struct gone *out)
+{
+    size_t n = 0;
+    size_t j = 0;
+
+    for (size_t i = 0; i < n_a; i++) {
+        while (j < n_b && b[j] < a[i])
+            j++;
+        if (j == n_b || b[j] != a[i])
+            out[n++] = (struct gone){ .addr = a[i], .mode = mode };
+    }
+    return n;
+}
+
+/* List the endpoints that were removed or became unreachable between @old and @new. @out needs
+ * space for old->n_addrs + new->n_silent elements. Return: their number. */
+static size_t flush_gone(const struct table *old, const struct table *new, struct gone *out)
+{
+    size_t n = flush_only_in(old->addrs, old->n_addrs, new->addrs, new->n_addrs, FLUSH_RESET, out);
+
+    return n + flush_only_in(new->silent, new->n_silent, old->silent, old->n_silent,
+                             FLUSH_UNANSWERED, out + n);
 }
 
 static void flush_delta(struct kern *k, const struct inside_delta *d, struct gone *gone)
 {
-    size_t n_gone = d->old != NULL ? flush_gone(d->old, d->new, gone) : 0;
-    struct flush_port *ports = NULL;
-    size_t n = 0;
+    SW_CLEANUP(sw_free_ptr) struct flush_port *ports = NULL;
+    struct flush f = { .k = k, .net = d->net, .gone = gone };
 
-    if (!d->new->ingress) {
-        if (n_gone > 0)
-            flush_clients(k, d->net, gone, n_gone);
-        return;
-    }
-    if (flush_ports(d->old, d->new, &ports, &n) < 0)
+    f.n_gone = d->old != NULL ? flush_gone(d->old, d->new, gone) : 0;
+    for (size_t i = 0; i < f.n_gone; i++)
+        if (gone[i].mode == FLUSH_RESET && !refuse_has(d->net, gone[i].addr))
+            gone[i].mode = FLUSH_DELETE; /* no reset would follow a probe */
+    if (d->new->ingress && flush_ports(d->old, d->new, &ports, &f.n_ports) < 0)
         log_warn("cannot flush stale conntrack entries error=out of memory");
-    flush_node(k, gone, n_gone, ports, n);
-    sw_free(ports);
+    f.ports = ports;
+    flush_network(&f);
+    for (size_t i = 0; i < f.n_gone; i++)
+        if (gone[i].probes > 0)
+            reset_schedule(k, d->net, RESET_ENDED, gone[i].addr);
 }
 
 void flush_conntrack(struct kern *k, const struct inside_delta *d, size_t n)
@@ -264,16 +385,18 @@ void flush_conntrack(struct kern *k, const struct inside_delta *d, size_t n)
     }
 }
 
+/* ---- host-mode ports ------------------------------------------------------------------------- */
+
 void flush_host_ports(struct kern *k, const struct kern_cont *c, bool gone)
 {
     SW_CLEANUP(sw_free_ptr) struct flush_port *ports = NULL;
-    struct gone self = { kern_cont_addr(c), false };
+    struct gone self = { .addr = kern_cont_addr(c), .mode = FLUSH_DELETE };
     size_t n = 0;
 
     if (self.addr == 0 || c->result.n_ports == 0)
         return;
     if (gone) {
-        flush_node(k, &self, 1, NULL, 0);
+        flush_node(&(struct flush){ .k = k, .gone = &self, .n_gone = 1 });
         return;
     }
     ports = sw_calloc(c->result.n_ports, sizeof(*ports));
@@ -281,19 +404,19 @@ void flush_host_ports(struct kern *k, const struct kern_cont *c, bool gone)
         if (c->result.ports[i].proto == NET_UDP)
             ports[n++].id = FLUSH_PORT_ID(IPPROTO_UDP, c->result.ports[i].published);
     flush_ports_sort(ports, n);
-    flush_node(k, NULL, 0, ports, n);
+    flush_node(&(struct flush){ .k = k, .ports = ports, .n_ports = n });
 }
 
 void flush_host_ports_moved(struct kern *k, const struct kern_cont *c, uint32_t old_addr)
 {
-    struct gone old = { old_addr, false };
+    struct gone old = { .addr = old_addr, .mode = FLUSH_DELETE };
 
     /* Established TCP connections are kept if the container still has the address. */
     for (size_t i = 0; i < c->result.n_ifaces; i++)
         if (c->result.ifaces[i].addr == old_addr)
-            old.udp_only = true;
+            old.mode = FLUSH_UNANSWERED;
     if (old_addr != 0 && c->result.n_ports > 0)
-        flush_node(k, &old, 1, NULL, 0);
+        flush_node(&(struct flush){ .k = k, .gone = &old, .n_gone = 1 });
     flush_host_ports(k, c, false);
 }
 

@@ -42,6 +42,8 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
         return sw_err_set(err, -ENOMEM, "node network");
     k->overlay = -1;
     k->home = -1;
+    k->probe_socket = -1;
+    sw_list_init(&k->resets);
     failclosed_init(k);
     k->defaults = o->defaults;
     k->node_dirty = true;
@@ -78,6 +80,7 @@ static void kern_net_free(struct kern *k, struct kern_net *n)
         k->mesh = NULL;
     k->guard_stale = k->guard_stale || (n->t != NULL && n->t->local == NULL && !n->t->encrypted);
     flood_forget(n);
+    refuse_forget(n);
     table_index_free(n->index);
     table_free(n->t);
     sw_free(n);
@@ -100,6 +103,7 @@ void kern_free(struct kern *k)
     nft_close(k->nft);
     antispoof_close(k);
     failclosed_fini(k);
+    reset_forget(k);
     nlk_close(&k->node);
     nlk_close(&k->over);
     sw_close_ptr(&k->home);
@@ -176,6 +180,7 @@ static struct kern_net *kern_net_get(struct kern *k, uint64_t key, struct sw_err
             return NULL;
         }
         n->key = key;
+        refuse_forget(n);
         n->dirty = true;
     }
     n->gone = false;
@@ -636,6 +641,7 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
         k->node_dirty = true;
     }
     k->node_key = 0;
+    reset_forget(k);
     sw_map_fini(&k->silent);
     sw_map_init(&k->silent);
     if (local)

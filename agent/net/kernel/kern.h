@@ -37,6 +37,14 @@ struct kern_options {
     struct net_defaults defaults;
 };
 
+struct kern_refuse {     /* refuse.c */
+    int port, peer;      /* link indexes of the veth pair; 0: not there, or not looked up yet */
+    bool failed;         /* it could not be set up */
+    struct sw_map addrs; /* the addresses that lead to it */
+    struct sw_list gone; /* those of them that have left the table, oldest first */
+    size_t n_gone;
+};
+
 /* A network that is in the kernel. */
 struct kern_net {
     uint64_t key;
@@ -52,6 +60,7 @@ struct kern_net {
     bool gone;                 /* no table any more: goes with its last user */
     bool dirty;                /* kernel entries unknown: compare with a dump */
     struct sw_map flood_peers; /* flood.c: the multicast destinations of its VXLAN device */
+    struct kern_refuse refuse;
     bool has_leg;
     bool has_ip6;     /* see kern_net_has_ip6() */
     bool has_filters; /* failclosed.c has attached the tc filters to its interfaces */
@@ -164,8 +173,11 @@ struct kern {
     bool guard_stale;          /* @guard_peers must be counted again */
     struct sw_map silent;      /* the set of keys of unreachable nodes */
     uint32_t next_egress,
-        next_default_bridge; /* where egress_addr_take() continues; 0: at the start */
-    bool has_flood_rules;    /* flood.c has installed its table in the overlay namespace */
+        next_default_bridge;   /* where egress_addr_take() continues; 0: at the start */
+    bool has_flood_rules;      /* flood.c has installed its table in the overlay namespace */
+    struct sw_map unreachable; /* the set of keys of nodes that have been silent for some time */
+    struct sw_list resets;     /* reset.c: addresses whose connections are being probed */
+    int probe_socket;          /* a packet socket in the overlay namespace; -1: not open yet */
     uint64_t nft_runs;
     uint64_t failures;
 };
@@ -193,6 +205,16 @@ int kern_apply(struct kern *k, Swarm__V1__NetworkTableDiff *const *diffs, size_t
  * include those on the @n_heard nodes that follow them. Return: as kern_apply(). */
 int kern_silence(struct kern *k, const uint64_t *nodes, size_t n_silent, size_t n_heard,
                  struct sw_err *err);
+/** kern_reset_nodes() - the first @n_unreachable of @nodes have been silent for some time, and the
+ * @n_returned that follow them answer again. Connections to an unreachable node are reset once it is
+ * also declared down. Return: as kern_apply(). */
+int kern_reset_nodes(struct kern *k, const uint64_t *nodes, size_t n_unreachable, size_t n_returned,
+                     struct sw_err *err);
+/** kern_reset_due_ns() - the monotonic time at which to call kern_reset_run(); INT64_MAX: never. Any
+ * call that changes a network may bring it forward. */
+int64_t kern_reset_due_ns(const struct kern *k);
+/** kern_reset_run() - probe the connections that are due. Failures are logged. */
+void kern_reset_run(struct kern *k);
 /** kern_net_needs_copy() - record that a change of network @key was lost. */
 void kern_net_needs_copy(struct kern *k, uint64_t key);
 int kern_remove(struct kern *k, uint64_t key, struct sw_err *err);

@@ -8,6 +8,7 @@
 
 #include "agent/net/kernel/inside.h"
 #include "agent/net/kernel/kern.h"
+#include "agent/net/model/tcp_probe.h"
 #include "common/base/buf.h"
 
 #define KERN_PORT_PREFIX   "swv"
@@ -30,6 +31,9 @@ int overlay_ns(struct kern *k, struct sw_err *err);
  * which may be NULL, to @t. n->t is still the previous table, or NULL. Sets n->dirty on failure. */
 int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
                   const struct table *t, struct sw_err *err);
+/** overlay_neighbor() - queue the addition or removal of the neighbor entries of @addr. */
+void overlay_neighbor(struct kern *k, const struct kern_net *n, const struct table *t,
+                      uint32_t addr, bool put);
 /** overlay_cut() - delete an unencrypted network's VXLAN device until the next overlay_apply(). */
 void overlay_cut(struct kern *k, const struct table *t);
 void overlay_delete(struct kern *k, struct kern_net *n);
@@ -142,6 +146,49 @@ int forwarding_restore(struct kern *k, struct sw_err *err);
 void ruleset_check_note(struct kern *k, enum kern_rules which, bool wanted);
 /** ruleset_check_is_missing() - whether the table is absent, has lost rules or was replaced. */
 bool ruleset_check_is_missing(const struct kern *k, enum kern_rules which);
+
+/* refuse.c */
+/** refuse_apply() - follow the change from @old, which may be NULL, to @t. Call it after the bridge's
+ * other entries have been changed. */
+int refuse_apply(struct kern *k, struct kern_net *n, const struct table *old, const struct table *t,
+                 struct sw_err *err);
+/** refuse_restore() - read the state from the kernel and write all entries again. @all lists all
+ * owners. */
+int refuse_restore(struct kern *k, struct kern_net *n, const struct table *all, struct sw_err *err);
+bool refuse_has(const struct kern_net *n, uint32_t addr);
+/** refuse_can_probe() - create the port that sends probes, unless it exists. */
+bool refuse_can_probe(struct kern *k, struct kern_net *n);
+/** refuse_send_probe() - put a probe on the network's bridge. Return: false if that failed. */
+bool refuse_send_probe(struct kern *k, const struct kern_net *n, const struct tcp_probe *p);
+void refuse_forget(
+    struct kern_net *n); /* frees or initializes n->refuse; the kernel is unchanged */
+void refuse_delete_rules(struct kern *k, const struct kern_net *n);
+
+/* reset.c */
+enum reset_cause {
+    RESET_ENDED,    /* it has left the table, and its connections were probed once */
+    RESET_LOST,     /* its node is down and unreachable */
+    RESET_RETURNED, /* its node is back and may have reset its end of a connection */
+};
+/** reset_schedule() - have kern_reset_run() probe the connections to @addr. */
+void reset_schedule(struct kern *k, const struct kern_net *n, enum reset_cause cause,
+                    uint32_t addr);
+/** reset_container() - abort the connections of @c that are not closed, before its interfaces are
+ * removed. @only: the one interface that is removed; NULL: all. */
+void reset_container(struct kern *k, const struct kern_cont *c, struct kern_port *only);
+void reset_forget(struct kern *k); /* drops what is scheduled and the set of unreachable nodes */
+
+/* What happens to the conntrack entries that lead to a backend. */
+enum flush_mode {
+    FLUSH_DELETE,
+    FLUSH_UNANSWERED, /* delete only UDP and unanswered entries: the backend may be alive */
+    FLUSH_RESET,      /* probe the clients of open TCP connections, and delete the other entries */
+    FLUSH_PROBE,      /* probe them, and delete nothing */
+};
+/** flush_backends() - handle the entries of the set of addresses @addrs on @net. Return: the number
+ * of probes sent. */
+size_t flush_backends(struct kern *k, const struct kern_net *net, const struct sw_map *addrs,
+                      enum flush_mode mode);
 
 /* flush.c: deletes stale conntrack entries; call after the rules have changed */
 void flush_conntrack(struct kern *k, const struct inside_delta *d, size_t n);

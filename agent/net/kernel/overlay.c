@@ -338,20 +338,20 @@ static int overlay_entries_scan(struct kern *k, struct kern_net *n, const struct
     return r;
 }
 
+void overlay_neighbor(struct kern *k, const struct kern_net *n, const struct table *t,
+                      uint32_t addr, bool put)
+{
+    (put ? link_neigh_put : link_neigh_del)(&k->over, n->bridge, addr);
+    overlay_neigh6(k, n, t, addr, put);
+}
+
 static void overlay_entry(struct kern *k, struct kern_net *n, const struct table *t,
                           const struct table_remote *m, bool put)
 {
     const struct sw_ip *dst = t->encrypted ? NULL : &m->dst;
 
-    if (put) {
-        link_neigh_put(&k->over, n->bridge, m->addr);
-        link_fdb_put(&k->over, n->uplink, m->addr, dst);
-        overlay_neigh6(k, n, t, m->addr, true);
-    } else {
-        overlay_neigh6(k, n, t, m->addr, false);
-        link_neigh_del(&k->over, n->bridge, m->addr);
-        link_fdb_del(&k->over, n->uplink, m->addr, dst);
-    }
+    overlay_neighbor(k, n, t, m->addr, put);
+    (put ? link_fdb_put : link_fdb_del)(&k->over, n->uplink, m->addr, dst);
 }
 
 /* Compare all entries of the network with a dump of the kernel's. */
@@ -361,7 +361,9 @@ static int overlay_entries_all(struct kern *k, struct kern_net *n, struct sw_err
 
     if (all == NULL)
         return sw_err_set(err, -ENOMEM, "forwarding entries");
-    return overlay_entries_scan(k, n, all, err);
+    if (overlay_entries_scan(k, n, all, err) < 0)
+        return err->code;
+    return refuse_restore(k, n, all, err);
 }
 
 static int overlay_entries_diff(struct kern *k, struct kern_net *n, const struct table *old,
@@ -421,6 +423,8 @@ int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
     }
     if (r == 0)
         r = anew ? overlay_entries_all(k, n, err) : overlay_entries_diff(k, n, old, t, err);
+    if (r == 0)
+        r = refuse_apply(k, n, old, t, err);
     n->dirty = r < 0;
     return r < 0 ? sw_err_wrap(err, "overlay network %llu", (unsigned long long)n->key) : 0;
 }
@@ -445,7 +449,8 @@ void overlay_delete(struct kern *k, struct kern_net *n)
 
     if (k->overlay < 0)
         return;
-    for (const char *kind = n->t != NULL && n->t->local != NULL ? "lb" : "TXB"; *kind != '\0';
+    refuse_delete_rules(k, n);
+    for (const char *kind = n->t != NULL && n->t->local != NULL ? "lb" : "RTXB"; *kind != '\0';
          kind++)
         if (overlay_remove_link(k, *kind, n->key, &err) < 0)
             log_warn("link of network not removed network=%llu error=%s",

@@ -136,6 +136,8 @@ int table_new(struct table **out, const Swarm__V1__NetworkTable *src, struct sw_
 
 void table_drop_lists(struct table *t)
 {
+    sw_free(sw_steal(t->owners));
+    t->n_owners = 0;
     sw_free(sw_steal(t->remotes));
     sw_free(sw_steal(t->nodes));
     sw_free(sw_steal(t->addrs));

@@ -22,6 +22,13 @@ struct table_remote {
     struct sw_ip dst; /* that node's underlay address */
 };
 
+/* An address of an endpoint or a node, on this node or another one. */
+struct table_owner {
+    uint32_t addr;
+    bool down; /* the managers have declared @node down */
+    uint64_t node;
+};
+
 struct table_port {
     uint8_t proto; /* IPPROTO_* */
     uint16_t published;
@@ -87,6 +94,8 @@ struct table {
     size_t n_addrs;
     uint32_t *silent; /* endpoints excluded because their node is unreachable, ascending */
     size_t n_silent;
+    struct table_owner *owners; /* ascending by address; filled in together with @remotes */
+    size_t n_owners;
     struct table_local *local; /* NULL for an overlay network */
     uint32_t *backend_pool;    /* what services point into */
     struct table_port *port_pool;
@@ -126,6 +135,11 @@ struct table_subnet table_subnet_of(const struct table *t, uint32_t addr);
 struct sw_ip table_ip6(const struct table *t, uint32_t addr);
 /** table_ip4() - the inverse of table_ip6() on an overlay. Return: 0 for any other address. */
 uint32_t table_ip4(const struct table *t, struct sw_ip ip);
+
+/** table_owner_find() - Return: the entry of @t->owners for @addr, or NULL. */
+const struct table_owner *table_owner_find(const struct table *t, uint32_t addr);
+/** table_addr_of() - the IPv4 address that @ip is or is derived from. Return: 0 if there is none. */
+uint32_t table_addr_of(const struct table *t, struct sw_ip ip);
 
 /** table_service_find() - Return: the service with @key; NULL if it is not listed or @t is NULL. */
 const struct table_service *table_service_find(const struct table *t, uint64_t key);

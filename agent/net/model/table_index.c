@@ -176,6 +176,7 @@ static int node_set(struct table_index *x, const Swarm__V1__NetworkNode *m)
     if (n == NULL)
         return -ENOMEM;
     n->listed = true;
+    n->down = m->down;
     if (!sw_ip_parse(m->data_addr, &n->dst))
         n->dst = (struct sw_ip){ 0 };
     if (m->addr == 0)
@@ -416,6 +417,15 @@ int table_index_silence(struct table_index *x, const uint64_t *nodes, size_t n, 
         return -ENOMEM;
     *old = sw_steal(before);
     return 0;
+}
+
+struct table *table_index_nodes_view(const struct table_index *x, const uint64_t *nodes, size_t n)
+{
+    SW_CLEANUP(index_selection_fini) struct index_selection s = { 0 };
+
+    for (size_t i = 0; i < n; i++)
+        select_node(x, nodes[i], &s);
+    return index_view(x, &s);
 }
 
 int table_index_new(struct table_index **out, const Swarm__V1__NetworkTableDiff *d,

@@ -54,6 +54,8 @@ int table_index_silence(struct table_index *x, const uint64_t *nodes, size_t n, 
 /** table_index_view() - the current state, with all entries of the TABLE_* lists in @lists.
  * Return: a table to release with table_free(); NULL if out of memory. */
 struct table *table_index_view(const struct table_index *x, unsigned lists);
+/** table_index_nodes_view() - likewise, with the addresses of the @n @nodes and their endpoints. */
+struct table *table_index_nodes_view(const struct table_index *x, const uint64_t *nodes, size_t n);
 /** table_index_publishes() - whether a service publishes @port of the IPPROTO_* @proto. */
 bool table_index_publishes(const struct table_index *x, uint8_t proto, uint16_t port);
 

@@ -19,6 +19,7 @@ struct index_node {
     uint64_t key;
     bool listed;
     bool silent;
+    bool down;
     struct sw_ip dst;      /* its underlay address; len 0: unknown */
     struct index_addr *at; /* its own address on the network; NULL: none */
     struct sw_list of_addr;

@@ -6,6 +6,7 @@
 
 /* The arrays of a struct table while they grow. */
 struct lists {
+    struct sw_buf owners;
     struct sw_buf remotes, nodes, addrs, services, backends, ports, silent;
 };
 
@@ -84,6 +85,25 @@ static void add_addr(const struct table_index *x, const struct index_addr *a, st
         sw_buf_add(&out->addrs, &a->addr, sizeof(a->addr));
 }
 
+/* If the address is briefly in use on several nodes, one that is not down is preferred. */
+static void add_owner(const struct index_addr *a, struct lists *out)
+{
+    const struct index_node *node = NULL;
+    struct table_owner owner;
+
+    if (!sw_list_empty(&a->nodes))
+        node = sw_list_entry(a->nodes.next, struct index_node, of_addr);
+    sw_list_each(l, &a->endpoints)
+    {
+        if (node == NULL || node->down)
+            node = sw_list_entry(l, struct index_endpoint, of_addr)->node;
+    }
+    if (node == NULL)
+        return;
+    owner = (struct table_owner){ a->addr, node->down, node->key };
+    sw_buf_add(&out->owners, &owner, sizeof(owner));
+}
+
 static bool wins_claim(const struct table_index *x, uint64_t claim, uint64_t service)
 {
     const struct index_claim *c = sw_map_get(&x->claims, claim);
@@ -160,6 +180,7 @@ static bool take_lists(struct table *t, struct lists *l)
     size_t ports;
 
     t->remotes = take_array(&l->remotes, sizeof(*t->remotes), &t->n_remotes);
+    t->owners = take_array(&l->owners, sizeof(*t->owners), &t->n_owners);
     t->nodes = take_array(&l->nodes, sizeof(*t->nodes), &t->n_nodes);
     t->addrs = take_array(&l->addrs, sizeof(*t->addrs), &t->n_addrs);
     t->silent = take_array(&l->silent, sizeof(*t->silent), &t->n_silent);
@@ -168,6 +189,8 @@ static bool take_lists(struct table *t, struct lists *l)
     t->port_pool = take_array(&l->ports, sizeof(*t->port_pool), &ports);
     if (t->remotes == NULL || t->nodes == NULL || t->addrs == NULL || t->silent == NULL ||
         t->services == NULL || t->backend_pool == NULL || t->port_pool == NULL)
+        return false;
+    if (t->owners == NULL)
         return false;
     backends = ports = 0;
     for (size_t i = 0; i < t->n_services; i++) {
@@ -197,8 +220,10 @@ struct table *index_view(const struct table_index *x, struct index_selection *s)
     for (size_t i = 0; i < n_addrs; i++) {
         const struct index_addr *a = sw_map_get(&x->addrs, addrs[i]);
 
-        if (a != NULL)
-            add_addr(x, a, &lists);
+        if (a == NULL)
+            continue;
+        add_addr(x, a, &lists);
+        add_owner(a, &lists);
     }
     for (size_t i = 0; i < n_services; i++) {
         const struct index_service *service = sw_map_get(&x->services, services[i]);

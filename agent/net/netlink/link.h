@@ -113,6 +113,8 @@ void link_neigh_del(struct nlk *k, int index, uint32_t addr);
 /* Static forwarding entry of the MAC of @addr to a bridge port; with @dst also on the vxlan itself.
  */
 void link_fdb_put(struct nlk *k, int index, uint32_t addr, const struct sw_ip *dst);
+/** link_fdb_add() - like link_fdb_put() without @dst, but an entry on another port is kept. */
+void link_fdb_add(struct nlk *k, int index, uint32_t addr);
 void link_fdb_del(struct nlk *k, int index, uint32_t addr, const struct sw_ip *dst);
 /** link_flood_put(), link_flood_del() - add or remove one of the destinations to which a VXLAN
  * device copies the frames that match no other entry. */

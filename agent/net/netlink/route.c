@@ -86,6 +86,21 @@ void link_fdb_put(struct nlk *k, int index, uint32_t addr, const struct sw_ip *d
         fdb_queue(k, RTM_NEWNEIGH, index, addr, dst);
 }
 
+void link_fdb_add(struct nlk *k, int index, uint32_t addr)
+{
+    struct ndmsg nd = { .ndm_family = AF_BRIDGE,
+                        .ndm_ifindex = index,
+                        .ndm_state = NUD_NOARP,
+                        .ndm_flags = NTF_MASTER };
+    struct nl_msg *m = nlk_msg(RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_EXCL, &nd, sizeof(nd));
+    uint8_t mac[6];
+
+    link_mac_of(addr, mac);
+    if (m != NULL)
+        nla_put(m, NDA_LLADDR, sizeof(mac), mac);
+    nlk_queue(k, m, EEXIST, "forwarding entry");
+}
+
 void link_fdb_del(struct nlk *k, int index, uint32_t addr, const struct sw_ip *dst)
 {
     fdb_queue(k, RTM_DELNEIGH, index, addr, NULL);

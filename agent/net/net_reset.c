@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * net_reset.c - decides when a node counts as unreachable, and runs the jobs of kernel/reset.c.
+ *
+ * TCP survives a short outage, and a reset cannot be taken back. A node is therefore unreachable only
+ * when it has stayed silent for some seconds after swarm-netd reported it. */
+#include "agent/net/net_priv.h"
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/log/log.h"
+
+#define UNREACHABLE_NS (5000 * SW_NS_PER_MS)
+#define BATCH_NS       (20 * SW_NS_PER_MS) /* nodes that return together share a job */
+
+struct silent_node {
+    struct sw_list link; /* in net_reset.changes while @unreachable differs from @silent */
+    uint64_t key;
+    bool silent;
+    bool unreachable; /* as the kernel half knows it */
+    int64_t due_ns;   /* monotonic time at which @unreachable is to change */
+};
+
+struct reset_job {
+    struct net_job job;
+    struct sw_buf nodes; /* array of uint64_t: the unreachable ones, then those that are back */
+    size_t n_unreachable, n_returned;
+};
+
+static void arm(struct net *net)
+{
+    struct net_reset *r = &net->reset;
+    int64_t due_ns = SW_MIN(r->kernel_ns, r->changes_ns);
+
+    if (due_ns != INT64_MAX && !r->running && !net->closing)
+        sw_timer_start(&r->timer, (uint64_t)SW_MAX((due_ns - sw_mono_ns()) / SW_NS_PER_MS + 1, 0));
+}
+
+static void node_free(struct net_reset *r, struct silent_node *n)
+{
+    sw_list_del(&n->link);
+    sw_free(sw_map_del(&r->nodes, n->key));
+}
+
+void net_reset_node(struct net *net, uint64_t key, bool silent)
+{
+    struct net_reset *r = &net->reset;
+    struct silent_node *n = sw_map_get(&r->nodes, key);
+
+    if (n == NULL) {
+        n = sw_calloc(1, sizeof(*n));
+        if (n == NULL || sw_map_put(&r->nodes, key, n) < 0) {
+            log_error("cannot reset connections error=out of memory");
+            sw_free(n);
+            return;
+        }
+        n->key = key;
+        sw_list_init(&n->link);
+    }
+    n->silent = silent;
+    n->due_ns = sw_mono_ns() + (silent ? UNREACHABLE_NS : 0);
+    sw_list_del(&n->link);
+    if (n->silent != n->unreachable) {
+        sw_list_push_back(&r->changes, &n->link);
+        r->changes_ns = SW_MIN(r->changes_ns, n->due_ns + BATCH_NS);
+        arm(net);
+    } else if (!silent) {
+        node_free(r, n);
+    }
+}
+
+/* Appends the nodes whose change to @silent is due. Return: their number. */
+static size_t take_changes(struct net_reset *r, bool silent, struct sw_buf *out)
+{
+    const int64_t now_ns = sw_mono_ns();
+    size_t count = 0;
+
+    sw_list_each_safe(l, &r->changes)
+    {
+        struct silent_node *n = sw_list_entry(l, struct silent_node, link);
+
+        if (n->silent != silent)
+            continue;
+        if (n->due_ns <= now_ns)
+            sw_buf_add(out, &n->key, sizeof(n->key));
+        if (n->due_ns > now_ns || sw_buf_failed(out)) {
+            r->changes_ns = SW_MIN(r->changes_ns, SW_MAX(n->due_ns, now_ns) + BATCH_NS);
+            continue;
+        }
+        count++;
+        n->unreachable = silent;
+        sw_list_del(l);
+        if (!silent)
+            node_free(r, n);
+    }
+    return count;
+}
+
+static void reset_run(struct net_job *j)
+{
+    struct reset_job *r = (struct reset_job *)j;
+
+    if (r->nodes.len > 0)
+        j->result = kern_reset_nodes(j->net->kern, (const void *)r->nodes.data, r->n_unreachable,
+                                     r->n_returned, &j->err);
+    kern_reset_run(j->net->kern);
+}
+
+static void reset_done(struct net_job *j)
+{
+    struct net *net = j->net;
+
+    if (j->result < 0)
+        net_failed(net, "connections not reset", &j->err);
+    sw_buf_fini(&((struct reset_job *)j)->nodes);
+    sw_free(j);
+    net->reset.running = false;
+    arm(net);
+}
+
+static void reset_fire(void *arg)
+{
+    struct net *net = arg;
+    struct net_reset *r = &net->reset;
+    struct reset_job *j;
+
+    if (net->closing)
+        return;
+    j = sw_calloc(1, sizeof(*j));
+    if (j == NULL) {
+        sw_timer_start(&r->timer, 1000);
+        return;
+    }
+    r->changes_ns = INT64_MAX;
+    j->n_unreachable = take_changes(r, true, &j->nodes);
+    j->n_returned = take_changes(r, false, &j->nodes);
+    r->running = true;
+    net_job_submit(net, &j->job, reset_run, reset_done);
+}
+
+void net_reset_after_job(struct net *net)
+{
+    net->reset.kernel_ns = kern_reset_due_ns(net->kern);
+    arm(net);
+}
+
+void net_reset_forget(struct net *net)
+{
+    struct silent_node *n;
+
+    for (size_t it = 0; (n = sw_map_next(&net->reset.nodes, &it)) != NULL;)
+        sw_free(n);
+    sw_map_fini(&net->reset.nodes);
+    sw_list_init(&net->reset.changes);
+    net->reset.changes_ns = net->reset.kernel_ns = INT64_MAX;
+    sw_timer_stop(&net->reset.timer);
+}
+
+int net_reset_init(struct net *net, struct sw_err *err)
+{
+    if (sw_timer_init(&net->reset.timer, net->loop, reset_fire, net, err) < 0)
+        return err->code;
+    net_reset_forget(net);
+    return 0;
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/net/netlink/sock_diag.h"
+
+#include <errno.h>
+#include <linux/inet_diag.h>
+#include <linux/sock_diag.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <string.h>
+
+#include "agent/net/netlink/nlk.h"
+#include "agent/net/netlink/ns.h"
+#include "common/base/macro.h"
+
+#define STATE(name) SW_BIT(TCP_##name)
+#define CLOSED      (STATE(FIN_WAIT1) | STATE(FIN_WAIT2) | STATE(LAST_ACK) | STATE(CLOSING))
+
+/* The start of the kernel's struct tcp_info. The C library's is shorter, and libnl's headers conflict
+ * with linux/tcp.h. */
+struct kernel_tcp_info {
+    uint8_t unused[144];
+    uint32_t tcpi_notsent_bytes;
+};
+
+struct scan {
+    bool (*visit)(void *arg, const struct sock_diag_conn *c);
+    void *arg;
+    struct sw_buf to_abort; /* array of struct inet_diag_req_v2 */
+};
+
+static struct sw_ip read_ip(uint8_t family, const uint32_t words[4])
+{
+    struct sw_ip ip = { .len = 16 };
+
+    if (family == AF_INET)
+        return sw_ip4(ntohl(words[0]));
+    if (words[0] == 0 && words[1] == 0 && words[2] == htonl(0xffff))
+        return sw_ip4(ntohl(words[3]));
+    memcpy(ip.b, words, sizeof(ip.b));
+    return ip;
+}
+
+static void scan_one(void *arg, struct nlmsghdr *h)
+{
+    const struct inet_diag_msg *m = nlmsg_data(h);
+    struct inet_diag_req_v2 request = { .sdiag_protocol = IPPROTO_TCP };
+    struct nlattr *a[INET_DIAG_MAX + 1];
+    struct kernel_tcp_info info = { 0 };
+    struct sock_diag_conn c;
+    struct scan *s = arg;
+
+    if (nlmsg_parse(h, sizeof(*m), a, INET_DIAG_MAX, NULL) < 0)
+        return;
+    (void)nla_memcpy(&info, a[INET_DIAG_INFO], sizeof(info));
+    c = (struct sock_diag_conn){
+        .local = read_ip(m->idiag_family, m->id.idiag_src),
+        .peer = read_ip(m->idiag_family, m->id.idiag_dst),
+        .local_port = ntohs(m->id.idiag_sport),
+        .peer_port = ntohs(m->id.idiag_dport),
+        .mark = a[INET_DIAG_MARK] != NULL ? nla_get_u32(a[INET_DIAG_MARK]) : 0,
+        .closed = (SW_BIT(m->idiag_state) & CLOSED) != 0 && info.tcpi_notsent_bytes == 0,
+    };
+    if (!s->visit(s->arg, &c))
+        return;
+    request.sdiag_family = m->idiag_family;
+    request.id = m->id;
+    sw_buf_add(&s->to_abort, &request, sizeof(request));
+}
+
+static int dump(struct nlk *nl, uint8_t family, struct scan *s, struct sw_err *err)
+{
+    const struct inet_diag_req_v2 request = {
+        .sdiag_family = family,
+        .sdiag_protocol = IPPROTO_TCP,
+        .idiag_ext = 1 << (INET_DIAG_INFO - 1),
+        .idiag_states = STATE(ESTABLISHED) | STATE(CLOSE_WAIT) | CLOSED,
+    };
+
+    return nlk_dump(nl, nlk_msg(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &request, sizeof(request)),
+                    scan_one, s, err);
+}
+
+static int abort_all(struct nlk *nl, const struct sw_buf *requests, struct sw_err *err)
+{
+    const struct inet_diag_req_v2 *v = (const void *)requests->data;
+
+    for (size_t i = 0; i < requests->len / sizeof(*v); i++)
+        nlk_queue(nl, nlk_msg(SOCK_DESTROY, 0, &v[i], sizeof(*v)), ENOENT, "abort connection");
+    return nlk_commit(nl, err);
+}
+
+int sock_diag_visit(int ns, int home, bool (*visit)(void *arg, const struct sock_diag_conn *c),
+                    void *arg, struct sw_err *err)
+{
+    struct scan s = { visit, arg, SW_BUF_INIT };
+    struct nlk nl;
+    int r = ns_enter(ns, err);
+
+    if (r < 0)
+        return r;
+    r = nlk_open(&nl, NETLINK_SOCK_DIAG, err);
+    ns_leave(home);
+    if (r < 0)
+        return r;
+    r = dump(&nl, AF_INET, &s, err);
+    if (r == 0)
+        r = dump(&nl, AF_INET6, &s, err);
+    if (r == 0)
+        r = abort_all(&nl, &s.to_abort, err);
+    sw_buf_fini(&s.to_abort);
+    nlk_close(&nl);
+    return r;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * sock_diag.h - lists and aborts the TCP connections of a network namespace; see sock_diag(7). */
+#ifndef SWARM_AGENT_NET_NETLINK_SOCK_DIAG_H
+#define SWARM_AGENT_NET_NETLINK_SOCK_DIAG_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/err.h"
+#include "common/base/ip.h"
+
+/* IPv4-mapped IPv6 addresses appear as IPv4 addresses. */
+struct sock_diag_conn {
+    struct sw_ip local, peer;
+    uint16_t local_port, peer_port;
+    uint32_t mark;
+    bool closed; /* the local FIN has been sent, and so has all data before it */
+};
+
+/**
+ * sock_diag_visit() - call @visit for each connection that is established or being closed
+ * @ns:    a descriptor of the network namespace; borrowed
+ * @home:  that of the calling thread's namespace
+ * @visit: returns true to abort the connection, which sends the peer a reset. That needs
+ *         CONFIG_INET_DIAG_DESTROY.
+ *
+ * The kernel scans its table of all TCP sockets once for each address family.
+ *
+ * Return: 0 or -errno.
+ */
+int sock_diag_visit(int ns, int home, bool (*visit)(void *arg, const struct sock_diag_conn *c),
+                    void *arg, struct sw_err *err);
+
+#endif
