@@ -15,8 +15,9 @@
 #include "proto/pb.h"
 
 /* The kinds of contributions. A name answers with the addresses of the first kind that it has. A
- * hostname comes last because the names of services and containers take precedence. */
-enum kind { KIND_VIP, KIND_TASK, KIND_HOSTNAME, KINDS };
+ * hostname comes last because the names of services and containers take precedence. A task that
+ * is not healthy yet answers to its hostname only if no healthy one does. */
+enum kind { KIND_VIP, KIND_TASK, KIND_HOSTNAME, KIND_STARTING, KINDS };
 
 struct name {
     size_t refs[KINDS]; /* contributions, with or without an address */
@@ -106,7 +107,8 @@ static struct name *contribute(struct dns_names *d, bool add, const char *prefix
     if (addr != 0)
         d->error = (add ? addr_set_add : addr_set_remove)(&n->addrs[kind], addr);
     n->refs[kind] = add ? n->refs[kind] + 1 : n->refs[kind] - 1;
-    if (n->refs[KIND_VIP] + n->refs[KIND_TASK] + n->refs[KIND_HOSTNAME] > 0)
+    if (n->refs[KIND_VIP] + n->refs[KIND_TASK] + n->refs[KIND_HOSTNAME] + n->refs[KIND_STARTING] >
+        0)
         return n;
     name_free(sw_strmap_del(&d->by_name, full));
     return NULL;
@@ -185,7 +187,7 @@ static void contribute_backend_names(struct dns_names *d, bool add, const struct
 {
     const Swarm__V1__NetworkService *s = e->service->m;
 
-    for (size_t i = 0; i <= s->n_aliases; i++) {
+    for (size_t i = 0; e->m->serving && i <= s->n_aliases; i++) {
         const char *text = i < s->n_aliases ? s->aliases[i] : s->name;
 
         if (s->vip == 0)
@@ -194,35 +196,43 @@ static void contribute_backend_names(struct dns_names *d, bool add, const struct
     }
 }
 
+/* Message brokers and databases find their peers by hostname, and often must do so before their
+ * health check can succeed. */
+static void contribute_hostname(struct dns_names *d, bool add, const char *prefix,
+                                const Swarm__V1__NetworkEndpoint *m)
+{
+    if (m->serving || m->starting)
+        contribute(d, add, prefix, m->hostname, m->serving ? KIND_HOSTNAME : KIND_STARTING,
+                   m->addr);
+}
+
 /* What an endpoint contributes to the names of its service and of its stack. */
 static void contribute_backend(struct dns_names *d, bool add, const struct endpoint *e)
 {
     struct prefixes stack;
 
-    if (e->service->m == NULL || !e->m->serving)
+    if (e->service->m == NULL)
         return;
     contribute_backend_names(d, add, e, &no_stack);
     if (!stack_prefixes(e->service->m->stack, &stack))
         return;
     contribute_backend_names(d, add, e, &stack);
-    contribute(d, add, stack.plain, e->m->hostname, KIND_HOSTNAME, e->m->addr);
+    contribute_hostname(d, add, stack.plain, e->m);
 }
 
 static void contribute_endpoint(struct dns_names *d, bool add, struct endpoint *e)
 {
     const Swarm__V1__NetworkEndpoint *m = e->m;
 
-    e->owner.name = contribute(d, add, "", m->container_name, KIND_TASK, m->serving ? m->addr : 0);
+    e->owner.name = contribute(d, add, "", m->container_name, KIND_TASK,
+                               m->serving || m->starting ? m->addr : 0);
     e->owner.ip6 = m->addr6.len == 16 ? m->addr6.data : NULL;
     (add ? owner_add : owner_remove)(d, &e->owner, m->addr);
-    if (!m->serving)
-        return;
-    for (size_t i = 0; i < m->n_aliases; i++) {
+    for (size_t i = 0; m->serving && i < m->n_aliases; i++) {
         contribute(d, add, "", m->aliases[i], KIND_TASK, m->addr);
         contribute(d, add, "tasks.", m->aliases[i], KIND_TASK, m->addr);
     }
-    /* Message brokers and databases find their peers by hostname. */
-    contribute(d, add, "", m->hostname, KIND_HOSTNAME, m->addr);
+    contribute_hostname(d, add, "", m);
     contribute_backend(d, add, e);
 }
 
@@ -400,7 +410,7 @@ bool dns_names_find(const struct dns_names *d, const char *name, struct dns_reco
 
     if (n == NULL)
         return false;
-    while (kind < KIND_HOSTNAME && n->refs[kind] == 0)
+    while (kind < KIND_STARTING && n->refs[kind] == 0)
         kind++;
     *out = (struct dns_record){ kind == KIND_VIP, n->addrs[kind].n, n->addrs[kind].addrs };
     return true;

@@ -182,6 +182,25 @@ static void hostname_resolves_unless_a_service_has_that_name(void **state)
     assert_string_equal(look(f, "web"), "vip 10.90.0.2");
 }
 
+static void starting_task_has_only_its_own_names(void **state)
+{
+    struct fixture *f = *state;
+    static char broker[] = "broker";
+
+    f->net.e[2].hostname = broker;
+    f->net.e[2].starting = true;
+    dns_names_free(f->names);
+    assert_int_equal(dns_names_new(&f->names, &f->net.t, &f->err), 0);
+    assert_string_equal(look(f, "broker"), "10.90.0.13");
+    assert_string_equal(look(f, f->net.e[2].container_name), "10.90.0.13");
+    assert_string_equal(look(f, "tasks.web"), "10.90.0.11 10.90.0.12");
+
+    f->net.e[0].hostname = broker; /* the task that it is to replace */
+    dns_names_free(f->names);
+    assert_int_equal(dns_names_new(&f->names, &f->net.t, &f->err), 0);
+    assert_string_equal(look(f, "broker"), "10.90.0.11");
+}
+
 int main(void)
 {
 #define TEST(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
@@ -196,6 +215,7 @@ int main(void)
         TEST(the_ingress_network_has_no_names),
         TEST(names_that_dns_cannot_carry_are_left_out),
         TEST(hostname_resolves_unless_a_service_has_that_name),
+        TEST(starting_task_has_only_its_own_names),
         TEST(building_is_atomic_when_memory_runs_out),
     };
 
