@@ -128,7 +128,8 @@ bool ctr_table_volume_users(const struct ctr_table *table, const char *name,
 
 enum ctr_op { CTR_PREPARE, CTR_START, CTR_STOP, CTR_REMOVE };
 
-#define CTR_NO_FILES 1
+#define CTR_NO_FILES     1
+#define CTR_DRAIN_MAX_MS 5000 /* see ctr_set_draining() */
 
 /* The callbacks of an owner; each may be NULL. Those up to broken() run on the loop, never inside a
  * call that requests an operation, and may request the next operation. */
@@ -186,7 +187,7 @@ void ctr_start(struct ctr *ctr);
  * process is left, and must not be called again before that. */
 void ctr_stop(struct ctr *ctr, int64_t grace_ms);
 /** ctr_set_draining() - while @draining is true, other nodes may still route to the container, and
- * the stop signal of ctr_stop() waits for up to 5 seconds. Legal before and during the stop. */
+ * the stop signal of ctr_stop() waits for up to CTR_DRAIN_MAX_MS. Legal before and during the stop. */
 void ctr_set_draining(struct ctr *ctr, bool draining);
 /** ctr_remove() - kill the container and remove everything that was created for it. Legal in every
  * stage once adoption is over, but only once. */

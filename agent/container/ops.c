@@ -10,10 +10,9 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 
-/* The limits of the time between the stop of a task and its stop signal. Docker always waits 2 s for
- * gossip. The minimum is all that nodes get which do not acknowledge the removal of the task. */
+/* The shortest time between the stop of a task and its stop signal. Docker always waits 2 s for
+ * gossip. It is all that nodes get which do not acknowledge the removal of the task. */
 #define DRAIN_MIN_MS 250
-#define DRAIN_MAX_MS 5000
 /* After the last acknowledgement, for the requests that are already on their way to the task. */
 #define DRAIN_SETTLE_MS 150
 #define STOP_RETRY_MS   1000 /* after a stop request could not be sent to the shim */
@@ -104,7 +103,7 @@ void ctr_stop_sandbox(struct ctr *ctr)
     } else if (ctr->stage == CTR_RUNNING && spec->owner[0] != '\0' && spec->n_networks > 0 &&
                !ctr_has_no_interfaces(ctr)) {
         ctr->delayed_ns = sw_mono_ns();
-        sw_timer_start(&ctr->stop_delay, ctr->draining ? DRAIN_MAX_MS : DRAIN_MIN_MS);
+        sw_timer_start(&ctr->stop_delay, ctr->draining ? CTR_DRAIN_MAX_MS : DRAIN_MIN_MS);
     } else {
         ctr_send_stop(ctr);
     }
@@ -113,12 +112,13 @@ void ctr_stop_sandbox(struct ctr *ctr)
 void ctr_set_draining(struct ctr *ctr, bool draining)
 {
     int64_t waited_ms = (sw_mono_ns() - ctr->delayed_ns) / SW_NS_PER_MS;
-    int64_t total_ms = draining ? DRAIN_MAX_MS : SW_MAX(DRAIN_MIN_MS, waited_ms + DRAIN_SETTLE_MS);
+    int64_t total_ms =
+        draining ? CTR_DRAIN_MAX_MS : SW_MAX(DRAIN_MIN_MS, waited_ms + DRAIN_SETTLE_MS);
 
     ctr->draining = draining;
     if (ctr->delayed_ns == 0)
         return;
-    total_ms = SW_MIN(total_ms, DRAIN_MAX_MS);
+    total_ms = SW_MIN(total_ms, CTR_DRAIN_MAX_MS);
     sw_timer_start(&ctr->stop_delay, (uint64_t)SW_MAX(total_ms - waited_ms, 0));
 }
 

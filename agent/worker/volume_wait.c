@@ -189,6 +189,8 @@ void volume_wait_update(struct unit *u)
     for (size_t i = 0; i < user->n_mounts; i++)
         sw_list_push_back(&user->mounts[i].volume->stopping, &user->mounts[i].stopping);
     grace_ms = SW_MAX(task_stop_grace_ns(u->task), 0) / SW_NS_PER_MS;
+    if (task_assigned(u->task)->n_networks > 0)
+        grace_ms += CTR_DRAIN_MAX_MS; /* the grace period begins with the stop signal */
     sw_timer_start(&user->deadline, (uint64_t)grace_ms + VOLUME_WAIT_KILL_MS);
 }
 
