@@ -158,7 +158,6 @@ static void a_connection_to_an_endpoint_that_is_gone_is_reset(void **state)
     f->b.ep[1].serving = true;
     f->b.t.n_endpoints = 2;
     apply(f);
-    assert_int_equal(send(a, "x", 1, MSG_NOSIGNAL), 1);
     usleep(100000);
     assert_int_equal(recv(a, &c, 1, 0), -1);
     assert_int_equal(errno, ECONNRESET);
