@@ -266,7 +266,7 @@ int member_active_listen(struct member *m, struct sw_err *err)
 
     if (m->peers != NULL)
         return 0;
-    (void)snprintf(address, sizeof(address), "0.0.0.0:%u", address_peer_port(m->node));
+    address_join(address_any(m->node), address_peer_port(m->node), address, sizeof(address));
     image_peer_methods(m->with.images, m->peer_methods);
     m->peer_methods[IMAGE_PEER_METHODS] =
         (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_RALLY,

@@ -1,28 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/member/address.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <ifaddrs.h>
-#include <net/if.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
+#include "agent/member/interfaces.h"
 #include "agent/member/member.h"
 #include "agent/net/net.h"
 #include "common/base/alloc.h"
-#include "common/base/macro.h"
 #include "common/io/hostport.h"
 #include "common/json/member.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
+#define PREFER_SOURCE_PUBLIC 0x0002 /* IPV6_PREFER_SRC_PUBLIC (RFC 5014), which glibc lacks */
+
+/* Return: the colon before the port; NULL if there is none, as in a bare IPv6 address. */
+static const char *port_colon(const char *address)
+{
+    const char *colon = strrchr(address, ':');
+
+    if (colon == NULL || colon == strchr(address, ':'))
+        return colon;
+    return address[0] == '[' && colon[-1] == ']' ? colon : NULL;
+}
+
 void address_host(const char *address, char *out, size_t cap)
 {
     const char *start = address[0] == '[' ? address + 1 : address;
-    const char *end = address[0] == '[' ? strchr(start, ']') : strrchr(start, ':');
+    const char *end = address[0] == '[' ? strchr(start, ']') : port_colon(start);
     size_t n = end != NULL ? (size_t)(end - start) : strlen(start);
 
     if (n >= cap)
@@ -31,69 +41,41 @@ void address_host(const char *address, char *out, size_t cap)
     out[n] = '\0';
 }
 
-/* Is @link a container bridge or gateway of swarmd or of a dockerd on the same machine? dockerd
- * names its bridges "br-" followed by a short ID. */
-static bool is_for_containers(const char *link)
+void address_join(const char *host, uint16_t port, char *out, size_t cap)
 {
-    static const char *const begins[] = { "swarm", "swgw", "swn", "docker" };
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(begins); i++)
-        if (strncmp(link, begins[i], strlen(begins[i])) == 0)
-            return true;
-    return strncmp(link, "br-", 3) == 0 && strspn(link + 3, "0123456789abcdef") == 12;
+    if (strchr(host, ':') != NULL)
+        (void)snprintf(out, cap, "[%s]:%u", host, port);
+    else
+        (void)snprintf(out, cap, "%s:%u", host, port);
 }
 
-/* IPv4 addresses of one interface (@name) or of all that are up and not loopback. Return: how many
- * there are; the first is in @out, a list for people in @all. */
-static unsigned addresses(const char *name, char out[INET_ADDRSTRLEN], char *all, size_t cap)
+void address_with_port(const char *address, uint16_t port, char *out, size_t cap)
 {
-    struct ifaddrs *list;
-    unsigned n = 0;
+    char host[256];
 
-    all[0] = '\0';
-    if (getifaddrs(&list) != 0)
-        return 0;
-    for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
-        char text[INET_ADDRSTRLEN];
-        size_t used = strlen(all);
+    address_host(address, host, sizeof(host));
+    if (port_colon(address) != NULL)
+        (void)snprintf(out, cap, "%s", address);
+    else
+        address_join(host, port, out, cap);
+}
 
-        if (i->ifa_addr == NULL || i->ifa_addr->sa_family != AF_INET || !(i->ifa_flags & IFF_UP) ||
-            (name == NULL && (i->ifa_flags & IFF_LOOPBACK)))
-            continue;
-        if (name != NULL && strcmp(i->ifa_name, name) != 0)
-            continue;
-        if (name == NULL && is_for_containers(i->ifa_name))
-            continue;
-        (void)inet_ntop(AF_INET, &((const struct sockaddr_in *)(const void *)i->ifa_addr)->sin_addr,
-                        text, sizeof(text));
-        if (n++ == 0)
-            memcpy(out, text, sizeof(text));
-        (void)snprintf(all + used, cap - used, "%s%s on interface %s", used > 0 ? ", " : "", text,
-                       i->ifa_name);
-    }
-    freeifaddrs(list);
-    return n;
+const char *address_any(const Swarm__V1__NodeFile *n)
+{
+    return n->advertise_addr[0] == '[' ? "::" : "0.0.0.0";
+}
+
+static bool is_any(const char *host)
+{
+    return host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
 }
 
 /* @name: of the interface that has it */
 static bool is_own(const char *host, char name[IF_NAMESIZE])
 {
-    struct ifaddrs *list;
-    struct in_addr want;
-    bool found = false;
+    struct sw_ip ip;
 
-    if (inet_pton(AF_INET, host, &want) != 1 || getifaddrs(&list) != 0)
-        return false;
-    for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
-        if (i->ifa_addr != NULL && i->ifa_addr->sa_family == AF_INET &&
-            ((const struct sockaddr_in *)(const void *)i->ifa_addr)->sin_addr.s_addr ==
-                want.s_addr) {
-            (void)snprintf(name, IF_NAMESIZE, "%s", i->ifa_name);
-            found = true;
-        }
-    }
-    freeifaddrs(list);
-    return found;
+    return sw_ip_parse(host, &ip) && interfaces_find(ip, name);
 }
 
 static int parse_port(const char *s, uint16_t *port, struct sw_err *err)
@@ -110,84 +92,90 @@ static int parse_port(const char *s, uint16_t *port, struct sw_err *err)
 int address_pick(const char *wish, uint16_t port, char *out, size_t cap, struct sw_err *err)
 {
     char host[256] = "";
-    char addr[INET_ADDRSTRLEN] = "";
-    char all[512];
-    const char *colon;
-    struct in_addr in;
-    unsigned n;
-    int r;
+    struct interface_addrs found;
+    struct sw_ip ip;
 
     if (wish != NULL && wish[0] != '\0') {
-        colon = strrchr(wish, ':');
-        if (colon != NULL && strchr(wish, ':') == colon) {
-            r = parse_port(colon + 1, &port, err);
-            if (r < 0)
-                return r;
-        }
+        if (port_colon(wish) != NULL && parse_port(port_colon(wish) + 1, &port, err) < 0)
+            return err->code;
         address_host(wish, host, sizeof(host));
     }
-    if (strcmp(host, "0.0.0.0") == 0)
+    if (is_any(host))
         host[0] = '\0';
-    if (host[0] != '\0' && inet_pton(AF_INET, host, &in) == 1) {
-        (void)snprintf(out, cap, "%s:%u", host, port);
+    if (sw_ip_parse(host, &ip)) {
+        if (ip.len == 16 && sw_ip_is_link_local(ip))
+            return sw_err_set(err, SW_E_INVALID,
+                              "%s is link-local: use a global or unique local IPv6 address", host);
+        address_join(sw_ip_text(ip).s, port, out, cap);
         return 0;
     }
-    n = addresses(host[0] != '\0' ? host : NULL, addr, all, sizeof(all));
-    if (host[0] != '\0' && n == 0)
+    interfaces_addrs(host[0] != '\0' ? host : NULL, 4, &found);
+    if (found.n == 0)
+        interfaces_addrs(host[0] != '\0' ? host : NULL, 16, &found);
+    if (host[0] != '\0' && found.n == 0)
         return sw_err_set(
             err, SW_E_INVALID,
             "advertise address must be a non-zero IP address or network interface (with "
             "optional port number): \"%s\" is neither an address nor an interface with "
             "one",
             host);
-    if (n == 0)
+    if (found.n == 0)
         return sw_err_set(err, SW_E_INVALID,
                           "could not find the system's IP address - specify one with "
                           "--advertise-addr");
-    if (n > 1)
+    if (found.n > 1)
         return sw_err_set(
             err, SW_E_INVALID,
             "could not choose an IP address to advertise since this system has multiple "
             "addresses (%.300s)", /* the CLI matches this text to add a hint */
-            all);
-    (void)snprintf(out, cap, "%s:%u", addr, port);
+            found.text);
+    address_join(sw_ip_text(found.first).s, port, out, cap);
     return 0;
 }
 
 bool address_for_remote(const char *remote, uint16_t port, char *out, size_t cap)
 {
-    SW_CLEANUP(sw_close_ptr) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    struct sockaddr_in own = { 0 };
-    struct sockaddr_storage to;
-    socklen_t len = sizeof(own);
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    const int stable = PREFER_SOURCE_PUBLIC;
+    struct sockaddr_storage sa;
+    socklen_t len = sizeof(sa);
     struct sw_hostport hp;
-    char text[INET_ADDRSTRLEN];
     struct sw_err ignored;
+    struct sw_ip own;
 
-    if (fd < 0 || sw_hostport_parse(remote, MEMBER_MANAGER_PORT, &hp, &ignored) < 0 ||
-        hp.host[0] == '\0' || sw_hostport_numeric(&hp, &to, &ignored) < 0 ||
-        to.ss_family != AF_INET || connect(fd, (const struct sockaddr *)&to, sizeof(own)) < 0 ||
-        getsockname(fd, (struct sockaddr *)(void *)&own, &len) < 0 ||
-        inet_ntop(AF_INET, &own.sin_addr, text, sizeof(text)) == NULL)
+    if (sw_hostport_parse(remote, MEMBER_MANAGER_PORT, &hp, &ignored) < 0 || hp.host[0] == '\0' ||
+        sw_hostport_numeric(&hp, &sa, &ignored) < 0 ||
+        (fd = socket(sa.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0)) < 0)
         return false;
-    (void)snprintf(out, cap, "%s:%u", text, port);
+    if (sa.ss_family == AF_INET6) /* a temporary address would expire within days */
+        (void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &stable, sizeof(stable));
+    if (connect(fd, (const struct sockaddr *)&sa, len) < 0 ||
+        getsockname(fd, (struct sockaddr *)&sa, &len) < 0)
+        return false;
+    own = sw_ip_of_sockaddr((const struct sockaddr *)&sa);
+    if (own.len == 16 && sw_ip_is_link_local(own))
+        return false;
+    address_join(sw_ip_text(own).s, port, out, cap);
     return true;
 }
 
 int address_port_is_free(const char *host, uint16_t port, bool udp, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int fd = -1;
-    struct sockaddr_in sa = { .sin_family = AF_INET, .sin_port = htons(port) };
+    struct sockaddr_storage sa;
     const int one = 1;
+    struct sw_ip ip;
+    socklen_t len;
 
-    if (inet_pton(AF_INET, host, &sa.sin_addr) != 1)
+    if (!sw_ip_parse(host, &ip))
         return 0; /* whoever opens it will tell */
-    fd = socket(AF_INET, (udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
+    len = sw_ip_sockaddr(ip, port, &sa);
+    fd = socket(sa.ss_family, (udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return sw_err_errno(err, errno, "socket");
+        return sw_err_errno(err, errno, "socket for address %s", host);
     if (!udp) /* as listeners do: what lingers of old connections is no obstacle */
         (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
-    if (bind(fd, (const struct sockaddr *)(const void *)&sa, sizeof(sa)) < 0 && errno == EADDRINUSE)
+    if (bind(fd, (const struct sockaddr *)&sa, len) < 0 && errno == EADDRINUSE)
         return sw_err_set(err, -EADDRINUSE, "port %u/%s is in use on this node (address %s)", port,
                           udp ? "udp" : "tcp", host);
     return 0;
@@ -227,13 +215,23 @@ int address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body, struct sw_er
 
     if (listen == NULL || listen[0] == '\0')
         listen = "0.0.0.0:2377";
-    if (strrchr(listen, ':') == NULL)
-        (void)snprintf(text, sizeof(text), "%s:%d", listen, MEMBER_MANAGER_PORT);
-    else
-        (void)snprintf(text, sizeof(text), "%s", listen);
+    address_with_port(listen, MEMBER_MANAGER_PORT, text, sizeof(text));
     if (pb_set_string(&n->listen_addr, text) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     return 0;
+}
+
+/* Clients send "0.0.0.0:2377" unless told otherwise, and dockerd then listens on both families. */
+static int widen_listen(Swarm__V1__NodeFile *n, struct sw_err *err)
+{
+    char host[256];
+    char text[300];
+
+    address_host(n->listen_addr, host, sizeof(host));
+    if (strcmp(host, "0.0.0.0") != 0)
+        return 0;
+    address_join(address_any(n), address_listen_port(n), text, sizeof(text));
+    return pb_set_string(&n->listen_addr, text) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 }
 
 static int remember_interface(Swarm__V1__NodeFile *n, struct sw_err *err)
@@ -259,7 +257,7 @@ static void avoid_dockerd_ports(Swarm__V1__NodeFile *n, bool data_port_given)
     struct sw_err ignored;
 
     if (address_listen_port(n) == MEMBER_MANAGER_PORT ||
-        address_port_is_free("0.0.0.0", MEMBER_PEER_PORT, false, &ignored) == 0)
+        address_port_is_free(address_any(n), MEMBER_PEER_PORT, false, &ignored) == 0)
         return;
     n->peer_port = MEMBER_PEER_PORT + 1;
     if (!data_port_given)
@@ -289,9 +287,9 @@ int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err 
     if (pb_set_string(&n->data_addr, host) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     avoid_dockerd_ports(n, port != 0);
-    if (remember_interface(n, err) < 0 ||
+    if (widen_listen(n, err) < 0 || remember_interface(n, err) < 0 ||
         address_port_is_free(host, (uint16_t)n->data_port, true, err) < 0 ||
-        address_port_is_free("0.0.0.0", address_peer_port(n), false, err) < 0)
+        address_port_is_free(address_any(n), address_peer_port(n), false, err) < 0)
         return err->code;
     return 0;
 }
@@ -307,18 +305,23 @@ static int replace_host(char **address, const char *old, const char *new)
     address_host(*address, host, sizeof(host));
     if (strcmp(host, old) != 0)
         return 0;
-    (void)snprintf(text, sizeof(text), "%s%s", new, *address + strlen(host));
+    if (port_colon(*address) == NULL)
+        return pb_set_string(address, new);
+    address_join(new, (uint16_t)strtoul(port_colon(*address) + 1, NULL, 10), text, sizeof(text));
     return pb_set_string(address, text);
 }
 
 /* The machine has lost its address: has the same interface another? Those of other interfaces are
  * no substitute: bridges and second cards have theirs before DHCP has answered on the right one. */
-static bool find_new(const Swarm__V1__NodeFile *n, const char *old, char out[INET_ADDRSTRLEN])
+static bool find_new(const Swarm__V1__NodeFile *n, const char *old, struct sw_ip_text *out)
 {
-    char all[512];
+    struct interface_addrs found = { 0 };
 
-    if (n->interface[0] != '\0' && addresses(n->interface, out, all, sizeof(all)) == 1 &&
-        strncmp(out, "169.254.", 8) != 0) /* which it gives itself while there is no DHCP */
+    if (n->interface[0] != '\0')
+        interfaces_addrs(n->interface, strchr(old, ':') != NULL ? 16 : 4, &found);
+    *out = sw_ip_text(found.first);
+    /* It gives itself a link-local address while there is no DHCP. */
+    if (found.n == 1 && !sw_ip_is_link_local(found.first))
         return true;
     log_warn("this machine does not have the node's address %s now, which is kept; if it has moved "
              "for good, start swarmd with --advertise-addr",
@@ -333,7 +336,7 @@ int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
     char addr[300];
     char old[256];
     char new[256];
-    char found[INET_ADDRSTRLEN];
+    struct sw_ip_text found;
     char name[IF_NAMESIZE];
 
     address_host(n->advertise_addr, old, sizeof(old));
@@ -342,9 +345,9 @@ int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
             return 0;
         if (is_own(old, name))
             return remember_interface(n, err);
-        if (!find_new(n, old, found))
+        if (!find_new(n, old, &found))
             return 0;
-        wish = found;
+        wish = found.s;
     }
     if ((colon != NULL && parse_port(colon + 1, &port, err) < 0) ||
         address_pick(wish, port, addr, sizeof(addr), err) < 0)
@@ -361,7 +364,7 @@ int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
     if (pb_set_string(&n->advertise_addr, addr) < 0 || replace_host(&n->data_addr, old, new) < 0 ||
         replace_host(&n->listen_addr, old, new) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    return remember_interface(n, err);
+    return widen_listen(n, err) < 0 ? err->code : remember_interface(n, err);
 }
 
 const char *address_to_dial(const Swarm__V1__NodeFile *n, const char *address)
@@ -372,8 +375,6 @@ const char *address_to_dial(const Swarm__V1__NodeFile *n, const char *address)
     if (n == NULL || !n->manager || strcmp(address, n->advertise_addr) != 0)
         return address;
     address_host(n->listen_addr, host, sizeof(host));
-    (void)snprintf(own, sizeof(own), "%s%s",
-                   host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 ? "127.0.0.1" : host,
-                   strrchr(n->listen_addr, ':'));
+    address_join(is_any(host) ? "127.0.0.1" : host, address_listen_port(n), own, sizeof(own));
     return own;
 }

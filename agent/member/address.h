@@ -12,8 +12,15 @@
 #include "common/base/err.h"
 #include "swarm/v1/local.pb-c.h"
 
-/** address_host() - copy the host of "host:port" or "[host]:port" to @out, truncated to fit. */
+/** address_host() - copy the host of "host:port" or "[host]:port" to @out, truncated to fit. The
+ * port is optional. */
 void address_host(const char *address, char *out, size_t cap);
+/** address_join() - write "host:port", or "[host]:port" for an IPv6 address, truncated to fit. */
+void address_join(const char *host, uint16_t port, char *out, size_t cap);
+/** address_with_port() - copy @address, and add @port if it has none. */
+void address_with_port(const char *address, uint16_t port, char *out, size_t cap);
+/** address_any() - the wildcard address that includes the advertised one: "0.0.0.0" or "::". */
+const char *address_any(const Swarm__V1__NodeFile *n);
 /**
  * address_pick() - choose the address to advertise
  * @wish: "host", "host:port" or an interface name; NULL or "" for the machine's only address

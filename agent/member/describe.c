@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/sysinfo.h>
 #include <sys/utsname.h>
+#include <unistd.h>
 
 #include "agent/member/address.h"
 #include "agent/member/member_priv.h"
@@ -171,10 +172,11 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     d->data_workers = net_data_workers(m->with.net);
     d->ports_at_start = true;
     d->reloads_files = true;
+    d->ipv6 = access("/proc/sys/net/ipv6", F_OK) == 0;
     d->feature_level = SW_LEVEL_OWN;
     if (node != NULL) {
         address_host(node->advertise_addr, host, sizeof(host));
-        (void)snprintf(peer, sizeof(peer), "%s:%d", host, address_peer_port(node));
+        address_join(host, address_peer_port(node), peer, sizeof(peer));
         d->data_port = node->data_port;
         if (pb_set_string(&d->data_addr, node->data_addr[0] != '\0' ? node->data_addr : host) < 0)
             return -ENOMEM;

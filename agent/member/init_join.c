@@ -344,10 +344,7 @@ static int read_remotes(struct member *m, const json_t *body, struct sw_err *err
 
         if (s == NULL || s[0] == '\0')
             continue;
-        if (strchr(s, ':') == NULL)
-            (void)snprintf(text, sizeof(text), "%s:%d", s, MEMBER_MANAGER_PORT);
-        else
-            (void)snprintf(text, sizeof(text), "%s", s);
+        address_with_port(s, MEMBER_MANAGER_PORT, text, sizeof(text));
         copy = sw_strdup(text);
         if (copy == NULL ||
             pb_add(&m->member_request.n_remotes, &m->member_request.remotes, copy) < 0) {

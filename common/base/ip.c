@@ -35,6 +35,13 @@ bool sw_ip_equal(struct sw_ip a, struct sw_ip b)
     return a.len == b.len && memcmp(a.b, b.b, a.len) == 0;
 }
 
+bool sw_ip_is_link_local(struct sw_ip ip)
+{
+    if (ip.len == 4)
+        return ip.b[0] == 169 && ip.b[1] == 254;
+    return ip.b[0] == 0xfe && (ip.b[1] & 0xc0) == 0x80;
+}
+
 struct sw_ip sw_ip4(uint32_t number)
 {
     return (struct sw_ip){ 4,

@@ -30,6 +30,7 @@ struct sw_ip_text {
 bool sw_ip_parse(const char *s, struct sw_ip *out);
 struct sw_ip_text sw_ip_text(struct sw_ip ip); /* "" for an empty address */
 bool sw_ip_equal(struct sw_ip a, struct sw_ip b);
+bool sw_ip_is_link_local(struct sw_ip ip); /* in 169.254.0.0/16 or fe80::/10 */
 
 struct sw_ip sw_ip4(uint32_t number);
 uint32_t sw_ip4_number(struct sw_ip ip); /* @ip must be an IPv4 address */

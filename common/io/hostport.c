@@ -94,6 +94,20 @@ uint32_t sw_ip_sockaddr(struct sw_ip ip, uint16_t port, struct sockaddr_storage 
     return sizeof(*in6);
 }
 
+struct sw_ip sw_ip_of_sockaddr(const struct sockaddr *sa)
+{
+    struct sw_ip ip = { 0 };
+
+    if (sa != NULL && sa->sa_family == AF_INET) {
+        ip.len = 4;
+        memcpy(ip.b, &((const struct sockaddr_in *)(const void *)sa)->sin_addr, ip.len);
+    } else if (sa != NULL && sa->sa_family == AF_INET6) {
+        ip.len = 16;
+        memcpy(ip.b, &((const struct sockaddr_in6 *)(const void *)sa)->sin6_addr, ip.len);
+    }
+    return ip;
+}
+
 int sw_hostport_numeric(const struct sw_hostport *hp, struct sockaddr_storage *out,
                         struct sw_err *err)
 {

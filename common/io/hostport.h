@@ -11,6 +11,7 @@
 
 #define SW_HOST_MAX 256
 
+struct sockaddr;
 struct sockaddr_storage;
 
 struct sw_hostport {
@@ -32,5 +33,7 @@ int sw_hostport_numeric(const struct sw_hostport *hp, struct sockaddr_storage *o
                         struct sw_err *err);
 /** sw_ip_sockaddr() - build the socket address of @ip and @port. Return: its length. */
 uint32_t sw_ip_sockaddr(struct sw_ip ip, uint16_t port, struct sockaddr_storage *out);
+/** sw_ip_of_sockaddr() - the address in @sa; empty if @sa is NULL or of another family. */
+struct sw_ip sw_ip_of_sockaddr(const struct sockaddr *sa);
 
 #endif

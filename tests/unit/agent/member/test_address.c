@@ -38,6 +38,11 @@ static void advertise_addr_is_an_address_or_an_interface(void **state)
     (void)state;
     picks("10.0.0.7", "10.0.0.7:2377");
     picks("10.0.0.7:4000", "10.0.0.7:4000");
+    picks("fd00:0::7", "[fd00::7]:2377");
+    picks("[fd00::7]", "[fd00::7]:2377");
+    picks("[fd00::7]:4000", "[fd00::7]:4000");
+    refuses("fe80::7", "fe80::7 is link-local");
+    refuses("[fd00::7]:x", "invalid port \"x\"");
     picks("lo", "127.0.0.1:2377");
     refuses("nothing0", "\"nothing0\" is neither an address nor an interface with one");
     refuses("10.0.0.7:x", "invalid port \"x\"");
@@ -53,6 +58,8 @@ static void host_is_split_from_its_port(void **state)
     assert_string_equal(host, "10.0.0."); /* truncated to fit */
     address_host("[::1]:2377", host, sizeof(host));
     assert_string_equal(host, "::1");
+    address_host("fd00::7", host, sizeof(host));
+    assert_string_equal(host, "fd00::7");
     address_host("node", host, sizeof(host));
     assert_string_equal(host, "node");
 }
