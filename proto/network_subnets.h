@@ -9,6 +9,8 @@
 #include "common/base/ip.h"
 #include "swarm/v1/network.pb-c.h"
 
+#define SW_DEFAULT_POOLS_MAX 32 /* of a swarm, including Cluster.default_pool */
+
 /** table_subnet6() - the IPv6 subnet of an overlay; empty if it has none or it is malformed. The
  * ingress network always has one: unless it was created with IPv6, every node derives the same
  * subnet from the network's ID. */

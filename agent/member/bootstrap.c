@@ -9,6 +9,7 @@
 #include "agent/member/member_priv.h"
 #include "common/base/time.h"
 #include "common/json/member.h"
+#include "proto/network_subnets.h"
 #include "proto/pb.h"
 
 int bootstrap_availability(const json_t *body, Swarm__V1__NodeAvailability *out, struct sw_err *err)
@@ -38,10 +39,42 @@ static int fill_spec(const json_t *spec, Swarm__V1__Bootstrap *b, struct sw_err 
                                                    : 0;
 }
 
+static int fill_pools(const json_t *pools, Swarm__V1__Bootstrap *b, struct sw_err *err)
+{
+    if (json_array_size(pools) > SW_DEFAULT_POOLS_MAX)
+        return sw_err_set(err, SW_E_INVALID, "a swarm can have at most %d default address pools",
+                          SW_DEFAULT_POOLS_MAX);
+    for (size_t i = 0; i < json_array_size(pools); i++) {
+        Swarm__V1__Subnet *more;
+        uint32_t len = 0;
+        uint32_t addr;
+
+        err->code = 0;
+        addr = address_parse_pool(json_string_value(json_array_get(pools, i)), &len, err);
+        if (err->code < 0)
+            return err->code;
+        if (addr == 0)
+            return sw_err_set(err, SW_E_INVALID, "invalid default address pool \"0.0.0.0/%u\"",
+                              len);
+        if (i == 0) {
+            b->default_pool = addr;
+            b->default_pool_len = len;
+            continue;
+        }
+        more = pb_new(&swarm__v1__subnet__descriptor);
+        if (more == NULL || pb_add(&b->n_more_pools, &b->more_pools, more) < 0) {
+            pb_free(more);
+            return sw_err_set(err, -ENOMEM, "make the cluster");
+        }
+        more->addr = addr;
+        more->len = len;
+    }
+    return 0;
+}
+
 int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_key *root,
                    Swarm__V1__Bootstrap *b, struct sw_err *err)
 {
-    const json_t *pools = docker_json_get(body, "DefaultAddrPool");
     int64_t subnet = docker_json_int(body, "SubnetSize", 0);
     const json_t *spec = docker_json_get(body, "Spec");
     int r = bootstrap_availability(body, &b->availability, err);
@@ -49,16 +82,8 @@ int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_ke
     if (r < 0)
         return r;
     b->autolock = docker_json_bool(body, "AutoLockManagers", false);
-    if (json_array_size(pools) > 1)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "DefaultAddrPool: a second pool is not supported by swarmd");
-    if (json_array_size(pools) > 0) {
-        err->code = 0;
-        b->default_pool = address_parse_pool(json_string_value(json_array_get(pools, 0)),
-                                             &b->default_pool_len, err);
-        if (err->code < 0)
-            return err->code;
-    }
+    if (fill_pools(docker_json_get(body, "DefaultAddrPool"), b, err) < 0)
+        return err->code;
     if (subnet != 0 && (subnet < 8 || subnet > 29))
         return sw_err_set(err, SW_E_INVALID, "invalid subnet size %lld: it must be at most 29",
                           (long long)subnet);

@@ -72,8 +72,10 @@ static int add_standalone(Swarm__V1__NodeDescription *d, const struct net_attach
         r = add_alias(g, at->aliases[i]);
     if (r == 0)
         r = add_alias(g, id);
-    if (r == 0)
+    if (r == 0) {
         g->addr = at->requested_addr;
+        r = pb_set_string(&g->addr6, sw_ip_text(at->addr6).s);
+    }
     if (r < 0 || pb_add(&d->n_standalone_endpoints, &d->standalone_endpoints, g) < 0) {
         pb_free(g);
         return -ENOMEM;

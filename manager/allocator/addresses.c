@@ -53,19 +53,53 @@ uint32_t alloc_next_free(struct net *n)
     return addr;
 }
 
+static void reserve(struct pool *p, const Swarm__V1__Network *network,
+                    const Swarm__V1__IpamConfig *config)
+{
+    struct sw_ip ip;
+
+    for (size_t i = 0; config != NULL && i < config->n_reserved; i++) {
+        if (sw_ip_parse(config->reserved[i]->value, &ip))
+            pool_take(p, network_addr4(network, ip));
+    }
+}
+
+/* Create the pool of subnet number @i. An IPv4 address is also reserved if its IPv6 address is. */
+static int add_pool(struct net *n, const Swarm__V1__Network *network, size_t i)
+{
+    const Swarm__V1__IpamConfig *config = network_config4(network->spec, i);
+    struct sw_prefix prefix = network_subnet(network, i);
+    struct subnet net = { sw_ip4_number(prefix.ip), prefix.bits };
+    struct pool *p = pool_at(n, i);
+    struct subnet range;
+
+    if (config == NULL || !subnet_parse(config->range, &range) || !subnet_has(net, range.base) ||
+        range.len < net.len)
+        range = net;
+    if (pool_init(p, net, range) < 0)
+        return -ENOMEM;
+    pool_take(p, network_gateway(network, i));
+    pool_take(p, network_addr4(network, network_gateway6(network)));
+    reserve(p, network, config);
+    reserve(p, network, network_config6(network->spec));
+    n->capacity += p->room;
+    return 0;
+}
+
 int alloc_add_pools(struct net *n, const Swarm__V1__Network *network)
 {
-    while (n->n_more < network->n_more_subnets) {
-        const Swarm__V1__Subnet *added = network->more_subnets[n->n_more];
-        struct subnet net = { added->addr, added->len };
+    if (network->subnet == 0 || network->subnet_len < POOL_LEN_MIN || network->subnet_len > 32)
+        return 0;
+    if (n->pool.bits == NULL && add_pool(n, network, 0) < 0)
+        return -ENOMEM;
+    for (; n->n_more < network->n_more_subnets; n->n_more++) {
         struct pool *grown = sw_realloc(n->more, (n->n_more + 1) * sizeof(*grown));
 
         if (grown == NULL)
             return -ENOMEM;
         n->more = grown;
-        if (pool_init(&grown[n->n_more], net, net) < 0)
+        if (add_pool(n, network, n->n_more + 1) < 0)
             return -ENOMEM;
-        pool_take(&grown[n->n_more++], net.base + 1); /* the gateway, as in every subnet */
     }
     return 0;
 }
@@ -92,10 +126,9 @@ struct holders *alloc_new_holders(const struct allocator *a, struct net *n)
 /* An ingress network that was created with --subnet grows only by "swarm network enlarge". */
 static bool grows_by_itself(const Swarm__V1__Network *n)
 {
-    const Swarm__V1__IpamOptions *ipam = n->spec != NULL ? n->spec->ipam : NULL;
+    const Swarm__V1__IpamConfig *first = network_config4(n->spec, 0);
 
-    return n->spec != NULL && n->spec->ingress &&
-           (ipam == NULL || ipam->n_configs == 0 || ipam->configs[0]->subnet[0] == '\0');
+    return n->spec != NULL && n->spec->ingress && (first == NULL || first->subnet[0] == '\0');
 }
 
 bool alloc_will_grow(const struct alloc_step *s, uint64_t network)
@@ -149,22 +182,13 @@ void alloc_grow(struct alloc_step *s, const struct view_object *o)
     a->growth_refusal = err;
 }
 
-static void explain_use(struct allocator *a, struct net *n, const Swarm__V1__Network *network,
-                        struct sw_buf *why)
+static void explain_use(struct allocator *a, struct net *n, struct sw_buf *why)
 {
     const struct holders *fresh = alloc_new_holders(a, n);
     uint32_t nodes = n->holders.nodes + fresh->nodes;
     uint32_t services = n->holders.services + fresh->services;
-    uint32_t total = 0;
+    uint32_t total = n->capacity;
 
-    for (size_t i = 0; i <= n->n_more; i++) {
-        const struct pool *p = pool_at(n, i);
-        uint32_t gateway = i == 0 ? network->gateway : p->net.base + 1;
-
-        total += subnet_size(p->range) - subnet_has(p->range, p->net.base) -
-                 subnet_has(p->range, gateway) -
-                 subnet_has(p->range, p->net.base + subnet_size(p->net) - 1);
-    }
     sw_buf_printf(why, " (%u in use: nodes %u, services %u, containers %u)", total, nodes, services,
                   total > nodes + services ? total - nodes - services : 0);
 }
@@ -188,7 +212,7 @@ void alloc_explain_full(struct alloc_step *s, const struct view_object *o, struc
                   sw_prefix_text(network_subnet(network, 0)).s);
     if (n->n_more > 0)
         sw_buf_printf(why, " and %zu more %s", n->n_more, n->n_more == 1 ? "subnet" : "subnets");
-    explain_use(s->a, n, network, why);
+    explain_use(s->a, n, why);
     if (grows_by_itself(network))
         sw_buf_printf(why, "; %s", s->a->growth_refusal.msg);
     else if (o->key == s->a->ingress)

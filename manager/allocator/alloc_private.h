@@ -38,6 +38,7 @@ struct net { /* one network object */
     struct pool pool;  /* bits NULL while no subnet is allocated */
     struct pool *more; /* for Network.more_subnets */
     size_t n_more;
+    uint32_t capacity;          /* addresses that the pools have when none is allocated */
     struct holders holders;     /* in the view */
     struct holders new_holders; /* that got their address in step number @new_step */
     uint64_t new_step;
@@ -152,7 +153,7 @@ struct pool *alloc_pool_of(struct net *n, uint32_t addr);
 uint32_t alloc_room(const struct net *n); /* free addresses in all subnets */
 /** alloc_next_free() - the first free address from n->next_addr on, wrapping around; 0 if none. */
 uint32_t alloc_next_free(struct net *n);
-/** alloc_add_pools() - create the pools for new entries of more_subnets. Return: 0 or -ENOMEM. */
+/** alloc_add_pools() - create the pools of the subnets that have none yet. Return: 0 or -ENOMEM. */
 int alloc_add_pools(struct net *n, const Swarm__V1__Network *network);
 void alloc_net_free(struct net *n);
 /** alloc_new_holders() - the counters of those that got an address on @n in this step. */

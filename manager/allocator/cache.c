@@ -325,17 +325,6 @@ static void note_node(struct allocator *a, uint64_t key, const Swarm__V1__Node *
     }
 }
 
-static struct subnet range_of(const Swarm__V1__Network *n, struct subnet net)
-{
-    const Swarm__V1__IpamOptions *ipam = n->spec != NULL ? n->spec->ipam : NULL;
-    struct subnet r;
-
-    if (ipam != NULL && ipam->n_configs > 0 && subnet_parse(ipam->configs[0]->range, &r) &&
-        subnet_has(net, r.base) && r.len >= net.len)
-        return r;
-    return net;
-}
-
 static void forget_net(struct allocator *a, const Swarm__V1__Network *before)
 {
     struct net *n = sw_map_del(&a->nets, before->meta->key);
@@ -365,6 +354,7 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
                          const Swarm__V1__Network *after)
 {
     struct net *n;
+    bool grown;
 
     /* Each allocated address changes the network too, but helps nobody who waits. */
     a->networks_changed |= before == NULL || after == NULL ||
@@ -397,16 +387,9 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
         return;
     n->next_addr = after->next_addr;
     n->pending_delete = after->pending_delete;
-    if (n->pool.bits == NULL && after->subnet != 0) {
-        struct subnet net = { after->subnet, after->subnet_len };
-
-        if (net.len < POOL_LEN_MIN || net.len > 32 ||
-            pool_init(&n->pool, net, range_of(after, net)) < 0)
-            a->stale = net.len >= POOL_LEN_MIN && net.len <= 32;
-        pool_take(&n->pool, after->gateway);
-    }
-    if (n->n_more < after->n_more_subnets) {
-        a->stale |= alloc_add_pools(n, after) < 0;
+    grown = n->n_more < after->n_more_subnets;
+    a->stale |= alloc_add_pools(n, after) < 0;
+    if (grown) {
         reconsider_growth(a);
         a->growth_refusal.code = 0;
         wake_later(a, n);

@@ -8,6 +8,7 @@
 #include "common/base/buf.h"
 #include "common/base/macro.h"
 #include "manager/view/subnets.h"
+#include "proto/network_subnets.h"
 
 #define DEFAULT_POOL       0x0a000000u /* 10.0.0.0/8 in /24s: Docker's --default-addr-pool */
 #define DEFAULT_POOL_LEN   8
@@ -25,7 +26,7 @@ struct used {
 };
 
 struct pools {
-    struct subnet v[3];
+    struct subnet v[SW_DEFAULT_POOLS_MAX];
     size_t n;
     uint32_t subnet_len;
 };
@@ -128,9 +129,12 @@ static struct pools pools_of(const struct view *v)
                        .subnet_len = DEFAULT_SUBNET_LEN };
 
     if (c != NULL && c->default_pool != 0 && c->default_pool_len > 0 && c->default_pool_len <= 30 &&
-        (c->default_pool != DEFAULT_POOL || c->default_pool_len != DEFAULT_POOL_LEN)) {
+        (c->default_pool != DEFAULT_POOL || c->default_pool_len != DEFAULT_POOL_LEN ||
+         c->n_more_pools > 0)) {
         p.v[0] = (struct subnet){ c->default_pool, c->default_pool_len };
-        p.n = 1; /* the user chose this pool, so use no other */
+        /* The user chose the pools, so use no others. */
+        for (p.n = 1; p.n <= c->n_more_pools && p.n < SW_ARRAY_LEN(p.v); p.n++)
+            p.v[p.n] = (struct subnet){ c->more_pools[p.n - 1]->addr, c->more_pools[p.n - 1]->len };
     }
     if (c != NULL && c->subnet_len >= POOL_LEN_MIN && c->subnet_len <= POOL_LEN_MAX)
         p.subnet_len = c->subnet_len;

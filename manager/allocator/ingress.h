@@ -5,9 +5,10 @@
 #ifndef SWARM_MANAGER_ALLOCATOR_INGRESS_H
 #define SWARM_MANAGER_ALLOCATOR_INGRESS_H
 
+#include "manager/view/subnets.h"
 #include "manager/view/txn.h"
 
-#define INGRESS_SUBNETS_MAX 16
+#define INGRESS_SUBNETS_MAX NETWORK_SUBNETS_MAX
 /* A connection mark in a task has 24 bits to identify the address of a node. */
 #define INGRESS_ADDRESSES_MAX (1u << 24)
 

@@ -22,57 +22,87 @@ bool alloc_is_addressed(const Swarm__V1__Network *n)
 
 /* Return: the network that has a subnet that overlaps with @net, also as of this round; NULL if none
  * does. */
-static const struct view_object *overlapping(const struct alloc_step *s, struct subnet net)
+static const struct view_object *overlapping(const struct alloc_step *s, struct sw_prefix net)
 {
     sw_list_each(l, view_list(s->view, VIEW_NETWORK))
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
         const Swarm__V1__Network *n = alloc_current(s, o);
 
-        if (n->subnet != 0 && network_overlaps(n, sw_prefix4(net.base, net.len)))
+        if (n->subnet != 0 && network_overlaps(n, net))
             return o;
     }
     return NULL;
 }
 
+/* Two networks that were created at the same time may have requested overlapping subnets. */
+static bool check_requested(const struct alloc_step *s, const Swarm__V1__Network *n, char *why,
+                            size_t why_len)
+{
+    const Swarm__V1__IpamOptions *ipam = n->spec != NULL ? n->spec->ipam : NULL;
+
+    for (size_t i = 0; ipam != NULL && i < ipam->n_configs; i++) {
+        const char *wanted = ipam->configs[i]->subnet;
+        const struct view_object *o;
+        struct sw_prefix p;
+
+        if (wanted[0] == '\0')
+            continue;
+        if (!sw_prefix_parse(wanted, &p) || !sw_prefix_is_subnet(p) ||
+            (p.ip.len == 4 && (p.bits < POOL_LEN_MIN || p.bits > POOL_LEN_MAX))) {
+            (void)snprintf(why, why_len, "subnet %.48s is not usable", wanted);
+            return false;
+        }
+        o = overlapping(s, p);
+        if (o != NULL) {
+            (void)snprintf(why, why_len, "subnet %.48s overlaps with network %.40s", wanted,
+                           o->name);
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool choose_subnet(const struct alloc_step *s, const Swarm__V1__Network *n,
                           struct subnet *out, char *why, size_t why_len)
 {
-    const Swarm__V1__IpamOptions *ipam = n->spec != NULL ? n->spec->ipam : NULL;
-    const char *wanted = ipam != NULL && ipam->n_configs > 0 ? ipam->configs[0]->subnet : "";
-    const struct view_object *o;
+    const Swarm__V1__IpamConfig *first = network_config4(n->spec, 0);
+    int r;
 
-    if (wanted[0] == '\0') {
-        int r = free_subnet_first(s->view, s->txn, out);
-
-        if (r == 0)
-            return true;
-        s->a->stale |= r == -ENOMEM;
-        (void)snprintf(why, why_len,
-                       "no free subnet in the default address pool; remove a network, or create "
-                       "this one with --subnet");
+    if (!check_requested(s, n, why, why_len))
         return false;
-    }
-    if (!subnet_parse(wanted, out) || out->len < POOL_LEN_MIN || out->len > POOL_LEN_MAX) {
-        (void)snprintf(why, why_len, "subnet %.40s is not usable", wanted);
-        return false;
-    }
-    o = overlapping(s, *out);
-    if (o == NULL)
+    if (first != NULL && subnet_parse(first->subnet, out))
         return true;
-    (void)snprintf(why, why_len, "subnet %.40s overlaps with network %.40s", wanted, o->name);
+    r = free_subnet_first(s->view, s->txn, out);
+    if (r == 0)
+        return true;
+    s->a->stale |= r == -ENOMEM;
+    (void)snprintf(why, why_len,
+                   "no free subnet in the default address pool; remove a network, or create "
+                   "this one with --subnet");
     return false;
 }
 
-static uint32_t choose_gateway(const Swarm__V1__Network *n, struct subnet net)
+/* Fill more_subnets from the specification. Return: false, with none added, if out of memory. */
+static bool add_more_subnets(Swarm__V1__Network *n)
 {
-    const Swarm__V1__IpamOptions *ipam = n->spec != NULL ? n->spec->ipam : NULL;
-    struct sw_ip ip;
+    const Swarm__V1__IpamConfig *config;
+    struct subnet net;
 
-    if (ipam != NULL && ipam->n_configs > 0 && sw_ip_parse(ipam->configs[0]->gateway, &ip) &&
-        ip.len == 4 && subnet_has(net, sw_ip4_number(ip)))
-        return sw_ip4_number(ip);
-    return net.base + 1;
+    while ((config = network_config4(n->spec, n->n_more_subnets + 1)) != NULL &&
+           subnet_parse(config->subnet, &net)) {
+        Swarm__V1__Subnet *added = pb_new(&swarm__v1__subnet__descriptor);
+
+        if (added == NULL || pb_add(&n->n_more_subnets, &n->more_subnets, added) < 0) {
+            pb_free(added);
+            while (n->n_more_subnets > 0)
+                pb_free(n->more_subnets[--n->n_more_subnets]);
+            return false;
+        }
+        added->addr = net.base;
+        added->len = net.len;
+    }
+    return true;
 }
 
 static uint32_t choose_vni(const struct alloc_step *s, const Swarm__V1__Network *n)
@@ -131,10 +161,13 @@ void alloc_network(struct alloc_step *s, const struct view_object *o)
     edit = txn_edit(s->txn, o);
     if (edit == NULL)
         return;
+    if (!add_more_subnets(edit)) {
+        s->a->stale = true;
+        return;
+    }
     edit->subnet = subnet.base;
     edit->subnet_len = subnet.len;
-    if (edit->gateway == 0)
-        edit->gateway = choose_gateway(n, subnet);
+    edit->gateway = network_gateway(edit, 0);
     if (edit->vni == 0) {
         edit->vni = choose_vni(s, n);
         alloc_claim(s->a, (struct claim){ CLAIM_VNI, edit->vni, o->key, 0 });

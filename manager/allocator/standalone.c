@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/allocator/alloc_private.h"
+#include "manager/view/subnets.h"
 #include "proto/pb.h"
 
 typedef Swarm__V1__StandaloneEndpoint standalone;
@@ -109,23 +110,49 @@ static uint32_t take_addr(struct alloc_step *s, const struct view_node *vn, uint
             (void)sw_err_set(why, SW_E_EXHAUSTED, "%s", sw_buf_str(&later));
         return addr;
     }
-    if (pool_taken(&n->pool, requested)) {
+    if (pool_taken(alloc_pool_of(n, requested), requested)) {
         (void)sw_err_set(why, SW_E_CONFLICT, "Address already in use");
         return 0;
     }
-    pool_take(&n->pool, requested);
+    pool_take(alloc_pool_of(n, requested), requested);
     alloc_claim(s->a, (struct claim){ CLAIM_ADDR, requested, vn->o->key, network });
     return requested;
+}
+
+/* Set @addr to the IPv4 address that @g requests, directly or through the IPv6 address that is
+ * derived from it; 0 for any. Return: 0 or SW_E_INVALID. */
+static int requested_addr(const Swarm__V1__Network *n, const standalone *g, uint32_t *addr,
+                          struct sw_err *why)
+{
+    struct sw_ip ip;
+
+    *addr = g->addr;
+    if (!sw_ip_parse(g->addr6, &ip) || n->subnet_len == 0)
+        return 0;
+    if (!n->spec->ipv6)
+        return sw_err_set(why, SW_E_INVALID, "IPv6 address %s: network %s has no IPv6", g->addr6,
+                          g->network);
+    *addr = network_addr4(n, ip);
+    if (*addr != 0 && (g->addr == 0 || g->addr == *addr))
+        return 0;
+    *addr = g->addr != 0 ? g->addr : n->subnet + 5;
+    return sw_err_set(why, SW_E_INVALID,
+                      "IPv6 address %s is not supported: on an overlay network it is derived from "
+                      "the IPv4 address, such as %s from %s",
+                      g->addr6, sw_ip_text(network_addr6(n, *addr).ip).s, sw_ip4_text(*addr).s);
 }
 
 static void admit(struct alloc_step *s, const struct view_node *vn, const standalone *g)
 {
     struct sw_err why = { 0 };
     const Swarm__V1__Network *n = find_network(s, g, &why);
-    uint32_t addr = n != NULL ? take_addr(s, vn, n->meta->key, g->addr, &why) : 0;
+    uint32_t requested = 0;
+    uint32_t addr = 0;
     Swarm__V1__Node *edit;
     standalone_addr *a;
 
+    if (n != NULL && requested_addr(n, g, &requested, &why) == 0)
+        addr = take_addr(s, vn, n->meta->key, requested, &why);
     if (addr == 0 && why.code == 0)
         return; /* it is queued on the network's waiting list */
     edit = txn_edit_node(s->txn, vn);

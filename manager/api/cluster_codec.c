@@ -110,7 +110,7 @@ static const struct codec_field ipam_config_fields[] = {
     F(Swarm__V1__IpamConfig, subnet, "Subnet", CODEC_STRING),
     F(Swarm__V1__IpamConfig, range, "IPRange", CODEC_STRING),
     F(Swarm__V1__IpamConfig, gateway, "Gateway", CODEC_STRING),
-    F_REFUSED("AuxiliaryAddresses"),
+    F_LIST(Swarm__V1__IpamConfig, reserved, "AuxiliaryAddresses", CODEC_LABELS),
 };
 static const struct codec codec_ipam_config =
     CODEC("IPAMConfig", swarm__v1__ipam_config__descriptor, ipam_config_fields);
@@ -132,7 +132,7 @@ static const struct codec_field network_fields[] = {
     F(N, internal, "Internal", CODEC_BOOL),
     F(N, attachable, "Attachable", CODEC_BOOL),
     F(N, ingress, "Ingress", CODEC_BOOL),
-    F_REFUSED_AS("EnableIPv6", "IPv6 on overlay networks"),
+    F(N, ipv6, "EnableIPv6", CODEC_BOOL),
     F_KEYS(N, driver_opts, "Options", network_options),
     F_MSG(N, ipam, "IPAM", codec_ipam),
     { .json = "Scope", .kind = CODEC_REFUSED, .names = scopes },

@@ -159,8 +159,9 @@ static bool update(json_t *a, const struct view_change *c)
     case VIEW_CONFIG:
         return true;
     case VIEW_NETWORK: /* its allocations change all the time */
-        return ((const Swarm__V1__Network *)c->before)->n_more_subnets !=
-               ((const Swarm__V1__Network *)c->after)->n_more_subnets;
+        return ((const Swarm__V1__Network *)c->before)->subnet_len != 0 &&
+               ((const Swarm__V1__Network *)c->before)->n_more_subnets !=
+                   ((const Swarm__V1__Network *)c->after)->n_more_subnets;
     case VIEW_CLUSTER:
     case VIEW_TASK:
     case VIEW_VOLUME:

@@ -27,11 +27,6 @@ json_t *api_head(const struct view_object *o)
     return j;
 }
 
-static json_t *address(uint32_t addr, unsigned len)
-{
-    return json_string(len == 0 ? sw_ip4_text(addr).s : sw_prefix_text(sw_prefix4(addr, len)).s);
-}
-
 struct sw_ip_text api_address_text(const Swarm__V1__Network *n, uint32_t addr)
 {
     if (n->subnet_len == 0)
@@ -92,6 +87,17 @@ static void insert_defaults(json_t *spec, const Swarm__V1__ServiceSpec *s)
     set_default(sub(spec, "EndpointSpec"), "Mode", json_string("vip"));
 }
 
+static json_t *vip_json(const struct view_object *network, uint32_t addr)
+{
+    json_t *o = json_pack("{s:s,s:s}", "NetworkID", network->id, "Addr",
+                          api_address_text(network->msg, addr).s);
+    struct sw_prefix addr6 = network_addr6(network->msg, addr);
+
+    if (addr6.ip.len != 0) /* an extension: clients expect one entry for each network */
+        (void)json_object_set_new(o, "IPv6Addr", json_string(sw_prefix_text(addr6).s));
+    return o;
+}
+
 static json_t *endpoint_json(const struct view *v, const Swarm__V1__Service *s)
 {
     const Swarm__V1__Endpoint *e = s->endpoint;
@@ -116,12 +122,9 @@ static json_t *endpoint_json(const struct view *v, const Swarm__V1__Service *s)
         list = json_array();
         for (size_t i = 0; i < e->n_vips; i++) {
             const struct view_object *net = view_object(v, e->vips[i]->network);
-            const Swarm__V1__Network *n = net != NULL ? net->msg : NULL;
 
-            if (n == NULL)
-                continue;
-            (void)json_array_append_new(list, json_pack("{s:s,s:s}", "NetworkID", net->id, "Addr",
-                                                        api_address_text(n, e->vips[i]->addr).s));
+            if (net != NULL)
+                (void)json_array_append_new(list, vip_json(net, e->vips[i]->addr));
         }
         (void)json_object_set_new(o, "VirtualIPs", list);
     }
@@ -195,27 +198,34 @@ const char *api_task_state(int state)
 
 /* ---- networks -------------------------------------------------------------------------------- */
 
+/* @requested may be NULL. */
+static json_t *ipam_config_json(struct sw_prefix subnet, struct sw_ip gateway,
+                                const Swarm__V1__IpamConfig *requested)
+{
+    json_t *c = json_pack("{s:s}", "Subnet", sw_prefix_text(subnet).s);
+
+    if (requested != NULL && requested->range[0] != '\0')
+        (void)json_object_set_new(c, "IPRange", json_string(requested->range));
+    (void)json_object_set_new(c, "Gateway", json_string(sw_ip_text(gateway).s));
+    if (requested != NULL && requested->n_reserved > 0)
+        (void)json_object_set_new(
+            c, "AuxiliaryAddresses",
+            codec_labels(requested->n_reserved, (void *const *)requested->reserved));
+    return c;
+}
+
 static json_t *ipam_json(const Swarm__V1__Network *n)
 {
+    struct sw_prefix subnet6 = network_subnet6(n);
     json_t *config = json_array();
-    const Swarm__V1__IpamOptions *ipam = n->spec->ipam;
-    const char *range = ipam != NULL && ipam->n_configs > 0 ? ipam->configs[0]->range : "";
 
-    if (n->subnet_len != 0) {
-        json_t *c = json_pack("{s:o}", "Subnet", address(n->subnet, n->subnet_len));
-
-        if (range[0] != '\0')
-            (void)json_object_set_new(c, "IPRange", json_string(range));
-        (void)json_object_set_new(c, "Gateway", address(n->gateway, 0));
-        (void)json_array_append_new(config, c);
-    }
-    for (size_t i = 0; i < n->n_more_subnets; i++) {
-        const Swarm__V1__Subnet *s = n->more_subnets[i];
-
-        (void)json_array_append_new(config,
-                                    json_pack("{s:o,s:o}", "Subnet", address(s->addr, s->len),
-                                              "Gateway", address(s->addr + 1, 0)));
-    }
+    for (size_t i = 0; i < network_subnet_count(n); i++)
+        (void)json_array_append_new(config, ipam_config_json(network_subnet(n, i),
+                                                             sw_ip4(network_gateway(n, i)),
+                                                             network_config4(n->spec, i)));
+    if (subnet6.ip.len != 0)
+        (void)json_array_append_new(
+            config, ipam_config_json(subnet6, network_gateway6(n), network_config6(n->spec)));
     return json_pack("{s:s,s:n,s:o}", "Driver", "default", "Options", "Config", config);
 }
 
@@ -292,6 +302,8 @@ json_t *api_attached_network_json(const struct view_object *o)
         (void)json_object_set_new(driver, "Options",
                                   codec_labels(s->n_driver_opts, (void *const *)s->driver_opts));
     (void)json_object_set_new(spec, "DriverConfiguration", driver);
+    if (s->ipv6)
+        (void)json_object_set_new(spec, "IPv6Enabled", json_true());
     if (s->internal)
         (void)json_object_set_new(spec, "Internal", json_true());
     if (s->attachable)

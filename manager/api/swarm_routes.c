@@ -18,10 +18,18 @@
 static json_t *pool_json(const Swarm__V1__Cluster *c)
 {
     uint32_t a = c->default_pool;
+    json_t *list;
 
-    if (a == 0 || (a == DEFAULT_POOL && c->default_pool_len == DEFAULT_POOL_LEN))
+    if (a == 0 ||
+        (a == DEFAULT_POOL && c->default_pool_len == DEFAULT_POOL_LEN && c->n_more_pools == 0))
         return json_null();
-    return json_pack("[s]", sw_prefix_text(sw_prefix4(a, c->default_pool_len)).s);
+    list = json_pack("[s]", sw_prefix_text(sw_prefix4(a, c->default_pool_len)).s);
+    for (size_t i = 0; i < c->n_more_pools; i++) {
+        struct sw_prefix pool = sw_prefix4(c->more_pools[i]->addr, c->more_pools[i]->len);
+
+        (void)json_array_append_new(list, json_string(sw_prefix_text(pool).s));
+    }
+    return list;
 }
 
 static json_t *swarm_json(const struct api *a, bool tokens)

@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
 #include "manager/view/status.h"
+#include "manager/view/subnets.h"
 
 #define SLOTS        4096
 #define CACHED_BYTES ((size_t)8 << 20)
@@ -269,6 +270,12 @@ static void put_attachment(struct task_json *j, struct sw_buf *out, const struct
     if (addr != 0) { /* a node-local network has no address here */
         PUT(out, ",\"Addresses\":[");
         put_plain(out, api_address_text(n, addr).s);
+        PUT(out, "]");
+    }
+    /* An extension. Clients such as Traefik would prefer a second entry in Addresses to the first. */
+    if (addr != 0 && n->spec->ipv6) {
+        PUT(out, ",\"IPv6Addresses\":[");
+        put_plain(out, sw_prefix_text(network_addr6(n, addr)).s);
         PUT(out, "]");
     }
     PUT(out, "}");

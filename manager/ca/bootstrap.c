@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "common/base/level.h"
 #include "common/base/time.h"
 #include "common/crypto/token.h"
 #include "proto/pb.h"
@@ -75,6 +76,20 @@ Swarm__V1__ClusterSpec *bootstrap_spec(void)
     return sw_steal(s);
 }
 
+static int add_more_pools(Swarm__V1__Cluster *c, const Swarm__V1__Bootstrap *b)
+{
+    for (size_t i = 0; i < b->n_more_pools; i++) {
+        Swarm__V1__Subnet *pool = pb_clone(b->more_pools[i]);
+
+        if (pool == NULL || pb_add(&c->n_more_pools, &c->more_pools, pool) < 0) {
+            pb_free(pool);
+            return -ENOMEM;
+        }
+        c->feature_level = SW_LEVEL_NETWORK; /* an earlier manager would ignore the pool */
+    }
+    return 0;
+}
+
 static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_id *id,
                        int64_t now_ns)
 {
@@ -91,7 +106,7 @@ static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struc
     c->data_path_port = b->data_path_port != 0 ? b->data_path_port : 4789;
     c->spec_base = 1;
     if (c->meta == NULL || c->root_ca == NULL || fill_root(c->root_ca, b) < 0 || c->spec == NULL ||
-        add_epoch(c, now_ns) < 0) {
+        add_epoch(c, now_ns) < 0 || add_more_pools(c, b) < 0) {
         pb_free(c);
         return -ENOMEM;
     }

@@ -4,64 +4,14 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/ip.h"
 #include "common/rules/name.h"
 #include "common/rules/predefined.h"
 #include "manager/allocator/ingress.h"
+#include "manager/control/network_ipam.h"
 #include "manager/control/submit.h"
-#include "manager/view/subnets.h"
 #include "proto/pb.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
-
-/* "10.1.0.0/24". Return: false when it is no IPv4 prefix with room for hosts. */
-static bool parse_subnet(const char *s, struct sw_prefix *out)
-{
-    return sw_prefix_parse(s, out) && out->ip.len == 4 && out->bits >= 8 && out->bits <= 29;
-}
-
-/* Return: true if @s is an address in @subnet other than the network address. */
-static bool is_gateway(const char *s, struct sw_prefix subnet)
-{
-    struct sw_ip ip;
-
-    return sw_ip_parse(s, &ip) && sw_prefix_has(subnet, ip) && !sw_ip_equal(ip, subnet.ip);
-}
-
-static int check_ipam(struct control *c, Swarm__V1__NetworkSpec *spec, struct sw_err *err)
-{
-    if (spec->ipam != NULL && spec->ipam->n_configs > 1)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "IPAM.Config: a second subnet is not supported by swarmd");
-    for (size_t i = 0; spec->ipam != NULL && i < spec->ipam->n_configs; i++) {
-        const Swarm__V1__IpamConfig *cfg = spec->ipam->configs[i];
-        struct sw_prefix subnet;
-
-        if (cfg->subnet[0] == '\0')
-            continue;
-        if (!parse_subnet(cfg->subnet, &subnet))
-            return sw_err_set(err, SW_E_INVALID,
-                              INVALID "invalid subnet \"%s\": an IPv4 prefix of 8 to 29 bits is "
-                                      "wanted",
-                              cfg->subnet);
-        if (!sw_prefix_is_subnet(subnet))
-            return sw_err_set(err, SW_E_INVALID,
-                              INVALID "invalid subnet \"%s\": it has host bits set", cfg->subnet);
-        if (cfg->gateway[0] != '\0' && !is_gateway(cfg->gateway, subnet))
-            return sw_err_set(err, SW_E_INVALID,
-                              INVALID "gateway \"%s\" is not an address of subnet %s", cfg->gateway,
-                              cfg->subnet);
-        sw_list_each(l, view_list(c->view, VIEW_NETWORK))
-        {
-            const Swarm__V1__Network *n = sw_list_entry(l, struct view_object, link)->msg;
-
-            if (network_overlaps(n, subnet))
-                return sw_err_set(err, SW_E_INVALID, INVALID "subnet %s overlaps with network %s",
-                                  cfg->subnet, n->spec->annotations->name);
-        }
-    }
-    return 0;
-}
 
 static const char *option(const Swarm__V1__NetworkSpec *spec, const char *key)
 {
@@ -98,6 +48,7 @@ int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, cont
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Network *n = pb_new(&swarm__v1__network__descriptor);
     struct sw_err why;
+    struct txn *x;
     int r;
 
     if (n == NULL) {
@@ -111,9 +62,6 @@ int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, cont
         return sw_err_set(err, why.code, INVALID "%.400s", why.msg);
     if (strcmp(spec->driver, "overlay") != 0)
         return sw_err_set(err, SW_E_INVALID, "plugin \"%s\" not found", spec->driver);
-    if (spec->ipv6)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "IPv6 on overlay networks is not supported by swarmd");
     if (view_by_name(c->view, VIEW_NETWORK, spec->annotations->name) != NULL)
         return sw_err_set(err, SW_E_CONFLICT, "network with name %s already exists",
                           spec->annotations->name);
@@ -122,12 +70,17 @@ int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, cont
                           "rpc error: code = AlreadyExists desc = ingress network (%s) is "
                           "already present",
                           control_ingress(c->view)->name);
-    r = check_ipam(c, spec, err);
+    r = check_options(spec, err);
     if (r == 0)
-        r = check_options(spec, err);
+        r = network_ipam_check(c->view, spec, err);
     if (r < 0)
         return r;
-    return control_create(c, VIEW_NETWORK, sw_steal(n), done, arg, err);
+    x = control_txn(c);
+    if (x != NULL && network_ipam_use_level(c->view, spec, x, err) < 0) {
+        txn_free(x);
+        return err->code;
+    }
+    return control_create_in(c, x, VIEW_NETWORK, sw_steal(n), done, arg, err);
 }
 
 const struct view_object *control_ingress(const struct view *v)

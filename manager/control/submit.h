@@ -29,6 +29,10 @@ int control_submit(struct control *c, struct txn *x, const char *id, control_don
 /** control_create() - the commonest case: one new object @msg (owned). */
 int control_create(struct control *c, enum view_kind kind, void *msg, control_done *done, void *arg,
                    struct sw_err *err);
+/** control_create_in() - like control_create(), together with the changes in @x, which is owned. It
+ * fails with -ENOMEM if @x is NULL. */
+int control_create_in(struct control *c, struct txn *x, enum view_kind kind, void *msg,
+                      control_done *done, void *arg, struct sw_err *err);
 /** control_spec_version() - the same for nodes and services, whose other parts the system changes
  * all the time: @version may be older than the object's as long as the specification, last changed
  * from version @base, has not changed since. */

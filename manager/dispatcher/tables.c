@@ -8,6 +8,7 @@
 #include "common/rules/label.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
+#include "manager/view/subnets.h"
 #include "proto/pb.h"
 
 bool tables_task_is_live(const Swarm__V1__Task *t)
@@ -254,6 +255,7 @@ Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network)
     out->key = n->o->key;
     out->data_port = n->n->description->data_port;
     out->down = tables_node_is_down(n->n);
+    out->ipv6 = n->n->description->ipv6;
     for (size_t i = 0; i < n->n->n_network_addrs; i++) {
         if (n->n->network_addrs[i]->network == network)
             out->addr = n->n->network_addrs[i]->addr;
@@ -265,6 +267,7 @@ static int fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
                      const Swarm__V1__Network *net)
 {
     const struct view_object *o = view_object(v, net->meta->key);
+    struct sw_prefix subnet6 = network_subnet6(net);
 
     tab->key = net->meta->key;
     tab->subnet = net->subnet;
@@ -283,6 +286,8 @@ static int fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
             return -1;
         }
     }
+    if (subnet6.ip.len != 0 && pb_set_string(&tab->subnet6, sw_prefix_text(subnet6).s) < 0)
+        return -1;
     if (o == NULL || pb_set_string(&tab->id, o->id) < 0)
         return -1;
     return pb_set_string(&tab->name, net->spec != NULL && net->spec->annotations != NULL

@@ -306,8 +306,8 @@ def test_unsupported_query_parameter_is_rejected_by_name(lab, world, endpoint, n
     ("/services/create", body_of("POST /services/create", MOUNT + "VolumeOptions.DriverConfig.Name", "rex"), "rex"),
     ("/services/create", body_of("POST /services/create", MOUNT + "Type", "cluster"), "cluster"),
     ("/networks/create", {"Name": "n", "Driver": "overlay", "Options": {"x": "y"}}, "Options.x"),
-    ("/networks/create", {"Name": "n", "Driver": "overlay", "IPAM": {"Config": [
-        {"Subnet": "10.78.1.0/24"}, {"Subnet": "10.78.2.0/24"}]}}, "second subnet"),
+    ("/networks/create", {"Name": "n", "Driver": "overlay", "EnableIPv6": True, "IPAM": {"Config": [
+        {"Subnet": "fd78:1::/64"}, {"Subnet": "fd78:2::/64"}]}}, "second IPv6 subnet"),
 ])
 def test_unsupported_values_are_rejected(lab, world, path, body, said):
     with pytest.raises(ApiError) as e:

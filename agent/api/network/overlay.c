@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * overlay.c - this node's part of the overlay networks: what a worker knows of them, and
  * which containers are on them here. */
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,46 +8,51 @@
 #include "agent/net/net.h"
 #include "common/base/alloc.h"
 
-static void put_address(json_t *o, const char *key, uint32_t addr, int len)
+static void add_subnet(json_t *config, struct sw_prefix subnet, uint32_t gateway)
 {
-    struct in_addr in = { htonl(addr) };
-    char text[INET_ADDRSTRLEN];
-    char out[INET_ADDRSTRLEN + 12];
+    json_t *c = json_pack("{s:s}", "Subnet", sw_prefix_text(subnet).s);
 
-    (void)inet_ntop(AF_INET, &in, text, sizeof(text));
-    if (len >= 0)
-        (void)snprintf(out, sizeof(out), "%s/%d", text, len);
-    else
-        (void)snprintf(out, sizeof(out), "%s", text);
-    (void)json_object_set_new(o, key, json_string(out));
+    if (gateway != 0)
+        (void)json_object_set_new(c, "Gateway", json_string(sw_ip4_text(gateway).s));
+    (void)json_array_append_new(config, c);
+}
+
+/* The table has only the gateway of the first subnet. */
+static json_t *ipam_config_json(const Swarm__V1__NetworkTable *t)
+{
+    json_t *config = json_array();
+    struct sw_prefix subnet6;
+
+    add_subnet(config, sw_prefix4(t->subnet, t->subnet_len), t->gateway);
+    for (size_t i = 0; i < t->n_more_subnets; i++)
+        add_subnet(config, sw_prefix4(t->more_subnets[i]->addr, t->more_subnets[i]->len), 0);
+    if (sw_prefix_parse(t->subnet6, &subnet6))
+        add_subnet(config, subnet6, 0);
+    return config;
 }
 
 /* As a worker shows a network: what managers know besides is left out. */
 static void list_one(void *arg, const Swarm__V1__NetworkTable *t)
 {
-    json_t *config;
     json_t *options;
     char vni[16];
 
     if (t->local != NULL)
         return; /* no swarm's */
-    config = json_object();
     options = json_object();
     (void)snprintf(vni, sizeof(vni), "%u", t->vni);
     (void)json_object_set_new(options, "com.docker.network.driver.overlay.vxlanid_list",
                               json_string(vni));
     if (t->encrypted)
         (void)json_object_set_new(options, "encrypted", json_string(""));
-    put_address(config, "Subnet", t->subnet, (int)t->subnet_len);
-    put_address(config, "Gateway", t->gateway, -1);
     (void)json_array_append_new(
-        arg, json_pack("{s:s,s:s,s:s,s:s,s:s,s:b,s:{s:s,s:n,s:[o]},s:b,s:b,s:b,s:{s:s},s:b,s:{},"
+        arg, json_pack("{s:s,s:s,s:s,s:s,s:s,s:b,s:{s:s,s:n,s:o},s:b,s:b,s:b,s:{s:s},s:b,s:{},"
                        "s:o,s:{}}",
                        "Name", t->name, "Id", t->id, "Created", "0001-01-01T00:00:00Z", "Scope",
-                       "swarm", "Driver", "overlay", "EnableIPv6", 0, "IPAM", "Driver", "default",
-                       "Options", "Config", config, "Internal", (int)t->internal, "Attachable", 0,
-                       "Ingress", (int)t->ingress, "ConfigFrom", "Network", "", "ConfigOnly", 0,
-                       "Containers", "Options", options, "Labels"));
+                       "swarm", "Driver", "overlay", "EnableIPv6", t->subnet6[0] != '\0', "IPAM",
+                       "Driver", "default", "Options", "Config", ipam_config_json(t), "Internal",
+                       (int)t->internal, "Attachable", 0, "Ingress", (int)t->ingress, "ConfigFrom",
+                       "Network", "", "ConfigOnly", 0, "Containers", "Options", options, "Labels"));
 }
 
 json_t *api_overlay_list(const struct agent_api *a)
@@ -82,8 +86,10 @@ static void add_member(void *arg, const struct container_view *w)
         (void)snprintf(mac, sizeof(mac), "%02x:%02x:%02x:%02x:%02x:%02x", f->mac[0], f->mac[1],
                        f->mac[2], f->mac[3], f->mac[4], f->mac[5]);
         o = json_pack("{s:s,s:s,s:s,s:s}", "Name", w->name, "EndpointID", w->container_id,
-                      "MacAddress", mac, "IPv6Address", "");
-        put_address(o, "IPv4Address", f->addr, f->prefix_len);
+                      "MacAddress", mac, "IPv6Address",
+                      f->ip6.ip.len != 0 ? sw_prefix_text(f->ip6).s : "");
+        (void)json_object_set_new(
+            o, "IPv4Address", json_string(sw_prefix_text(sw_prefix4(f->addr, f->prefix_len)).s));
         (void)json_object_set_new(m->out, w->container_id, o);
     }
 }
