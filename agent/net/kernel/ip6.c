@@ -21,7 +21,7 @@ static int set_sysctl(const char *link, const char *name, const char *value, str
 
 /* Link-local addresses are derived from unique MACs, so they need no duplicate address detection.
  * Router advertisements could only come from a container (CVE-2020-13401). */
-static int enable(const char *link, struct sw_err *err)
+int ip6_enable(const char *link, struct sw_err *err)
 {
     int r = set_sysctl(link, "accept_dad", "0", err);
 
@@ -30,7 +30,7 @@ static int enable(const char *link, struct sw_err *err)
     return r == 0 ? set_sysctl(link, "disable_ipv6", "0", err) : r;
 }
 
-static void disable(const char *link)
+void ip6_disable(const char *link)
 {
     struct sw_err ignored; /* the sysctl is missing if the kernel has no IPv6 */
 
@@ -86,7 +86,7 @@ void ip6_choose(const struct kern *k, struct kern_cont *c)
     }
     c->egress_addr6 = sw_ip6_embed(ip6_egress_subnet(), has_egress(k, c) ? c->egress_addr : 0);
     if (had_egress && c->egress_addr6.len == 0 && c->egress_name[0] != '\0')
-        disable(c->egress_name); /* removes the address and the default route */
+        ip6_disable(c->egress_name); /* removes the address and the default route */
 }
 
 int ip6_inside_port(struct nlk *nl, const struct kern_port *p, const struct link_info *l,
@@ -99,7 +99,7 @@ int ip6_inside_port(struct nlk *nl, const struct kern_port *p, const struct link
     if (p->addr6.len == 0 || (!local && l->mtu < IP6_MTU_MIN))
         return 0;
     /* A macvlan network may have a router that advertises itself. */
-    r = local ? set_sysctl(l->name, "disable_ipv6", "0", err) : enable(l->name, err);
+    r = local ? set_sysctl(l->name, "disable_ipv6", "0", err) : ip6_enable(l->name, err);
     if (r == 0)
         link_addr6_add(nl, l->index, &p->addr6, p->net->t->subnet6.bits);
     return r;
@@ -110,7 +110,7 @@ int ip6_inside_egress(struct nlk *nl, const struct kern_cont *c, const struct li
 {
     if (c->egress_addr6.len == 0)
         return 0;
-    if (enable(l->name, err) < 0)
+    if (ip6_enable(l->name, err) < 0)
         return err->code;
     link_addr6_add(nl, l->index, &c->egress_addr6, 128);
     link_route6_add(nl, l->index, &egress_gateway);
@@ -121,10 +121,10 @@ int ip6_egress_link(struct kern *k, const struct kern_cont *c, const char *name,
                     struct sw_err *err)
 {
     if (c->egress_addr6.len == 0) {
-        disable(name);
+        ip6_disable(name);
         return 0;
     }
-    if (ip6_forwarding_start(k, err) < 0 || enable(name, err) < 0)
+    if (ip6_forwarding_start(k, err) < 0 || ip6_enable(name, err) < 0)
         return err->code;
     link_addr6_add(&k->node, index, &egress_gateway, 64);
     link_host_route6_add(&k->node, index, &c->egress_addr6);

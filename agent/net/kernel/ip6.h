@@ -15,6 +15,9 @@
 /* ip6.c */
 /** ip6_init() - find out whether the kernel has IPv6, and whether the node has it enabled. */
 void ip6_init(struct kern *k);
+/** ip6_enable(), ip6_disable() - switch IPv6 on the interface @link of the thread's namespace. */
+int ip6_enable(const char *link, struct sw_err *err);
+void ip6_disable(const char *link);
 /** ip6_is_usable() - whether the containers on network @t get IPv6 addresses, if their interfaces
  * have @mtu bytes. */
 bool ip6_is_usable(const struct kern *k, const struct table *t, uint32_t mtu);

@@ -99,6 +99,25 @@ int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, st
     return r == 0 && l.index != 0 ? 0 : sw_err_set(err, -EIO, "bridge %s vanished", name);
 }
 
+/* The kernel accepts IPv6 neighbors only on an interface with IPv6. With a link-local address the
+ * bridge would send redirects for the packets that it routes. */
+static int overlay_bridge_ip6(struct kern *k, const struct kern_net *n, struct sw_err *err)
+{
+    char name[NET_IFNAME_MAX];
+    char path[80];
+    int r = ns_enter(k->overlay, err);
+
+    if (r < 0)
+        return r;
+    name_of_net(name, 'B', n->key);
+    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/addr_gen_mode", name);
+    r = ns_sysctl(path, "1", err);
+    if (r == 0)
+        r = ip6_enable(name, err);
+    ns_leave(k->home);
+    return r;
+}
+
 static int overlay_make_tap(struct kern *k, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int queue = -1;
@@ -418,6 +437,8 @@ int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
         n->local = k->data_addr;
         n->port = k->data_port;
         r = overlay_bridge(k, n, t, err);
+        if (r == 0 && ip6_is_usable(k, t, n->mtu))
+            r = overlay_bridge_ip6(k, n, err);
         if (r == 0)
             r = overlay_uplink(k, n, t, err);
     }
