@@ -7,11 +7,22 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
+#include "common/base/list.h"
+#include "common/io/turn_queue.h"
 
 struct sw_turn_handle {
     uv_idle_t uv;
     void (*run)(void *arg);
     void *arg;
+    struct sw_turn_queue *queue; /* NULL: @uv runs it */
+    struct sw_list link;         /* in queue->asked */
+};
+
+struct sw_turn_queue {
+    uv_idle_t uv;
+    struct sw_list asked;
+    unsigned gap;  /* turns of the loop that must pass before the next job */
+    unsigned refs; /* the owner and the turns that share it */
 };
 
 static void on_idle(uv_idle_t *uv)
@@ -39,6 +50,7 @@ int sw_turn_init(struct sw_turn *t, struct uv_loop_s *loop, void (*run)(void *ar
     h->uv.data = h;
     h->run = run;
     h->arg = arg;
+    sw_list_init(&h->link);
     t->handle = h;
     return 0;
 }
@@ -50,11 +62,64 @@ void sw_turn_fini(struct sw_turn *t)
     if (h == NULL)
         return;
     t->handle = NULL;
+    sw_list_del(&h->link);
+    sw_turn_queue_free(h->queue);
     uv_close((uv_handle_t *)&h->uv, on_closed);
+}
+
+static void on_queue_idle(uv_idle_t *uv)
+{
+    struct sw_turn_queue *q = uv->data;
+    struct sw_turn_handle *h;
+
+    if (q->gap > 0) {
+        q->gap--;
+    } else if (sw_list_empty(&q->asked)) {
+        (void)uv_idle_stop(uv);
+    } else {
+        h = sw_list_entry(sw_list_pop_front(&q->asked), struct sw_turn_handle, link);
+        q->gap = SW_TURN_QUEUE_GAP;
+        h->run(h->arg);
+    }
 }
 
 void sw_turn_ask(struct sw_turn *t)
 {
-    assert(t->handle != NULL);
-    (void)uv_idle_start(&t->handle->uv, on_idle);
+    struct sw_turn_handle *h = t->handle;
+
+    assert(h != NULL);
+    if (h->queue == NULL) {
+        (void)uv_idle_start(&h->uv, on_idle);
+    } else if (sw_list_empty(&h->link)) {
+        sw_list_push_back(&h->queue->asked, &h->link);
+        (void)uv_idle_start(&h->queue->uv, on_queue_idle);
+    }
+}
+
+int sw_turn_queue_new(struct sw_turn_queue **out, struct uv_loop_s *loop, struct sw_err *err)
+{
+    struct sw_turn_queue *q = sw_calloc(1, sizeof(*q));
+
+    if (q == NULL)
+        return sw_err_set(err, -ENOMEM, "no memory for a turn queue");
+    (void)uv_idle_init(loop, &q->uv);
+    q->uv.data = q;
+    sw_list_init(&q->asked);
+    q->refs = 1;
+    *out = q;
+    return 0;
+}
+
+void sw_turn_queue_free(struct sw_turn_queue *q)
+{
+    if (q != NULL && --q->refs == 0)
+        uv_close((uv_handle_t *)&q->uv, on_closed);
+}
+
+void sw_turn_share(struct sw_turn *t, struct sw_turn_queue *q)
+{
+    assert(t->handle != NULL && t->handle->queue == NULL);
+    t->handle->queue = q;
+    if (q != NULL)
+        q->refs++;
 }
