@@ -22,6 +22,7 @@
 #include "common/log/log.h"
 #include "common/rpc/conn.h"
 #include "common/rpc/limiter.h"
+#include "common/rpc/server_turns.h"
 
 #define UNIX_PREFIX      "unix:"
 #define BACKLOG          4096
@@ -584,6 +585,11 @@ void sw_rpc_server_free(struct sw_rpc_server *s)
 uint16_t sw_rpc_server_port(const struct sw_rpc_server *s)
 {
     return s->port;
+}
+
+void sw_rpc_server_share_turns(struct sw_rpc_server *s, struct sw_turn_queue *turns)
+{
+    sw_turn_share(&s->intake.turn, turns);
 }
 
 bool sw_rpc_server_is_behind(const struct sw_rpc_server *s)

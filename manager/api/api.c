@@ -30,7 +30,7 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
     }
     if (api_waiting_new(&a->waiting, o->loop, API_WAIT_MS, err) < 0 ||
         api_barrier_new(&a->barrier, a, err) < 0 ||
-        api_lists_new(&a->lists, o->loop, o->list_stall_ms, err) < 0 ||
+        api_lists_new(&a->lists, o->loop, o->turns, o->list_stall_ms, err) < 0 ||
         api_events_new(&a->events, a->view, err) < 0) {
         api_free(a);
         return err->code;

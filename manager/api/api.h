@@ -16,6 +16,7 @@
 #include "manager/control/control.h"
 #include "manager/view/view.h"
 
+struct sw_turn_queue;
 struct api; /* opaque */
 
 enum api_lock {
@@ -25,8 +26,9 @@ enum api_lock {
 };
 
 struct api_options {
-    struct uv_loop_s *loop;  /* borrowed */
-    struct control *control; /* borrowed; its view is read */
+    struct uv_loop_s *loop;      /* borrowed */
+    struct control *control;     /* borrowed; its view is read */
+    struct sw_turn_queue *turns; /* borrowed for the call, may be NULL; see turn_queue.h */
     bool (*is_leader)(void *arg);
     /** has_leader() - does anybody lead, as far as is known here? */
     bool (*has_leader)(void *arg);

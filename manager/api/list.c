@@ -20,7 +20,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/io/turn.h"
 #include "common/log/log.h"
 #include "manager/api/api_priv.h"
 
@@ -337,8 +336,8 @@ void api_list_add(struct api_list *l, json_t *value)
 
 /* ---- creation and destruction ---------------------------------------------------------------- */
 
-int api_lists_new(struct api_lists **out, struct uv_loop_s *loop, unsigned stall_ms,
-                  struct sw_err *err)
+int api_lists_new(struct api_lists **out, struct uv_loop_s *loop, struct sw_turn_queue *turns,
+                  unsigned stall_ms, struct sw_err *err)
 {
     struct api_lists *all = sw_calloc(1, sizeof(*all));
 
@@ -348,6 +347,7 @@ int api_lists_new(struct api_lists **out, struct uv_loop_s *loop, unsigned stall
         sw_free(all);
         return err->code;
     }
+    sw_turn_share(&all->turn, turns);
     all->stall_ms = stall_ms != 0 ? stall_ms : API_LIST_STALL_MS;
     sw_list_init(&all->all);
     sw_list_init(&all->short_lists.lists);

@@ -12,6 +12,7 @@
 #include "common/base/buf.h"
 #include "common/http/docker.h"
 #include "common/io/timer.h"
+#include "common/io/turn_queue.h"
 #include "manager/view/cursor.h"
 
 #define API_LISTS_MAX     256 /* lists that are past their first slice; one more gets 503 */
@@ -62,9 +63,9 @@ struct api_list {
     bool streaming; /* the status has been sent */
 };
 
-/** api_lists_new() - @stall_ms: 0 for API_LIST_STALL_MS. Return: 0; -ENOMEM. */
-int api_lists_new(struct api_lists **out, struct uv_loop_s *loop, unsigned stall_ms,
-                  struct sw_err *err);
+/** api_lists_new() - @turns may be NULL. @stall_ms: 0 for API_LIST_STALL_MS. Return: 0; -ENOMEM. */
+int api_lists_new(struct api_lists **out, struct uv_loop_s *loop, struct sw_turn_queue *turns,
+                  unsigned stall_ms, struct sw_err *err);
 /** api_lists_free() - fails the lists in progress. NULL is legal. */
 void api_lists_free(struct api_lists *all);
 

@@ -148,6 +148,7 @@ static void on_grace(uv_idle_t *handle)
     uv_idle_stop(handle);
     if (c->disk == &c->own_disk)
         raft_uv_close(&c->own_disk);
+    sw_turn_fini(&c->backlog.turn);
     uv_close((uv_handle_t *)&c->kick, on_kick_closed);
 }
 
@@ -223,7 +224,7 @@ static void on_kick(uv_idle_t *handle)
     }
     if (!cons_is_usable(c))
         return;
-    cons_apply_continue(c);
+    cons_apply_resume(c);
     cons_guard_release(c);
     cons_react(c);
     if (cons_is_usable(c))
@@ -359,6 +360,8 @@ static int prepare(struct consensus *c, struct raft_io *disk, struct sw_err *err
         return sw_err_set(err, r, "open raft");
     c->kick.data = c;
     c->kick_open = true;
+    if (cons_apply_init(c, err) < 0)
+        return err->code;
     if (disk != NULL) {
         c->disk = disk;
     } else {

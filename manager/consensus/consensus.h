@@ -27,6 +27,7 @@
 
 #include "common/base/err.h"
 
+struct sw_turn_queue;
 struct uv_loop_s;
 struct consensus; /* opaque */
 
@@ -223,7 +224,8 @@ struct consensus_options {
     size_t apply_bytes;   /* of entries applied in one turn of the loop; one entry may exceed it */
     size_t queue_bytes;   /* proposals waiting for a place; beyond: SW_E_UNAVAILABLE */
     size_t reserve_bytes; /* disk space held back so that a full disk can still be repaired */
-    bool no_auto_promote; /* leader leaves caught-up non-voters as they are */
+    struct sw_turn_queue *turns; /* borrowed for the call, may be NULL: applies the backlog */
+    bool no_auto_promote;        /* leader leaves caught-up non-voters as they are */
 
     struct consensus_fsm fsm;
     struct consensus_seal seal;
@@ -327,9 +329,9 @@ int consensus_barrier(struct consensus *c, consensus_done_cb *done, void *arg, s
 #define CONSENSUS_READ_NOW 1
 /**
  * consensus_read_barrier() - wait until the state machine may be read linearizably.
- * @done: called with 0 when a quorum has confirmed, after this call, that this member leads, and
- *        everything that was committed before this call has been applied (up to @index). Otherwise
- *        called with SW_E_NO_LEADER or SW_E_CANCELED. A leader without a quorum steps down within
+ * @done: called with 0 when a quorum has confirmed, after this call, that this member leads. All
+ *        that any member had applied before this call has then been applied here (up to @index).
+ *        Otherwise called with SW_E_NO_LEADER or SW_E_CANCELED. A leader without a quorum steps down within
  *        two election timeouts, which bounds the wait.
  *
  * Unlike consensus_barrier() it writes nothing. Concurrent reads share their messages.

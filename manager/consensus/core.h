@@ -23,6 +23,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/list.h"
+#include "common/io/turn_queue.h"
 #include "manager/consensus/compat.h"
 #include "manager/consensus/conf.h"
 #include "manager/consensus/consensus.h"
@@ -102,7 +103,9 @@ struct cons_reads {         /* read.c */
 
 struct cons_backlog {      /* backlog.c */
     uint64_t commit_index; /* the real one, if libraft's has been lowered */
-    size_t spent_bytes;    /* in this turn */
+    struct sw_turn turn;   /* renews the budget and continues */
+    size_t spent_bytes;    /* since then */
+    bool in_turn;          /* @turn is running */
     bool postponed;        /* raft.last_applied is one too high until cons_apply_settle() */
     bool muted;            /* libraft is handling a message that no member sent */
 };
@@ -234,8 +237,12 @@ bool cons_read_take_reply(struct consensus *c, struct cons_peer *peer,
 void cons_read_fail(struct consensus *c, int status);
 
 /* backlog.c */
+/** cons_apply_init() - Return: 0; -ENOMEM. Release c->backlog.turn with sw_turn_fini(). */
+int cons_apply_init(struct consensus *c, struct sw_err *err);
 /** cons_apply_committed() - the highest index that is known to be committed. */
 uint64_t cons_apply_committed(const struct consensus *c);
+/** cons_apply_index() - the last entry that has been applied completely. */
+uint64_t cons_apply_index(const struct consensus *c);
 /** cons_apply_has_budget() - true if another entry may be applied in this turn. */
 bool cons_apply_has_budget(const struct consensus *c);
 /** cons_apply_charge() - inside libraft's apply: the current entry of @bytes was applied. */
@@ -244,8 +251,8 @@ void cons_apply_charge(struct consensus *c, size_t bytes);
 void cons_apply_postpone(struct consensus *c);
 /** cons_apply_settle() - call it whenever libraft returns; cons_react() does. */
 void cons_apply_settle(struct consensus *c);
-/** cons_apply_continue() - a new turn has begun: apply the next part of the backlog. */
-void cons_apply_continue(struct consensus *c);
+/** cons_apply_resume() - if there is a backlog, apply its next part in a later turn. */
+void cons_apply_resume(struct consensus *c);
 
 /* failure.c */
 /** cons_failure_tick() - Return: false if libraft must not get this tick. */

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/io/file.h"
+#include "common/io/turn_queue.h"
 #include "common/log/log.h"
 #include "manager/ca/cert_status.h"
 #include "manager/daemon/manager_priv.h"
@@ -170,6 +171,7 @@ static bool is_behind(void *arg)
 static int build_core(struct manager *m, struct sw_err *err)
 {
     struct dispatcher_options d = { .loop = m->loop,
+                                    .turns = m->turns,
                                     .managers = session_managers,
                                     .is_reachable = is_reachable,
                                     .is_behind = is_behind,
@@ -205,7 +207,7 @@ static int build_core(struct manager *m, struct sw_err *err)
     m->control.arg = m;
     if (dispatcher_new(&m->dispatcher, &d, err) < 0 ||
         pull_queue_new(&m->pull_queue, m->loop, m->view, m->dispatcher, err) < 0 ||
-        driver_new(&m->driver, m->loop, m->view, m->proposer, err) < 0 ||
+        driver_new(&m->driver, m->loop, m->turns, m->view, m->proposer, err) < 0 ||
         roles_new(&m->roles, &r, err) < 0 ||
         leader_announce_new(&m->leader_announce, &y, err) < 0 || ca_new(&m->ca, &c, err) < 0 ||
         leader_link_new(&m->link, &l, err) < 0)
@@ -219,6 +221,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                                               HTTP_BODY_WHOLE, 0 };
     struct http_router_options ro = { .engine = true, .server = "swarm" };
     struct api_options a = { .loop = m->loop,
+                             .turns = m->turns,
                              .control = &m->control,
                              .is_leader = is_leader,
                              .has_leader = has_leader,
@@ -278,8 +281,8 @@ int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_opti
     m->state_dir = o->state_dir;
     m->run_dir = o->run_dir;
     sw_list_init(&m->observer.link);
-    if (sw_dir_make(m->state_dir, 0700, err) < 0 || build_core(m, err) < 0 ||
-        build_api(m, err) < 0 || build_control(m, err) < 0) {
+    if (sw_dir_make(m->state_dir, 0700, err) < 0 || sw_turn_queue_new(&m->turns, loop, err) < 0 ||
+        build_core(m, err) < 0 || build_api(m, err) < 0 || build_control(m, err) < 0) {
         sw_free(m); /* the process ends: the rest goes with it */
         return err->code;
     }
@@ -335,6 +338,7 @@ void manager_stop(struct manager *m)
     roles_free(m->roles);
     driver_free(m->driver);
     dispatcher_free(m->dispatcher);
+    sw_turn_queue_free(sw_steal(m->turns));
 }
 
 static void on_retired(void *arg)

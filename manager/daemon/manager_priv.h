@@ -61,6 +61,7 @@ struct manager {
     struct view_observer observer;
     struct store *store;
     struct proposer *proposer;
+    struct sw_turn_queue *turns; /* for all long jobs */
     struct consensus *consensus;
     struct raft_peers *peers;
     struct control control;

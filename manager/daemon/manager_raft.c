@@ -262,6 +262,7 @@ int manager_raft_open(struct manager *m, struct sw_err *err)
         return r;
     (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
     o.loop = m->loop;
+    o.turns = m->turns;
     o.election_ms = ELECTION_MS;
     o.election_max_ms = ELECTION_MAX_MS;
     o.dir = dir;

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/log/log.h"
+#include "common/rpc/server_turns.h"
 #include "manager/api/forward.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
@@ -321,6 +322,7 @@ void manager_judge_again(struct manager *m)
 static void on_visualizer(struct manager *m)
 {
     struct visualizer_options o = { .loop = m->loop,
+                                    .turns = m->turns,
                                     .view = m->view,
                                     .address = m->file->visualizer_addr,
                                     .setup = m->setup->visualizer,
@@ -363,8 +365,9 @@ int manager_serve(struct manager *m, struct sw_err *err)
     if (r < 0) {
         sw_timer_fini(&m->outcast_timer);
         sw_timer_fini(&m->sweep_timer);
+        return r;
     }
-    if (r == 0)
-        on_visualizer(m);
-    return r;
+    sw_rpc_server_share_turns(m->server, m->turns);
+    on_visualizer(m);
+    return 0;
 }

@@ -14,14 +14,16 @@
 #include "manager/view/view.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
+struct sw_turn_queue;
 struct dispatcher; /* opaque */
 
 #define DISPATCHER_SMALL_CLUSTER 100
 
 struct dispatcher_options {
-    struct uv_loop_s *loop;    /* borrowed */
-    struct view *view;         /* borrowed */
-    struct proposer *proposer; /* borrowed */
+    struct uv_loop_s *loop;      /* borrowed */
+    struct view *view;           /* borrowed */
+    struct proposer *proposer;   /* borrowed */
+    struct sw_turn_queue *turns; /* borrowed for the call, may be NULL; see turn_queue.h */
     /** managers() - append the managers as known now to @info->managers, the leader marked.
      * Return: 0, -ENOMEM. */
     int (*managers)(void *arg, Swarm__V1__SessionInfo *info);

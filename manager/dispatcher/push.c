@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/io/turn_queue.h"
 #include "common/log/log.h"
 #include "manager/ca/cert_status.h"
 #include "manager/dispatcher/session.h"
@@ -326,6 +327,11 @@ static void on_due(void *arg)
     push_run(arg);
 }
 
+static void wait_for_turn(void *arg)
+{
+    sw_turn_ask(&((struct dispatcher *)arg)->push.turn);
+}
+
 /* ---- start and stop -------------------------------------------------------------------------- */
 
 int push_init(struct dispatcher *d, struct sw_err *err)
@@ -337,9 +343,12 @@ int push_init(struct dispatcher *d, struct sw_err *err)
     p->paced_ns = INT64_MIN;
     sw_list_init(&p->closed);
     packed_init(&p->packed);
-    if (sw_timer_init(&p->timer, d->loop, on_due, d, err) < 0)
+    if (sw_timer_init(&p->timer, d->loop, d->o.turns != NULL ? wait_for_turn : on_due, d, err) <
+            0 ||
+        sw_turn_init(&p->turn, d->loop, on_due, d, err) < 0)
         return err->code;
-    return sw_turn_init(&p->turn, d->loop, on_due, d, err);
+    sw_turn_share(&p->turn, d->o.turns);
+    return 0;
 }
 
 void push_start(struct dispatcher *d)

@@ -40,6 +40,7 @@ struct entry {
 
 struct status_queue {
     uv_timer_t timer;
+    struct sw_turn turn; /* follows the timer */
     struct view *view;
     struct proposer *proposer;
     struct sw_map by_task;
@@ -49,17 +50,23 @@ struct status_queue {
     struct sw_list sent; /* of the batch under way, in case it is refused */
     struct sw_map sent_by_task;
     bool busy;  /* a batch is under way */
-    bool armed; /* the timer runs */
+    bool armed; /* the timer runs, or the turn has been asked */
     bool freed;
 };
 
-struct status_queue *status_queue_new(struct uv_loop_s *loop, struct view *view,
-                                      struct proposer *proposer)
+static void flush(void *arg);
+
+struct status_queue *status_queue_new(struct uv_loop_s *loop, struct sw_turn_queue *turns,
+                                      struct view *view, struct proposer *proposer)
 {
     struct status_queue *q = sw_calloc(1, sizeof(*q));
+    struct sw_err err;
 
-    if (q == NULL)
+    if (q == NULL || sw_turn_init(&q->turn, loop, flush, q, &err) < 0) {
+        sw_free(q);
         return NULL;
+    }
+    sw_turn_share(&q->turn, turns);
     q->view = view;
     q->proposer = proposer;
     sw_map_init(&q->by_task);
@@ -125,6 +132,7 @@ void status_queue_free(struct status_queue *q)
     if (q == NULL)
         return;
     status_queue_clear(q);
+    sw_turn_fini(&q->turn);
     uv_close((uv_handle_t *)&q->timer, on_closed);
 }
 
@@ -251,9 +259,9 @@ static size_t put_into(struct status_queue *q, struct entry *e, struct txn *x)
     return bytes;
 }
 
-static void flush(uv_timer_t *timer)
+static void flush(void *arg)
 {
-    struct status_queue *q = timer->data;
+    struct status_queue *q = arg;
     struct txn *x;
     struct sw_err err;
     size_t bytes = 0;
@@ -285,12 +293,17 @@ static void flush(uv_timer_t *timer)
     }
 }
 
+static void on_timer(uv_timer_t *timer)
+{
+    sw_turn_ask(&((struct status_queue *)timer->data)->turn);
+}
+
 static void arm(struct status_queue *q, uint64_t ms)
 {
     if (q->armed || q->busy || sw_list_empty(&q->entries))
         return;
     q->armed = true;
-    (void)uv_timer_start(&q->timer, flush, ms, 0);
+    (void)uv_timer_start(&q->timer, on_timer, ms, 0);
 }
 
 void status_queue_look(struct status_queue *q)

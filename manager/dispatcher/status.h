@@ -11,14 +11,16 @@
 #ifndef SWARM_MANAGER_DISPATCHER_STATUS_H
 #define SWARM_MANAGER_DISPATCHER_STATUS_H
 
+#include "common/io/turn_queue.h"
 #include "manager/leader/proposer.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
 struct uv_loop_s;
 struct status_queue; /* opaque */
 
-struct status_queue *status_queue_new(struct uv_loop_s *loop, struct view *view,
-                                      struct proposer *proposer);
+/** status_queue_new() - all arguments are borrowed; @turns may be NULL. Return: NULL without memory. */
+struct status_queue *status_queue_new(struct uv_loop_s *loop, struct sw_turn_queue *turns,
+                                      struct view *view, struct proposer *proposer);
 void status_queue_free(struct status_queue *q); /* asynchronous as every uv handle */
 /** status_queue_add() - @node reported @r (borrowed). Of a task of another node: dropped. */
 void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__TaskStatusReport *r);

@@ -21,6 +21,7 @@
 
 struct driver {
     uv_timer_t timer;
+    struct sw_turn round;
     struct view *view;
     struct proposer *proposer;
     struct view_observer observer;
@@ -41,12 +42,15 @@ struct entry {
     Swarm__V1__Transaction *txn;
 };
 
-static void run(uv_timer_t *t);
+static void on_timer(uv_timer_t *timer)
+{
+    sw_turn_ask(&((struct driver *)timer->data)->round);
+}
 
 static void wake(struct driver *d, uint64_t ms)
 {
     if (d->leading && !d->freed && d->pending == 0)
-        (void)uv_timer_start(&d->timer, run, ms, 0);
+        (void)uv_timer_start(&d->timer, on_timer, ms, 0);
 }
 
 static void release(struct driver *d)
@@ -134,9 +138,9 @@ int64_t driver_clock_read(struct driver_clock *c, int64_t wall_ns, int64_t mono_
     return c->now_ns;
 }
 
-static void run(uv_timer_t *timer)
+static void run(void *arg)
 {
-    struct driver *d = timer->data;
+    struct driver *d = arg;
     int64_t now = driver_clock_read(&d->clock, sw_now_ns(), sw_mono_ns());
     struct txn *x;
     struct sw_err err;
@@ -236,8 +240,8 @@ static void on_commit(void *arg, const struct view *v)
     wake(arg, 0);
 }
 
-int driver_new(struct driver **out, struct uv_loop_s *loop, struct view *view,
-               struct proposer *proposer, struct sw_err *err)
+int driver_new(struct driver **out, struct uv_loop_s *loop, struct sw_turn_queue *turns,
+               struct view *view, struct proposer *proposer, struct sw_err *err)
 {
     struct driver *d = sw_calloc(1, sizeof(*d));
 
@@ -249,11 +253,13 @@ int driver_new(struct driver **out, struct uv_loop_s *loop, struct view *view,
     d->allocator = allocator_new();
     d->scheduler = scheduler_new();
     d->orchestrator = orchestrator_new();
-    if (d->allocator == NULL || d->scheduler == NULL || d->orchestrator == NULL) {
+    if (d->allocator == NULL || d->scheduler == NULL || d->orchestrator == NULL ||
+        sw_turn_init(&d->round, loop, run, d, err) < 0) {
         d->freed = true;
         release(d);
         return sw_err_set(err, -ENOMEM, "create the control loops");
     }
+    sw_turn_share(&d->round, turns);
     (void)uv_timer_init(loop, &d->timer);
     d->timer.data = d;
     d->observer.on_change = on_change;
@@ -294,5 +300,6 @@ void driver_free(struct driver *d)
         return;
     driver_stop(d);
     view_unobserve(&d->observer);
+    sw_turn_fini(&d->round);
     uv_close((uv_handle_t *)&d->timer, on_closed);
 }

@@ -10,6 +10,7 @@
 #define SWARM_MANAGER_LEADER_DRIVER_H
 
 #include "common/base/err.h"
+#include "common/io/turn_queue.h"
 #include "manager/leader/proposer.h"
 #include "manager/view/view.h"
 
@@ -22,8 +23,10 @@ struct driver_clock {
 };
 int64_t driver_clock_read(struct driver_clock *c, int64_t wall_ns, int64_t mono_ns);
 
-int driver_new(struct driver **out, struct uv_loop_s *loop, struct view *view,
-               struct proposer *proposer, struct sw_err *err);
+/** driver_new() - @turns runs the rounds, and may be NULL. @loop, @view and @proposer are borrowed.
+ * Return: 0; -ENOMEM. */
+int driver_new(struct driver **out, struct uv_loop_s *loop, struct sw_turn_queue *turns,
+               struct view *view, struct proposer *proposer, struct sw_err *err);
 /** driver_free() - memory goes when the loop has run the close callback and the last transaction
  * under way was decided. */
 void driver_free(struct driver *d);

@@ -14,6 +14,7 @@
 #include "common/http/docker.h"
 #include "common/http/server.h"
 #include "common/io/timer.h"
+#include "common/io/turn_queue.h"
 #include "common/log/log.h"
 #include "manager/visualizer/admit.h"
 #include "manager/visualizer/download.h"
@@ -289,6 +290,8 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
         http_router_new(&v->router, &router, err) < 0 ||
         http_router_add(v->router, routes, SW_ARRAY_LEN(routes), v, err) < 0)
         goto fail;
+    sw_turn_share(&v->push_more, o->turns);
+    sw_turn_share(&v->judge_more, o->turns);
     v->hub = hub_new(v->feed, wake, v);
     if (v->hub == NULL) {
         sw_err_set(err, -ENOMEM, "create the visualizer");

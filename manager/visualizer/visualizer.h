@@ -15,13 +15,15 @@
 
 #define VISUALIZER_POLL_MS 5000
 
+struct sw_turn_queue;
 struct uv_loop_s;
 struct visualizer; /* opaque */
 
 struct visualizer_options {
-    struct uv_loop_s *loop;                  /* borrowed */
-    struct view *view;                       /* borrowed, observed */
-    const char *address;                     /* "127.0.0.1:8080"; port 0: any */
+    struct uv_loop_s *loop;      /* borrowed */
+    struct view *view;           /* borrowed, observed */
+    struct sw_turn_queue *turns; /* borrowed for the call, may be NULL; see turn_queue.h */
+    const char *address;         /* "127.0.0.1:8080"; port 0: any */
     const Swarm__V1__VisualizerSetup *setup; /* as for visualizer_configure() */
     /** poll() - every VISUALIZER_POLL_MS while somebody watches, and when one begins to: time for
      * visualizer_set_usage(). May be NULL. */

@@ -85,7 +85,7 @@ static int setup(void **state)
         assert_int_not_equal(f.task[i], 0);
         assert_int_equal(model_task(&f.m, f.task[i])->node, f.node);
     }
-    f.q = status_queue_new(&f.loop, f.m.view, NULL);
+    f.q = status_queue_new(&f.loop, NULL, f.m.view, NULL);
     assert_non_null(f.q);
     *state = &f;
     return 0;

@@ -56,7 +56,7 @@ static int setup(void **state)
     web = model_create(&f.m, VIEW_SERVICE, build_service("web", 1));
     model_settle(&f.m);
     f.task = model_in_slot(&f.m, web, 1);
-    f.q = status_queue_new(&f.loop, f.m.view, NULL);
+    f.q = status_queue_new(&f.loop, NULL, f.m.view, NULL);
     assert_non_null(f.q);
     *state = &f;
     return 0;

@@ -98,7 +98,7 @@ static int setup(void **state)
     (void)uv_check_start(&t.check, decide);
     (void)model_node(&t.m, "n1", 8000000000, 8ll << 30);
     (void)model_create(&t.m, VIEW_SERVICE, build_service("web", 1));
-    assert_int_equal(driver_new(&d, &t.loop, t.m.view, NULL, &err), 0);
+    assert_int_equal(driver_new(&d, &t.loop, NULL, t.m.view, NULL, &err), 0);
     *state = d;
     return 0;
 }
