@@ -484,6 +484,9 @@ static int io_send(struct raft_io *io, struct raft_io_send *req, const struct ra
 
     if (m->type == RAFT_IO_REQUEST_VOTE_RESULT)
         cons_failure_on_vote(c, &m->request_vote_result);
+    if (m->type == RAFT_IO_APPEND_ENTRIES) /* the read barrier relies on this */
+        copy.append_entries.leader_commit =
+            SW_MIN((uint64_t)m->append_entries.leader_commit, cons_apply_index(c));
     if (c->backlog.muted || !cons_guard_filter_send(c, &copy)) {
         cons_out_drop(c, req, cb);
         return 0;

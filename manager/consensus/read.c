@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  * read.c - the read barrier (read index: Ongaro's dissertation, section 6.4).
  *
- * A read notes the commit index and waits for the next round. In a round, the leader asks each
- * voter for its term. When a quorum has answered with the leader's term, no later leader had been
- * elected when the read arrived. The read completes once the noted index has been applied.
+ * A read waits for the next round. In a round, the leader asks each voter for its term. When a
+ * quorum has answered with the leader's term, no later leader had been elected when the read arrived.
+ *
+ * The read does not wait for entries that are committed but not yet applied, because nobody can have
+ * seen them. A leader is ready only when it has applied all entries of earlier terms, completes a
+ * proposal only when it has applied it, and lets no follower apply more than it has (io_send()).
  *
  * Ordinary replies cannot be matched with their requests, so a delayed one would prove nothing. The
  * question is therefore an empty append whose previous index is far beyond any log and identifies
@@ -59,14 +62,14 @@ static bool leads(const struct consensus *c)
 int consensus_read_barrier(struct consensus *c, consensus_done_cb *done, void *arg,
                            struct sw_err *err)
 {
-    uint64_t index = cons_apply_committed(c);
+    uint64_t index = cons_apply_index(c);
     struct read *r;
 
     if (!cons_is_usable(c))
         return sw_err_set(err, SW_E_UNAVAILABLE, "raft is stopped");
     if (!leads(c))
         return sw_err_set(err, SW_E_NO_LEADER, "this manager is not the leader");
-    if (c->raft.last_applied >= index && is_confirmed(c, c->reads.round + 1))
+    if (is_confirmed(c, c->reads.round + 1))
         return CONSENSUS_READ_NOW;
     r = sw_malloc(sizeof(*r));
     if (r == NULL)
@@ -120,7 +123,7 @@ void cons_read_flush(struct consensus *c)
     for (unsigned n = 0; n < READS_BATCH; n++) {
         struct read *r = sw_list_empty(&all->waiting) ? NULL : read_at(all->waiting.next);
 
-        if (r == NULL || r->index > c->raft.last_applied || !is_confirmed(c, r->round))
+        if (r == NULL || !is_confirmed(c, r->round))
             return;
         finish(r, 0);
     }

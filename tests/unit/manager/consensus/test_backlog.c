@@ -121,7 +121,7 @@ static void on_read(void *arg, int status, uint64_t index, int result)
     *(int *)arg = status;
 }
 
-static void unfinished_entry_delays_its_proposal_and_later_reads(void **state)
+static void unfinished_entry_delays_its_proposal_but_no_read(void **state)
 {
     int first, second, read = 1;
     struct sw_err err;
@@ -134,16 +134,40 @@ static void unfinished_entry_delays_its_proposal_and_later_reads(void **state)
     assert_int_equal(sim_propose(&s, 0, "second", &second), 0);
     sim_turn(&s);
     assert_true(memdisk_step(&s.node[0].disk));
-    assert_int_equal(consensus_read_barrier(s.node[0].c, on_read, &read, &err), 0);
+    assert_int_equal(consensus_read_barrier(s.node[0].c, on_read, &read, &err), CONSENSUS_READ_NOW);
     sim_turn(&s);
     assert_in_range(s.node[0].m.slices_done, 2, 9);
     assert_int_equal(first, 1);
-    assert_int_equal(read, 1);
     sim_settle(&s);
     assert_int_equal(first, 0);
     assert_int_equal(second, 0);
-    assert_int_equal(read, 0);
     assert_int_equal(s.node[0].m.count, 2);
+    sim_fini(&s);
+}
+
+/* Otherwise a client could see a change in a follower's events, and then miss it in a read. */
+static void follower_never_applies_more_than_the_leader(void **state)
+{
+    int first, second;
+    struct sim s;
+
+    (void)state;
+    begin(&s, 3);
+    s.node[0].m.slices = 1000;
+    assert_int_equal(sim_propose(&s, 0, "first", &first), 0);
+    assert_int_equal(sim_propose(&s, 0, "second", &second), 0);
+    while (second == 1) {
+        sim_turn(&s);
+        for (unsigned i = 0; i < s.n; i++)
+            (void)memdisk_step(&s.node[i].disk);
+        (void)sim_deliver(&s);
+        s.node[0].c->raft.leader_state.progress[1].last_send = 0; /* a heartbeat is always due */
+        s.node[0].disk.tick(&s.node[0].disk.io);
+        assert_true(s.node[1].m.count <= s.node[0].m.count);
+    }
+    assert_int_equal(second, 0);
+    sim_pass(&s, SIM_TICK);
+    assert_int_equal(s.node[1].m.count, 2);
     sim_fini(&s);
 }
 
@@ -153,7 +177,8 @@ int main(void)
         cmocka_unit_test(leader_applies_a_batch_over_several_turns),
         cmocka_unit_test(follower_catches_up_over_several_turns),
         cmocka_unit_test(restarted_leader_is_ready_only_after_its_backlog),
-        cmocka_unit_test(unfinished_entry_delays_its_proposal_and_later_reads),
+        cmocka_unit_test(unfinished_entry_delays_its_proposal_but_no_read),
+        cmocka_unit_test(follower_never_applies_more_than_the_leader),
     };
 
     sw_log_init("test_backlog", getenv("V") != NULL ? SW_LOG_DEBUG : SW_LOG_ERROR);
