@@ -114,6 +114,8 @@ void cons_tick(struct consensus *c)
 
 static void free_all(struct consensus *c)
 {
+    cons_snap_unload(c);
+    cons_stored_fini(&c->load.stored);
     cons_out_fini(c);
     cons_guard_fini(c);
     cons_in_fini(c);
@@ -210,11 +212,19 @@ static void tell_fatal(struct consensus *c)
         c->o.events.on_fatal(c->o.events.arg, &c->fatal);
 }
 
+static void finish_start(struct consensus *c);
+
 static void on_kick(uv_idle_t *handle)
 {
     struct consensus *c = handle->data;
 
     uv_idle_stop(handle);
+    if (c->load.busy)
+        return; /* the job kicks again */
+    if (c->load.done != NULL && !c->closing) {
+        finish_start(c);
+        return;
+    }
     cons_out_flush(c);
     if (c->failed && !c->closing)
         tell_fatal(c);
@@ -418,41 +428,78 @@ void cons_give_up(struct consensus *c)
         free_all(c);
 }
 
+static int start_raft(struct consensus *c, struct sw_err *err)
+{
+    int code = raft_start(&c->raft);
+
+    cons_apply_settle(c);
+    cons_snap_unload(c);
+    if (c->failed) {
+        *err = c->fatal;
+        return err->code;
+    }
+    if (code != 0) {
+        (void)cons_dir_explain(code, raft_errmsg(&c->raft), c->o.dir == NULL ? "" : c->o.dir, err);
+        return err->code;
+    }
+    c->started = true;
+    c->members_changed = true;
+    cons_kick(c);
+    return 0;
+}
+
+static void finish_start(struct consensus *c)
+{
+    struct cons_load l = c->load;
+    struct sw_err err;
+    int r;
+
+    c->load.done = NULL;
+    r = start_raft(c, &err);
+    if (r < 0)
+        cons_give_up(c);
+    l.done(l.done_arg, r < 0 ? &err : NULL);
+}
+
 int cons_open(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
               struct sw_err *err)
 {
     struct consensus *c = NULL;
-    int code;
-    int r = cons_create(&c, o, disk, err);
 
-    if (r < 0)
-        goto fail;
-    code = raft_start(&c->raft);
-    cons_apply_settle(c);
-    if (code != 0 || c->failed) {
-        if (c->failed)
-            *err = c->fatal;
-        else
-            (void)cons_dir_explain(code, raft_errmsg(&c->raft), c->o.dir == NULL ? "" : c->o.dir,
-                                   err);
-        r = err->code;
-        goto fail;
+    if (cons_create(&c, o, disk, err) < 0 || start_raft(c, err) < 0) {
+        cons_give_up(c);
+        return err->code;
     }
-#ifdef __GLIBC__
-    sw_heap_trim(); /* release the log segments that were loaded, 8 MB each */
-#endif
-    c->started = true;
-    c->members_changed = true;
-    cons_kick(c);
     *out = c;
     return 0;
+}
 
-fail:
-    cons_give_up(c);
-    return r;
+int cons_start(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
+               void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
+{
+    struct consensus *c = NULL;
+    int r = cons_create(&c, o, disk, err);
+
+    if (r == 0 && !cons_load_start(c))
+        r = sw_err_set(err, -ENOMEM, "load the raft log");
+    if (r < 0) {
+        cons_give_up(c);
+        return r;
+    }
+    c->load.done = done;
+    c->load.done_arg = arg;
+    *out = c;
+    return 0;
 }
 
 int consensus_open(struct consensus **out, const struct consensus_options *o, struct sw_err *err)
 {
     return cons_open(out, o, NULL, err);
+}
+
+int consensus_start(struct consensus **out, const struct consensus_options *o,
+                    void (*done)(void *arg, const struct sw_err *err), void *arg,
+                    struct sw_err *err)
+{
+    return cons_start(out, o, NULL, done, arg, err);
 }

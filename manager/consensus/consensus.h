@@ -287,6 +287,18 @@ bool consensus_exists(const char *dir);
 int consensus_open(struct consensus **out, const struct consensus_options *o, struct sw_err *err);
 
 /**
+ * consensus_start() - like consensus_open(), but read and decode on a worker thread.
+ * @out:  returned. Until @done, it may only be closed, and @done is then not called.
+ * @done: called from the loop, after fsm.swap(). If @err is not NULL, it is one of the errors of
+ *        consensus_open(), and @out has been released.
+ *
+ * Return: 0; an error of consensus_open(), and @done is not called.
+ */
+int consensus_start(struct consensus **out, const struct consensus_options *o,
+                    void (*done)(void *arg, const struct sw_err *err), void *arg,
+                    struct sw_err *err);
+
+/**
  * consensus_close() - stop, complete everything pending with SW_E_CANCELED, free.
  * @closed: called from the loop when all is freed; the loop may then be closed
  */

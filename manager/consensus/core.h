@@ -30,6 +30,7 @@
 #include "manager/consensus/dir.h"
 #include "manager/consensus/guard.h"
 #include "manager/consensus/in.h"
+#include "manager/consensus/load.h"
 #include "manager/consensus/log.h"
 #include "manager/consensus/out.h"
 #include "manager/consensus/snapshot.h"
@@ -140,6 +141,7 @@ struct consensus {
 
     struct cons_dir dir;
     bool has_dir;
+    struct cons_load load;
     struct cons_log log;
     struct cons_history history;
     struct cons_guard guard;
@@ -191,6 +193,9 @@ struct consensus {
  */
 int cons_open(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
               struct sw_err *err);
+/** cons_start() - the same for consensus_start(). */
+int cons_start(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
+               void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err);
 /** cons_create() - everything but the start. @out is also set on failure, for cons_give_up(). */
 int cons_create(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
                 struct sw_err *err);

@@ -121,63 +121,6 @@ static int note_entry(struct consensus *c, uint64_t index, const struct raft_ent
     return r < 0 ? sw_err_set(err, r, "follow the raft log") : 0;
 }
 
-/* libraft forgets what a failed load() returned. */
-static void free_loaded(struct raft_snapshot **snapshot, struct raft_entry *entries[], size_t *n)
-{
-    const void *batch = NULL;
-
-    for (size_t i = 0; i < *n; i++) {
-        struct raft_entry *e = &(*entries)[i];
-
-        if (e->batch == NULL)
-            raft_free(e->buf.base);
-        else if (e->batch != batch)
-            raft_free(e->batch);
-        batch = e->batch;
-    }
-    raft_free(*entries);
-    *entries = NULL;
-    *n = 0;
-    if (*snapshot == NULL)
-        return;
-    raft_configuration_close(&(*snapshot)->configuration);
-    raft_free((*snapshot)->bufs[0].base);
-    raft_free((*snapshot)->bufs);
-    raft_free(*snapshot);
-    *snapshot = NULL;
-}
-
-/* Loaded entries lie in a buffer as large as their segment's file, 8 MB and mostly empty, which
- * stays as long as one of them. Copied they take what they are. */
-static int unbatch(struct raft_entry *entries, size_t n)
-{
-    size_t i = 0;
-
-    while (i < n) {
-        void *batch = entries[i].batch;
-        size_t end = i;
-
-        while (batch != NULL && end < n && entries[end].batch == batch)
-            end++;
-        for (size_t k = i; k < end; k++) {
-            void *copy = raft_malloc(entries[k].buf.len);
-
-            if (copy == NULL) {
-                for (size_t undo = i; undo < k; undo++)
-                    raft_free(entries[undo].buf.base);
-                return RAFT_NOMEM; /* the batch is still there to be freed */
-            }
-            memcpy(copy, entries[k].buf.base, entries[k].buf.len);
-            entries[k].buf.base = copy;
-        }
-        for (size_t k = i; k < end; k++)
-            entries[k].batch = NULL;
-        raft_free(batch);
-        i = SW_MAX(end, i + 1);
-    }
-    return 0;
-}
-
 static int note_loaded(struct consensus *c, const struct raft_snapshot *snapshot, uint64_t start,
                        const struct raft_entry *entries, size_t n)
 {
@@ -211,21 +154,27 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
                    size_t *n)
 {
     struct consensus *c = self(io);
+    struct cons_stored s;
     struct sw_err why;
-    int r;
+    int r = cons_load_take(c, &s);
 
-    r = c->disk->load(c->disk, term, voted_for, snapshot, start, entries, n);
     if (r != 0) {
         (void)cons_dir_explain(r, c->disk->errmsg, c->has_dir ? c->dir.path : "raft log", &why);
         cons_fatal(c, why.code, "%s", why.msg);
         return r;
     }
-    r = unbatch(*entries, *n);
-    if (r == 0)
-        r = note_loaded(c, *snapshot, *start, *entries, *n);
-    if (r != 0)
-        free_loaded(snapshot, entries, n);
-    return r;
+    r = note_loaded(c, s.snapshot, s.start, s.entries, s.n);
+    if (r != 0) {
+        cons_stored_fini(&s); /* libraft forgets what a failed load() returned */
+        return r;
+    }
+    *term = s.term;
+    *voted_for = s.voted_for;
+    *snapshot = s.snapshot;
+    *start = s.start;
+    *entries = s.entries;
+    *n = s.n;
+    return 0;
 }
 
 static void on_tick(struct raft_io *disk)

@@ -521,18 +521,25 @@ static int open_snapshot(struct consensus *c, const struct raft_buffer *buf, str
     return open_parts(c, h, p + SNAP_HEADER + 8 * h->removed, p + buf->len, *plain, err);
 }
 
-static void load_work(struct cons_job *job)
+void cons_snap_load(struct consensus *c, const struct raft_buffer *buf)
 {
     SW_CLEANUP(sw_free_ptr) uint8_t *plain = NULL;
-    struct consensus *c = of_job(job);
     struct cons_snapshots *s = &c->snap;
     struct snap_head h = { 0 };
 
-    s->result = open_snapshot(c, s->received, &h, &plain, &s->err);
+    s->received = buf;
+    s->result = open_snapshot(c, buf, &h, &plain, &s->err);
     if (s->result < 0)
         return;
     s->result = c->o.fsm.load(plain, (size_t)h.plain, &s->loaded, &s->err);
     sw_heap_discard(plain, (size_t)h.plain);
+}
+
+static void load_work(struct cons_job *job)
+{
+    struct consensus *c = of_job(job);
+
+    cons_snap_load(c, c->snap.received);
 }
 
 struct unload {
@@ -568,6 +575,13 @@ static void unload(struct consensus *c, void *state)
     c->o.fsm.unload(state);
 }
 
+void cons_snap_unload(struct consensus *c)
+{
+    c->snap.received = NULL;
+    if (c->snap.loaded != NULL)
+        unload(c, sw_steal(c->snap.loaded));
+}
+
 static void load_done(struct cons_job *job)
 {
     struct consensus *c = of_job(job);
@@ -575,9 +589,7 @@ static void load_done(struct cons_job *job)
     if (!job->ran)
         c->snap.received = NULL;
     complete(c, 0); /* calls fsm_restore(), unless libraft is closing */
-    c->snap.received = NULL;
-    if (c->snap.loaded != NULL)
-        unload(c, sw_steal(c->snap.loaded));
+    cons_snap_unload(c);
 }
 
 static int replace_state(struct consensus *c, const struct raft_buffer *buf, struct snap_head *h,

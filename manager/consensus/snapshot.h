@@ -63,6 +63,11 @@ void cons_snap_tick(struct consensus *c);
  * @received: its bytes if it came from the leader, else NULL */
 void cons_snap_written(struct consensus *c, const struct raft_buffer *received, cons_snap_cb *done,
                        void *arg);
+/** cons_snap_load() - decrypt and decode @buf for libraft's next restore, which reports any error.
+ * Only the header of @buf stays valid. Any thread. */
+void cons_snap_load(struct consensus *c, const struct raft_buffer *buf);
+/** cons_snap_unload() - after that restore, or in its place: free the state that is not in use. */
+void cons_snap_unload(struct consensus *c);
 /** cons_snap_stored() - libraft has finished with the snapshot at @index. */
 void cons_snap_stored(struct consensus *c, uint64_t index);
 /** cons_snap_seal_now() - encode and encrypt the state machine as a snapshot at @index, without

@@ -333,6 +333,8 @@ void manager_stop(struct manager *m)
     proposer_attach(m->proposer, NULL);
     if (m->consensus != NULL)
         consensus_close(m->consensus, on_raft_closed, m);
+    else if (m->loading != NULL)
+        consensus_close(sw_steal(m->loading), on_raft_closed, m);
     else
         on_raft_closed(m); /* it was never opened, or that failed: only its network is there */
     roles_free(m->roles);

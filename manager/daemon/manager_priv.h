@@ -62,6 +62,7 @@ struct manager {
     struct store *store;
     struct proposer *proposer;
     struct sw_turn_queue *turns; /* for all long jobs */
+    struct consensus *loading;   /* becomes @consensus when it has started */
     struct consensus *consensus;
     struct raft_peers *peers;
     struct control control;
@@ -189,6 +190,7 @@ void manager_setup_progress(struct manager *m);
 void manager_setup_cancel(struct manager *m);
 
 /* manager_raft.c */
+/* Begins to load the log; a later failure goes to manager_setup_failed(). Return: 0 or an error. */
 int manager_raft_open(struct manager *m, struct sw_err *err);
 /* manager_raft_members() - the member ids of the latest configuration. Return: their number. */
 size_t manager_raft_members(const struct manager *m, uint64_t ids[CONSENSUS_MEMBERS_MAX]);

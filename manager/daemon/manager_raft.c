@@ -240,6 +240,26 @@ void manager_raft_configure(struct manager *m)
                                 knob(c->spec->log_entries_for_slow_followers));
 }
 
+static void on_started(void *arg, const struct sw_err *err)
+{
+    struct manager *m = arg;
+    struct consensus_status st;
+
+    if (err != NULL) {
+        m->loading = NULL;
+        manager_setup_failed(m, err);
+        return;
+    }
+    m->consensus = sw_steal(m->loading);
+    consensus_status(m->consensus, &st);
+    m->start_index = st.last_index;
+    for (size_t i = 0; i < m->file->n_members; i++)
+        consensus_moved(m->consensus, m->file->members[i]->raft_id, m->file->members[i]->addr);
+    raft_peers_attach(m->peers, m->consensus);
+    manager_raft_configure(m);
+    proposer_attach(m->proposer, m->consensus);
+}
+
 int manager_raft_open(struct manager *m, struct sw_err *err)
 {
     struct consensus_options o = CONSENSUS_OPTIONS_INIT;
@@ -252,7 +272,6 @@ int manager_raft_open(struct manager *m, struct sw_err *err)
         .on_preface = manager_keys_on_preface,
         .arg = m,
     };
-    struct consensus_status st;
     char dir[512];
     int r = manager_keys_start(m, err);
 
@@ -273,15 +292,5 @@ int manager_raft_open(struct manager *m, struct sw_err *err)
     o.transport = raft_peers_transport(m->peers);
     o.events = (struct consensus_events){ m,          on_leader,  on_leader_changed,
                                           on_members, on_removed, on_fatal };
-    r = consensus_open(&m->consensus, &o, err);
-    if (r < 0)
-        return r;
-    consensus_status(m->consensus, &st);
-    m->start_index = st.last_index;
-    for (size_t i = 0; i < m->file->n_members; i++)
-        consensus_moved(m->consensus, m->file->members[i]->raft_id, m->file->members[i]->addr);
-    raft_peers_attach(m->peers, m->consensus);
-    manager_raft_configure(m);
-    proposer_attach(m->proposer, m->consensus);
-    return 0;
+    return consensus_start(&m->loading, &o, on_started, m, err);
 }

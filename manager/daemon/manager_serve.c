@@ -21,7 +21,7 @@ static void on_raft(struct sw_rpc_stream *s, void *arg)
     struct manager *m = arg;
     struct sw_err err;
 
-    if (m->peers != NULL) {
+    if (m->consensus != NULL) {
         raft_peers_on_open(s, m->peers);
         return;
     }
@@ -150,6 +150,8 @@ static int verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
 {
     struct manager *m = arg;
 
+    if (m->loading != NULL) /* the store is still empty, so it knows of no revocation */
+        return sw_err_set(err, SW_E_UNAVAILABLE, "this manager is loading its state");
     return manager_members_verify(m->view, m->file, manager_is_current(m), peer, err);
 }
 

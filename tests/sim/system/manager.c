@@ -58,13 +58,14 @@ int __wrap_sw_rpc_server_new(struct sw_rpc_server **out, const struct sw_rpc_lis
     return 0;
 }
 
-int __wrap_consensus_open(struct consensus **out, const struct consensus_options *o,
-                          struct sw_err *err)
+int __wrap_consensus_start(struct consensus **out, const struct consensus_options *o,
+                           void (*done)(void *arg, const struct sw_err *err), void *arg,
+                           struct sw_err *err)
 {
     struct consensus_options checked = *o;
 
     check_log_attach(sim.current->owner, &checked.fsm);
-    return __real_consensus_open(out, &checked, err);
+    return __real_consensus_start(out, &checked, done, arg, err);
 }
 
 /* The next three lower some thresholds, so that small clusters use the code for large ones. */

@@ -47,7 +47,7 @@ WRAP(http_server_new);
 WRAP(http_server_listen_unix);
 WRAP(http_server_close);
 WRAP(sw_rpc_server_new);
-WRAP(consensus_open);
+WRAP(consensus_start);
 WRAP(dispatcher_new);
 WRAP(subscriptions_write);
 WRAP(task_stream_write);
