@@ -51,6 +51,23 @@ static inline void cons_compat_probe_again(struct raft *r, unsigned i)
 #endif
 }
 
+/* The peer at @i has rejected an append, and its log ends at @last_index. After a failed send,
+ * libraft assumes an empty log unless the peer has acknowledged something in this term. It would send
+ * a snapshot to every member that was down during the election. */
+static inline void cons_compat_probe_from(struct raft *r, unsigned i, uint64_t last_index)
+{
+#ifdef RAFT_VERSION_NUMBER
+    (void)r;
+    (void)i;
+    (void)last_index;
+#else
+    uint64_t own = raft_last_index(r);
+
+    if (cons_compat_is_probing(r, i) && r->leader_state.progress[i].next_index == 1)
+        r->leader_state.progress[i].next_index = (last_index < own ? last_index : own) + 1;
+#endif
+}
+
 /* Does the leader wait for the peer at @i to install a snapshot? Unknown counts as yes. */
 static inline bool cons_compat_awaits_snapshot(const struct raft *r, unsigned i)
 {

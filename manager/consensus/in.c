@@ -27,12 +27,14 @@ void cons_in_tick(struct consensus *c)
 }
 
 /* It lacks entries: what it gets next follows at once, once an answer. */
-static void on_rejected(struct consensus *c, uint64_t member)
+static void on_rejected(struct consensus *c, uint64_t member, uint64_t last_index)
 {
     unsigned i = cons_conf_find(&c->raft.configuration, member);
 
-    if (i < c->raft.configuration.n)
-        cons_compat_probe_again(&c->raft, i);
+    if (i == c->raft.configuration.n)
+        return;
+    cons_compat_probe_from(&c->raft, i, last_index);
+    cons_compat_probe_again(&c->raft, i);
 }
 
 void cons_in_recv(struct consensus *c, struct raft_message *m)
@@ -52,7 +54,7 @@ void cons_in_recv(struct consensus *c, struct raft_message *m)
         cons_guard_forget_leader(c);
     }
     if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT && m->append_entries_result.rejected != 0)
-        on_rejected(c, m->server_id);
+        on_rejected(c, m->server_id, m->append_entries_result.last_log_index);
     m->server_address = cons_out_address(c, m->server_id);
     c->guard.receiving = m->server_id;
     c->recv(&c->io, m); /* owns entries, snapshot and configuration from here on */

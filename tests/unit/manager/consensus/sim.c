@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 
 struct ack {
+    int status;
     struct sw_list link;
     consensus_sent_cb *done;
     void *arg;
@@ -35,6 +36,7 @@ static void sim_send(void *arg, uint64_t member, const char *address, const uint
     assert(member >= 1 && member <= SIM_MAX);
     a->done = done;
     a->arg = done_arg;
+    a->status = s->refuses_when_down && s->node[member - 1].c == NULL ? SW_E_UNAVAILABLE : 0;
     a->from = (unsigned)(n - s->node);
     sw_list_push_back(&s->acks, &a->link);
     m->from = a->from;
@@ -68,7 +70,7 @@ static bool run_acks(struct sim *s)
     while ((l = sw_list_pop_front(&s->acks)) != NULL) {
         struct ack *a = sw_list_entry(l, struct ack, link);
 
-        a->done(a->arg, 0);
+        a->done(a->arg, a->status);
         free(a);
         any = true;
     }
@@ -139,6 +141,17 @@ unsigned sim_add(struct sim *s)
     return s->n++;
 }
 
+static void on_started(void *arg, const struct sw_err *err)
+{
+    struct sim_node *n = arg;
+
+    n->started = err == NULL;
+    if (err != NULL) {
+        n->c = NULL;
+        on_fatal(n, err);
+    }
+}
+
 void sim_open(struct sim *s, unsigned i)
 {
     struct consensus_options o = CONSENSUS_OPTIONS_INIT;
@@ -163,9 +176,10 @@ void sim_open(struct sim *s, unsigned i)
     o.disable_guards = n->disable;
     if (s->tweak != NULL)
         s->tweak(&o);
-    if (cons_open(&n->c, &o, &n->disk.io, &err) != 0) {
+    n->started = !s->loads_on_worker;
+    if ((n->started ? cons_open(&n->c, &o, &n->disk.io, &err)
+                    : cons_start(&n->c, &o, &n->disk.io, on_started, n, &err)) != 0)
         fail_msg("open %u: %s", i, err.msg);
-    }
     sim_turn(s);
 }
 

@@ -24,6 +24,7 @@ struct sim_node {
     struct machine m;
     bool fatal;
     struct sw_err fatal_err;
+    bool started;
     bool removed;
     unsigned disable; /* guards */
 };
@@ -50,7 +51,9 @@ struct sim {
     void (*tweak)(struct consensus_options *o);
     /* For the transport of members that are opened later; @arg is their sim_node. May be NULL. */
     bool (*tcp_info)(void *arg, uint64_t member, struct consensus_tcp_info *out);
-    int only_candidate; /* vote requests of others are lost; -1: of nobody */
+    int only_candidate;     /* vote requests of others are lost; -1: of nobody */
+    bool refuses_when_down; /* a send to a member that is down fails, and is not just lost */
+    bool loads_on_worker;   /* sim_open() only begins; the member starts as its disk takes steps */
     uint64_t now_ms;
     unsigned malformed; /* messages no receiver would take */
 };

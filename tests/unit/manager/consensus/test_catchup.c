@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "sim.h"
 
@@ -165,12 +166,103 @@ static void a_member_that_dies_while_promoted_does_not_block_the_others_for_long
     sim_fini(&s);
 }
 
+/* All three have a snapshot and two entries after it, and member 0 has crashed. */
+static void begin_with_snapshots(struct sim *s)
+{
+    sim_init(s, 3, 0);
+    s->tweak = few_entries;
+    s->refuses_when_down = true;
+    sim_open_all(s);
+    sim_elect(s, 0);
+    while (s->node[0].c->snap.last_index == 0 ||
+           s->node[0].c->raft.last_applied != s->node[0].c->snap.last_index + 2) {
+        assert_int_equal(sim_propose(s, 0, "entry", NULL), 0);
+        sim_pass(s, 2 * SIM_TICK);
+    }
+    sim_crash(s, 0);
+}
+
+static void member_that_missed_only_the_election_gets_no_snapshot(void **state)
+{
+    struct sim s;
+
+    (void)state;
+    begin_with_snapshots(&s);
+    sim_elect(&s, 1);
+    sim_pass(&s, 5 * SIM_TICK);
+    reads = 0;
+    get_snapshot = s.node[1].disk.io.snapshot_get;
+    s.node[1].disk.io.snapshot_get = count_get;
+    sim_open(&s, 0);
+    sim_pass(&s, 10 * SIM_TICK);
+    assert_int_equal(s.node[0].c->raft.last_applied, s.node[1].c->raft.last_applied);
+    assert_int_equal(reads, 0);
+    sim_fini(&s);
+}
+
+static void start_restores_the_snapshot_that_a_worker_has_decoded(void **state)
+{
+    struct sim s;
+
+    (void)state;
+    begin_with_snapshots(&s);
+    s.loads_on_worker = true;
+    sim_open(&s, 0);
+    assert_true(memdisk_step(&s.node[0].disk));
+    assert_non_null(s.node[0].c->snap.loaded);
+    assert_false(s.node[0].started);
+    sim_turn(&s);
+    assert_true(s.node[0].started);
+    assert_int_equal(s.node[0].m.restores, 1);
+    sim_elect(&s, 1);
+    sim_pass(&s, 5 * SIM_TICK);
+    assert_int_equal(s.node[0].m.hash, s.node[1].m.hash);
+    sim_fini(&s);
+}
+
+static void start_reports_a_damaged_snapshot(void **state)
+{
+    struct sim s;
+
+    (void)state;
+    begin_with_snapshots(&s);
+    s.loads_on_worker = true;
+    *(uint8_t *)s.node[0].disk.snap.data.base ^= 1;
+    sim_open(&s, 0);
+    sim_settle(&s);
+    assert_true(s.node[0].fatal);
+    assert_int_equal(s.node[0].fatal_err.code, SW_E_CORRUPT);
+    (void)uv_run(&s.loop, UV_RUN_DEFAULT);
+    sim_fini(&s);
+}
+
+static void close_waits_for_the_worker_and_does_not_start(void **state)
+{
+    struct sim s;
+
+    (void)state;
+    begin_with_snapshots(&s);
+    s.loads_on_worker = true;
+    sim_open(&s, 0);
+    consensus_close(sw_steal(s.node[0].c), NULL, NULL);
+    sim_turn(&s);
+    assert_true(memdisk_step(&s.node[0].disk));
+    (void)uv_run(&s.loop, UV_RUN_DEFAULT);
+    assert_false(s.node[0].started);
+    assert_int_equal(s.node[0].m.restores, 0);
+    sim_fini(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_snapshot_is_not_begun_again_and_again),
         cmocka_unit_test(half_a_snapshot_is_let_go_when_its_leader_is_gone),
         cmocka_unit_test(a_member_that_dies_while_promoted_does_not_block_the_others_for_long),
+        cmocka_unit_test(member_that_missed_only_the_election_gets_no_snapshot),
+        cmocka_unit_test(start_restores_the_snapshot_that_a_worker_has_decoded),
+        cmocka_unit_test(start_reports_a_damaged_snapshot),
+        cmocka_unit_test(close_waits_for_the_worker_and_does_not_start),
     };
 
     sw_log_init("test_catchup", getenv("V") != NULL ? SW_LOG_DEBUG : SW_LOG_ERROR);
