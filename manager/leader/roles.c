@@ -14,6 +14,7 @@
 #define TRANSFER_MS 30000 /* between attempts: nothing can be written during one */
 /* One that was admitted and never had a session is forgotten: its join broke off. */
 #define ABANDONED_NS (10 * 60 * SW_NS_PER_S)
+#define SWEEP_NODES  64 /* examined for that by one look() */
 
 static void look(struct roles *r);
 
@@ -187,17 +188,29 @@ static void forget_abandoned(struct roles *r, const struct view_node *n)
     r->busy = proposer_propose_all(r->o.proposer, x, written, r, &err) == 0;
 }
 
+/* Continues after the node that was examined last. */
+static void sweep_abandoned(struct roles *r)
+{
+    for (unsigned i = 0; i < SWEEP_NODES && !r->busy; i++) {
+        const struct view_object *o = view_after(r->o.view, VIEW_NODE, r->swept);
+
+        r->swept = o != NULL ? o->key : 0;
+        if (o == NULL)
+            return;
+        forget_abandoned(r, view_as_node(o));
+    }
+}
+
 static void look(struct roles *r)
 {
     r->n_members = consensus_members(r->consensus, r->members, CONSENSUS_MEMBERS_MAX);
-    sw_list_each(l, view_list(r->o.view, VIEW_NODE))
+    sw_list_each(l, view_managers(r->o.view))
     {
         if (r->busy)
             return;
-        look_at_node(r, view_as_node(sw_list_entry(l, struct view_object, link)));
-        if (!r->busy)
-            forget_abandoned(r, view_as_node(sw_list_entry(l, struct view_object, link)));
+        look_at_node(r, sw_list_entry(l, struct view_node, of_managers));
     }
+    sweep_abandoned(r);
     for (size_t i = 0; !r->busy && i < r->n_members; i++) {
         uint64_t member = r->members[i].member;
 

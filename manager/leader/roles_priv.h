@@ -19,6 +19,7 @@ struct roles {
     struct sw_list joins;    /* raft_join.c: members being added */
     int64_t since_ms;        /* loop time at which this manager became the leader */
     uint64_t transfer_after; /* loop time in ms: no attempt to hand leadership over before */
+    uint64_t swept;          /* key of the last node that was checked for an abandoned join */
     bool leading;
     bool busy; /* a change is under way */
     bool freed;
