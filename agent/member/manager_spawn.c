@@ -3,11 +3,18 @@
 #include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "agent/member/manager_process_priv.h"
+#include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
+
+/* A manager allocates and frees small objects by the thousand, and glibc's per-thread cache keeps only
+ * seven of each size. A process cannot change that once it runs. The cache takes at most 2 MiB. */
+#define TUNABLES "GLIBC_TUNABLES=glibc.malloc.tcache_count=1000:glibc.malloc.tcache_max=232"
 
 void manager_paths(const struct manager_process *p, char dir[512], char run[512])
 {
@@ -42,9 +49,28 @@ static int prepare_dirs(const struct manager_process *p, struct sw_helper_option
     return 0;
 }
 
+/* Return: this process's environment with TUNABLES, unless it sets GLIBC_TUNABLES itself. Only the
+ * array is returned; release it with sw_free(). NULL without memory. */
+static const char **environment(void)
+{
+    const char **env;
+    size_t n = 0;
+
+    while (environ[n] != NULL)
+        n++;
+    env = sw_calloc(n + 2, sizeof(*env));
+    if (env == NULL)
+        return NULL;
+    memcpy(env, environ, n * sizeof(*env));
+    if (getenv("GLIBC_TUNABLES") == NULL)
+        env[n] = TUNABLES;
+    return env;
+}
+
 int manager_spawn(struct manager_process *p, void (*on_exit)(void *arg, int64_t status, int signo),
                   struct sw_err *err)
 {
+    SW_CLEANUP(sw_free_ptr) const char **env = environment();
     char program[512];
     char dir[512];
     char run[512];
@@ -52,6 +78,7 @@ int manager_spawn(struct manager_process *p, void (*on_exit)(void *arg, int64_t 
                            "--log-level", p->o.log_level, NULL };
     struct sw_helper_options o = { .loop = p->o.loop,
                                    .argv = argv,
+                                   .env = env,
                                    .stdin_fd = -1,
                                    .no_new_privs = true,
                                    .on_exit = on_exit,

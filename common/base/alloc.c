@@ -13,6 +13,9 @@
 
 #include "common/base/private.h"
 
+/* glibc's calloc() bypasses the per-thread cache of blocks up to this size. */
+#define CACHED_BYTES_MAX 1024
+
 static const struct sw_allocator libc_allocator = { realloc, free };
 static struct sw_allocator allocator = { realloc, free };
 
@@ -33,8 +36,8 @@ void *sw_calloc(size_t n, size_t size)
 
     if (__builtin_mul_overflow(n, size, &total))
         return NULL;
-    if (allocator.realloc == libc_allocator.realloc)
-        return calloc(total != 0 ? total : 1, 1); /* fresh pages are zero, and stay untouched */
+    if (allocator.realloc == libc_allocator.realloc && total > CACHED_BYTES_MAX)
+        return calloc(total, 1); /* fresh pages are zero, and stay untouched */
     p = sw_malloc(total);
     if (p != NULL)
         memset(p, 0, total);
