@@ -5,7 +5,6 @@
 
 #include "common/base/alloc.h"
 #include "manager/scheduler/local_volume.h"
-#include "manager/scheduler/place.h"
 #include "manager/scheduler/scheduler_priv.h"
 #include "manager/scheduler/volume_affinity.h"
 #include "manager/view/status.h"
@@ -234,44 +233,51 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt)
 
 /* A replacement does not increase the service's number of tasks, so it is placed as if its
  * predecessor were gone. It therefore usually stays on the same node. */
-static void note_leaving(struct attempt *a, const struct view_task **todo, size_t n)
+static int note_leaving(struct attempt *a, const struct view_task **todo, size_t n)
 {
+    struct filter_run *f = &a->f;
+
+    f->leaving_nodes = sw_calloc(n, sizeof(*f->leaving_nodes));
+    if (f->leaving_nodes == NULL)
+        return -ENOMEM;
     for (size_t i = 0; i < n; i++) {
         const struct view_task *old = predecessor(a, todo[i]);
         uint32_t node = old != NULL && status_wanted(old->t)
                             ? nodes_find(&a->s->nodes, old->t->node)
                             : NODES_NONE;
 
-        if (node != NODES_NONE &&
-            sw_map_put(&a->f.leaving, (uint64_t)node + 1,
-                       (void *)(uintptr_t)(filter_leaving(&a->f, node) + 1)) < 0)
-            a->s->stale = true;
+        if (node == NODES_NONE)
+            continue;
+        if (filter_leaving(f, node) == 0)
+            f->leaving_nodes[f->leaving.len] = node;
+        if (sw_map_put(&f->leaving, (uint64_t)node + 1,
+                       (void *)(uintptr_t)(filter_leaving(f, node) + 1)) < 0)
+            return -ENOMEM;
     }
+    return 0;
 }
 
 /* Return: how many tasks from the start of @todo were dealt with. */
 static size_t place_beside(struct attempt *a, const struct view_task **todo, size_t n)
 {
-    struct place *p;
+    struct place *p =
+        note_leaving(a, todo, n) == 0 ? place_new(&a->s->places, &a->f, a->now_ns) : NULL;
+    int r = p != NULL ? 0 : -ENOMEM;
+    struct candidate best;
     size_t done = 0;
 
-    memset(a->f.refused, 0, sizeof(a->f.refused));
-    p = place_new(&a->f, a->now_ns);
-    if (p == NULL)
-        a->s->stale = true;
-    while (done < n && !a->s->stale) {
-        uint32_t node = place_choose(p);
-
-        if (node == NODES_NONE)
-            break;
-        if (place_count(p) > a->most) {
-            a->put_off = place_count(p);
+    while (r == 0 && done < n && !a->s->stale && (r = place_choose(p, &best)) == 0) {
+        if (best.of_service > a->most) {
+            a->put_off = best.of_service;
             break;
         }
-        assign(a, todo[done++], node, false);
-        place_charged(p);
+        assign(a, todo[done++], best.node, false);
+        r = place_charged(p, best.node);
     }
+    a->s->stale |= r < 0;
     place_free(p);
+    sw_map_fini(&a->f.leaving);
+    sw_free(sw_steal(a->f.leaving_nodes));
     return done;
 }
 
@@ -280,7 +286,8 @@ static void explain_group(struct attempt *a, const struct view_task **todo, size
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     uint64_t hash;
 
-    memset(a->f.refused, 0, sizeof(a->f.refused)); /* once more: some nodes filled up meanwhile */
+    memset(a->f.refused, 0, sizeof(a->f.refused));
+    a->s->places.evaluated += a->s->nodes.n;
     for (size_t i = 0; i < a->s->nodes.n; i++)
         (void)filter_node(&a->f, (uint32_t)i);
     filter_explain(&a->f, &why);
@@ -296,11 +303,9 @@ static void explain_group(struct attempt *a, const struct view_task **todo, size
 
 static void place_group(struct attempt *a, const struct view_task **todo, size_t n)
 {
-    size_t done, left = 0;
+    size_t done = place_beside(a, todo, n);
+    size_t left = 0;
 
-    note_leaving(a, todo, n);
-    done = place_beside(a, todo, n);
-    sw_map_fini(&a->f.leaving);
     for (size_t i = done; i < n && !a->s->stale; i++) {
         if (a->put_off != 0) /* only deferred for fairness, so it does not wait for a change */
             a->s->stale |= keys_push(&a->spec->pending, todo[i]->o->key) < 0;
@@ -321,13 +326,13 @@ static bool next_task(struct spec *p, uint64_t *key)
     return true;
 }
 
-/* Tasks with a node are only checked, one by one. For the others the filters run over all nodes,
- * once for the whole group. */
+/* Tasks with a node are only checked, one by one. The others are placed as a group. */
 size_t attempt_run(struct attempt *a, size_t budget)
 {
     struct spec *p = a->spec;
     SW_CLEANUP(sw_free_ptr) const struct view_task **todo = NULL;
     SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
+    uint64_t evaluated = a->s->places.evaluated;
     size_t looked = 0;
     size_t n = 0;
     uint64_t key;
@@ -355,5 +360,5 @@ size_t attempt_run(struct attempt *a, size_t budget)
     /* The other waiting tasks would fail for the reason that they already show. */
     if (a->full && p->alike == p->waiting.n)
         p->due = 0;
-    return looked + a->s->nodes.n / SCHED_NODES_PER_TASK;
+    return looked + (size_t)(a->s->places.evaluated - evaluated) / SCHED_NODES_PER_TASK;
 }

@@ -98,6 +98,12 @@ static bool constraints_fit(const struct filter_run *f, const Swarm__V1__Node *n
 
 static const Swarm__V1__NodeProblem *problem_of(const struct filter_run *f, uint32_t node)
 {
+    uint32_t prevents = f->nodes->rare[node].prevents;
+
+    if (!f->spec->ingress && f->spec->task->n_networks == 0)
+        prevents &= SWARM__V1__NODE_PROBLEM__PREVENTS__TASKS;
+    if (prevents == 0)
+        return NULL;
     return node_problem_for(f->view, f->nodes->rare[node].msg, f->spec->task, f->spec->ingress);
 }
 
@@ -134,7 +140,7 @@ enum filter filter_refusal(const struct filter_run *f, uint32_t i)
         return FILTER_CONSTRAINTS;
     if (!platform_fits(f, n))
         return FILTER_PLATFORM;
-    if (f->nodes->rare[i].has_problems && problem_of(f, i) != NULL)
+    if (problem_of(f, i) != NULL)
         return FILTER_PROBLEM;
     if (!nodes_ports_free(f->nodes, i, f->spec))
         return FILTER_HOST_PORT;
@@ -156,12 +162,6 @@ bool filter_node(struct filter_run *f, uint32_t node)
     if (r == FILTER_PROBLEM)
         count_problem(f, problem_of(f, node)->kind);
     return false;
-}
-
-bool filter_still_fits(const struct filter_run *f, uint32_t node)
-{
-    return tasks_fit(f, node) && resources_fit(f, node) &&
-           nodes_ports_free(f->nodes, node, f->spec) && replicas_fit(f, node);
 }
 
 /* SwarmKit manager/scheduler/filter.go, Explain() of each filter. */

@@ -40,6 +40,7 @@ struct filter_run {
     /* Node index + 1 -> the number of the service's tasks there that the tasks being placed will
      * replace. Those are not counted. */
     struct sw_map leaving;
+    uint32_t *leaving_nodes; /* the nodes in @leaving */
     unsigned gone; /* evaluate as if this many of the service's tasks on the node were gone */
     unsigned refused[FILTERS];
     const char *problem; /* the first kind, in alphabetical order, that FILTER_PROBLEM counted */
@@ -60,8 +61,6 @@ bool filter_allows(const struct filter_run *f, uint32_t node);
 enum filter filter_refusal(const struct filter_run *f, uint32_t i);
 /** filter_node() - do all filters pass? Counts the one that did not. */
 bool filter_node(struct filter_run *f, uint32_t node);
-/** filter_still_fits() - the filters whose answer changes while tasks are being placed. */
-bool filter_still_fits(const struct filter_run *f, uint32_t node);
 /** filter_explain() - "no suitable node (insufficient resources on 2 nodes; ...)". */
 void filter_explain(const struct filter_run *f, struct sw_buf *out);
 

@@ -37,6 +37,7 @@ void nodes_fini(struct nodes *t)
     sw_free(t->active);
     sw_free(t->ready);
     sw_free(t->rare);
+    sw_free(t->changed);
     sw_map_fini(&t->index);
     nodes_init(t);
 }
@@ -71,10 +72,16 @@ static int grow(struct nodes *t)
         grow_one(&t->used_mem, cap, sizeof(*t->used_mem)) < 0 ||
         grow_one(&t->active, cap, sizeof(*t->active)) < 0 ||
         grow_one(&t->ready, cap, sizeof(*t->ready)) < 0 ||
-        grow_one(&t->rare, cap, sizeof(*t->rare)) < 0)
+        grow_one(&t->rare, cap, sizeof(*t->rare)) < 0 ||
+        grow_one(&t->changed, NODES_CHANGES_KEPT, sizeof(*t->changed)) < 0)
         return -ENOMEM;
     t->cap = cap;
     return 0;
+}
+
+static void note_change(struct nodes *t, uint32_t i)
+{
+    t->changed[t->n_changes++ % NODES_CHANGES_KEPT] = i;
 }
 
 static bool is_ready(const Swarm__V1__Node *n)
@@ -102,8 +109,11 @@ int nodes_put(struct nodes *t, const Swarm__V1__Node *n)
         t->rare[i].key = n->meta->key;
         t->n++;
     }
+    note_change(t, i);
     t->rare[i].msg = n;
-    t->rare[i].has_problems = node_problem_at(n, 0) != NULL;
+    t->rare[i].prevents = 0;
+    for (size_t k = 0; node_problem_at(n, k) != NULL; k++)
+        t->rare[i].prevents |= node_problem_at(n, k)->prevents;
     t->ready[i] = is_ready(n);
     t->total_cpu[i] = r != NULL ? r->nano_cpus : 0;
     t->total_mem[i] = r != NULL ? r->memory_bytes : 0;
@@ -116,6 +126,7 @@ void nodes_del(struct nodes *t, uint64_t key)
 
     if (i == NODES_NONE)
         return;
+    note_change(t, i);
     (void)sw_map_del(&t->index, key);
     rare_clear(&t->rare[i]);
     t->ready[i] = false;
@@ -174,6 +185,7 @@ int nodes_charge(struct nodes *t, uint32_t i, const struct node_load *load)
     struct node_rare *r = &t->rare[i];
     const struct spec *p = load->spec;
 
+    note_change(t, i);
     if (p->n_host_ports > 0) {
         uint32_t *grown = sw_realloc(r->ports, (r->n_ports + p->n_host_ports) * sizeof(*grown));
 
@@ -198,6 +210,7 @@ void nodes_release(struct nodes *t, uint32_t i, const struct node_load *load)
     struct node_rare *r = &t->rare[i];
     const struct spec *p = load->spec;
 
+    note_change(t, i);
     for (size_t k = 0; k < p->n_host_ports; k++) {
         for (size_t j = 0; j < r->n_ports; j++) {
             if (r->ports[j] == p->host_ports[k]) {

@@ -13,7 +13,8 @@
 #include "manager/scheduler/specs.h"
 #include "swarm/v1/objects.pb-c.h"
 
-#define NODES_NONE UINT32_MAX
+#define NODES_NONE         UINT32_MAX
+#define NODES_CHANGES_KEPT 4096
 
 struct node_claim { /* of a generic resource */
     char *kind;
@@ -24,7 +25,7 @@ struct node_claim { /* of a generic resource */
 struct node_rare {
     uint64_t key;
     const Swarm__V1__Node *msg; /* borrowed from the view; NULL: the node is gone */
-    bool has_problems;          /* saves a pass over all nodes two cache misses for each */
+    uint32_t prevents;          /* of all its problems, which take two cache misses to reach */
     struct node_claim *claims;
     size_t n_claims;
     uint32_t *ports; /* host-mode ports in use: protocol << 16 | port; one entry a user */
@@ -39,7 +40,22 @@ struct nodes {
     bool *ready;
     struct node_rare *rare;
     struct sw_map index; /* key -> index + 1 */
+    uint64_t n_changes;  /* of any node, including its charges */
+    uint32_t *changed;   /* the nodes of the last NODES_CHANGES_KEPT changes, as a ring */
 };
+
+/** nodes_changed() - the node of change number @i, which must still be kept. */
+static inline uint32_t nodes_changed(const struct nodes *t, uint64_t i)
+{
+    return t->changed[i % NODES_CHANGES_KEPT];
+}
+
+/** nodes_can_catch_up() - true if the changes from number @seen on are kept, and going through them
+ * costs no more than a pass over all nodes. */
+static inline bool nodes_can_catch_up(const struct nodes *t, uint64_t seen)
+{
+    return t->n_changes - seen <= NODES_CHANGES_KEPT && t->n_changes - seen <= t->n;
+}
 
 void nodes_init(struct nodes *t);
 void nodes_fini(struct nodes *t);

@@ -1,235 +1,201 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * How the search works: an entry of place_cache.ready is a lower bound for its node and for all nodes
+ * below it in that heap. The search's own heap starts with the root, marked as unchecked. While an
+ * unchecked entry is the best, it is replaced by its node's real rank and its two children. */
 #include "manager/scheduler/place.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <string.h>
-#include <strings.h>
 
 #include "common/base/alloc.h"
 #include "manager/scheduler/scheduler.h"
 
-struct candidate {
-    uint32_t failures; /* 0 below SCHED_MAX_FAILURES */
-    uint32_t of_service;
-    uint32_t active;
-    uint32_t load;
-    uint32_t node;
-};
-
-struct branch {
-    const char *value; /* borrowed from the node's message */
-    struct branch **kids;
-    size_t n_kids;
-    struct sw_map by_value; /* of @kids */
-    uint64_t tasks;         /* of this service, below this branch */
-    bool full;
-    struct candidate *heap;
-    size_t n, cap;
-};
+/* The search gives way to a ranking when it has wasted this fraction of what that would cost. */
+#define SEARCH_DIVISOR 16
 
 struct place {
-    struct filter_run *f;
-    struct sw_map failures; /* node index -> the number of recent failures there */
-    struct branch root;
-    struct branch
-        *path[PLACE_PREFERENCES_MAX + 1]; /* from the root to the leaf of the last choice */
-    size_t depth;
+    struct place_cache *cache;
+    struct ranking_input in;
+    struct ranking *ranking; /* borrowed from the cache; NULL during the search */
+    struct candidates search;
+    size_t checks_left;
 };
 
-static bool better(const struct candidate *a, const struct candidate *b)
+/* ---- the cache ------------------------------------------------------------------------------- */
+
+static void clear_ready(struct place_cache *c)
 {
-    if (a->failures != b->failures)
-        return a->failures < b->failures;
-    if (a->of_service != b->of_service)
-        return a->of_service < b->of_service;
-    if (a->active != b->active)
-        return a->active < b->active;
-    if (a->load != b->load)
-        return a->load < b->load;
-    return a->node < b->node;
+    candidates_fini(&c->ready);
+    sw_free(sw_steal(c->ready.position));
+    c->cap = 0;
 }
 
-static void sift_down(struct branch *b, size_t i)
+void place_cache_clear(struct place_cache *c)
 {
-    for (;;) {
-        size_t best = i;
-        struct candidate swap;
-
-        for (size_t k = 2 * i + 1; k <= 2 * i + 2 && k < b->n; k++) {
-            if (better(&b->heap[k], &b->heap[best]))
-                best = k;
-        }
-        if (best == i)
-            return;
-        swap = b->heap[i];
-        b->heap[i] = b->heap[best];
-        b->heap[best] = swap;
-        i = best;
-    }
+    clear_ready(c);
+    for (size_t i = 0; i < PLACE_RANKINGS; i++)
+        ranking_free(c->kept[i].ranking);
+    memset(c->kept, 0, sizeof(c->kept));
 }
 
-static uint32_t less(uint32_t n, uint32_t by)
+static int sort_node(struct place_cache *c, const struct nodes *t, uint32_t node)
 {
-    return n > by ? n - by : 0;
-}
+    const struct candidate bound = { .active = t->active[node],
+                                     .load = nodes_load_permille(t, node),
+                                     .node = node,
+                                     .unchecked = true };
+    uint32_t at = c->ready.position[node];
 
-static struct candidate candidate_of(const struct place *p, uint32_t node)
-{
-    const struct filter_run *f = p->f;
-    unsigned failures = (unsigned)(uintptr_t)sw_map_get(&p->failures, node);
-
-    return (struct candidate){
-        .failures = failures >= SCHED_MAX_FAILURES ? failures : 0,
-        .of_service = less(specs_count(f->svc, node), filter_leaving(f, node)),
-        .active = less(f->nodes->active[node], filter_leaving(f, node)),
-        .load = nodes_load_permille(f->nodes, node),
-        .node = node,
-    };
-}
-
-static int add_candidate(struct place *p, struct branch *b, uint32_t node)
-{
-    if (b->n == b->cap) {
-        size_t cap = b->cap != 0 ? b->cap * 2 : 16;
-        struct candidate *grown = sw_realloc(b->heap, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        b->heap = grown;
-        b->cap = cap;
-    }
-    b->heap[b->n++] = candidate_of(p, node);
+    c->evaluated++;
+    if (at == CANDIDATE_ABSENT)
+        return t->ready[node] ? candidates_push(&c->ready, bound) : 0;
+    if (t->ready[node])
+        candidates_replace(&c->ready, at, bound);
+    else
+        candidates_remove(&c->ready, at);
     return 0;
 }
 
-static struct branch *kid_of(struct branch *b, const char *value)
+static int update_ready(struct place_cache *c, const struct nodes *t)
 {
-    struct branch **grown;
-    struct branch *kid = sw_strmap_get(&b->by_value, value);
+    uint64_t seen = c->seen;
+    int r = 0;
 
-    if (kid != NULL)
-        return kid;
-    grown = sw_realloc(b->kids, (b->n_kids + 1) * sizeof(struct branch *));
-    if (grown == NULL)
-        return NULL;
-    b->kids = grown;
-    kid = sw_calloc(1, sizeof(*kid));
-    if (kid == NULL)
-        return NULL;
-    kid->value = value;
-    b->kids[b->n_kids++] = kid;
-    return sw_strmap_put(&b->by_value, value, kid) == 0 ? kid : NULL;
-}
-
-/* Value of a preference's label on a node; other preferences than labels are ignored. */
-static const char *preference_value(const char *descriptor, const Swarm__V1__Node *n)
-{
-    static const char node_labels[] = "node.labels.";
-    static const char engine_labels[] = "engine.labels.";
-
-    if (strncasecmp(descriptor, node_labels, sizeof(node_labels) - 1) == 0) {
-        if (n->spec == NULL || n->spec->annotations == NULL)
-            return "";
-        return constraint_label(n->spec->annotations->labels, n->spec->annotations->n_labels,
-                                descriptor + sizeof(node_labels) - 1);
+    c->seen = t->n_changes;
+    if (c->cap == t->cap && nodes_can_catch_up(t, seen)) {
+        for (; r == 0 && seen < t->n_changes; seen++)
+            r = sort_node(c, t, nodes_changed(t, seen));
+        return r;
     }
-    if (strncasecmp(descriptor, engine_labels, sizeof(engine_labels) - 1) == 0) {
-        if (n->description == NULL)
-            return "";
-        return constraint_label(n->description->engine_labels, n->description->n_engine_labels,
-                                descriptor + sizeof(engine_labels) - 1);
+    clear_ready(c);
+    c->ready.position = sw_malloc(t->cap * sizeof(*c->ready.position));
+    if (c->ready.position == NULL)
+        return -ENOMEM;
+    for (; c->cap < t->cap; c->cap++)
+        c->ready.position[c->cap] = CANDIDATE_ABSENT;
+    for (uint32_t node = 0; r == 0 && node < t->n; node++)
+        r = sort_node(c, t, node);
+    return r;
+}
+
+/* Return: PLACE_RANKINGS if none is kept for the specification. */
+static size_t find_ranking(const struct place *p)
+{
+    const struct kept_ranking *kept = p->cache->kept;
+    size_t i = 0;
+
+    while (i < PLACE_RANKINGS &&
+           (kept[i].service != p->in.f->svc->key || kept[i].version != p->in.f->spec->version))
+        i++;
+    return i;
+}
+
+static int use_ranking(struct place *p)
+{
+    struct kept_ranking *kept = p->cache->kept;
+    struct kept_ranking k = { p->in.f->svc->key, p->in.f->spec->version, NULL };
+    size_t i = find_ranking(p);
+
+    k.ranking = i < PLACE_RANKINGS ? kept[i].ranking : ranking_new();
+    if (k.ranking == NULL)
+        return -ENOMEM;
+    if (i == PLACE_RANKINGS)
+        ranking_free(kept[--i].ranking);
+    memmove(kept + 1, kept, i * sizeof(*kept));
+    kept[0] = k;
+    p->ranking = k.ranking;
+    return ranking_update(p->ranking, &p->in);
+}
+
+/* ---- the search ------------------------------------------------------------------------------ */
+
+static bool is_failing(const struct place *p, uint32_t node)
+{
+    return (uintptr_t)sw_map_get(&p->in.failures, node) >= SCHED_MAX_FAILURES;
+}
+
+static int check_node(struct place *p, uint32_t node)
+{
+    struct candidate c;
+
+    return ranking_evaluate(&p->in, node, &c) ? candidates_push(&p->search, c) : 0;
+}
+
+/* Special nodes are checked first, because one with leaving tasks is better than its bound. */
+static int start_search(struct place *p)
+{
+    const struct candidates *ready = &p->cache->ready;
+    const struct nodes *t = p->in.f->nodes;
+    size_t kept = find_ranking(p);
+    size_t cost =
+        kept < PLACE_RANKINGS ? ranking_update_cost(p->cache->kept[kept].ranking, t) : t->n;
+    int r = update_ready(p->cache, t);
+
+    p->checks_left = 1 + cost / SEARCH_DIVISOR;
+    for (size_t i = 0; r == 0 && i < p->in.n_special; i++)
+        r = check_node(p, p->in.special[i]);
+    return r == 0 && ready->n > 0 ? candidates_push(&p->search, ready->v[0]) : r;
+}
+
+static int check_best(struct place *p)
+{
+    const struct candidates *ready = &p->cache->ready;
+    uint32_t node = p->search.v[0].node;
+    size_t child = 2 * (size_t)ready->position[node] + 1;
+
+    candidates_remove(&p->search, 0);
+    for (size_t i = child; i < child + 2 && i < ready->n; i++) {
+        if (candidates_push(&p->search, ready->v[i]) < 0)
+            return -ENOMEM;
     }
-    return NULL;
+    return is_failing(p, node) || filter_leaving(p->in.f, node) > 0 ? 0 : check_node(p, node);
 }
 
-/* Counts the service's tasks that will stay on @node. Those on a node that is down or drained are
- * being moved. */
-static uint32_t staying(const struct place *p, uint32_t node)
+/* ---- one group ------------------------------------------------------------------------------- */
+
+static int find_special(struct place *p, int64_t since_ns)
 {
-    const Swarm__V1__Node *n = p->f->nodes->rare[node].msg;
+    const struct filter_run *f = p->in.f;
+    struct ranking_input *in = &p->in;
 
-    if ((n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN) ||
-        (n->spec != NULL &&
-         n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN))
-        return 0;
-    return less(specs_count(p->f->svc, node), filter_leaving(p->f, node));
-}
+    in->special =
+        sw_calloc(f->svc->n_failures / SCHED_MAX_FAILURES + f->leaving.len, sizeof(*in->special));
+    if (in->special == NULL)
+        return -ENOMEM;
+    for (size_t i = 0; i < f->svc->n_failures; i++) {
+        const struct spec_failure *failure = &f->svc->failures[i];
+        uintptr_t n = (uintptr_t)sw_map_get(&in->failures, failure->node) + 1;
 
-static int add_node(struct place *p, uint32_t node)
-{
-    const Swarm__V1__Placement *pl = p->f->spec->task->placement;
-    const Swarm__V1__Node *n = p->f->nodes->rare[node].msg;
-    struct branch *b = &p->root;
-    uint32_t count = pl != NULL && pl->n_spread > 0 ? staying(p, node) : 0;
-    size_t depth = 1;
-
-    b->tasks += count;
-    for (size_t i = 0; pl != NULL && i < pl->n_spread && depth < sizeof(p->path) / sizeof(*p->path);
-         i++) {
-        const char *value = preference_value(pl->spread[i], n);
-
-        if (value == NULL)
+        if (failure->version != f->spec->version || failure->at_ns <= since_ns)
             continue;
-        b = kid_of(b, value);
-        if (b == NULL)
+        if (sw_map_put(&in->failures, failure->node, (void *)n) < 0)
             return -ENOMEM;
-        b->tasks += count;
-        depth++;
+        if (n == SCHED_MAX_FAILURES)
+            in->special[in->n_special++] = failure->node;
     }
-    return filter_node(p->f, node) ? add_candidate(p, b, node) : 0;
-}
-
-static void heapify(struct branch *b)
-{
-    for (size_t i = b->n / 2; i-- > 0;)
-        sift_down(b, i);
-    for (size_t i = 0; i < b->n_kids; i++)
-        heapify(b->kids[i]);
-}
-
-static void branch_fini(struct branch *b)
-{
-    for (size_t i = 0; i < b->n_kids; i++) {
-        branch_fini(b->kids[i]);
-        sw_free(b->kids[i]);
-    }
-    sw_free(b->kids);
-    sw_map_fini(&b->by_value);
-    sw_free(b->heap);
-}
-
-static int count_failures(struct place *p, int64_t since_ns)
-{
-    for (size_t i = 0; i < p->f->svc->n_failures; i++) {
-        const struct spec_failure *f = &p->f->svc->failures[i];
-        uintptr_t n = (uintptr_t)sw_map_get(&p->failures, f->node);
-
-        if (f->version == p->f->spec->version && f->at_ns > since_ns &&
-            sw_map_put(&p->failures, f->node, (void *)(n + 1)) < 0)
-            return -ENOMEM;
+    for (size_t i = 0; i < f->leaving.len; i++) {
+        if (!is_failing(p, f->leaving_nodes[i]))
+            in->special[in->n_special++] = f->leaving_nodes[i];
     }
     return 0;
 }
 
-struct place *place_new(struct filter_run *f, int64_t now_ns)
+struct place *place_new(struct place_cache *c, const struct filter_run *f, int64_t now_ns)
 {
+    const Swarm__V1__Placement *placement = f->spec->task->placement;
     struct place *p = sw_calloc(1, sizeof(*p));
+    bool spreads = placement != NULL && placement->n_spread > 0;
 
     if (p == NULL)
         return NULL;
-    p->f = f;
-    if (count_failures(p, now_ns - SCHED_FAILURE_WINDOW_NS) < 0) {
+    p->cache = c;
+    p->in = (struct ranking_input){ .f = f, .evaluated = &c->evaluated };
+    if (find_special(p, now_ns - SCHED_FAILURE_WINDOW_NS) < 0 ||
+        (spreads ? use_ranking(p) : start_search(p)) < 0) {
         place_free(p);
         return NULL;
     }
-    for (size_t i = 0; i < f->nodes->n; i++) {
-        if (f->nodes->rare[i].msg != NULL && add_node(p, (uint32_t)i) < 0) {
-            place_free(p);
-            return NULL;
-        }
-    }
-    heapify(&p->root);
     return p;
 }
 
@@ -237,79 +203,35 @@ void place_free(struct place *p)
 {
     if (p == NULL)
         return;
-    branch_fini(&p->root);
-    sw_map_fini(&p->failures);
+    candidates_fini(&p->search);
+    sw_map_fini(&p->in.failures);
+    sw_free(p->in.special);
     sw_free(p);
 }
 
-static struct branch *least_filled(const struct branch *b)
+int place_choose(struct place *p, struct candidate *out)
 {
-    struct branch *best = NULL;
+    const struct candidate *best;
 
-    for (size_t i = 0; i < b->n_kids; i++) {
-        if (!b->kids[i]->full && (best == NULL || b->kids[i]->tasks < best->tasks))
-            best = b->kids[i];
+    while (p->ranking == NULL && p->search.n > 0 && p->search.v[0].unchecked) {
+        if ((p->checks_left-- > 0 ? check_best(p) : use_ranking(p)) < 0)
+            return -ENOMEM;
     }
-    return best;
+    if (p->ranking != NULL)
+        best = ranking_best(p->ranking);
+    else
+        best = p->search.n > 0 ? &p->search.v[0] : NULL;
+    if (best == NULL)
+        return PLACE_NONE;
+    *out = *best;
+    return 0;
 }
 
-/* Drops nodes at the top that no longer fit; the first one that does stays there. */
-static uint32_t best_of_leaf(struct place *p, struct branch *b)
+int place_charged(struct place *p, uint32_t node)
 {
-    while (b->n > 0) {
-        if (filter_still_fits(p->f, b->heap[0].node))
-            return b->heap[0].node;
-        b->heap[0] = b->heap[--b->n];
-        sift_down(b, 0);
-    }
-    return NODES_NONE;
-}
-
-static uint32_t descend(struct place *p, struct branch *b)
-{
-    size_t depth = p->depth;
-
-    p->path[p->depth++] = b;
-    if (b->n_kids == 0) {
-        uint32_t node = best_of_leaf(p, b);
-
-        b->full = node == NODES_NONE;
-        return node;
-    }
-    for (;;) {
-        struct branch *kid = least_filled(b);
-        uint32_t node;
-
-        if (kid == NULL) {
-            b->full = true;
-            return NODES_NONE;
-        }
-        p->depth = depth + 1;
-        node = descend(p, kid);
-        if (node != NODES_NONE)
-            return node;
-    }
-}
-
-uint32_t place_count(const struct place *p)
-{
-    assert(p->depth > 0 && p->path[p->depth - 1]->n > 0);
-    return p->path[p->depth - 1]->heap[0].of_service;
-}
-
-uint32_t place_choose(struct place *p)
-{
-    p->depth = 0;
-    return descend(p, &p->root);
-}
-
-void place_charged(struct place *p)
-{
-    struct branch *leaf = p->path[p->depth - 1];
-
-    assert(p->depth > 0 && leaf->n > 0);
-    for (size_t i = 0; i < p->depth; i++)
-        p->path[i]->tasks++;
-    leaf->heap[0] = candidate_of(p, leaf->heap[0].node);
-    sift_down(leaf, 0);
+    if (p->ranking != NULL)
+        return ranking_charged(p->ranking, &p->in, node);
+    p->checks_left++; /* this one was not in vain */
+    candidates_remove(&p->search, 0);
+    return check_node(p, node);
 }

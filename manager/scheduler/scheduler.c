@@ -48,6 +48,7 @@ static void clear(struct scheduler *s)
     sw_map_fini(&s->tentative);
     volume_nodes_fini(&s->volume_nodes);
     specs_fini(&s->specs);
+    place_cache_clear(&s->places);
     nodes_fini(&s->nodes);
     sw_list_init(&s->dirty);
     sw_list_init(&s->blocked);
@@ -202,17 +203,27 @@ static void note_run(struct scheduler *s, const Swarm__V1__Task *t)
         s->stale = true;
 }
 
+/* True for most new statuses of a running task. */
+static bool has_same_charge(const Swarm__V1__Task *a, const Swarm__V1__Task *b)
+{
+    return a != NULL && b != NULL && is_charged(a) && is_charged(b) && a->node == b->node &&
+           a->spec_version == b->spec_version && status_wanted(a) == status_wanted(b) &&
+           a->n_assigned_generic == 0 && b->n_assigned_generic == 0;
+}
+
 static void note_task(struct scheduler *s, const Swarm__V1__Task *before,
                       const Swarm__V1__Task *after)
 {
     uint64_t key = (before != NULL ? before : after)->meta->key;
+    bool same = has_same_charge(before, after);
 
     drop_tentative(s, key);
     /* Charge first, so that a version used by both is not forgotten in between. */
-    if (after != NULL && is_charged(after))
+    if (after != NULL && is_charged(after) && !same)
         charge_task(s, after);
     if (before != NULL && is_charged(before)) {
-        release_task(s, before);
+        if (!same)
+            release_task(s, before);
         s->event |= after == NULL || !is_charged(after) || before->desired != after->desired ||
                     volume_nodes_has_run(before) != volume_nodes_has_run(after);
     }
@@ -250,8 +261,10 @@ static void note(void *arg, const struct view_change *c)
     case VIEW_TASK:
         note_task(s, c->before, c->after);
         break;
+    case VIEW_NETWORK: /* the filters for plugins and node problems read networks */
+        place_cache_clear(&s->places);
+        break;
     case VIEW_CLUSTER:
-    case VIEW_NETWORK:
     case VIEW_SECRET:
     case VIEW_CONFIG:
     case VIEW_VOLUME:

@@ -11,6 +11,7 @@
 #include "common/base/map.h"
 #include "manager/scheduler/filter.h"
 #include "manager/scheduler/nodes.h"
+#include "manager/scheduler/place.h"
 #include "manager/scheduler/scheduler.h"
 #include "manager/scheduler/specs.h"
 #include "manager/scheduler/volume_nodes.h"
@@ -29,6 +30,7 @@ struct tentative {
 struct scheduler {
     struct nodes nodes;
     struct specs specs;
+    struct place_cache places;
     struct volume_nodes volume_nodes;
     struct sw_map tentative; /* task -> struct tentative */
     struct sw_list dirty;    /* spec.dirty: to be tried */

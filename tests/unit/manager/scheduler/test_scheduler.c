@@ -392,7 +392,7 @@ static Swarm__V1__Service *whole_node(const char *name, uint64_t replicas)
     return s;
 }
 
-/* Each of many small services has the filters run over all nodes: one step may not do them all,
+/* Each of many small services with a preference has the filters run over all nodes: one step may not do them all,
  * since the loop it runs on has heartbeats to send. What is left for the next step is placed, and
  * counted, once: all other nodes are free afterwards. */
 static void a_step_is_short_with_many_services_too(void **state)
@@ -409,8 +409,12 @@ static void a_step_is_short_with_many_services_too(void **state)
         (void)model_node(&f->m, name, 4 * CPU, 8 * GIB);
     }
     for (unsigned i = 0; i < SERVICES; i++) {
+        Swarm__V1__Service *s;
+
         (void)snprintf(name, sizeof(name), "s%u", i);
-        (void)model_create(&f->m, VIEW_SERVICE, whole_node(name, 1));
+        s = whole_node(name, 1);
+        build_spread(s, "node.labels.zone");
+        (void)model_create(&f->m, VIEW_SERVICE, s);
     }
     for (unsigned i = 0; i < 20; i++) {
         unsigned now;
