@@ -5,14 +5,18 @@
 #include "manager/dispatcher/session.h"
 #include "manager/view/level.h"
 
-#define CHECK_MS   200
-#define CHECK_NS   (CHECK_MS * SW_NS_PER_MS)
-#define CHECK_MAX  512 /* leases, and deferred writes, handled by one check */
-#define PERIOD_NS  (5 * SW_NS_PER_S)
-#define MARGIN_NS  (2800 * SW_NS_PER_MS) /* of the short lease */
-#define PROBE_NS   SW_NS_PER_S           /* the part of the margin that follows the probe */
-#define LATE_MAX   (2200 * SW_NS_PER_MS)
-#define LATE_TIMES 3
+#define CHECK_MS  200
+#define CHECK_NS  (CHECK_MS * SW_NS_PER_MS)
+#define CHECK_MAX 512 /* leases, and deferred writes, handled by one check */
+#define PERIOD_NS (5 * SW_NS_PER_S)
+#define MARGIN_NS (2800 * SW_NS_PER_MS) /* of the short lease */
+/* Where the interval is longer than a second, the margin shrinks so that the short lease is at most
+ * SHORT_MAX_NS, but not below MARGIN_MIN_NS. That still covers three retransmissions. */
+#define SHORT_MAX_NS  (3900 * SW_NS_PER_MS)
+#define MARGIN_MIN_NS (2000 * SW_NS_PER_MS)
+#define PROBE_NS      SW_NS_PER_S /* the part of the margin that follows the probe */
+#define LATE_MAX      (2200 * SW_NS_PER_MS)
+#define LATE_TIMES    3
 /* caps the heartbeat period, which users may set freely */
 #define PERIOD_MAX_NS (24 * 3600 * SW_NS_PER_S)
 
@@ -52,6 +56,13 @@ static bool allows_short(const struct dispatcher *d)
 static int64_t full_ns(const struct dispatcher *d)
 {
     return interval_ms(d) * 11 / 10 * 3 * SW_NS_PER_MS;
+}
+
+static int64_t short_ns(const struct lease *l)
+{
+    int64_t margin_ns = SW_MIN(MARGIN_NS, SHORT_MAX_NS - l->interval_ns);
+
+    return l->interval_ns + SW_MAX(MARGIN_MIN_NS, margin_ns);
 }
 
 void lease_fill_info(const struct dispatcher *d, Swarm__V1__SessionInfo *info)
@@ -142,8 +153,7 @@ void session_touch(struct session *s)
     if (l->interval_ns == 0 || l->interval_ns + MARGIN_NS >= full_ns(s->d) || !allows_short(s->d))
         grant_full(s);
     else
-        schedule(s, LEASE_SHORT,
-                 l->heard_ns + l->interval_ns + MARGIN_NS - PROBE_NS + LATE_TIMES * l->late_ns);
+        schedule(s, LEASE_SHORT, l->heard_ns + short_ns(l) - PROBE_NS + LATE_TIMES * l->late_ns);
 }
 
 static bool is_blocked(const struct session *s)

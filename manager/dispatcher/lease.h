@@ -4,7 +4,8 @@
  * A node has one of two leases, counted from its last message:
  *
  * - The full lease is three heartbeat intervals plus jitter: 6.6 s with the default period.
- * - The short lease ends 2.8 s after the next heartbeat was due. It applies only to a node that
+ * - The short lease ends 2.8 s after the next heartbeat was due, or down to 2 s after it in a large
+ *   cluster, where heartbeats are further apart. It applies only to a node that
  *   announces its next heartbeat, and only while nothing suggests that its machine is alive. The
  *   node gets the full one if it closes its session in order, if its kernel still acknowledges
  *   data, if flow control keeps the probe from being sent, or if its manager is reachable.

@@ -460,11 +460,23 @@ static void many_nodes_return_slowly_and_then_cost_nothing(void **state)
     assert_int_equal(info.fast_heartbeat_ms, 2000);
 }
 
+static void short_lease_hardly_grows_with_the_interval_of_a_large_cluster(void **state)
+{
+    Swarm__V1__Heartbeat beat = SWARM__V1__HEARTBEAT__INIT;
+
+    (void)state;
+    start_with_node();
+    beat.next_ms = 2000;
+    lease_on_heartbeat(session(), &beat);
+    assert_int_equal(ms_until_down(), 4000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
         T(silent_machine_is_down_after_the_short_lease),
+        T(short_lease_hardly_grows_with_the_interval_of_a_large_cluster),
         T(killed_agent_is_down_after_the_short_lease),
         T(agent_that_stops_in_order_has_the_full_lease),
         T(stalled_agent_has_the_full_lease),
