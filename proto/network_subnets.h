@@ -6,7 +6,7 @@
 #ifndef SWARM_PROTO_NETWORK_SUBNETS_H
 #define SWARM_PROTO_NETWORK_SUBNETS_H
 
-#include "common/base/ip.h"
+#include "common/base/subnets.h"
 #include "swarm/v1/network.pb-c.h"
 
 #define SW_DEFAULT_POOLS_MAX 32 /* of a swarm, including Cluster.default_pool */
@@ -23,6 +23,17 @@ static inline struct sw_prefix table_subnet6(const Swarm__V1__NetworkTable *t)
     if (!sw_prefix_parse(t->subnet6, &p) || p.ip.len != 16 || !sw_prefix_is_subnet(p))
         return (struct sw_prefix){ 0 };
     return p;
+}
+
+/** table_subnets() - all subnets of a network, but not the IPv6 subnet of a local one. */
+static inline struct sw_subnets table_subnets(const Swarm__V1__NetworkTable *t)
+{
+    struct sw_subnets s = { .v6 = table_subnet6(t) };
+
+    sw_subnets_add(&s, t->subnet, t->subnet_len);
+    for (size_t i = 0; i < t->n_more_subnets; i++)
+        sw_subnets_add(&s, t->more_subnets[i]->addr, t->more_subnets[i]->len);
+    return s;
 }
 
 #endif

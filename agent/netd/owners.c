@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "proto/network_subnets.h"
 
 /* What an endpoint or a node has added to the vtep_net. */
 struct claim {
@@ -33,6 +34,7 @@ struct netd_owners *netd_owners_new(const Swarm__V1__NetworkTable *settings)
         sw_free(o);
         return NULL;
     }
+    o->net->subnets = table_subnets(settings);
     o->net->multicast = !settings->ingress;
     return o;
 }

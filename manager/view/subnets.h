@@ -8,10 +8,10 @@
 
 #include <stddef.h>
 
-#include "common/base/ip.h"
+#include "common/base/subnets.h"
 #include "swarm/v1/objects.pb-c.h"
 
-#define NETWORK_SUBNETS_MAX 16 /* IPv4 subnets; nodes reject a table with more */
+#define NETWORK_SUBNETS_MAX SW_SUBNETS_MAX /* IPv4 subnets; nodes reject a table with more */
 
 /** network_config4() - the IPAM configuration of IPv4 subnet number @i. Borrowed; NULL if there is
  * none. Its subnet is "" if the allocator is to choose one. */

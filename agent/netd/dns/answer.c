@@ -21,10 +21,12 @@
 #define FLAG_RD     0x0100u
 #define FLAG_RA     0x0080u
 
-#define OPT_LEN     11u
-#define OPT_SIZE    1232u /* what we take ourselves: DNS flag day 2020 */
-#define ADDRS_MAX   4096u /* more than any answer holds */
-#define REVERSE_END ".in-addr.arpa"
+#define OPT_LEN      11u
+#define OPT_SIZE     1232u /* what we take ourselves: DNS flag day 2020 */
+#define ADDRS_MAX    4096u /* more than any answer holds */
+#define REVERSE_END  ".in-addr.arpa"
+#define REVERSE6_END "ip6.arpa"
+#define NIBBLES      32u
 
 static uint16_t get16(const uint8_t *p)
 {
@@ -222,7 +224,9 @@ static uint64_t next_random(uint64_t *x)
     return *x;
 }
 
-static void answer_addrs(struct reply *r, const struct dns_record *rec, uint64_t random)
+/* Add the A or AAAA records of @rec, which was found in @names, in random order. */
+static void answer_addrs(struct reply *r, uint16_t type, const struct dns_record *rec,
+                         const struct dns_names *names, uint64_t random)
 {
     uint32_t addrs[ADDRS_MAX];
     size_t n = SW_MIN(rec->n, (size_t)ADDRS_MAX);
@@ -238,26 +242,13 @@ static void answer_addrs(struct reply *r, const struct dns_record *rec, uint64_t
         addrs[i - 1] = addrs[j];
         addrs[j] = t;
     }
-    for (size_t i = 0; i < n; i++) {
-        uint8_t *p = reply_record(r, TYPE_A, rec->vip ? DNS_TTL_VIP_S : DNS_TTL_TASK_S, 4);
-
-        if (p == NULL)
-            return;
-        put32(p, addrs[i]);
-    }
-}
-
-/* Add an AAAA record for each address in @rec that has an IPv6 counterpart on network @from. */
-static void answer_ip6(struct reply *r, const struct dns_record *rec, const struct dns_names *from)
-{
-    for (size_t i = 0; i < rec->n; i++) {
-        const uint8_t *ip = dns_names_ip6(from, rec->addrs[i]);
-        uint8_t *p = ip != NULL ? reply_record(r, TYPE_AAAA, DNS_TTL_TASK_S, 16) : NULL;
+    for (size_t i = 0; i < n && !r->truncated; i++) {
+        struct sw_ip ip = type == TYPE_A ? sw_ip4(addrs[i]) : dns_names_ip6(names, addrs[i]);
+        uint32_t ttl = rec->vip ? DNS_TTL_VIP_S : DNS_TTL_TASK_S;
+        uint8_t *p = ip.len != 0 ? reply_record(r, type, ttl, ip.len) : NULL;
 
         if (p != NULL)
-            memcpy(p, ip, 16);
-        if (r->truncated)
-            return;
+            memcpy(p, ip.b, ip.len);
     }
 }
 
@@ -342,7 +333,7 @@ static const struct dns_names *find(const struct dns_asker *a, const char *asked
 }
 
 /* "4.3.2.1.in-addr.arpa" -> 1.2.3.4. Return: false when it is no whole address. */
-static bool reverse_addr(const char *name, uint32_t *addr)
+static bool reverse_addr(const char *name, struct sw_ip *addr)
 {
     char text[32];
     size_t n = strlen(name), k = strlen(REVERSE_END);
@@ -354,17 +345,33 @@ static bool reverse_addr(const char *name, uint32_t *addr)
     text[n - k] = '\0';
     if (!sw_ip_parse(text, &ip) || ip.len != 4)
         return false;
-    *addr = sw_ip4_number((struct sw_ip){ 4, { ip.b[3], ip.b[2], ip.b[1], ip.b[0] } });
+    *addr = (struct sw_ip){ 4, { ip.b[3], ip.b[2], ip.b[1], ip.b[0] } };
     return true;
+}
+
+/* Likewise for 32 hexadecimal labels, the lowest first, and "ip6.arpa" (RFC 3596, section 2.5). */
+static bool reverse_addr6(const char *name, struct sw_ip *addr)
+{
+    static const char digits[] = "0123456789abcdef";
+
+    *addr = (struct sw_ip){ .len = 16 };
+    for (size_t i = 0; i < NIBBLES; i++, name += 2) {
+        const char *digit = name[0] != '\0' ? strchr(digits, name[0]) : NULL;
+
+        if (digit == NULL || name[1] != '.')
+            return false;
+        addr->b[15 - i / 2] |= (uint8_t)((digit - digits) << (i % 2 * 4));
+    }
+    return strcmp(name, REVERSE6_END) == 0;
 }
 
 /* Return: true when the reply is complete, with its code in *rcode. */
 static bool answer_reverse(const struct dns_asker *a, struct reply *r, unsigned *rcode)
 {
     bool covered = false;
-    uint32_t addr;
+    struct sw_ip addr;
 
-    if (!reverse_addr(r->q->name, &addr))
+    if (!reverse_addr(r->q->name, &addr) && !reverse_addr6(r->q->name, &addr))
         return false;
     for (size_t i = 0; i < a->n_networks; i++) {
         const struct dns_names *d = a->networks[i];
@@ -419,10 +426,10 @@ enum dns_verdict dns_answer(const struct dns_asker *a, const uint8_t *p, size_t 
         /* answered */
     } else if (q.plain && (from = find(a, q.name, &rec)) != NULL) {
         rcode = DNS_NOERROR;
-        if ((q.type == TYPE_A || q.type == TYPE_ANY) && rec.n > 0)
-            answer_addrs(&r, &rec, a->random);
+        if (q.type == TYPE_A || q.type == TYPE_ANY)
+            answer_addrs(&r, TYPE_A, &rec, from, a->random);
         if (q.type == TYPE_AAAA || q.type == TYPE_ANY)
-            answer_ip6(&r, &rec, from);
+            answer_addrs(&r, TYPE_AAAA, &rec, from, a->random);
     } else if (a->forward) {
         return DNS_FORWARD;
     } else {

@@ -12,6 +12,7 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "proto/network_diff.h"
+#include "proto/network_subnets.h"
 #include "proto/pb.h"
 
 /* The kinds of contributions. A name answers with the addresses of the first kind that it has. A
@@ -47,12 +48,13 @@ struct endpoint {
 };
 
 struct dns_names {
-    uint32_t subnet, mask;
-    bool ingress;            /* the ingress network has no names */
-    int error;               /* of the change under way, or of an earlier one */
-    struct sw_map by_name;   /* struct name */
-    struct sw_map by_addr;   /* the latest struct owner, borrowed */
-    struct sw_map services;  /* key -> struct service, which owns its endpoints */
+    struct sw_subnets subnets;
+    bool local;             /* its endpoints list their IPv6 addresses, which need not be derived */
+    bool ingress;           /* the ingress network has no names */
+    int error;              /* of the change under way, or of an earlier one */
+    struct sw_map by_name;  /* struct name */
+    struct sw_map by_addr;  /* the latest struct owner, borrowed */
+    struct sw_map services; /* key -> struct service, which owns its endpoints */
     struct sw_map endpoints; /* task_id -> struct endpoint, borrowed */
     char network[];
 };
@@ -350,9 +352,8 @@ struct dns_names *dns_names_empty(const Swarm__V1__NetworkTable *t)
         return NULL;
     memcpy(d->network, t->name, strlen(t->name) + 1);
     lower(d->network);
-    d->mask =
-        t->subnet_len == 0 ? 0 : UINT32_MAX << (32 - (t->subnet_len < 32 ? t->subnet_len : 32));
-    d->subnet = t->subnet & d->mask;
+    d->subnets = table_subnets(t);
+    d->local = t->local != NULL;
     d->ingress = t->ingress;
     sw_map_init(&d->by_name);
     sw_map_init(&d->by_addr);
@@ -427,21 +428,49 @@ bool dns_names_find_in_stack(const struct dns_names *d, const char *stack, const
     return dns_names_find(d, full, out);
 }
 
-const uint8_t *dns_names_ip6(const struct dns_names *d, uint32_t addr)
+static struct sw_ip listed_ip6(const struct owner *o)
 {
-    const struct owner *o = sw_map_get(&d->by_addr, addr);
+    struct sw_ip ip = { 0 };
 
-    return o != NULL ? o->ip6 : NULL;
+    if (o != NULL && o->ip6 != NULL) {
+        ip.len = sizeof(ip.b);
+        memcpy(ip.b, o->ip6, sizeof(ip.b));
+    }
+    return ip;
 }
 
-const char *dns_names_reverse(const struct dns_names *d, uint32_t addr)
+struct sw_ip dns_names_ip6(const struct dns_names *d, uint32_t addr)
 {
-    const struct owner *o = sw_map_get(&d->by_addr, addr);
+    return d->subnets.v6.ip.len != 0 ? sw_ip6_embed(d->subnets.v6, addr)
+                                     : listed_ip6(sw_map_get(&d->by_addr, addr));
+}
+
+static const struct owner *owner_of(const struct dns_names *d, struct sw_ip ip)
+{
+    const struct owner *o = NULL;
+
+    if (ip.len == 4)
+        return sw_map_get(&d->by_addr, sw_ip4_number(ip));
+    if (!d->local)
+        return sw_map_get(&d->by_addr, sw_subnets_addr4(&d->subnets, ip));
+    /* A local network has only the containers of one node. */
+    for (size_t it = 0; (o = sw_map_next(&d->by_addr, &it)) != NULL;) {
+        if (sw_ip_equal(listed_ip6(o), ip))
+            break;
+    }
+    return o;
+}
+
+const char *dns_names_reverse(const struct dns_names *d, struct sw_ip ip)
+{
+    const struct owner *o = owner_of(d, ip);
 
     return o != NULL && o->name != NULL ? o->name->text : NULL;
 }
 
-bool dns_names_covers(const struct dns_names *d, uint32_t addr)
+bool dns_names_covers(const struct dns_names *d, struct sw_ip ip)
 {
-    return d->mask != 0 && (addr & d->mask) == d->subnet;
+    if (ip.len == 4)
+        return sw_subnets_has4(&d->subnets, sw_ip4_number(ip));
+    return !d->ingress && sw_subnets_has6(&d->subnets, ip);
 }

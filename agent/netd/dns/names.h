@@ -4,7 +4,7 @@
  *   <service>, its aliases           virtual IP; without one the addresses of its serving tasks
  *   tasks.<service>, tasks.<alias>   addresses of the serving tasks
  *   <container name>, its aliases    the container's address
- *   <address>.in-addr.arpa           container name (or service of a virtual IP), qualified
+ *   <address>.in-addr.arpa, ip6.arpa container name (or service of a virtual IP), qualified
  *
  * A service's name stays known while the service lives, with or without tasks. All names are lower
  * case. Source: Docker's embedded DNS, RFC 1035. */
@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "common/base/err.h"
+#include "common/base/ip.h"
 #include "swarm/v1/network.pb-c.h"
 
 #define DNS_NAME_MAX   253u
@@ -51,11 +52,11 @@ bool dns_names_find(const struct dns_names *d, const char *name, struct dns_reco
  * tasks count. */
 bool dns_names_find_in_stack(const struct dns_names *d, const char *stack, const char *name,
                              struct dns_record *out);
-/** dns_names_ip6() - the 16-byte IPv6 address of the endpoint at @addr, or NULL if it has none. */
-const uint8_t *dns_names_ip6(const struct dns_names *d, uint32_t addr);
-/** dns_names_reverse() - Return: what is at @addr, unqualified; NULL when nobody is. */
-const char *dns_names_reverse(const struct dns_names *d, uint32_t addr);
-/** dns_names_covers() - is @addr inside the network's subnet? */
-bool dns_names_covers(const struct dns_names *d, uint32_t addr);
+/** dns_names_ip6() - the IPv6 address of the endpoint or VIP at @addr; empty if it has none. */
+struct sw_ip dns_names_ip6(const struct dns_names *d, uint32_t addr);
+/** dns_names_reverse() - Return: what is at @ip, unqualified; NULL when nobody is. */
+const char *dns_names_reverse(const struct dns_names *d, struct sw_ip ip);
+/** dns_names_covers() - is @ip inside one of the network's subnets? */
+bool dns_names_covers(const struct dns_names *d, struct sw_ip ip);
 
 #endif

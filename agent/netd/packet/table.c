@@ -2,8 +2,17 @@
 #include "agent/netd/packet/table.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "common/base/alloc.h"
+
+#define IP6_HEADER       40u
+#define IP6_HOP_BY_HOP   0
+#define IP6_ROUTING      43
+#define IP6_ICMP         58
+#define IP6_DESTINATION  60
+#define ND_ADVERTISEMENT 136 /* RFC 4861, section 4.4 */
+#define ND_TARGET        8u
 
 /* ------------------------------------------------------------------------------------ networks */
 
@@ -13,8 +22,7 @@ struct vtep_net *vtep_net_new(uint32_t subnet, uint32_t prefix_len)
 
     if (net == NULL)
         return NULL;
-    net->mask = prefix_len == 0 ? 0 : UINT32_MAX << (32 - (prefix_len < 32 ? prefix_len : 32));
-    net->subnet = subnet & net->mask;
+    sw_subnets_add(&net->subnets, subnet, prefix_len);
     net->refs = 1;
     return net;
 }
@@ -89,7 +97,41 @@ static bool addr_ok(const struct vtep_net *net, uint64_t node, uint32_t addr)
 {
     uint64_t owner = vtep_net_owner(net, addr);
 
-    return owner == node || (owner == 0 && (addr & net->mask) != net->subnet);
+    return owner == node || (owner == 0 && !sw_subnets_has4(&net->subnets, addr));
+}
+
+static bool addr6_ok(const struct vtep_net *net, uint64_t node, const uint8_t *bytes)
+{
+    struct sw_ip ip = { .len = sizeof(ip.b) };
+    uint32_t addr;
+
+    memcpy(ip.b, bytes, sizeof(ip.b));
+    addr = sw_subnets_addr4(&net->subnets, ip);
+    return addr != 0 ? vtep_net_owner(net, addr) == node : !sw_subnets_has6(&net->subnets, ip);
+}
+
+/* Return: the target address if the IPv6 packet @ip is a neighbor advertisement, else NULL.
+ * Receivers ignore one that is fragmented (RFC 6980). */
+static const uint8_t *advertised_target(const uint8_t *ip, size_t n)
+{
+    uint8_t next = ip[6];
+    size_t at = IP6_HEADER;
+
+    while (at + 2 <= n &&
+           (next == IP6_HOP_BY_HOP || next == IP6_ROUTING || next == IP6_DESTINATION)) {
+        next = ip[at];
+        at += ((size_t)ip[at + 1] + 1) * 8;
+    }
+    if (next != IP6_ICMP || at + ND_TARGET + 16 > n || ip[at] != ND_ADVERTISEMENT)
+        return NULL;
+    return ip + at + ND_TARGET;
+}
+
+static bool ip6_ok(const struct vtep_net *net, uint64_t node, const uint8_t *ip, size_t n)
+{
+    const uint8_t *target = advertised_target(ip, n);
+
+    return addr6_ok(net, node, ip + 8) && (target == NULL || addr6_ok(net, node, target));
 }
 
 bool vtep_source_ok(const struct vtep_net *net, uint64_t node, const uint8_t *frame, size_t n,
@@ -101,6 +143,8 @@ bool vtep_source_ok(const struct vtep_net *net, uint64_t node, const uint8_t *fr
         return false;
     if (f->ethertype == VTEP_ETH_IPV4)
         return addr_ok(net, node, vtep_be32(frame + f->l3 + 12));
+    if (f->ethertype == VTEP_ETH_IPV6)
+        return ip6_ok(net, node, frame + f->l3, n - f->l3);
     if (f->ethertype == VTEP_ETH_ARP) /* RFC 826: sender's hardware and protocol address */
         return n >= f->l3 + 28u && vtep_mac_addr(frame + f->l3 + 8) == addr &&
                addr_ok(net, node, vtep_be32(frame + f->l3 + 14));

@@ -16,12 +16,13 @@
 #include "agent/netd/packet/garbage.h"
 #include "agent/netd/packet/map.h"
 #include "agent/netd/packet/sa.h"
+#include "common/base/subnets.h"
 
 #define VTEP_MAC_PREFIX 0x0242u /* MAC = 02:42 and the four bytes of the address */
 
 /* The owner of every address of one network. It may be changed only while it has one reference. */
 struct vtep_net {
-    uint32_t subnet, mask;
+    struct sw_subnets subnets;
     bool multicast;          /* it carries multicast and broadcast frames */
     unsigned refs;           /* private */
     struct vtep_map owners;  /* address -> node */
@@ -52,9 +53,10 @@ uint32_t vtep_mac_addr(const uint8_t mac[6]);
  * vtep_source_ok() - does this frame come from an endpoint of @node?
  * @f: what vtep_frame_parse() found in @frame
  *
- * The source MAC must be that of an address which @node owns. A source address (IPv4, sender of
- * ARP) inside the network's first subnet must belong to @node too. Any other is accepted unless it
- * belongs to another node, because ingress keeps the client's address and containers may route.
+ * The source MAC must be that of an address which @node owns. An address in one of the network's
+ * subnets must belong to @node too if it is the IPv4 or IPv6 source, the sender of ARP or the target
+ * of a neighbor advertisement. Other addresses are accepted, because ingress keeps the client's
+ * address and containers may route.
  */
 bool vtep_source_ok(const struct vtep_net *net, uint64_t node, const uint8_t *frame, size_t n,
                     const struct vtep_frame *f);

@@ -263,7 +263,7 @@ static uint32_t arp_target(const struct vtep_net *net, const uint8_t *frame, siz
     if (n < VTEP_ETH + 28u || vtep_be16(frame + 12) != VTEP_ETH_ARP)
         return 0;
     addr = vtep_be32(frame + VTEP_ETH + 24);
-    return (addr & net->mask) == net->subnet || vtep_net_owner(net, addr) != 0 ? addr : 0;
+    return sw_subnets_has4(&net->subnets, addr) ? addr : 0;
 }
 
 /* ---- interface ---- */

@@ -208,6 +208,31 @@ static void addresses_are_answered_with_qualified_names(void **state)
     assert_int_equal(ask(f, "0.90.10.in-addr.arpa", LDNS_RR_TYPE_PTR), DNS_FORWARD);
 }
 
+#define ZEROS_AND_FD00 ".0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.d.f"
+
+static void dual_stack_overlay_has_aaaa_and_ip6_arpa_records(void **state)
+{
+    static char subnet6[] = "fd00::/64";
+    struct fixture *f = *state;
+
+    f->net[0].t.subnet6 = subnet6;
+    dns_names_free(f->names[0]);
+    assert_int_equal(dns_names_new(&f->names[0], &f->net[0].t, &f->err), 0);
+    assert_int_equal(ask(f, "web", LDNS_RR_TYPE_AAAA), DNS_ANSWER);
+    assert_string_equal(answers(f), "600 AAAA fd00::a5a:2");
+    assert_int_equal(ask(f, "tasks.db", LDNS_RR_TYPE_AAAA), DNS_ANSWER);
+    assert_string_equal(answers(f), "5 AAAA fd00::a5a:15");
+    assert_int_equal(ask(f, "B.0.0.0.a.5.a.0" ZEROS_AND_FD00 ".IP6.arpa", LDNS_RR_TYPE_PTR),
+                     DNS_ANSWER);
+    assert_string_equal(answers(f), "5 PTR web.1.abc.backend.");
+    assert_int_equal(ask(f, "b.0.0.0.0.0.0.0" ZEROS_AND_FD00 ".ip6.arpa", LDNS_RR_TYPE_PTR),
+                     DNS_ANSWER);
+    assert_int_equal(ldns_pkt_get_rcode(f->pkt), LDNS_RCODE_NXDOMAIN);
+    assert_int_equal(ask(f, "0.0.0.a.5.a.0" ZEROS_AND_FD00 ".ip6.arpa", LDNS_RR_TYPE_PTR),
+                     DNS_FORWARD);
+    assert_int_equal(ask(f, "b.0.0.0.a.5.a.0" ZEROS_AND_FD00, LDNS_RR_TYPE_PTR), DNS_FORWARD);
+}
+
 /* RFC 1035 2.3.4: 255 bytes with the root's label. @n: bytes of the container's name; its network
  * "backend" adds 8, and the whole is two bytes longer on the wire than as text. */
 static void use_long_name(struct fixture *f, size_t n)
@@ -437,6 +462,7 @@ int main(void)
         TEST(a_known_name_without_the_asked_type_is_empty_not_an_error),
         TEST(unknown_names_are_for_others_unless_that_is_forbidden),
         TEST(addresses_are_answered_with_qualified_names),
+        TEST(dual_stack_overlay_has_aaaa_and_ip6_arpa_records),
         TEST(names_that_are_too_long_for_the_wire_are_left_out),
         TEST(a_container_sees_its_own_networks_only),
         TEST(names_of_the_askers_stack_take_precedence_on_all_networks),

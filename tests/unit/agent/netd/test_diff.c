@@ -75,8 +75,8 @@ static bool same_as_whole(const struct dns_names *names, const struct vtep_net *
            same_answers(names, whole, "tasks.name", RANDOM_NAMES) &&
            same_answers(names, whole, "task", 100);
     for (uint32_t addr = RANDOM_SUBNET + 1; same && addr < RANDOM_SUBNET + 255; addr++) {
-        const char *x = dns_names_reverse(names, addr);
-        const char *y = dns_names_reverse(whole, addr);
+        const char *x = dns_names_reverse(names, sw_ip4(addr));
+        const char *y = dns_names_reverse(whole, sw_ip4(addr));
 
         /* Which of several owners counts depends on the order of the changes. */
         same = (x == NULL) == (y == NULL) &&

@@ -101,12 +101,12 @@ static void addresses_lead_back_to_names(void **state)
 {
     struct fixture *f = *state;
 
-    assert_string_equal(dns_names_reverse(f->names, 0x0a5a000b), "web.1.abc");
-    assert_string_equal(dns_names_reverse(f->names, 0x0a5a0002), "web");
-    assert_null(dns_names_reverse(f->names, 0x0a5a0063));
+    assert_string_equal(dns_names_reverse(f->names, sw_ip4(0x0a5a000b)), "web.1.abc");
+    assert_string_equal(dns_names_reverse(f->names, sw_ip4(0x0a5a0002)), "web");
+    assert_null(dns_names_reverse(f->names, sw_ip4(0x0a5a0063)));
     assert_string_equal(dns_names_network(f->names), "backend");
-    assert_true(dns_names_covers(f->names, 0x0a5a0063));
-    assert_false(dns_names_covers(f->names, 0x0a5b0063));
+    assert_true(dns_names_covers(f->names, sw_ip4(0x0a5a0063)));
+    assert_false(dns_names_covers(f->names, sw_ip4(0x0a5b0063)));
 }
 
 static void several_services_may_share_an_alias(void **state)
@@ -130,7 +130,7 @@ static void the_ingress_network_has_no_names(void **state)
     f->net.t.ingress = 1;
     assert_int_equal(dns_names_new(&d, &f->net.t, &f->err), 0);
     assert_false(dns_names_find(d, "web", &r));
-    assert_null(dns_names_reverse(d, 0x0a5a000b));
+    assert_null(dns_names_reverse(d, sw_ip4(0x0a5a000b)));
     dns_names_free(d);
 }
 

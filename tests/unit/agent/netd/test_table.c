@@ -72,7 +72,7 @@ static void a_source_must_be_its_senders_own(void **state)
     assert_false(source_ok(*state, 999, &f));
     f.src = 0x0a5a0055; /* nobody's */
     assert_false(source_ok(*state, NODE_1, &f));
-    f.v6 = 1; /* judged by the MAC alone */
+    f.v6 = 1; /* the network has no IPv6 subnet, so only the MAC is checked */
     f.src = ADDR_A;
     assert_true(source_ok(*state, NODE_1, &f));
     assert_false(source_ok(*state, NODE_2, &f));
@@ -91,6 +91,61 @@ static void an_address_of_the_network_must_be_the_senders_too(void **state)
     assert_true(vtep_source_ok(*state, NODE_1, frame, n, &p));
     vtep_put_be32(frame + 26, 0xc0000207); /* a client from outside, kept by ingress */
     assert_true(vtep_source_ok(*state, NODE_1, frame, n, &p));
+}
+
+static void unused_address_of_a_further_subnet_is_rejected(void **state)
+{
+    struct vtep_net *net = *state;
+    uint8_t frame[200];
+    size_t n = put_udp(frame, &flow_a, 20);
+    struct vtep_frame p;
+
+    sw_subnets_add(&net->subnets, 0x0afff000, 20);
+    vtep_net_add(net, 0x0afff005, NODE_1);
+    assert_true(vtep_frame_parse(frame, n, &p));
+    vtep_put_be32(frame + 26, 0x0afff005);
+    assert_true(vtep_source_ok(net, NODE_1, frame, n, &p));
+    vtep_put_be32(frame + 26, 0x0afff006);
+    assert_false(vtep_source_ok(net, NODE_1, frame, n, &p));
+}
+
+/* A neighbor advertisement from the MAC of ADDR_A, behind @options headers of destination options. */
+static bool advertisement_ok(const struct vtep_net *net, const char *source, const char *target,
+                             size_t options)
+{
+    uint8_t frame[200] = { 0 };
+    uint8_t *next = frame + 20;
+    uint8_t *at = frame + 54;
+    struct vtep_frame p;
+    struct sw_ip ip;
+
+    put_eth(frame, &flow_a);
+    vtep_put_be16(frame + 12, VTEP_ETH_IPV6);
+    frame[14] = 0x60;
+    assert_true(sw_ip_parse(source, &ip));
+    memcpy(frame + 22, ip.b, 16);
+    for (; options > 0; options--, next = at, at += 8)
+        *next = 60;
+    *next = 58;
+    at[0] = 136;
+    assert_true(sw_ip_parse(target, &ip));
+    memcpy(at + 8, ip.b, 16);
+    assert_true(vtep_frame_parse(frame, (size_t)(at + 24 - frame), &p));
+    return vtep_source_ok(net, NODE_1, frame, (size_t)(at + 24 - frame), &p);
+}
+
+static void ipv6_address_of_the_network_must_be_the_senders(void **state)
+{
+    struct vtep_net *net = *state;
+
+    assert_true(sw_prefix_parse("fd00:5::/64", &net->subnets.v6));
+    assert_true(advertisement_ok(net, "fd00:5::a5a:1", "fd00:5::a5a:9", 0));
+    assert_true(advertisement_ok(net, "2001:db8::7", "fe80::1", 0));      /* not the network's */
+    assert_false(advertisement_ok(net, "fd00:5::a5a:2", "fe80::1", 0));   /* another node's */
+    assert_false(advertisement_ok(net, "fd00:5::a5a:55", "fe80::1", 0));  /* nobody's */
+    assert_false(advertisement_ok(net, "fd00:5::1:a5a:1", "fe80::1", 0)); /* not derived */
+    for (size_t options = 0; options < 3; options++)
+        assert_false(advertisement_ok(net, "fe80::1", "fd00:5::a5a:2", options));
 }
 
 static void arp_may_claim_the_senders_own_address_only(void **state)
@@ -162,6 +217,8 @@ int main(void)
         TEST(only_macs_of_our_kind_stand_for_an_address),
         TEST(a_source_must_be_its_senders_own),
         TEST(an_address_of_the_network_must_be_the_senders_too),
+        TEST(unused_address_of_a_further_subnet_is_rejected),
+        TEST(ipv6_address_of_the_network_must_be_the_senders),
         TEST(arp_may_claim_the_senders_own_address_only),
         TEST(paths_that_share_an_index_are_all_found),
         TEST(peers_and_networks_are_found),

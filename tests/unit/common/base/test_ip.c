@@ -177,6 +177,34 @@ static void prefix_operations_match_a_bitwise_model(void **state)
     }
 }
 
+static void ipv4_address_is_embedded_in_an_ipv6_subnet(void **state)
+{
+    static const char *const rows[][2] = { { "fd00:1::/64", "fd00:1::a00:105" },
+                                           { "fd00:1::7:0:0/96", "fd00:1::7:a00:105" },
+                                           { "fd00:1::7:0/112", "fd00:1::7:105" },
+                                           { "fd00:1::700/120", "fd00:1::705" } };
+    struct sw_prefix p;
+    struct sw_ip ip;
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
+        assert_true(sw_prefix_parse(rows[i][0], &p) && sw_ip_parse(rows[i][1], &ip));
+        assert_string_equal(sw_ip_text(sw_ip6_embed(p, 0x0a000105)).s, rows[i][1]);
+        assert_int_equal(sw_ip6_extract(p, 0x0a000100, ip), 0x0a000105);
+        ip.b[9] ^= 1;
+        assert_int_equal(sw_ip6_extract(p, 0x0a000100, ip), 0);
+        assert_int_equal(sw_ip6_embed(p, 0).len, 0);
+    }
+    assert_int_equal(sw_ip6_embed((struct sw_prefix){ 0 }, 1).len, 0);
+}
+
+/* FNV-1a of "a" is 0xaf63dc4c8601ec8c. */
+static void unique_local_subnet_never_changes(void **state)
+{
+    (void)state;
+    assert_string_equal(sw_prefix_text(sw_prefix_unique_local("a")).s, "fd8c:ec01:864c:dc63::/64");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +213,8 @@ int main(void)
         cmocka_unit_test_setup(integers_convert_to_ipv4_addresses, start),
         cmocka_unit_test(addresses_are_read_strictly),
         cmocka_unit_test(prefixes_are_read_strictly),
+        cmocka_unit_test(ipv4_address_is_embedded_in_an_ipv6_subnet),
+        cmocka_unit_test(unique_local_subnet_never_changes),
         cmocka_unit_test_setup(prefix_operations_match_a_bitwise_model, start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
