@@ -159,6 +159,17 @@ static void check_ingress_subnets(struct net *net, bool always)
         problem_clear(KIND_SUBNET, 0);
 }
 
+static bool uses_ip6(const struct net *net)
+{
+    const struct net_table *t;
+
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;) {
+        if (t->msg->subnet6[0] != '\0')
+            return true;
+    }
+    return net->data_ip.len == 16;
+}
+
 void net_problem_limits(struct net *net, bool always)
 {
     struct kernel_limits need = limits_needed(net);
@@ -171,8 +182,7 @@ void net_problem_limits(struct net *net, bool always)
         return;
     net->limits = need;
     if (kernel_limits_raise_neighbors(dir, false, need.neighbors, &err) < 0 ||
-        (net->data_ip.len == 16 &&
-         kernel_limits_raise_neighbors(dir, true, need.neighbors, &err) < 0))
+        (uses_ip6(net) && kernel_limits_raise_neighbors(dir, true, need.neighbors, &err) < 0))
         problem_set(KIND_NEIGHBORS, 0, PROBLEM_WARNING, "%s", err.msg);
     else
         problem_clear(KIND_NEIGHBORS, 0);
