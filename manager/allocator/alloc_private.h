@@ -79,6 +79,7 @@ struct allocator {
     struct sw_map nets;  /* key -> struct net */
     struct sw_map nodes; /* key -> struct alloc_node */
     struct sw_map vnis;  /* vni -> anything */
+    uint32_t top_vni;    /* the highest that a network has or has had */
     uint64_t ports[3][65536 / 64];
     uint64_t ingress; /* key of the ingress network, 0: none */
     /* Enlarging the ingress network was checked, or tried, and nothing has changed since that could

@@ -371,6 +371,7 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
         forget_net(a, before);
         return;
     }
+    a->top_vni = SW_MAX(a->top_vni, after->vni);
     if (after->vni != 0 && sw_map_put(&a->vnis, after->vni, a) < 0)
         a->stale = true;
     if (after->spec != NULL && after->spec->ingress && a->ingress != after->meta->key) {

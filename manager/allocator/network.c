@@ -105,8 +105,19 @@ static bool add_more_subnets(Swarm__V1__Network *n)
     return true;
 }
 
+static uint32_t free_vni_from(const struct allocator *a, uint32_t first)
+{
+    for (uint32_t v = first; v < ALLOC_VNI_LIMIT; v++) {
+        if (sw_map_get(&a->vnis, v) == NULL)
+            return v;
+    }
+    return 0;
+}
+
 static uint32_t choose_vni(const struct alloc_step *s, const Swarm__V1__Network *n)
 {
+    uint32_t vni;
+
     for (size_t i = 0; n->spec != NULL && i < n->spec->n_driver_opts; i++) {
         const Swarm__V1__Label *l = n->spec->driver_opts[i];
 
@@ -117,11 +128,9 @@ static uint32_t choose_vni(const struct alloc_step *s, const Swarm__V1__Network 
                 return (uint32_t)v;
         }
     }
-    for (uint32_t v = ALLOC_VNI_FIRST; v < ALLOC_VNI_LIMIT; v++) {
-        if (sw_map_get(&s->a->vnis, v) == NULL)
-            return v;
-    }
-    return 0;
+    /* The stopping tasks of a removed network still use its VNI, so it is not reused soon. */
+    vni = free_vni_from(s->a, SW_MAX(s->a->top_vni, ALLOC_VNI_FIRST - 1) + 1);
+    return vni != 0 ? vni : free_vni_from(s->a, ALLOC_VNI_FIRST);
 }
 
 static void store_error(struct alloc_step *s, const struct view_object *o, const char *why)

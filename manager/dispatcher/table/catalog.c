@@ -78,6 +78,8 @@ static struct catalog_network *network_get(struct catalog *c, uint64_t key)
 static void network_free(struct catalog *c, struct catalog_network *n)
 {
     (void)sw_map_del(&c->networks, n->key);
+    if (n->removed)
+        (void)sw_map_del(&c->removed, n->vni);
     sw_list_del(&n->link);
     sw_list_del(&n->ingress_link);
     feed_fini(&n->settings);
@@ -89,8 +91,28 @@ static void network_free(struct catalog *c, struct catalog_network *n)
 
 void catalog_network_unref(struct catalog *c, struct catalog_network *network)
 {
-    if (--network->refs == 0 && !network->usable)
+    if (--network->refs == 0 && (!network->usable || network->removed))
         network_free(c, network);
+}
+
+/* "stack rm" removes a network while its tasks are in their grace period. They keep its table until
+ * they have ended, or until the leader changes. Return: true if @n is kept. */
+static bool keep_removed(struct catalog *c, struct catalog_network *n)
+{
+    n->removed = n->usable && !n->ingress && sw_map_put(&c->removed, n->vni, n) == 0;
+    return n->removed;
+}
+
+/* A node cannot have two networks with one VNI. */
+static void take_vni(struct catalog *c, struct catalog_network *n, uint32_t vni)
+{
+    struct catalog_network *old = sw_map_del(&c->removed, vni);
+
+    n->vni = vni;
+    if (old == NULL)
+        return;
+    old->usable = old->removed = false;
+    catalog_refresh_nodes(c);
 }
 
 static void refresh_network(struct catalog *c, uint64_t key)
@@ -104,6 +126,10 @@ static void refresh_network(struct catalog *c, uint64_t key)
 
     if (n == NULL)
         return;
+    if (net == NULL && keep_removed(c, n)) {
+        catalog_network_unref(c, n);
+        return;
+    }
     if (c->stage > 0 && n->usable != usable && (ingress || n->refs > 1))
         catalog_refresh_nodes(c);
     n->usable = usable;
@@ -112,6 +138,7 @@ static void refresh_network(struct catalog *c, uint64_t key)
     if (usable && ingress)
         sw_list_push_back(&c->ingress, &n->ingress_link);
     if (usable) {
+        take_vni(c, n, net->vni);
         u.settings = settings = tables_settings(c->o.view, net);
         c->broken |= settings == NULL;
         catalog_put(c, &n->settings, key, &u);
@@ -530,6 +557,7 @@ struct catalog *catalog_new(const struct catalog_options *o)
     feed_init(&c->managers, &c->changed);
     feed_init(&c->peers, &c->changed);
     sw_map_init(&c->networks);
+    sw_map_init(&c->removed);
     sw_map_init(&c->users);
     sw_map_init(&c->job_by_owner);
     sw_buf_init(&c->scratch);
@@ -566,6 +594,7 @@ bool catalog_dispose(struct catalog *c, size_t max)
     feed_fini(&c->managers);
     feed_fini(&c->peers);
     sw_map_fini(&c->networks);
+    sw_map_fini(&c->removed);
     sw_map_fini(&c->users);
     sw_map_fini(&c->job_by_owner);
     sw_buf_fini(&c->scratch);

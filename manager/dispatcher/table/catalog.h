@@ -20,7 +20,9 @@ struct catalog_network {
     struct sw_list ingress_link; /* catalog.ingress, while @ingress is true */
     uint64_t key;
     size_t refs;
-    bool usable; /* it exists and has a VNI */
+    bool usable;  /* it has a VNI, and either exists or is @removed */
+    bool removed; /* it is kept for the tasks that are still stopping on it */
+    uint32_t vni;
     bool ingress;
     struct feed settings;
     struct feed members;  /* every node that takes part, with its data plane keys */
@@ -61,6 +63,7 @@ struct catalog {
     struct feed managers;   /* the part of it about present and former managers */
     struct feed peers;      /* the data plane keys of all nodes */
     struct sw_map networks;
+    struct sw_map removed; /* VNI -> the network that is `removed` */
     struct sw_list all_networks;
     struct sw_list ingress;
     struct sw_map users;

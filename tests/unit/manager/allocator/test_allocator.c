@@ -91,7 +91,7 @@ static void networks_get_the_next_free_block_and_vni(void **state)
     c = model_network(&f->m, "c", NULL);
     model_settle(&f->m);
     assert_int_equal(net(f, c)->subnet, 0x0a000100);
-    assert_int_equal(net(f, c)->vni, 4098);
+    assert_int_equal(net(f, c)->vni, 4101); /* stopping tasks may still use 4098 */
 }
 
 static Swarm__V1__SiteSubnet *new_site(uint32_t subnet, uint32_t len)

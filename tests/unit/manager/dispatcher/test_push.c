@@ -110,6 +110,24 @@ static void change_of_a_network_visits_only_its_members(void **state)
     assert_int_equal(c->n[2].messages, 0);
 }
 
+static void removed_network_is_kept_until_its_tasks_have_ended(void **state)
+{
+    uint64_t net, web;
+
+    (void)state;
+    c = cluster_new(1, 2, SMALL);
+    net = model_network(&c->m, "front", "");
+    web = run_service(on_network(build_service("web", 2), net));
+    model_delete(&c->m, web);
+    model_delete(&c->m, net);
+    model_settle(&c->m);
+    cluster_flush(c);
+    assert_int_equal(replica_count(&c->n[0].replica, net, REPLICA_ENDPOINTS), 2);
+    settle();
+    assert_int_equal(replica_count(&c->n[0].replica, net, REPLICA_NODES), 0);
+    assert_null(sw_map_get(&c->d->push.catalog->networks, net));
+}
+
 static void join_costs_each_node_of_a_small_cluster_one_entry(void **state)
 {
     (void)state;
@@ -496,6 +514,7 @@ int main(void)
 #define T(x) cmocka_unit_test_teardown(x, teardown)
         T(label_change_sends_nothing),
         T(change_of_a_network_visits_only_its_members),
+        T(removed_network_is_kept_until_its_tasks_have_ended),
         T(join_costs_each_node_of_a_small_cluster_one_entry),
         T(join_in_a_large_cluster_reaches_only_nodes_with_published_tasks),
         T(tables_follow_the_cluster_across_the_size_limit_in_both_directions),
