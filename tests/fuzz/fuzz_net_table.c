@@ -19,11 +19,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     d = table_as_diff(m);
     if (table_index_new(&index, &d, 1, NULL, &err) == 0) {
         struct table *t = table_index_view(index, TABLE_ALL);
+        const struct rules_vip_net net = { .ip6 = true };
+        struct rules_balancers lb = { 0 };
 
-        rules_vip(&b, NULL, t, 7);
-        rules_vip(&b, t, NULL, 7);
-        rules_return(&b, NULL, t, "eth0", t->own_addr, 0);
-        rules_mesh(&b, NULL, t);
+        rules_vip_base(&b, &lb, true, 7);
+        rules_vip(&b, &lb, &net, NULL, t);
+        rules_vip(&b, &lb, &net, t, NULL);
+        rules_mesh_base(&b, &lb, "swgw", true, 7);
+        rules_mesh(&b, &lb, NULL, t);
+        rules_isolation(&b, NULL, t);
+        rules_balancers_fini(&lb);
         table_free(t);
         table_index_free(index);
     }

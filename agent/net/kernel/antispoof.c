@@ -19,7 +19,6 @@
 
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/netlink/nft.h"
-#include "agent/net/netlink/ns.h"
 #include "common/log/log.h"
 
 #define ANTISPOOF_MAC   0x20000000u
@@ -36,8 +35,7 @@ static const char antispoof_empty[] =
  *
  * VLAN tags are dropped because a tag hides the headers behind it from these rules, while receivers
  * ignore a tag with ID 0. @th,64,128 is the target address of a neighbor advertisement (RFC 4861,
- * section 4.4). Containers choose their own link-local IPv6 addresses, so IPv6 is dropped on the
- * ingress network, where the rules that isolate tasks from each other cover only IPv4. */
+ * section 4.4). On the ingress network, tasks have no use for protocols other than IP and ARP. */
 static const char antispoof_rules[] =
     "add set " T "macs { type devgroup . ether_addr ; }\n"
     "add set " T "own { type devgroup . ether_addr . ipv4_addr ; }\n"
@@ -47,7 +45,7 @@ static const char antispoof_rules[] =
     "add rule " T "from iifgroup 0 accept\n"
     "add rule " T "from iifgroup . ether saddr . ip saddr @own accept\n"
     "add rule " T "from iifgroup . ether saddr != @macs counter drop\n"
-    "add rule " T "from iifgroup @ingress meta protocol != { ip, arp } counter drop\n"
+    "add rule " T "from iifgroup @ingress meta protocol != { ip, ip6, arp } counter drop\n"
     "add rule " T "from iifgroup & 0x40000000 == 0 accept\n"
     "add rule " T "from ether type { 8021q, 8021ad } counter drop\n"
     "add rule " T "from iifgroup . arp saddr ether . arp saddr ip @own accept\n"
@@ -118,28 +116,6 @@ static bool antispoof_has_ports(const struct kern_cont *c)
     return false;
 }
 
-/* Open the nftables context in the overlay namespace. Works from any namespace and returns to
- * it. */
-static int antispoof_open(struct kern *k, struct sw_err *err)
-{
-    SW_CLEANUP(sw_close_ptr) int here = -1;
-
-    if (k->antispoof.nft != NULL)
-        return 0;
-    here = ns_open_self(err);
-    if (here < 0 || ns_enter(k->overlay, err) < 0)
-        return err->code;
-    k->antispoof.nft = nft_open();
-    ns_leave(here);
-    return k->antispoof.nft != NULL ? 0 : sw_err_set(err, -ENOMEM, "nftables");
-}
-
-void antispoof_close(struct kern *k)
-{
-    nft_close(k->antispoof.nft);
-    k->antispoof = (struct kern_antispoof){ 0 };
-}
-
 /* Called after the kernel rejected the rules. If it also rejects an empty chain, it has no support
  * for the bridge family. */
 static bool antispoof_is_unsupported(struct kern *k)
@@ -148,7 +124,7 @@ static bool antispoof_is_unsupported(struct kern *k)
     struct sw_err err;
 
     sw_buf_puts(&b, antispoof_empty);
-    if (nft_check(k->antispoof.nft, &b, &err) != -EINVAL)
+    if (nft_check(k->overlay_nft, &b, &err) != -EINVAL)
         return false;
     log_warn("containers of this node can use each other's addresses: the kernel lacks "
              "CONFIG_NF_TABLES_BRIDGE error=%s",
@@ -173,9 +149,7 @@ int antispoof_build(struct kern *k, struct sw_err *err)
     }
     if (n == 0)
         return 0;
-    r = antispoof_open(k, err);
-    if (r == 0)
-        r = kern_nft(k, k->antispoof.nft, &b, err);
+    r = overlay_nft(k, &b, err);
     k->antispoof.unsupported = r == -EINVAL && antispoof_is_unsupported(k);
     if (r < 0)
         return k->antispoof.unsupported ? 0 : sw_err_wrap(err, "install the anti-spoofing rules");
@@ -195,7 +169,7 @@ int antispoof_admit(struct kern *k, const struct kern_cont *c, struct sw_err *er
     if (!antispoof_has_ports(c))
         return 0;
     antispoof_elements(&b, c);
-    if (k->antispoof.spare == 0 || kern_nft(k, k->antispoof.nft, &b, &ignored) < 0) {
+    if (k->antispoof.spare == 0 || overlay_nft(k, &b, &ignored) < 0) {
         k->antispoof.spare = 0;
         return antispoof_build(k, err);
     }

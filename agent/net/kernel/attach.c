@@ -134,6 +134,13 @@ static int cont_veth(struct nlk *nl, const struct link_veth *v, bool adopt, int 
     return 0;
 }
 
+/* All services with published ports share the ingress network, so its tasks must not reach each
+ * other. mesh_isolate() does the same for tasks of different nodes. */
+static bool is_isolated(const struct table *t)
+{
+    return t->ingress || (t->local != NULL && t->local->isolated);
+}
+
 static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw_err *err)
 {
     char name[NET_IFNAME_MAX];
@@ -161,8 +168,7 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
             return r;
         p->outer = index;
         link_set_port(&k->over, index,
-                      p->net->t->local != NULL && p->net->t->local->isolated ? LINK_PORT_ISOLATED
-                                                                             : LINK_PORT_CONTAINER);
+                      is_isolated(p->net->t) ? LINK_PORT_ISOLATED : LINK_PORT_CONTAINER);
         link_fdb_mac(&k->over, index, c->result.ifaces[i].mac);
     }
     if (r == 0 && c->n_ports > 0 && k->overlay >= 0)
@@ -213,7 +219,6 @@ static bool cont_on_mesh(const struct kern_cont *c)
 int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *a, bool adopt,
                   struct sw_err *err)
 {
-    struct nft_ctx *ctx;
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < c->n_ports; i++)
@@ -234,10 +239,8 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
     if (r < 0)
         return r;
     cont_settle(k, c);
-    ctx = nft_open();
-    r = inside_rules(k, c, ctx, err);
-    nft_close(ctx);
-    return r;
+    /* The rules of an earlier version stay until those that replace them are installed. */
+    return c->has_own_dnat && k->node_hold ? 0 : inside_rules(k, c, err);
 }
 
 /* Everything for which the thread has to be in the container's namespace. */
@@ -249,6 +252,7 @@ static int cont_inside(struct kern *k, struct kern_cont *c, const struct kern_sp
     if (r == 0 && s->adopt)
         r = readopt_links(k, c, err);
     c->has_table = s->adopt || s->a->again;
+    c->has_own_dnat = s->adopt;
     return r == 0 ? attach_inside(k, c, s->a, s->adopt, err) : r;
 }
 

@@ -57,7 +57,7 @@ void failclosed_link(struct kern *k, int index, enum failclosed_program in)
 
 enum failclosed_program failclosed_gateway_program(const struct table *t)
 {
-    return t->local != NULL && t->subnet6.ip.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM;
+    return t->subnet6.ip.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM;
 }
 
 static void failclosed_link_by_name(struct kern *k, const char *name, enum failclosed_program in)
@@ -121,6 +121,8 @@ static void pass_table_text(struct sw_buf *b, const struct kern *k)
                       "add chain ip6 swarm_local forward\n"
                       "add rule " T "from meta priority %x:%x meta pkttype set host\n",
                       TAG(FAILCLOSED_HELD6));
+    if (k->built[KERN_RULES_MESH6].wanted)
+        sw_buf_puts(b, "add chain ip6 swarm ports\n");
     if (k->failclosed.vxlan_port != 0)
         sw_buf_printf(b,
                       "add chain inet swarm_vxlan inner\n"

@@ -255,6 +255,8 @@ void kern_firewall(struct kern *k, bool add)
     if (program != NULL)
         firewall_links(k, add);
 
-    if (add)
+    if (add) {
         firewall_foreign(k, passes);
+        overlay_bypass_br_netfilter(k);
+    }
 }

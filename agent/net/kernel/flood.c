@@ -8,8 +8,6 @@
 #include <errno.h>
 
 #include "agent/net/kernel/kern_priv.h"
-#include "agent/net/netlink/nft.h"
-#include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
@@ -37,19 +35,9 @@ static const char flood_rules[] =
 static int flood_install(struct kern *k, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    struct nft_ctx *nft;
-    int r = ns_enter(k->overlay, err);
 
-    if (r < 0)
-        return r;
-    nft = nft_open();
-    ns_leave(k->home);
-    if (nft == NULL)
-        return sw_err_set(err, -ENOMEM, "nftables");
     sw_buf_puts(&b, flood_rules);
-    r = nft_run(nft, &b, err);
-    nft_close(nft);
-    return r;
+    return overlay_nft(k, &b, err);
 }
 
 enum link_port flood_prepare(struct kern *k, const struct table *t)

@@ -41,6 +41,7 @@ struct flush {
     const struct flush_port *ports; /* sorted by id */
     size_t n_ports;
     uint16_t zone;       /* entries of other conntrack zones are ignored */
+    bool saw_vip;        /* result: a container has an entry with DNAT for a VIP */
     struct sw_buf local; /* array of struct sw_ip: the addresses of this namespace */
     /* the CTA_TUPLE_ORIG attributes of the entries to delete, for IPv4 and for IPv6 */
     struct sw_buf found[2];
@@ -185,6 +186,15 @@ static bool port_is_stale(const struct flush *f, const struct entry *e)
     return p != NULL && (p->all || (e->status & IPS_DST_NAT) == 0);
 }
 
+/* Whether a container's entry with DNAT is a DNS query or a datagram from the routing mesh. */
+static bool is_for_own_socket(const struct flush *f, const struct entry *e)
+{
+    uint32_t to = e->reply.src.len == 4 ? sw_ip4_number(e->reply.src) : 0;
+
+    return to == 0 || to >> 24 == IN_LOOPBACKNET ||
+           (to & table_mask(f->k->bridge_len)) == f->k->bridge_subnet;
+}
+
 static void flush_one(void *arg, struct nlmsghdr *h)
 {
     struct flush *f = arg;
@@ -198,6 +208,7 @@ static void flush_one(void *arg, struct nlmsghdr *h)
         return;
     e.status = ntohl(nla_get_u32(a[CTA_STATUS]));
     e.is_open = is_open(a[CTA_PROTOINFO]);
+    f->saw_vip = f->saw_vip || ((e.status & IPS_DST_NAT) != 0 && !is_for_own_socket(f, &e));
     backend = backend_of(f, &e);
     if (!(backend != NULL && handle_backend(f, &e, backend)) && !port_is_stale(f, &e))
         return;
@@ -280,16 +291,22 @@ static bool flush_has_net(const struct kern_cont *c, const struct kern_net *net)
     return false;
 }
 
-/* DNAT for a VIP happens in the client's own namespace, so every container on the network has to be
- * visited. */
+/* DNAT for a VIP happens in the overlay namespace. A container that an earlier version started is
+ * visited too, until none of the connections that it translated itself is left. */
 static void flush_clients(struct flush *f)
 {
     struct sw_err err = { 0 };
     struct kern_cont *c;
 
-    for (size_t it = 0; f->n_gone > 0 && (c = sw_map_next(&f->k->conts, &it)) != NULL;)
-        if (flush_has_net(c, f->net))
-            (void)flush_in(f, c->ns, &err);
+    if (f->n_gone == 0 || f->net->users == 0)
+        return;
+    for (size_t it = 0; (c = sw_map_next(&f->k->conts, &it)) != NULL;) {
+        f->saw_vip = false;
+        if (c->has_own_dnat && flush_has_net(c, f->net) && flush_in(f, c->ns, &err) == 0)
+            c->has_own_dnat = f->saw_vip || c->dirty;
+    }
+    f->zone = vip_zone(f->net);
+    (void)flush_in(f, f->k->overlay, &err);
     if (err.code < 0)
         log_warn("cannot flush connections to removed endpoints network=%llu error=%s",
                  (unsigned long long)f->net->key, err.msg);

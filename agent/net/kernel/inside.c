@@ -13,15 +13,14 @@
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
+#include "agent/net/netlink/peer6.h"
+#include "agent/net/netlink/policy.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
-#define INSIDE_LO         1
-#define INSIDE_CHUNK      32 /* contexts open at a time */
-#define INSIDE_RULE_JUMP  1000
-#define INSIDE_RULE_NODES 1001
-#define INSIDE_RULE_MAIN  32766
-#define INSIDE_TCP_IDLE_S 7200
+#define INSIDE_LO          1
+#define INSIDE_RULE_RETURN 999   /* earlier versions used 1000 and 1001 */
+#define INSIDE_RULE_UDP6   32767 /* after the main table */
 
 /* -------------------------------------------------------------------------------- preparation */
 
@@ -48,76 +47,36 @@ int inside_sysctls(bool mesh, struct sw_err *err)
     return r;
 }
 
-/* An idle connection to a VIP lives as long as conntrack knows it. */
-static void inside_conntrack(void)
-{
-    static const char knob[] = "net/netfilter/nf_conntrack_tcp_timeout_established";
-    struct sw_err ignored;
-    long s;
-
-    if (ns_sysctl_get(knob, &s) == 0 && s < INSIDE_TCP_IDLE_S)
-        (void)ns_sysctl(knob, "432000", &ignored);
-}
-
 /* ------------------------------------------------------------------------------ links, routes */
 
-static void inside_node_route(struct nlk *nl, const struct kern_port *p, const struct table *t,
-                              uint32_t node, bool add)
+/* The routes for rules_return(). An unconnected UDP socket looks for a route before its reply is
+ * marked, and most containers have no other IPv6 route. */
+static void inside_return_routes(struct nlk *nl, const struct kern_port *p, bool ip6)
 {
-    uint32_t mark = rules_mark(t, node);
-    struct link_rule rule = {
-        .pref = INSIDE_RULE_NODES, .mark = mark, .mask = UINT32_MAX, .table = mark
-    };
-    struct link_route route = { .gateway = node,
-                                .oif = p->inner,
-                                .table = mark,
-                                .onlink = table_subnet_of(t, node).base !=
-                                          table_subnet_of(t, p->addr).base };
+    static const struct sw_ip gateway6 = { 16, { 0xfe, 0x80, [15] = 8 } };
+    const struct sw_ip gateway = sw_ip4(RULES_RETURN_GATEWAY);
+    struct policy_rule rule = { .family = AF_INET,
+                                .pref = INSIDE_RULE_RETURN,
+                                .mark = RULES_RETURN_MARK,
+                                .mask = RULES_RETURN_MASK,
+                                .table = RULES_RETURN_MARK };
+    struct policy_rule udp6 = { .family = AF_INET6,
+                                .pref = INSIDE_RULE_UDP6,
+                                .proto = IPPROTO_UDP,
+                                .table = RULES_RETURN_MARK };
+    uint8_t mac[6];
 
-    if (add) {
-        link_route_add(nl, &route);
-        link_rule_add(nl, &rule);
-    } else {
-        link_rule_del(nl, &rule);
-        link_route_del(nl, &route);
-    }
-}
-
-/* One rule sends everything that did not come through the mesh past the rules of the nodes. */
-static void inside_return_routes(struct nlk *nl, const struct kern_port *p, const struct table *old,
-                                 const struct table *new)
-{
-    struct link_rule jump = { .pref = INSIDE_RULE_JUMP,
-                              .mark = RULES_MARK,
-                              .mask = RULES_MARK_MASK,
-                              .invert = true,
-                              .jump_to = INSIDE_RULE_MAIN };
-    size_t n_old = old != NULL ? old->n_nodes : 0;
-    size_t i = 0;
-    size_t j = 0;
-
-    if (old == NULL)
-        link_rule_add(nl, &jump);
-    while (i < n_old || j < new->n_nodes) {
-        if (j == new->n_nodes || (i < n_old && old->nodes[i] < new->nodes[j])) {
-            inside_node_route(nl, p, old, old->nodes[i++], false);
-        } else if (i == n_old || new->nodes[j] < old->nodes[i]) {
-            inside_node_route(nl, p, new, new->nodes[j++], true);
-        } else {
-            i++;
-            j++;
-        }
-    }
-}
-
-static int inside_all_return_routes(struct nlk *nl, const struct kern_port *p, struct sw_err *err)
-{
-    SW_CLEANUP(table_free_ptr) struct table *all = table_index_view(p->net->index, TABLE_NODES);
-
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "return routes of the routing mesh");
-    inside_return_routes(nl, p, NULL, all);
-    return 0;
+    link_neigh_put(nl, p->inner, RULES_RETURN_GATEWAY);
+    policy_route_add(nl, &rule, p->inner, &gateway);
+    policy_rule_add(nl, &rule);
+    if (!ip6)
+        return;
+    rule.family = AF_INET6;
+    link_mac_of(RULES_RETURN_GATEWAY, mac);
+    link_neigh6_put(nl, p->inner, &gateway6, mac);
+    policy_route_add(nl, &rule, p->inner, &gateway6);
+    policy_rule_add(nl, &rule);
+    policy_rule_add(nl, &udp6);
 }
 
 /* All subnets of an overlay are on one link. The ingress network needs no such routes. */
@@ -148,7 +107,9 @@ static int inside_port(struct nlk *nl, struct kern_port *p, struct sw_err *err)
     inside_subnet_routes(nl, p);
     if (ip6_inside_port(nl, p, &l, err) < 0)
         return err->code;
-    return p->net->t->ingress ? inside_all_return_routes(nl, p, err) : 0;
+    if (p->net->t->ingress)
+        inside_return_routes(nl, p, p->addr6.len != 0 && l.mtu >= IP6_MTU_MIN);
+    return 0;
 }
 
 static int inside_egress(struct kern *k, struct nlk *nl, struct kern_cont *c, struct sw_err *err)
@@ -207,39 +168,21 @@ int inside_links(struct kern *k, struct kern_cont *c, struct sw_err *err)
 
 /* -------------------------------------------------------------------------------------- rules */
 
-static void inside_full_text(struct sw_buf *b, const struct kern_cont *c)
+static void inside_return_text(struct sw_buf *b, const struct kern_cont *c,
+                               const struct kern_port *p)
 {
-    uint32_t turn = (uint32_t)sw_hash_bytes(c->id, strlen(c->id)) >> 1;
+    const struct table_subnet own = table_subnet_of(p->net->t, p->addr);
+    struct rules_return_addrs addrs[RULES_FAMILIES] = {
+        [RULES_IP4] = { .own = sw_ip4(p->addr), .subnet = sw_prefix4(own.base, own.len) },
+        [RULES_IP6] = { p->addr6, p->net->t->subnet6, c->egress_addr6 },
+    };
 
-    rules_task_base(b, !c->has_table);
-    for (size_t i = 0; i < c->n_ports; i++) {
-        const struct kern_port *p = &c->ports[i];
-        SW_CLEANUP(table_free_ptr) struct table *all = NULL;
-
-        all = table_index_view(p->net->index, p->net->t->ingress ? TABLE_NODES : TABLE_SERVICES);
-        if (all == NULL)
-            b->failed = true;
-        else if (all->ingress)
-            rules_return(b, NULL, all, p->inner_name, p->addr, c->egress_addr);
-        else
-            rules_vip(b, NULL, all, turn);
-    }
+    if (c->egress_addr != 0)
+        addrs[RULES_IP4].egress = sw_ip4(c->egress_addr);
+    rules_return(b, p->inner_name, addrs);
 }
 
-static int inside_run(struct kern *k, struct kern_cont *c, struct nft_ctx *ctx,
-                      const struct sw_buf *text, struct sw_err *err)
-{
-    int r = kern_nft(k, ctx, text, err);
-
-    c->dirty = r < 0;
-    if (r < 0)
-        return sw_err_wrap(err, "rules of container %.12s", c->id);
-    c->has_table = true;
-    return 0;
-}
-
-/* Only overlay networks have services, and thus VIPs. */
-static bool has_services(const struct kern_cont *c)
+static bool is_on_overlay(const struct kern_cont *c)
 {
     for (size_t i = 0; i < c->n_ports; i++)
         if (c->ports[i].net->t->local == NULL)
@@ -247,20 +190,48 @@ static bool has_services(const struct kern_cont *c)
     return false;
 }
 
-int inside_rules(struct kern *k, struct kern_cont *c, struct nft_ctx *ctx, struct sw_err *err)
+int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct nft_ctx *ctx;
     int r;
 
-    if (!has_services(c))
+    if (c->has_table && is_on_overlay(c))
+        rules_task_clear(&b, k->ip6_in_kernel);
+    for (size_t i = 0; i < c->n_ports; i++)
+        if (c->ports[i].net->t->ingress)
+            inside_return_text(&b, c, &c->ports[i]);
+    c->dirty = false;
+    if (b.len == 0 && !sw_buf_failed(&b))
         return 0;
-    inside_full_text(&b, c);
-    r = inside_run(k, c, ctx, &b, err);
-    inside_conntrack();
-    return r;
+    ctx = nft_open();
+    r = kern_nft(k, ctx, &b, err);
+    nft_close(ctx);
+    c->has_table = true;
+    c->dirty = r < 0;
+    return r < 0 ? sw_err_wrap(err, "rules of container %.12s", c->id) : 0;
 }
 
-/* ------------------------------------------------------------------------------------ updates */
+int inside_repair(struct kern *k, struct sw_err *err)
+{
+    struct kern_cont *c;
+    struct sw_err one;
+    int first = 0;
+
+    for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;) {
+        int r = c->dirty ? ns_enter(c->ns, &one) : 0;
+
+        if (r == 0 && c->dirty) {
+            r = inside_rules(k, c, &one);
+            ns_leave(k->home);
+        }
+        if (r < 0 && first == 0) {
+            first = r;
+            *err = one;
+        }
+    }
+    return first;
+}
 
 const struct inside_delta *inside_delta_of(const struct inside_delta *d, size_t n,
                                            const struct kern_net *net)
@@ -269,139 +240,6 @@ const struct inside_delta *inside_delta_of(const struct inside_delta *d, size_t 
         if (d[i].net == net)
             return &d[i];
     return NULL;
-}
-
-/* Text that takes container @c from the old tables to the new; net->t is the new one already. */
-static void inside_delta_text(struct sw_buf *b, const struct kern_cont *c,
-                              const struct inside_delta *d, size_t n)
-{
-    if (c->dirty) {
-        inside_full_text(b, c);
-        return;
-    }
-    for (size_t i = 0; i < c->n_ports; i++) {
-        const struct kern_port *p = &c->ports[i];
-        const struct inside_delta *x = inside_delta_of(d, n, p->net);
-
-        if (x == NULL)
-            continue;
-        if (x->new->ingress)
-            rules_return(b, x->old, x->new, p->inner_name, p->addr, c->egress_addr);
-        else
-            rules_vip(b, x->old, x->new, (uint32_t)x->new->version);
-    }
-}
-
-static bool nodes_same(const struct table *a, const struct table *b)
-{
-    return a->n_nodes == b->n_nodes &&
-           memcmp(a->nodes, b->nodes, a->n_nodes * sizeof(*a->nodes)) == 0;
-}
-
-static int inside_routes_update(struct kern_cont *c, const struct inside_delta *d, size_t n,
-                                struct sw_err *err)
-{
-    struct nlk nl;
-    int r = 0;
-
-    for (size_t i = 0; i < c->n_ports && r == 0; i++) {
-        const struct kern_port *p = &c->ports[i];
-        const struct inside_delta *x = inside_delta_of(d, n, p->net);
-        bool all = c->dirty || (x != NULL && x->old == NULL);
-
-        if (!p->net->t->ingress || (!all && (x == NULL || nodes_same(x->old, x->new))))
-            continue;
-        r = nlk_open(&nl, NETLINK_ROUTE, err);
-        if (r < 0)
-            return r;
-        if (all)
-            r = inside_all_return_routes(&nl, p, err);
-        else
-            inside_return_routes(&nl, p, x->old, x->new);
-        if (r == 0)
-            r = nlk_commit(&nl, err);
-        nlk_close(&nl);
-    }
-    return r;
-}
-
-/* One container, with the thread in its namespace. *@ctx is left open for the caller to close. */
-static int inside_update_one(struct kern *k, struct kern_cont *c, const struct inside_delta *d,
-                             size_t n, struct nft_ctx **ctx, struct sw_err *err)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    int r = inside_routes_update(c, d, n, err);
-
-    if (r < 0) {
-        c->dirty = true;
-        return r;
-    }
-    inside_delta_text(&b, c, d, n);
-    if (b.len == 0 && !sw_buf_failed(&b))
-        return 0;
-    *ctx = nft_open();
-    return inside_run(k, c, *ctx, &b, err);
-}
-
-/* Whether @d can change the rules in a container. */
-static bool changes_containers(const struct inside_delta *d)
-{
-    if (d->old == NULL)
-        return true;
-    if (d->new->ingress)
-        return !nodes_same(d->old, d->new);
-    return d->old->n_services > 0 || d->new->n_services > 0;
-}
-
-static bool inside_concerned(const struct kern_cont *c, const struct inside_delta *d, size_t n)
-{
-    if (!has_services(c))
-        return false;
-    if (c->dirty)
-        return true;
-    for (size_t i = 0; i < c->n_ports; i++) {
-        const struct inside_delta *x = inside_delta_of(d, n, c->ports[i].net);
-
-        if (x != NULL && changes_containers(x))
-            return true;
-    }
-    return false;
-}
-
-int inside_update(struct kern *k, const struct inside_delta *d, size_t n, struct sw_err *err)
-{
-    struct nft_ctx *open[INSIDE_CHUNK];
-    struct sw_err one;
-    struct kern_cont *c;
-    size_t n_open = 0;
-    size_t it = 0;
-    int first = 0;
-
-    while ((c = sw_map_next(&k->conts, &it)) != NULL) {
-        int r;
-
-        if (!inside_concerned(c, d, n))
-            continue;
-        open[n_open] = NULL;
-        r = ns_enter(c->ns, &one);
-        if (r == 0) {
-            r = inside_update_one(k, c, d, n, &open[n_open], &one);
-            ns_leave(k->home);
-        } else {
-            c->dirty = true;
-        }
-        if (r < 0 && first == 0) {
-            first = r;
-            *err = one;
-        }
-        n_open += open[n_open] != NULL;
-        if (n_open == INSIDE_CHUNK)
-            while (n_open > 0)
-                nft_close(open[--n_open]);
-    }
-    while (n_open > 0)
-        nft_close(open[--n_open]);
-    return first;
 }
 
 /* ----------------------------------------------------------------------------------- resolver */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * inside.h - what is done within a container's network namespace.
  *
- * Except for inside_update() the calling thread is in that namespace already. */
+ * Except for inside_repair() the calling thread is in that namespace already. */
 #ifndef SWARM_AGENT_NET_KERNEL_INSIDE_H
 #define SWARM_AGENT_NET_KERNEL_INSIDE_H
 
@@ -14,8 +14,9 @@ int inside_sysctls(bool mesh, struct sw_err *err);
 /** inside_links() - loopback, addresses, routes; safe to repeat. Return: 0 or -errno. */
 int inside_links(struct kern *k, struct kern_cont *c, struct sw_err *err);
 
-/** inside_rules() - all rules of the container from nothing. Return: 0 or -errno. */
-int inside_rules(struct kern *k, struct kern_cont *c, struct nft_ctx *ctx, struct sw_err *err);
+/** inside_rules() - replace the container's rules, except those of the resolver. Return: 0 or
+ * -errno, after which it is dirty. */
+int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err);
 
 /** inside_resolver() - sockets at 127.0.0.11 and the rules that lead port 53 to them.
  * @fds: returned: UDP, listening TCP, and one for the container's own nameservers.
@@ -33,8 +34,8 @@ struct inside_delta {
 const struct inside_delta *inside_delta_of(const struct inside_delta *d, size_t n,
                                            const struct kern_net *net);
 
-/** inside_update() - take every container on one of the networks from old to new, and those that
- * are dirty from nothing. The thread visits and comes back. Return: 0 or the first failure. */
-int inside_update(struct kern *k, const struct inside_delta *d, size_t n, struct sw_err *err);
+/** inside_repair() - call inside_rules() in the namespace of every dirty container. Return: 0 or the
+ * first failure. */
+int inside_repair(struct kern *k, struct sw_err *err);
 
 #endif

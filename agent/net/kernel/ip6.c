@@ -49,8 +49,6 @@ bool ip6_is_usable(const struct kern *k, const struct table *t, uint32_t mtu)
 {
     if (t->local != NULL)
         return t->subnet6.ip.len != 0;
-    if (t->ingress)
-        return false;
     return t->subnet6.ip.len != 0 && k->ip6_in_kernel && mtu >= IP6_MTU_MIN;
 }
 

@@ -2,7 +2,7 @@
  * kern.c - lifecycle, tables, sweep. Containers are in attach.c.
  *
  * A change goes into the network's index first. Then the links and entries of every network are
- * updated, then the node's rules, then those of the containers. What fails is marked dirty and is
+ * updated, then the rules of the node's and the overlay namespace. What fails is marked dirty and is
  * later rebuilt from the index, so that nothing depends on how far it had got. */
 #include "agent/net/kernel/kern.h"
 
@@ -28,7 +28,7 @@ int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struc
 
     k->nft_runs++;
     /* long-lived contexts: free their cache */
-    if (c == k->nft || (c != NULL && c == k->antispoof.nft))
+    if (c == k->nft || (c != NULL && c == k->overlay_nft))
         nft_forget(c);
     return r;
 }
@@ -86,6 +86,18 @@ static void kern_net_free(struct kern *k, struct kern_net *n)
     sw_free(n);
 }
 
+/* Leaves the namespace as it is. */
+static void kern_overlay_close(struct kern *k)
+{
+    nft_close(sw_steal(k->overlay_nft));
+    nlk_close(&k->over);
+    sw_close_ptr(&k->overlay);
+    k->overlay = -1;
+    k->antispoof = (struct kern_antispoof){ 0 };
+    rules_balancers_fini(&k->vips.balancers);
+    k->vips.installed = k->mesh_rules.isolation_installed = false;
+}
+
 void kern_free(struct kern *k)
 {
     struct kern_cont *c;
@@ -101,13 +113,12 @@ void kern_free(struct kern *k)
     sw_map_fini(&k->conts);
     sw_map_fini(&k->nets);
     nft_close(k->nft);
-    antispoof_close(k);
+    kern_overlay_close(k);
+    rules_balancers_fini(&k->mesh_rules.balancers);
     failclosed_fini(k);
     reset_forget(k);
     nlk_close(&k->node);
-    nlk_close(&k->over);
     sw_close_ptr(&k->home);
-    sw_close_ptr(&k->overlay);
     sw_free(k->state_dir);
     sw_free(k->bridge_name);
     guard_fini(k);
@@ -252,7 +263,9 @@ static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, s
     if (local_rules6(k, &one) < 0 && kern_needs_ip6(d, n))
         kern_note(k, one.code, &one, &first, err);
     kern_note(k, failclosed_update(k, &one), &one, &first, err);
-    kern_note(k, inside_update(k, d, n, &one), &one, &first, err);
+    kern_note(k, mesh_forward_ip6(k, &one), &one, &first, err);
+    kern_note(k, mesh_isolate(k, mesh, &one), &one, &first, err);
+    kern_note(k, vip_update(k, d, n, &one), &one, &first, err);
     flush_conntrack(k, d, n);
     if (anew && !k->node_dirty)
         flush_published(k);
@@ -262,14 +275,10 @@ static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, s
 /* Mark everything that depends on the entries of @n for rebuilding. */
 static void kern_net_distrust(struct kern *k, struct kern_net *n)
 {
-    struct kern_cont *c;
-
     n->dirty = true;
     k->guard_stale = true;
     k->node_dirty = k->node_dirty || n == k->mesh;
-    for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;)
-        for (size_t i = 0; i < c->n_ports; i++)
-            c->dirty = c->dirty || c->ports[i].net == n;
+    k->vips.installed = k->mesh_rules.isolation_installed = false;
 }
 
 /* Replace the index of a network, which may be new, by the complete copy @diff. */
@@ -436,6 +445,7 @@ int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
         SW_CLEANUP(table_free_ptr) struct table *all = table_index_view(n->index, TABLE_SERVICES);
 
         k->mesh = NULL;
+        k->mesh_rules.isolation_installed = false;
         k->node_dirty = k->node_dirty || all == NULL;
         r = mesh_rules(k, all, NULL, err);
         mesh_leg_delete(k, n);
@@ -472,6 +482,9 @@ int kern_repair(struct kern *k, struct sw_err *err)
             kern_apply_links(k, n, NULL, n->t, &first, err);
     }
     kern_note(k, kern_apply_deltas(k, NULL, 0, &one), &one, &first, err);
+    /* This removes the VIP rules of an earlier version from adopted containers. */
+    if (!k->node_hold && !vip_is_pending(k))
+        kern_note(k, inside_repair(k, &one), &one, &first, err);
     kern_note(k, antispoof_build(k, &one), &one, &first, err);
     return first;
 }
@@ -630,6 +643,10 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
         kern_firewall(k, false);
         kern_note(k, egress_delete(k, &one), &one, &first, err);
         sw_buf_puts(&b, "add table ip swarm\ndelete table ip swarm\n");
+        if (k->ip6_in_kernel)
+            sw_buf_puts(&b, "add table ip6 swarm\ndelete table ip6 swarm\n");
+        ruleset_check_note(k, KERN_RULES_MESH6, false);
+        rules_balancers_fini(&k->mesh_rules.balancers);
         if (ip6_table)
             sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
         k->has_ip6_table = k->ip6_routed = false;
@@ -646,10 +663,7 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
     sw_map_init(&k->silent);
     if (local)
         return first;
-    antispoof_close(k);
-    nlk_close(&k->over);
-    sw_close_ptr(&k->overlay);
-    k->overlay = -1;
+    kern_overlay_close(k);
     if (path != NULL)
         ns_unpin(path);
     return first;

@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "agent/net/kernel/failclosed.h"
+#include "agent/net/model/rules.h"
 #include "agent/net/model/table_index.h"
 #include "agent/net/net.h"
 #include "agent/net/netlink/link.h"
@@ -64,6 +65,9 @@ struct kern_net {
     bool has_leg;
     bool has_ip6;     /* see kern_net_has_ip6() */
     bool has_filters; /* failclosed.c has attached the tc filters to its interfaces */
+    int vip_bridge;   /* vip.c: the bridge that the rules of its VIPs were made for; 0: none */
+    bool vip_ip6;     /* they include IPv6 */
+    bool vip_routed;  /* that bridge has its routes and sysctls */
 };
 
 /** kern_net_has_ip6() - whether this node gives the containers on @n IPv6 addresses. */
@@ -97,7 +101,9 @@ struct kern_cont {
     struct net_result result;
     bool dirty;       /* rules to be built from nothing */
     bool has_filters; /* failclosed.c has attached the tc filters to its egress link */
-    bool has_table;   /* "swarm" exists in its namespace */
+    bool has_table;   /* "swarm" may exist in its namespace */
+    bool
+        has_own_dnat; /* adopted: an earlier version may have left connections to VIPs in its conntrack */
 };
 
 /* swarmd's nftables tables in the node's namespace. */
@@ -106,6 +112,7 @@ enum kern_rules {
     KERN_RULES_VXLAN,
     KERN_RULES_IP6,
     KERN_RULES_PASS,
+    KERN_RULES_MESH6,
     KERN_RULES_COUNT
 };
 /* What ruleset_check.c recorded about a table when it was installed. */
@@ -115,10 +122,21 @@ struct kern_built {
     unsigned rules;  /* number of rules, not counting the chains of published ports */
 };
 
-struct kern_antispoof {  /* antispoof.c */
-    struct nft_ctx *nft; /* in the overlay namespace; NULL until it is needed */
-    size_t spare;        /* containers that can still be added; 0: rebuild the table */
-    bool unsupported;    /* the kernel has no nftables bridge family */
+struct kern_antispoof { /* antispoof.c */
+    size_t spare;       /* containers that can still be added; 0: rebuild the table */
+    bool unsupported;   /* the kernel has no nftables bridge family */
+};
+
+struct kern_vips { /* vip.c */
+    struct rules_balancers balancers;
+    bool installed; /* false: rebuild the tables */
+};
+
+struct kern_mesh_rules { /* mesh.c */
+    struct rules_balancers balancers;
+    bool isolation_installed;    /* false: rebuild the table swarm_mesh */
+    char uplink[NET_IFNAME_MAX]; /* what that table was made for */
+    uint32_t own_addr;
 };
 
 struct kern_failclosed {               /* failclosed.c */
@@ -146,6 +164,9 @@ struct kern {
     struct nlk node;
     struct nlk over;
     struct nft_ctx *nft;
+    struct nft_ctx *overlay_nft; /* NULL while @overlay is -1 */
+    struct kern_vips vips;
+    struct kern_mesh_rules mesh_rules;
     struct kern_antispoof antispoof;
     struct kern_failclosed failclosed;
     struct kern_forwarding forwarding;

@@ -27,6 +27,11 @@ bool name_is_egress(const char *name);
 /* overlay.c */
 /** overlay_ns() - create or reopen the overlay namespace and its netlink socket. */
 int overlay_ns(struct kern *k, struct sw_err *err);
+/** overlay_nft() - run an nftables transaction in the overlay namespace, from any namespace. */
+int overlay_nft(struct kern *k, const struct sw_buf *text, struct sw_err *err);
+/** overlay_bypass_br_netfilter() - keep bridged frames away from the IP rules. Loading the module
+ * br_netfilter undoes this, so call it periodically. */
+void overlay_bypass_br_netfilter(struct kern *k);
 /** overlay_apply() - make the bridge, the uplink and their entries follow the change from @old,
  * which may be NULL, to @t. n->t is still the previous table, or NULL. Sets n->dirty on failure. */
 int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
@@ -37,6 +42,7 @@ void overlay_neighbor(struct kern *k, const struct kern_net *n, const struct tab
 /** overlay_cut() - delete an unencrypted network's VXLAN device until the next overlay_apply(). */
 void overlay_cut(struct kern *k, const struct table *t);
 void overlay_delete(struct kern *k, struct kern_net *n);
+uint32_t overlay_bridge_addr(const struct table *t); /* the bridge's MAC is derived from it */
 /** overlay_bridge() - create or find the bridge n->bridge and set its MTU to n->mtu. */
 int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
 
@@ -66,6 +72,21 @@ void mesh_leg_delete(struct kern *k, struct kern_net *n);
  * k->mesh if k->node_dirty is set. */
 int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
                struct sw_err *err);
+/** mesh_forward_ip6() - enable IPv6 forwarding if a port is published on IPv6. It stays off until
+ * then, because it changes how the host treats router advertisements. */
+int mesh_forward_ip6(struct kern *k, struct sw_err *err);
+/** mesh_isolate() - keep tasks of other nodes from reaching this node's tasks on the ingress network.
+ * @d is the change of that network, or NULL. */
+int mesh_isolate(struct kern *k, const struct inside_delta *d, struct sw_err *err);
+
+/* vip.c */
+/** vip_update() - apply the @n changes in @d to the VIPs, and add the networks that have no rules
+ * yet. After a failure everything is rebuilt by the next call. */
+int vip_update(struct kern *k, const struct inside_delta *d, size_t n, struct sw_err *err);
+bool vip_is_pending(const struct kern *k); /* whether a network still lacks its rules */
+void vip_remove_network(struct kern *k, struct kern_net *n); /* call before its bridge is deleted */
+/** vip_zone() - the conntrack zone of the network's VIPs in the overlay namespace. */
+uint16_t vip_zone(const struct kern_net *n);
 
 /* guard.c */
 /** guard_apply() - update which nodes may send to the kernel's VXLAN port. The indexes contain the
@@ -98,7 +119,6 @@ int antispoof_admit(struct kern *k, const struct kern_cont *c, struct sw_err *er
 int antispoof_build(struct kern *k, struct sw_err *err);
 /* false for a router's port, or one without rules */
 bool antispoof_is_fixed(const struct link_info *port);
-void antispoof_close(struct kern *k); /* leaves the rules in place */
 
 /* egress.c */
 int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err);

@@ -8,11 +8,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "common/log/log.h"
+
+static bool mesh_has_ip6(const struct kern *k)
+{
+    return k->mesh != NULL && k->ip6_on_node && kern_net_has_ip6(k->mesh);
+}
 
 /* Gives the leg its address, and a route to each subnet that does not contain that address. The leg
  * must be up. A route that the host already has to such a subnet stays in use. */
@@ -58,7 +64,7 @@ static int leg_make(struct kern *k, struct kern_net *n, const struct table *t, s
         r = link_get(&k->node, KERN_LEG_NAME, &l, err);
     if (r != 0)
         return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
-    failclosed_link(k, l.index, FAILCLOSED_FROM);
+    failclosed_link(k, l.index, failclosed_gateway_program(t));
     link_up(&k->node, l.index);
     leg_address(k, l.index, t);
     r = nlk_commit(&k->node, err);
@@ -69,15 +75,32 @@ static int leg_make(struct kern *k, struct kern_net *n, const struct table *t, s
 
 static int leg_sysctls(struct sw_err *err)
 {
-    struct sw_err ignored;
     int r = ns_sysctl("net/ipv4/conf/" KERN_LEG_NAME "/route_localnet", "1", err);
 
     if (r == 0)
         r = ns_sysctl("net/ipv4/conf/" KERN_LEG_NAME "/rp_filter", "2", err);
     if (r == 0)
         r = ns_sysctl("net/ipv4/conf/" KERN_LEG_NAME "/forwarding", "1", err);
-    (void)ns_sysctl("net/ipv6/conf/" KERN_LEG_NAME "/disable_ipv6", "1", &ignored);
     return r;
+}
+
+static int leg_ip6(struct kern *k, const struct table *t, struct sw_err *err)
+{
+    const struct sw_ip addr = table_ip6(t, t->own_addr);
+    struct link_info l;
+    int r;
+
+    if (!mesh_has_ip6(k)) {
+        ip6_disable(KERN_LEG_NAME);
+        return 0;
+    }
+    r = ip6_enable(KERN_LEG_NAME, err);
+    if (r == 0)
+        r = link_get(&k->node, KERN_LEG_NAME, &l, err);
+    if (r != 0)
+        return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
+    link_addr6_add(&k->node, l.index, &addr, t->subnet6.bits);
+    return nlk_commit(&k->node, err);
 }
 
 int mesh_leg(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
@@ -108,6 +131,8 @@ int mesh_leg(struct kern *k, struct kern_net *n, const struct table *t, struct s
     }
     if (r == 0 && t->own_addr != 0)
         r = leg_sysctls(err);
+    if (r == 0 && t->own_addr != 0)
+        r = leg_ip6(k, t, err);
     n->has_leg = r == 0 && t->own_addr != 0;
     return r < 0 ? sw_err_wrap(err, "ingress leg") : 0;
 }
@@ -142,37 +167,85 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
     size_t it = 0;
 
     rules_node_base(b, &base, false);
+    if (k->ip6_in_kernel)
+        sw_buf_puts(b, "add table ip6 swarm\ndelete table ip6 swarm\n");
+    rules_mesh_base(b, &k->mesh_rules.balancers, KERN_LEG_NAME, mesh_has_ip6(k),
+                    (uint32_t)k->node_key);
     while ((c = sw_map_next(&k->conts, &it)) != NULL)
         egress_ports_text(b, c, true);
     if (k->mesh != NULL && (mesh = table_index_view(k->mesh->index, TABLE_SERVICES)) == NULL)
         b->failed = true;
-    rules_mesh(b, NULL, mesh);
+    rules_mesh(b, &k->mesh_rules.balancers, NULL, mesh);
     for (it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;)
         if (n->t != NULL && n->t->local != NULL && !n->gone)
             local_text(b, n->t, true);
 }
 
+int mesh_forward_ip6(struct kern *k, struct sw_err *err)
+{
+    const struct rules_balancers *lb = &k->mesh_rules.balancers;
+
+    if (lb->n < RULES_FAMILIES || balancer_is_empty(&lb->of[RULES_IP6]))
+        return 0;
+    return ip6_forwarding_start(k, err);
+}
+
 int mesh_rules(struct kern *k, const struct table *old, const struct table *new, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    bool anew = k->node_dirty;
+    bool ip6 = mesh_has_ip6(k);
+    bool anew = k->node_dirty || ip6 != (k->mesh_rules.balancers.n == RULES_FAMILIES);
     int r = 0;
 
     if (anew)
         mesh_everything(k, &b);
     else
-        rules_mesh(&b, old, new);
+        rules_mesh(&b, &k->mesh_rules.balancers, old, new);
     if (b.len > 0 || sw_buf_failed(&b))
         r = kern_nft(k, k->nft, &b, err);
     if (r == 0 && anew)
         r = forwarding_enable(k, FORWARDING_IP4, err);
     k->node_dirty = r < 0;
-    if (r == 0 && anew)
+    if (r == 0 && anew) {
         ruleset_check_note(k, KERN_RULES_NODE, true);
+        ruleset_check_note(k, KERN_RULES_MESH6, ip6);
+    }
     k->ip6_dirty = k->ip6_dirty || anew;
     if (r == 0 && k->closed)
         egress_open(k, true);
     else if (r < 0 && ruleset_check_is_missing(k, KERN_RULES_NODE))
         egress_open(k, false);
     return r < 0 ? sw_err_wrap(err, "rules of published ports") : 0;
+}
+
+int mesh_isolate(struct kern *k, const struct inside_delta *d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    SW_CLEANUP(table_free_ptr) struct table *all = NULL;
+    struct kern_mesh_rules *m = &k->mesh_rules;
+    char uplink[NET_IFNAME_MAX];
+    int r = 0;
+
+    if (k->mesh == NULL) {
+        m->isolation_installed = false;
+        return 0;
+    }
+    name_of_net(uplink, k->mesh->t->encrypted ? 'T' : 'X', k->mesh->key);
+    if (!m->isolation_installed || strcmp(m->uplink, uplink) != 0 ||
+        m->own_addr != k->mesh->t->own_addr) {
+        memcpy(m->uplink, uplink, sizeof(uplink));
+        m->own_addr = k->mesh->t->own_addr;
+        rules_isolation_base(&b, uplink, m->own_addr);
+        all = table_index_view(k->mesh->index, TABLE_NODES);
+        if (all != NULL)
+            rules_isolation(&b, NULL, all);
+        b.failed = b.failed || all == NULL;
+    } else if (d != NULL) {
+        rules_isolation(&b, d->old, d->new);
+    }
+    if (b.len > 0 || sw_buf_failed(&b))
+        r = overlay_nft(k, &b, err);
+    m->isolation_installed = r == 0;
+    k->mesh->dirty = k->mesh->dirty || r < 0; /* which is reported as a problem of the node */
+    return r < 0 ? sw_err_wrap(err, "isolate the ingress network") : 0;
 }

@@ -3,7 +3,10 @@
  *
  * Every remote endpoint is one permanent neighbour of the bridge (ARP is answered from it) and one
  * static forwarding entry towards the uplink; with kernel VXLAN also one on the device. The bridge
- * gets its MAC when it is made: changing it later would flush the neighbours. */
+ * gets its MAC when it is made: changing it later would flush the neighbours.
+ *
+ * VIPs and this node's endpoints are neighbors too, because the bridge routes the traffic of VIPs
+ * (vip.c). The forwarding entry of a VIP is local, and attach.c adds those of containers. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,6 +16,7 @@
 
 #include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
+#include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "agent/net/netlink/peer6.h"
 #include "agent/netd/netd_open.h"
@@ -23,14 +27,31 @@
 #define VXLAN_OVERHEAD_V6 70u
 #define OVERLAY_MTU_MIN   576u
 
+/* The thread is in the overlay namespace. A missing sysctl has nothing to turn off. */
+static void bypass_br_netfilter(void)
+{
+    struct sw_err ignored;
+
+    (void)ns_sysctl("net/bridge/bridge-nf-call-iptables", "0", &ignored);
+    (void)ns_sysctl("net/bridge/bridge-nf-call-ip6tables", "0", &ignored);
+    (void)ns_sysctl("net/bridge/bridge-nf-call-arptables", "0", &ignored);
+}
+
+void overlay_bypass_br_netfilter(struct kern *k)
+{
+    struct sw_err ignored;
+
+    if (k->overlay < 0 || ns_enter(k->overlay, &ignored) < 0)
+        return;
+    bypass_br_netfilter();
+    ns_leave(k->home);
+}
+
 int overlay_ns(struct kern *k, struct sw_err *err)
 {
     static const char *const knobs[][2] = {
         { "net/ipv6/conf/all/disable_ipv6", "1" },
         { "net/ipv6/conf/default/disable_ipv6", "1" },
-        { "net/bridge/bridge-nf-call-iptables", "0" },
-        { "net/bridge/bridge-nf-call-ip6tables", "0" },
-        { "net/bridge/bridge-nf-call-arptables", "0" },
     };
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/netns", k->state_dir);
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/netns/overlay", k->state_dir);
@@ -54,8 +75,15 @@ int overlay_ns(struct kern *k, struct sw_err *err)
     r = nlk_open(&k->over, NETLINK_ROUTE, err);
     for (size_t i = 0; made && i < SW_ARRAY_LEN(knobs); i++)
         (void)ns_sysctl(knobs[i][0], knobs[i][1], &ignored); /* absent: nothing to turn off */
+    bypass_br_netfilter();
+    k->overlay_nft = nft_open();
     ns_leave(k->home);
     return r;
+}
+
+int overlay_nft(struct kern *k, const struct sw_buf *text, struct sw_err *err)
+{
+    return kern_nft(k, k->overlay_nft, text, err);
 }
 
 /* -------------------------------------------------------------------------------------- links */
@@ -69,9 +97,15 @@ static uint32_t overlay_mtu(const struct kern *k, const struct table *t)
         k->underlay_mtu > overhead + OVERLAY_MTU_MIN ? k->underlay_mtu - overhead : OVERLAY_MTU_MIN;
 
     /* IPv6 needs its minimum MTU even if the encapsulated packets must then be fragmented. */
-    if (t->subnet6.ip.len != 0 && !t->ingress)
+    if (t->subnet6.ip.len != 0 && (!t->ingress || v6))
         fits = SW_MAX(fits, IP6_MTU_MIN);
     return t->mtu != 0 ? t->mtu : fits;
+}
+
+/* On a local network, the gateway link has the gateway's MAC. */
+uint32_t overlay_bridge_addr(const struct table *t)
+{
+    return t->gateway != 0 && t->local == NULL ? t->gateway : t->subnet;
 }
 
 int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
@@ -83,8 +117,8 @@ int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, st
 
     name_of_net(name, t->local != NULL ? 'b' : 'B', n->key);
     r = link_get(&k->over, name, &l, err);
-    if (r == LINK_ABSENT) { /* on a local network, the gateway link has the gateway's MAC */
-        link_mac_of(t->gateway != 0 && t->local == NULL ? t->gateway : t->subnet, mac);
+    if (r == LINK_ABSENT) {
+        link_mac_of(overlay_bridge_addr(t), mac);
         link_add_bridge(&k->over, name, mac, n->mtu);
         r = nlk_commit(&k->over, err);
         if (r == 0)
@@ -255,21 +289,24 @@ static void overlay_scan_neigh(void *arg, uint32_t addr, bool usable)
     struct overlay_gone gone = { addr, SCAN_NEIGH, { 0 } };
     long at = overlay_find(s->t, addr);
 
-    if (at < 0)
+    if (at < 0 && table_resident_find(s->t, addr) == NULL)
         sw_buf_add(&s->gone, &gone, sizeof(gone));
-    else if (usable)
+    else if (at >= 0 && usable)
         s->seen[at] |= SCAN_NEIGH;
 }
 
-static void overlay_scan_fdb(void *arg, uint32_t addr, const struct sw_ip *dst)
+static void overlay_scan_fdb(void *arg, uint32_t addr, const struct sw_ip *dst, bool local)
 {
     struct overlay_scan *s = arg;
+    const struct table_resident *resident = table_resident_find(s->t, addr);
     struct overlay_gone gone = { addr, dst != NULL ? SCAN_DST : SCAN_FDB, { 0 } };
     long at = overlay_find(s->t, addr);
 
+    if (local && resident != NULL && resident->vip)
+        return;
     if (dst != NULL)
         gone.dst = *dst;
-    if (at < 0)
+    if (at < 0 || local)
         sw_buf_add(&s->gone, &gone, sizeof(gone));
     else if (dst == NULL)
         s->seen[at] |= SCAN_FDB;
@@ -302,6 +339,29 @@ static void overlay_neigh6(struct kern *k, const struct kern_net *n, const struc
         link_neigh6_del(&k->over, n->bridge, &ip);
 }
 
+static void overlay_resident(struct kern *k, const struct kern_net *n, const struct table *t,
+                             const struct table_resident *m, bool put)
+{
+    overlay_neighbor(k, n, t, m->addr, put);
+    if (m->vip && put)
+        link_fdb_local(&k->over, n->uplink, m->addr);
+    else if (m->vip)
+        link_fdb_del(&k->over, n->uplink, m->addr, NULL);
+}
+
+/* Put or delete the entries of the residents of @t that @other, which may be NULL, does not have. */
+static void overlay_residents(struct kern *k, const struct kern_net *n, const struct table *t,
+                              const struct table *other, bool put)
+{
+    for (size_t i = 0; i < t->n_residents; i++) {
+        const struct table_resident *m = &t->residents[i];
+        const struct table_resident *o = other != NULL ? table_resident_find(other, m->addr) : NULL;
+
+        if (o == NULL || o->vip != m->vip)
+            overlay_resident(k, n, t, m, put);
+    }
+}
+
 /* IPv6 neighbors are not dumped. They are all written again, and deleted with their IPv4 ones. */
 static void overlay_scan_apply(struct kern *k, struct kern_net *n, const struct overlay_scan *s)
 {
@@ -328,6 +388,7 @@ static void overlay_scan_apply(struct kern *k, struct kern_net *n, const struct 
         }
         overlay_neigh6(k, n, s->t, m->addr, true);
     }
+    overlay_residents(k, n, s->t, NULL, true);
 }
 
 static int overlay_entries_scan(struct kern *k, struct kern_net *n, const struct table *t,
@@ -394,6 +455,7 @@ static int overlay_entries_diff(struct kern *k, struct kern_net *n, const struct
     int r;
 
     flood_remove(k, n, old);
+    overlay_residents(k, n, old, new, false);
     while (i < old->n_remotes || j < new->n_remotes) {
         const struct table_remote *o = &old->remotes[i];
         const struct table_remote *w = &new->remotes[j];
@@ -411,6 +473,7 @@ static int overlay_entries_diff(struct kern *k, struct kern_net *n, const struct
             j++;
         }
     }
+    overlay_residents(k, n, new, old, true);
     r = nlk_commit(&k->over, err);
     return complete ? r : sw_err_set(err, -ENOMEM, "multicast destinations");
 }
@@ -470,6 +533,7 @@ void overlay_delete(struct kern *k, struct kern_net *n)
 
     if (k->overlay < 0)
         return;
+    vip_remove_network(k, n);
     refuse_delete_rules(k, n);
     for (const char *kind = n->t != NULL && n->t->local != NULL ? "lb" : "RTXB"; *kind != '\0';
          kind++)

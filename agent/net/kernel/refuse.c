@@ -14,7 +14,6 @@
 #include <sys/socket.h>
 
 #include "agent/net/kernel/kern_priv.h"
-#include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
@@ -29,20 +28,6 @@ struct refused {
 };
 
 /* ---- the port -------------------------------------------------------------------------------- */
-
-static int run_in_overlay(struct kern *k, const struct sw_buf *text, struct sw_err *err)
-{
-    struct nft_ctx *ctx;
-    int r = ns_enter(k->overlay, err);
-
-    if (r < 0)
-        return r;
-    ctx = nft_open();
-    ns_leave(k->home);
-    r = ctx != NULL ? kern_nft(k, ctx, text, err) : sw_err_set(err, -ENOMEM, "nftables");
-    nft_close(ctx);
-    return r;
-}
 
 static void delete_table(struct sw_buf *b, uint64_t key)
 {
@@ -66,7 +51,7 @@ static int install_rules(struct kern *k, uint64_t key, const char *device, struc
                   "reject with icmpx type host-unreachable\n"
                   "}\n}\n",
                   key, device);
-    return run_in_overlay(k, &b, err);
+    return overlay_nft(k, &b, err);
 }
 
 static int find_links(struct kern *k, uint64_t key, struct link_info *port, struct link_info *peer,
@@ -243,6 +228,13 @@ int refuse_apply(struct kern *k, struct kern_net *n, const struct table *old, co
         if (table_owner_find(t, old->owners[i].addr) == NULL)
             refuse_gone(k, n, t, old->owners[i].addr);
     }
+    for (size_t i = 0; old != NULL && i < old->n_residents; i++) {
+        const struct table_resident *was = &old->residents[i];
+
+        if (was->vip && table_resident_find(t, was->addr) == NULL &&
+            table_owner_find(t, was->addr) == NULL)
+            refuse_gone(k, n, t, was->addr);
+    }
     for (size_t i = 0; i < t->n_owners; i++) {
         if (is_lost(k, &t->owners[i]))
             refuse_lost(k, n, t, t->owners[i].addr);
@@ -263,9 +255,10 @@ static void ignore_neighbor(void *arg, uint32_t addr, bool usable)
     (void)usable;
 }
 
-static void collect_fdb(void *arg, uint32_t addr, const struct sw_ip *dst)
+static void collect_fdb(void *arg, uint32_t addr, const struct sw_ip *dst, bool local)
 {
     (void)dst;
+    (void)local;
     sw_buf_add(arg, &addr, sizeof(addr));
 }
 
@@ -315,6 +308,6 @@ void refuse_delete_rules(struct kern *k, const struct kern_net *n)
     if (n->refuse.port == 0)
         return;
     delete_table(&b, n->key);
-    if (run_in_overlay(k, &b, &err) < 0)
+    if (overlay_nft(k, &b, &err) < 0)
         log_warn("cannot remove the rules of a network error=%s", err.msg);
 }

@@ -31,6 +31,9 @@ static const struct ruleset_check_table {
                            "swarm_vxlan",
                            { "input", "forward", "output", "inner", "leaving" } },
     [KERN_RULES_IP6] = { AF_INET6, "swarm_local", { "guard", "forward", "post" } },
+    [KERN_RULES_MESH6] = { AF_INET6,
+                           "swarm",
+                           { "forward", "input", "ports", "nat_pre", "nat_out" } },
     [KERN_RULES_PASS] = { FAMILY_INET, "swarm_pass", { "from", "toward", "input" } },
 };
 
@@ -131,6 +134,7 @@ bool kern_ruleset_check(struct kern *k)
     egress_open(k, false);
     k->node_dirty = true;
     k->built[KERN_RULES_NODE].wanted = false; /* report the loss once, even if the repair is slow */
+    k->built[KERN_RULES_MESH6].wanted = false;
     guard_forget(k);
     failclosed_forget(k);
     return true;

@@ -1,49 +1,93 @@
 /* SPDX-License-Identifier: Apache-2.0
  * rules.h - the text of nftables transactions. Pure: tables in, text out.
  *
- * Table "swarm" of family ip exists in every container's namespace (VIPs, resolver, return path of
- * the mesh) and in the node's (mesh, host-mode ports, egress). With old == NULL a text adds
- * a network's part to the base, otherwise it takes the rules from one table to the next. */
+ * A function with the arguments @old and @new takes the rules from one table to the next. NULL
+ * stands for a table without entries. Nothing is appended if there is no difference. */
 #ifndef SWARM_AGENT_NET_MODEL_RULES_H
 #define SWARM_AGENT_NET_MODEL_RULES_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/net/model/balancer.h"
 #include "agent/net/model/table.h"
 #include "common/base/buf.h"
+
+enum { RULES_IP4, RULES_IP6, RULES_FAMILIES };
+
+/* The balancers of the VIPs, or of the published ports. It starts zeroed. */
+struct rules_balancers {
+    struct balancer of[RULES_FAMILIES];
+    size_t n; /* those in use: 0 before the base rules, 1 without IPv6 */
+};
+void rules_balancers_fini(struct rules_balancers *lb);
+
+struct rules_mac_text {
+    char s[18];
+};
+struct rules_mac_text rules_mac_text(uint32_t addr); /* the MAC that is derived from @addr */
+const char *rules_proto_name(uint8_t proto); /* of IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
 
 /* ------------------------------------------------------------------ in a container's namespace */
 
 /** rules_resolver() - 127.0.0.11:53 is at these ports of it. In table "swarm_dns", which nothing
- * else touches: queries go on while VIPs are rebuilt. */
+ * else touches: queries go on while the other rules are rebuilt. */
 void rules_resolver(struct sw_buf *b, uint16_t udp, uint16_t tcp);
 
-/** rules_task_base() - an empty table for VIPs. @fresh: there is none yet; otherwise what is there
- * goes in the same transaction. */
-void rules_task_base(struct sw_buf *b, bool fresh);
+/** rules_task_clear() - delete the tables "swarm" of IPv4 and, with @ip6, of IPv6, if they exist. */
+void rules_task_clear(struct sw_buf *b, bool ip6);
 
-/**
- * rules_vip() - the VIPs of one network
- * @old: what is in force; NULL: nothing
- * @new: what shall be; NULL: nothing
- * @turn: where the round robin begins, any number; so that containers do not all begin alike
- *
- * Appends nothing when there is no difference. A VIP without a serving endpoint refuses.
- */
-void rules_vip(struct sw_buf *b, const struct table *old, const struct table *new, uint32_t turn);
+/* Packets whose mark has this prefix must be routed through the ingress interface to a neighbor whose
+ * MAC is derived from this address (RFC 7600). */
+#define RULES_RETURN_MARK    0x54000000u
+#define RULES_RETURN_MASK    0xff000000u
+#define RULES_RETURN_GATEWAY 0xc0000008u
 
-/** rules_return() - the mesh's way back: connections that came in through a node leave through it.
- * @ifname: the container's interface on the ingress network; @old as above
- * @addr: its address on that interface
- * @egress: its address where its default route is, 0: none */
-void rules_return(struct sw_buf *b, const struct table *old, const struct table *new,
-                  const char *ifname, uint32_t addr, uint32_t egress);
+/** rules_mark() - the mark of a task's TCP socket whose connection came through the node with the
+ * ingress address @node_addr. Nodes in subnets that differ only in the first byte may share one. */
+uint32_t rules_mark(uint32_t node_addr);
+/** rules_old_mark() - likewise, if it was accepted under the rules of an earlier version. */
+uint32_t rules_old_mark(const struct table *t, uint32_t node_addr);
 
-/* A connection's mark: which node it came in through. */
-#define RULES_MARK      0x53000000u
-#define RULES_MARK_MASK 0xff000000u
-uint32_t rules_mark(const struct table *t, uint32_t node_addr);
+/* A task's addresses of one family. */
+struct rules_return_addrs {
+    struct sw_ip own;        /* on the ingress network; len 0: the family is not in use */
+    struct sw_prefix subnet; /* the one that contains @own */
+    struct sw_ip egress;     /* on its egress link; len 0: none */
+};
+/** rules_return() - the return path of the routing mesh: a reply leaves through the node that its
+ * connection came through. @ifname is the task's interface on the ingress network. */
+void rules_return(struct sw_buf *b, const char *ifname,
+                  const struct rules_return_addrs addrs[RULES_FAMILIES]);
+
+/* ------------------------------------------------------------------- in the overlay namespace */
+
+/** rules_vip_base() - replace the tables "swarm_vips" by ones without networks, and start @lb again.
+ * Established connections continue if their networks are added in the same transaction. @seed is
+ * for balancer_start(). */
+void rules_vip_base(struct sw_buf *b, struct rules_balancers *lb, bool ip6, uint32_t seed);
+
+/* What keeps the packets of one network apart from those of the others. */
+struct rules_vip_net {
+    char bridge[IFNAMSIZ];
+    char refusing_port[IFNAMSIZ]; /* see kernel/refuse.c; it need not exist */
+    uint32_t bridge_addr;         /* the bridge's MAC is derived from it */
+    uint32_t mark;
+    uint16_t zone;
+    bool ip6; /* its VIPs also have IPv6 addresses */
+};
+void rules_vip_network(struct sw_buf *b, const struct rules_balancers *lb,
+                       const struct rules_vip_net *net, bool add);
+/** rules_vip() - the VIPs of one network. A VIP without a backend refuses new connections. */
+void rules_vip(struct sw_buf *b, struct rules_balancers *lb, const struct rules_vip_net *net,
+               const struct table *old, const struct table *new);
+
+/** rules_isolation_base() - replace the table that lets frames from the ingress network's @uplink
+ * reach this node's tasks only if a node's gateway sent them.
+ * @own_addr is the address of this node's gateway. */
+void rules_isolation_base(struct sw_buf *b, const char *uplink, uint32_t own_addr);
+/** rules_isolation() - the gateways in that table. @new is not NULL. */
+void rules_isolation(struct sw_buf *b, const struct table *old, const struct table *new);
 
 /* --------------------------------------------------------------------- in the node's namespace */
 
@@ -60,12 +104,19 @@ struct rules_node {
  * earlier rules did not accept, except frames that a bridge of the host passes between its own
  * ports. */
 void rules_forward_drop(struct sw_buf *b, const char *table);
-/** rules_node_base() - everything that does not depend on services and containers. @fresh as above:
- * the caller adds mesh and host ports behind it, in the same transaction. */
+/** rules_node_base() - everything that does not depend on services and containers. Unless @fresh,
+ * the existing table is deleted first. The caller adds mesh and host ports in the same
+ * transaction. */
 void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh);
 
-/** rules_mesh() - published ports of the ingress network; arguments as of rules_vip(). */
-void rules_mesh(struct sw_buf *b, const struct table *old, const struct table *new);
+/** rules_mesh_base() - add the balancer of published ports after rules_node_base(), and start @lb
+ * again. With @ip6 it also adds the table "ip6 swarm", which must not exist. @leg is the name of the
+ * gateway link, and @seed is for balancer_start(). */
+void rules_mesh_base(struct sw_buf *b, struct rules_balancers *lb, const char *leg, bool ip6,
+                     uint32_t seed);
+/** rules_mesh() - the published ports of the ingress network. */
+void rules_mesh(struct sw_buf *b, struct rules_balancers *lb, const struct table *old,
+                const struct table *new);
 
 /** The parameters of a local network's rules in the node's namespace. */
 struct rules_local {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * rules_node.c - rules in the node's namespace: routing mesh, host-mode ports, egress.
+ * rules_node.c - rules in the node's namespace: filters, host-mode ports, egress.
  *
  * Nothing here changes the source of a client from outside: the task sees it, and answers go back
- * through this node by the mark of rules_return(). Masqueraded is only what could not come back
+ * through this node by rules_return(). Masqueraded is only what could not come back
  * otherwise: loopback, the bridge's and the ingress network's own addresses. */
 #include <netinet/in.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@
 #define T  "ip swarm "
 #define L4 "meta l4proto { tcp, udp, sctp } "
 
-static const char *proto_name(uint8_t proto)
+const char *rules_proto_name(uint8_t proto)
 {
     switch (proto) {
     case IPPROTO_UDP:
@@ -29,10 +29,6 @@ static const char *proto_name(uint8_t proto)
 static void node_objects(struct sw_buf *b)
 {
     sw_buf_puts(b, "add table ip swarm\n"
-                   "add map " T "ingress { type inet_proto . inet_service : verdict ; }\n"
-                   "add map " T "ingress_single { type inet_proto . inet_service : ipv4_addr . "
-                   "inet_service ; }\n"
-                   "add set " T "refused { type inet_proto . inet_service ; }\n"
                    "add map " T "host_ports { type inet_proto . inet_service : ipv4_addr . "
                    "inet_service ; }\n"
                    "add map " T "host_addr_ports { type ipv4_addr . inet_proto . inet_service : "
@@ -117,9 +113,6 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
                   sw_prefix_text(n->default_bridge).s, n->egress, n->leg, n->leg);
     sw_buf_printf(b,
                   "add rule " T "input ct state established,related accept\n"
-                  "add rule " T "input ct state new meta l4proto . th dport @refused meta l4proto "
-                  "tcp reject with tcp reset\n"
-                  "add rule " T "input ct state new meta l4proto . th dport @refused reject\n"
                   "add rule " T "input iifname \"%s\" drop\n",
                   n->leg);
 }
@@ -176,9 +169,7 @@ void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh)
                 "add rule " T "nat_out fib daddr type local jump ports\n"
                 "add rule " T "ports " L4
                 "dnat ip to ip daddr . meta l4proto . th dport map @host_addr_ports\n"
-                "add rule " T "ports " L4 "dnat ip to meta l4proto . th dport map @host_ports\n"
-                "add rule " T "ports " L4 "dnat ip to meta l4proto . th dport map @ingress_single\n"
-                "add rule " T "ports " L4 "meta l4proto . th dport vmap @ingress\n");
+                "add rule " T "ports " L4 "dnat ip to meta l4proto . th dport map @host_ports\n");
     node_sources(b, n);
 }
 
@@ -195,119 +186,6 @@ void rules_local(struct sw_buf *b, const struct rules_local *l, bool add)
         sw_buf_printf(b, "%s element " T "hidden { %s/%u }\n", verb, net.s, l->subnet_len);
 }
 
-/* --------------------------------------------------------------------------------------- mesh */
-
-/* Every chain and every set makes each later transaction slower, and the kernel needs quadratic time
- * to create many sets. A port with one backend is therefore only a map element, and a chain gets a
- * map of its own only above this number of backends. */
-#define MESH_RULES_MAX 16
-
-/* Round robin with one rule for each backend: the first takes every nth connection, the second
- * every (n-1)th of the rest, and so on. */
-static void mesh_backend_rules(struct sw_buf *b, const struct table_service *s,
-                               const struct table_port *p)
-{
-    const char *proto = proto_name(p->proto);
-
-    for (size_t i = 0; i < s->n_backends; i++) {
-        sw_buf_printf(b, "add rule " T "p_%s_%u meta l4proto %s ", proto, p->published, proto);
-        if (i + 1 < s->n_backends)
-            sw_buf_printf(b, "numgen inc mod %zu == 0 ", s->n_backends - i);
-        sw_buf_printf(b, "dnat to %s:%u\n", sw_ip4_text(s->backends[i]).s, p->target);
-    }
-}
-
-static void mesh_backend_map(struct sw_buf *b, const struct table_service *s,
-                             const struct table_port *p)
-{
-    const char *proto = proto_name(p->proto);
-
-    sw_buf_printf(b, "add rule " T "p_%s_%u meta l4proto %s dnat to numgen inc mod %zu map {",
-                  proto, p->published, proto, s->n_backends);
-    for (size_t i = 0; i < s->n_backends; i++)
-        sw_buf_printf(b, "%s %zu : %s", i == 0 ? "" : ",", i, sw_ip4_text(s->backends[i]).s);
-    sw_buf_printf(b, " } : %u\n", p->target);
-}
-
-static void mesh_add(struct sw_buf *b, const struct table_service *s, const struct table_port *p)
-{
-    const char *proto = proto_name(p->proto);
-
-    if (s->n_backends == 0) {
-        sw_buf_printf(b, "add element " T "refused { %s . %u }\n", proto, p->published);
-        return;
-    }
-    if (s->n_backends == 1) {
-        sw_buf_printf(b, "add element " T "ingress_single { %s . %u : %s . %u }\n", proto,
-                      p->published, sw_ip4_text(s->backends[0]).s, p->target);
-        return;
-    }
-    sw_buf_printf(b, "add chain " T "p_%s_%u\n", proto, p->published);
-    if (s->n_backends <= MESH_RULES_MAX)
-        mesh_backend_rules(b, s, p);
-    else
-        mesh_backend_map(b, s, p);
-    sw_buf_printf(b, "add element " T "ingress { %s . %u : goto p_%s_%u }\n", proto, p->published,
-                  proto, p->published);
-}
-
-static void mesh_del(struct sw_buf *b, const struct table_service *s, const struct table_port *p)
-{
-    const char *proto = proto_name(p->proto);
-
-    if (s->n_backends <= 1) {
-        sw_buf_printf(b, "delete element " T "%s { %s . %u }\n",
-                      s->n_backends == 0 ? "refused" : "ingress_single", proto, p->published);
-        return;
-    }
-    sw_buf_printf(b,
-                  "delete element " T "ingress { %s . %u }\n"
-                  "flush chain " T "p_%s_%u\n"
-                  "delete chain " T "p_%s_%u\n",
-                  proto, p->published, proto, p->published, proto, p->published);
-}
-
-/* Removals of all services come first: a port may move from one service to another. */
-static void mesh_each(struct sw_buf *b, const struct table *from, const struct table *other,
-                      void (*fn)(struct sw_buf *b, const struct table_service *s,
-                                 const struct table_port *p))
-{
-    for (size_t i = 0; from != NULL && i < from->n_services; i++) {
-        const struct table_service *s = &from->services[i];
-        const struct table_service *o = table_service_find(other, s->key);
-
-        if (o != NULL && table_service_same(s, o))
-            continue;
-        for (size_t j = 0; j < s->n_ports; j++)
-            fn(b, s, &s->ports[j]);
-    }
-}
-
-static void mesh_own(struct sw_buf *b, const char *verb, const struct table *t)
-{
-    sw_buf_printf(b, "%s element " T "own_mesh { %s/%u }\n", verb, sw_ip4_text(t->subnet).s,
-                  t->subnet_len);
-}
-
-static void mesh_own_more(struct sw_buf *b, const char *verb, const struct table_subnet *s)
-{
-    sw_buf_printf(b, "%s element " T "own_mesh { %s/%u }\n", verb, sw_ip4_text(s->base).s, s->len);
-}
-
-void rules_mesh(struct sw_buf *b, const struct table *old, const struct table *new)
-{
-    if (old == NULL && new != NULL)
-        mesh_own(b, "add", new);
-    else if (new == NULL && old != NULL)
-        mesh_own(b, "delete", old);
-    for (size_t i = old != NULL ? old->n_more : 0; new != NULL &&i < new->n_more; i++)
-        mesh_own_more(b, "add", &new->more[i]);
-    for (size_t i = new != NULL ? new->n_more : 0; old != NULL &&i < old->n_more; i++)
-        mesh_own_more(b, "delete", &old->more[i]);
-    mesh_each(b, old, new, mesh_del);
-    mesh_each(b, new, old, mesh_add);
-}
-
 /* -------------------------------------------------------------------------------- host ports */
 
 static void host_port(struct sw_buf *b, const char *verb, const struct rules_host_port *p,
@@ -315,9 +193,9 @@ static void host_port(struct sw_buf *b, const char *verb, const struct rules_hos
 {
     if (p->host_addr != 0)
         sw_buf_printf(b, "%s element " T "host_addr_ports { %s . %s . %u", verb,
-                      sw_ip4_text(p->host_addr).s, proto_name(p->proto), p->published);
+                      sw_ip4_text(p->host_addr).s, rules_proto_name(p->proto), p->published);
     else
-        sw_buf_printf(b, "%s element " T "host_ports { %s . %u", verb, proto_name(p->proto),
+        sw_buf_printf(b, "%s element " T "host_ports { %s . %u", verb, rules_proto_name(p->proto),
                       p->published);
     if (value)
         sw_buf_printf(b, " : %s . %u", sw_ip4_text(p->addr).s, p->target);

@@ -1,17 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0
- * rules_task.c - rules inside a container's namespace.
+ * rules_task.c - rules inside a container's namespace. They do not change while it runs.
  *
- * A VIP is one element of a verdict map and one chain. Chains are replaced within a transaction, so
- * that no connection ever meets half a service; conntrack keeps what is established where it is.
+ * The return path of the routing mesh. A reply must go to the node that the request came through,
+ * which only the request's source MAC identifies. No step needs an entry for each node:
  *
- * The filter chain runs before NAT: an established connection to a VIP still has the VIP as its
- * destination there and must pass although no endpoint serves any more (drain), a new one must be
- * refused. Hence "ct state new". */
-#include <inttypes.h>
-
+ *   netdev ingress  packet mark = last four bytes of the source MAC; learn mark -> MAC
+ *   prerouting      connection mark = packet mark
+ *   output          a reply gets RULES_RETURN_MARK, which routes it to a placeholder gateway
+ *   postrouting     packet mark = connection mark
+ *   netdev egress   replace the placeholder's MAC by the learned one */
 #include "agent/net/model/rules.h"
 
-#define T "ip swarm "
+#define N "netdev swarm "
+
+/* Earlier versions had a mark with this prefix, a routing rule and a route for each node. A TCP
+ * socket that they accepted still has such a mark, and its rule and route stay in place. */
+#define OLD_MARK 0x53000000u
+
+uint32_t rules_mark(uint32_t node_addr)
+{
+    return RULES_RETURN_MARK | (node_addr & ~RULES_RETURN_MASK);
+}
+
+uint32_t rules_old_mark(const struct table *t, uint32_t node_addr)
+{
+    struct table_subnet s = table_subnet_of(t, node_addr);
+
+    return OLD_MARK | ((s.offset + (node_addr & ~table_mask(s.len))) & ~RULES_RETURN_MASK);
+}
 
 void rules_resolver(struct sw_buf *b, uint16_t udp, uint16_t tcp)
 {
@@ -26,199 +42,93 @@ void rules_resolver(struct sw_buf *b, uint16_t udp, uint16_t tcp)
                   udp, tcp);
 }
 
-void rules_task_base(struct sw_buf *b, bool fresh)
+void rules_task_clear(struct sw_buf *b, bool ip6)
 {
-    if (!fresh)
-        sw_buf_puts(b, "add table ip swarm\ndelete table ip swarm\n");
-    sw_buf_puts(b,
-                "add table ip swarm\n"
-                "add chain " T "nat_out { type nat hook output priority -100 ; }\n"
-                "add map " T "vips { type ipv4_addr : verdict ; }\n"
-                "add set " T "dead { type ipv4_addr ; }\n"
-                "add chain " T "nat_pre { type nat hook prerouting priority -100 ; }\n"
-                "add chain " T "refuse { type filter hook output priority -150 ; }\n"
-                "add chain " T "refuse_fwd { type filter hook forward priority -150 ; }\n"
-                "add rule " T "nat_out ip daddr vmap @vips\n"
-                "add rule " T "nat_pre ip daddr vmap @vips\n"
-                "add rule " T "refuse ct state new ip daddr @dead meta l4proto tcp reject with tcp "
-                "reset\n"
-                "add rule " T "refuse ct state new ip daddr @dead reject\n"
-                "add rule " T "refuse_fwd ct state new ip daddr @dead reject\n");
+    sw_buf_puts(b, "add table ip swarm\ndelete table ip swarm\n");
+    if (ip6)
+        sw_buf_puts(b, "add table ip6 swarm\ndelete table ip6 swarm\n");
 }
 
-/* --------------------------------------------------------------------------------------- VIPs */
-
-static void vip_chain(struct sw_buf *b, const struct table *t, const struct table_service *s)
+/* The table is never deleted, because established connections need the learned map. The fields are
+ * given as offsets because "ether daddr" implies a test of the input interface. */
+static void return_link(struct sw_buf *b, const char *ifname)
 {
-    sw_buf_printf(b, T "n%" PRIx64 "s%" PRIx64, t->key, s->key);
-}
-
-static void vip_fill(struct sw_buf *b, const struct table *t, const struct table_service *s,
-                     uint32_t turn)
-{
-    sw_buf_puts(b, "add rule ");
-    vip_chain(b, t, s);
-    if (s->n_backends == 1) {
-        sw_buf_printf(b, " dnat to %s\n", sw_ip4_text(s->backends[0]).s);
-        return;
-    }
-    sw_buf_printf(b, " dnat to numgen inc mod %zu map {", s->n_backends);
-    for (size_t i = 0; i < s->n_backends; i++) {
-        uint32_t a = s->backends[(i + turn) % s->n_backends];
-
-        sw_buf_printf(b, "%s %zu : %s", i == 0 ? "" : ",", i, sw_ip4_text(a).s);
-    }
-    sw_buf_puts(b, " }\n");
-}
-
-static void vip_flush(struct sw_buf *b, const struct table *t, const struct table_service *s)
-{
-    sw_buf_puts(b, "flush chain ");
-    vip_chain(b, t, s);
-    sw_buf_putc(b, '\n');
-}
-
-static void vip_add(struct sw_buf *b, const struct table *t, const struct table_service *s,
-                    uint32_t turn)
-{
-    if (s->vip == 0)
-        return;
-    if (s->n_backends == 0) {
-        sw_buf_printf(b, "add element " T "dead { %s }\n", sw_ip4_text(s->vip).s);
-        return;
-    }
-    sw_buf_puts(b, "add chain ");
-    vip_chain(b, t, s);
-    sw_buf_putc(b, '\n');
-    vip_fill(b, t, s, turn);
-    sw_buf_printf(b, "add element " T "vips { %s : goto n%" PRIx64 "s%" PRIx64 " }\n",
-                  sw_ip4_text(s->vip).s, t->key, s->key);
-}
-
-static void vip_del(struct sw_buf *b, const struct table *t, const struct table_service *s)
-{
-    if (s->vip == 0)
-        return;
-    if (s->n_backends == 0) {
-        sw_buf_printf(b, "delete element " T "dead { %s }\n", sw_ip4_text(s->vip).s);
-        return;
-    }
-    sw_buf_printf(b, "delete element " T "vips { %s }\n", sw_ip4_text(s->vip).s);
-    vip_flush(b, t, s);
-    sw_buf_puts(b, "delete chain ");
-    vip_chain(b, t, s);
-    sw_buf_putc(b, '\n');
-}
-
-/* Whether the chain and the map element of @old can stay, so that only the rule is replaced. */
-static bool vip_stays(const struct table_service *old, const struct table_service *new)
-{
-    return old->vip == new->vip && (old->n_backends == 0) == (new->n_backends == 0);
-}
-
-void rules_vip(struct sw_buf *b, const struct table *old, const struct table *new, uint32_t turn)
-{
-    size_t n_old = old != NULL ? old->n_services : 0;
-    size_t n_new = new != NULL ? new->n_services : 0;
-
-    /* All removals come first, because a VIP may move from one service to another. */
-    for (size_t i = 0; i < n_old; i++) {
-        const struct table_service *s = table_service_find(new, old->services[i].key);
-
-        if (s == NULL || !vip_stays(&old->services[i], s))
-            vip_del(b, old, &old->services[i]);
-    }
-    for (size_t i = 0; i < n_new; i++) {
-        const struct table_service *s = &new->services[i];
-        const struct table_service *before = table_service_find(old, s->key);
-
-        if (before == NULL || !vip_stays(before, s)) {
-            vip_add(b, new, s, turn);
-        } else if (s->vip != 0 && s->n_backends != 0 && !table_service_same(before, s)) {
-            vip_flush(b, new, s);
-            vip_fill(b, new, s, turn);
-        }
-    }
-}
-
-/* -------------------------------------------------------------------------------- return path */
-
-uint32_t rules_mark(const struct table *t, uint32_t node_addr)
-{
-    struct table_subnet s = table_subnet_of(t, node_addr);
-
-    /* The managers keep the total size of the subnets within the 24 bits of the mark. */
-    return RULES_MARK | ((s.offset + (node_addr & ~table_mask(s.len))) & ~RULES_MARK_MASK);
+    sw_buf_printf(b,
+                  "add table " N "\n"
+                  "add map " N "gateways { typeof meta mark : @ll,48,48 ; flags dynamic ; "
+                  "size 1048576 ; }\n"
+                  "add chain " N "from { type filter hook ingress device \"%s\" priority 0 ; }\n"
+                  "add chain " N "toward { type filter hook egress device \"%s\" priority 0 ; }\n"
+                  "flush chain " N "from\n"
+                  "flush chain " N "toward\n"
+                  "add rule " N "from meta mark set @ll,64,32 "
+                  "add @gateways { meta mark : @ll,48,48 }\n"
+                  "add rule " N "toward @ll,0,48 0x0242%08x @ll,0,48 set meta mark map @gateways\n",
+                  ifname, ifname, RULES_RETURN_GATEWAY);
 }
 
 /* tcp_fwmark_accept is on in these namespaces: a connection's socket takes the mark of its first
- * packet, is routed by it once, and the route chain finds nothing to change afterwards. */
-static void return_base(struct sw_buf *b, const struct table *t, const char *ifname, uint32_t addr,
-                        uint32_t egress)
+ * packet and is routed by it once, so the route chain has nothing to change. @ip is "ip" or
+ * "ip6". */
+static void return_marks(struct sw_buf *b, const char *ip, const char *ifname, struct sw_ip addr)
 {
-    struct table_subnet own;
-
-    sw_buf_printf(
-        b,
-        "add map " T "gw { type ether_addr : mark ; }\n"
-        "add chain " T "ret_pre { type filter hook prerouting priority -150 ; }\n"
-        "add chain " T "ret_out { type route hook output priority -150 ; }\n"
-        "add rule " T "ret_pre iifname \"%s\" ct direction original ct state new ct mark set ether "
-        "saddr map @gw\n"
-        "add rule " T "ret_pre iifname \"%s\" ct direction original meta mark set ct mark\n"
-        "add rule " T "ret_out ct direction reply ct mark & 0x%x == 0x%x meta mark set ct mark\n",
-        ifname, ifname, RULES_MARK_MASK, RULES_MARK);
-    /* Isolate the tasks on the ingress network, which all services with published ports share. A
-     * new connection without a mark did not come through a node's gateway, so it is from another
-     * task. */
+    sw_buf_printf(b, "add table %s swarm\n", ip);
+    sw_buf_printf(b, "add chain %s swarm ret_pre { type filter hook prerouting priority -150 ; }\n",
+                  ip);
+    sw_buf_printf(b, "add chain %s swarm ret_out { type route hook output priority -150 ; }\n", ip);
+    sw_buf_printf(b, "add chain %s swarm ret_post { type filter hook postrouting priority 0 ; }\n",
+                  ip);
+    sw_buf_printf(b, "add rule %s swarm ret_pre iifname != \"%s\" accept\n", ip, ifname);
+    sw_buf_printf(b, "add rule %s swarm ret_pre ct state new ct mark set meta mark\n", ip);
+    /* This also replaces the connection marks of an earlier version. */
     sw_buf_printf(b,
-                  "add rule " T "ret_pre iifname \"%s\" ct state new ct mark & 0x%x != 0x%x drop\n",
-                  ifname, RULES_MARK_MASK, RULES_MARK);
-    if (egress == 0 || t == NULL)
+                  "add rule %s swarm ret_pre meta l4proto { udp, sctp } ct direction original "
+                  "ct mark set meta mark\n",
+                  ip);
+    /* rules_mark(): the last three bytes of the MAC. The shift converts to host byte order. */
+    sw_buf_printf(b,
+                  "add rule %s swarm ret_pre meta mark set @ll,72,32 >> 8 "
+                  "meta mark set meta mark | 0x%x\n",
+                  ip, RULES_RETURN_MARK);
+    sw_buf_printf(b, "add rule %s swarm ret_out meta mark & 0x%x == { 0x%x, 0x%x } accept\n", ip,
+                  RULES_RETURN_MASK, RULES_RETURN_MARK, OLD_MARK);
+    sw_buf_printf(b,
+                  "add rule %s swarm ret_out ct direction reply ct original %s daddr %s "
+                  "meta mark set 0x%x\n",
+                  ip, ip, sw_ip_text(addr).s, RULES_RETURN_MARK);
+    sw_buf_printf(b, "add rule %s swarm ret_post meta mark & 0x%x == 0x%x meta mark set ct mark\n",
+                  ip, RULES_RETURN_MASK, RULES_RETURN_MARK);
+}
+
+/* An unbound UDP or SCTP socket replies to an external client from the address of the default route.
+ * DNAT the request to that address, so that the reply matches the conntrack entry, which then
+ * restores the ingress address. Only the container's own subnet is on its link, so a node in another
+ * subnet counts as external. */
+static void return_unbound(struct sw_buf *b, const char *ip, const char *ifname,
+                           const struct rules_return_addrs *a)
+{
+    if (a->egress.len == 0)
         return;
-    /* An unbound UDP or SCTP socket replies to an external client from the address of the default
-     * route. DNAT the request to that address, so that the reply matches the conntrack entry, which
-     * then restores the ingress address. Only the container's own subnet is on its link, so a node
-     * in another subnet counts as external. */
-    own = table_subnet_of(t, addr);
+    sw_buf_printf(b, "add chain %s swarm ret_udp { type nat hook prerouting priority -100 ; }\n",
+                  ip);
     sw_buf_printf(b,
-                  "add chain " T "ret_udp { type nat hook prerouting priority -100 ; }\n"
-                  "add rule " T "ret_udp iifname \"%s\" meta l4proto { udp, sctp } "
-                  "ip saddr != %s/%u dnat to %s\n",
-                  ifname, sw_ip4_text(own.base).s, own.len, sw_ip4_text(egress).s);
+                  "add rule %s swarm ret_udp iifname \"%s\" meta l4proto { udp, sctp } "
+                  "%s saddr != %s dnat to %s\n",
+                  ip, ifname, ip, sw_prefix_text(a->subnet).s, sw_ip_text(a->egress).s);
 }
 
-static void return_element(struct sw_buf *b, const char *verb, const struct table *t, uint32_t addr,
-                           bool value)
+void rules_return(struct sw_buf *b, const char *ifname,
+                  const struct rules_return_addrs addrs[RULES_FAMILIES])
 {
-    uint8_t mac[6];
-
-    link_mac_of(addr, mac);
-    sw_buf_printf(b, "%s element " T "gw { %02x:%02x:%02x:%02x:%02x:%02x", verb, mac[0], mac[1],
-                  mac[2], mac[3], mac[4], mac[5]);
-    if (value)
-        sw_buf_printf(b, " : 0x%x", rules_mark(t, addr));
-    sw_buf_puts(b, " }\n");
-}
-
-void rules_return(struct sw_buf *b, const struct table *old, const struct table *new,
-                  const char *ifname, uint32_t addr, uint32_t egress)
-{
-    size_t n_old = old != NULL ? old->n_nodes : 0;
-    size_t n_new = new != NULL ? new->n_nodes : 0;
-    size_t i = 0;
-    size_t j = 0;
-
-    if (old == NULL)
-        return_base(b, new, ifname, addr, egress);
-    while (i < n_old || j < n_new) {
-        if (j == n_new || (i < n_old && old->nodes[i] < new->nodes[j])) {
-            return_element(b, "delete", old, old->nodes[i++], false);
-        } else if (i == n_old || new->nodes[j] < old->nodes[i]) {
-            return_element(b, "add", new, new->nodes[j++], true);
-        } else {
-            i++;
-            j++;
-        }
+    return_link(b, ifname);
+    for (size_t i = 0; i < RULES_FAMILIES && addrs[i].own.len != 0; i++) {
+        return_marks(b, i == RULES_IP6 ? "ip6" : "ip", ifname, addrs[i].own);
+        return_unbound(b, i == RULES_IP6 ? "ip6" : "ip", ifname, &addrs[i]);
     }
+    /* The route that lets a UDP socket reply over IPv6 is no way out for other datagrams. */
+    if (addrs[RULES_IP6].own.len != 0)
+        sw_buf_printf(b,
+                      "add rule ip6 swarm ret_post oifname \"%s\" meta l4proto udp ct state new "
+                      "drop\n",
+                      ifname);
 }

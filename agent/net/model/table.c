@@ -2,6 +2,7 @@
 #include "agent/net/model/table.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "proto/network_subnets.h"
@@ -139,13 +140,14 @@ void table_drop_lists(struct table *t)
     sw_free(sw_steal(t->owners));
     t->n_owners = 0;
     sw_free(sw_steal(t->remotes));
+    sw_free(sw_steal(t->residents));
     sw_free(sw_steal(t->nodes));
     sw_free(sw_steal(t->addrs));
     sw_free(sw_steal(t->silent));
     sw_free(sw_steal(t->services));
     sw_free(sw_steal(t->backend_pool));
     sw_free(sw_steal(t->port_pool));
-    t->n_remotes = t->n_nodes = t->n_addrs = t->n_silent = t->n_services = 0;
+    t->n_remotes = t->n_residents = t->n_nodes = t->n_addrs = t->n_silent = t->n_services = 0;
 }
 
 void table_free(struct table *t)
@@ -155,6 +157,21 @@ void table_free(struct table *t)
     table_local_free(t->local);
     table_drop_lists(t);
     sw_free(t);
+}
+
+static int compare_resident(const void *addr, const void *resident)
+{
+    uint32_t x = *(const uint32_t *)addr;
+    uint32_t y = ((const struct table_resident *)resident)->addr;
+
+    return (x > y) - (x < y);
+}
+
+const struct table_resident *table_resident_find(const struct table *t, uint32_t addr)
+{
+    if (t->n_residents == 0)
+        return NULL;
+    return bsearch(&addr, t->residents, t->n_residents, sizeof(*t->residents), compare_resident);
 }
 
 const struct table_service *table_service_find(const struct table *t, uint64_t key)
@@ -173,16 +190,4 @@ const struct table_service *table_service_find(const struct table *t, uint64_t k
             hi = mid;
     }
     return NULL;
-}
-
-bool table_service_same(const struct table_service *a, const struct table_service *b)
-{
-    if (a->vip != b->vip || a->n_backends != b->n_backends || a->n_ports != b->n_ports)
-        return false;
-    for (size_t i = 0; i < a->n_ports; i++)
-        if (a->ports[i].proto != b->ports[i].proto ||
-            a->ports[i].published != b->ports[i].published ||
-            a->ports[i].target != b->ports[i].target)
-            return false;
-    return memcmp(a->backends, b->backends, a->n_backends * sizeof(*a->backends)) == 0;
 }

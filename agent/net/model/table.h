@@ -29,17 +29,31 @@ struct table_owner {
     uint64_t node;
 };
 
+/* An address to which this node's bridge delivers frames itself: a VIP or an endpoint here. */
+struct table_resident {
+    uint32_t addr;
+    bool vip;
+};
+
+#define TABLE_IP4 1u
+#define TABLE_IP6 2u
+
 struct table_port {
     uint8_t proto; /* IPPROTO_* */
     uint16_t published;
     uint16_t target;
+    uint8_t families;  /* TABLE_IP4, TABLE_IP6 or both */
+    struct sw_ip host; /* the only address that it is published on; len 0: all */
 };
 
 struct table_service {
     uint64_t key;
-    uint32_t vip;             /* 0: none */
-    const uint32_t *backends; /* serving endpoints, ascending */
+    bool removed; /* only its VIP is left, for the connections to its remaining endpoints */
+    uint32_t vip; /* 0: none */
+    const uint32_t *backends; /* the endpoints that get new connections, ascending */
     size_t n_backends;
+    const uint32_t *backends6; /* ingress only: likewise among the nodes that have IPv6 */
+    size_t n_backends6;
     const struct table_port *ports; /* ingress only; by protocol, then published */
     size_t n_ports;
 };
@@ -86,6 +100,8 @@ struct table {
     uint32_t own_addr; /* of this node on it, 0: none */
     struct table_remote *remotes; /* ascending by address */
     size_t n_remotes;
+    struct table_resident *residents; /* ascending by address; none on the ingress network */
+    size_t n_residents;
     struct table_service *services; /* ascending by key */
     size_t n_services;
     uint32_t *nodes; /* addresses of all nodes on it, this one too, ascending */
@@ -141,9 +157,10 @@ const struct table_owner *table_owner_find(const struct table *t, uint32_t addr)
 /** table_addr_of() - the IPv4 address that @ip is or is derived from. Return: 0 if there is none. */
 uint32_t table_addr_of(const struct table *t, struct sw_ip ip);
 
+/** table_resident_find() - Return: the resident of @t with @addr; NULL if it is not listed. */
+const struct table_resident *table_resident_find(const struct table *t, uint32_t addr);
 /** table_service_find() - Return: the service with @key; NULL if it is not listed or @t is NULL. */
 const struct table_service *table_service_find(const struct table *t, uint64_t key);
-bool table_service_same(const struct table_service *a, const struct table_service *b);
 uint32_t table_mask(uint8_t prefix_len);
 
 #endif

@@ -74,12 +74,6 @@ static struct index_service *service_get(struct table_index *x, uint64_t key)
     return s;
 }
 
-static void service_release(struct table_index *x, struct index_service *s)
-{
-    if (s != NULL && !s->listed && sw_list_empty(&s->endpoints))
-        sw_free(sw_map_del(&x->services, s->key));
-}
-
 /* ---- claims of VIPs and ports ---------------------------------------------------------------- */
 
 static void claim_remove(struct table_index *x, uint64_t claim, uint64_t service)
@@ -113,6 +107,14 @@ static int claim_add(struct table_index *x, uint64_t claim, uint64_t service)
 }
 
 /* ---- entries --------------------------------------------------------------------------------- */
+
+static void service_release(struct table_index *x, struct index_service *s)
+{
+    if (s == NULL || s->listed || !sw_list_empty(&s->endpoints))
+        return;
+    claim_remove(x, claim_of_vip(s->vip), s->key);
+    sw_free(sw_map_del(&x->services, s->key));
+}
 
 static void endpoint_free(struct table_index *x, struct index_endpoint *e)
 {
@@ -163,7 +165,7 @@ static void node_remove(struct table_index *x, uint64_t key)
     sw_list_del(&n->of_addr);
     addr_release(x, sw_steal(n->at));
     n->dst = (struct sw_ip){ 0 };
-    n->listed = false;
+    n->listed = n->ip6 = false;
     node_release(x, n);
 }
 
@@ -177,6 +179,7 @@ static int node_set(struct table_index *x, const Swarm__V1__NetworkNode *m)
         return -ENOMEM;
     n->listed = true;
     n->down = m->down;
+    n->ip6 = m->ipv6;
     if (!sw_ip_parse(m->data_addr, &n->dst))
         n->dst = (struct sw_ip){ 0 };
     if (m->addr == 0)
@@ -186,6 +189,18 @@ static int node_set(struct table_index *x, const Swarm__V1__NetworkNode *m)
         return -ENOMEM;
     sw_list_push_back(&n->at->nodes, &n->of_addr);
     return 0;
+}
+
+/* Return: false if @text is neither empty nor an address. */
+static bool port_parse_host(const char *text, struct table_port *out)
+{
+    out->families = TABLE_IP4 | TABLE_IP6;
+    if (!sw_ip_parse(text, &out->host))
+        return text[0] == '\0';
+    out->families = out->host.len == 16 ? TABLE_IP6 : TABLE_IP4;
+    if (sw_ip_equal(out->host, (struct sw_ip){ .len = out->host.len }))
+        out->host = (struct sw_ip){ 0 };
+    return true;
 }
 
 /* Return: false if @m is not a valid port of the routing mesh. */
@@ -199,7 +214,7 @@ static bool port_parse(const Swarm__V1__PortConfig *m, struct table_port *out)
                                                                          : IPPROTO_TCP;
     out->published = (uint16_t)m->published;
     out->target = (uint16_t)m->target;
-    return true;
+    return port_parse_host(m->host_ip, out);
 }
 
 static int compare_ports(const void *a, const void *b)
@@ -212,23 +227,22 @@ static int compare_ports(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static void service_clear(struct table_index *x, struct index_service *s)
+static void service_clear_ports(struct table_index *x, struct index_service *s)
 {
-    claim_remove(x, claim_of_vip(s->vip), s->key);
     for (size_t i = 0; i < s->n_ports; i++)
         claim_remove(x, claim_of_port(s->ports[i].proto, s->ports[i].published), s->key);
     sw_free(sw_steal(s->ports));
     s->n_ports = 0;
-    s->vip = 0;
 }
 
+/* The VIP stays while the service has endpoints, so that they can finish their connections. */
 static void service_remove(struct table_index *x, uint64_t key)
 {
     struct index_service *s = sw_map_get(&x->services, key);
 
     if (s == NULL)
         return;
-    service_clear(x, s);
+    service_clear_ports(x, s);
     s->listed = false;
     service_release(x, s);
 }
@@ -240,9 +254,11 @@ static int service_set(struct table_index *x, const Swarm__V1__NetworkService *m
 
     if (s == NULL)
         return -ENOMEM;
-    service_clear(x, s);
+    service_clear_ports(x, s);
+    claim_remove(x, claim_of_vip(s->vip), s->key);
     s->listed = true;
     s->vip = m->vip;
+    s->prefer_local = m->prefer_local;
     if (m->n_ports > 0 && (s->ports = sw_calloc(m->n_ports, sizeof(*s->ports))) == NULL)
         return -ENOMEM;
     for (size_t i = 0; i < m->n_ports; i++)
@@ -287,15 +303,14 @@ static void select_backend(const struct index_service *service, bool serving,
         index_select(&s->services, service->key);
 }
 
-static void select_endpoint(const struct table_index *x, const char *task_id,
-                            struct index_selection *s)
+static void select_backends_on(const struct index_node *n, struct index_selection *s)
 {
-    const struct index_endpoint *e = sw_strmap_get(&x->endpoints, task_id);
+    sw_list_each(l, &n->endpoints)
+    {
+        const struct index_endpoint *e = sw_list_entry(l, struct index_endpoint, of_node);
 
-    if (e == NULL)
-        return;
-    index_select(&s->addrs, e->at->addr);
-    select_backend(e->service, e->serving, s);
+        select_backend(e->service, e->serving, s);
+    }
 }
 
 static void select_node(const struct table_index *x, uint64_t key, struct index_selection *s)
@@ -310,6 +325,17 @@ static void select_node(const struct table_index *x, uint64_t key, struct index_
     {
         index_select(&s->addrs, sw_list_entry(l, struct index_endpoint, of_node)->at->addr);
     }
+}
+
+/* @ip6: whether the node has IPv6 after the change. */
+static void select_changed_node(const struct table_index *x, uint64_t key, bool ip6,
+                                struct index_selection *s)
+{
+    const struct index_node *n = sw_map_get(&x->nodes, key);
+
+    select_node(x, key, s);
+    if (n != NULL && x->settings->ingress && n->ip6 != ip6)
+        select_backends_on(n, s);
 }
 
 static void select_claim(const struct table_index *x, uint64_t claim, struct index_selection *s)
@@ -327,9 +353,23 @@ static void select_service(const struct table_index *x, uint64_t key, struct ind
     index_select(&s->services, key);
     if (service == NULL)
         return;
+    index_select(&s->addrs, service->vip);
     select_claim(x, claim_of_vip(service->vip), s);
     for (size_t i = 0; i < service->n_ports; i++)
         select_claim(x, claim_of_port(service->ports[i].proto, service->ports[i].published), s);
+}
+
+static void select_endpoint(const struct table_index *x, const char *task_id,
+                            struct index_selection *s)
+{
+    const struct index_endpoint *e = sw_strmap_get(&x->endpoints, task_id);
+
+    if (e == NULL)
+        return;
+    index_select(&s->addrs, e->at->addr);
+    select_backend(e->service, e->serving, s);
+    if (!e->service->listed && e->service->vip != 0)
+        select_service(x, e->service->key, s);
 }
 
 static void select_new_service(const struct table_index *x, const Swarm__V1__NetworkService *m,
@@ -338,6 +378,7 @@ static void select_new_service(const struct table_index *x, const Swarm__V1__Net
     struct table_port port;
 
     select_service(x, m->key, s);
+    index_select(&s->addrs, m->vip);
     select_claim(x, claim_of_vip(m->vip), s);
     for (size_t i = 0; i < m->n_ports; i++)
         if (port_parse(m->ports[i], &port))
@@ -352,11 +393,11 @@ static void select_diff(const struct table_index *x, const Swarm__V1__NetworkTab
     for (size_t i = 0; i < d->n_removed_services; i++)
         select_service(x, d->removed_services[i], s);
     for (size_t i = 0; i < d->n_removed_nodes; i++)
-        select_node(x, d->removed_nodes[i], s);
+        select_changed_node(x, d->removed_nodes[i], false, s);
     for (size_t i = 0; i < d->n_services; i++)
         select_new_service(x, d->services[i], s);
     for (size_t i = 0; i < d->n_nodes; i++) {
-        select_node(x, d->nodes[i]->key, s);
+        select_changed_node(x, d->nodes[i]->key, d->nodes[i]->ipv6, s);
         index_select(&s->addrs, d->nodes[i]->addr);
     }
     for (size_t i = 0; i < d->n_endpoints; i++) {
@@ -382,16 +423,6 @@ int table_index_change(struct table_index *x, const Swarm__V1__NetworkTableDiff 
         return -ENOMEM;
     *old = sw_steal(before);
     return 0;
-}
-
-static void select_backends_on(const struct index_node *n, struct index_selection *s)
-{
-    sw_list_each(l, &n->endpoints)
-    {
-        const struct index_endpoint *e = sw_list_entry(l, struct index_endpoint, of_node);
-
-        select_backend(e->service, e->serving, s);
-    }
 }
 
 int table_index_silence(struct table_index *x, const uint64_t *nodes, size_t n, struct table **old,

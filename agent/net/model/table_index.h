@@ -19,7 +19,7 @@
 struct table_index; /* opaque */
 
 /* The lists that table_index_view() fills in. */
-#define TABLE_REMOTES  1u /* remotes and addrs */
+#define TABLE_REMOTES  1u /* remotes, residents and addrs */
 #define TABLE_NODES    2u
 #define TABLE_SERVICES 4u /* services and silent */
 #define TABLE_ALL      (TABLE_REMOTES | TABLE_NODES | TABLE_SERVICES)
@@ -56,7 +56,10 @@ int table_index_silence(struct table_index *x, const uint64_t *nodes, size_t n, 
 struct table *table_index_view(const struct table_index *x, unsigned lists);
 /** table_index_nodes_view() - likewise, with the addresses of the @n @nodes and their endpoints. */
 struct table *table_index_nodes_view(const struct table_index *x, const uint64_t *nodes, size_t n);
-/** table_index_publishes() - whether a service publishes @port of the IPPROTO_* @proto. */
-bool table_index_publishes(const struct table_index *x, uint8_t proto, uint16_t port);
+/** table_index_publishes() - find a service that publishes @port of the IPPROTO_* @proto on the
+ * address @host. An unspecified @host stands for any address of its family, and NULL for any
+ * address. Return: the service's key; 0 if there is none. */
+uint64_t table_index_publishes(const struct table_index *x, uint8_t proto, uint16_t port,
+                               const struct sw_ip *host);
 
 #endif

@@ -20,6 +20,7 @@ struct index_node {
     bool listed;
     bool silent;
     bool down;
+    bool ip6;              /* its tasks on the ingress network have IPv6 addresses */
     struct sw_ip dst;      /* its underlay address; len 0: unknown */
     struct index_addr *at; /* its own address on the network; NULL: none */
     struct sw_list of_addr;
@@ -30,6 +31,7 @@ struct index_service {
     uint64_t key;
     bool listed;
     bool was_balanced; /* it has or had a VIP or a published port */
+    bool prefer_local;
     uint32_t vip;
     struct table_port *ports; /* by protocol, then published */
     size_t n_ports;
@@ -45,7 +47,7 @@ struct index_endpoint {
     char task_id[];
 };
 
-/* The services that have one VIP or one published port. There is usually just one. */
+/* The services that have one VIP, or one published port on any address. There is usually just one. */
 struct index_claim {
     uint64_t *services;
     size_t n;

@@ -6,8 +6,7 @@
 
 /* The arrays of a struct table while they grow. */
 struct lists {
-    struct sw_buf owners;
-    struct sw_buf remotes, nodes, addrs, services, backends, ports, silent;
+    struct sw_buf remotes, owners, residents, nodes, addrs, services, backends, ports, silent;
 };
 
 static int compare_u64(const void *a, const void *b)
@@ -58,10 +57,20 @@ static const struct index_node *better_remote(const struct table_index *x,
     return best == NULL || node->key > best->key ? node : best;
 }
 
+/* The ingress network has no VIP rules, so its bridge routes nothing. */
+static void add_resident(const struct table_index *x, uint32_t addr, bool vip, struct lists *out)
+{
+    struct table_resident r = { addr, vip };
+
+    if (!x->settings->ingress)
+        sw_buf_add(&out->residents, &r, sizeof(r));
+}
+
 static void add_addr(const struct table_index *x, const struct index_addr *a, struct lists *out)
 {
     const struct index_node *remote = NULL;
     bool balanced = false;
+    bool here = false;
 
     sw_list_each(l, &a->nodes)
     {
@@ -73,11 +82,14 @@ static void add_addr(const struct table_index *x, const struct index_addr *a, st
 
         remote = better_remote(x, remote, e->node);
         balanced = balanced || e->service->was_balanced;
+        here = here || e->node->key == x->node_key;
     }
     if (remote != NULL) {
         struct table_remote r = { a->addr, remote->dst };
 
         sw_buf_add(&out->remotes, &r, sizeof(r));
+    } else if (here) {
+        add_resident(x, a->addr, false, out);
     }
     if (!sw_list_empty(&a->nodes))
         sw_buf_add(&out->nodes, &a->addr, sizeof(a->addr));
@@ -104,42 +116,86 @@ static void add_owner(const struct index_addr *a, struct lists *out)
     sw_buf_add(&out->owners, &owner, sizeof(owner));
 }
 
-static bool wins_claim(const struct table_index *x, uint64_t claim, uint64_t service)
+static bool wins_vip(const struct table_index *x, const struct index_service *s)
 {
-    const struct index_claim *c = sw_map_get(&x->claims, claim);
+    const struct index_claim *c = sw_map_get(&x->claims, claim_of_vip(s->vip));
 
-    for (size_t i = 0; c != NULL && i < c->n; i++)
-        if (c->services[i] > service)
+    for (size_t i = 0; c != NULL && i < c->n; i++) {
+        const struct index_service *other = sw_map_get(&x->services, c->services[i]);
+
+        if (other->listed != s->listed ? other->listed : other->key > s->key)
             return false;
+    }
     return true;
 }
 
-static bool has_reachable_backend(const struct index_service *s)
+/* The address families in which the service @key has the protocol, port and host address of @p. With
+ * @overlap, a port on all addresses matches every host address. */
+static unsigned families_in_use(const struct table_index *x, uint64_t key,
+                                const struct table_port *p, bool overlap)
 {
-    sw_list_each(l, &s->endpoints)
-    {
-        const struct index_endpoint *e = sw_list_entry(l, struct index_endpoint, of_service);
+    const struct index_service *s = sw_map_get(&x->services, key);
+    unsigned families = 0;
 
-        if (e->serving && !e->node->silent)
-            return true;
+    for (size_t i = 0; i < s->n_ports; i++) {
+        const struct table_port *q = &s->ports[i];
+
+        if (q->proto == p->proto && q->published == p->published &&
+            (sw_ip_equal(q->host, p->host) || (overlap && (q->host.len == 0 || p->host.len == 0))))
+            families |= q->families;
     }
-    return false;
+    return families & p->families;
 }
 
-/* Backends on unreachable nodes are left out, unless the service has no others. Return: the number
- * of backends. */
-static size_t add_backends(const struct index_service *s, struct lists *out)
+/* Add @port, without the families in which a service with a higher key has it. Return: false if none
+ * is left. */
+static bool add_port(const struct table_index *x, uint64_t service, struct table_port port,
+                     struct lists *out)
 {
-    bool skip_silent = has_reachable_backend(s);
+    const struct index_claim *c = sw_map_get(&x->claims, claim_of_port(port.proto, port.published));
+
+    for (size_t i = 0; c != NULL && i < c->n; i++)
+        if (c->services[i] > service)
+            port.families &= (uint8_t)~families_in_use(x, c->services[i], &port, false);
+    if (port.families != 0)
+        sw_buf_add(&out->ports, &port, sizeof(port));
+    return port.families != 0;
+}
+
+/* New connections go to the endpoints of the highest rank that the service has. */
+enum rank { RANK_UNUSABLE, RANK_SILENT, RANK_REACHABLE, RANK_PREFERRED };
+
+static enum rank rank_of(const struct table_index *x, const struct index_endpoint *e, bool ip6)
+{
+    if (!e->serving || (ip6 && !e->node->ip6))
+        return RANK_UNUSABLE;
+    if (e->service->prefer_local && e->node->key == x->node_key)
+        return RANK_PREFERRED;
+    return e->node->silent ? RANK_SILENT : RANK_REACHABLE;
+}
+
+/* Return: the number of backends. */
+static size_t add_backends(const struct table_index *x, const struct index_service *s, bool ip6,
+                           struct lists *out)
+{
     size_t start = out->backends.len;
+    enum rank best = RANK_SILENT;
 
     sw_list_each(l, &s->endpoints)
     {
-        const struct index_endpoint *e = sw_list_entry(l, struct index_endpoint, of_service);
+        enum rank rank = rank_of(x, sw_list_entry(l, struct index_endpoint, of_service), ip6);
 
-        if (e->serving)
-            sw_buf_add(skip_silent && e->node->silent ? &out->silent : &out->backends, &e->at->addr,
-                       sizeof(e->at->addr));
+        best = SW_MAX(best, rank);
+    }
+    sw_list_each(l, &s->endpoints)
+    {
+        const struct index_endpoint *e = sw_list_entry(l, struct index_endpoint, of_service);
+        enum rank rank = rank_of(x, e, ip6);
+
+        if (rank == best)
+            sw_buf_add(&out->backends, &e->at->addr, sizeof(e->at->addr));
+        else if (rank == RANK_SILENT && !ip6)
+            sw_buf_add(&out->silent, &e->at->addr, sizeof(e->at->addr));
     }
     sort_addrs(&out->backends, start);
     return (out->backends.len - start) / sizeof(uint32_t);
@@ -148,18 +204,16 @@ static size_t add_backends(const struct index_service *s, struct lists *out)
 static void add_service(const struct table_index *x, const struct index_service *s,
                         struct lists *out)
 {
-    struct table_service service = { .key = s->key };
+    struct table_service service = { .key = s->key, .removed = !s->listed };
 
-    if (wins_claim(x, claim_of_vip(s->vip), s->key))
+    if (wins_vip(x, s))
         service.vip = s->vip;
-    for (size_t i = 0; i < s->n_ports; i++) {
-        if (!wins_claim(x, claim_of_port(s->ports[i].proto, s->ports[i].published), s->key))
-            continue;
-        sw_buf_add(&out->ports, &s->ports[i], sizeof(s->ports[i]));
-        service.n_ports++;
-    }
-    if (index_service_is_balanced(s))
-        service.n_backends = add_backends(s, out);
+    for (size_t i = 0; i < s->n_ports; i++)
+        service.n_ports += add_port(x, s->key, s->ports[i], out);
+    if (s->listed && index_service_is_balanced(s))
+        service.n_backends = add_backends(x, s, false, out);
+    if (s->n_ports > 0)
+        service.n_backends6 = add_backends(x, s, true, out);
     sw_buf_add(&out->services, &service, sizeof(service));
 }
 
@@ -181,22 +235,23 @@ static bool take_lists(struct table *t, struct lists *l)
 
     t->remotes = take_array(&l->remotes, sizeof(*t->remotes), &t->n_remotes);
     t->owners = take_array(&l->owners, sizeof(*t->owners), &t->n_owners);
+    t->residents = take_array(&l->residents, sizeof(*t->residents), &t->n_residents);
     t->nodes = take_array(&l->nodes, sizeof(*t->nodes), &t->n_nodes);
     t->addrs = take_array(&l->addrs, sizeof(*t->addrs), &t->n_addrs);
     t->silent = take_array(&l->silent, sizeof(*t->silent), &t->n_silent);
     t->services = take_array(&l->services, sizeof(*t->services), &t->n_services);
     t->backend_pool = take_array(&l->backends, sizeof(*t->backend_pool), &backends);
     t->port_pool = take_array(&l->ports, sizeof(*t->port_pool), &ports);
-    if (t->remotes == NULL || t->nodes == NULL || t->addrs == NULL || t->silent == NULL ||
-        t->services == NULL || t->backend_pool == NULL || t->port_pool == NULL)
-        return false;
-    if (t->owners == NULL)
+    if (t->remotes == NULL || t->owners == NULL || t->residents == NULL || t->nodes == NULL ||
+        t->addrs == NULL || t->silent == NULL || t->services == NULL || t->backend_pool == NULL ||
+        t->port_pool == NULL)
         return false;
     backends = ports = 0;
     for (size_t i = 0; i < t->n_services; i++) {
         t->services[i].backends = t->backend_pool + backends;
+        t->services[i].backends6 = t->services[i].backends + t->services[i].n_backends;
         t->services[i].ports = t->port_pool + ports;
-        backends += t->services[i].n_backends;
+        backends += t->services[i].n_backends + t->services[i].n_backends6;
         ports += t->services[i].n_ports;
     }
     return true;
@@ -220,15 +275,17 @@ struct table *index_view(const struct table_index *x, struct index_selection *s)
     for (size_t i = 0; i < n_addrs; i++) {
         const struct index_addr *a = sw_map_get(&x->addrs, addrs[i]);
 
-        if (a == NULL)
-            continue;
-        add_addr(x, a, &lists);
-        add_owner(a, &lists);
+        if (a != NULL) {
+            add_addr(x, a, &lists);
+            add_owner(a, &lists);
+        } else if (sw_map_get(&x->claims, claim_of_vip((uint32_t)addrs[i])) != NULL) {
+            add_resident(x, (uint32_t)addrs[i], true, &lists);
+        }
     }
     for (size_t i = 0; i < n_services; i++) {
         const struct index_service *service = sw_map_get(&x->services, services[i]);
 
-        if (service != NULL && service->listed)
+        if (service != NULL && (service->listed || service->vip != 0))
             add_service(x, service, &lists);
     }
     sort_addrs(&lists.silent, 0);
@@ -251,6 +308,9 @@ struct table *table_index_view(const struct table_index *x, unsigned lists)
 
     for (it = 0; (lists & TABLE_REMOTES) != 0 && (a = sw_map_next(&x->addrs, &it)) != NULL;)
         index_select(&s.addrs, a->addr);
+    for (it = 0;
+         (lists & TABLE_REMOTES) != 0 && (service = sw_map_next(&x->services, &it)) != NULL;)
+        index_select(&s.addrs, service->vip);
     for (it = 0; (lists & TABLE_NODES) != 0 && (node = sw_map_next(&x->nodes, &it)) != NULL;)
         if (node->at != NULL)
             index_select(&s.addrs, node->at->addr);
@@ -260,7 +320,19 @@ struct table *table_index_view(const struct table_index *x, unsigned lists)
     return index_view(x, &s);
 }
 
-bool table_index_publishes(const struct table_index *x, uint8_t proto, uint16_t port)
+uint64_t table_index_publishes(const struct table_index *x, uint8_t proto, uint16_t port,
+                               const struct sw_ip *host)
 {
-    return sw_map_get(&x->claims, claim_of_port(proto, port)) != NULL;
+    const struct index_claim *c = sw_map_get(&x->claims, claim_of_port(proto, port));
+    struct table_port p = { .proto = proto, .published = port, .families = TABLE_IP4 | TABLE_IP6 };
+
+    if (host != NULL) {
+        p.families = host->len == 16 ? TABLE_IP6 : TABLE_IP4;
+        if (!sw_ip_equal(*host, (struct sw_ip){ .len = host->len }))
+            p.host = *host;
+    }
+    for (size_t i = 0; c != NULL && i < c->n; i++)
+        if (families_in_use(x, c->services[i], &p, true) != 0)
+            return c->services[i];
+    return 0;
 }

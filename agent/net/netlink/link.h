@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * link.h - the rtnetlink messages that are needed here: links, ports, neighbours, routes, rules.
+ * link.h - the rtnetlink messages that are needed here: links, ports, neighbours, routes.
  *
  * Every link_*() that changes something only queues; nlk_commit() sends. Addresses of containers
  * are numbers (10.0.0.1 = 0x0a000001). */
@@ -120,16 +120,20 @@ void link_fdb_del(struct nlk *k, int index, uint32_t addr, const struct sw_ip *d
  * device copies the frames that match no other entry. */
 void link_flood_put(struct nlk *k, int index, const struct sw_ip *dst);
 void link_flood_del(struct nlk *k, int index, const struct sw_ip *dst);
+/** link_fdb_local() - like link_fdb_put(), but the bridge passes frames for the MAC up to its own
+ * device. Neighbor suppression still answers on behalf of port @index. */
+void link_fdb_local(struct nlk *k, int index, uint32_t addr);
 /** link_fdb_mac(), link_neigh_mac() - like link_fdb_put() and link_neigh_put(), for a MAC that is
  * not derived from the address. */
 void link_fdb_mac(struct nlk *k, int index, const uint8_t mac[6]);
 void link_neigh_mac(struct nlk *k, int index, uint32_t addr, const uint8_t mac[6]);
 
-/* What a bridge and its uplink have now. @dst is NULL for entries of the bridge itself. */
+/* What a bridge and its uplink have now. @dst is NULL for entries of the bridge itself, and
+ * @local is set for those of link_fdb_local(). */
 struct link_entries {
     void *arg;
     void (*neigh)(void *arg, uint32_t addr, bool usable);
-    void (*fdb)(void *arg, uint32_t addr, const struct sw_ip *dst);
+    void (*fdb)(void *arg, uint32_t addr, const struct sw_ip *dst, bool local);
     void (*flood)(void *arg, const struct sw_ip *dst); /* of link_flood_put(); may be NULL */
 };
 /** link_entries_list() - permanent entries with MACs of ours. Return: 0 or -errno. */
@@ -145,21 +149,9 @@ struct link_route {
     uint8_t dst_len;
     uint32_t gateway; /* 0: on the link */
     int oif;
-    uint32_t table; /* 0: main */
-    bool onlink;    /* @gateway is on the link although it is in none of the link's subnets */
-    bool append;    /* an existing route to @dst is not replaced and keeps precedence */
+    bool append; /* an existing route to @dst is not replaced and keeps precedence */
 };
 void link_route_add(struct nlk *k, const struct link_route *r);
-void link_route_del(struct nlk *k, const struct link_route *r);
-struct link_rule {
-    uint32_t pref;
-    uint32_t mark, mask; /* mask 0: every packet */
-    bool invert;
-    uint32_t table;   /* 0: see jump */
-    uint32_t jump_to; /* pref to go on with; 0 with table 0: do nothing */
-};
-void link_rule_add(struct nlk *k, const struct link_rule *r);
-void link_rule_del(struct nlk *k, const struct link_rule *r);
 
 /** link_addr_list() - every address of the namespace. Return: 0 or -errno. */
 int link_addr_list(struct nlk *k,

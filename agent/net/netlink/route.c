@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * route.c - neighbours, forwarding entries, addresses, routes and rules. */
+ * route.c - neighbours, forwarding entries, addresses and routes. */
 #include <arpa/inet.h>
 #include <errno.h>
-#include <linux/fib_rules.h>
 #include <linux/if_addr.h>
 #include <linux/neighbour.h>
 #include <linux/rtnetlink.h>
@@ -84,6 +83,17 @@ void link_fdb_put(struct nlk *k, int index, uint32_t addr, const struct sw_ip *d
     fdb_queue(k, RTM_NEWNEIGH, index, addr, NULL);
     if (dst != NULL)
         fdb_queue(k, RTM_NEWNEIGH, index, addr, dst);
+}
+
+void link_fdb_local(struct nlk *k, int index, uint32_t addr)
+{
+    struct nl_msg *m = neigh_msg(RTM_NEWNEIGH, AF_BRIDGE, index, NTF_MASTER, NUD_PERMANENT);
+    uint8_t mac[6];
+
+    link_mac_of(addr, mac);
+    if (m != NULL)
+        nla_put(m, NDA_LLADDR, sizeof(mac), mac);
+    nlk_queue(k, m, 0, "forwarding entry");
 }
 
 void link_fdb_add(struct nlk *k, int index, uint32_t addr)
@@ -169,11 +179,11 @@ static void entries_one(void *arg, struct nlmsghdr *h)
             dst.len = (uint8_t)nla_len(a[NDA_DST]);
             nla_memcpy(dst.b, a[NDA_DST], sizeof(dst.b));
             if (ours)
-                s->e->fdb(s->e->arg, mac_addr, &dst);
+                s->e->fdb(s->e->arg, mac_addr, &dst, false);
             else if (s->e->flood != NULL)
                 s->e->flood(s->e->arg, &dst);
         } else if (ours && (nd->ndm_flags & NTF_MASTER || a[NDA_MASTER] != NULL)) {
-            s->e->fdb(s->e->arg, mac_addr, NULL);
+            s->e->fdb(s->e->arg, mac_addr, NULL, (nd->ndm_state & NUD_PERMANENT) != 0);
         }
     }
 }
@@ -281,80 +291,27 @@ int link_addr_list(struct nlk *k,
     return nlk_dump(k, nlk_msg(RTM_GETADDR, NLM_F_DUMP, &ifa, sizeof(ifa)), addr_one, &s, err);
 }
 
-/* -------------------------------------------------------------------------------- routes, rules */
+/* -------------------------------------------------------------------------------------- routes */
 
-static void route_queue(struct nlk *k, int type, const struct link_route *r)
+void link_route_add(struct nlk *k, const struct link_route *r)
 {
     struct rtmsg rt = { .rtm_family = AF_INET,
                         .rtm_dst_len = r->dst_len,
-                        .rtm_table = RT_TABLE_UNSPEC,
+                        .rtm_table = RT_TABLE_MAIN,
                         .rtm_protocol = RTPROT_STATIC,
                         .rtm_scope = r->gateway != 0 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
-                        .rtm_type = RTN_UNICAST,
-                        .rtm_flags = r->onlink ? RTNH_F_ONLINK : 0 };
+                        .rtm_type = RTN_UNICAST };
     int flags = NLM_F_CREATE | (r->append ? NLM_F_APPEND : NLM_F_REPLACE);
-    int tolerate = r->append ? EEXIST : 0;
-    struct nl_msg *m;
+    struct nl_msg *m = nlk_msg(RTM_NEWROUTE, flags, &rt, sizeof(rt));
 
-    if (type == RTM_DELROUTE) {
-        rt.rtm_scope = RT_SCOPE_NOWHERE;
-        flags = 0;
-        tolerate = ESRCH;
-    }
-    m = nlk_msg(type, flags, &rt, sizeof(rt));
     if (m != NULL) {
         if (r->dst_len != 0)
             nla_put_u32(m, RTA_DST, htonl(r->dst));
         if (r->gateway != 0)
             nla_put_u32(m, RTA_GATEWAY, htonl(r->gateway));
         nla_put_u32(m, RTA_OIF, (uint32_t)r->oif);
-        nla_put_u32(m, RTA_TABLE, r->table != 0 ? r->table : RT_TABLE_MAIN);
     }
-    nlk_queue(k, m, tolerate, "route");
-}
-
-void link_route_add(struct nlk *k, const struct link_route *r)
-{
-    route_queue(k, RTM_NEWROUTE, r);
-}
-
-void link_route_del(struct nlk *k, const struct link_route *r)
-{
-    route_queue(k, RTM_DELROUTE, r);
-}
-
-static void rule_queue(struct nlk *k, int type, const struct link_rule *r)
-{
-    struct fib_rule_hdr hdr = { .family = AF_INET,
-                                .action = r->table != 0     ? FR_ACT_TO_TBL
-                                          : r->jump_to != 0 ? FR_ACT_GOTO
-                                                            : FR_ACT_NOP,
-                                .flags = r->invert ? FIB_RULE_INVERT : 0 };
-    struct nl_msg *m =
-        nlk_msg(type, type == RTM_NEWRULE ? NLM_F_CREATE | NLM_F_EXCL : 0, &hdr, sizeof(hdr));
-
-    if (m != NULL) {
-        nla_put_u32(m, FRA_PRIORITY, r->pref);
-        if (r->mask != 0) {
-            nla_put_u32(m, FRA_FWMARK, r->mark);
-            nla_put_u32(m, FRA_FWMASK, r->mask);
-        }
-        if (r->table != 0)
-            nla_put_u32(m, FRA_TABLE, r->table);
-        else if (r->jump_to != 0)
-            nla_put_u32(m, FRA_GOTO, r->jump_to);
-    }
-    nlk_queue(k, m, type == RTM_NEWRULE ? EEXIST : ENOENT, "routing rule");
-}
-
-void link_rule_add(struct nlk *k, const struct link_rule *r)
-{
-    rule_queue(k, RTM_NEWRULE, r);
-}
-
-void link_rule_del(struct nlk *k, const struct link_rule *r)
-{
-    rule_queue(k, RTM_DELRULE, r);
+    nlk_queue(k, m, r->append ? EEXIST : 0, "route");
 }
 
 struct route_state {

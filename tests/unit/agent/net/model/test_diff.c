@@ -127,7 +127,7 @@ static void kernel_put(struct kernel *k, const struct table *t, bool add)
         struct kernel_service *to = &k->services[s->key];
 
         memset(to, 0, sizeof(*to));
-        if (!add)
+        if (!add || s->removed) /* a whole table does not know the VIP of a removed service */
             continue;
         to->vip = s->vip;
         memcpy(to->backends, s->backends, s->n_backends * sizeof(*s->backends));

@@ -38,191 +38,140 @@ static void base(struct build *b)
     build_endpoint(b, 0x2a, 1, IP(10, 0, 1, 8));
 }
 
-static void expect(const struct table *old, const struct table *new, uint32_t turn,
-                   const char *text)
+/* The commands from @old to @new, given the balancers' state @lb. Takes @old. */
+static void expect_vips(struct rules_balancers *lb, struct table *old, const struct table *new,
+                        const char *text)
 {
+    const struct rules_vip_net net = { .mark = 9 };
     struct sw_buf b = SW_BUF_INIT;
 
-    rules_vip(&b, old, new, turn);
+    if (old == NULL)
+        rules_vip_base(&b, lb, false, 0);
+    sw_buf_clear(&b);
+    rules_vip(&b, lb, &net, old, new);
     assert_string_equal(sw_buf_str(&b), text);
     sw_buf_fini(&b);
-}
-
-static void a_vip_is_a_chain_and_one_without_backend_is_dead(void **state)
-{
-    struct build b;
-    struct table *t;
-
-    (void)state;
-    base(&b);
-    t = made(&b);
-    expect(NULL, t, 0,
-           "add chain ip swarm n7s28\n"
-           "add rule ip swarm n7s28 dnat to numgen inc mod 2 map { 0 : 10.0.1.5, 1 : 10.0.1.6 }\n"
-           "add element ip swarm vips { 10.0.1.2 : goto n7s28 }\n"
-           "add element ip swarm dead { 10.0.1.3 }\n");
-    expect(NULL, t, 3,
-           "add chain ip swarm n7s28\n"
-           "add rule ip swarm n7s28 dnat to numgen inc mod 2 map { 0 : 10.0.1.6, 1 : 10.0.1.5 }\n"
-           "add element ip swarm vips { 10.0.1.2 : goto n7s28 }\n"
-           "add element ip swarm dead { 10.0.1.3 }\n");
-    expect(t, NULL, 0,
-           "delete element ip swarm vips { 10.0.1.2 }\n"
-           "flush chain ip swarm n7s28\n"
-           "delete chain ip swarm n7s28\n"
-           "delete element ip swarm dead { 10.0.1.3 }\n");
-    expect(t, t, 0, "");
-    table_free(t);
-}
-
-static void only_what_differs_is_changed(void **state)
-{
-    struct build b;
-    struct table *old;
-    struct table *new;
-
-    (void)state;
-    base(&b);
-    old = made(&b);
-    b.ep[0].serving = false;
-    new = made(&b);
-    expect(old, new, 0,
-           "flush chain ip swarm n7s28\n"
-           "add rule ip swarm n7s28 dnat to 10.0.1.5\n");
     table_free(old);
+}
+
+static void vip_changes_are_map_elements_and_one_rule(void **state)
+{
+    SW_CLEANUP(rules_balancers_fini) struct rules_balancers lb = { 0 };
+    struct table *old, *new;
+    struct build b;
+
+    (void)state;
+    base(&b);
+    expect_vips(&lb, NULL, new = made(&b),
+                "add element ip swarm_vips first_backend { 9 . 10.0.1.2 : 10.0.1.5 }\n"
+                "add element ip swarm_vips other_backends { 9 . 10.0.1.2 . 0:1 : 10.0.1.6 }\n"
+                "add chain ip swarm_vips round_robin_0\n"
+                "add element ip swarm_vips picker_chains { 1000:0 : jump round_robin_0 }\n"
+                "flush chain ip swarm_vips round_robin_0\n"
+                "add rule ip swarm_vips round_robin_0 meta priority set numgen inc mod 2\n"
+                "add element ip swarm_vips pickers { 9 . 10.0.1.2 : 1000:0 }\n"
+                "add element ip swarm_vips refused { 9 . 10.0.1.3 }\n");
     old = new;
-    b.ep[1].serving = false;                      /* the last one goes */
-    build_endpoint(&b, 0x29, 2, IP(10, 0, 1, 9)); /* and another's first one comes */
-    new = made(&b);
-    expect(old, new, 0,
-           "delete element ip swarm vips { 10.0.1.2 }\n"
-           "flush chain ip swarm n7s28\n"
-           "delete chain ip swarm n7s28\n"
-           "delete element ip swarm dead { 10.0.1.3 }\n"
-           "add element ip swarm dead { 10.0.1.2 }\n"
-           "add chain ip swarm n7s29\n"
-           "add rule ip swarm n7s29 dnat to 10.0.1.9\n"
-           "add element ip swarm vips { 10.0.1.3 : goto n7s29 }\n");
-    table_free(old);
-    table_free(new);
+    b.sv[1].key = 0x27; /* the VIP moves to another service */
+    expect_vips(&lb, old, new = made(&b), "");
+    old = new;
+    b.ep[1].addr = IP(10, 0, 1, 9);
+    expect_vips(&lb, old, new = made(&b),
+                "delete element ip swarm_vips first_backend { 9 . 10.0.1.2 }\n"
+                "add element ip swarm_vips first_backend { 9 . 10.0.1.2 : 10.0.1.9 }\n");
+    expect_vips(&lb, new, NULL,
+                "delete element ip swarm_vips refused { 9 . 10.0.1.3 }\n"
+                "delete element ip swarm_vips first_backend { 9 . 10.0.1.2 }\n"
+                "delete element ip swarm_vips other_backends { 9 . 10.0.1.2 . 0:1 }\n"
+                "delete element ip swarm_vips pickers { 9 . 10.0.1.2 }\n");
 }
 
-static void a_service_that_comes_or_goes_leaves_the_others_alone(void **state)
+static size_t count(const struct sw_buf *b, const char *text)
 {
-    struct build b;
-    struct table *old;
-    struct table *new;
+    size_t n = 0;
+
+    for (const char *at = sw_buf_str(b); (at = strstr(at, text)) != NULL; at++)
+        n++;
+    return n;
+}
+
+static const struct balancer_spec spec = {
+    "ip t", "mark", { "meta mark" }, "ipv4_addr", "dnat to"
+};
+
+static void frontends_beyond_the_counters_share_a_random_chain(void **state)
+{
+    SW_CLEANUP(balancer_fini) struct balancer lb = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    const uint32_t addrs[] = { 1, 2, 3 };
+    char key[8];
 
     (void)state;
-    base(&b);
-    old = made(&b);
-    b.sv[0].key = 0x30; /* 0x28 goes, 0x30 comes with the same VIP and no backend */
-    new = made(&b);
-    expect(old, new, 0,
-           "delete element ip swarm vips { 10.0.1.2 }\n"
-           "flush chain ip swarm n7s28\n"
-           "delete chain ip swarm n7s28\n"
-           "add element ip swarm dead { 10.0.1.2 }\n");
-    table_free(old);
-    table_free(new);
+    balancer_start(&lb, &spec, 0, &b);
+    sw_buf_clear(&b);
+    for (unsigned i = 0; i < 1000; i++) {
+        snprintf(key, sizeof(key), "%u", i);
+        balancer_set(&lb, key, &(struct balancer_backends){ .addrs = addrs, .n = 3 }, &b);
+    }
+    assert_int_equal(count(&b, "add chain"), BALANCER_COUNTERS + 1);
+    assert_int_equal(count(&b, "numgen random mod 3"), 1);
+    for (unsigned i = 0; i < 1000; i++) {
+        assert_int_equal(count(&b, "delete chain"), 0);
+        sw_buf_clear(&b);
+        snprintf(key, sizeof(key), "%u", i);
+        balancer_retire(&lb, key);
+        balancer_sweep(&lb, &b);
+    }
+    assert_int_equal(count(&b, "delete chain ip t random_3"), 1);
+    assert_true(balancer_is_empty(&lb));
 }
 
-static void vip_is_removed_before_a_service_with_a_lower_key_gets_it(void **state)
+static void removing_one_of_many_backends_changes_two_slots(void **state)
 {
-    struct build b;
-    struct table *old;
-    struct table *new;
+    SW_CLEANUP(balancer_fini) struct balancer lb = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    uint32_t addrs[1000];
 
     (void)state;
-    base(&b);
-    old = made(&b);
-    b.sv[1].key = 0x27;
-    new = made(&b);
-    expect(old, new, 0,
-           "delete element ip swarm dead { 10.0.1.3 }\n"
-           "add element ip swarm dead { 10.0.1.3 }\n");
-    table_free(old);
-    table_free(new);
+    for (unsigned i = 0; i < 1000; i++)
+        addrs[i] = IP(10, 0, 0, 0) + i;
+    balancer_start(&lb, &spec, 0, &b);
+    balancer_set(&lb, "1", &(struct balancer_backends){ .addrs = addrs, .n = 1000 }, &b);
+    sw_buf_clear(&b);
+    balancer_set(&lb, "1", &(struct balancer_backends){ .addrs = addrs + 1, .n = 999 }, &b);
+    assert_string_equal(sw_buf_str(&b),
+                        "delete element ip t first_backend { 1 }\n"
+                        "add element ip t first_backend { 1 : 10.0.3.231 }\n"
+                        "delete element ip t other_backends { 1 . 0:3e7 }\n"
+                        "flush chain ip t round_robin_0\n"
+                        "add rule ip t round_robin_0 meta priority set numgen inc mod 999\n");
 }
 
-static void a_published_port_is_one_element_whoever_serves_it(void **state)
+static void published_port_follows_its_host_address_and_the_nodes_with_ipv6(void **state)
 {
+    SW_CLEANUP(rules_balancers_fini) struct rules_balancers lb = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf s = SW_BUF_INIT;
+    SW_CLEANUP(table_free_ptr) struct table *t = NULL;
     struct build b;
-    struct sw_buf s = SW_BUF_INIT;
-    struct table *old;
-    struct table *new;
 
     (void)state;
     build_start(&b, 3, IP(10, 0, 0, 0), 24);
     b.t.ingress = true;
     build_node(&b, 1, "192.0.2.1", IP(10, 0, 0, 2));
     build_service(&b, 0x28, IP(10, 0, 0, 4));
-    build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__UDP, 53, 5353);
     build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, 8080, 80);
+    build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__UDP, 53, 5353);
+    b.po[1].host_ip = (char[]){ "127.0.0.1" };
     build_endpoint(&b, 0x28, 1, IP(10, 0, 0, 6));
-    old = made(&b);
-    rules_mesh(&s, NULL, old);
-    assert_string_equal(sw_buf_str(&s),
-                        "add element ip swarm own_mesh { 10.0.0.0/24 }\n"
-                        "add element ip swarm ingress_single { tcp . 8080 : 10.0.0.6 . 80 }\n"
-                        "add element ip swarm ingress_single { udp . 53 : 10.0.0.6 . 5353 }\n");
+    rules_mesh_base(&s, &lb, "swgw", true, 0);
     sw_buf_clear(&s);
-    b.ep[0].serving = false;
-    new = made(&b);
-    rules_mesh(&s, old, new);
-    assert_string_equal(sw_buf_str(&s), "delete element ip swarm ingress_single { tcp . 8080 }\n"
-                                        "delete element ip swarm ingress_single { udp . 53 }\n"
-                                        "add element ip swarm refused { tcp . 8080 }\n"
-                                        "add element ip swarm refused { udp . 53 }\n");
-    sw_buf_clear(&s);
-    table_free(old);
-    old = new;
-    b.po[1].published = 9090; /* nothing else changes */
-    new = made(&b);
-    rules_mesh(&s, old, new);
-    assert_string_equal(sw_buf_str(&s), "delete element ip swarm refused { tcp . 8080 }\n"
-                                        "delete element ip swarm refused { udp . 53 }\n"
-                                        "add element ip swarm refused { tcp . 9090 }\n"
-                                        "add element ip swarm refused { udp . 53 }\n");
-    sw_buf_fini(&s);
-    table_free(old);
-    table_free(new);
-}
-
-static void published_port_has_its_own_map_only_with_many_backends(void **state)
-{
-    struct sw_buf s = SW_BUF_INIT;
-    struct table *few;
-    struct table *many;
-    struct build b;
-
-    (void)state;
-    build_start(&b, 3, IP(10, 0, 0, 0), 24);
-    build_service(&b, 0x28, 0);
-    build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, 81, 80);
-    for (unsigned i = 0; i < 17; i++)
-        build_endpoint(&b, 0x28, 1, IP(10, 0, 0, 10 + i));
-    many = made(&b);
-    b.t.n_endpoints = 3;
-    few = made(&b);
-    rules_mesh(&s, many, few);
+    rules_mesh(&s, &lb, NULL, t = made(&b));
     assert_string_equal(
         sw_buf_str(&s),
-        "delete element ip swarm ingress { tcp . 81 }\n"
-        "flush chain ip swarm p_tcp_81\n"
-        "delete chain ip swarm p_tcp_81\n"
-        "add chain ip swarm p_tcp_81\n"
-        "add rule ip swarm p_tcp_81 meta l4proto tcp numgen inc mod 3 == 0 dnat to 10.0.0.10:80\n"
-        "add rule ip swarm p_tcp_81 meta l4proto tcp numgen inc mod 2 == 0 dnat to 10.0.0.11:80\n"
-        "add rule ip swarm p_tcp_81 meta l4proto tcp dnat to 10.0.0.12:80\n"
-        "add element ip swarm ingress { tcp . 81 : goto p_tcp_81 }\n");
-    rules_mesh(&s, few, many);
-    assert_non_null(
-        strstr(sw_buf_str(&s), "tcp dnat to numgen inc mod 17 map { 0 : 10.0.0.10, 1 "));
-    assert_non_null(strstr(sw_buf_str(&s), ", 16 : 10.0.0.26 } : 80\n"));
-    sw_buf_fini(&s);
-    table_free(few);
-    table_free(many);
+        "add element ip swarm own_mesh { 10.0.0.0/24 }\n"
+        "add element ip swarm first_backend { 0.0.0.0 . tcp . 8080 : 10.0.0.6 . 80 }\n"
+        "add element ip swarm first_backend { 127.0.0.1 . udp . 53 : 10.0.0.6 . 5353 }\n"
+        "add element ip6 swarm refused { :: . tcp . 8080 }\n");
 }
 
 static void only_nodes_may_send_to_the_port_of_unencrypted_networks(void **state)
@@ -253,29 +202,14 @@ static void only_nodes_may_send_to_the_port_of_unencrypted_networks(void **state
     table_free(t);
 }
 
-static void a_nodes_mark_is_its_host_number_and_stays(void **state)
-{
-    struct build b;
-    struct table *t;
-
-    (void)state;
-    build_start(&b, 3, IP(10, 0, 0, 0), 16);
-    t = made(&b);
-    assert_int_equal(rules_mark(t, IP(10, 0, 1, 2)), 0x53000102);
-    table_free(t);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_vip_is_a_chain_and_one_without_backend_is_dead),
-        cmocka_unit_test(only_what_differs_is_changed),
-        cmocka_unit_test(a_service_that_comes_or_goes_leaves_the_others_alone),
-        cmocka_unit_test(vip_is_removed_before_a_service_with_a_lower_key_gets_it),
-        cmocka_unit_test(a_published_port_is_one_element_whoever_serves_it),
-        cmocka_unit_test(published_port_has_its_own_map_only_with_many_backends),
+        cmocka_unit_test(vip_changes_are_map_elements_and_one_rule),
+        cmocka_unit_test(frontends_beyond_the_counters_share_a_random_chain),
+        cmocka_unit_test(removing_one_of_many_backends_changes_two_slots),
+        cmocka_unit_test(published_port_follows_its_host_address_and_the_nodes_with_ipv6),
         cmocka_unit_test(only_nodes_may_send_to_the_port_of_unencrypted_networks),
-        cmocka_unit_test(a_nodes_mark_is_its_host_number_and_stays),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * rules_vip.c - the rules in the overlay namespace that implement service VIPs.
+ *
+ * How it works. A bridge passes two kinds of frames up to the IP stack, which tracks them, applies
+ * NAT and routes them back into the same bridge:
+ *
+ *   - frames for a VIP, whose MAC is a local address of the bridge;
+ *   - frames between a client and a backend that a VIP has connected. They include the replies,
+ *     whose NAT must be reversed. Direct connections of such a pair are included, so that conntrack
+ *     can keep their ports distinct from those of the translated connections.
+ *
+ * All other frames are only bridged. The kernel learns the pairs from the packets themselves.
+ *
+ * Subnets of different networks may overlap. Each network therefore has a conntrack zone, and a
+ * packet mark that is part of its VIPs' keys and selects its routing table. The sets of pairs are
+ * shared: a pair that another network has added only causes a needless pass through the IP stack. */
+#include <stdio.h>
+
+#include "agent/net/model/rules.h"
+
+#define B "bridge swarm_vips "
+
+/* The forward chain tells the bridge by the priority that a packet was translated. */
+#define TAG_REQUEST "5357:100"
+#define TAG_REPLY   "5357:200"
+
+/* An idle TCP connection stays in conntrack for five days. */
+#define LEARNED "flags dynamic,timeout ; timeout 5d ; size 1048576 ;"
+/* The kernel's default is to scan a set for expired elements every second. */
+#define LARGE "gc-interval 10m ;"
+/* For elements that only the packet that adds them needs. */
+#define SCRATCH "flags dynamic,timeout ; timeout 1m ; size 65535 ;"
+
+struct family {
+    const char *name; /* also the name of its header in expressions */
+    const char *addr_type;
+    const char *nowhere; /* a reserved address (RFC 7600, RFC 6666) that stands for "refuse" */
+    struct balancer_spec balancer;
+};
+
+static const struct family families[RULES_FAMILIES] = {
+    [RULES_IP4] = { "ip",
+                    "ipv4_addr",
+                    "192.0.0.8",
+                    { "ip swarm_vips",
+                      "mark . ipv4_addr",
+                      { "meta mark . ip daddr" },
+                      "ipv4_addr",
+                      "dnat to" } },
+    [RULES_IP6] = { "ip6",
+                    "ipv6_addr",
+                    "100::2",
+                    { "ip6 swarm_vips",
+                      "mark . ipv6_addr",
+                      { "meta mark . ip6 daddr" },
+                      "ipv6_addr",
+                      "dnat to" } },
+};
+
+/* The table is never deleted, because established connections need the learned sets.
+ *
+ * "ports" has the bridge ports that translated packets have used, with the MAC of their bridge. It
+ * keeps a pair from matching on a network without VIPs. "refusing_ports" has those that send
+ * resets in the name of dead backends. "senders" lets a routed frame keep its
+ * source MAC, which swarm-netd on the receiving node checks. */
+static void bridge_base(struct sw_buf *b)
+{
+    sw_buf_puts(b, "add table " B "\n"
+                   "add set " B "pairs { type ipv4_addr . ipv4_addr ; " LEARNED LARGE " }\n"
+                   "add set " B "pairs6 { type ipv6_addr . ipv6_addr ; " LEARNED LARGE " }\n"
+                   "add map " B "ports { type iface_index : ether_addr ; " LEARNED " }\n"
+                   "add map " B "refusing_ports { type ifname : ether_addr ; }\n"
+                   "flush map " B "refusing_ports\n"
+                   "add map " B "senders { type mark : ether_addr ; " SCRATCH " }\n"
+                   "add chain " B "prerouting { type filter hook prerouting priority -100 ; }\n"
+                   "add chain " B "input { type filter hook input priority 0 ; }\n"
+                   "add chain " B "output { type filter hook output priority 0 ; }\n"
+                   "add chain " B "pass_up\n"
+                   "flush chain " B "prerouting\n"
+                   "flush chain " B "input\n"
+                   "flush chain " B "output\n"
+                   "flush chain " B "pass_up\n");
+    /* The IP stack accepts only the type "host", and only this hook may set it. A frame that is
+     * bridged gets its type anew from the interface that receives it. */
+    sw_buf_puts(b, "add rule " B "prerouting meta pkttype other meta pkttype set host\n"
+                   "add rule " B "prerouting ip daddr . ip saddr @pairs goto pass_up\n"
+                   "add rule " B "prerouting ip saddr . ip daddr @pairs goto pass_up\n"
+                   "add rule " B "prerouting meta protocol ip accept\n"
+                   "add rule " B "prerouting ip6 daddr . ip6 saddr @pairs6 goto pass_up\n"
+                   "add rule " B "prerouting ip6 saddr . ip6 daddr @pairs6 goto pass_up\n");
+    /* Neighbor discovery must not be routed (RFC 4861, section 7.1). */
+    sw_buf_puts(b, "add rule " B "pass_up icmpv6 type 133-137 accept\n"
+                   "add rule " B "pass_up ether daddr set iif map @ports\n"
+                   "add rule " B "pass_up ether daddr set iifname map @refusing_ports\n"
+                   "add rule " B "input meta pkttype != host drop\n"
+                   "add rule " B "input meta mark set @ll,64,32 "
+                   "update @senders { meta mark : ether saddr } meta mark set 0\n");
+    sw_buf_puts(b, "add rule " B "output meta priority " TAG_REQUEST
+                   " update @pairs { ip saddr . ip daddr }\n"
+                   "add rule " B "output meta priority " TAG_REQUEST
+                   " update @pairs6 { ip6 saddr . ip6 daddr }\n"
+                   "add rule " B "output meta priority { " TAG_REQUEST ", " TAG_REPLY " } "
+                   "update @ports { oif : ether saddr }\n"
+                   "add rule " B "output ether saddr set meta mark map @senders\n"
+                   "add rule " B "output meta mark set 0 meta priority set 0:0\n");
+}
+
+static void ip_chains(struct sw_buf *b, const char *t)
+{
+    sw_buf_printf(b, "add map %s marks { type ifname : mark ; }\n", t);
+    sw_buf_printf(b, "add map %s zones { typeof meta mark : ct zone ; }\n", t);
+    sw_buf_printf(b, "add chain %s classify { type filter hook prerouting priority -300 ; }\n", t);
+    sw_buf_printf(b, "add chain %s nat_pre { type nat hook prerouting priority -100 ; }\n", t);
+    sw_buf_printf(b, "add chain %s forward { type filter hook forward priority 0 ; }\n", t);
+    sw_buf_printf(b, "add chain %s nat_post { type nat hook postrouting priority 100 ; }\n", t);
+    sw_buf_printf(b, "add chain %s input { type filter hook input priority 0 ; policy drop ; }\n",
+                  t);
+    sw_buf_printf(b,
+                  "add rule %s classify meta mark set iifname map @marks "
+                  "ct zone set meta mark map @zones\n",
+                  t);
+}
+
+/* A refusal is sent from the forward chain, where the packet has a route. NAT gives the reset or the
+ * ICMP error the VIP as its source, which passes the client's reverse path filter. */
+static void ip_rules(struct sw_buf *b, const struct family *f)
+{
+    const char *t = f->balancer.table;
+
+    sw_buf_printf(b, "add rule %s nat_pre jump balance\n", t);
+    sw_buf_printf(b, "add rule %s nat_pre %s @refused dnat to %s\n", t, f->balancer.keys[0],
+                  f->nowhere);
+    sw_buf_printf(b, "add rule %s forward %s daddr %s meta l4proto tcp reject with tcp reset\n", t,
+                  f->name, f->nowhere);
+    sw_buf_printf(b, "add rule %s forward %s daddr %s reject\n", t, f->name, f->nowhere);
+    sw_buf_printf(b, "add rule %s forward meta mark set @ll,64,32\n", t);
+    sw_buf_printf(b,
+                  "add rule %s forward ct status dnat meta priority set ct direction map "
+                  "{ original : " TAG_REQUEST ", reply : " TAG_REPLY " }\n",
+                  t);
+}
+
+/* A task that is its own backend would reply over loopback, so it sees the VIP as the client.
+ * nftables cannot compare two fields: (source, source) is added to a set, and (source, destination)
+ * is looked up in it. */
+static void ip_hairpin(struct sw_buf *b, const struct family *f)
+{
+    const char *t = f->balancer.table;
+
+    sw_buf_printf(b, "add set %s clients { type %s . %s ; " SCRATCH " }\n", t, f->addr_type,
+                  f->addr_type);
+    sw_buf_printf(b,
+                  "add rule %s nat_post ct status dnat update @clients { %s saddr . %s saddr } "
+                  "%s saddr . %s daddr @clients snat to ct original %s daddr\n",
+                  t, f->name, f->name, f->name, f->name, f->name);
+}
+
+void rules_vip_base(struct sw_buf *b, struct rules_balancers *lb, bool ip6, uint32_t seed)
+{
+    rules_balancers_fini(lb);
+    lb->n = ip6 ? RULES_FAMILIES : 1;
+    bridge_base(b);
+    for (size_t i = 0; i < lb->n; i++) {
+        const char *t = families[i].balancer.table;
+
+        sw_buf_printf(b, "add table %s\ndelete table %s\nadd table %s\n", t, t, t);
+        balancer_start(&lb->of[i], &families[i].balancer, seed, b);
+        ip_chains(b, t);
+        ip_rules(b, &families[i]);
+        ip_hairpin(b, &families[i]);
+    }
+}
+
+void rules_balancers_fini(struct rules_balancers *lb)
+{
+    for (size_t i = 0; i < RULES_FAMILIES; i++)
+        balancer_fini(&lb->of[i]);
+    lb->n = 0;
+}
+
+static size_t families_of(const struct rules_balancers *lb, const struct rules_vip_net *net)
+{
+    return net->ip6 ? lb->n : SW_MIN(lb->n, 1u);
+}
+
+void rules_vip_network(struct sw_buf *b, const struct rules_balancers *lb,
+                       const struct rules_vip_net *net, bool add)
+{
+    if (add)
+        sw_buf_printf(b, "add element " B "refusing_ports { \"%s\" : %s }\n", net->refusing_port,
+                      rules_mac_text(net->bridge_addr).s);
+    else
+        sw_buf_printf(b, "delete element " B "refusing_ports { \"%s\" }\n", net->refusing_port);
+    for (size_t i = 0; i < families_of(lb, net); i++) {
+        const char *t = families[i].balancer.table;
+
+        if (add) {
+            sw_buf_printf(b, "add element %s marks { \"%s\" : %u }\n", t, net->bridge, net->mark);
+            sw_buf_printf(b, "add element %s zones { %u : %u }\n", t, net->mark, net->zone);
+        } else {
+            sw_buf_printf(b, "delete element %s marks { \"%s\" }\n", t, net->bridge);
+            sw_buf_printf(b, "delete element %s zones { %u }\n", t, net->mark);
+        }
+    }
+}
+
+struct vip_key {
+    char s[80];
+};
+
+static struct vip_key vip_key(const struct rules_vip_net *net, const struct table *t, uint32_t vip,
+                              size_t family)
+{
+    struct sw_ip ip = family == RULES_IP6 ? table_ip6(t, vip) : sw_ip4(vip);
+    struct vip_key key;
+
+    (void)snprintf(key.s, sizeof(key.s), "%u . %s", net->mark, sw_ip_text(ip).s);
+    return key;
+}
+
+void rules_vip(struct sw_buf *b, struct rules_balancers *lb, const struct rules_vip_net *net,
+               const struct table *old, const struct table *new)
+{
+    for (size_t family = 0; family < families_of(lb, net); family++) {
+        for (size_t i = 0; old != NULL && i < old->n_services; i++)
+            if (old->services[i].vip != 0)
+                balancer_retire(&lb->of[family], vip_key(net, old, old->services[i].vip, family).s);
+        for (size_t i = 0; new != NULL &&i < new->n_services; i++) {
+            const struct table_service *s = &new->services[i];
+            struct balancer_backends backends = { .addrs = s->backends, .n = s->n_backends };
+
+            if (family == RULES_IP6)
+                backends.subnet6 = new->subnet6;
+            if (s->vip != 0)
+                balancer_set(&lb->of[family], vip_key(net, new, s->vip, family).s, &backends, b);
+        }
+        balancer_sweep(&lb->of[family], b);
+    }
+}
