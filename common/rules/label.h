@@ -5,5 +5,7 @@
 
 /* The name of the stack that an object or a container belongs to. */
 #define SW_LABEL_STACK "com.docker.stack.namespace"
+/* On a service, "true" or "false": each node sends new connections to its own tasks if it has any. */
+#define SW_LABEL_PREFER_LOCAL "swarm.prefer-local"
 
 #endif

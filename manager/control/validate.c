@@ -4,10 +4,12 @@
  * Order and texts: SwarmKit manager/controlapi/service.go; clients match them. */
 #include <errno.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/template.h"
+#include "common/rules/label.h"
 #include "common/rules/limit.h"
 #include "common/rules/log_driver.h"
 #include "common/rules/name.h"
@@ -363,11 +365,22 @@ static int check_volume_labels(const Swarm__V1__ServiceSpec *s, struct sw_err *e
     return with_grpc_prefix(local_volume_policy(s->annotations, &policy, err), err);
 }
 
+static int check_prefer_local(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
+{
+    const char *value = view_label(s->annotations, SW_LABEL_PREFER_LOCAL);
+
+    if (value == NULL || strcasecmp(value, "true") == 0 || strcasecmp(value, "false") == 0)
+        return 0;
+    return sw_err_set(
+        err, SW_E_INVALID,
+        INVALID "label " SW_LABEL_PREFER_LOCAL " must be true or false, not \"%.64s\"", value);
+}
+
 /* The order matters: clients expect a particular error when several parts are invalid. */
 static int (*const parts[])(const Swarm__V1__ServiceSpec *s, struct sw_err *err) = {
     check_endpoint, check_mode,  check_limits,        check_reservations, check_swap,
     check_task,     check_image, check_mounts,        check_container,    check_templates,
-    check_update,   check_log,   check_volume_labels,
+    check_update,   check_log,   check_volume_labels, check_prefer_local,
 };
 
 int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,

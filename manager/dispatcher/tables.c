@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/alloc.h"
 #include "common/rules/label.h"
@@ -152,12 +153,14 @@ Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64
     const Swarm__V1__NetworkAttachmentSpec *as = attachment_spec(svc->s, network);
     const Swarm__V1__Annotations *a = view_annotations(VIEW_SERVICE, svc->s);
     const char *stack = ingress ? NULL : view_label(a, SW_LABEL_STACK);
+    const char *prefer_local = view_label(a, SW_LABEL_PREFER_LOCAL);
 
     if (out == NULL || pb_set_string(&out->name, a != NULL ? a->name : "") < 0 ||
         (stack != NULL && pb_set_string(&out->stack, stack) < 0))
         return NULL;
     out->key = svc->o->key;
     out->vip = vip_on(svc->s, network);
+    out->prefer_local = prefer_local != NULL && strcasecmp(prefer_local, "true") == 0;
     if (as != NULL && copy_strings(as->n_aliases, as->aliases, &out->n_aliases, &out->aliases) < 0)
         return NULL;
     for (size_t i = 0; ingress && svc->s->endpoint != NULL && i < svc->s->endpoint->n_ports; i++) {
