@@ -85,6 +85,24 @@ def test_every_node_answers_on_the_published_port(lab):
         wait_for(f"node {node}", lambda n=node: (lab.get(n, 8081) or "").startswith("Hello World!"), 10)
 
 
+def test_a_label_keeps_connections_on_the_node_that_receives_them(lab):
+    def hosts(ask):
+        return {line for _ in range(6) for line in (ask() or "none").splitlines() if line.startswith("Hostname:")}
+
+    def on_each_node():
+        return [hosts(lambda: lab.get(node, 8081)) for node in (1, 2, 3)]
+
+    assert len({t["NodeID"] for t in lab.running("web")}) == 3
+    lab.docker("service", "update", "-d", "--label-add", "swarm.prefer-local=true", "web")
+    wait_for("one task for each node", lambda: [len(h) for h in on_each_node()] == [1, 1, 1])
+    local = on_each_node()
+    assert len(set.union(*local)) == 3
+    client = lab.number_of(lab.running("probe")[0]["NodeID"])
+    assert hosts(lambda: fetch(lab, vip(lab, "web"))) == local[client - 1]
+    lab.docker("service", "update", "-d", "--label-rm", "swarm.prefer-local", "web")
+    wait_for("all tasks again", lambda: [len(h) for h in on_each_node()] == [3, 3, 3])
+
+
 def test_a_port_nobody_serves_is_refused_at_once(lab):
     start = time.monotonic()
     assert lab.get(1, 8099, seconds=30) is None

@@ -5,6 +5,7 @@ import functools
 import json
 import os
 import shutil
+import socket
 import subprocess
 import time
 
@@ -13,6 +14,7 @@ import pytest
 import earlier
 from clocks import Clocks
 from conftest import TOP, Lab, wait_for
+from inside import Netns
 from own_names import own_folder
 from test_catch_up import make_it_lead, snapshots_every
 from writers import Writer
@@ -160,6 +162,26 @@ def answers(lab):
         for t in lab.running("web"))
 
 
+def open_connections(lab):
+    """Idle connections to the tasks: through the published port of each node, and from each task through the VIP."""
+    inner = lab.api("GET", "/networks/inner")["Id"]
+    vip, = (v["Addr"].split("/")[0] for v in lab.service("web")["Endpoint"]["VirtualIPs"] if v["NetworkID"] == inner)
+    routes = [(Netns(name=f"swl-{lab.name}-client"), (lab.ip(node), 8086)) for node in (1, 2)]
+    routes += [(Netns(t["Status"]["ContainerStatus"]["PID"]), (vip, 80)) for t in lab.running("web")]
+    connections = []
+    for netns, address in routes * 4:
+        with netns:
+            connections.append(socket.create_connection(address, 10))
+    return connections
+
+
+def check_connections(connections):
+    for s in connections:
+        with s:
+            s.sendall(b"GET /hostname HTTP/1.0\r\n\r\n")
+            assert b" 200 " in s.recv(4096)
+
+
 def check_standalone_container(lab):
     """Its shim is still that of the earlier version."""
     assert lab.get(1, 8087, "/hostname") == "standalone\n"
@@ -188,11 +210,13 @@ def test_no_task_is_lost_in_an_upgrade(cluster, commit):
     install(earlier.TODAYS, lab.bin)
     old = {(p, node): lab.pid(p, node) for p in ("swarm-manager", "swarm-netd") for node in (1, 2)}
     for node in (1, 2):  # one at a time, so that both versions run together
+        connections = open_connections(lab)
         lab.run("kill", node, "swarmd", "TERM")
         wait_for("its end", lambda: lab.pid("swarmd", node) is None)
         lab.run("start", node)
         wait_for("answers", lambda: answers(lab), 60)
         assert identity(lab) == before
+        check_connections(connections)
         if node == 1 and commit == earlier.FIRST:  # the old node does not support rotation
             wait_for("a refusal that names it", lambda: "node2" in lab.docker(
                 "swarm", "ca", "--rotate", "--detach", check=False).stderr, 60)

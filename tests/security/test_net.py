@@ -195,13 +195,13 @@ def test_ingress_accepts_connections_only_from_nodes(lab):
 
 @pytest.mark.parametrize("rights", [[], ["--cap-add", "NET_ADMIN"]])
 def test_ingress_drops_ipv6_between_tasks(lab, rights):
-    """Tasks have only link-local IPv6 addresses there, and no firewall rule inside a task filters them."""
+    """No firewall rule inside a task filters IPv6 from its neighbors."""
     name = f"six{len(rights)}"
     lab.docker("service", "create", "-d", "--no-resolve-image", "--name", name, "--replicas", "2", "-p", "80", *rights,
                "--constraint", "node.role==manager", "busybox:1", "sleep", "100000")
     a, b = [Endpoint(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress")
             for t in lab.wait_running(name, 2, 90)]
-    a.check(b, arp(a.mac, a.ip), True)
+    assert gets_in(host_socket(lab, 1), b"control", (b.ip, PORT), b, True)
     a.check(b, icmp6("fe80::99", 128, bytes(4)), False)
     a.check(b, b"\x81\0\0\0" + icmp6("fe80::99", 128, bytes(4)), False)
 

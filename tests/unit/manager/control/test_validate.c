@@ -52,6 +52,9 @@ static void names_and_images(void **state)
 {
     static const struct row rows[] = {
         { NAMED("web"), 0, NULL },
+        { REST("\"Labels\":{\"swarm.prefer-local\":\"True\"}"), 0, NULL },
+        { REST("\"Labels\":{\"swarm.prefer-local\":\"yes\"}"), SW_E_INVALID,
+          ARG "label swarm.prefer-local must be true or false, not \"yes\"" },
         { NAMED(""), SW_E_INVALID, ARG "meta: name must be provided" },
         { NAMED("a b"), SW_E_INVALID, ARG "name must be valid as a DNS name component" },
         { NAMED("0123456789012345678901234567890123456789012345678901234567890123"), SW_E_INVALID,
