@@ -12,6 +12,7 @@
 #include "agent/net/netlink/ns.h"
 #include "agent/netd/netd_open.h"
 #include "common/base/alloc.h"
+#include "common/log/log.h"
 
 struct probe {
     struct nlk nl;
@@ -96,6 +97,29 @@ static void probe_nft(struct probe *p)
     nft_close(ctx);
 }
 
+/* Standalone containers work without these, so swarmd starts nevertheless. */
+static void probe_swarm_hooks(void)
+{
+    static const struct probe_rule chains[] = {
+        { "CONFIG_NF_TABLES_BRIDGE", "overlay networks",
+          "table bridge probe { chain c { type filter hook input priority 0 ; } ; }" },
+        { "CONFIG_NETFILTER_EGRESS of Linux 5.16", "tasks of the routing mesh",
+          "table netdev probe { chain c { type filter hook egress device lo priority 0 ; } ; }" },
+    };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct nft_ctx *ctx = nft_open();
+    struct sw_err err;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(chains); i++) {
+        sw_buf_clear(&b);
+        sw_buf_printf(&b, "%s\n", chains[i].rule);
+        if (nft_run(ctx, &b, &err) < 0)
+            log_warn("%s will not work because the kernel lacks %s error=%s", chains[i].needed_for,
+                     chains[i].feature, err.msg);
+    }
+    nft_close(ctx);
+}
+
 static int probe_all(struct probe *p, struct sw_err *err)
 {
     int r = nlk_open(&p->nl, NETLINK_ROUTE, err);
@@ -105,6 +129,7 @@ static int probe_all(struct probe *p, struct sw_err *err)
     probe_links(p);
     probe_tun(p);
     probe_nft(p);
+    probe_swarm_hooks();
     nlk_close(&p->nl);
     return 0;
 }
