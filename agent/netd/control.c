@@ -38,6 +38,11 @@ static int64_t now_ms(void)
     return sw_mono_ns() / SW_NS_PER_MS;
 }
 
+static int64_t now_us(void)
+{
+    return sw_mono_ns() / SW_NS_PER_US;
+}
+
 static int publish(struct netd_control *c)
 {
     struct vtep_table *t = vtep_table_new(netd_networks_slots(c->networks));
@@ -79,6 +84,42 @@ static void settle(struct netd_control *c)
     else
         log_error("out of memory for a table, the former one stays in force");
     sw_timer_start(&c->reclaim, RECLAIM_MS);
+}
+
+/* --------------------------------------------------------------------------------------- paths */
+
+/* Publish changed routes. The timer runs only while some peer is being probed. */
+static void settle_paths(struct netd_control *c)
+{
+    c->dirty = c->dirty || netd_keyring_has_changes(c->keys);
+    settle(c);
+    if (netd_prober_is_busy(c->prober) && !sw_timer_is_running(&c->probe))
+        sw_timer_start(&c->probe, PATH_STEP_MS);
+}
+
+static void on_probe_timer(void *arg)
+{
+    struct netd_control *c = arg;
+
+    netd_prober_step(c->prober, now_us());
+    settle_paths(c);
+}
+
+static void on_path_packet(void *ctx, const struct netd_path_packet *p)
+{
+    struct netd_control *c = ctx;
+
+    netd_prober_receive(c->prober, now_us(), p->node, p->from, p->plain, p->size);
+}
+
+static void on_inbox(uv_poll_t *h, int status, int events)
+{
+    struct netd_control *c = sw_container_of(h, struct netd_control, inbox);
+
+    (void)status;
+    (void)events;
+    netd_workers_read_inbox(c->workers, on_path_packet, c);
+    settle_paths(c);
 }
 
 /* ---------------------------------------------------------------------------------- connection */
@@ -189,7 +230,7 @@ static void conn_on_poll(uv_poll_t *h, int status, int events)
         r = sw_err_set(&err, status, "control socket");
     if (r == 0 && (events & UV_READABLE) != 0) {
         r = netd_pipe_read(&conn->pipe, conn_on_frame, conn, &err);
-        settle(c); /* what was taken in before a failure counts too */
+        settle_paths(c); /* what was taken in before a failure counts too */
     }
     if (r == 0)
         r = conn_flush(conn, &err);
@@ -234,6 +275,7 @@ static void on_listen(uv_poll_t *h, int status, int events)
     }
     conn_drop(c);
     c->events_waiting = 0;
+    c->paths = (struct netd_path_summary){ 0 };
     netd_pipe_init(&n->pipe, fd);
     n->control = c;
     c->conn = n;
@@ -242,28 +284,76 @@ static void on_listen(uv_poll_t *h, int status, int events)
 
 /* -------------------------------------------------------------------------------------- events */
 
+/* Return: false if swarmd is away or does not read. */
+static bool send_event(struct netd_control *c, Swarm__V1__NetdEvent *ev)
+{
+    Swarm__V1__NetdReply m = SWARM__V1__NETD_REPLY__INIT;
+    struct sw_err err;
+
+    if (c->conn == NULL || !c->conn->greeted || c->events_waiting >= BACKLOG_MAX)
+        return false;
+    m.what_case = SWARM__V1__NETD_REPLY__WHAT_EVENT;
+    m.event = ev;
+    sw_timer_start(&c->flush, 0);
+    if (conn_send(c->conn, &m, &err) < 0)
+        return false;
+    c->events_waiting++;
+    return true;
+}
+
 void netd_control_event(struct netd_control *c, Swarm__V1__NetdEvent__Kind kind, uint64_t node,
                         uint64_t value, const char *text)
 {
     Swarm__V1__NetdEvent ev = SWARM__V1__NETD_EVENT__INIT;
-    Swarm__V1__NetdReply m = SWARM__V1__NETD_REPLY__INIT;
-    struct sw_err err;
 
     if (kind != SWARM__V1__NETD_EVENT__KIND__PEER_HEARD &&
         kind != SWARM__V1__NETD_EVENT__KIND__PEER_SILENT) /* swarmd logs these itself */
         log_warn("%s node=%llu value=%llu", text, (unsigned long long)node,
                  (unsigned long long)value);
-    if (c->conn == NULL || !c->conn->greeted || c->events_waiting >= BACKLOG_MAX)
-        return;
     ev.kind = kind;
     ev.node = node;
     ev.value = value;
     ev.text = (char *)(uintptr_t)text;
-    m.what_case = SWARM__V1__NETD_REPLY__WHAT_EVENT;
-    m.event = &ev;
-    if (conn_send(c->conn, &m, &err) == 0)
-        c->events_waiting++;
-    sw_timer_start(&c->flush, 0);
+    (void)send_event(c, &ev);
+}
+
+static bool send_path_summary(struct netd_control *c, const struct netd_path_summary *s)
+{
+    Swarm__V1__NetdPathSummary m = SWARM__V1__NETD_PATH_SUMMARY__INIT;
+    Swarm__V1__NetdEvent ev = SWARM__V1__NETD_EVENT__INIT;
+    struct sw_ip_text unreachable = sw_ip_text(s->unreachable_addr);
+    struct sw_ip_text blocked = sw_ip_text(s->blocked_addr);
+    struct sw_ip_text nat = sw_ip_text(s->nat_addr);
+
+    m.reachable = s->reachable;
+    m.unreachable = s->unreachable;
+    m.one_way = s->one_way;
+    m.unreachable_addr = unreachable.s;
+    m.blocked = s->blocked;
+    m.blocked_addr = blocked.s;
+    m.nat_addr = nat.s;
+    ev.kind = SWARM__V1__NETD_EVENT__KIND__PATHS;
+    ev.paths = &m;
+    return send_event(c, &ev);
+}
+
+/* The number of reachable peers matters only next to unreachable ones. */
+static bool summary_equal(const struct netd_path_summary *a, const struct netd_path_summary *b)
+{
+    return a->unreachable == b->unreachable && a->one_way == b->one_way &&
+           a->blocked == b->blocked && (a->unreachable == 0 || a->reachable == b->reachable) &&
+           sw_ip_equal(a->nat_addr, b->nat_addr);
+}
+
+static void tick_paths(struct netd_control *c)
+{
+    struct netd_path_summary now;
+    struct sw_ip own;
+
+    (void)sw_ip_parse(c->udp_addr, &own);
+    netd_prober_tick(c->prober, now_us(), own, netd_networks_max_mtu(c->networks), &now);
+    if (!summary_equal(&now, &c->paths) && send_path_summary(c, &now))
+        c->paths = now;
 }
 
 static void on_flush(void *arg)
@@ -315,11 +405,11 @@ static void on_tick(void *arg)
                                bad[i].text);
         c->last_drops[i] = n;
     }
+    tick_paths(c);
     netd_workers_beat(c->workers, netd_keyring_liveness(c->keys, now_ms(), report_liveness, c));
-    if (netd_keyring_expire(c->keys, now_ms())) {
+    if (netd_keyring_expire(c->keys, now_ms()))
         c->dirty = true;
-        settle(c);
-    }
+    settle_paths(c);
     sw_timer_start(&c->tick, TICK_MS);
 }
 
@@ -335,6 +425,12 @@ static void hook_no_key(void *ctx, uint64_t node, const char *text)
     netd_control_event(ctx, SWARM__V1__NETD_EVENT__KIND__NO_KEY, node, 0, text);
 }
 
+static void hook_send(void *ctx, bool from_data_port, struct path_addr to, const uint8_t *packet,
+                      size_t n)
+{
+    netd_workers_send(((struct netd_control *)ctx)->workers, from_data_port, to, packet, n);
+}
+
 static const struct dns_names *hook_names(void *ctx, uint64_t network)
 {
     return netd_networks_names(((struct netd_control *)ctx)->networks, network);
@@ -343,10 +439,13 @@ static const struct dns_names *hook_names(void *ctx, uint64_t network)
 static int control_init(struct netd_control *c, unsigned cpus, struct sw_err *err)
 {
     const struct netd_keyring_hooks hooks = { c, hook_retire, hook_no_key };
+    const struct netd_prober_hooks prober_hooks = { c, hook_send };
     int r = netd_workers_new(&c->workers, c->n_workers, cpus, err);
 
     if (r == 0)
         r = netd_keyring_new(&c->keys, c->n_workers, &hooks, err);
+    if (r == 0)
+        r = netd_prober_new(&c->prober, c->keys, &prober_hooks, err);
     if (r == 0)
         r = netd_networks_new(&c->networks, c->workers, c->n_workers, err);
     if (r == 0)
@@ -357,24 +456,50 @@ static int control_init(struct netd_control *c, unsigned cpus, struct sw_err *er
         r = sw_timer_init(&c->reclaim, c->loop, on_reclaim, c, err);
     if (r == 0)
         r = sw_timer_init(&c->flush, c->loop, on_flush, c, err);
+    if (r == 0)
+        r = sw_timer_init(&c->probe, c->loop, on_probe_timer, c, err);
     return r;
 }
 
-static void listen_on_closed(uv_handle_t *h)
+static void handle_on_closed(uv_handle_t *h)
 {
-    sw_free(sw_container_of((uv_poll_t *)h, struct netd_control, listen));
+    struct netd_control *c = h->data;
+
+    if (--c->open_handles == 0)
+        sw_free(c);
 }
 
-static void control_fini(struct netd_control *c)
+static int watch(struct netd_control *c, uv_poll_t *h, int fd, uv_poll_cb cb, struct sw_err *err)
 {
+    int r = uv_poll_init(c->loop, h, fd);
+
+    if (r < 0)
+        return sw_err_set(err, r, "control socket");
+    h->data = c;
+    c->open_handles++;
+    (void)uv_poll_start(h, UV_READABLE, cb);
+    return 0;
+}
+
+/* Frees @c, now or when its handles have closed. */
+static void control_close(struct netd_control *c)
+{
+    if (c->listen.data != NULL)
+        uv_close((uv_handle_t *)&c->listen, handle_on_closed);
+    if (c->inbox.data != NULL)
+        uv_close((uv_handle_t *)&c->inbox, handle_on_closed);
     conn_drop(c);
     sw_timer_fini(&c->tick);
     sw_timer_fini(&c->reclaim);
     sw_timer_fini(&c->flush);
+    sw_timer_fini(&c->probe);
     dns_server_free(c->dns);
     netd_networks_free(c->networks);
+    netd_prober_free(c->prober);
     netd_keyring_free(c->keys);
     netd_workers_free(c->workers);
+    if (c->open_handles == 0)
+        sw_free(c);
 }
 
 int netd_control_new(struct netd_control **out, struct uv_loop_s *loop, int listen_fd,
@@ -390,15 +515,14 @@ int netd_control_new(struct netd_control **out, struct uv_loop_s *loop, int list
     c->n_workers = netd_workers_count(cpus);
     sw_random(c->instance, sizeof(c->instance));
     r = control_init(c, cpus, err);
-    if (r == 0 && (r = uv_poll_init(loop, &c->listen, listen_fd)) < 0)
-        (void)sw_err_set(err, r, "control socket");
+    if (r == 0)
+        r = watch(c, &c->inbox, netd_workers_inbox_fd(c->workers), on_inbox, err);
+    if (r == 0)
+        r = watch(c, &c->listen, listen_fd, on_listen, err);
     if (r < 0) {
-        control_fini(c);
-        sw_free(c);
+        control_close(c);
         return r;
     }
-    c->listen.data = c;
-    (void)uv_poll_start(&c->listen, UV_READABLE, on_listen);
     sw_timer_start(&c->tick, TICK_MS);
     *out = c;
     return 0;
@@ -406,7 +530,8 @@ int netd_control_new(struct netd_control **out, struct uv_loop_s *loop, int list
 
 void netd_control_free(struct netd_control *c)
 {
-    control_fini(c);
-    (void)close(c->listen_fd);
-    uv_close((uv_handle_t *)&c->listen, listen_on_closed);
+    int listen_fd = c->listen_fd;
+
+    control_close(c);
+    (void)close(listen_fd);
 }

@@ -12,6 +12,7 @@
 #include "agent/netd/keyring.h"
 #include "agent/netd/netd_pipe.h"
 #include "agent/netd/network.h"
+#include "agent/netd/prober.h"
 #include "agent/netd/worker.h"
 #include "common/io/timer.h"
 #include "swarm/v1/netd.pb-c.h"
@@ -23,6 +24,8 @@ struct conn;
 struct netd_control {
     struct uv_loop_s *loop;
     uv_poll_t listen;
+    uv_poll_t inbox; /* path messages from the workers */
+    unsigned open_handles;
     int listen_fd;
     struct conn *conn; /* NULL: swarmd is away */
     unsigned n_workers;
@@ -32,9 +35,11 @@ struct netd_control {
     bool dirty; /* the workers' table is behind */
     struct netd_workers *workers;
     struct netd_keyring *keys;
+    struct netd_prober *prober;
+    struct netd_path_summary paths; /* as last sent on this connection */
     struct netd_networks *networks;
     struct dns_server *dns;
-    struct sw_timer tick, reclaim, flush;
+    struct sw_timer tick, reclaim, flush, probe;
     unsigned events_waiting;
     uint64_t last_drops[8];
 };
@@ -50,6 +55,7 @@ struct netd_answer {
     Swarm__V1__NetdEpochReply key_msgs[NETD_EPOCHS_MAX];
     Swarm__V1__NetdEpochReply *key_ptrs[NETD_EPOCHS_MAX];
     struct netd_epoch_key key;
+    Swarm__V1__PathsReport *paths; /* owned, pb_free() */
 };
 
 void netd_answer_init(struct netd_answer *a);

@@ -27,6 +27,7 @@ int netd_keyring_new(struct netd_keyring **out, unsigned workers,
     k->hooks = *hooks;
     sw_list_init(&k->peers);
     sw_list_init(&k->changed);
+    sw_list_init(&k->busy);
     sw_map_init(&k->by_node);
     *out = k;
     return 0;
@@ -196,6 +197,7 @@ static struct peer *peer_get(struct netd_keyring *k, uint64_t node)
     p->n_count = k->workers;
     sw_list_init(&p->pairs);
     sw_list_init(&p->changed);
+    sw_list_init(&p->busy);
     sw_list_push_back(&k->peers, &p->link);
     return p;
 }
@@ -209,6 +211,7 @@ void netd_peer_retire(struct netd_keyring *k, struct peer *p)
 {
     sw_list_del(&p->link);
     sw_list_del(&p->changed);
+    sw_list_del(&p->busy);
     (void)sw_map_del(&k->by_node, p->node);
     p->garbage.free = peer_free;
     k->hooks.retire(k->hooks.ctx, &p->garbage);
@@ -221,6 +224,7 @@ static void peer_remove(struct netd_keyring *k, struct peer *p)
         return;
     p->present = false;
     p->send = NULL;
+    netd_peer_reset_path(p, (struct path_addr){ 0 });
     k->n_present--;
     netd_peer_changed(k, p);
 }
@@ -310,13 +314,15 @@ static enum liveness_change peer_liveness(struct peer *p, unsigned interval, int
                                           bool late)
 {
     unsigned promised = atomic_load_explicit(&p->count[0].beat_promised, memory_order_relaxed);
-    uint64_t beats = 0;
+    uint64_t beats = p->path.acks;
     uint64_t packets = 0;
 
     for (unsigned w = 0; w < p->n_count; w++) {
         beats += atomic_load_explicit(&p->count[w].rx_beats, memory_order_relaxed);
         packets += atomic_load_explicit(&p->count[w].rx_packets, memory_order_relaxed);
     }
+    if (p->probing.unreachable)
+        return liveness_unreachable(&p->liveness, beats, packets, now_ms);
     return liveness_check(&p->liveness, beats, packets, promised != 0 ? promised : interval, now_ms,
                           late);
 }

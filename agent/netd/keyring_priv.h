@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * keyring_priv.h - what keyring.c and pair.c share. */
+ * keyring_priv.h - what keyring.c, pair.c and prober.c share. */
 #ifndef SWARM_AGENT_NETD_KEYRING_PRIV_H
 #define SWARM_AGENT_NETD_KEYRING_PRIV_H
 
-#include <sys/socket.h>
-
 #include "agent/netd/keyring.h"
 #include "agent/netd/liveness.h"
+#include "agent/netd/path/path.h"
 #include "common/base/id.h"
 #include "common/base/map.h"
 
@@ -29,8 +28,9 @@ struct pair { /* secret: from sw_secret_alloc() */
     const struct sw_aead *aead;
     unsigned n_rx;
     struct vtep_rx_sa *rx[VTEP_WORKERS];
+    struct vtep_rx_sa *rx_control; /* NULL: the peer does not have NETD_SUITE_PATHS */
     unsigned n_tx;
-    struct vtep_tx_sa tx[]; /* one per own worker */
+    struct vtep_tx_sa tx[]; /* one per own worker, then one for the control thread */
 };
 
 struct verified { /* a start key whose signature was found good */
@@ -41,6 +41,16 @@ struct verified { /* a start key whose signature was found good */
     uint8_t id[SW_ID_BYTES];
 };
 
+struct peer_probing {                /* what prober.c remembers of a peer */
+    uint64_t tx_packets, rx_packets; /* its counters at the last tick */
+    int64_t heard_ms;                /* when rx_packets last grew; 0: never */
+    int64_t down_ms;                 /* when the managers last considered it down */
+    struct path_route route;         /* as published */
+    uint16_t limit;
+    uint16_t logged_size;
+    bool unreachable; /* it counts as silent, even if its heartbeats arrive */
+};
+
 struct peer {
     struct sw_list link;
     struct netd_garbage garbage;
@@ -49,9 +59,11 @@ struct peer {
     struct published *published; /* what the workers' maps have of it; NULL: nothing */
     uint64_t copy;               /* the last complete copy that listed it */
     bool present;
-    bool mute; /* has no usable key, and that was told */
-    struct sockaddr_storage addr;
-    uint32_t addr_len;
+    bool mute;  /* has no usable key, and that was told */
+    bool ready; /* the managers do not consider it down */
+    struct path path;
+    struct sw_list busy; /* in netd_keyring.busy */
+    struct peer_probing probing;
     struct netd_liveness liveness;
     struct pair *send; /* borrowed from pairs; NULL: nothing in common */
     struct sw_list pairs;
@@ -77,9 +89,18 @@ struct netd_keyring {
     uint64_t copy;                    /* counts the complete copies */
     bool copying;                     /* the latest is unfinished */
     struct sw_list changed;           /* peers that are out of date in the maps */
+    struct sw_list busy;              /* peers that are being probed */
     struct vtep_map peer_map, rx_map; /* as in struct vtep_table */
 };
 
+/** netd_peer_is_probed() - whether path messages can be exchanged with @p. */
+static inline bool netd_peer_is_probed(const struct peer *p)
+{
+    return p->send != NULL && p->send->rx_control != NULL;
+}
+
+/** netd_peer_reset_path() - forget what probes have found, and send to @advertised. */
+void netd_peer_reset_path(struct peer *p, struct path_addr advertised);
 /** netd_peer_update() - address, keys and pairs of one peer.
  * @why: filled when it ends without a sending path. Return: 0, -ENOMEM. */
 int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__DataPeer *d,

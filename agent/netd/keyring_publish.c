@@ -3,10 +3,12 @@
  * peers that have changed since the last table are visited. */
 #include <errno.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "agent/netd/keyring_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/io/hostport.h"
 
 /* What one peer has in the maps. It never changes, because workers may be reading it. */
 struct published {
@@ -25,6 +27,11 @@ void netd_peer_changed(struct netd_keyring *k, struct peer *p)
         sw_list_push_back(&k->changed, &p->changed);
 }
 
+bool netd_keyring_has_changes(const struct netd_keyring *k)
+{
+    return !sw_list_empty(&k->changed);
+}
+
 static void published_free(struct netd_garbage *g)
 {
     sw_free(sw_container_of(g, struct published, garbage));
@@ -40,6 +47,26 @@ static void published_retire(struct netd_keyring *k, struct peer *p)
     k->hooks.retire(k->hooks.ctx, &old->garbage);
 }
 
+static void set_route(struct vtep_peer *peer, const struct path *path)
+{
+    const struct path_route *route = &path->current.route;
+    struct sockaddr_storage sa;
+
+    peer->from_data_port = route->way == PATH_DATA_PORT;
+    peer->relay = route->relay;
+    peer->limit = path->mtu.limit;
+    if (route->addr.ip.len == 0)
+        return;
+    peer->addr_len = sw_ip_sockaddr(route->addr.ip, route->addr.port, &sa);
+    memcpy(peer->addr, &sa, peer->addr_len);
+}
+
+static void add_rx(struct published *new, const struct vtep_rx_sa *sa)
+{
+    new->rx[new->n_rx].index = sa->secret.index;
+    new->rx[new->n_rx++].sa = (uintptr_t)sa;
+}
+
 static struct published *published_new(struct peer *p)
 {
     struct published *new;
@@ -49,7 +76,7 @@ static struct published *published_new(struct peer *p)
     {
         const struct pair *pair = sw_list_entry(l, struct pair, link);
 
-        n_rx += pair->live ? pair->n_rx : 0;
+        n_rx += pair->live ? pair->n_rx + 1 : 0;
     }
     new = sw_calloc(1, sizeof(*new) + n_rx * sizeof(new->rx[0]));
     if (new == NULL)
@@ -57,16 +84,15 @@ static struct published *published_new(struct peer *p)
     new->peer.node = p->node;
     new->peer.count = p->count;
     new->peer.tx = p->send != NULL ? p->send->tx : NULL;
-    new->peer.addr_len = p->addr_len;
-    memcpy(new->peer.addr, &p->addr, p->addr_len);
+    set_route(&new->peer, &p->path);
     sw_list_each(l, &p->pairs)
     {
         const struct pair *pair = sw_list_entry(l, struct pair, link);
 
-        for (unsigned i = 0; pair->live && i < pair->n_rx; i++) {
-            new->rx[new->n_rx].index = pair->rx[i]->secret.index;
-            new->rx[new->n_rx++].sa = (uintptr_t)pair->rx[i];
-        }
+        for (unsigned i = 0; pair->live && i < pair->n_rx; i++)
+            add_rx(new, pair->rx[i]);
+        if (pair->live && pair->rx_control != NULL)
+            add_rx(new, pair->rx_control);
     }
     return new;
 }

@@ -30,3 +30,14 @@ enum liveness_change liveness_check(struct netd_liveness *p, uint64_t beats, uin
     p->again = false;
     return LIVENESS_SILENT;
 }
+
+enum liveness_change liveness_unreachable(struct netd_liveness *p, uint64_t beats, uint64_t packets,
+                                          int64_t now_ms)
+{
+    bool news = !p->silent || p->again;
+
+    *p = (struct netd_liveness){
+        .beats = beats, .packets = packets, .heard_ms = now_ms, .silent = true
+    };
+    return news ? LIVENESS_SILENT : LIVENESS_SAME;
+}

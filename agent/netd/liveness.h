@@ -38,5 +38,9 @@ unsigned liveness_interval(unsigned peers);
  */
 enum liveness_change liveness_check(struct netd_liveness *p, uint64_t beats, uint64_t packets,
                                     unsigned interval, int64_t now_ms, bool late);
+/** liveness_unreachable() - call it instead of liveness_check() while probes find no path to the
+ * peer. It is then silent, whatever arrives from it. Return: as liveness_check(). */
+enum liveness_change liveness_unreachable(struct netd_liveness *p, uint64_t beats, uint64_t packets,
+                                          int64_t now_ms);
 
 #endif

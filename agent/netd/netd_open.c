@@ -137,9 +137,9 @@ static int udp_one(const struct addr *a, bool receive, struct sw_err *err)
         if (set_int(fd, SOL_SOCKET, SO_REUSEPORT, 1) < 0)
             return sw_err_errno(err, errno, "data path socket: share the port");
         (void)set_int(fd, SOL_UDP, UDP_GRO, 1); /* absent before Linux 5.0: slower, not wrong */
-    } else if (set_int(fd, SOL_SOCKET, SO_SNDBUFFORCE, SNDBUF) < 0) {
-        (void)set_int(fd, SOL_SOCKET, SO_SNDBUF, SNDBUF);
     }
+    if (set_int(fd, SOL_SOCKET, SO_SNDBUFFORCE, SNDBUF) < 0) /* both kinds send, across NAT */
+        (void)set_int(fd, SOL_SOCKET, SO_SNDBUF, SNDBUF);
     r = bind_near(fd, a);
     if (r < 0)
         return sw_err_errno(err, -r, "bind data path socket");

@@ -347,6 +347,17 @@ size_t netd_networks_slots(const struct netd_networks *ns)
     return ns->n_slots;
 }
 
+uint32_t netd_networks_max_mtu(const struct netd_networks *ns)
+{
+    uint32_t mtu = 0;
+
+    for (size_t i = 0; i < ns->n_slots; i++) {
+        if (ns->slots[i] != NULL && ns->slots[i]->mtu > mtu)
+            mtu = ns->slots[i]->mtu;
+    }
+    return mtu;
+}
+
 void netd_networks_fill(const struct netd_networks *ns, struct vtep_table *t)
 {
     assert(t->n_slots == ns->n_slots);

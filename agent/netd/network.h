@@ -53,6 +53,9 @@ void netd_networks_remove(struct netd_networks *ns, uint64_t key);
 /** netd_networks_names() - Return: borrowed until the next change; NULL when unknown. */
 const struct dns_names *netd_networks_names(const struct netd_networks *ns, uint64_t key);
 
+/** netd_networks_max_mtu() - the largest MTU of an encrypted network, in bytes; 0 if there is none. */
+uint32_t netd_networks_max_mtu(const struct netd_networks *ns);
+
 size_t netd_networks_slots(const struct netd_networks *ns);
 /** netd_networks_fill() - the slots of a table that was made for netd_networks_slots(). */
 void netd_networks_fill(const struct netd_networks *ns, struct vtep_table *t);

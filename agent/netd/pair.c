@@ -8,9 +8,16 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
-#include "common/io/hostport.h"
 
 /* ---------------------------------------------------------------------------------------- pairs */
+
+static void rx_free(struct vtep_rx_sa *sa)
+{
+    if (sa == NULL)
+        return;
+    vtep_rx_sa_fini(sa);
+    sw_secret_free(sa);
+}
 
 static void pair_free(struct netd_garbage *g)
 {
@@ -18,10 +25,9 @@ static void pair_free(struct netd_garbage *g)
 
     for (unsigned i = 0; i < pair->n_tx; i++)
         vtep_tx_sa_fini(&pair->tx[i]);
-    for (unsigned i = 0; i < pair->n_rx; i++) {
-        vtep_rx_sa_fini(pair->rx[i]);
-        sw_secret_free(pair->rx[i]);
-    }
+    for (unsigned i = 0; i < pair->n_rx; i++)
+        rx_free(pair->rx[i]);
+    rx_free(pair->rx_control);
     sw_secret_free(pair);
 }
 
@@ -55,26 +61,38 @@ static void path_of(const struct pair *pair, const struct epoch *e, bool sending
     path->suite = (uint32_t)pair->aead->suite;
 }
 
-/* A peer's workers are as many as it said; paths once made stay. */
-static int pair_add_rx(struct pair *pair, struct peer *p, const struct epoch *e, unsigned n)
+static struct vtep_rx_sa *rx_new(const struct pair *pair, struct peer *p, const struct epoch *e,
+                                 uint32_t worker)
 {
-    while (pair->n_rx < n) {
-        struct vtep_rx_sa *sa = sw_secret_alloc(sizeof(*sa));
-        struct sw_vtep_path path;
-        struct sw_vtep_secret secret;
+    struct vtep_rx_sa *sa = sw_secret_alloc(sizeof(*sa));
+    struct sw_vtep_path path;
+    struct sw_vtep_secret secret;
 
-        if (sa == NULL)
+    if (sa == NULL)
+        return NULL;
+    path_of(pair, e, false, worker, &path);
+    sw_vtep_derive(pair->root, &path, &secret);
+    vtep_rx_sa_init(sa, pair->aead, &secret);
+    sw_wipe(&secret, sizeof(secret));
+    sa->count = p->count;
+    sa->node = p->node;
+    sa->epoch = e->number;
+    sa->control = worker == VTEP_CONTROL;
+    return sa;
+}
+
+/* A peer's workers are as many as it said; paths once made stay. */
+static int pair_add_rx(struct pair *pair, struct peer *p, const struct epoch *e, unsigned n,
+                       bool control)
+{
+    for (; pair->n_rx < n; pair->n_rx++) {
+        pair->rx[pair->n_rx] = rx_new(pair, p, e, pair->n_rx);
+        if (pair->rx[pair->n_rx] == NULL)
             return -ENOMEM;
-        path_of(pair, e, false, pair->n_rx, &path);
-        sw_vtep_derive(pair->root, &path, &secret);
-        vtep_rx_sa_init(sa, pair->aead, &secret);
-        sw_wipe(&secret, sizeof(secret));
-        sa->count = p->count;
-        sa->node = p->node;
-        sa->epoch = e->number;
-        pair->rx[pair->n_rx++] = sa;
     }
-    return 0;
+    if (control && pair->rx_control == NULL)
+        pair->rx_control = rx_new(pair, p, e, VTEP_CONTROL);
+    return control && pair->rx_control == NULL ? -ENOMEM : 0;
 }
 
 static struct pair *pair_find(const struct peer *p, const struct pair *want)
@@ -104,7 +122,7 @@ static struct pair *pair_make(struct netd_keyring *k, struct peer *p, const stru
     if (k->n_pairs >= NETD_PAIRS_MAX)
         return NULL;
     *r = -ENOMEM;
-    pair = sw_secret_alloc(sizeof(*pair) + k->workers * sizeof(pair->tx[0]));
+    pair = sw_secret_alloc(sizeof(*pair) + (k->workers + 1) * sizeof(pair->tx[0]));
     if (pair == NULL)
         return NULL;
     *pair = *want;
@@ -113,11 +131,11 @@ static struct pair *pair_make(struct netd_keyring *k, struct peer *p, const stru
         sw_secret_free(pair);
         return NULL;
     }
-    for (pair->n_tx = 0; pair->n_tx < k->workers; pair->n_tx++) {
+    for (pair->n_tx = 0; pair->n_tx <= k->workers; pair->n_tx++) {
         struct sw_vtep_path path;
         struct sw_vtep_secret secret;
 
-        path_of(pair, e, true, pair->n_tx, &path);
+        path_of(pair, e, true, pair->n_tx < k->workers ? pair->n_tx : VTEP_CONTROL, &path);
         sw_vtep_derive(pair->root, &path, &secret);
         vtep_tx_sa_init(&pair->tx[pair->n_tx], pair->aead, &secret);
         sw_wipe(&secret, sizeof(secret));
@@ -129,15 +147,23 @@ static struct pair *pair_make(struct netd_keyring *k, struct peer *p, const stru
 
 /* ---------------------------------------------------------------------------------------- peers */
 
-static bool addr_set(struct peer *p, const Swarm__V1__DataPeer *d)
+/* Return: the address that the peer advertises; an empty one if it is malformed. */
+static struct path_addr advertised_by(const Swarm__V1__DataPeer *d)
 {
-    struct sw_ip ip;
+    struct path_addr a = { .port = (uint16_t)d->data_port };
 
-    p->addr_len = 0;
-    if (d->data_port == 0 || d->data_port > UINT16_MAX || !sw_ip_parse(d->data_addr, &ip))
-        return false;
-    p->addr_len = sw_ip_sockaddr(ip, (uint16_t)d->data_port, &p->addr);
-    return true;
+    if (d->data_port == 0 || d->data_port > UINT16_MAX || !sw_ip_parse(d->data_addr, &a.ip))
+        return (struct path_addr){ 0 };
+    return a;
+}
+
+void netd_peer_reset_path(struct peer *p, struct path_addr advertised)
+{
+    path_init(&p->path, p->node, advertised);
+    sw_list_del(&p->busy);
+    p->probing.route = p->path.current.route;
+    p->probing.limit = 0;
+    p->probing.unreachable = false;
 }
 
 /* Signatures are dear (60 us): each is checked once. */
@@ -195,7 +221,8 @@ static int key_use(struct netd_keyring *k, struct peer *p, const Swarm__V1__Data
     if (pair == NULL)
         return r;
     pair->live = true;
-    r = pair_add_rx(pair, p, e, SW_MIN(SW_MAX(d->workers, 1u), VTEP_WORKERS));
+    r = pair_add_rx(pair, p, e, SW_MIN(SW_MAX(d->workers, 1u), VTEP_WORKERS),
+                    (key->suites & NETD_SUITE_PATHS) != 0);
     if (key->epoch <= k->send_epoch && (p->send == NULL || p->send->epoch < key->epoch))
         p->send = pair;
     return r;
@@ -213,7 +240,7 @@ static const struct epoch *own_epoch(const struct netd_keyring *k, uint64_t numb
 int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__DataPeer *d,
                      char *why, size_t why_size)
 {
-    bool addr_ok = addr_set(p, d);
+    struct path_addr addr = advertised_by(d);
     const char *text = "it has published no key of an epoch in use";
     int result = 0;
 
@@ -244,7 +271,11 @@ int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__Da
         else if (r < 0)
             text = "its key is unusable";
     }
-    if (!addr_ok) {
+    p->ready = d->ready;
+    if (!path_addr_equal(addr, path_advertised(&p->path)) ||
+        (p->send != NULL && !netd_peer_is_probed(p)))
+        netd_peer_reset_path(p, addr);
+    if (addr.ip.len == 0) {
         p->send = NULL;
         text = "its data path address is malformed";
     }

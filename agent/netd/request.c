@@ -6,10 +6,12 @@
 #include <unistd.h>
 
 #include "agent/netd/control_priv.h"
+#include "agent/netd/netd_client.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
+#include "proto/pb.h"
 
 void netd_close_fds(const int *fds, size_t n)
 {
@@ -37,6 +39,7 @@ void netd_answer_init(struct netd_answer *a)
     swarm__v1__netd_epoch_reply__init(&a->epoch);
     swarm__v1__netd_stats__init(&a->stats);
     swarm__v1__netd_drops__init(&a->drops);
+    a->paths = NULL;
 }
 
 void netd_answer_fini(struct netd_answer *a)
@@ -54,6 +57,7 @@ void netd_answer_fini(struct netd_answer *a)
         free(a->stats.peers[i]);
     free(a->stats.peers);
     free(a->stats.epochs);
+    pb_free(a->paths);
 }
 
 static void epoch_message(Swarm__V1__NetdEpochReply *m, struct netd_epoch_key *key)
@@ -62,7 +66,7 @@ static void epoch_message(Swarm__V1__NetdEpochReply *m, struct netd_epoch_key *k
     m->epoch = key->epoch;
     m->start_key.data = key->start_key;
     m->start_key.len = sizeof(key->start_key);
-    m->suites = sw_aead_suites();
+    m->suites = sw_aead_suites() | NETD_SUITE_PATHS;
 }
 
 static const char *cipher_name(void)
@@ -84,7 +88,7 @@ static int do_hello(struct netd_control *c, const Swarm__V1__NetdHello *m, struc
     h->instance.data = c->instance;
     h->instance.len = sizeof(c->instance);
     h->workers = c->n_workers;
-    h->suites = sw_aead_suites();
+    h->suites = sw_aead_suites() | NETD_SUITE_PATHS;
     h->cipher = (char *)(uintptr_t)cipher_name();
     h->udp = netd_workers_have_udp(c->workers);
     h->udp_addr = c->udp_addr;
@@ -155,6 +159,7 @@ static void fill_drops(const struct netd_control *c, Swarm__V1__NetdDrops *d)
     d->bad_frame = netd_workers_drops(c->workers, VTEP_BAD_FRAME);
     d->too_big = netd_workers_drops(c->workers, VTEP_TOO_BIG);
     d->shed = netd_workers_drops(c->workers, VTEP_SHED);
+    d->not_relayed = netd_workers_drops(c->workers, VTEP_NOT_RELAYED);
 }
 
 static int do_stats(struct netd_control *c, struct netd_answer *a, struct sw_err *err)
@@ -175,6 +180,17 @@ static int do_set_peers(struct netd_control *c, const Swarm__V1__NetdSetPeers *m
 {
     c->dirty = true;
     return netd_keyring_set_peers(c->keys, m, sw_mono_ns() / SW_NS_PER_MS, err);
+}
+
+static int do_get_paths(struct netd_control *c, const Swarm__V1__PathsRequest *m,
+                        struct netd_answer *a, struct sw_err *err)
+{
+    a->paths = netd_prober_report(c->prober, m);
+    if (a->paths == NULL)
+        return sw_err_set(err, -ENOMEM, "paths");
+    a->m.what_case = SWARM__V1__NETD_REPLY__WHAT_PATHS;
+    a->m.paths = a->paths;
+    return 0;
 }
 
 /* Requests that bring no descriptors. */
@@ -207,13 +223,16 @@ static int do_plain(struct netd_control *c, const Swarm__V1__NetdRequest *m, str
         c->dirty = true;
         return netd_keyring_change_peers(c->keys, m->change_peers, sw_mono_ns() / SW_NS_PER_MS,
                                          err);
+    case SWARM__V1__NETD_REQUEST__WHAT_START_PING:
+        netd_prober_ping(c->prober, sw_mono_ns() / SW_NS_PER_US, m->start_ping);
+        return 0;
+    case SWARM__V1__NETD_REQUEST__WHAT_GET_PATHS:
+        return do_get_paths(c, m->get_paths, a, err);
     case SWARM__V1__NETD_REQUEST__WHAT_CONFIGURE_UDP:
     case SWARM__V1__NETD_REQUEST__WHAT_ADD_NETWORK:
     case SWARM__V1__NETD_REQUEST__WHAT_DNS_ATTACH:
     case SWARM__V1__NETD_REQUEST__WHAT__NOT_SET: /* the watchdog's ping */
         return 0;
-    case SWARM__V1__NETD_REQUEST__WHAT_START_PING:
-    case SWARM__V1__NETD_REQUEST__WHAT_GET_PATHS:
     case _SWARM__V1__NETD_REQUEST__WHAT__CASE_IS_INT_SIZE:
         break;
     }

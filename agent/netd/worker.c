@@ -114,6 +114,7 @@ static int worker_init(struct netd_workers *ws, struct netd_worker *w, unsigned 
     w->ws = ws;
     w->index = index;
     w->wake = -1;
+    (void)pthread_mutex_init(&w->fragmenting, NULL);
     atomic_store(&w->udp_in, -1);
     atomic_store(&w->udp_out, -1);
     w->epoll = epoll_create1(EPOLL_CLOEXEC);
@@ -160,6 +161,9 @@ int netd_workers_new(struct netd_workers **out, unsigned n, unsigned cpus, struc
         free(ws);
         return sw_err_set(err, -ENOMEM, "packet workers");
     }
+    ws->inbox_wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (ws->inbox_wake < 0)
+        r = sw_err_errno(err, errno, "packet workers");
     for (unsigned i = 0; r == 0 && i < n; i++)
         r = worker_init(ws, &ws->workers[i], i, err);
     for (unsigned i = 0; r == 0 && i < n; i++)
@@ -184,6 +188,7 @@ static void worker_fini(struct netd_worker *w)
     close_fd(atomic_load(&w->udp_out));
     close_fd(w->epoll);
     close_fd(w->wake);
+    (void)pthread_mutex_destroy(&w->fragmenting);
     netd_sender_fini(w);
     netd_receiver_fini(w);
 }
@@ -203,6 +208,7 @@ void netd_workers_free(struct netd_workers *ws)
         assert(oldest_seen(ws) == UINT64_MAX);
     for (unsigned i = 0; i < ws->n; i++)
         worker_fini(&ws->workers[i]);
+    close_fd(ws->inbox_wake);
     free(ws);
 }
 

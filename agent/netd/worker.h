@@ -18,6 +18,7 @@
 
 #include "agent/netd/packet/garbage.h"
 #include "agent/netd/packet/table.h"
+#include "agent/netd/path/message.h"
 #include "common/base/err.h"
 
 struct netd_workers; /* opaque */
@@ -55,6 +56,25 @@ void netd_workers_set_uso(struct netd_workers *ws, bool uso);
 /** netd_workers_beat() - send the heartbeats that are due (packet/beat.h). Call it once a second.
  * @interval: the seconds that this node wants between two heartbeats to or from one peer. */
 void netd_workers_beat(struct netd_workers *ws, unsigned interval);
+
+struct netd_path_packet { /* a path message that a worker has verified */
+    uint64_t node;
+    struct path_addr from;
+    uint32_t size; /* bytes of the packet */
+    uint8_t plain[PATH_MSG_BYTES];
+};
+
+/** netd_workers_inbox_fd() - a descriptor, borrowed, that is readable when path messages wait. */
+int netd_workers_inbox_fd(const struct netd_workers *ws);
+/** netd_workers_read_inbox() - call @handle for a bounded number of waiting messages, which are
+ * borrowed for the call. */
+void netd_workers_read_inbox(struct netd_workers *ws,
+                             void (*handle)(void *ctx, const struct netd_path_packet *p),
+                             void *ctx);
+/** netd_workers_send() - send one packet from a socket of worker 0. It is never fragmented, and is
+ * dropped if it cannot be sent at once. syscalls: sendto. */
+void netd_workers_send(struct netd_workers *ws, bool from_data_port, struct path_addr to,
+                       const uint8_t *packet, size_t n);
 
 /** netd_workers_retire() - free @g some time after the next publish. Owned. */
 void netd_workers_retire(struct netd_workers *ws, struct netd_garbage *g);

@@ -53,7 +53,7 @@ static int wait_events(struct netd_worker *w, struct epoll_event *ev)
  * changed meanwhile, so that this never waits for long. */
 static int wait_room(struct netd_worker *w, struct epoll_event *ev)
 {
-    struct pollfd p[] = { { atomic_load(&w->udp_out), POLLOUT, 0 },
+    struct pollfd p[] = { { w->sender.full_fd, POLLOUT, 0 },
                           { atomic_load(&w->udp_in), POLLIN, 0 },
                           { w->wake, POLLIN, 0 } };
     int n = 0;
@@ -72,7 +72,8 @@ static int wait_room(struct netd_worker *w, struct epoll_event *ev)
 static const struct vtep_table *go_online(struct netd_worker *w)
 {
     atomic_store(&w->seen, atomic_load(&w->ws->gen));
-    return atomic_load(&w->ws->table);
+    w->table = atomic_load(&w->ws->table);
+    return w->table;
 }
 
 static void go_offline(struct netd_worker *w)

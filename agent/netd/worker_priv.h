@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * worker_priv.h - what worker.c (control side), worker_loop.c, worker_tx.c and worker_rx.c share.
- */
+ * worker_priv.h - what worker.c (control side), worker_loop.c, worker_tx.c, worker_rx.c and
+ * worker_probe.c share. */
 #ifndef SWARM_AGENT_NETD_WORKER_PRIV_H
 #define SWARM_AGENT_NETD_WORKER_PRIV_H
 
@@ -21,6 +21,8 @@
 #define WORKER_BULK       16384
 #define WORKER_BULK_TURNS 8u
 
+#define WORKER_INBOX 1024u /* path messages; a power of two */
+
 struct netd_receiver; /* opaque, worker_rx.c */
 
 struct netd_sender {
@@ -29,9 +31,17 @@ struct netd_sender {
     bool left;            /* some TAP was not emptied since the last flush */
     size_t unlooked;      /* bytes read since the last look at the socket */
     bool full;            /* the socket has enough: TAPs wait until it has room */
+    int full_fd;          /* which socket that is */
+    bool used_data_port;  /* since the receiving socket last had room for sending */
     unsigned beat;        /* heartbeat rounds so far */
     int64_t no_gso_until; /* 0: UDP_SEGMENT works as far as we know */
-    uint8_t *runs, *frame;
+    uint8_t *runs, *frame, *relayed;
+};
+
+struct netd_inbox {
+    _Atomic unsigned head; /* written by the worker */
+    _Atomic unsigned tail; /* written by the control thread */
+    struct netd_path_packet *slots;
 };
 
 struct netd_worker {
@@ -41,9 +51,12 @@ struct netd_worker {
     pthread_t id;
     bool started;
     int epoll, wake;
-    unsigned bulk;               /* turns of the loop until the last transfer counts as over */
-    unsigned datagrams;          /* not TCP, delivered since the thread last gave way */
-    _Atomic int udp_in, udp_out; /* -1: none */
+    unsigned bulk;                  /* turns of the loop until the last transfer counts as over */
+    unsigned datagrams;             /* not TCP, delivered since the thread last gave way */
+    _Atomic int udp_in, udp_out;    /* -1: none */
+    const struct vtep_table *table; /* while it is online */
+    pthread_mutex_t fragmenting;    /* held while one of its sockets allows IP fragmentation */
+    struct netd_inbox inbox;
     struct vtep_drops drops;
     struct netd_sender sender;
     struct netd_receiver *receiver;
@@ -64,6 +77,7 @@ struct netd_workers {
     struct sw_list fresh;   /* retired since the last publish */
     struct sw_list garbage; /* tagged, ascending */
     bool udp;
+    int inbox_wake; /* an eventfd for the control thread */
     struct netd_worker workers[VTEP_WORKERS];
 };
 
@@ -87,6 +101,11 @@ void netd_receiver_step(struct netd_worker *w, const struct vtep_table *t);
  * is over. It begins each turn of the loop. */
 void netd_receiver_release(struct netd_worker *w, const struct vtep_table *t);
 bool netd_receiver_is_holding(const struct netd_worker *w);
+
+/** netd_inbox_slot() - where to put a path message for the control thread, which
+ * netd_inbox_commit() then hands over. Return: NULL if the ring is full. */
+struct netd_path_packet *netd_inbox_slot(struct netd_worker *w);
+void netd_inbox_commit(struct netd_worker *w);
 
 /** netd_worker_map() - zeroed pages. Return: NULL when memory is gone. */
 uint8_t *netd_worker_map(size_t n);

@@ -15,12 +15,25 @@
 #define DATAGRAM 65536u
 #define ROOM     ((size_t)BATCH * DATAGRAM + VTEP_MERGE_BUF)
 
+union source {
+    struct sockaddr_in in;
+    struct sockaddr_in6 in6;
+};
+
+struct rarely_used { /* mapped, so that it takes no memory until it is needed */
+    struct netd_path_packet inbox[WORKER_INBOX];
+    struct vtep_fragments fragments;
+};
+
 struct netd_receiver {
     struct netd_worker *w;
     const struct vtep_table *table;
     uint64_t released; /* the generation of the table that the held frames were last checked with */
     struct vtep_rx rx;
     uint8_t *room;
+    struct rarely_used *rare;
+    const union source *source; /* of the present datagram */
+    union source sources[BATCH];
     struct mmsghdr msgs[BATCH];
     struct iovec iov[BATCH];
     union {
@@ -40,6 +53,37 @@ static void write_tap(void *ctx, int slot, const uint8_t *p, size_t n)
         r->w->datagrams += m->segs;
     if (write(r->table->slots[slot].taps[queue], p, n) < 0)
         vtep_count(&r->w->drops.n[VTEP_TAP_FULL], 1);
+}
+
+static struct path_addr addr_of(const union source *s)
+{
+    bool v6 = s->in.sin_family == AF_INET6;
+    struct path_addr a = { .ip.len = v6 ? 16 : 4,
+                           .port = ntohs(v6 ? s->in6.sin6_port : s->in.sin_port) };
+
+    memcpy(a.ip.b, v6 ? (const void *)&s->in6.sin6_addr : (const void *)&s->in.sin_addr, a.ip.len);
+    return a;
+}
+
+static void on_path(void *ctx, uint64_t node, const uint8_t *plain, size_t n)
+{
+    struct netd_receiver *r = ctx;
+    struct netd_path_packet *p = n >= PATH_MSG_BYTES ? netd_inbox_slot(r->w) : NULL;
+
+    if (p == NULL)
+        return;
+    p->node = node;
+    p->from = addr_of(r->source);
+    p->size = (uint32_t)(n + VTEP_HDR + VTEP_TAG);
+    memcpy(p->plain, plain, PATH_MSG_BYTES);
+    netd_inbox_commit(r->w);
+}
+
+static void on_relay(void *ctx, uint64_t node, const uint8_t *pkt, size_t n)
+{
+    struct netd_receiver *r = ctx;
+
+    vtep_tx_relay(&r->w->sender.tx, r->table, node, pkt, n);
 }
 
 static size_t gro_size(struct msghdr *m)
@@ -65,6 +109,7 @@ void netd_receiver_step(struct netd_worker *w, const struct vtep_table *t)
     for (int i = 0; i < n; i++) {
         struct msghdr *m = &r->msgs[i].msg_hdr;
 
+        r->source = &r->sources[i];
         if (r->msgs[i].msg_len > WORKER_BULK)
             w->bulk = WORKER_BULK_TURNS;
         if ((m->msg_flags & MSG_TRUNC) != 0)
@@ -72,6 +117,7 @@ void netd_receiver_step(struct netd_worker *w, const struct vtep_table *t)
         else
             vtep_rx_datagram(&r->rx, t, r->iov[i].iov_base, r->msgs[i].msg_len, gro_size(m));
         m->msg_controllen = sizeof(r->control[0]);
+        m->msg_namelen = sizeof(r->sources[0]);
     }
     vtep_merge_flush(&r->rx.merge);
 }
@@ -103,17 +149,25 @@ int netd_receiver_init(struct netd_worker *w, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "packet worker");
     w->receiver = r;
     r->room = netd_worker_map(ROOM);
-    if (r->room == NULL)
+    r->rare = (struct rarely_used *)(void *)netd_worker_map(sizeof(*r->rare));
+    if (r->room == NULL || r->rare == NULL)
         return sw_err_set(err, -ENOMEM, "packet worker");
     r->w = w;
     r->rx.worker = w->index;
     r->rx.drops = &w->drops;
+    r->rx.fragments = &r->rare->fragments;
+    r->rx.on_path = on_path;
+    r->rx.on_relay = on_relay;
+    r->rx.ctx = r;
+    w->inbox.slots = r->rare->inbox;
     vtep_merge_init(&r->rx.merge, r->room + (size_t)BATCH * DATAGRAM);
     r->rx.merge.emit = write_tap;
     r->rx.merge.ctx = r;
     for (unsigned i = 0; i < BATCH; i++) {
         r->iov[i] = (struct iovec){ r->room + (size_t)i * DATAGRAM, DATAGRAM };
         r->msgs[i].msg_hdr = (struct msghdr){
+            .msg_name = &r->sources[i],
+            .msg_namelen = sizeof(r->sources[i]),
             .msg_iov = &r->iov[i],
             .msg_iovlen = 1,
             .msg_control = &r->control[i],
@@ -127,5 +181,7 @@ void netd_receiver_fini(struct netd_worker *w)
 {
     if (w->receiver != NULL && w->receiver->room != NULL)
         (void)munmap(w->receiver->room, ROOM);
+    if (w->receiver != NULL && w->receiver->rare != NULL)
+        (void)munmap(w->receiver->rare, sizeof(*w->receiver->rare));
     sw_free(w->receiver);
 }

@@ -15,6 +15,7 @@
 
 #include "agent/netd/packet/beat.h"
 #include "agent/netd/worker_priv.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 
 /* Of one queue, before the runs are flushed and the socket gets its turn. */
@@ -26,7 +27,8 @@
 #define WAIT_MS     1  /* for a full socket, then drop */
 #define GSO_RETRY_S 60 /* after the kernel refused UDP_SEGMENT */
 #define RUNS_ROOM   ((size_t)VTEP_RUNS * VTEP_BATCH_MAX)
-#define ROOM        (RUNS_ROOM + VTEP_HEADROOM + VTEP_VNET_LEN + VTEP_FRAME_MAX + 1u)
+#define FRAME_ROOM  (VTEP_HEADROOM + VTEP_VNET_LEN + VTEP_FRAME_MAX + 1u)
+#define ROOM        (RUNS_ROOM + FRAME_ROOM + VTEP_BATCH_MAX)
 
 static void drop(struct netd_worker *w, enum vtep_verdict v, size_t len, size_t size)
 {
@@ -47,8 +49,9 @@ static ssize_t send_msg(int fd, const struct msghdr *m)
 }
 
 /* Allow or forbid IP fragmentation. It is allowed for packets that exceed the path MTU, which
- * happens after the node's MTU was lowered or a router reported a smaller one. Dropping them would
- * let small replies through and lose all large ones. */
+ * happens after the node's MTU was lowered or a router reported a smaller one, until probes have
+ * found the new limit. Peers of an earlier version are not probed. Dropping the packets would let
+ * small replies through and lose all large ones. */
 static void allow_fragmentation(int fd, const struct msghdr *to, bool yes)
 {
     const struct sockaddr *sa = to->msg_name;
@@ -80,6 +83,7 @@ static bool send_singly(struct netd_worker *w, int fd, const struct vtep_peer *p
             atomic_store(&w->ws->mtu_node, peer->node);
             atomic_store(&w->ws->mtu, (uint32_t)iov.iov_len);
             fragmented = true;
+            (void)pthread_mutex_lock(&w->fragmenting);
             allow_fragmentation(fd, m, true);
             if (send_msg(fd, m) >= 0)
                 continue;
@@ -87,8 +91,10 @@ static bool send_singly(struct netd_worker *w, int fd, const struct vtep_peer *p
         drop(w, errno == EMSGSIZE ? VTEP_TOO_BIG : VTEP_SEND_FULL, 1, 1);
     }
     m->msg_iov = whole;
-    if (fragmented)
+    if (fragmented) {
         allow_fragmentation(fd, m, false);
+        (void)pthread_mutex_unlock(&w->fragmenting);
+    }
     return fragmented;
 }
 
@@ -102,11 +108,11 @@ static bool gso_usable(struct netd_worker *w)
     return true;
 }
 
-static void send_run(void *ctx, const struct vtep_peer *peer, const uint8_t *buf, size_t len,
-                     size_t size)
+static void send_direct(struct netd_worker *w, const struct vtep_peer *peer, const uint8_t *buf,
+                        size_t len, size_t size)
 {
-    struct netd_worker *w = ctx;
-    int fd = atomic_load_explicit(&w->udp_out, memory_order_acquire);
+    int fd =
+        atomic_load_explicit(peer->from_data_port ? &w->udp_in : &w->udp_out, memory_order_acquire);
     struct iovec iov = { (uint8_t *)(uintptr_t)buf, len };
     union {
         struct cmsghdr align;
@@ -123,6 +129,7 @@ static void send_run(void *ctx, const struct vtep_peer *peer, const uint8_t *buf
         drop(w, VTEP_SEND_FULL, len, size);
         return;
     }
+    w->sender.used_data_port |= peer->from_data_port;
     if (len > size) {
         uint16_t seg = (uint16_t)size;
 
@@ -151,11 +158,57 @@ static void send_run(void *ctx, const struct vtep_peer *peer, const uint8_t *buf
     drop(w, VTEP_SEND_FULL, len, size);
 }
 
-static bool has_room(const struct netd_worker *w)
+/* Each packet is sealed once more, for the relay, which must know that a member has sent it. */
+static void send_relayed(struct netd_worker *w, const struct vtep_peer *peer, const uint8_t *buf,
+                         size_t len, size_t size)
 {
-    struct pollfd p = { atomic_load_explicit(&w->udp_out, memory_order_acquire), POLLOUT, 0 };
+    const struct vtep_peer *relay = vtep_table_direct_peer(w->table, peer->relay);
+    size_t wrapped = size + VTEP_RELAY_ADD;
+    uint8_t *out = w->sender.relayed;
+    size_t used = 0;
 
-    return p.fd < 0 || poll(&p, 1, 0) != 0; /* without a socket frames are dropped */
+    if (relay == NULL || wrapped > VTEP_BATCH_MAX) {
+        drop(w, VTEP_NOT_RELAYED, len, size);
+        return;
+    }
+    for (size_t at = 0; at < len; at += size) {
+        size_t n = SW_MIN(size, len - at);
+
+        if (vtep_seal_relayed(&relay->tx[w->index], peer->node, buf + at, n, out + used))
+            used += n + VTEP_RELAY_ADD;
+        else
+            drop(w, VTEP_NO_KEY, 1, 1);
+        if (used > 0 && (at + n == len || used + wrapped > VTEP_BATCH_MAX)) {
+            send_direct(w, relay, out, used, wrapped);
+            used = 0;
+        }
+    }
+}
+
+static void send_run(void *ctx, const struct vtep_peer *peer, const uint8_t *buf, size_t len,
+                     size_t size)
+{
+    if (peer->relay != 0)
+        send_relayed(ctx, peer, buf, len, size);
+    else
+        send_direct(ctx, peer, buf, len, size);
+}
+
+static bool socket_has_room(struct netd_worker *w, int fd)
+{
+    struct pollfd p = { fd, POLLOUT, 0 };
+
+    w->sender.full_fd = fd;
+    return fd < 0 || poll(&p, 1, 0) != 0; /* without a socket frames are dropped */
+}
+
+static bool has_room(struct netd_worker *w)
+{
+    if (w->sender.used_data_port &&
+        !socket_has_room(w, atomic_load_explicit(&w->udp_in, memory_order_acquire)))
+        return false;
+    w->sender.used_data_port = false;
+    return socket_has_room(w, atomic_load_explicit(&w->udp_out, memory_order_acquire));
 }
 
 void netd_sender_drain(struct netd_worker *w, const struct vtep_table *t,
@@ -242,6 +295,7 @@ int netd_sender_init(struct netd_worker *w, struct sw_err *err)
     if (s->runs == NULL)
         return sw_err_set(err, -ENOMEM, "packet worker");
     s->frame = s->runs + RUNS_ROOM;
+    s->relayed = s->frame + FRAME_ROOM;
     vtep_tx_init(&s->tx, w->index, s->runs);
     s->tx.drops = &w->drops;
     s->tx.send = send_run;

@@ -217,6 +217,26 @@ def netd_dns() -> Seeds:
 
 
 @generator
+def netd_fragment() -> Seeds:
+    def packet(kind: int, plain: bytes) -> bytes:
+        return struct.pack(">BH", kind, len(plain)) + plain
+
+    whole = struct.pack(">II", 0x08000000, 4097 << 8) + ethernet(17, bytes(250))
+    yield b"".join(packet(0, struct.pack(">BBBBH", n, 3, 0, 0, 100) + whole[100 * n:100 * n + 100]) for n in range(3))
+    yield packet(1, struct.pack("<QB", 2, 1) + bytes(99)) * 2 + packet(2, bytes(48))
+
+
+@generator
+def netd_path() -> Seeds:
+    def message(steps: int, kind: int, way: int, size: int, nonce: int) -> bytes:
+        return (bytes([steps, 9, kind, way, 3, 4]) + struct.pack(">HH", 4789, size)
+                + struct.pack("<QQQ", nonce, 1000, 3 if way == 2 else 0) + bytes([192, 0, 2, 7]) + bytes(12))
+
+    yield message(1, 2, 0, 80, 3) + message(5, 2, 0, 1400, 3)
+    yield message(10, 1, 2, 0, 1) + message(1, 1, 1, 0, 1) + message(3, 2, 2, 80, 7) + message(30, 2, 1, 80, 5)
+
+
+@generator
 def netd_merge() -> Seeds:
     for protocol, ipv6 in ((6, False), (6, True), (17, False)):
         frames = [ethernet(protocol, bytes(100), 100 * n, ipv6) for n in range(3)]

@@ -31,6 +31,7 @@ enum vtep_verdict {
     VTEP_UNKNOWN_UNICAST,
     VTEP_MULTICAST, /* on the ingress network, or above the rate limit */
     VTEP_SHED,      /* to slow a TCP sender down */
+    VTEP_NOT_RELAYED,
     VTEP_VERDICTS
 };
 

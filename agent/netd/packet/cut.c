@@ -119,6 +119,13 @@ bool vtep_cut_shed(struct vtep_cut *c)
     return true;
 }
 
+void vtep_cut_limit(struct vtep_cut *c, size_t max)
+{
+    if (c->at != 0 && c->f.proto == VTEP_L4_TCP && max > c->f.payload &&
+        c->f.payload + c->mss > max)
+        c->mss = max - c->f.payload;
+}
+
 size_t vtep_cut_room(const struct vtep_cut *c)
 {
     size_t each = c->f.payload + (size_t)VTEP_PKT_ADD;

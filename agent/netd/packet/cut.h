@@ -47,6 +47,9 @@ bool vtep_cut_start(struct vtep_cut *c, const struct vtep_vnet *vnet, uint8_t *f
  * packet. Return: false when the frame is of another kind: nothing was done.
  */
 bool vtep_cut_shed(struct vtep_cut *c);
+/** vtep_cut_limit() - cut a TCP super-frame into frames of at most @max bytes, if that leaves room
+ * for payload; before the first packet. Other frames stay as they are. */
+void vtep_cut_limit(struct vtep_cut *c, size_t max);
 /** vtep_cut_room() - bytes that all packets of the frame take once sealed; before the first one. */
 size_t vtep_cut_room(const struct vtep_cut *c);
 

@@ -147,6 +147,8 @@ static struct vtep_rx_sa *open_packet(struct vtep_rx *rx, const struct vtep_tabl
             vtep_count(&last->count[rx->worker].rx_bad, 1);
         return NULL;
     }
+    if (sa->control) /* a probe may have come by any route, so it says nothing about the peer's */
+        return sa;
     vtep_count(&sa->count[rx->worker].rx_packets, 1);
     if (atomic_load_explicit(&sa->count[rx->worker].rx_epoch, memory_order_relaxed) < sa->epoch)
         atomic_store_explicit(&sa->count[rx->worker].rx_epoch, sa->epoch, memory_order_relaxed);
@@ -161,6 +163,72 @@ static int slot_of(const struct vtep_table *t, const uint8_t *plain)
     return vni != 0 ? vtep_table_vni(t, vni) : -1;
 }
 
+/* ---- packets that hold no whole frame ---- */
+
+static enum vtep_verdict beat_in(struct vtep_rx *rx, const struct vtep_rx_sa *sa,
+                                 const uint8_t *plain, size_t n)
+{
+    if (!sa->control)
+        vtep_beat_received(sa->count, rx->worker, plain);
+    else if (rx->on_path != NULL)
+        rx->on_path(rx->ctx, sa->node, plain, n);
+    return VTEP_OK;
+}
+
+static enum vtep_verdict relay_in(struct vtep_rx *rx, const uint8_t *plain, size_t n)
+{
+    const uint8_t *inner = plain + VTEP_RELAY_HDR;
+
+    if (rx->on_relay == NULL || !vtep_hdr_ok(inner, n - VTEP_RELAY_HDR) || inner[1] == VTEP_C_RELAY)
+        return VTEP_MALFORMED;
+    rx->on_relay(rx->ctx, vtep_le64(plain), inner, n - VTEP_RELAY_HDR);
+    return VTEP_OK;
+}
+
+static enum vtep_verdict reassembled_in(struct vtep_rx *rx, const struct vtep_table *t,
+                                        const struct vtep_rx_sa *sa,
+                                        const struct vtep_reassembly *whole)
+{
+    int slot = slot_of(t, whole->data);
+    uint8_t *dst;
+
+    if (slot < 0) {
+        vtep_count(&sa->count[rx->worker].rx_bad, 1);
+        return VTEP_BAD_NETWORK;
+    }
+    dst = vtep_merge_dst(&rx->merge);
+    memcpy(dst, whole->data, whole->len);
+    return frame_in(rx, t, sa, slot, dst + VTEP_VXLAN, whole->len - VTEP_VXLAN, whole->partial);
+}
+
+/* The plaintext may be as large as a frame, so it is opened where a frame would be. */
+static enum vtep_verdict other_packet_in(struct vtep_rx *rx, const struct vtep_table *t,
+                                         const uint8_t *pkt, size_t n)
+{
+    const struct vtep_reassembly *whole = NULL;
+    size_t len = n - VTEP_HDR - VTEP_TAG;
+    uint8_t *plain = vtep_merge_dst(&rx->merge);
+    enum vtep_verdict v;
+    const struct vtep_rx_sa *sa = open_packet(rx, t, pkt, n, plain, &v);
+
+    if (sa != NULL && pkt[1] == VTEP_C_BEAT)
+        v = beat_in(rx, sa, plain, len);
+    else if (sa != NULL && pkt[1] == VTEP_C_RELAY)
+        v = relay_in(rx, plain, len);
+    else if (sa != NULL && rx->fragments == NULL)
+        v = VTEP_MALFORMED;
+    else if (sa != NULL)
+        v = vtep_fragments_add(rx->fragments, sa, vtep_le64(pkt + 8), plain, len, &whole);
+    vtep_merge_cancel(&rx->merge);
+    if (v == VTEP_UNKNOWN_INDEX && pkt[1] == VTEP_C_BEAT)
+        return VTEP_OK; /* the sender may have our key before we have its own: not a drop */
+    if (sa != NULL && v != VTEP_OK)
+        vtep_count(&sa->count[rx->worker].rx_bad, 1);
+    return whole != NULL ? reassembled_in(rx, t, sa, whole) : v;
+}
+
+/* ---- all packets ---- */
+
 static enum vtep_verdict packet_in(struct vtep_rx *rx, const struct vtep_table *t,
                                    const uint8_t *pkt, size_t n)
 {
@@ -169,21 +237,17 @@ static enum vtep_verdict packet_in(struct vtep_rx *rx, const struct vtep_table *
     enum vtep_verdict v;
     uint8_t *plain;
     int slot = -1;
-    bool beat;
     bool pack;
 
     if (!vtep_hdr_ok(pkt, n))
         return VTEP_MALFORMED;
-    beat = pkt[1] == VTEP_C_BEAT;
-    pack = beat || pkt[1] == VTEP_C_PACK;
+    pack = pkt[1] == VTEP_C_PACK;
     if (plain_len > (pack ? VTEP_PACK_MAX : VTEP_VXLAN + VTEP_FRAME_MAX))
         return VTEP_MALFORMED;
+    if (pkt[1] >= VTEP_C_BEAT)
+        return other_packet_in(rx, t, pkt, n);
     plain = pack ? rx->pack : vtep_merge_dst(&rx->merge);
     sa = open_packet(rx, t, pkt, n, plain, &v);
-    if (beat && sa != NULL)
-        vtep_beat_received(sa->count, rx->worker, plain);
-    if (beat) /* the sender may have our key before we have its own: not a drop */
-        return v == VTEP_UNKNOWN_INDEX ? VTEP_OK : v;
     if (sa != NULL) {
         slot = slot_of(t, plain);
         if (slot < 0) {

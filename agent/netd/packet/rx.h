@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "agent/netd/packet/count.h"
+#include "agent/netd/packet/fragment.h"
 #include "agent/netd/packet/hold.h"
 #include "agent/netd/packet/merge.h"
 #include "agent/netd/packet/table.h"
@@ -22,6 +23,13 @@ struct vtep_rx {
     struct vtep_merge merge;
     uint8_t pack[VTEP_PACK_MAX]; /* one opened pack */
     struct vtep_hold hold;
+    /* The rest is set by the owner. Packets that would need a member that is NULL are dropped. */
+    struct vtep_fragments *fragments; /* borrowed */
+    /* A path message from @node. Its @n bytes of plaintext are borrowed for the call. */
+    void (*on_path)(void *ctx, uint64_t node, const uint8_t *plain, size_t n);
+    /* A peer wants @pkt, borrowed for the call, to be sent on to @node. */
+    void (*on_relay)(void *ctx, uint64_t node, const uint8_t *pkt, size_t n);
+    void *ctx;
 };
 
 /**

@@ -81,6 +81,14 @@ bool vtep_seal(struct vtep_tx_sa *sa, uint8_t contents, const uint8_t *plain, si
     return true;
 }
 
+bool vtep_seal_relayed(struct vtep_tx_sa *sa, uint64_t node, const uint8_t *pkt, size_t n,
+                       uint8_t *out)
+{
+    memmove(out + VTEP_HDR + VTEP_RELAY_HDR, pkt, n);
+    vtep_put_le64(out + VTEP_HDR, node);
+    return vtep_seal(sa, VTEP_C_RELAY, out + VTEP_HDR, VTEP_RELAY_HDR + n, out);
+}
+
 /* ----------------------------------------------------------------------------------- receiving */
 
 void vtep_rx_sa_init(struct vtep_rx_sa *sa, const struct sw_aead *aead,
@@ -176,8 +184,9 @@ static bool rx_mark(struct vtep_rx_sa *sa, uint64_t counter)
 
 bool vtep_hdr_ok(const uint8_t *pkt, size_t n)
 {
-    return n >= VTEP_PKT_MIN && pkt[0] == VTEP_TYPE_DATA && pkt[1] <= VTEP_C_BEAT && pkt[2] == 0 &&
-           pkt[3] == 0;
+    return n >= VTEP_PKT_MIN && pkt[0] == VTEP_TYPE_DATA &&
+           (pkt[1] <= VTEP_C_BEAT || pkt[1] == VTEP_C_FRAGMENT || pkt[1] == VTEP_C_RELAY) &&
+           pkt[2] == 0 && pkt[3] == 0;
 }
 
 enum vtep_verdict vtep_open(struct vtep_rx_sa *sa, const uint8_t *pkt, size_t n, uint8_t *out)

@@ -44,6 +44,7 @@ struct vtep_rx_sa {
     struct vtep_peer_count *count; /* of the sending node, an array by own worker */
     uint64_t node;                 /* key of the sending node */
     uint64_t epoch;
+    bool control;                       /* the sender is its control thread */
     _Atomic(struct vtep_key *) keys[3]; /* by period modulo 3 */
     _Atomic(struct vtep_replay *) replay;
     _Atomic uint64_t newest; /* newest verified period + 1; 0: nothing verified yet */
@@ -66,6 +67,10 @@ void vtep_tx_sa_fini(struct vtep_tx_sa *sa); /* wipes */
  */
 bool vtep_seal(struct vtep_tx_sa *sa, uint8_t contents, const uint8_t *plain, size_t n,
                uint8_t *out);
+/** vtep_seal_relayed() - wrap @pkt, which is sealed for @node, in a packet for the relay of @sa.
+ * @out: @n + VTEP_RELAY_ADD bytes; it may overlap @pkt. Return: as vtep_seal(). */
+bool vtep_seal_relayed(struct vtep_tx_sa *sa, uint64_t node, const uint8_t *pkt, size_t n,
+                       uint8_t *out);
 
 void vtep_rx_sa_init(struct vtep_rx_sa *sa, const struct sw_aead *aead,
                      const struct sw_vtep_secret *secret);

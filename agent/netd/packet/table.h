@@ -67,6 +67,9 @@ struct vtep_peer { /* as the senders see it */
     struct vtep_tx_sa *tx;         /* an array, one per own worker; NULL: no key in common */
     uint8_t addr[28];              /* struct sockaddr_in or _in6 */
     uint32_t addr_len;
+    uint16_t limit;      /* bytes of the largest packet that its path carries; 0: unknown */
+    bool from_data_port; /* send from the receiving socket, because NAT or a firewall is between */
+    uint64_t relay;      /* the node that packets go through instead of @addr; 0: none */
 };
 
 struct vtep_slot {        /* a network of this node */
@@ -89,6 +92,16 @@ struct vtep_table {
 struct vtep_table *vtep_table_new(size_t n_slots);
 void vtep_table_free(struct vtep_table *t); /* drops its references; NULL is legal */
 const struct vtep_peer *vtep_table_peer(const struct vtep_table *t, uint64_t node);
+/** vtep_table_direct_peer() - like vtep_table_peer(), but NULL unless the peer has a key and is not
+ * relayed. A packet passes through one relay at most. */
+static inline const struct vtep_peer *vtep_table_direct_peer(const struct vtep_table *t,
+                                                             uint64_t node)
+{
+    const struct vtep_peer *peer = vtep_table_peer(t, node);
+
+    return peer != NULL && peer->tx != NULL && peer->relay == 0 ? peer : NULL;
+}
+
 /** vtep_table_rx() - iterate over the paths with this index: size_t it = 0; until NULL. */
 struct vtep_rx_sa *vtep_table_rx(const struct vtep_table *t, uint32_t index, size_t *it);
 /** vtep_table_vni() - Return: slot of the network, or -1. */

@@ -33,6 +33,18 @@ static bool run_takes(const struct vtep_run *r, size_t size)
     return r->n == 0 || (size <= r->size && r->len + size <= VTEP_BATCH_MAX);
 }
 
+/* A packet of @size has been put behind the run. */
+static void run_grow(struct vtep_tx *tx, struct vtep_run *r, size_t size)
+{
+    if (r->n == 0)
+        r->size = size;
+    r->len += size;
+    r->n++;
+    vtep_count(&r->peer->count[tx->worker].tx_packets, 1);
+    if (size < r->size || r->n == VTEP_SEGS_MAX)
+        run_out(tx, r);
+}
+
 /* @plain may be where the packet's payload will be. */
 static enum vtep_verdict run_add(struct vtep_tx *tx, struct vtep_run *r, uint8_t contents,
                                  const uint8_t *plain, size_t n)
@@ -43,15 +55,56 @@ static enum vtep_verdict run_add(struct vtep_tx *tx, struct vtep_run *r, uint8_t
         run_out(tx, r);
     if (!vtep_seal(&r->peer->tx[tx->worker], contents, plain, n, r->buf + r->len))
         return VTEP_NO_KEY;
-    if (r->n == 0)
-        r->size = size;
-    r->len += size;
-    r->n++;
-    vtep_count(&r->peer->count[tx->worker].tx_packets, 1);
-    if (size < r->size || r->n == VTEP_SEGS_MAX)
-        run_out(tx, r);
+    run_grow(tx, r, size);
     return VTEP_OK;
 }
+
+/* ---- fragments ---- */
+
+/* The pieces have equal lengths, so that one UDP_SEGMENT call can send them. */
+static enum vtep_verdict run_add_fragments(struct vtep_tx *tx, struct vtep_run *r, uint8_t contents,
+                                           const uint8_t *plain, size_t n)
+{
+    size_t room = r->peer->limit - (VTEP_HDR + VTEP_FRAGMENT_HDR + VTEP_TAG);
+    size_t count = (n + room - 1) / room;
+    size_t step = (n + count - 1) / count;
+    enum vtep_verdict v = count <= VTEP_FRAGMENTS_MAX ? VTEP_OK : VTEP_TOO_BIG;
+
+    for (size_t i = 0; v == VTEP_OK && i < count; i++) {
+        size_t len = SW_MIN(step, n - i * step);
+        uint8_t *p;
+
+        if (!run_takes(r, VTEP_HDR + VTEP_FRAGMENT_HDR + len + VTEP_TAG))
+            run_out(tx, r);
+        p = r->buf + r->len + VTEP_HDR;
+        p[0] = (uint8_t)i;
+        p[1] = (uint8_t)count;
+        p[2] = contents;
+        p[3] = 0;
+        vtep_put_be16(p + 4, (uint16_t)step);
+        memcpy(p + VTEP_FRAGMENT_HDR, plain + i * step, len);
+        v = run_add(tx, r, VTEP_C_FRAGMENT, p, VTEP_FRAGMENT_HDR + len);
+    }
+    return v;
+}
+
+/* Return: bytes of the largest frame that fits into one packet for @peer. */
+static size_t frame_limit(const struct vtep_peer *peer)
+{
+    return peer->limit != 0 ? peer->limit - VTEP_PKT_ADD : VTEP_FRAME_MAX;
+}
+
+/* @plain: VXLAN header and frame, outside the run's buffer. */
+static enum vtep_verdict run_add_frame(struct vtep_tx *tx, struct vtep_run *r, uint8_t contents,
+                                       const uint8_t *plain, size_t n)
+{
+    if (n - VTEP_VXLAN > frame_limit(r->peer))
+        return run_add_fragments(tx, r, contents, plain, n);
+    return run_add(tx, r, contents, plain, n);
+}
+
+static_assert(VTEP_PACK_FRAME + VTEP_PKT_ADD <= VTEP_LIMIT_MIN,
+              "a small frame is never fragmented");
 
 /* ---- packs ---- */
 
@@ -124,7 +177,8 @@ static bool pack_add(struct vtep_tx *tx, struct vtep_run *r, const struct vtep_s
     if (r->pack.vni == slot->vni && pack_replace(r, c))
         return false;
     if (r->pack.n == VTEP_PACK_FRAMES || r->pack.vni != slot->vni ||
-        pack_with(r, c->n) > SW_MIN(VTEP_PACK_SIZE, (size_t)slot->mtu + VTEP_ETH))
+        pack_with(r, c->n) > SW_MIN(VTEP_PACK_SIZE, (size_t)slot->mtu + VTEP_ETH) ||
+        pack_with(r, c->n) > frame_limit(r->peer))
         pack_close(tx, r);
     if (r->pack.n == 0 && r->len + VTEP_PACK_MAX + VTEP_HDR + VTEP_TAG > VTEP_BATCH_MAX)
         run_out(tx, r);
@@ -174,6 +228,7 @@ static enum vtep_verdict frame_cut(struct vtep_tx *tx, const struct vtep_peer *p
     uint8_t *pkt;
     size_t len;
 
+    vtep_cut_limit(cut, frame_limit(peer));
     if (tx->shed && vtep_cut_shed(cut)) {
         tx->shed = false;
         vtep_count(&tx->drops->n[VTEP_SHED], 1);
@@ -195,7 +250,8 @@ static enum vtep_verdict frame_cut(struct vtep_tx *tx, const struct vtep_peer *p
             break;
         }
         vtep_put_vxlan(pkt - VTEP_VXLAN, slot->vni);
-        v = run_add(tx, run, cut->partial ? VTEP_C_PARTIAL : 0, pkt - VTEP_VXLAN, len + VTEP_VXLAN);
+        v = run_add_frame(tx, run, cut->partial ? VTEP_C_PARTIAL : 0, pkt - VTEP_VXLAN,
+                          len + VTEP_VXLAN);
         packets++;
         bytes += len;
     }
@@ -224,7 +280,7 @@ static void flood_to(void *arg, uint64_t node)
         return;
     run = run_for(f->tx, peer);
     pack_close(f->tx, run);
-    if (run_add(f->tx, run, f->contents, f->plain, f->len) != VTEP_OK)
+    if (run_add_frame(f->tx, run, f->contents, f->plain, f->len) != VTEP_OK)
         vtep_count(&f->tx->drops->n[VTEP_NO_KEY], 1);
 }
 
@@ -311,6 +367,25 @@ void vtep_tx_frame(struct vtep_tx *tx, const struct vtep_table *t, const struct 
     else if (v == VTEP_MULTICAST)
         vtep_count(&count->multicast, 1);
     vtep_count(&tx->drops->n[v], 1);
+}
+
+void vtep_tx_relay(struct vtep_tx *tx, const struct vtep_table *t, uint64_t node,
+                   const uint8_t *pkt, size_t n)
+{
+    const struct vtep_peer *peer = vtep_table_direct_peer(t, node);
+    struct vtep_run *run;
+
+    /* What is too large is dropped, so that its sender's probes find the MTU of both hops. */
+    if (peer == NULL || n > (peer->limit != 0 ? peer->limit : VTEP_BATCH_MAX)) {
+        vtep_count(&tx->drops->n[VTEP_NOT_RELAYED], 1);
+        return;
+    }
+    run = run_for(tx, peer);
+    pack_close(tx, run);
+    if (!run_takes(run, n))
+        run_out(tx, run);
+    memcpy(run->buf + run->len, pkt, n);
+    run_grow(tx, run, n);
 }
 
 void vtep_tx_flush(struct vtep_tx *tx)

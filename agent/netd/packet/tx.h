@@ -4,7 +4,10 @@
  * Small frames to one peer that wait together share a packet (wire.h: a pack). Packets of equal
  * size to one peer are sealed one behind the other; a run is sent when a shorter packet ends it,
  * another size comes, it is full, or the caller flushes. Order within a peer is kept, so order
- * within a flow is too. */
+ * within a flow is too.
+ *
+ * No packet exceeds the peer's limit: TCP super-frames are cut into smaller segments, and other
+ * frames are sent in fragments. */
 #ifndef SWARM_AGENT_NETD_PACKET_TX_H
 #define SWARM_AGENT_NETD_PACKET_TX_H
 
@@ -56,6 +59,9 @@ void vtep_tx_init(struct vtep_tx *tx, unsigned worker, uint8_t *buf);
  */
 void vtep_tx_frame(struct vtep_tx *tx, const struct vtep_table *t, const struct vtep_slot *slot,
                    const struct vtep_vnet *vnet, uint8_t *frame, size_t n);
+/** vtep_tx_relay() - send another node's packet on to @node, unchanged. @t: as above. @pkt: copied. */
+void vtep_tx_relay(struct vtep_tx *tx, const struct vtep_table *t, uint64_t node,
+                   const uint8_t *pkt, size_t n);
 /** vtep_tx_flush() - send every run. */
 void vtep_tx_flush(struct vtep_tx *tx);
 

@@ -4,7 +4,8 @@
  *    0  type 1         others are dropped
  *    1  contents       0: a frame; 1: a frame whose TCP or UDP checksum is not computed, the
  *                      receiver has to; 2: a pack, see below; 3: a heartbeat (liveness.h),
- *                      with zeros instead of VXLAN header and frame
+ *                      or a path message (path/message.h) if the sender's control thread sealed
+ *                      it; 5: a fragment; 6: a packet to relay
  *    2  zero, zero
  *    4  index, u32 LE  names sender, its worker and the epoch in the receiver's table
  *    8  counter, u64 LE
@@ -13,6 +14,16 @@
  * A pack holds several small frames of one network, so that a packet's cost is paid once for all of
  * them: VXLAN header, frames, then for each its length (u16 BE, bit 15: checksum not computed), and
  * last their number, u8, 2 to VTEP_PACK_FRAMES.
+ *
+ * A frame that is too large for the path is sent in fragments, whose packets have consecutive
+ * counters. Each holds its number from 0 (u8), the number of fragments (u8), the frame's contents
+ * value (u8), a zero, the length of all pieces but the last (u16 BE), and its piece of VXLAN header
+ * and frame.
+ *
+ * A packet to relay holds the key of a node (u64 LE) and a complete packet for that node, which the
+ * relay cannot open and sends on unchanged.
+ *
+ * Path messages, fragments and packets to relay are sent only to peers with NETD_SUITE_PATHS.
  *
  * Bytes 0 to 15 are authenticated with the rest; nonce = salt of the key schedule, counter.
  * On 1500 bytes of IPv4: 20 + 8 + 16 + 8 + 14 + 16 = 82, hence an inner MTU of 1418. */
@@ -29,10 +40,18 @@
 #define VTEP_PKT_MIN (VTEP_HDR + VTEP_VXLAN + VTEP_ETH + VTEP_TAG)
 #define VTEP_PKT_ADD (VTEP_HDR + VTEP_VXLAN + VTEP_TAG) /* more than the inner frame */
 
-#define VTEP_TYPE_DATA 1u
-#define VTEP_C_PARTIAL 1u
-#define VTEP_C_PACK    2u
-#define VTEP_C_BEAT    3u
+#define VTEP_TYPE_DATA  1u
+#define VTEP_C_PARTIAL  1u
+#define VTEP_C_PACK     2u
+#define VTEP_C_BEAT     3u
+#define VTEP_C_FRAGMENT 5u
+#define VTEP_C_RELAY    6u
+
+#define VTEP_FRAGMENT_HDR  6u
+#define VTEP_FRAGMENTS_MAX 64u
+#define VTEP_RELAY_HDR     8u
+#define VTEP_RELAY_ADD     (VTEP_HDR + VTEP_RELAY_HDR + VTEP_TAG) /* more than the inner packet */
+#define VTEP_LIMIT_MIN     560u /* bytes of a packet that every path is assumed to carry */
 
 #define VTEP_PACK_FRAMES  32u
 #define VTEP_PACK_FRAME   512u /* longest frame in a pack */
@@ -46,6 +65,7 @@
 #define VTEP_BATCH_MAX 65507u /* one UDP_SEGMENT send: what fits into an IPv4 datagram */
 #define VTEP_SEGS_MAX  64u    /* UDP_MAX_SEGMENTS of older kernels */
 #define VTEP_WORKERS   8u
+#define VTEP_CONTROL   255u /* the control thread's worker number in the derivation of keys */
 
 /* As <linux/virtio_net.h> has it; native byte order on a TAP. */
 struct vtep_vnet {

@@ -1,0 +1,1 @@
+swarm_library(agent_netd_path USES swarm_base)
