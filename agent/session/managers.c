@@ -77,3 +77,8 @@ size_t session_managers(const struct session *s, const char *const **out)
     *out = (const char *const *)s->managers.v;
     return s->managers.n;
 }
+
+const char *session_leader_address(const struct session *s)
+{
+    return session_is_up(s) ? sw_rpc_conn_peer(s->conn)->address : NULL;
+}

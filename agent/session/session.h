@@ -77,6 +77,9 @@ uint64_t session_down_ms(const struct session *s);
  * leader. The delay matters because a partitioned manager that was restarted with
  * --force-new-cluster announces itself too. */
 void session_told(struct session *s, const Swarm__V1__SessionInfo *info);
+/** session_leader_address() - the address of the session's other end, borrowed until the loop's next
+ * turn; NULL if the session is down. */
+const char *session_leader_address(const struct session *s);
 /** session_managers() - as known now; borrowed until the loop's next turn. */
 size_t session_managers(const struct session *s, const char *const **out);
 

@@ -52,6 +52,12 @@ static bool pin(const char *reference, const Swarm__V1__LocateImageReply *r,
     return true;
 }
 
+/* Return: the keys of the peers; NULL if the leader is of a version that does not relay. */
+static const uint64_t *nodes_of(const Swarm__V1__LocateImageReply *r)
+{
+    return r->n_peer_nodes == r->n_peer_addrs ? r->peer_nodes : NULL;
+}
+
 int image_locate_key(const char *reference, char out[IMAGE_REF_MAX + 32], struct sw_err *err)
 {
     struct image_ref ref;
@@ -167,6 +173,7 @@ static void on_located_fetch(const uint8_t *bytes, size_t len, const struct sw_e
     if (pb_unpack(&swarm__v1__locate_image_reply__descriptor, bytes, len, &r, &f->err) == 0) {
         o.addresses = (const char *const *)r->peer_addrs;
         o.n_addresses = r->n_peer_addrs;
+        o.nodes = nodes_of(r);
         if (pin(f->reference, r, f->pinned))
             o.reference = f->pinned;
         no_such_image(f, r);
@@ -276,6 +283,7 @@ static void on_located(const uint8_t *bytes, size_t len, const struct sw_err *er
     }
     o.addresses = (const char *const *)r->peer_addrs;
     o.n_addresses = r->n_peer_addrs;
+    o.nodes = nodes_of(r);
     if (pin(q->reference, r, q->pinned))
         o.reference = q->pinned;
     if (q->digest_only && q->pinned[0] != '\0')

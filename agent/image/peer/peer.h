@@ -27,6 +27,9 @@ struct image_fetcher; /* opaque, peer_fetch.c */
 int image_fetcher_new(struct image_fetcher **out, struct uv_loop_s *loop, struct image_store *s,
                       struct sw_identity *identity, struct sw_err *err);
 void image_fetcher_set_identity(struct image_fetcher *f, struct sw_identity *identity);
+/** image_fetcher_set_leader() - allow requests through the leader. @leader returns its address,
+ * borrowed for one turn of the loop, or NULL if there is none. */
+void image_fetcher_set_leader(struct image_fetcher *f, const char *(*leader)(void *arg), void *arg);
 /** image_fetcher_free() - everyone who waits is told SW_E_CANCELED, inside this call. Before the
  * store is closed. */
 void image_fetcher_free(struct image_fetcher *f);
@@ -36,8 +39,9 @@ struct image_fetch_options {
     const char *reference;
     const char *const *addresses; /* "10.0.0.2:7946"; copied; tried in this order */
     size_t n_addresses;
-    uint64_t stall_ms; /* without a byte from a peer, 0: 10 000 */
-    image_done *done;  /* once, unless canceled; SW_E_NOT_FOUND when no peer has it */
+    const uint64_t *nodes; /* their keys, copied, to try them through the leader too; may be NULL */
+    uint64_t stall_ms;     /* without a byte from a peer, 0: 10 000 */
+    image_done *done;      /* once, unless canceled; SW_E_NOT_FOUND when no peer has it */
     void *arg;
 };
 /**

@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agent/image/peer/peer_priv.h"
+#include "agent/image/peer/peer_list.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/io/timer.h"
@@ -20,9 +20,7 @@ struct question {
     struct sw_list link; /* in image_fetcher.questions */
     struct image_fetcher *f;
     char *reference;
-    char **addresses;
-    size_t n_addresses;
-    size_t next;
+    struct peer_list peers;
     uint64_t ms;
     struct sw_timer timer; /* for a peer; first: start */
     struct sw_rpc_conn *conn;
@@ -34,9 +32,7 @@ struct question {
 
 static void question_free(struct question *q)
 {
-    for (size_t i = 0; i < q->n_addresses; i++)
-        sw_free(q->addresses[i]);
-    sw_free(q->addresses);
+    peer_list_fini(&q->peers);
     sw_free(q->reference);
     sw_timer_fini(&q->timer);
     sw_free(q);
@@ -68,7 +64,7 @@ static void dial(struct question *q);
 
 static void peer_failed(struct question *q, const struct sw_err *err)
 {
-    if (err->code != SW_E_NOT_FOUND)
+    if (err->code != SW_E_NOT_FOUND && q->peers.holder == 0) /* else the first attempt counts */
         q->err = *err;
     drop_peer(q);
     dial(q);
@@ -124,6 +120,7 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
     struct sw_err err = { 0 };
 
     m.reference = q->reference;
+    m.holder = q->peers.holder;
     if (sw_rpc_call(conn, &call, &err) < 0) {
         q->ask = NULL;
         peer_failed(q, &err);
@@ -147,7 +144,7 @@ static void on_time(void *arg)
 {
     struct question *q = arg;
 
-    if (q->conn != NULL)
+    if (q->conn != NULL && q->peers.holder == 0)
         sw_err_set(&q->err, SW_E_DEADLINE, "no answer within %llu s",
                    (unsigned long long)q->ms / 1000);
     drop_peer(q);
@@ -156,10 +153,10 @@ static void on_time(void *arg)
 
 static void dial(struct question *q)
 {
+    const char *address;
     struct sw_err err;
 
-    while (q->next < q->n_addresses) {
-        const char *address = q->addresses[q->next++];
+    while ((address = peer_list_next(&q->peers, q->f)) != NULL) {
         bool local = q->f->identity == NULL; /* not from the address, which a worker supplies */
         struct sw_rpc_dial d = { .loop = q->f->loop,
                                  .address = address,
@@ -186,15 +183,7 @@ static void dial(struct question *q)
 static int copy(struct question *q, const struct image_fetch_options *opt)
 {
     q->reference = sw_strdup(opt->reference);
-    q->addresses = sw_calloc(opt->n_addresses, sizeof(*q->addresses));
-    if (q->reference == NULL || q->addresses == NULL)
-        return -ENOMEM;
-    for (; q->n_addresses < opt->n_addresses; q->n_addresses++) {
-        q->addresses[q->n_addresses] = sw_strdup(opt->addresses[q->n_addresses]);
-        if (q->addresses[q->n_addresses] == NULL)
-            return -ENOMEM;
-    }
-    return 0;
+    return q->reference != NULL ? peer_list_init(&q->peers, opt) : -ENOMEM;
 }
 
 int image_ask(struct image_fetcher *f, const struct image_fetch_options *opt,

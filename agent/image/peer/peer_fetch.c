@@ -12,7 +12,7 @@
 #include <uv.h>
 
 #include "agent/image/peer/peer.h"
-#include "agent/image/peer/peer_priv.h"
+#include "agent/image/peer/peer_list.h"
 #include "agent/image/store.h"
 #include "common/base/alloc.h"
 #include "common/base/list.h"
@@ -39,9 +39,7 @@ struct transfer {
     enum transfer_state state;
     struct image_ref ref;
     char *reference;
-    char **addresses;
-    size_t n_addresses;
-    size_t next;
+    struct peer_list peers;
     struct sw_list waiters;
     struct sw_rpc_conn *conn;
     struct sw_rpc_stream *ask;  /* METHOD_IMAGE_GET under way */
@@ -63,9 +61,7 @@ static void on_timer_closed(uv_handle_t *h)
 {
     struct transfer *t = h->data;
 
-    for (size_t i = 0; i < t->n_addresses; i++)
-        sw_free(t->addresses[i]);
-    sw_free(t->addresses);
+    peer_list_fini(&t->peers);
     sw_free(t->reference);
     sw_free(t);
 }
@@ -119,12 +115,18 @@ static void peer_failed(struct transfer *t, const struct sw_err *err)
 {
     struct sw_err copy = *err;
 
-    log_info("image not fetched image=%s peer=%s: %s", t->reference, t->addresses[t->next - 1],
+    log_info("image not fetched image=%s peer=%s%s: %s", t->reference,
+             t->peers.addresses[t->peers.current], t->peers.holder != 0 ? " via=leader" : "",
              copy.msg);
-    if (copy.code != SW_E_NOT_FOUND)
-        t->last_said_no = false;
-    if (copy.code != SW_E_NOT_FOUND || t->err.code == 0)
-        t->err = copy;
+    if (t->state == TRANSFER_INGEST)
+        peer_list_reached(&t->peers);
+    /* If the leader does not reach the peer either, the first attempt's error says more. */
+    if (t->peers.holder == 0 || t->state == TRANSFER_INGEST) {
+        if (copy.code != SW_E_NOT_FOUND)
+            t->last_said_no = false;
+        if (copy.code != SW_E_NOT_FOUND || t->err.code == 0)
+            t->err = copy;
+    }
     drop_peer(t);
     t->state = TRANSFER_DIAL;
     transfer_dial(t);
@@ -135,8 +137,8 @@ static void on_stall(uv_timer_t *timer)
     struct transfer *t = timer->data;
     struct sw_err err;
 
-    sw_err_set(&err, SW_E_DEADLINE, "%s: nothing came for %llu s", t->addresses[t->next - 1],
-               (unsigned long long)t->stall_ms / 1000);
+    sw_err_set(&err, SW_E_DEADLINE, "%s: nothing came for %llu s",
+               t->peers.addresses[t->peers.current], (unsigned long long)t->stall_ms / 1000);
     peer_failed(t, &err);
 }
 
@@ -236,6 +238,7 @@ static int source_fetch(const char *digest, uint64_t size, void *arg, struct sw_
     }
     strcpy(copy, digest);
     m.digest = copy;
+    m.holder = t->peers.holder;
     t->blob_head = false;
     t->blob_left = size;
     r = sw_rpc_stream_send_msg(t->blob, &m.base, err);
@@ -352,6 +355,7 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
     struct sw_err err = { 0 };
 
     m.reference = t->reference;
+    m.holder = t->peers.holder;
     t->state = TRANSFER_ASK;
     alive(t);
     if (sw_rpc_call(conn, &call, &err) < 0) {
@@ -408,8 +412,9 @@ static void give_up(struct transfer *t)
 
 static void transfer_dial(struct transfer *t)
 {
-    while (t->next < t->n_addresses) {
-        const char *address = t->addresses[t->next++];
+    const char *address;
+
+    while ((address = peer_list_next(&t->peers, t->f)) != NULL) {
         bool local = t->f->identity == NULL; /* not from the address, which a worker supplies */
         struct sw_rpc_dial dial = { .loop = t->f->loop,
                                     .address = address,
@@ -468,6 +473,12 @@ void image_fetcher_set_identity(struct image_fetcher *f, struct sw_identity *ide
         sw_identity_unref(old);
 }
 
+void image_fetcher_set_leader(struct image_fetcher *f, const char *(*leader)(void *arg), void *arg)
+{
+    f->leader = leader;
+    f->leader_arg = arg;
+}
+
 void image_fetcher_free(struct image_fetcher *f)
 {
     struct sw_err err;
@@ -499,22 +510,12 @@ static struct transfer *transfer_new(struct image_fetcher *f, const struct image
                                      const struct image_fetch_options *opt)
 {
     struct transfer *t = sw_calloc(1, sizeof(*t));
-    bool ok;
 
     if (t == NULL)
         return NULL;
     t->reference = sw_strdup(opt->reference);
-    t->addresses = sw_calloc(opt->n_addresses, sizeof(*t->addresses));
-    ok = t->reference != NULL && t->addresses != NULL;
-    for (size_t i = 0; ok && i < opt->n_addresses; i++) {
-        t->addresses[i] = sw_strdup(opt->addresses[i]);
-        ok = t->addresses[i] != NULL;
-        t->n_addresses += ok;
-    }
-    if (!ok) {
-        for (size_t i = 0; i < t->n_addresses; i++)
-            sw_free(t->addresses[i]);
-        sw_free(t->addresses);
+    if (t->reference == NULL || peer_list_init(&t->peers, opt) < 0) {
+        peer_list_fini(&t->peers);
         sw_free(t->reference);
         sw_free(t);
         return NULL;

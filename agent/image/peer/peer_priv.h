@@ -10,6 +10,8 @@ struct image_fetcher {
     struct uv_loop_s *loop;
     struct image_store *store;
     struct sw_identity *identity;
+    const char *(*leader)(void *arg); /* may be NULL */
+    void *leader_arg;
     struct sw_list transfers; /* peer_fetch.c */
     struct sw_list questions; /* peer_ask.c */
 };
