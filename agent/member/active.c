@@ -204,6 +204,11 @@ static const char *own_address(void *arg)
     return ((struct member *)arg)->node->advertise_addr;
 }
 
+static const char *leader_address(void *arg)
+{
+    return session_leader_address(((struct member *)arg)->session);
+}
+
 int member_active_new_session(struct member *m, struct sw_err *err)
 {
     struct session_options o = {
@@ -219,7 +224,7 @@ int member_active_new_session(struct member *m, struct sw_err *err)
         .reach = reach,
         .self = own_address,
         .methods = m->session_methods,
-        .n_methods = 1,
+        .n_methods = SW_ARRAY_LEN(m->session_methods),
         .arg = m,
     };
 
@@ -230,6 +235,14 @@ int member_active_new_session(struct member *m, struct sw_err *err)
         .on_open = worker_on_logs,
         .arg = m->with.worker,
     };
+    m->session_methods[1] = (struct sw_rpc_method){
+        .method = SWARM__V1__METHOD__METHOD_PING_PEERS,
+        .name = "node.ping",
+        .allow = SW_RPC_MANAGER,
+        .on_call = ping_on_call,
+        .arg = m,
+    };
+    image_peer_methods(m->with.images, m->session_methods + 2); /* for requests that it relays */
     return session_new(&m->session, &o, err);
 }
 
@@ -304,6 +317,7 @@ int member_active_begin(struct member *m, struct sw_err *err)
         member_active_end(m);
         return r;
     }
+    image_fetcher_set_leader(m->fetcher, leader_address, m);
     m->state = MEMBER_IN;
     renew_schedule(m);
     return 0;

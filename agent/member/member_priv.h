@@ -73,7 +73,7 @@ struct member {
     struct sw_timer rejoin; /* retries a failed start of the manager */
 
     struct session *session;
-    struct sw_rpc_method session_methods[1];
+    struct sw_rpc_method session_methods[IMAGE_PEER_METHODS + 2];
     bool networks_complete; /* the next complete session message lists every network */
     struct image_fetcher *fetcher;
     struct sw_rpc_server *peers; /* server on the peer port, 7946 by default */
@@ -81,9 +81,10 @@ struct member {
     struct sw_map node_list;      /* NodeListEntry by the hash of its id; see peers.c */
     struct sw_map node_list_copy; /* likewise, while a complete copy is arriving */
     bool node_list_copying;
-    bool no_node_list;        /* the leader is an earlier version that sends no node list */
-    struct sw_timer resume;   /* retries member_active_resume() */
-    struct sw_timer describe; /* sends the node's description periodically */
+    bool no_node_list;      /* the leader is an earlier version that sends no node list */
+    struct sw_timer resume; /* retries member_active_resume() */
+    struct address_watch *address_watch; /* see moved.c; NULL unless the state is MEMBER_IN */
+    struct sw_timer describe;            /* sends the node's description periodically */
 
     struct sw_timer renew;
     int64_t renew_at_ns; /* wall clock time at which to renew the certificate */
@@ -96,6 +97,17 @@ struct member {
     struct member_request member_request;
     struct restore *restore; /* NULL unless the request is a restore */
 };
+
+/* ---- moved.c: a change of the node's address ---- */
+
+/** moved_watch() - follow changes of the address until moved_unwatch(). Return: 0 or -errno. */
+int moved_watch(struct member *m, struct sw_err *err);
+void moved_unwatch(struct member *m); /* legal without a watch */
+
+/* ---- ping.c ---- */
+
+/** ping_on_call() - the handler of METHOD_PING_PEERS; @arg is the member. */
+void ping_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 
 /* ---- request.c: the request in progress ---- */
 

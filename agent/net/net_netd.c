@@ -11,6 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "agent/net/net_paths.h"
 #include "agent/net/net_priv.h"
 #include "agent/net/net_tell.h"
 #include "agent/net/net_watchdog.h"
@@ -121,6 +122,7 @@ static void netd_on_down(void *ctx, const struct sw_err *why)
     d->up = false;
     if (net->closing)
         return;
+    net_paths_changed(net, NULL);
     log_warn("swarm-netd lost error=%s", why->msg);
     start_later(net);
     net_applied_check(net);
@@ -131,6 +133,10 @@ static void netd_on_event(void *ctx, const Swarm__V1__NetdEvent *e)
     if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_SILENT ||
         e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_HEARD) {
         net_node_silent(ctx, e->node, e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_SILENT);
+        return;
+    }
+    if (e->kind == SWARM__V1__NETD_EVENT__KIND__PATHS) {
+        net_paths_changed(ctx, e->paths);
         return;
     }
     log_warn("data plane event kind=%d node=%llu value=%llu text=\"%s\"", (int)e->kind,
@@ -152,6 +158,7 @@ static void watchdog_fire(void *arg)
 
     sw_timer_start(&d->watchdog_timer, NET_WATCHDOG_MS);
     net_problem_netd(net);
+    net_paths_check_nat(net);
     if (net_watchdog_check(&d->watchdog, unanswered,
                            pid > 0 ? net_watchdog_process_state(pid) : 'R')) {
         log_error("swarm-netd is not responding, killing it pid=%d", (int)pid);

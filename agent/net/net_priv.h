@@ -17,6 +17,7 @@
  *   net_tell_keys.c   sending it epochs and peers
  *   net_watch.c       monitoring nftables for changes by other software
  *   net_problem.c     reporting what does not work
+ *   net_paths.c       "swarm node ping", and reporting broken paths to other nodes
  *   net_job.c         one job at a time on libuv's pool */
 #ifndef SWARM_AGENT_NET_NET_PRIV_H
 #define SWARM_AGENT_NET_NET_PRIV_H
@@ -118,7 +119,8 @@ struct net_netd {
     bool has_udp;      /* it has its data path sockets, */
     char udp_addr[64]; /* for this address and port */
     uint32_t udp_port;
-    uint64_t round; /* +1 with each greeting: descriptors made for an older one are stale */
+    struct sw_ip nat_addr; /* where peers see this node; empty unless it is behind NAT */
+    uint64_t round;        /* +1 with each greeting: descriptors made for an older one are stale */
     struct sw_helper *process;      /* the child of this swarmd; NULL: none */
     struct sw_restart restart;      /* starts a process unless one has answered by then */
     struct sw_timer watchdog_timer; /* runs the watchdog */

@@ -121,6 +121,10 @@ void api_events_stop(struct api_events *e); /* disconnects all subscribers */
 void api_events_free(struct api_events *e); /* NULL is legal */
 http_handler api_on_events;                 /* GET /events; its arg is the struct api */
 
+/* ---- data paths (node_ping.c) ---------------------------------------------------------------- */
+
+http_handler api_on_node_ping; /* POST /nodes/{id}/ping; its arg is the struct api */
+
 /* ---- tables of routes ------------------------------------------------------------------------ */
 
 extern const struct http_route api_service_routes[], api_task_routes[], api_node_routes[],

@@ -226,6 +226,7 @@ const struct http_route api_node_routes[] = {
     { "GET", "/nodes", list, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/{id}", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/update", update, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/ping", api_on_node_ping, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/nodes/{id}", remove_node, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_node_routes_n = SW_ARRAY_LEN(api_node_routes);

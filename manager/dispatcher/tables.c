@@ -360,6 +360,7 @@ Swarm__V1__DataPeer *tables_peer(const struct view_node *n)
         return NULL;
     p->node = n->o->key;
     p->data_port = node->description->data_port;
+    p->ready = !tables_node_is_down(node);
     p->workers = node->description->data_workers;
     for (size_t i = 0; i < node->n_data_keys; i++) {
         if (add(&p->n_keys, &p->keys, pb_clone(node->data_keys[i])) < 0)

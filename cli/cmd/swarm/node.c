@@ -6,6 +6,7 @@
 #include "cli/cmd/natural.h"
 #include "cli/cmd/pretty.h"
 #include "cli/cmd/service/service.h"
+#include "cli/cmd/swarm/node_ping.h"
 #include "cli/render/human.h"
 #include "common/base/macro.h"
 
@@ -356,6 +357,7 @@ static const struct option update_options[] = {
       false },
     OPTION_END,
 };
+static const struct option ping_options[] = { OPTION_FORMAT, OPTION_END };
 static const struct option rm_options[] = {
     { "force", 'f', OPT_BOOL, NULL, "Force remove a node from the swarm", NULL, NULL, false },
     OPTION_END,
@@ -381,6 +383,13 @@ const struct command cmd_node[] = {
       .summary = "List nodes in the swarm",
       .options = ls_options,
       .run = run_ls },
+    { .name = "ping",
+      .usage = "[OPTIONS] self|NODE [NODE...]",
+      .summary = "Probe the overlay's paths from the first node to the others, by default to all",
+      .options = ping_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = node_ping_run },
     { .name = "promote",
       .usage = "NODE [NODE...]",
       .summary = "Promote one or more nodes to manager in the swarm",

@@ -176,6 +176,20 @@ void worker_report_all(struct worker *w)
     record("report all", 0);
 }
 
+void ping_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    (void)s;
+    (void)bytes;
+    (void)len;
+    (void)arg;
+}
+
+const char *session_leader_address(const struct session *s)
+{
+    (void)s;
+    return NULL;
+}
+
 void worker_on_logs(struct sw_rpc_stream *s, void *arg)
 {
     (void)s;

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * net_paths.h - the paths from this node's data plane to its peers. Loop thread only. */
+#ifndef SWARM_AGENT_NET_NET_PATHS_H
+#define SWARM_AGENT_NET_NET_PATHS_H
+
+#include "common/base/err.h"
+#include "swarm/v1/netd.pb-c.h"
+
+#define NET_PING_MS 2000 /* a second of probes, and a second for the last answer */
+
+struct net;
+
+/** net_start_ping() - have swarm-netd probe the peers that @m (borrowed) selects. The result is
+ * complete after NET_PING_MS. Return: 0; SW_E_UNAVAILABLE if swarm-netd is not running; -ENOMEM. */
+int net_start_ping(struct net *net, Swarm__V1__PathsRequest *m, struct sw_err *err);
+
+/** @report is NULL if the request failed with @err. Both are borrowed for the call. */
+typedef void net_paths_done(void *arg, const Swarm__V1__PathsReport *report,
+                            const struct sw_err *err);
+/** net_get_paths() - ask swarm-netd for its paths. @done runs once, unless this call fails; with
+ * SW_E_UNSUPPORTED if swarm-netd is of an earlier version. Return: as net_start_ping(). */
+int net_get_paths(struct net *net, Swarm__V1__PathsRequest *m, net_paths_done *done, void *arg,
+                  struct sw_err *err);
+
+/** net_paths_changed() - set or clear the node's problems according to swarm-netd's summary.
+ * @s: borrowed; NULL if swarm-netd has gone. */
+void net_paths_changed(struct net *net, const Swarm__V1__NetdPathSummary *s);
+/** net_paths_check_nat() - report an unencrypted network on a node behind NAT. Call it regularly. */
+void net_paths_check_nat(const struct net *net);
+
+#endif

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * node_ping.c - POST /nodes/{id}/ping: asks a node, over its session, to probe its data paths. */
+#include <errno.h>
+
+#include "common/base/alloc.h"
+#include "common/io/hostport.h"
+#include "manager/api/api_priv.h"
+#include "proto/pb.h"
+#include "swarm/v1/dispatcher.pb-c.h"
+#include "swarm/v1/paths.pb-c.h"
+
+#define DEADLINE_MS 15000
+#define PEERS_MAX   64u /* that a request may name */
+
+struct ping {
+    struct api *a;
+    struct http_request *req;
+    struct sw_rpc_stream *call;
+};
+
+static const char *kind_text(Swarm__V1__PeerPath__Kind kind)
+{
+    static const char *const texts[] = { "unknown",     "direct",     "relayed",
+                                         "unreachable", "not probed", "no key" };
+
+    return (size_t)kind < SW_ARRAY_LEN(texts) ? texts[kind] : texts[0];
+}
+
+static void set_node(json_t *o, const char *id_name, const char *host_name, const struct view *v,
+                     uint64_t key)
+{
+    const struct view_node *n = view_node(v, key);
+
+    (void)json_object_set_new(o, id_name, json_string(n != NULL ? n->o->id : ""));
+    (void)json_object_set_new(o, host_name, json_string(n != NULL ? api_node_host(n) : ""));
+}
+
+static json_t *path_json(const struct view *v, const Swarm__V1__PeerPath *p)
+{
+    json_t *o = json_object();
+    struct sw_hostport checked;
+    struct sw_err ignored;
+    bool valid = sw_hostport_parse(p->addr, 0, &checked, &ignored) == 0 &&
+                 sw_ip_parse(checked.host, &(struct sw_ip){ 0 }); /* a worker chose the text */
+
+    set_node(o, "NodeID", "Hostname", v, p->node);
+    (void)json_object_set_new(o, "Path", json_string(kind_text(p->kind)));
+    (void)json_object_set_new(o, "Addr", json_string(valid ? p->addr : ""));
+    set_node(o, "RelayID", "RelayHostname", v, p->relay);
+    (void)json_object_set_new(o, "Sent", json_integer(p->sent));
+    (void)json_object_set_new(o, "Received", json_integer(SW_MIN(p->received, p->sent)));
+    (void)json_object_set_new(o, "RTT", json_integer((json_int_t)p->rtt_us * 1000));
+    (void)json_object_set_new(o, "MTU", json_integer(p->mtu));
+    return o;
+}
+
+static void on_report(const uint8_t *bytes, size_t len, const struct sw_err *failed, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__PathsReport *report = NULL;
+    SW_CLEANUP(sw_free_ptr) struct ping *p = arg;
+    struct sw_err err;
+    json_t *paths;
+
+    if (failed != NULL)
+        err = *failed;
+    if (failed != NULL ||
+        pb_unpack(&swarm__v1__paths_report__descriptor, bytes, len, &report, &err) < 0) {
+        (void)sw_err_wrap(&err, err.code == SW_E_UNSUPPORTED
+                                    ? "the node must be upgraded to probe its paths"
+                                    : "the node cannot probe its paths");
+        http_reply_err(p->req, &err);
+        return;
+    }
+    paths = json_array();
+    for (size_t i = 0; i < report->n_paths && i < view_count(p->a->view, VIEW_NODE); i++)
+        (void)json_array_append_new(paths, path_json(p->a->view, report->paths[i]));
+    http_reply_json(p->req, 200,
+                    json_pack("{s:o,s:I}", "Paths", paths, "Omitted", (json_int_t)report->omitted));
+}
+
+static void on_client_gone(struct http_request *req, void *arg)
+{
+    struct ping *p = arg;
+
+    sw_rpc_stream_cancel(p->call);
+    http_abort(req);
+    sw_free(p);
+}
+
+static int read_peers(const struct api *a, const struct http_request *req,
+                      Swarm__V1__PathsRequest *m, struct sw_err *err)
+{
+    const char *name;
+
+    for (; (name = http_query_nth(req, "peer", m->n_nodes)) != NULL; m->n_nodes++) {
+        struct view_object *o;
+
+        if (m->n_nodes == PEERS_MAX)
+            return sw_err_set(err, SW_E_INVALID, "at most %u peers can be named", PEERS_MAX);
+        if (api_find_node(a->view, name, false, &o, err) < 0)
+            return err->code;
+        m->nodes[m->n_nodes] = o->key;
+    }
+    return 0;
+}
+
+static int start(struct api *a, struct http_request *req, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) struct ping *p = sw_calloc(1, sizeof(*p));
+    Swarm__V1__PathsRequest m = SWARM__V1__PATHS_REQUEST__INIT;
+    struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_PING_PEERS,
+                                .deadline_ms = DEADLINE_MS,
+                                .msg = &m.base,
+                                .done = on_report,
+                                .arg = p };
+    uint64_t peers[PEERS_MAX];
+    struct sw_rpc_conn *conn;
+    struct view_object *o;
+
+    if (p == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    m.nodes = peers;
+    if (api_find_node(a->view, http_arg(req, "id"), false, &o, err) < 0 ||
+        read_peers(a, req, &m, err) < 0)
+        return err->code;
+    conn = a->o.node_conn(a->o.arg, o->key);
+    if (conn == NULL)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "node %s is not connected to the leader",
+                          api_node_name(view_as_node(o)));
+    p->a = a;
+    p->req = req;
+    call.handle = &p->call;
+    if (sw_rpc_call(conn, &call, err) < 0)
+        return err->code;
+    http_on_close(req, on_client_gone, sw_steal(p));
+    return 0;
+}
+
+void api_on_node_ping(struct http_request *req, void *arg)
+{
+    struct sw_err err;
+
+    if (api_enter(arg, req) && start(arg, req, &err) < 0)
+        http_reply_err(req, &err);
+}
