@@ -311,6 +311,8 @@ int member_active_begin(struct member *m, struct sw_err *err)
     if (r == 0)
         r = image_fetcher_new(&m->fetcher, m->o.loop, m->with.images, m->identity, err);
     if (r == 0)
+        r = moved_watch(m, err);
+    if (r == 0)
         r = session_start(m->session, (const char *const *)m->node->managers, m->node->n_managers,
                           err);
     if (r < 0) {
@@ -340,6 +342,7 @@ void member_active_end(struct member *m)
 {
     session_stop(m->session);
     renew_stop(m);
+    moved_unwatch(m);
     sw_timer_stop(&m->rejoin);
     sw_timer_stop(&m->resume);
     image_fetcher_free(m->fetcher);

@@ -224,6 +224,12 @@ static void restart_process(struct manager_process *p, int signal)
     signal_process(p, signal);
 }
 
+void manager_process_check_address(struct manager_process *p)
+{
+    if (p->running && p->conn != NULL)
+        drop_conn(p, TRY_MS); /* handle_status() compares the addresses after reconnecting */
+}
+
 static bool opens_state(const Swarm__V1__ManagerSetup *s)
 {
     return s == NULL || s->mode == SWARM__V1__MANAGER_SETUP__MODE__OPEN ||

@@ -75,6 +75,9 @@ void manager_process_end(struct manager_process *p, void (*stopped)(void *arg));
 /** manager_process_set_identity() - send the node's current certificate and the visualizer's
  * options to the process, if it is running. */
 void manager_process_set_identity(struct manager_process *p);
+/** manager_process_check_address() - the node's address has changed: replace a running process if
+ * it still advertises the old one. */
+void manager_process_check_address(struct manager_process *p);
 
 /** manager_process_unlock() - try @key (copied) as soon as the process is connected. on_open() or
  * on_key_refused() follows, unless the process never answers. */

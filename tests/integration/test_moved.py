@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node whose address changes while it is down, as by DHCP, is found again."""
+"""A node whose address changes while it is down or running, as by DHCP, is found again."""
 import pytest
 
 from conftest import ApiError, make_lab, wait_for
@@ -72,6 +72,17 @@ def test_addresses_of_other_interfaces_are_no_substitute(lab):
     wait_for("its session, as before", lambda: "session with the leader is up" in
              lab.log(4).rsplit("which is kept", 1)[1], 30)
     assert address() == lab.ip(4)
+
+
+def test_a_running_manager_follows_its_new_address(lab):
+    move(lab, 1, lab.ip(101))
+    for via in (1, 2, 3):
+        wait_for(f"manager {via} knows where node 1 is",
+                 lambda: manager_addr(lab, 1, via) == (lab.ip(101) + ":2377", "reachable"), 30)
+    move(lab, 1, lab.ip(1))
+    for via in (1, 2, 3):
+        wait_for(f"manager {via} knows that node 1 is back",
+                 lambda: manager_addr(lab, 1, via) == (lab.ip(1) + ":2377", "reachable"), 30)
 
 
 def test_an_address_can_be_chosen_while_the_manager_runs(lab):

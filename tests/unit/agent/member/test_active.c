@@ -190,6 +190,18 @@ const char *session_leader_address(const struct session *s)
     return NULL;
 }
 
+int moved_watch(struct member *m, struct sw_err *err)
+{
+    (void)m;
+    (void)err;
+    return 0;
+}
+
+void moved_unwatch(struct member *m)
+{
+    (void)m;
+}
+
 void worker_on_logs(struct sw_rpc_stream *s, void *arg)
 {
     (void)s;
