@@ -11,6 +11,7 @@
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/content.h"
 #include "manager/dispatcher/image/holders.h"
+#include "manager/dispatcher/image/relay.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 
@@ -75,6 +76,16 @@ static void on_locate_image(struct sw_rpc_stream *s, const uint8_t *bytes, size_
         return;
     }
     sw_rpc_reply_msg(s, &reply->base);
+}
+
+static void on_image_get(struct sw_rpc_stream *s, void *arg)
+{
+    image_relay_open(((struct manager *)arg)->dispatcher, s, SWARM__V1__METHOD__METHOD_IMAGE_GET);
+}
+
+static void on_blob_get(struct sw_rpc_stream *s, void *arg)
+{
+    image_relay_open(((struct manager *)arg)->dispatcher, s, SWARM__V1__METHOD__METHOD_BLOB_GET);
 }
 
 /* A node asks for a secret or config because it is creating a container that uses it. */
@@ -164,7 +175,7 @@ static bool knows(const char *host, void *arg)
            strcmp(host, "127.0.0.1") == 0;
 }
 
-enum { METHODS = 14 };
+enum { METHODS = 16 };
 
 static void fill_methods(struct manager *m)
 {
@@ -182,6 +193,10 @@ static void fill_methods(struct manager *m)
           on_find_leader, m },
         { SWARM__V1__METHOD__METHOD_LOCATE_IMAGE, "image.locate", SW_RPC_MEMBER, 0, NULL,
           on_locate_image, m },
+        { SWARM__V1__METHOD__METHOD_IMAGE_GET, "image.get", SW_RPC_MEMBER, 0, on_image_get, NULL,
+          m },
+        { SWARM__V1__METHOD__METHOD_BLOB_GET, "image.blob", SW_RPC_MEMBER, 0, on_blob_get, NULL,
+          m },
         { SWARM__V1__METHOD__METHOD_CONTENT, "content", SW_RPC_MEMBER, 0, NULL, on_content, m },
         { SWARM__V1__METHOD__METHOD_IMAGE_TURN, "image.turn", SW_RPC_MEMBER, 0, on_pull_slot, NULL,
           m },

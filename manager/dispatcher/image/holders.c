@@ -10,8 +10,19 @@
 #include "manager/view/description.h"
 #include "proto/pb.h"
 
-static void add_holder(Swarm__V1__LocateImageReply *reply, const Swarm__V1__NodeDescription *d,
-                       bool ready)
+/* If memory runs out, the two lists differ in length and the node ignores this one. */
+static void add_key(Swarm__V1__LocateImageReply *reply, uint64_t node)
+{
+    uint64_t *keys = sw_realloc(reply->peer_nodes, (reply->n_peer_nodes + 1) * sizeof(*keys));
+
+    if (keys == NULL)
+        return;
+    reply->peer_nodes = keys;
+    keys[reply->n_peer_nodes++] = node;
+}
+
+static void add_holder(Swarm__V1__LocateImageReply *reply, uint64_t node,
+                       const Swarm__V1__NodeDescription *d, bool ready)
 {
     char *copy;
     int r = -ENOMEM;
@@ -24,6 +35,8 @@ static void add_holder(Swarm__V1__LocateImageReply *reply, const Swarm__V1__Node
                   : pb_add(&reply->n_down, &reply->down, copy);
     if (r < 0)
         sw_free(copy);
+    else if (ready)
+        add_key(reply, node);
 }
 
 /* Rotates the list, so that each request starts with a different node. */
@@ -34,6 +47,12 @@ static void rotate_peers(Swarm__V1__LocateImageReply *r, size_t first)
 
         memmove(r->peer_addrs, r->peer_addrs + 1, (r->n_peer_addrs - 1) * sizeof(char *));
         r->peer_addrs[r->n_peer_addrs - 1] = address;
+        if (r->n_peer_nodes == r->n_peer_addrs) {
+            uint64_t node = r->peer_nodes[0];
+
+            memmove(r->peer_nodes, r->peer_nodes + 1, (r->n_peer_nodes - 1) * sizeof(node));
+            r->peer_nodes[r->n_peer_nodes - 1] = node;
+        }
     }
 }
 
@@ -88,7 +107,7 @@ static const char *add_holders(const struct dispatcher *d, const struct image_no
         else if (have->truncated
                      ? at->ready
                      : reply->digest[0] == '\0' || description_has_image(said, reply->digest))
-            add_holder(reply, said, at->ready);
+            add_holder(reply, at->key, said, at->ready);
     }
     return worker;
 }
