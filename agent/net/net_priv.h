@@ -136,8 +136,8 @@ struct net_applied {
 };
 
 struct net_reset {
-    struct sw_map nodes;    /* those that are silent, or that the kernel half takes for it */
-    struct sw_list changes; /* those whose state the kernel half is yet to get */
+    struct sw_map nodes;    /* the entries of @changes by node */
+    struct sw_list changes; /* of nodes, which the kernel half has not been told yet */
     int64_t changes_ns;     /* monotonic time at which the first of them is due, or earlier */
     int64_t kernel_ns;      /* kern_reset_due_ns() after the last job */
     struct sw_timer timer;

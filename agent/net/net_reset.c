@@ -11,12 +11,12 @@
 #define UNREACHABLE_NS (5000 * SW_NS_PER_MS)
 #define BATCH_NS       (20 * SW_NS_PER_MS) /* nodes that return together share a job */
 
-struct silent_node {
-    struct sw_list link; /* in net_reset.changes while @unreachable differs from @silent */
+/* A change of a node that the kernel half has not been told yet. */
+struct node_change {
+    struct sw_list link; /* net_reset.changes */
     uint64_t key;
     bool silent;
-    bool unreachable; /* as the kernel half knows it */
-    int64_t due_ns;   /* monotonic time at which @unreachable is to change */
+    int64_t due_ns; /* monotonic time at which to tell it */
 };
 
 struct reset_job {
@@ -34,16 +34,10 @@ static void arm(struct net *net)
         sw_timer_start(&r->timer, (uint64_t)SW_MAX((due_ns - sw_mono_ns()) / SW_NS_PER_MS + 1, 0));
 }
 
-static void node_free(struct net_reset *r, struct silent_node *n)
-{
-    sw_list_del(&n->link);
-    sw_free(sw_map_del(&r->nodes, n->key));
-}
-
 void net_reset_node(struct net *net, uint64_t key, bool silent)
 {
     struct net_reset *r = &net->reset;
-    struct silent_node *n = sw_map_get(&r->nodes, key);
+    struct node_change *n = sw_map_get(&r->nodes, key);
 
     if (n == NULL) {
         n = sw_calloc(1, sizeof(*n));
@@ -58,13 +52,9 @@ void net_reset_node(struct net *net, uint64_t key, bool silent)
     n->silent = silent;
     n->due_ns = sw_mono_ns() + (silent ? UNREACHABLE_NS : 0);
     sw_list_del(&n->link);
-    if (n->silent != n->unreachable) {
-        sw_list_push_back(&r->changes, &n->link);
-        r->changes_ns = SW_MIN(r->changes_ns, n->due_ns + BATCH_NS);
-        arm(net);
-    } else if (!silent) {
-        node_free(r, n);
-    }
+    sw_list_push_back(&r->changes, &n->link);
+    r->changes_ns = SW_MIN(r->changes_ns, n->due_ns + BATCH_NS);
+    arm(net);
 }
 
 /* Appends the nodes whose change to @silent is due. Return: their number. */
@@ -75,7 +65,7 @@ static size_t take_changes(struct net_reset *r, bool silent, struct sw_buf *out)
 
     sw_list_each_safe(l, &r->changes)
     {
-        struct silent_node *n = sw_list_entry(l, struct silent_node, link);
+        struct node_change *n = sw_list_entry(l, struct node_change, link);
 
         if (n->silent != silent)
             continue;
@@ -86,10 +76,8 @@ static size_t take_changes(struct net_reset *r, bool silent, struct sw_buf *out)
             continue;
         }
         count++;
-        n->unreachable = silent;
         sw_list_del(l);
-        if (!silent)
-            node_free(r, n);
+        sw_free(sw_map_del(&r->nodes, n->key));
     }
     return count;
 }
@@ -144,7 +132,7 @@ void net_reset_after_job(struct net *net)
 
 void net_reset_forget(struct net *net)
 {
-    struct silent_node *n;
+    struct node_change *n;
 
     for (size_t it = 0; (n = sw_map_next(&net->reset.nodes, &it)) != NULL;)
         sw_free(n);

@@ -187,8 +187,8 @@ void refuse_delete_rules(struct kern *k, const struct kern_net *n);
 /* reset.c */
 enum reset_cause {
     RESET_ENDED,    /* it has left the table, and its connections were probed once */
-    RESET_LOST,     /* its node is down and unreachable */
-    RESET_RETURNED, /* its node is back and may have reset its end of a connection */
+    RESET_LOST,     /* its node has failed */
+    RESET_RETURNED, /* its node is back and may have lost its end of a connection */
 };
 /** reset_schedule() - have kern_reset_run() probe the connections to @addr. */
 void reset_schedule(struct kern *k, const struct kern_net *n, enum reset_cause cause,

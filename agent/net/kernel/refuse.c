@@ -225,8 +225,14 @@ int refuse_apply(struct kern *k, struct kern_net *n, const struct table *old, co
                  struct sw_err *err)
 {
     for (size_t i = 0; old != NULL && i < old->n_owners; i++) {
-        if (table_owner_find(t, old->owners[i].addr) == NULL)
-            refuse_gone(k, n, t, old->owners[i].addr);
+        const struct table_owner *o = &old->owners[i];
+
+        if (table_owner_find(t, o->addr) != NULL)
+            continue;
+        /* If its node has failed but was not lost yet, nobody has closed its connections. */
+        if (!refuse_has(n, o->addr) && (o->down || sw_map_get(&k->silent, o->node) != NULL))
+            reset_schedule(k, n, RESET_LOST, o->addr);
+        refuse_gone(k, n, t, o->addr);
     }
     for (size_t i = 0; old != NULL && i < old->n_residents; i++) {
         const struct table_resident *was = &old->residents[i];

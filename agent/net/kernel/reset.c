@@ -8,7 +8,6 @@
  * The containers are visited only when a node is lost or returns. When a single task ends, its own
  * node closes its connections before it removes the interfaces. */
 #include <errno.h>
-#include <stdlib.h>
 
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
@@ -17,8 +16,9 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 
-/* A probe, the ACK or the reset may be lost. Linux answers one probe per socket in 500 ms. */
-#define RESET_ATTEMPTS 4
+/* A probe, the ACK or the reset may be lost, and a node that has rebooted needs some time to start its
+ * containers. The pause doubles with each attempt. Linux answers one probe per socket in 500 ms. */
+#define RESET_ATTEMPTS 5
 #define RESET_RETRY_NS (1000 * SW_NS_PER_MS)
 
 /* Addresses of one network whose connections are probed together. */
@@ -191,7 +191,7 @@ void kern_reset_run(struct kern *k)
         if (b->due_ns > sw_mono_ns())
             continue;
         if (attempt(k, b))
-            b->due_ns = sw_mono_ns() + RESET_RETRY_NS;
+            b->due_ns = sw_mono_ns() + (RESET_RETRY_NS << (b->attempts - 1));
         else
             batch_free(b);
     }
@@ -213,7 +213,6 @@ void reset_forget(struct kern *k)
     sw_list_each_safe(l, &k->resets) batch_free(sw_list_entry(l, struct reset_batch, link));
     sw_map_fini(&k->unreachable);
     sw_close_ptr(&k->probe_socket);
-    k->probe_socket = -1;
 }
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
@@ -226,7 +225,7 @@ static int follow_nodes(struct kern *k, struct kern_net *n, const uint64_t *node
                       : sw_err_set(err, -ENOMEM, "unreachable nodes");
 
     n->dirty |= r < 0;
-    /* If this node was the one that was cut off, the others have reset their ends. */
+    /* The other node may have rebooted. Or this one was cut off, and the other has reset its ends. */
     for (size_t i = 0; t != NULL && i < t->n_owners; i++) {
         if (sw_map_get(&k->unreachable, t->owners[i].node) == NULL)
             reset_schedule(k, n, RESET_RETURNED, t->owners[i].addr);

@@ -190,6 +190,20 @@ static void idle_client_of_a_vip_is_reset_when_the_task_ends_without_a_fin(void 
     close_pair(vip);
 }
 
+static void direct_connection_is_reset_when_a_task_is_removed_from_a_node_that_is_down(void **state)
+{
+    struct fixture *f = *state;
+    struct pair direct;
+
+    plain_network(f);
+    direct = connect_pair(f->c[0], THERE, 80, f->c[1]);
+    set_down(f, 2, true);
+    f->b.t.n_endpoints--;
+    apply(f);
+    assert_true(gets_reset(f, 0, direct.client));
+    close_pair(direct);
+}
+
 static void removing_a_container_resets_what_it_has_not_closed(void **state)
 {
     static const char data[65536];
@@ -253,6 +267,7 @@ int main(void)
         T(client_of_a_published_port_is_reset_when_the_node_of_the_task_is_lost),
         T(task_is_reset_when_the_entry_node_of_its_client_is_lost),
         T(idle_client_of_a_vip_is_reset_when_the_task_ends_without_a_fin),
+        T(direct_connection_is_reset_when_a_task_is_removed_from_a_node_that_is_down),
         T(removing_a_container_resets_what_it_has_not_closed),
         T(address_is_refused_from_the_end_of_its_task_until_it_is_reused),
     };
