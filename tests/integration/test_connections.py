@@ -11,6 +11,7 @@ import time
 
 import pytest
 
+import dual_stack
 from conftest import make_lab, wait_for
 from inside import Netns, ask
 
@@ -25,9 +26,11 @@ DEBIAN = [{"Type": "bind", "Source": os.path.realpath(p), "Target": p, "ReadOnly
 def lab():
     lab = make_lab("connections", 3, managers=1)
     try:
-        lab.docker("network", "create", "-d", "overlay", "--attachable", "inner")
-        lab.docker("run", "-d", "--name", "client", "--network", "inner", "busybox:1", "sleep", "100000")
-        lab.inner = Netns(lab.api("GET", "/containers/client/json")["State"]["Pid"])
+        lab.docker("network", "create", "-d", "overlay", "--attachable", "--ipv6", "inner")
+        lab.probe = dual_stack.run(lab, 1, "client", "inner")
+        lab.inner = lab.probe.netns
+        lab.run("exec", 2, "--", "ip", "addr", "add", "fd00:150::2/64", "dev", "eth0", "nodad")
+        lab.client("ip", "addr", "add", "fd00:150::250/64", "dev", "eth0", "nodad")
         lab.outer = Netns(name=f"swl-{lab.name}-client")
         yield lab
     finally:
@@ -59,7 +62,7 @@ def pid_of(task):
 
 
 def client_resolves(lab, name):
-    return ask(lab.api("GET", "/containers/client/json")["State"]["Pid"], name)[1]
+    return ask(lab.probe.pid, name)[1]
 
 
 def connect(netns, host, port):
@@ -213,17 +216,18 @@ def test_database_clients_outlive_swarmd_and_are_reset_when_the_node_dies(lab):
     with contextlib.ExitStack() as cleanup:
         wait_for("the database", lambda: sessions() == "0", 60, every=0.3)
         clients = {}
-        for way, netns, host in (("published", lab.outer, lab.ip(2)), ("vip", lab.inner, vip),
-                                 ("direct", lab.inner, address(db))):
-            clients[way, "idle"] = sql(netns, host, "psql", "-c", "select pg_sleep(600)")
-            clients[way, "busy"] = sql(netns, host, "pgbench", "-n", "-f", "-", "-c", "3", "-R", "50", "-T", "600")
-        wait_for("all sessions", lambda: sessions() == "12", every=0.3)
+        ways = [(lab.outer, lab.ip(2)), (lab.outer, "fd00:150::2"), (lab.inner, vip), (lab.inner, address(db))]
+        ways += [(lab.inner, lab.probe.dig("AAAA", name)[0]) for name in ("db", "tasks.db")]
+        for netns, host in ways:
+            clients[host, "idle"] = sql(netns, host, "psql", "-c", "select pg_sleep(600)")
+            clients[host, "busy"] = sql(netns, host, "pgbench", "-n", "-f", "-", "-c", "2", "-R", "50", "-T", "600")
+        wait_for("all sessions", lambda: sessions() == "18", every=0.3)
 
         cleanup.callback(restart, lab, 3)
         lab.run("kill", 3, "swarmd")
         wait_for("the node to be down", lambda: lab.api("GET", "/nodes/node3")["Status"]["State"] == "down")
         wait_for("the task to leave DNS", lambda: not client_resolves(lab, "tasks.db"))
-        assert sessions() == "12"
+        assert sessions() == "18"
         assert [name for name, p in clients.items() if p.poll() is not None] == []
 
         lab.run("partition", 3)
