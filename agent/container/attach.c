@@ -94,6 +94,8 @@ static void add_ports(const Swarm__V1__ContainerConfig *s, uint32_t host_addr,
         out->ports[i].family = ip.len == 16 ? NET_IP6 : NET_IP4;
         if (ip.len == 16)
             memcpy(out->ports[i].host_ip6, ip.b, sizeof(out->ports[i].host_ip6));
+        else
+            out->ports[i].host_addr = sw_ip4_number(ip);
     }
     out->a.ports = out->ports;
     out->a.n_ports = s->n_ports;
@@ -196,8 +198,10 @@ static int add_port(Swarm__V1__ContainerRecord *r, const struct net_port *from)
     p->host_addr = from->host_addr;
     p->mode = SWARM__V1__PORT_CONFIG__MODE__HOST;
     p->ip6 = publish_is_dual_stack(from);
-    if (from->family != NET_IP6)
+    if (from->family == NET_BOTH)
         return 0;
+    if (from->family == NET_IP4)
+        return pb_set_string(&p->host_ip, sw_ip4_text(from->host_addr).s);
     ip.len = 16;
     memcpy(ip.b, from->host_ip6, sizeof(ip.b));
     return pb_set_string(&p->host_ip, sw_ip_text(ip).s);

@@ -215,16 +215,6 @@ static int add_compose_ports(const struct normalizer *x, const struct yn *item, 
     return 0;
 }
 
-/* A service listens on every address of every node, so a host address is dropped. */
-static void warn_of_address(const struct compose_world *w, const char *address)
-{
-    SW_CLEANUP(sw_free_ptr)
-    char *text = cli_printf("ignoring IP-address (%s) service will listen on '0.0.0.0'", address);
-
-    if (w->warn != NULL)
-        w->warn(w->arg, text);
-}
-
 /* A service publishes one port per item, so ranges are expanded and "published" is a number. */
 static int add_stack_ports(const struct normalizer *x, const struct yn *item, struct yn *list)
 {
@@ -234,23 +224,20 @@ static int add_stack_ports(const struct normalizer *x, const struct yn *item, st
     if (item->kind == YN_MAP) {
         struct yn *port = yn_copy(item);
 
-        if (yn_get(port, "host_ip") != NULL)
-            warn_of_address(x->world, yn_text(yn_get(port, "host_ip")));
-        yn_del(port, "host_ip");
         yn_del(port, "name");
         yn_del(port, "app_protocol");
         yn_append(list, port);
         return 0;
     }
-    if (ports_parse_short(item->text, true, configs, &why) < 0)
+    if (ports_parse_short(item->text, configs, &why) < 0)
         return yn_fail(item, x->err, "invalid port \"%s\": %s", item->text, why.msg);
-    if (strchr(item->text, ':') != strrchr(item->text, ':'))
-        warn_of_address(x->world, item->text);
     for (size_t i = 0; i < json_array_size(configs); i++) {
         const json_t *config = json_array_get(configs, i);
         struct yn *port = yn_new(YN_MAP, item);
 
         yn_set(port, "mode", yn_string(js_str(config, "PublishMode"), item));
+        if (js_get(config, "HostIP") != NULL)
+            yn_set(port, "host_ip", yn_string(js_str(config, "HostIP"), item));
         yn_set(port, "target", yn_int(js_int(config, "TargetPort"), item));
         if (js_int(config, "PublishedPort") != 0)
             yn_set(port, "published", yn_int(js_int(config, "PublishedPort"), item));
@@ -265,7 +252,7 @@ bool is_stack_port(const char *text)
     json_auto_t *scratch = json_array();
     struct sw_err err;
 
-    return ports_parse_short(text, true, scratch, &err) == 0;
+    return ports_parse_short(text, scratch, &err) == 0;
 }
 
 bool is_stack_expose(const char *text)

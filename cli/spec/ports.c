@@ -6,6 +6,7 @@
 
 #include "cli/base/text.h"
 #include "common/base/macro.h"
+#include "common/rules/host_ip.h"
 
 static int port_number(const char *s, int *out, struct sw_err *err)
 {
@@ -49,6 +50,49 @@ json_t *ports_config(const char *protocol, int target, int published, const char
     return p;
 }
 
+int ports_set_host_ip(json_t *port, const char *text, struct sw_err *err)
+{
+    struct sw_ip ip;
+
+    if (sw_host_ip_parse(text, &ip, err) < 0)
+        return err->code;
+    if (ip.len != 0)
+        js_set_str(port, "HostIP", sw_ip_text(ip).s);
+    return 0;
+}
+
+char *ports_host_text(const json_t *port)
+{
+    const char *ip = js_str(port, "HostIP");
+
+    return strchr(ip, ':') != NULL ? cli_printf("[%s]", ip) : cli_strdup(*ip != '\0' ? ip : "*");
+}
+
+bool ports_have_host_ip(const json_t *spec)
+{
+    size_t i;
+    json_t *port;
+
+    json_array_foreach(js_get(spec, "EndpointSpec.Ports"), i, port)
+    {
+        if (sw_host_ip_of(js_str(port, "HostIP")).len != 0)
+            return true;
+    }
+    return false;
+}
+
+void ports_mark_open(json_t *spec)
+{
+    size_t i;
+    json_t *port;
+
+    json_array_foreach(js_get(spec, "EndpointSpec.Ports"), i, port)
+    {
+        if (*js_str(port, "HostIP") == '\0')
+            js_set_str(port, "HostIP", SW_HOST_IP_ALL);
+    }
+}
+
 static bool known_protocol(const char *s)
 {
     return strcmp(s, "tcp") == 0 || strcmp(s, "udp") == 0 || strcmp(s, "sctp") == 0;
@@ -75,7 +119,28 @@ static void cut_short(const char *s, char **ip, char **published, char **target)
     *ip = cli_strndup(s, mid != NULL ? (size_t)(mid - s) : 0);
 }
 
-int ports_parse_short(const char *s, bool keep_ip, json_t *out, struct sw_err *err)
+static int check_address(char **ip, struct sw_err *err)
+{
+    size_t n = strlen(*ip);
+
+    if (**ip == '[' && (*ip)[n - 1] == ']') {
+        char *bare = cli_strndup(*ip + 1, n - 2);
+
+        sw_free(*ip);
+        *ip = bare;
+    }
+    if (**ip != '\0' && !text_is_ip(*ip))
+        return sw_err_set(err, SW_E_INVALID, "invalid IP address: %s", *ip);
+    return 0;
+}
+
+static int append_port(json_t *out, json_t *port, const char *host_ip, struct sw_err *err)
+{
+    json_array_append_new(out, port);
+    return ports_set_host_ip(port, host_ip, err);
+}
+
+int ports_parse_short(const char *s, json_t *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *spec = NULL;
     SW_CLEANUP(sw_free_ptr) char *protocol = NULL;
@@ -84,6 +149,7 @@ int ports_parse_short(const char *s, bool keep_ip, json_t *out, struct sw_err *e
     SW_CLEANUP(sw_free_ptr) char *target = NULL;
     const char *slash = text_cut(s, '/', &spec);
     int t0 = 0, t1 = 0, p0 = 0, p1 = 0;
+    int r = 0;
 
     protocol = text_lower(slash != NULL && *slash != '\0' ? slash : "tcp");
     if (!known_protocol(protocol))
@@ -95,22 +161,22 @@ int ports_parse_short(const char *s, bool keep_ip, json_t *out, struct sw_err *e
         return sw_err_set(err, SW_E_INVALID, "invalid containerPort: %s", target);
     if (*published != '\0' && ports_range(published, &p0, &p1, err) < 0)
         return sw_err_set(err, SW_E_INVALID, "invalid hostPort: %s", published);
-    if (*ip != '\0' && !keep_ip)
-        return sw_err_set(err, SW_E_INVALID, "hostip is not supported");
+    if (check_address(&ip, err) < 0)
+        return err->code;
     /* One container port may be published on a whole range; else the two pair up. */
     if (*published != '\0' && t1 - t0 != p1 - p0 && t0 != t1)
         return sw_err_set(err, SW_E_INVALID,
                           "invalid ranges specified for container and host Ports: %s and %s",
                           target, published);
     if (*published == '\0') {
-        for (int t = t0; t <= t1; t++)
-            json_array_append_new(out, ports_config(protocol, t, 0, "ingress"));
-        return 0;
+        for (int t = t0; r == 0 && t <= t1; t++)
+            r = append_port(out, ports_config(protocol, t, 0, "ingress"), ip, err);
+        return r;
     }
-    for (int p = p0; p <= p1; p++)
-        json_array_append_new(out,
-                              ports_config(protocol, t0 == t1 ? t0 : t0 + p - p0, p, "ingress"));
-    return 0;
+    for (int p = p0; r == 0 && p <= p1; p++)
+        r = append_port(out, ports_config(protocol, t0 == t1 ? t0 : t0 + p - p0, p, "ingress"), ip,
+                        err);
+    return r;
 }
 
 static int long_port(const char *what, const char *value, int *out, struct sw_err *err)
@@ -127,6 +193,7 @@ static int long_port(const char *what, const char *value, int *out, struct sw_er
 static int parse_long(const char *s, json_t *out, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv fields = { 0 };
+    SW_CLEANUP(sw_free_ptr) char *host_ip = cli_strdup("");
     char protocol[8] = "tcp";
     char mode[8] = "ingress";
     int target = 0;
@@ -152,6 +219,10 @@ static int parse_long(const char *s, json_t *out, struct sw_err *err)
                     err, SW_E_INVALID,
                     "invalid publish mode value (%s): must be either 'ingress' or 'host'", value);
             strcpy(mode, value);
+        } else if (strcmp(key, "host_ip") == 0) {
+            sw_free(host_ip);
+            host_ip = cli_strdup(value);
+            r = check_address(&host_ip, err);
         } else if (strcmp(key, "target") == 0) {
             r = long_port("target", value, &target, err);
         } else if (strcmp(key, "published") == 0) {
@@ -164,13 +235,12 @@ static int parse_long(const char *s, json_t *out, struct sw_err *err)
     }
     if (target == 0)
         return sw_err_set(err, SW_E_INVALID, "missing mandatory field 'target'");
-    json_array_append_new(out, ports_config(protocol, target, published, mode));
-    return 0;
+    return append_port(out, ports_config(protocol, target, published, mode), host_ip, err);
 }
 
 int ports_parse(const char *s, json_t *out, struct sw_err *err)
 {
-    return strchr(s, '=') != NULL ? parse_long(s, out, err) : ports_parse_short(s, false, out, err);
+    return strchr(s, '=') != NULL ? parse_long(s, out, err) : ports_parse_short(s, out, err);
 }
 
 int ports_check(const char *s, struct sw_err *err)
@@ -199,6 +269,7 @@ static char *protocol_of(const char *s, char **ports, struct sw_err *err)
 static char *to_short_form(const char *s, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv fields = { 0 };
+    const char *host_ip = "";
     const char *published = "";
     const char *target = "";
     const char *protocol = "tcp";
@@ -219,23 +290,11 @@ static char *to_short_form(const char *s, struct sw_err *err)
             target = equals + 1;
         else if (text_prefix(fields.v[i], "protocol="))
             protocol = equals + 1;
+        else if (text_prefix(fields.v[i], "host_ip="))
+            host_ip = equals + 1;
     }
-    return cli_printf("%s:%s/%s", published, target, protocol);
-}
-
-static int check_address(char **ip, struct sw_err *err)
-{
-    size_t n = strlen(*ip);
-
-    if (**ip == '[' && (*ip)[n - 1] == ']') {
-        char *bare = cli_strndup(*ip + 1, n - 2);
-
-        sw_free(*ip);
-        *ip = bare;
-    }
-    if (**ip != '\0' && !text_is_ip(*ip))
-        return sw_err_set(err, SW_E_INVALID, "invalid IP address: %s", *ip);
-    return 0;
+    return cli_printf("%s%s%s:%s/%s", host_ip, *host_ip != '\0' ? ":" : "", published, target,
+                      protocol);
 }
 
 int ports_publish(const char *s, json_t *exposed, json_t *bindings, struct sw_err *err)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * ports.h - published ports, short and long form. Pure.
  *
- * Short: "8080:80/tcp", "8000-8010:8000-8010", "80" (published port chosen by the cluster).
- * Long:  "published=8080,target=80,protocol=tcp,mode=ingress". */
+ * Short: "8080:80/tcp", "8000-8010:8000-8010", "80" (published port chosen by the cluster),
+ *        "127.0.0.1:8080:80", "[::1]::80".
+ * Long:  "published=8080,target=80,protocol=tcp,mode=ingress,host_ip=127.0.0.1". */
 #ifndef SWARM_CLI_SPEC_PORTS_H
 #define SWARM_CLI_SPEC_PORTS_H
 
@@ -12,8 +13,8 @@
 /** ports_parse() - append the PortConfig objects of @s to the array @out.
  * Return: 0; SW_E_INVALID, @out may then hold a part. */
 int ports_parse(const char *s, json_t *out, struct sw_err *err);
-/** ports_parse_short() - the short form alone; @keep_ip: accept and drop an address (compose). */
-int ports_parse_short(const char *s, bool keep_ip, json_t *out, struct sw_err *err);
+/** ports_parse_short() - the short form alone. */
+int ports_parse_short(const char *s, json_t *out, struct sw_err *err);
 int ports_check(const char *s, struct sw_err *err); /* ports_parse() for its error */
 /** ports_range() - "80" or "80-90". Return: 0 or SW_E_INVALID. */
 int ports_range(const char *s, int *from, int *to, struct sw_err *err);
@@ -24,5 +25,16 @@ int ports_publish(const char *s, json_t *exposed, json_t *bindings, struct sw_er
 /** ports_expose() - parse --expose ("80", "80-90/udp") and add the ports to @exposed. */
 int ports_expose(const char *s, json_t *exposed, struct sw_err *err);
 json_t *ports_config(const char *protocol, int target, int published, const char *mode);
+/** ports_set_host_ip() - set the HostIP of a PortConfig in canonical form, unless @text is "".
+ * Return: 0 or SW_E_INVALID. */
+int ports_set_host_ip(json_t *port, const char *text, struct sw_err *err);
+/** ports_host_text() - the address of a PortConfig as lists show it: "*", "10.0.0.1" or "[::1]".
+ * Return: a new string. */
+char *ports_host_text(const json_t *port);
+/** ports_have_host_ip() - whether a port of the ServiceSpec @spec has an address. */
+bool ports_have_host_ip(const json_t *spec);
+/** ports_mark_open() - for an update: ask for all addresses for the ports of the ServiceSpec @spec
+ * that have none. Otherwise they would keep the addresses that they have in the cluster. */
+void ports_mark_open(json_t *spec);
 
 #endif

@@ -7,6 +7,8 @@
 #include "cli/base/text.h"
 #include "common/base/macro.h"
 #include "common/rules/constraint.h"
+#include "common/rules/host_ip.h"
+#include "common/rules/label.h"
 #include "common/rules/limit.h"
 #include "common/rules/name.h"
 
@@ -247,6 +249,20 @@ static bool is_ingress(const struct yn *p)
     return *mode == '\0' || strcmp(mode, "ingress") == 0;
 }
 
+/* The address that the managers will choose for port @p of service @s. */
+static const char *host_ip_of(const struct yn *s, const struct yn *p)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *key = cli_printf(SW_LABEL_HOST_IP ".%lld", (long long)yn_number(yn_get(p, "published")));
+    const struct yn *labels = yn_at(s, "deploy.labels");
+
+    if (yn_get(labels, key) != NULL)
+        return yn_text(yn_get(labels, key));
+    if (yn_get(labels, SW_LABEL_HOST_IP) != NULL)
+        return yn_text(yn_get(labels, SW_LABEL_HOST_IP));
+    return yn_text(yn_get(p, "host_ip"));
+}
+
 /* The earlier port that publishes the same number and protocol, or NULL. Ports of different
  * services conflict only if one of them uses the routing mesh. */
 static const struct yn *find_conflicting_port(const struct yn *services, size_t service,
@@ -262,6 +278,8 @@ static const struct yn *find_conflicting_port(const struct yn *services, size_t 
 
             if (yn_number(yn_get(q, "published")) == yn_number(yn_get(p, "published")) &&
                 same_value(p, q, "protocol", "tcp") &&
+                sw_host_ip_text_overlap(host_ip_of(services->items[service].value, p),
+                                        host_ip_of(services->items[i].value, q)) &&
                 (i == service || is_ingress(p) || is_ingress(q)))
                 return q;
         }
@@ -278,7 +296,13 @@ static int check_port(struct convert *x, const struct yn *services, size_t servi
     int64_t target = yn_number(yn_get(p, "target"));
     int64_t published = yn_number(yn_get(p, "published"));
     const struct yn *other;
+    struct sw_err why;
+    struct sw_ip ip;
 
+    if (sw_host_ip_parse(yn_text(yn_get(p, "host_ip")), &ip, &why) < 0 ||
+        sw_host_ip_parse(host_ip_of(s, p), &ip, &why) < 0 ||
+        (is_ingress(p) && sw_host_ip_check_ingress(ip, &why) < 0))
+        return yn_fail(p, x->err, "%s", why.msg);
     if (target < 1 || target > 65535 || published < 0 || published > 65535)
         return yn_fail(p, x->err, "port %lld:%lld is not between 1 and 65535", (long long)published,
                        (long long)target);

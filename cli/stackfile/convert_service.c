@@ -334,6 +334,8 @@ static void set_endpoint(const struct yn *s, json_t *spec)
 
         list[i] = ports_config(word(p, "protocol", "tcp"), (int)yn_number(yn_get(p, "target")),
                                (int)yn_number(yn_get(p, "published")), word(p, "mode", "ingress"));
+        if (*yn_text(yn_get(p, "host_ip")) != '\0')
+            js_set_str(list[i], "HostIP", yn_text(yn_get(p, "host_ip")));
     }
     qsort(list, n, sizeof(*list), by_published);
     for (size_t i = 0; i < n; i++)

@@ -8,4 +8,7 @@
 /* On a service, "true" or "false": each node sends new connections to its own tasks if it has any. */
 #define SW_LABEL_PREFER_LOCAL "swarm.prefer-local"
 
+/* On a service: the address of all its published ports, or with the suffix ".8081" of that one. */
+#define SW_LABEL_HOST_IP "swarm.host-ip"
+
 #endif

@@ -51,7 +51,7 @@ struct net { /* one network object */
     char why[160];          /* what kept it from getting a subnet */
 };
 
-enum claim_kind { CLAIM_ADDR, CLAIM_PORT, CLAIM_VNI };
+enum claim_kind { CLAIM_ADDR, CLAIM_PORT, CLAIM_HOST_IP, CLAIM_VNI };
 
 struct claim { /* taken for a change that is not decided yet: claims.c */
     enum claim_kind kind;
@@ -76,12 +76,13 @@ struct alloc_node {
 struct allocator {
     bool stale;
     struct view_loader loader;
-    struct sw_map nets;  /* key -> struct net */
-    struct sw_map nodes; /* key -> struct alloc_node */
-    struct sw_map vnis;  /* vni -> anything */
-    uint32_t top_vni;    /* the highest that a network has or has had */
-    uint64_t ports[3][65536 / 64];
-    uint64_t ingress; /* key of the ingress network, 0: none */
+    struct sw_map nets;            /* key -> struct net */
+    struct sw_map nodes;           /* key -> struct alloc_node */
+    struct sw_map vnis;            /* vni -> anything */
+    uint32_t top_vni;              /* the highest that a network has or has had */
+    uint64_t ports[3][65536 / 64]; /* published on all addresses */
+    struct sw_map host_ips;        /* the other ports: host_ips.c */
+    uint64_t ingress;              /* key of the ingress network, 0: none */
     /* Enlarging the ingress network was checked, or tried, and nothing has changed since that could
      * give another result. */
     bool growth_checked, growth_tried;
@@ -193,5 +194,17 @@ void alloc_hold(struct allocator *a, uint64_t network, uint32_t addr, bool taken
 /** alloc_node_net() - a node's entry for a network, made when it is missing. NULL: no memory. */
 struct node_net *alloc_node_net(struct allocator *a, struct alloc_node *n, uint64_t network);
 void alloc_dirty_node(struct allocator *a, uint64_t key);
+
+/* host_ips.c */
+/** alloc_has_host_ip() - whether @p is an allocated ingress port with a host address. */
+bool alloc_has_host_ip(const Swarm__V1__PortConfig *p);
+void alloc_host_ip_take(struct allocator *a, uint64_t service, const Swarm__V1__PortConfig *p);
+/** alloc_host_ip_release() - release all addresses on which @service has this port. */
+void alloc_host_ip_release(struct allocator *a, uint64_t service, unsigned protocol, unsigned port);
+/** alloc_host_ip_used() - whether a service other than @except has @port with the protocol of @p on
+ * a host address that overlaps that of @p. */
+bool alloc_host_ip_used(const struct allocator *a, uint64_t except, const Swarm__V1__PortConfig *p,
+                        unsigned port);
+void alloc_host_ips_clear(struct allocator *a);
 
 #endif

@@ -258,7 +258,11 @@ static void hold_service(struct allocator *a, const Swarm__V1__Service *s, bool 
     for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
         const Swarm__V1__PortConfig *p = e->ports[i];
 
-        if (p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS && p->published != 0)
+        if (alloc_has_host_ip(p) && taken)
+            alloc_host_ip_take(a, s->meta->key, p);
+        else if (alloc_has_host_ip(p))
+            alloc_host_ip_release(a, s->meta->key, p->protocol, p->published);
+        else if (p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS && p->published != 0)
             alloc_port_set(a, p->protocol, p->published, taken);
     }
 }
@@ -452,6 +456,7 @@ void alloc_cache_clear(struct allocator *a)
     sw_map_fini(&a->nets);
     sw_map_fini(&a->nodes);
     sw_map_fini(&a->vnis);
+    alloc_host_ips_clear(a);
     keys_fini(&a->dirty_nets);
     keys_fini(&a->dirty_services);
     keys_fini(&a->dirty_tasks);

@@ -45,7 +45,8 @@ static bool service_holds(const Swarm__V1__Service *s, const struct claim *c)
     }
     for (size_t i = 0; e != NULL && c->kind == CLAIM_PORT && i < e->n_ports; i++) {
         if (e->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS &&
-            e->ports[i]->protocol == c->network && e->ports[i]->published == c->value)
+            e->ports[i]->protocol == c->network && e->ports[i]->published == c->value &&
+            !alloc_has_host_ip(e->ports[i]))
             return true;
     }
     return false;
@@ -80,6 +81,18 @@ static bool is_held(const struct view *v, const struct claim *c)
     return o->kind == VIEW_NETWORK && ((const Swarm__V1__Network *)o->msg)->vni == c->value;
 }
 
+/* The service may have the port on other addresses than it has asked for, so they are read again. */
+static void settle_host_ips(struct allocator *a, const struct view *v, const struct claim *c)
+{
+    const struct view_service *s = view_service(v, c->owner);
+    const Swarm__V1__Endpoint *e = s != NULL ? s->s->endpoint : NULL;
+
+    alloc_host_ip_release(a, c->owner, (unsigned)c->network, c->value);
+    for (size_t i = 0; e != NULL && i < e->n_ports; i++)
+        if (e->ports[i]->published == c->value && alloc_has_host_ip(e->ports[i]))
+            alloc_host_ip_take(a, c->owner, e->ports[i]);
+}
+
 static void mark(struct allocator *a, const struct claim *c, bool taken)
 {
     if (c->kind == CLAIM_ADDR)
@@ -97,11 +110,13 @@ void alloc_settle_claims(struct allocator *a, const struct view *v)
     /* An address given back within a step may have been claimed again by another owner: all that
      * came to nothing is freed first, then all that is held is taken. */
     for (size_t i = 0; i < a->n_claims; i++) {
-        if (!is_held(v, &a->claims[i]))
+        if (a->claims[i].kind == CLAIM_HOST_IP)
+            settle_host_ips(a, v, &a->claims[i]);
+        else if (!is_held(v, &a->claims[i]))
             mark(a, &a->claims[i], false);
     }
     for (size_t i = 0; i < a->n_claims; i++) {
-        if (is_held(v, &a->claims[i]))
+        if (a->claims[i].kind != CLAIM_HOST_IP && is_held(v, &a->claims[i]))
             mark(a, &a->claims[i], true);
     }
     a->n_claims = 0;

@@ -35,6 +35,25 @@ static bool listed(const Swarm__V1__Endpoint *e, const Swarm__V1__PortConfig *li
     return false;
 }
 
+/* Whether the bit of @port in the bitmap is set because of @e. */
+static bool has_bit(const Swarm__V1__Endpoint *e, const Swarm__V1__PortConfig *like, uint32_t port)
+{
+    for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
+        if (is_ingress(e->ports[i]) && e->ports[i]->protocol == like->protocol &&
+            e->ports[i]->published == port && !alloc_has_host_ip(e->ports[i]))
+            return true;
+    }
+    return false;
+}
+
+/* Whether a service other than @self uses @port on an address of @p. */
+static bool is_taken(const struct alloc_step *s, const Swarm__V1__Service *self,
+                     const Swarm__V1__PortConfig *p, uint32_t port)
+{
+    return (alloc_port_used(s->a, p->protocol, port) && !has_bit(self->endpoint, p, port)) ||
+           alloc_host_ip_used(s->a, self->meta->key, p, port);
+}
+
 static bool was_dynamic(const Swarm__V1__Endpoint *old, size_t i)
 {
     uint32_t port = old->ports[i]->published;
@@ -70,8 +89,8 @@ static bool is_data_port(const struct alloc_step *s, const Swarm__V1__PortConfig
 static bool is_free(const struct alloc_step *s, const Swarm__V1__Endpoint *next,
                     const Swarm__V1__PortConfig *p, uint32_t port)
 {
-    return !alloc_port_used(s->a, p->protocol, port) && !listed(next, p, port) &&
-           !is_data_port(s, p, port);
+    return !alloc_port_used(s->a, p->protocol, port) && !alloc_host_ip_used(s->a, 0, p, port) &&
+           !listed(next, p, port) && !is_data_port(s, p, port);
 }
 
 static bool is_word_full(const struct alloc_step *s, const Swarm__V1__PortConfig *p, uint32_t port)
@@ -81,14 +100,14 @@ static bool is_word_full(const struct alloc_step *s, const Swarm__V1__PortConfig
 
 /* The second range is used from the top, because Linux takes its ephemeral ports from below 61000.
  * Return: the port; 0, with the reason in @why. */
-static uint32_t dynamic_port(const struct alloc_step *s, const Swarm__V1__Endpoint *old,
+static uint32_t dynamic_port(const struct alloc_step *s, const Swarm__V1__Service *self,
                              const Swarm__V1__Endpoint *next, const Swarm__V1__PortConfig *p,
                              struct sw_buf *why)
 {
-    uint32_t port = earlier_port(old, next, p);
+    uint32_t port = earlier_port(self->endpoint, next, p);
     struct sw_err err;
 
-    if (port != 0)
+    if (port != 0 && !is_taken(s, self, p, port))
         return port;
     for (port = ALLOC_PORT_FIRST; port <= ALLOC_PORT_LAST; port++) {
         if (is_word_full(s, p, port))
@@ -114,7 +133,7 @@ static uint32_t dynamic_port(const struct alloc_step *s, const Swarm__V1__Endpoi
     return 0;
 }
 
-static bool fill_ports(const struct alloc_step *s, const Swarm__V1__Endpoint *old,
+static bool fill_ports(const struct alloc_step *s, const Swarm__V1__Service *self,
                        Swarm__V1__Endpoint *next, struct sw_buf *why)
 {
     for (size_t i = 0; i < next->n_ports; i++) {
@@ -123,12 +142,12 @@ static bool fill_ports(const struct alloc_step *s, const Swarm__V1__Endpoint *ol
         if (!is_ingress(p))
             continue;
         if (p->published != 0) {
-            if (!alloc_port_used(s->a, p->protocol, p->published) || listed(old, p, p->published))
+            if (!is_taken(s, self, p, p->published))
                 continue;
             sw_buf_printf(why, "port %u is already in use", p->published);
             return false;
         }
-        p->published = dynamic_port(s, old, next, p, why);
+        p->published = dynamic_port(s, self, next, p, why);
         if (p->published == 0)
             return false;
     }
@@ -245,10 +264,14 @@ static void store_endpoint(struct alloc_step *s, const struct view_service *vs,
     for (size_t i = 0; i < next->n_ports; i++) {
         const Swarm__V1__PortConfig *p = next->ports[i];
 
-        if (!is_ingress(p) || listed(edit->endpoint, p, p->published))
-            continue;
-        alloc_port_set(s->a, p->protocol, p->published, true);
-        alloc_claim(s->a, (struct claim){ CLAIM_PORT, p->published, vs->o->key, p->protocol });
+        if (alloc_has_host_ip(p)) {
+            alloc_host_ip_take(s->a, vs->o->key, p);
+            alloc_claim(s->a,
+                        (struct claim){ CLAIM_HOST_IP, p->published, vs->o->key, p->protocol });
+        } else if (is_ingress(p) && !has_bit(edit->endpoint, p, p->published)) {
+            alloc_port_set(s->a, p->protocol, p->published, true);
+            alloc_claim(s->a, (struct claim){ CLAIM_PORT, p->published, vs->o->key, p->protocol });
+        }
     }
     pb_free(edit->endpoint);
     edit->endpoint = next;
@@ -270,7 +293,7 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
         s->a->stale = true;
         return false;
     }
-    if (!fill_ports(s, old, next, why)) {
+    if (!fill_ports(s, cur, next, why)) {
         (void)alloc_wait(s->a, &s->a->waiting_ports, vs->o->key);
         pb_free(next);
         return false;

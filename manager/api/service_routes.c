@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
+#include "manager/control/host_ip.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -230,6 +231,23 @@ static int one_replica(Swarm__V1__ServiceSpec *s, struct sw_err *err)
     return 0;
 }
 
+/* An earlier leader would ignore host addresses and publish the ports on all addresses, so a
+ * follower must not forward such a request to it. Return: true if @req has been answered. */
+static bool refuse_for_earlier_leader(struct api *a, struct http_request *req)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
+    struct level_feature on_managers = host_ip_feature;
+    struct sw_err err, ignored;
+
+    on_managers.workers = false;
+    if (a->o.is_leader(a->o.arg) || level_check(a->view, &on_managers, &err) == 0 ||
+        read_spec(req, NULL, &spec, &ignored) < 0 ||
+        (host_ip_resolve(spec, NULL, &err) == 0 && !host_ip_is_used(spec)))
+        return false;
+    http_reply_err(req, &err);
+    return true;
+}
+
 static void create(struct http_request *req, void *arg)
 {
     Swarm__V1__ServiceSpec *spec;
@@ -237,7 +255,7 @@ static void create(struct http_request *req, void *arg)
     struct api_write *w;
     struct sw_err err;
 
-    if (!api_enter(a, req))
+    if (refuse_for_earlier_leader(a, req) || !api_enter(a, req))
         return;
     if (read_spec(req, NULL, &spec, &err) < 0) {
         http_reply_err(req, &err);
@@ -265,7 +283,7 @@ static void update(struct http_request *req, void *arg)
     struct sw_err err;
     int r;
 
-    if (!api_enter(a, req))
+    if (refuse_for_earlier_leader(a, req) || !api_enter(a, req))
         return;
     u.what = http_arg(req, "id");
     u.rollback = rollback != NULL && strcmp(rollback, "previous") == 0;

@@ -242,6 +242,7 @@ static const struct codec_field port_fields[] = {
     F(Port, target, "TargetPort", CODEC_U32),
     F(Port, published, "PublishedPort", CODEC_U32),
     F_ENUM(Port, mode, "PublishMode", publish_modes, "invalid publish mode value"),
+    F(Port, host_ip, "HostIP", CODEC_STRING), /* an extension */
 };
 const struct codec codec_port =
     CODEC("PortConfig", swarm__v1__port_config__descriptor, port_fields);

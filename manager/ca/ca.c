@@ -248,6 +248,7 @@ static int admit(struct ca *ca, struct grant *g, const Swarm__V1__JoinRequest *r
                           "rpc error: code = InvalidArgument desc = A valid join token is "
                           "necessary to join this cluster");
     if (description_fit(req->description, err) < 0 ||
+        level_admit_node(ca->o.view, req->description, err) < 0 ||
         subnet_check(ca->o.view, req->description, err) < 0)
         return err->code;
     if (role == SW_ROLE_MANAGER && level_admit_manager(ca->o.view, req->description, err) < 0)

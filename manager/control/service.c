@@ -6,7 +6,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/rules/host_ip.h"
 #include "common/rules/predefined.h"
+#include "manager/control/host_ip.h"
 #include "manager/control/names.h"
 #include "manager/control/port_index.h"
 #include "manager/control/rotate.h"
@@ -99,7 +101,7 @@ static const char *ingress_clash(const Swarm__V1__PortConfig *want,
                                  const Swarm__V1__PortConfig *have)
 {
     if (want->published == 0 || want->published != have->published ||
-        want->protocol != have->protocol)
+        want->protocol != have->protocol || !sw_host_ip_text_overlap(want->host_ip, have->host_ip))
         return NULL;
     if (have->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS)
         return "an ingress";
@@ -118,8 +120,10 @@ static int check_port_of(const Swarm__V1__PortConfig *want, const struct view_ob
 
         if (how != NULL)
             return sw_err_set(err, SW_E_INVALID,
-                              INVALID "port '%u' is already in use by service '%s' (%s) as %s port",
-                              want->published, s->spec->annotations->name, other->id, how);
+                              INVALID
+                              "port '%u' is already in use by service '%s' (%s) as %s port%s%s",
+                              want->published, s->spec->annotations->name, other->id, how,
+                              ports[i]->host_ip[0] != '\0' ? " on " : "", ports[i]->host_ip);
     }
     return 0;
 }
@@ -276,6 +280,7 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec, cont
                            void *arg, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_new(&swarm__v1__service__descriptor);
+    struct txn *x;
     int r;
 
     if (s == NULL) {
@@ -286,6 +291,8 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec, cont
     s->spec_version = 1;
     s->spec_base = 1; /* below every version a client can have read of it */
     r = give_name(c, spec, err);
+    if (r == 0)
+        r = host_ip_resolve(spec, NULL, err);
     if (r == 0)
         r = check(c, spec, NULL, 0, err);
     if (r == 0)
@@ -303,7 +310,12 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec, cont
             return sw_err_set(err, -ENOMEM, "out of memory");
         s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
     }
-    return control_create(c, VIEW_SERVICE, sw_steal(s), done, arg, err);
+    x = control_txn(c);
+    if (x != NULL && host_ip_is_used(spec) && level_use(c->view, &host_ip_feature, x, err) < 0) {
+        txn_free(x);
+        return err->code;
+    }
+    return control_create_in(c, x, VIEW_SERVICE, sw_steal(s), done, arg, err);
 }
 
 /* ---- update ---------------------------------------------------------------------------------- */
@@ -461,7 +473,9 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     next = pb_clone(u->rollback ? vs->s->previous_spec : u->spec);
     if (next == NULL || keep_mode(vs->s->spec, next) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    r = check(c, next, u->rollback ? vs->s->previous_spec : vs->s->spec, o->key, err);
+    r = u->rollback ? 0 : host_ip_resolve(next, vs->s->spec, err);
+    if (r == 0)
+        r = check(c, next, u->rollback ? vs->s->previous_spec : vs->s->spec, o->key, err);
     if (r == 0)
         r = check_update(vs->s, next, err);
     if (r == 0 && !u->rollback)
@@ -470,6 +484,8 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
         r = rotate_settle(c->view, vs->s, next->task, err);
     if (r == 0)
         r = keep_auth(vs->s->spec, next, err);
+    if (r == 0 && host_ip_is_used(next) && !host_ip_is_used(vs->s->spec))
+        r = level_use(c->view, &host_ip_feature, x, err);
     if (r < 0)
         return r;
     copy = control_respecify(x, vs, sw_steal(next));

@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/template.h"
+#include "common/rules/host_ip.h"
 #include "common/rules/label.h"
 #include "common/rules/limit.h"
 #include "common/rules/log_driver.h"
@@ -303,7 +304,8 @@ static int check_update(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
 
 static bool same_port(const Swarm__V1__PortConfig *a, const Swarm__V1__PortConfig *b)
 {
-    return a->published != 0 && a->published == b->published && a->protocol == b->protocol;
+    return a->published != 0 && a->published == b->published && a->protocol == b->protocol &&
+           sw_host_ip_text_overlap(a->host_ip, b->host_ip);
 }
 
 static int check_endpoint(const Swarm__V1__ServiceSpec *s, struct sw_err *err)

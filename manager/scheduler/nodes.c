@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/host_ip.h"
 #include "manager/view/problems.h"
 #include "proto/pb.h"
 
@@ -187,7 +188,8 @@ int nodes_charge(struct nodes *t, uint32_t i, const struct node_load *load)
 
     note_change(t, i);
     if (p->n_host_ports > 0) {
-        uint32_t *grown = sw_realloc(r->ports, (r->n_ports + p->n_host_ports) * sizeof(*grown));
+        struct host_port *grown =
+            sw_realloc(r->ports, (r->n_ports + p->n_host_ports) * sizeof(*grown));
 
         if (grown == NULL)
             return -ENOMEM;
@@ -213,7 +215,8 @@ void nodes_release(struct nodes *t, uint32_t i, const struct node_load *load)
     note_change(t, i);
     for (size_t k = 0; k < p->n_host_ports; k++) {
         for (size_t j = 0; j < r->n_ports; j++) {
-            if (r->ports[j] == p->host_ports[k]) {
+            if (r->ports[j].id == p->host_ports[k].id &&
+                sw_ip_equal(r->ports[j].ip, p->host_ports[k].ip)) {
                 r->ports[j] = r->ports[--r->n_ports];
                 break;
             }
@@ -316,7 +319,8 @@ bool nodes_ports_free(const struct nodes *t, uint32_t i, const struct spec *spec
 
     for (size_t k = 0; k < spec->n_host_ports; k++) {
         for (size_t j = 0; j < r->n_ports; j++) {
-            if (r->ports[j] == spec->host_ports[k])
+            if (r->ports[j].id == spec->host_ports[k].id &&
+                sw_host_ip_overlap(r->ports[j].ip, spec->host_ports[k].ip))
                 return false;
         }
     }

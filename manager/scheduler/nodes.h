@@ -28,7 +28,7 @@ struct node_rare {
     uint32_t prevents;          /* of all its problems, which take two cache misses to reach */
     struct node_claim *claims;
     size_t n_claims;
-    uint32_t *ports; /* host-mode ports in use: protocol << 16 | port; one entry a user */
+    struct host_port *ports; /* host-mode ports in use; one entry a user */
     size_t n_ports;
 };
 

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/host_ip.h"
 #include "proto/pb.h"
 
 #define MAX_FAILURES_KEPT 1024
@@ -37,7 +38,9 @@ static int take_host_ports(struct spec *p, const Swarm__V1__EndpointSpec *e)
 
         p->ingress = p->ingress || c->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS;
         if (c->mode == SWARM__V1__PORT_CONFIG__MODE__HOST && c->published != 0)
-            p->host_ports[p->n_host_ports++] = (uint32_t)c->protocol << 16 | c->published;
+            p->host_ports[p->n_host_ports++] =
+                (struct host_port){ (uint32_t)c->protocol << 16 | c->published,
+                                    sw_host_ip_of(c->host_ip) };
     }
     return 0;
 }

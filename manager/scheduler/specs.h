@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/ip.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "manager/scheduler/constraint.h"
@@ -18,6 +19,11 @@
 #include "swarm/v1/objects.pb-c.h"
 
 struct service_specs;
+
+struct host_port {
+    uint32_t id;     /* protocol << 16 | port */
+    struct sw_ip ip; /* see common/rules/host_ip.h */
+};
 
 struct spec {
     struct service_specs *svc; /* whose it is */
@@ -31,7 +37,7 @@ struct spec {
     bool unsatisfiable; /* a constraint does not parse: no node fits */
     bool ingress;       /* it publishes a port through the routing mesh */
     uint64_t max_replicas;
-    uint32_t *host_ports; /* protocol << 16 | port */
+    struct host_port *host_ports;
     size_t n_host_ports;
 
     /* unplaced tasks of this version */

@@ -65,7 +65,9 @@ static int claims_of_service(struct rows *r, const Swarm__V1__Service *s)
     for (size_t i = 0; e != NULL && rc == SQLITE_DONE && i < e->n_ports; i++) {
         const Swarm__V1__PortConfig *p = e->ports[i];
 
-        if (p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS && p->published != 0)
+        /* Ports with a host address may share a number. The allocator keeps them apart. */
+        if (p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS && p->published != 0 &&
+            p->host_ip[0] == '\0')
             rc = claim(r, r->st->claim_port, p->protocol, p->published, s->meta->key,
                        "published port");
     }

@@ -84,3 +84,16 @@ int level_admit_manager(const struct view *v, const Swarm__V1__NodeDescription *
                       "of swarm there supports level %u. Upgrade it first",
                       NAME_CHARS, d != NULL ? d->hostname : "the node", level_of_cluster(v), known);
 }
+
+/* Workers must support the features of SW_LEVEL_NETWORK too. */
+int level_admit_node(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err)
+{
+    uint32_t known = d != NULL ? d->feature_level : SW_LEVEL_FIRST;
+
+    if (known >= SW_LEVEL_NETWORK || level_of_cluster(v) < SW_LEVEL_NETWORK)
+        return 0;
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "this swarm uses network options that need a newer version of swarm (feature "
+                      "level %d) on this node: upgrade it first",
+                      SW_LEVEL_NETWORK);
+}

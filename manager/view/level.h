@@ -39,4 +39,8 @@ int level_use(const struct view *v, const struct level_feature *f, struct txn *x
 int level_admit_manager(const struct view *v, const Swarm__V1__NodeDescription *d,
                         struct sw_err *err);
 
+/** level_admit_node() - check that the node with description @d (NULL if unknown) may join in any
+ * role. Return: 0; SW_E_PRECONDITION. */
+int level_admit_node(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err);
+
 #endif

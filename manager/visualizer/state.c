@@ -167,10 +167,12 @@ static json_t *ports_json(const Swarm__V1__Endpoint *e)
 
     for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
         const Swarm__V1__PortConfig *p = e->ports[i];
-        char text[48];
+        bool ip6 = strchr(p->host_ip, ':') != NULL;
+        char text[100];
 
-        (void)snprintf(text, sizeof(text), "%u\xe2\x86\x92%u/%s", p->published, p->target,
-                       word(protocols, SW_ARRAY_LEN(protocols), (int)p->protocol));
+        (void)snprintf(text, sizeof(text), "%s%.45s%s%u\xe2\x86\x92%u/%s", ip6 ? "[" : "",
+                       p->host_ip, ip6 ? "]:" : (p->host_ip[0] != '\0' ? ":" : ""), p->published,
+                       p->target, word(protocols, SW_ARRAY_LEN(protocols), (int)p->protocol));
         (void)json_array_append_new(ports, json_string(text));
     }
     return ports;

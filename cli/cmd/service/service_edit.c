@@ -172,9 +172,13 @@ static int edit_mounts(json_t *spec, const struct args *args, struct sw_err *err
     return 0;
 }
 
+/* @a is to be removed unless @published_too, and then matches all addresses if it names none. */
 static bool same_port(const json_t *a, const json_t *b, bool published_too)
 {
-    return strcmp(js_str(a, "Protocol"), js_str(b, "Protocol")) == 0 &&
+    bool any_address = !published_too && *js_str(a, "HostIP") == '\0';
+
+    return (any_address || strcmp(js_str(a, "HostIP"), js_str(b, "HostIP")) == 0) &&
+           strcmp(js_str(a, "Protocol"), js_str(b, "Protocol")) == 0 &&
            js_int(a, "TargetPort") == js_int(b, "TargetPort") &&
            strcmp(js_str(a, "PublishMode"), js_str(b, "PublishMode")) == 0 &&
            (!published_too || js_int(a, "PublishedPort") == js_int(b, "PublishedPort"));
@@ -214,6 +218,7 @@ static int edit_ports(json_t *spec, const struct args *args, struct sw_err *err)
 {
     json_auto_t *add = json_array();
     json_auto_t *rm = json_array();
+    bool had_address = ports_have_host_ip(spec);
     json_t *list;
 
     if (!args_set(args, "publish-add") && !args_set(args, "publish-rm"))
@@ -237,6 +242,8 @@ static int edit_ports(json_t *spec, const struct args *args, struct sw_err *err)
             json_array_append(list, json_array_get(add, i));
     }
     sort_objects(list, by_port);
+    if (had_address)
+        ports_mark_open(spec);
     drop_if_empty(spec, "EndpointSpec.Ports");
     return 0;
 }

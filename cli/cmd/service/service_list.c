@@ -7,6 +7,7 @@
 #include "cli/cmd/natural.h"
 #include "cli/cmd/service/service.h"
 #include "cli/spec/imageref.h"
+#include "cli/spec/ports.h"
 #include "common/base/macro.h"
 
 static const struct table_column columns[] = {
@@ -55,13 +56,17 @@ static char *replicas(const json_t *s)
 struct range {
     const char *protocol;
     int64_t p0, p1, t0, t1;
+    const json_t *first; /* the PortConfig of p0 */
 };
 
 static void put_range(struct sw_buf *b, const struct range *r)
 {
+    SW_CLEANUP(sw_free_ptr) char *host = NULL;
+
     if (r->p0 == 0)
         return;
-    sw_buf_printf(b, b->len > 0 ? ", *:%lld" : "*:%lld", (long long)r->p0);
+    host = ports_host_text(r->first);
+    sw_buf_printf(b, "%s%s:%lld", b->len > 0 ? ", " : "", host, (long long)r->p0);
     if (r->p1 > r->p0)
         sw_buf_printf(b, "-%lld", (long long)r->p1);
     sw_buf_printf(b, "->%lld", (long long)r->t0);
@@ -75,6 +80,8 @@ static int by_port(const void *x, const void *y)
     const json_t *a = *(json_t *const *)x, *b = *(json_t *const *)y;
     int r = strcmp(js_str(a, "Protocol"), js_str(b, "Protocol"));
 
+    if (r == 0)
+        r = strcmp(js_str(a, "HostIP"), js_str(b, "HostIP"));
     if (r != 0)
         return r;
     return (js_int(a, "PublishedPort") > js_int(b, "PublishedPort")) -
@@ -96,8 +103,9 @@ static char *ports(const json_t *service)
         int64_t p = js_int(sorted[i], "PublishedPort");
         int64_t t = js_int(sorted[i], "TargetPort");
         const char *protocol = js_str(sorted[i], "Protocol");
-        bool joins = strcmp(protocol, r.protocol) == 0 && p - r.p1 <= 1 && t >= r.t1 &&
-                     t - r.t1 <= 1 && !(r.t1 != r.t0 && t <= r.t1);
+        bool joins = strcmp(protocol, r.protocol) == 0 &&
+                     strcmp(js_str(sorted[i], "HostIP"), js_str(r.first, "HostIP")) == 0 &&
+                     p - r.p1 <= 1 && t >= r.t1 && t - r.t1 <= 1 && !(r.t1 != r.t0 && t <= r.t1);
 
         if (strcmp(js_str(sorted[i], "PublishMode"), "ingress") != 0)
             continue;
@@ -106,7 +114,7 @@ static char *ports(const json_t *service)
             r.t1 = t;
         } else {
             put_range(&b, &r);
-            r = (struct range){ protocol, p, p, t, t };
+            r = (struct range){ protocol, p, p, t, t, sorted[i] };
         }
     }
     put_range(&b, &r);

@@ -9,6 +9,8 @@
 #include "cli/client/auth.h"
 #include "cli/cmd/service/service.h"
 #include "cli/spec/imageref.h"
+#include "cli/spec/ports.h"
+#include "common/rules/label.h"
 
 #define IMAGE "TaskTemplate.ContainerSpec.Image"
 
@@ -120,6 +122,35 @@ char *service_auth(const json_t *spec)
     return auth_header(js_str(spec, IMAGE));
 }
 
+/* Such a label overrides the ports' addresses, and may ask for all addresses. */
+static bool has_host_ip_label(const json_t *spec)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach(js_get(spec, "Labels"), key, value)
+    {
+        if (strncmp(key, SW_LABEL_HOST_IP, strlen(SW_LABEL_HOST_IP)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* dockerd and earlier versions of swarmd ignore host addresses. */
+static int confirm_host_ip(struct cli *cli, const char *service, struct sw_err *err)
+{
+    json_auto_t *stored = NULL;
+
+    if (cmd_get(cli, "/services/", service, &stored, err) < 0)
+        return err->code;
+    if (ports_have_host_ip(js_get(stored, "Spec")))
+        return 0;
+    return sw_err_set(err, SW_E_UNSUPPORTED,
+                      "the ports of service %s are published on all addresses: this manager does "
+                      "not support host addresses",
+                      js_str(stored, "Spec.Name"));
+}
+
 int service_send(struct cli *cli, const char *path, const json_t *spec, const char *auth, char **id,
                  struct sw_err *err)
 {
@@ -132,6 +163,11 @@ int service_send(struct cli *cli, const char *path, const json_t *spec, const ch
     if (cli_client(cli, &c, err) < 0 || client_call_auth(c, &s, &answer, err) < 0)
         return err->code;
     cmd_warnings(answer);
+    if (ports_have_host_ip(spec) && !has_host_ip_label(spec) &&
+        confirm_host_ip(cli,
+                        *js_str(answer, "ID") != '\0' ? js_str(answer, "ID") : js_str(spec, "Name"),
+                        err) < 0)
+        return err->code;
     if (id != NULL)
         *id = cli_strdup(js_str(answer, "ID"));
     return 0;

@@ -10,6 +10,7 @@
 #include "cli/cmd/service/service.h"
 #include "cli/render/human.h"
 #include "cli/spec/imageref.h"
+#include "cli/spec/ports.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -93,7 +94,9 @@ static char *port_text(const json_t *task)
 
     json_array_foreach(js_get(task, "Status.PortStatus.Ports"), i, p)
     {
-        sw_buf_printf(&b, i > 0 ? ",*:%lld->%lld/%s" : "*:%lld->%lld/%s",
+        SW_CLEANUP(sw_free_ptr) char *host = ports_host_text(p);
+
+        sw_buf_printf(&b, "%s%s:%lld->%lld/%s", i > 0 ? "," : "", host,
                       (long long)js_int(p, "PublishedPort"), (long long)js_int(p, "TargetPort"),
                       js_str(p, "Protocol"));
     }

@@ -4,6 +4,8 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "common/rules/host_ip.h"
+#include "common/rules/label.h"
 
 int stack_place(const struct deploy *d, const char *kind, const char *name, struct sw_err *err)
 {
@@ -95,9 +97,21 @@ static bool is_ingress(const json_t *port)
     return strcmp(js_str(port, "PublishMode"), "host") != 0;
 }
 
-/* Whether @port conflicts with a port of the service @other. Two host-mode ports do not, because
+/* The address that the managers will choose for @port of @spec. */
+static const char *host_ip_of(const json_t *spec, const json_t *port)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *key = cli_printf(SW_LABEL_HOST_IP ".%lld", (long long)js_int(port, "PublishedPort"));
+    const json_t *label = json_object_get(js_get(spec, "Labels"), key);
+
+    if (label == NULL)
+        label = json_object_get(js_get(spec, "Labels"), SW_LABEL_HOST_IP);
+    return json_is_string(label) ? json_string_value(label) : js_str(port, "HostIP");
+}
+
+/* Whether @port of @spec conflicts with a port of the service @other. Two host-mode ports do not, because
  * their tasks can run on different nodes. */
-static bool publishes(const json_t *other, const json_t *port)
+static bool publishes(const json_t *other, const json_t *spec, const json_t *port)
 {
     size_t i;
     json_t *p;
@@ -106,6 +120,7 @@ static bool publishes(const json_t *other, const json_t *port)
     {
         if (js_int(p, "PublishedPort") == js_int(port, "PublishedPort") &&
             strcmp(js_str(p, "Protocol"), js_str(port, "Protocol")) == 0 &&
+            sw_host_ip_text_overlap(js_str(p, "HostIP"), host_ip_of(spec, port)) &&
             (is_ingress(p) || is_ingress(port)))
             return true;
     }
@@ -124,7 +139,7 @@ static int check_ports(struct deploy *d, const json_t *all, const json_t *spec, 
             const char *name = js_str(other, "Spec.Name");
 
             if (js_int(port, "PublishedPort") == 0 || json_object_get(d->services, name) != NULL ||
-                !publishes(other, port))
+                !publishes(other, spec, port))
                 continue;
             (void)sw_err_set(err, SW_E_INVALID, "port '%lld' is already in use by service '%s'",
                              (long long)js_int(port, "PublishedPort"), name);

@@ -13,6 +13,7 @@
 #include "cli/cmd/service/wait.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/spec/imageref.h"
+#include "cli/spec/ports.h"
 
 #define IMAGE "TaskTemplate.ContainerSpec.Image"
 
@@ -238,6 +239,8 @@ static int update_service(struct deploy *d, json_t *spec, const json_t *old, con
         int r;
 
         js_set_int(spec, "TaskTemplate.ForceUpdate", js_int(now, "Spec.TaskTemplate.ForceUpdate"));
+        if (ports_have_host_ip(js_get(now, "Spec")))
+            ports_mark_open(spec);
         url_path(&url, "/services/", js_str(old, "ID"), "/update");
         url_query(&url, "version", version);
         r = service_send(d->cli, sw_buf_str(&url), spec, auth, NULL, err);

@@ -26,7 +26,8 @@ static const char *parsed(const char *s)
         const json_t *p = json_array_get(a, i);
         size_t n = strlen(text);
 
-        snprintf(text + n, sizeof(text) - n, "%s%lld:%lld/%s %s", i > 0 ? ", " : "",
+        snprintf(text + n, sizeof(text) - n, "%s%s%s%lld:%lld/%s %s", i > 0 ? ", " : "",
+                 js_str(p, "HostIP"), js_get(p, "HostIP") != NULL ? " " : "",
                  (long long)js_int(p, "PublishedPort"), (long long)js_int(p, "TargetPort"),
                  js_str(p, "Protocol"), js_str(p, "PublishMode"));
     }
@@ -50,8 +51,12 @@ static void forms(void **state)
         { "mode=host,target=80,published=8091,protocol=udp", "8091:80/udp host" },
         { "TARGET=80", "0:80/tcp ingress" },
         { "target=80,published=0", "0:80/tcp ingress" },
-        { "10.0.0.1:8080:80", "error: hostip is not supported" },
-        { "[::1]:8080:80", "error: hostip is not supported" },
+        { "10.0.0.1:8080:80", "10.0.0.1 8080:80/tcp ingress" },
+        { "[FD00:0::1]::80-81", "fd00::1 0:80/tcp ingress, fd00::1 0:81/tcp ingress" },
+        { "target=80,host_ip=::1,mode=host", "::1 0:80/tcp host" },
+        { "node1:8080:80", "error: invalid IP address: node1" },
+        { "224.0.0.1:8080:80",
+          "error: cannot publish a port on 224.0.0.1, which is in 224.0.0.0/3" },
         { "8000-8001:80-82",
           "error: invalid ranges specified for container and host Ports: 80-82 and 8000-8001" },
         { "x", "error: invalid containerPort: x" },
@@ -76,16 +81,6 @@ static void forms(void **state)
         if (strcmp(parsed(rows[i].in), rows[i].out) != 0)
             fail_msg("%s: %s", rows[i].in, parsed(rows[i].in));
     }
-}
-
-static void compose_drops_the_address(void **state)
-{
-    json_auto_t *a = json_array();
-    struct sw_err err;
-
-    (void)state;
-    assert_int_equal(ports_parse_short("127.0.0.1:8001:80", true, a, &err), 0);
-    assert_int_equal(js_int(json_array_get(a, 0), "PublishedPort"), 8001);
 }
 
 static void container_ports_become_port_bindings(void **state)
@@ -125,7 +120,6 @@ static void container_ports_become_port_bindings(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = { cmocka_unit_test(forms),
-                                        cmocka_unit_test(compose_drops_the_address),
                                         cmocka_unit_test(container_ports_become_port_bindings) };
 
     js_setup();

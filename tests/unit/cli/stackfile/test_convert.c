@@ -141,7 +141,7 @@ static void ports(void **state)
         "EndpointSpec.Ports",
         "[{\"Protocol\":\"tcp\",\"TargetPort\":80,\"PublishedPort\":8000,\"PublishMode\":\"host\"},"
         "{\"Protocol\":\"udp\",\"TargetPort\":81,\"PublishedPort\":8001,\"PublishMode\":"
-        "\"ingress\"},"
+        "\"ingress\",\"HostIP\":\"127.0.0.1\"},"
         "{\"Protocol\":\"tcp\",\"TargetPort\":90,\"PublishedPort\":9000,\"PublishMode\":"
         "\"ingress\"}]");
     expect("    ports: [80]\n", "EndpointSpec.Ports",

@@ -312,6 +312,39 @@ static void dynamic_ports_are_chosen_and_kept(void **state)
     model_advance(&f->m, MODEL_S(10));
 }
 
+static uint64_t create_on_address(struct fixture *f, const char *name, const char *host_ip,
+                                  uint32_t port)
+{
+    Swarm__V1__Service *s = build_service(name, 0);
+
+    build_publish(s, port, 80, false);
+    assert_int_equal(pb_set_string(&s->spec->endpoint->ports[0]->host_ip, host_ip), 0);
+    return create(f, s);
+}
+
+static void services_share_a_port_only_on_different_addresses(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t a = create_on_address(f, "a", "192.0.2.1", 30000);
+    uint64_t b = create_on_address(f, "b", "192.0.2.2", 30000);
+    uint64_t all = create_on_address(f, "all", "", 30000);
+
+    assert_int_equal(svc(f, a)->endpoint->ports[0]->published, 30000);
+    assert_int_equal(svc(f, b)->endpoint->ports[0]->published, 30000);
+    assert_string_equal(svc(f, all)->allocation_error, "port 30000 is already in use");
+    assert_int_equal(svc(f, create_on_address(f, "c", "", 0))->endpoint->ports[0]->published,
+                     30001);
+    model_delete(&f->m, a);
+    model_run(&f->m);
+    model_new_leader(&f->m);
+    model_run(&f->m);
+    assert_null(svc(f, all)->endpoint);
+    model_delete(&f->m, b);
+    model_run(&f->m);
+    assert_int_equal(svc(f, all)->endpoint->ports[0]->published, 30000);
+    assert_null(svc(f, create_on_address(f, "late", "192.0.2.1", 30000))->endpoint);
+}
+
 static void host_ports_are_no_business_of_the_allocator(void **state)
 {
     struct fixture *f = *state;
@@ -407,6 +440,7 @@ int main(void)
         T(dnsrr_services_have_no_vip),
         T(publishing_puts_service_and_tasks_on_ingress),
         T(dynamic_ports_are_chosen_and_kept),
+        T(services_share_a_port_only_on_different_addresses),
         T(host_ports_are_no_business_of_the_allocator),
         T(a_node_leaves_the_network_with_its_last_task),
         T(the_predefined_networks_need_no_address),

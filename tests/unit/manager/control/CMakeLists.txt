@@ -9,3 +9,4 @@ swarm_test(test_control_rollback SOURCES test_rollback.c fake.c USES sim_model m
 swarm_test_clock(test_control_rollback)
 swarm_test(test_control_rotate SOURCES test_rotate.c fake.c USES sim_model manager_control)
 swarm_test(test_control_ipam SOURCES test_ipam.c fake.c USES sim_model manager_control)
+swarm_test(test_control_host_ip SOURCES test_host_ip.c fake.c USES sim_model manager_control)

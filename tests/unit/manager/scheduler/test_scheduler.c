@@ -237,6 +237,25 @@ static void host_ports_keep_tasks_apart(void **state)
     assert_int_equal(model_count(&f->m, create(f, s), TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 1);
 }
 
+static unsigned running_on_address(struct fixture *f, const char *name, const char *host_ip)
+{
+    Swarm__V1__Service *s = build_service(name, 4);
+
+    build_publish(s, 80, 8080, true);
+    assert_int_equal(pb_set_string(&s->spec->endpoint->ports[0]->host_ip, host_ip), 0);
+    return (unsigned)model_count(&f->m, create(f, s), TASK_STATE(RUNNING), TASK_STATE(RUNNING));
+}
+
+static void host_ports_on_different_addresses_share_a_node(void **state)
+{
+    assert_int_equal(running_on_address(*state, "a", "127.0.0.1"), 4);
+    assert_int_equal(running_on_address(*state, "b", "127.0.0.2"), 4);
+    assert_int_equal(running_on_address(*state, "c", "::"), 4);
+    assert_int_equal(running_on_address(*state, "d", "127.0.0.2"), 0);
+    assert_int_equal(running_on_address(*state, "e", "0.0.0.0"), 0);
+    assert_int_equal(running_on_address(*state, "f", ""), 0);
+}
+
 static void at_most_max_replicas_per_node(void **state)
 {
     struct fixture *f = *state;
@@ -490,6 +509,7 @@ int main(void)
         T(the_explanation_is_sorted_by_number_of_nodes),
         T(without_any_node_there_is_nothing_to_explain),
         T(host_ports_keep_tasks_apart),
+        T(host_ports_on_different_addresses_share_a_node),
         T(at_most_max_replicas_per_node),
         T(platforms_of_the_image_are_respected),
         T(volume_drivers_must_be_there),
