@@ -63,7 +63,8 @@ static void add_networks(const Swarm__V1__ContainerConfig *s, struct ctr_attach 
                                      .aliases = (const char *const *)at->aliases,
                                      .n_aliases = at->n_aliases,
                                      .links = (const char *const *)at->links,
-                                     .n_links = at->n_links };
+                                     .n_links = at->n_links,
+                                     .local = at->local };
         (void)sw_ip_parse(at->addr6, &out->nets[out->a.n_attachments].addr6);
         read_mac(at->mac, out->nets[out->a.n_attachments++].mac);
     }

@@ -46,8 +46,12 @@ static void apply_info(struct member *m, const Swarm__V1__SessionInfo *i)
 
     save_managers(m);
     renew_update_roots(m, i);
-    for (size_t k = 0; k < i->n_refused; k++)
-        net_standalone_refused(m->with.net, i->refused[k]->container_id, i->refused[k]->why);
+    for (size_t k = 0; k < i->n_refused; k++) {
+        if (i->refused[k]->local != NULL)
+            net_standalone_local(m->with.net, i->refused[k]);
+        else
+            net_standalone_refused(m->with.net, i->refused[k]->container_id, i->refused[k]->why);
+    }
     news = role_by_leader(&m->identity->cert, m->node->manager, i);
     if (news.manager_ends) {
         log_info("this node was demoted: stopping its manager");

@@ -21,28 +21,34 @@
 
 /* ---- finding --------------------------------------------------------------------------------- */
 
+struct search {
+    const char *what;
+    const Swarm__V1__NetworkTable *by_id, *by_name, *by_prefix;
+    size_t n_prefixes;
+};
+
+static void search_visit(void *arg, const Swarm__V1__NetworkTable *t)
+{
+    struct search *s = arg;
+
+    if (t->ingress)
+        return;
+    if (strcmp(t->id, s->what) == 0)
+        s->by_id = t;
+    if (strcmp(t->name, s->what) == 0 && (s->by_name == NULL || t->local != NULL))
+        s->by_name = t;
+    if (s->what[0] != '\0' && strncmp(t->id, s->what, strlen(s->what)) == 0)
+        s->by_prefix = s->n_prefixes++ == 0 ? t : NULL;
+}
+
 const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char *what)
 {
-    const Swarm__V1__NetworkTable *named = NULL;
-    const Swarm__V1__NetworkTable *by_prefix = NULL;
-    const struct net_table *t;
-    size_t len = strlen(what);
-    size_t n = 0;
-    size_t it = 0;
+    struct search s = { .what = what };
 
-    while ((t = sw_map_next(&net->tables, &it)) != NULL) {
-        if (t->msg->ingress)
-            continue;
-        if (strcmp(t->msg->id, what) == 0)
-            return t->msg;
-        if (strcmp(t->msg->name, what) == 0 && (named == NULL || t->msg->local != NULL))
-            named = t->msg;
-        if (len > 0 && strncmp(t->msg->id, what, len) == 0) {
-            by_prefix = t->msg;
-            n++;
-        }
-    }
-    return named != NULL ? named : (n == 1 ? by_prefix : NULL);
+    net_tables(net, search_visit, &s);
+    if (s.by_id != NULL)
+        return s.by_id;
+    return s.by_name != NULL ? s.by_name : s.by_prefix;
 }
 
 const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char *what)
@@ -52,13 +58,16 @@ const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char 
     return t != NULL && t->local != NULL ? t : NULL;
 }
 
-int net_local_resolve(const struct net *net, struct net_attach *a, struct sw_err *err)
+int net_local_resolve(struct net *net, struct net_attach *a, struct sw_err *err)
 {
     struct net_attachment *at = (struct net_attachment *)(uintptr_t)a->attachments;
 
     for (size_t i = 0; i < a->n_attachments; i++) {
         const Swarm__V1__NetworkTable *t;
 
+        if (at[i].local != NULL &&
+            net_instance_get(net, sw_steal(at[i].local), &at[i].network, err) < 0)
+            return err->code;
         if (at[i].network != 0 || at[i].name == NULL)
             continue;
         at[i].requested_addr = at[i].addr;
@@ -67,6 +76,11 @@ int net_local_resolve(const struct net *net, struct net_attach *a, struct sw_err
             continue; /* it may be an overlay network that the managers know */
         if (t == NULL)
             return sw_err_set(err, SW_E_NOT_FOUND, "network %s not found", at[i].name);
+        if (t->local->config_only)
+            return sw_err_set(err, SW_E_FORBIDDEN,
+                              "cannot create endpoint on configuration-only network");
+        if (t->local->swarm_scope && !t->local->attachable)
+            return sw_err_set(err, SW_E_FORBIDDEN, "network %s not manually attachable", t->name);
         if (at[i].addr != 0 && t->local->chosen)
             return sw_err_set(err, SW_E_INVALID,
                               "user specified IP address is supported only when connecting to "
@@ -288,6 +302,7 @@ static void create_done(struct net_job *job)
     struct net_table *t = sw_map_get(&job->net->tables, j->key);
 
     if (t != NULL && job->result == 0) {
+        t->creating = false;
         t->mtu = SW_MAX(t->mtu, j->mtu);
         net_netd_table(job->net, t);
         j->done(j->arg, t->msg, NULL);
@@ -312,6 +327,7 @@ static int create_submit(struct net *net, struct net_table *t, net_local_cb done
         job_free(j);
         return -ENOMEM;
     }
+    t->creating = t->msg->local->swarm_scope;
     j->key = t->key;
     j->done = done;
     j->arg = arg;
@@ -333,7 +349,7 @@ static int assign_id(Swarm__V1__NetworkTable *t)
     memcpy(&t->key, id, sizeof(t->key));
     t->key = KEY_LOCAL | (t->key & (KEY_LOCAL - 1));
     t->local->created_ns = sw_now_ns();
-    return pb_set_string(&t->id, text);
+    return t->local->swarm_scope ? 0 : pb_set_string(&t->id, text); /* it has the cluster's ID */
 }
 
 static int plan(const struct net *net, Swarm__V1__NetworkTable *t, struct sw_err *err)
@@ -367,6 +383,10 @@ int net_local_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb d
         r = sw_err_set(err, SW_E_CONFLICT, "network with name %s already exists", t->name);
     else if (assign_id(t) < 0)
         r = sw_err_set(err, -ENOMEM, "create a network");
+    if (r == 0 && t->local->config_only)
+        return net_config_create(net, t, done, arg, err);
+    if (r == 0 && t->local->config_from[0] != '\0')
+        r = net_config_apply(net, t, err);
     if (r == 0)
         r = plan(net, t, err);
     if (r == 0)
@@ -419,6 +439,8 @@ int net_local_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_loca
     struct local_job *j;
     uint64_t key = t->key;
 
+    if (t->local->config_only)
+        return net_config_remove(net, t, done, arg, err);
     if (is_used(net, key))
         return sw_err_set(err, SW_E_FORBIDDEN,
                           "error while removing network: network %s id %s has active endpoints",

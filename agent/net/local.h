@@ -33,15 +33,18 @@
 #define NET_LOCAL_HOST_ADDR  "com.docker.network.bridge.host_binding_ipv4"
 #define NET_LOCAL_MTU        "com.docker.network.driver.mtu"
 
+#define NET_LOCAL_CONFIG_FIELDS "configuration network can only contain network specific fields. Network operator fields like [ ingress | internal | attachable | scope ] are not supported."
+
 typedef void (*net_local_cb)(void *arg, const Swarm__V1__NetworkTable *t, const struct sw_err *err);
 
 /**
  * net_local_create() - create a local network and save it to disk
- * @t:    owned, also on failure; has the requested name, internal flag and local settings
+ * @t:    owned, also on failure; has the requested name, internal flag and local settings, which
+ *        may ask for a config-only network or name one to copy
  * @done: called once, later, with the completed table (borrowed), or with NULL and an error
  *
  * Return: 0; SW_E_CONFLICT if the name is in use; SW_E_FORBIDDEN if the subnet overlaps another;
- * SW_E_NOT_FOUND for an unknown driver; SW_E_INVALID; -ENOMEM. @done is called only after 0.
+ * SW_E_NOT_FOUND for an unknown driver or config-only network; SW_E_INVALID; -ENOMEM. @done is called only after 0.
  */
 int net_local_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb done, void *arg,
                      struct sw_err *err);
@@ -52,7 +55,7 @@ const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char 
 /** net_local_find() - like net_table_find(), but returns NULL if the match is an overlay network. */
 const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char *what);
 /** net_local_remove() - remove network @t, as returned by net_local_find(). @done is called once,
- * later, with a NULL table. Return: 0; SW_E_FORBIDDEN if it has containers; -ENOMEM. */
+ * later, with a NULL table. Return: 0; SW_E_FORBIDDEN if it is in use; -ENOMEM. */
 int net_local_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_local_cb done,
                      void *arg, struct sw_err *err);
 

@@ -98,6 +98,7 @@ static void net_destroy(struct net *net)
     for (it = 0; (c = sw_map_next(&net->conts, &it)) != NULL;)
         net_cont_free(c);
     net_table_drop_copies(net);
+    net_config_free_all(net);
     sw_map_fini(&net->copies);
     sw_map_fini(&net->silent_changed);
     sw_map_fini(&net->tables);
@@ -186,6 +187,7 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
     if (r == 0) {
         kern_hold(net->kern);
         net_save_load(net);
+    net_config_load(net);
         r = net_netd_start(net, err);
     }
     if (r < 0) {

@@ -214,6 +214,9 @@ int net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *
 /** net_standalone_refused() - the managers refused a standalone container's endpoint: fail its
  * attach or connect with the message @why. */
 void net_standalone_refused(struct net *net, const char *container_id, const char *why);
+/** net_standalone_local() - the managers have answered that the requested network is the node-local
+ * one in @answer->local. @answer is borrowed for the call. */
+void net_standalone_local(struct net *net, const Swarm__V1__StandaloneEndpointAddr *answer);
 
 /* ---------------------------------------------------------------------------------- containers */
 
@@ -252,6 +255,9 @@ struct net_attachment {
     size_t n_aliases;
     const char *const *links; /* --link "name:alias": aliases that only this container sees */
     size_t n_links;
+    /* Instead of @network: a local network with the scope "swarm", which is created if necessary.
+     * Borrowed for the call. */
+    const Swarm__V1__Network *local;
 };
 
 struct net_dns {

@@ -95,6 +95,7 @@ static void change_done(struct net_job *job)
         net_local_changed(job->net, &c->a);
         net_standalone_changed(job->net, &j->a);
     }
+    net_instance_sweep_soon(job->net);
     j->cb(j->arg, good ? c->result : NULL, good ? &none : &job->err);
     net_result_free(j->result);
     net_spec_free(&j->a);
@@ -113,6 +114,7 @@ static void change_fail(struct net *net, struct change_job *j, const struct sw_e
 {
     sw_list_del(&j->link);
     net_standalone_changed(net, &j->a);
+    net_instance_sweep_soon(net);
     j->cb(j->arg, NULL, err);
     net_spec_free(&j->a);
     sw_free(j);
@@ -128,6 +130,16 @@ const struct net_attach *net_change_of(const struct net *net, const char *contai
             return &j->a;
     }
     return NULL;
+}
+
+bool net_change_is_pending(const struct net *net)
+{
+    sw_list_each(l, &net->jobs)
+    {
+        if (sw_list_entry(l, struct net_job, link)->run == change_run)
+            return true;
+    }
+    return !sw_list_empty(&net->changes) || (net->running != NULL && net->running->run == change_run);
 }
 
 void net_change_check(struct net *net)

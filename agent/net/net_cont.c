@@ -70,6 +70,7 @@ static void cont_forget(struct net_cont *c)
         return;
     sw_strmap_del(&c->net->conts, c->a.container_id);
     net_standalone_changed(c->net, &c->a);
+    net_instance_sweep_soon(c->net);
 }
 
 /* -------------------------------------------------------------------------------------- attach */
@@ -223,6 +224,28 @@ void net_cont_wait_fire(void *arg)
 {
     cont_check(arg);
     net_change_check(arg);
+    net_instance_sweep(arg);
+}
+
+static bool cont_waits_for(const struct net_cont *c, uint64_t key)
+{
+    for (size_t i = 0; c->state == CONT_WAITING && i < c->a.n_attachments; i++)
+        if (c->a.attachments[i].network == key)
+            return true;
+    return false;
+}
+
+void net_cont_fail_on(struct net *net, uint64_t key, const struct sw_err *err)
+{
+    struct net_cont *c;
+
+    /* Callbacks may attach and detach: start again after each. */
+    for (size_t it = 0; (c = sw_map_next(&net->conts, &it)) != NULL;) {
+        if (cont_waits_for(c, key)) {
+            cont_fail(c, err);
+            it = 0;
+        }
+    }
 }
 
 void net_standalone_refused(struct net *net, const char *container_id, const char *why)
@@ -356,11 +379,14 @@ const struct net_result *net_result_of(const struct net *net, const char *contai
 void net_tables(const struct net *net, void (*visit)(void *arg, const Swarm__V1__NetworkTable *t),
                 void *arg)
 {
+    const Swarm__V1__NetworkTable *config;
     const struct net_table *t;
     size_t it = 0;
 
     while ((t = sw_map_next(&net->tables, &it)) != NULL)
         visit(arg, t->msg);
+    for (it = 0; (config = sw_map_next(&net->configs, &it)) != NULL;)
+        visit(arg, config);
 }
 
 const Swarm__V1__NetworkTable *net_table_of(const struct net *net, uint64_t key)

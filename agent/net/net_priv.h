@@ -10,6 +10,8 @@
  *   net_cont.c        containers: waiting for tables, attach, adopt, detach
  *   net_connect.c     connecting and disconnecting running containers
  *   local.c           local networks
+ *   local_config.c    config-only networks
+ *   local_instance.c  local networks with the scope "swarm"
  *   net_readopt.c     containers of the last swarmd; leaving the swarm
  *   net_netd.c        starting and supervising swarm-netd
  *   net_tell.c        sending it sockets, TAP queues and resolvers
@@ -26,6 +28,7 @@
 
 #include "agent/net/kernel/kern.h"
 #include "agent/net/kernel_limits.h"
+#include "agent/net/local.h"
 #include "agent/net/model/replica.h"
 #include "agent/net/net.h"
 #include "agent/net/net_watchdog.h"
@@ -58,6 +61,7 @@ struct net_table {
     struct replica *replica;      /* owned */
     Swarm__V1__NetworkTable *msg; /* the replica's settings, without entries */
     struct sw_list to_netd;       /* in net_netd.tables while netd has not been sent everything */
+    bool creating;                /* local_instance.c: containers have to wait for it */
     bool tap_told;                /* this netd has the TAP queues */
     bool tap_job;                 /* they are being opened */
     uint32_t tap_mtu;             /* what it was told of them */
@@ -181,6 +185,7 @@ struct net {
     struct sw_map copies; /* key -> struct replica, of networks without a first complete copy */
     struct sw_map silent; /* the set of keys of unreachable nodes */
     struct sw_map silent_changed; /* the set of nodes whose state the kernel does not have yet */
+    struct sw_map configs; /* key -> Swarm__V1__NetworkTable, of config-only networks */
     char *save_dir;
     char *sysctl_dir;
     struct kernel_limits limits; /* what the kernel's limits were last checked against */
@@ -253,6 +258,8 @@ int net_cont_add(struct net *net, const struct net_attach *a, bool adopt, net_at
                  void *arg, struct sw_err *err);
 void net_cont_poll(struct net *net); /* tables arrived, time passed */
 void net_cont_wait_fire(void *arg);  /* the wait timer */
+/** net_cont_fail_on() - fail the containers that wait for network @key, because of @err. */
+void net_cont_fail_on(struct net *net, uint64_t key, const struct sw_err *err);
 void net_cont_close_all(struct net *net);
 void net_cont_free(struct net_cont *c);
 
@@ -284,10 +291,11 @@ void net_watch_close(struct net *net);
 void net_watch_fire(void *arg); /* the guard timer */
 
 /* local.c */
-/** net_local_resolve() - fill in the keys of the local networks that @a refers to by name. Return:
- * 0; SW_E_NOT_FOUND; SW_E_INVALID for a static address on a network without a configured
- * subnet. */
-int net_local_resolve(const struct net *net, struct net_attach *a, struct sw_err *err);
+/** net_local_resolve() - fill in the keys of the local networks that @a refers to, and start to create
+ * those with the scope "swarm". Return: 0; SW_E_NOT_FOUND; SW_E_FORBIDDEN for a network that cannot
+ * be attached to; SW_E_INVALID for a static address on a network without a configured subnet; the
+ * errors of net_local_create(). */
+int net_local_resolve(struct net *net, struct net_attach *a, struct sw_err *err);
 /** net_local_changed() - send the DNS names of the local networks of @a to netd again. */
 void net_local_changed(struct net *net, const struct net_attach *a);
 struct net_local_names { /* a local network's table with its current endpoints */
@@ -299,6 +307,27 @@ struct net_local_names { /* a local network's table with its current endpoints *
  * net_local_names_fini(), also on failure. Return: 0 or -ENOMEM. */
 int net_local_names(const struct net *net, const struct net_table *t, struct net_local_names *out);
 void net_local_names_fini(struct net_local_names *n);
+
+/* local_config.c */
+/** net_config_create(), net_config_remove() - net_local_create() and net_local_remove() for a
+ * config-only network. @t has its key and ID. */
+int net_config_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb done, void *arg,
+                      struct sw_err *err);
+int net_config_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_local_cb done,
+                      void *arg, struct sw_err *err);
+/** net_config_apply() - give the requested network @t the settings of the config-only network that
+ * it names. Return: 0; SW_E_NOT_FOUND; SW_E_FORBIDDEN if it has settings of its own; -ENOMEM. */
+int net_config_apply(const struct net *net, Swarm__V1__NetworkTable *t, struct sw_err *err);
+void net_config_load(struct net *net); /* damaged files are logged and left in place */
+void net_config_free_all(struct net *net);
+
+/* local_instance.c */
+/** net_instance_get() - find this node's instance of @n, or start to create it. It is removed again
+ * unless a container refers to @key by the next turn of the loop. Return: as net_local_create(). */
+int net_instance_get(struct net *net, const Swarm__V1__Network *n, uint64_t *key,
+                     struct sw_err *err);
+void net_instance_sweep(struct net *net);      /* remove the unused ones; from the wait timer */
+void net_instance_sweep_soon(struct net *net); /* one may have become unused */
 
 /* net_standalone.c */
 /** net_standalone_changed() - @a was added, changed or removed. If it is a standalone container on
@@ -315,6 +344,7 @@ bool net_standalone_resolve(const struct net *net, const struct net_attach *a);
 /** net_change_of() - the requested configuration of a container whose net_change() is waiting for
  * the managers, or NULL. */
 const struct net_attach *net_change_of(const struct net *net, const char *container_id);
+bool net_change_is_pending(const struct net *net); /* of any container, waiting or as a job */
 void net_change_check(struct net *net); /* call when tables arrive or the wait timer fires */
 bool net_change_refused(struct net *net, const char *container_id, const struct sw_err *why);
 void net_change_end(struct net *net);                           /* cancel all waiting changes */

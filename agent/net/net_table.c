@@ -19,7 +19,7 @@ bool net_has_table(const struct net *net, uint64_t key)
 {
     const struct net_table *t = sw_map_get(&net->tables, key);
 
-    return t != NULL && net_table_is_usable(net, t);
+    return t != NULL && !t->creating && net_table_is_usable(net, t);
 }
 
 int net_table_nodes(const struct net *net, uint64_t key, void (*visit)(void *arg, const void *node),

@@ -129,11 +129,15 @@ static void drop_references(Swarm__V1__ContainerSpec *c)
 static int copy_networks(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerConfig *b)
 {
     for (size_t i = 0; i < t->n_networks; i++) {
-        void *copy = pb_clone(t->networks[i]);
+        Swarm__V1__NetworkAttachment *copy = pb_clone(t->networks[i]);
 
         if (copy == NULL || pb_add(&b->n_networks, &b->networks, copy) < 0) {
             pb_free(copy);
             return -ENOMEM;
+        }
+        if (copy->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__LOCAL) {
+            copy->kind = SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY; /* user-defined */
+            copy->network = 0; /* the node's instance has a key of its own */
         }
     }
     for (size_t i = 0; i < t->n_ports; i++) {

@@ -146,20 +146,22 @@ static void admit(struct alloc_step *s, const struct view_node *vn, const standa
 {
     struct sw_err why = { 0 };
     const Swarm__V1__Network *n = find_network(s, g, &why);
+    bool local = n != NULL && n->spec->node_local; /* the node allocates the address */
     uint32_t requested = 0;
     uint32_t addr = 0;
     Swarm__V1__Node *edit;
     standalone_addr *a;
 
-    if (n != NULL && requested_addr(n, g, &requested, &why) == 0)
+    if (n != NULL && !local && requested_addr(n, g, &requested, &why) == 0)
         addr = take_addr(s, vn, n->meta->key, requested, &why);
-    if (addr == 0 && why.code == 0)
+    if (addr == 0 && why.code == 0 && !local)
         return; /* it is queued on the network's waiting list */
     edit = txn_edit_node(s->txn, vn);
     a = edit != NULL ? pb_new(&swarm__v1__standalone_endpoint_addr__descriptor) : NULL;
     if (a == NULL || pb_set_string(&a->container_id, g->container_id) < 0 ||
         pb_set_string(&a->asked, g->network) < 0 ||
         pb_set_string(&a->why, addr == 0 ? why.msg : "") < 0 ||
+        (local && (a->local = pb_clone(n)) == NULL) ||
         pb_add(&edit->n_standalone_endpoints, &edit->standalone_endpoints, a) < 0) {
         pb_free(a);
         s->a->stale = true;

@@ -31,6 +31,8 @@ static Swarm__V1__NetworkAttachment__Kind kind_of(const Swarm__V1__Network *n)
 {
     const char *driver = n != NULL && n->spec != NULL ? n->spec->driver : "";
 
+    if (n != NULL && n->spec != NULL && n->spec->node_local)
+        return SWARM__V1__NETWORK_ATTACHMENT__KIND__LOCAL;
     if (strcmp(driver, "host") == 0)
         return SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST;
     if (strcmp(driver, "null") == 0)
@@ -66,6 +68,8 @@ static int attach(struct alloc_step *s, const struct view_task *vt, uint64_t net
     at->network = network;
     at->addr = addr;
     at->kind = kind_of(n);
+    if (at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__LOCAL && (at->local = pb_clone(n)) == NULL)
+        return -ENOMEM;
     for (size_t i = 0; spec != NULL && i < spec->n_aliases; i++) {
         char *alias = sw_strdup(spec->aliases[i]);
 

@@ -136,11 +136,33 @@ static const struct codec_field network_fields[] = {
     F_KEYS(N, driver_opts, "Options", network_options),
     F_MSG(N, ipam, "IPAM", codec_ipam),
     { .json = "Scope", .kind = CODEC_REFUSED, .names = scopes },
-    F_REFUSED("ConfigFrom"),
+    F_REFUSED_AS("ConfigFrom", "ConfigFrom with an overlay network"),
     F_REFUSED_AS("ConfigOnly", "a config-only network"),
 };
 const struct codec codec_network_spec =
     CODEC("NetworkCreate", swarm__v1__network_spec__descriptor, network_fields);
+
+static const struct codec_field config_from_fields[] = {
+    F(N, config_from, "Network", CODEC_STRING),
+};
+static const struct codec codec_config_from =
+    CODEC("ConfigReference", swarm__v1__network_spec__descriptor, config_from_fields);
+
+static const struct codec_field local_network_fields[] = {
+    F_CUSTOM("Name", part_read_name_network, part_write_name_network),
+    F_CUSTOM("Labels", part_read_labels_network, part_write_labels_network),
+    F(N, driver, "Driver", CODEC_STRING),
+    F(N, internal, "Internal", CODEC_BOOL),
+    F(N, attachable, "Attachable", CODEC_BOOL),
+    F(N, ingress, "Ingress", CODEC_BOOL),
+    F(N, ipv6, "EnableIPv6", CODEC_BOOL),
+    F_LIST(N, driver_opts, "Options", CODEC_LABELS),
+    F_MSG(N, ipam, "IPAM", codec_ipam),
+    F_PART("ConfigFrom", codec_config_from),
+    F_REFUSED_AS("ConfigOnly", "a config-only network"),
+};
+const struct codec codec_local_network_spec =
+    CODEC("NetworkCreate", swarm__v1__network_spec__descriptor, local_network_fields);
 
 /* ---- swarm ----------------------------------------------------------------------------------- */
 

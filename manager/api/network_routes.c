@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/ip.h"
+#include "common/json/member.h"
 #include "common/rules/predefined.h"
 #include "manager/api/api_priv.h"
 #include "manager/view/status.h"
@@ -49,7 +51,9 @@ static bool matches(const struct network_list *l, const struct view_object *o)
 /* Predefined networks are not listed here, because each node lists its own. */
 static bool is_predefined(const struct view_object *o)
 {
-    return sw_predefined_drives(((const Swarm__V1__Network *)o->msg)->spec->driver);
+    const Swarm__V1__NetworkSpec *spec = ((const Swarm__V1__Network *)o->msg)->spec;
+
+    return !spec->node_local && sw_predefined_drives(spec->driver);
 }
 
 static int list_step(struct api_list *list, struct sw_err *err)
@@ -259,6 +263,15 @@ static void ok_network(struct http_request *req, const char *id)
     http_reply_json(req, 201, json_pack("{s:s,s:s}", "Id", id, "Warning", ""));
 }
 
+static bool is_node_local(const json_t *body)
+{
+    const char *driver = docker_json_str(body, "Driver");
+    const char *scope = docker_json_str(body, "Scope");
+
+    return scope != NULL && strcmp(scope, "swarm") == 0 &&
+           (driver == NULL || strcmp(driver, "overlay") != 0);
+}
+
 static int read_spec(struct http_request *req, Swarm__V1__NetworkSpec **out, struct sw_err *err)
 {
     json_t *body;
@@ -267,7 +280,10 @@ static int read_spec(struct http_request *req, Swarm__V1__NetworkSpec **out, str
     if (r < 0)
         return r;
     *out = NULL;
-    r = codec_decode(&codec_network_spec, body, out, err);
+    r = codec_decode(is_node_local(body) ? &codec_local_network_spec : &codec_network_spec, body,
+                     out, err);
+    if (r == 0)
+        (*out)->node_local = is_node_local(body);
     json_decref(body);
     return r;
 }

@@ -206,7 +206,8 @@ static json_t *ipam_config_json(struct sw_prefix subnet, struct sw_ip gateway,
 
     if (requested != NULL && requested->range[0] != '\0')
         (void)json_object_set_new(c, "IPRange", json_string(requested->range));
-    (void)json_object_set_new(c, "Gateway", json_string(sw_ip_text(gateway).s));
+    if (gateway.len != 0)
+        (void)json_object_set_new(c, "Gateway", json_string(sw_ip_text(gateway).s));
     if (requested != NULL && requested->n_reserved > 0)
         (void)json_object_set_new(
             c, "AuxiliaryAddresses",
@@ -214,11 +215,26 @@ static json_t *ipam_config_json(struct sw_prefix subnet, struct sw_ip gateway,
     return c;
 }
 
+static void add_requested_subnets(json_t *config, const Swarm__V1__IpamOptions *ipam)
+{
+    for (size_t i = 0; ipam != NULL && i < ipam->n_configs; i++) {
+        struct sw_ip gateway = { 0 };
+        struct sw_prefix subnet;
+
+        (void)sw_ip_parse(ipam->configs[i]->gateway, &gateway);
+        if (sw_prefix_parse(ipam->configs[i]->subnet, &subnet))
+            (void)json_array_append_new(config,
+                                        ipam_config_json(subnet, gateway, ipam->configs[i]));
+    }
+}
+
 static json_t *ipam_json(const Swarm__V1__Network *n)
 {
     struct sw_prefix subnet6 = network_subnet6(n);
     json_t *config = json_array();
 
+    if (n->spec->node_local)
+        add_requested_subnets(config, n->spec->ipam);
     for (size_t i = 0; i < network_subnet_count(n); i++)
         (void)json_array_append_new(config, ipam_config_json(network_subnet(n, i),
                                                              sw_ip4(network_gateway(n, i)),
@@ -262,7 +278,7 @@ json_t *api_network_json(const struct view *v, const struct view_object *o)
     (void)json_object_set_new(j, "Internal", json_boolean(s->internal));
     (void)json_object_set_new(j, "Attachable", json_boolean(s->attachable));
     (void)json_object_set_new(j, "Ingress", json_boolean(s->ingress));
-    (void)json_object_set_new(j, "ConfigFrom", json_pack("{s:s}", "Network", ""));
+    (void)json_object_set_new(j, "ConfigFrom", json_pack("{s:s}", "Network", s->config_from));
     (void)json_object_set_new(j, "ConfigOnly", json_false());
     (void)json_object_set_new(j, "Containers", json_null());
     (void)json_object_set_new(j, "Options", network_options(n));
@@ -311,6 +327,9 @@ json_t *api_attached_network_json(const struct view_object *o)
     if (s->ingress)
         (void)json_object_set_new(spec, "Ingress", json_true());
     (void)json_object_set_new(spec, "IPAMOptions", json_pack("{s:{}}", "Driver"));
+    if (s->config_from[0] != '\0')
+        (void)json_object_set_new(spec, "ConfigFrom",
+                                  json_pack("{s:s}", "Network", s->config_from));
     (void)json_object_set_new(spec, "Scope", json_string("swarm"));
     (void)json_object_set_new(j, "Spec", spec);
     (void)json_object_set_new(

@@ -15,6 +15,7 @@ extern const struct codec codec_resources;
 extern const struct codec codec_cluster_spec;
 extern const struct codec codec_secret_spec;
 extern const struct codec codec_config_spec;
-extern const struct codec codec_network_spec; /* as posted to /networks/create */
+extern const struct codec codec_network_spec;       /* as posted to /networks/create */
+extern const struct codec codec_local_network_spec; /* the same with NetworkSpec.node_local */
 
 #endif

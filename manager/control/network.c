@@ -4,11 +4,14 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/config_from.h"
 #include "common/rules/name.h"
 #include "common/rules/predefined.h"
 #include "manager/allocator/ingress.h"
 #include "manager/control/network_ipam.h"
 #include "manager/control/submit.h"
+#include "manager/view/level.h"
+#include "manager/view/subnets.h"
 #include "proto/pb.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
@@ -43,6 +46,42 @@ static int check_options(Swarm__V1__NetworkSpec *spec, struct sw_err *err)
     return 0;
 }
 
+/* The driver's options are checked by each node, when it creates its instance. */
+static int check_node_local(const Swarm__V1__NetworkSpec *spec, struct sw_err *err)
+{
+    bool has_subnet = spec->ipam != NULL && spec->ipam->n_configs > 0;
+
+    if (spec->ingress)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "only an overlay network can be the ingress network");
+    if (spec->config_from[0] != '\0' && (has_subnet || spec->ipv6))
+        return sw_err_set(err, SW_E_FORBIDDEN, "%s", SW_CONFIG_FROM_SETTINGS);
+    if (spec->config_from[0] != '\0' && spec->n_driver_opts > 0)
+        return sw_err_set(err, SW_E_FORBIDDEN, "%s", SW_CONFIG_FROM_OPTIONS);
+    if (network_config4(spec, 1) != NULL)
+        return sw_err_set(err, SW_E_INVALID, "%s driver doesn't support multiple subnets",
+                          spec->driver);
+    return 0;
+}
+
+static bool is_known_driver(const Swarm__V1__NetworkSpec *spec)
+{
+    if (!spec->node_local)
+        return strcmp(spec->driver, "overlay") == 0;
+    return strcmp(spec->driver, "bridge") == 0 || strcmp(spec->driver, "macvlan") == 0 ||
+           strcmp(spec->driver, "ipvlan") == 0;
+}
+
+static int use_level(const struct view *v, const Swarm__V1__NetworkSpec *spec, struct txn *x,
+                     struct sw_err *err)
+{
+    static const struct level_feature node_local = { "a local network with the scope swarm",
+                                                     SW_LEVEL_NETWORK, true };
+
+    return spec->node_local ? level_use(v, &node_local, x, err)
+                            : network_ipam_use_level(v, spec, x, err);
+}
+
 int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, control_done *done,
                            void *arg, struct sw_err *err)
 {
@@ -60,7 +99,9 @@ int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, cont
         return sw_err_set(err, SW_E_INVALID, INVALID "meta: name must be provided");
     if (sw_name_network(spec->annotations->name, &why) < 0)
         return sw_err_set(err, why.code, INVALID "%.400s", why.msg);
-    if (strcmp(spec->driver, "overlay") != 0)
+    if (spec->node_local && spec->driver[0] == '\0' && pb_set_string(&spec->driver, "bridge") < 0)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (!is_known_driver(spec))
         return sw_err_set(err, SW_E_INVALID, "plugin \"%s\" not found", spec->driver);
     if (view_by_name(c->view, VIEW_NETWORK, spec->annotations->name) != NULL)
         return sw_err_set(err, SW_E_CONFLICT, "network with name %s already exists",
@@ -70,13 +111,13 @@ int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, cont
                           "rpc error: code = AlreadyExists desc = ingress network (%s) is "
                           "already present",
                           control_ingress(c->view)->name);
-    r = check_options(spec, err);
+    r = spec->node_local ? check_node_local(spec, err) : check_options(spec, err);
     if (r == 0)
         r = network_ipam_check(c->view, spec, err);
     if (r < 0)
         return r;
     x = control_txn(c);
-    if (x != NULL && network_ipam_use_level(c->view, spec, x, err) < 0) {
+    if (x != NULL && use_level(c->view, spec, x, err) < 0) {
         txn_free(x);
         return err->code;
     }
@@ -208,10 +249,11 @@ static int check_standalone_endpoints(struct control *c, const struct view_objec
 static int remove_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
                        struct sw_err *err)
 {
+    const Swarm__V1__NetworkSpec *spec = ((const Swarm__V1__Network *)o->msg)->spec;
     int r;
 
     (void)op;
-    if (sw_predefined_drives(((const Swarm__V1__Network *)o->msg)->spec->driver))
+    if (!spec->node_local && sw_predefined_drives(spec->driver))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "rpc error: code = FailedPrecondition desc = network %s (%s) is a swarm "
                           "predefined network and cannot be removed",

@@ -13,7 +13,7 @@
 
 static const struct codec *const codecs[] = {
     &codec_service_spec, &codec_task_spec,   &codec_node_spec,    &codec_cluster_spec,
-    &codec_secret_spec,  &codec_config_spec, &codec_network_spec,
+    &codec_secret_spec,  &codec_config_spec, &codec_network_spec, &codec_local_network_spec,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -146,11 +146,15 @@ static void put_requested(json_t *o, const struct agent_api *n, const struct con
 
 /* ---- tasks ---- */
 
-static const A *attachment_of(const struct container_view *t, uint64_t network)
+static const A *attachment_of(const struct container_view *t, const Swarm__V1__NetworkTable *table)
 {
-    for (size_t i = 0; i < t->spec->n_networks; i++)
-        if (t->spec->networks[i]->network == network)
-            return t->spec->networks[i];
+    for (size_t i = 0; i < t->spec->n_networks; i++) {
+        const A *at = t->spec->networks[i];
+
+        if (at->local != NULL ? strcmp(at->local->spec->annotations->name, table->name) == 0
+                              : at->network == table->key)
+            return at;
+    }
     return NULL;
 }
 
@@ -165,7 +169,7 @@ static void put_task_endpoints(json_t *o, const struct agent_api *n, const struc
         if (table != NULL)
             (void)json_object_set_new(
                 o, table->name,
-                endpoint_json(t, table->id, attachment_of(t, table->key), &r->ifaces[i]));
+                endpoint_json(t, table->id, attachment_of(t, table), &r->ifaces[i]));
         else if (r->ifaces[i].network == 0 && json_object_size(o) == 0)
             put_bridge(o, t, NULL, r);
     }

@@ -39,6 +39,12 @@ static const struct codec_field ipam_fields[] = {
 static const struct codec codec_ipam =
     CODEC("IPAM", swarm__v1__local_network__descriptor, ipam_fields);
 
+static const struct codec_field config_from_fields[] = {
+    F_ALWAYS(L, config_from, "Network", CODEC_STRING),
+};
+static const struct codec codec_config_from =
+    CODEC("ConfigReference", swarm__v1__local_network__descriptor, config_from_fields);
+
 static const struct codec_field local_fields[] = {
     F_ALWAYS(L, driver, "Driver", CODEC_STRING),
     F_ALWAYS(L, ipv6, "EnableIPv6", CODEC_BOOL),
@@ -54,8 +60,8 @@ static const struct codec_field local_fields[] = {
       .offset = offsetof(L, labels),
       .n_offset = offsetof(L, n_labels),
       .flags = CODEC_ALWAYS },
-    F_REFUSED("ConfigFrom.Network"),
-    F_REFUSED_AS("ConfigOnly", "a config-only network"),
+    F_PART("ConfigFrom", codec_config_from),
+    F_ALWAYS(L, config_only, "ConfigOnly", CODEC_BOOL),
 };
 static const struct codec codec_local =
     CODEC("NetworkCreateRequest", swarm__v1__local_network__descriptor, local_fields);
@@ -97,11 +103,9 @@ json_t *network_local_json(const struct net *net, const Swarm__V1__NetworkTable 
     (void)codec_write_into(&codec_table, t, o);
     (void)json_object_set_new(o, "Id", json_string(t->id));
     (void)json_object_set_new(o, "Created", json_string(created));
-    (void)json_object_set_new(o, "Scope", json_string("local"));
+    (void)json_object_set_new(o, "Scope", json_string(t->local->swarm_scope ? "swarm" : "local"));
     (void)codec_write_into(&codec_local, t->local, o);
     (void)json_object_set_new(o, "Ingress", json_false());
-    (void)json_object_set_new(o, "ConfigFrom", json_pack("{s:s}", "Network", ""));
-    (void)json_object_set_new(o, "ConfigOnly", json_false());
     (void)json_object_set_new(o, "Containers", on);
     return o;
 }
@@ -132,6 +136,7 @@ void network_local_bridge(const struct net *net, json_t *o, bool members)
 
 struct listing {
     const struct net *net;
+    bool swarm_scope;
     json_t *out;
 };
 
@@ -139,13 +144,13 @@ static void list_one(void *arg, const Swarm__V1__NetworkTable *t)
 {
     const struct listing *l = arg;
 
-    if (t->local != NULL)
+    if (t->local != NULL && t->local->swarm_scope == l->swarm_scope)
         (void)json_array_append_new(l->out, network_local_json(l->net, t, false));
 }
 
-json_t *network_local_list(const struct net *net)
+json_t *network_local_list(const struct net *net, bool swarm_scope)
 {
-    struct listing l = { net, json_array() };
+    struct listing l = { net, swarm_scope, json_array() };
 
     if (net != NULL)
         net_tables(net, list_one, &l);

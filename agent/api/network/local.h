@@ -15,8 +15,9 @@ json_t *network_local_json(const struct net *net, const Swarm__V1__NetworkTable 
 /** network_local_bridge() - add the subnet, the options and, with @members, the containers of the
  * default bridge to @o. */
 void network_local_bridge(const struct net *net, json_t *o, bool members);
-/** network_local_list() - Return: a new array of all local networks; empty if @net is NULL. */
-json_t *network_local_list(const struct net *net);
+/** network_local_list() - Return: a new array of the local networks, or with @swarm_scope of this
+ * node's instances of the swarm's node-local networks. It is empty if @net is NULL. */
+json_t *network_local_list(const struct net *net, bool swarm_scope);
 
 /** network_local_named() - find a local network by name, ID or ID prefix. On a manager a short
  * prefix does not match, because it may be the name of a swarm network. Return: borrowed until the

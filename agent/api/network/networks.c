@@ -122,27 +122,35 @@ static bool custom_matches(const struct agent_api *a, const struct docker_filter
     (void)docker_filters_bool(f, "dangling", false, &dangling, &ignored);
     return docker_filters_part(f, "id", id) && docker_filters_part(f, "name", t->name) &&
            docker_filters_match(f, "driver", t->local->driver) &&
-           docker_filters_match(f, "scope", "local") && docker_filters_match(f, "type", "custom") &&
+           docker_filters_match(f, "scope", t->local->swarm_scope ? "swarm" : "local") &&
+           docker_filters_match(f, "type", "custom") &&
            docker_filters_labels(f, "label", label_of, json_object_get(n, "Labels")) &&
            (asked == 0 || dangling == (net_local_members(a->net, t->key, NULL, NULL) == 0));
 }
 
-static json_t *local_list(const struct agent_api *a, const struct docker_filters *f)
+static void add_custom(json_t *list, const struct agent_api *a, const struct docker_filters *f,
+                       bool swarm_scope)
 {
-    json_t *list = json_array();
-    json_t *made = network_local_list(a->net);
+    json_t *made = network_local_list(a->net, swarm_scope);
     json_t *n;
     size_t i;
 
-    for (i = 0; i < SW_PREDEFINED_MAX; i++)
-        if (local_matches(f, &sw_predefined[i]))
-            json_array_append_new(list, local_json(a, &sw_predefined[i], false));
     json_array_foreach(made, i, n)
     {
         if (custom_matches(a, f, n))
             json_array_append(list, n);
     }
     json_decref(made);
+}
+
+static json_t *local_list(const struct agent_api *a, const struct docker_filters *f)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < SW_PREDEFINED_MAX; i++)
+        if (local_matches(f, &sw_predefined[i]))
+            json_array_append_new(list, local_json(a, &sw_predefined[i], false));
+    add_custom(list, a, f, false);
     return list;
 }
 
@@ -168,6 +176,7 @@ static json_t *known_list(const struct agent_api *a, const struct docker_filters
                 json_array_append(list, (json_t *)(uintptr_t)n);
         }
         json_decref(theirs);
+        add_custom(list, a, f, true);
     }
     return list;
 }
@@ -343,7 +352,7 @@ static void on_delete(struct http_request *req, void *arg)
 
     if (l != NULL)
         http_reply_error(req, 403, "%s is a pre-defined network and cannot be removed", l->name);
-    else if (made != NULL)
+    else if (made != NULL && !(made->local->swarm_scope && api_has_manager(arg)))
         network_local_remove(req, arg, made);
     else if (api_has_manager(arg))
         api_proxy(req, arg);
@@ -405,6 +414,7 @@ static void on_create(struct http_request *req, void *arg)
     const char *driver;
     const char *name;
     const char *scope;
+    bool config_only;
     bool swarm;
 
     if (http_body_json(req, false, &body, &err) < 0) {
@@ -414,11 +424,15 @@ static void on_create(struct http_request *req, void *arg)
     driver = docker_json_str(body, "Driver");
     scope = docker_json_str(body, "Scope");
     name = docker_json_str(body, "Name");
+    config_only = docker_json_bool(body, "ConfigOnly", false);
     swarm = (driver != NULL && strcmp(driver, "overlay") == 0) ||
             (scope != NULL && strcmp(scope, "swarm") == 0);
     if (name != NULL && sw_predefined_find(name) != NULL)
         http_reply_error(req, 403, "operation is not permitted on predefined %s network", name);
-    else if (swarm)
+    else if (config_only && ((scope != NULL && strcmp(scope, "swarm") == 0) ||
+                             docker_json_bool(body, "Ingress", false)))
+        http_reply_error(req, 403, "%s", NET_LOCAL_CONFIG_FIELDS);
+    else if (swarm && !config_only)
         api_proxy(req, arg);
     else if (a->net != NULL)
         create_here(req, a, body, name != NULL ? name : "");

@@ -132,8 +132,7 @@ static void next_of_swarm(struct prune *p)
 
 static void add_candidate(struct prune *p, const json_t *n)
 {
-    if (strcmp(text_of(n, "Driver"), "overlay") == 0 &&
-        !json_is_true(json_object_get(n, "Ingress")) && is_wanted(p, n))
+    if (!json_is_true(json_object_get(n, "Ingress")) && is_wanted(p, n))
         (void)json_array_append_new(
             p->left, json_pack("{s:s,s:s}", "Id", text_of(n, "Id"), "Name", text_of(n, "Name")));
 }
@@ -219,7 +218,7 @@ static void next_of_node(struct prune *p)
         const Swarm__V1__NetworkTable *t = net_local_find(p->a->net, text_of(n, "Id"));
         struct sw_err err;
 
-        if (t != NULL && is_wanted(p, n) &&
+        if (t != NULL && !t->local->config_only && is_wanted(p, n) &&
             net_local_remove(p->a->net, t, on_removed, p, &err) == 0)
             return;
     }
@@ -246,7 +245,7 @@ static void on_prune(struct http_request *req, void *arg)
     p->req = req;
     p->a = arg;
     p->deleted = json_array();
-    p->left = network_local_list(p->a->net);
+    p->left = network_local_list(p->a->net, false);
     next_of_node(p);
 }
 

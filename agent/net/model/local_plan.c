@@ -186,7 +186,10 @@ static int choose_subnet6(const Swarm__V1__NetworkTable *t, struct sw_err *err)
     struct sw_prefix p = { .ip = { .len = 16, .b = { 0xfd } }, .bits = 64 };
     Swarm__V1__LocalSubnet *s;
 
-    (void)sw_hex_parse(t->id, p.ip.b + 1, 7);
+    if (t->local->swarm_scope) /* its ID is not hexadecimal */
+        p = sw_prefix_unique_local(t->id);
+    else
+        (void)sw_hex_parse(t->id, p.ip.b + 1, 7);
     s = pb_new(&swarm__v1__local_subnet__descriptor);
     if (s != NULL && pb_set_string(&s->subnet, sw_prefix_text(p).s) == 0) {
         p.ip.b[15] = 1;
