@@ -172,6 +172,13 @@ static void on_data_keys(void *arg, const struct net_data_key *keys, size_t n)
     member_data_keys(a->member, keys, n);
 }
 
+static bool announce(void *arg, uint64_t number, const uint64_t *networks, size_t n)
+{
+    struct agent *a = arg;
+
+    return a->member != NULL && member_announce(a->member, number, networks, n);
+}
+
 static void on_epoch_installed(void *arg, uint64_t epoch)
 {
     const struct agent *a = arg;
@@ -293,8 +300,9 @@ static int build_net(struct agent *a, struct sw_err *err)
 {
     char netd[512];
     struct net_options o = { .state_dir = a->o.state_dir, .run_dir = a->o.run_dir };
-    struct net_callbacks cb = { a, on_data_keys, on_epoch_installed, on_program_started,
-                                describe_again };
+    struct net_callbacks cb = {
+        a, on_data_keys, on_epoch_installed, on_program_started, describe_again, announce
+    };
 
     (void)snprintf(netd, sizeof(netd), "%s/swarm-netd", a->o.libexec_dir);
     o.drop_link_local = a->o.drop_link_local;

@@ -142,6 +142,7 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
     apply_networks(m, down);
     for (size_t i = 0; i < down->n_networks_gone; i++)
         net_remove_network(m->with.net, down->networks_gone[i]);
+    net_announced(m->with.net, down->announced, down->n_announced);
     worker_drain(m->with.worker, down);
     if (down->assignments != NULL)
         worker_assign(m->with.worker, down->assignments);

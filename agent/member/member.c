@@ -255,6 +255,11 @@ void member_data_keys(struct member *m, const struct net_data_key *keys, size_t 
     session_describe(m->session); /* the number of data plane workers is known now */
 }
 
+bool member_announce(struct member *m, uint64_t number, const uint64_t *networks, size_t n)
+{
+    return m->session != NULL && session_announce(m->session, number, networks, n);
+}
+
 void member_epoch_installed(struct member *m, uint64_t epoch)
 {
     if (m->session != NULL)

@@ -153,6 +153,8 @@ struct image_fetcher *member_fetcher(const struct member *m);
 void member_describe(struct member *m);
 /** member_data_keys() - sign the new start keys of swarm-netd and send them to the managers. */
 void member_data_keys(struct member *m, const struct net_data_key *keys, size_t n);
+/** member_announce() - see net_callbacks.announce. */
+bool member_announce(struct member *m, uint64_t number, const uint64_t *networks, size_t n);
 /** member_epoch_installed() - tell the leader that the data plane has the keys of @epoch. */
 void member_epoch_installed(struct member *m, uint64_t epoch);
 

@@ -59,6 +59,9 @@ struct net_callbacks {
     /** The result of net_standalone_endpoints() has changed and must be sent to the managers. May
      * be NULL. */
     void (*on_standalone_endpoints)(void *arg);
+    /** Ask the leader to have @number passed to net_announced() when the other nodes have applied
+     * the tables of @networks. Return: false if no answer will come. May be NULL. */
+    bool (*announce)(void *arg, uint64_t number, const uint64_t *networks, size_t n);
 };
 
 struct net_options {
@@ -187,6 +190,9 @@ void net_retain_networks(struct net *net, const uint64_t *keys, size_t n);
  * kernel and in swarm-netd. After a failure, that includes the repair. A later call replaces this
  * one. @done is not called if memory runs out, or after net_free(). */
 void net_when_applied(struct net *net, void (*done)(void *arg), void *arg);
+
+/** net_announced() - the leader's answers to net_callbacks.announce. Unknown numbers are ignored. */
+void net_announced(struct net *net, const uint64_t *numbers, size_t n);
 
 /** net_apply_keys() - peers and epochs of the data plane; replaces what was known. @k is borrowed.
  * Return: 0; SW_E_INVALID; -ENOMEM. */

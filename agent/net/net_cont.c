@@ -206,7 +206,9 @@ static void cont_check(struct net *net)
     while ((c = sw_map_next(&net->conts, &it)) != NULL) {
         if (c->state != CONT_WAITING)
             continue;
-        if (cont_ready(c)) {
+        if (cont_ready(c) && !net_announce_is_done(c)) {
+            waiting = true;
+        } else if (cont_ready(c)) {
             cont_attach(c);
             it = 0;
         } else if (uv_now(net->loop) >= c->deadline_ms && net->adopted) {

@@ -8,6 +8,7 @@
  *   net_reset.c       resetting the connections to nodes that are down
  *   net_save.c        saving them, for a start without managers
  *   net_cont.c        containers: waiting for tables, attach, adopt, detach
+ *   net_announce.c    waiting until other nodes know a new container
  *   net_connect.c     connecting and disconnecting running containers
  *   local.c           local networks
  *   local_config.c    config-only networks
@@ -85,7 +86,9 @@ struct net_cont {
     struct net_attach a; /* a copy, see net_spec.h */
     int ns;              /* owned until the attach job has it; -1 afterwards */
     bool adopt;
-    uint64_t deadline_ms; /* loop time */
+    uint64_t deadline_ms;  /* loop time */
+    uint64_t announcement; /* its number; 0: not yet decided */
+    uint64_t announced_ms; /* loop time until which it waits for the answer */
     net_attach_cb cb;
     void *cb_arg;
     struct net_result *result; /* owned */
@@ -185,7 +188,7 @@ struct net {
     struct sw_map copies; /* key -> struct replica, of networks without a first complete copy */
     struct sw_map silent; /* the set of keys of unreachable nodes */
     struct sw_map silent_changed; /* the set of nodes whose state the kernel does not have yet */
-    struct sw_map configs; /* key -> Swarm__V1__NetworkTable, of config-only networks */
+    struct sw_map configs;        /* key -> Swarm__V1__NetworkTable, of config-only networks */
     char *save_dir;
     char *sysctl_dir;
     struct kernel_limits limits; /* what the kernel's limits were last checked against */
@@ -197,6 +200,7 @@ struct net {
     struct net_applied applied;
     struct net_reset reset;
     uint64_t netd_starts;
+    uint64_t announcements;
     uint64_t failures;
     uint64_t stat_netlink, stat_nft; /* copied from kern after each job */
     bool closing;
@@ -262,6 +266,11 @@ void net_cont_wait_fire(void *arg);  /* the wait timer */
 void net_cont_fail_on(struct net *net, uint64_t key, const struct sw_err *err);
 void net_cont_close_all(struct net *net);
 void net_cont_free(struct net_cont *c);
+
+/* net_announce.c */
+/** net_announce_is_done() - for a waiting container that has all its tables. The first call asks the
+ * leader if necessary. Return: whether the container may be attached. */
+bool net_announce_is_done(struct net_cont *c);
 
 /* net_netd.c */
 int net_netd_start(struct net *net, struct sw_err *err);

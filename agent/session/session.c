@@ -122,6 +122,22 @@ void session_acknowledge(struct session *s)
     send_up(s, &up);
 }
 
+bool session_announce(struct session *s, uint64_t number, const uint64_t *networks, size_t n)
+{
+    Swarm__V1__Announcement a = SWARM__V1__ANNOUNCEMENT__INIT;
+    Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
+
+    if (!s->leader_announces)
+        return false;
+    a.number = number;
+    a.n_networks = n;
+    a.networks = (uint64_t *)(uintptr_t)networks;
+    up.what_case = SWARM__V1__NODE_UP__WHAT_ANNOUNCEMENT;
+    up.announcement = &a;
+    send_up(s, &up);
+    return s->state == UP;
+}
+
 bool session_cluster_is_large(const struct session *s)
 {
     /* If the user has raised the heartbeat period, the interval says nothing about the size. */
@@ -301,6 +317,8 @@ static void receive(struct session *s, Swarm__V1__SessionDown *down)
         lost(s, &err);
         return;
     }
+    if (down->info != NULL)
+        s->leader_announces = down->info->announces;
     if (down->acknowledge) {
         s->to_acknowledge = down->sequence;
         s->acknowledging = false;

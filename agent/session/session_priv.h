@@ -40,6 +40,7 @@ struct session {
     uint64_t sequence;
     uint64_t to_acknowledge; /* the sequence number of the leader's unanswered request; 0: none */
     bool acknowledging;      /* the request has been passed to the owner */
+    bool leader_announces;   /* SessionInfo.announces */
     struct table_receiver tables;
     struct task_receiver tasks;
     struct sw_turn slice;           /* passes on the next slice of @tasks */

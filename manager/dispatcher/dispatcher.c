@@ -124,6 +124,8 @@ static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
         outbox_resend(s, up->resend->key);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_APPLIED) {
         drain_on_applied(s, up->applied);
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_ANNOUNCEMENT && up->announcement != NULL) {
+        drain_on_announcement(s, up->announcement);
     }
 }
 

@@ -7,10 +7,14 @@
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"
 
+#define ANNOUNCING_MAX         4096 /* of one node */
+#define ANNOUNCED_NETWORKS_MAX 64
+
 struct drain_task {
-    uint64_t key;
+    uint64_t key; /* or the number of an announcement */
     uint64_t node;
     size_t refs; /* one for each network whose round has not ended */
+    bool announcement;
 };
 
 struct drain_network {
@@ -39,8 +43,10 @@ static void task_unref(struct dispatcher *d, struct drain_task *t)
     if (--t->refs > 0)
         return;
     s = d != NULL ? sw_map_get(&d->by_node, t->node) : NULL;
+    if (s != NULL && t->announcement && s->drain.announcing > 0)
+        s->drain.announcing--;
     if (s != NULL && !s->drain.unsupported)
-        tell_node(s, &s->drain.drained, t->key);
+        tell_node(s, t->announcement ? &s->drain.announced : &s->drain.drained, t->key);
     sw_free(t);
 }
 
@@ -88,12 +94,32 @@ static void on_task_change(struct dispatcher *d, const Swarm__V1__Task *before,
     t = s != NULL && !s->drain.unsupported ? sw_malloc(sizeof(*t)) : NULL;
     if (t == NULL)
         return;
-    *t = (struct drain_task){ after->meta->key, after->node, 1 };
+    *t = (struct drain_task){ after->meta->key, after->node, 1, false };
     tell_node(s, &s->drain.draining, t->key);
     for (size_t i = 0; i < after->n_networks; i++)
         join_next_round(&d->drains, after->networks[i]->network, t);
     task_unref(d, t);
     push_arm(d);
+}
+
+void drain_on_announcement(struct session *s, const Swarm__V1__Announcement *a)
+{
+    const struct view_node *node = view_node(s->d->view, s->node);
+    struct drain_task *t;
+
+    if (node == NULL || s->drain.announcing >= ANNOUNCING_MAX ||
+        a->n_networks > ANNOUNCED_NETWORKS_MAX || (t = sw_malloc(sizeof(*t))) == NULL)
+        return;
+    *t = (struct drain_task){ a->number, s->node, 1, true };
+    s->drain.announcing++;
+    for (size_t i = 0; i < a->n_networks; i++) {
+        const Swarm__V1__Network *network = view_network(s->d->view, a->networks[i]);
+
+        if (network != NULL && tables_node_takes_part(node, network))
+            join_next_round(&s->d->drains, a->networks[i], t);
+    }
+    task_unref(s->d, t);
+    push_arm(s->d);
 }
 
 void drains_on_change(struct dispatcher *d, const struct view_change *change)
@@ -138,6 +164,7 @@ void drain_forget(struct session *s)
     leave_rounds(s, count_rounds(&s->drain));
     sw_buf_fini(&s->drain.draining);
     sw_buf_fini(&s->drain.drained);
+    sw_buf_fini(&s->drain.announced);
 }
 
 void drain_on_open(struct session *s, bool supported)
@@ -190,6 +217,7 @@ void drain_fill_tasks(struct session *s, Swarm__V1__SessionDown *down)
 {
     take_keys(&s->drain.draining, &down->n_draining, &down->draining);
     take_keys(&s->drain.drained, &down->n_drained, &down->drained);
+    take_keys(&s->drain.announced, &down->n_announced, &down->announced);
 }
 
 /* ---- rounds ---------------------------------------------------------------------------------- */
@@ -264,8 +292,9 @@ static void mark_late_nodes(struct dispatcher *d, const struct drain_network *n,
         example = view_node(d->view, s->node);
     }
     if (example != NULL)
-        log_warn("stopping tasks although nodes may still route to them nodes=%zu node=%s", count,
-                 example->o->id);
+        log_warn(
+            "starting or stopping tasks although nodes have not acknowledged it nodes=%zu node=%s",
+            count, example->o->id);
 }
 
 static void end_round(struct dispatcher *d, struct drain_network *n)

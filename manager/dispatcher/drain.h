@@ -10,6 +10,8 @@
  * are visited once per round and not once per task. A round does not wait for nodes that are down,
  * that run an earlier version, or that have missed a deadline and have not answered since.
  *
+ * The same rounds tell a node when the others know its new container (NodeUp.announcement).
+ *
  * Nothing is stored. If the leader changes or memory runs out, the task's node continues after a
  * deadline of its own. */
 #ifndef SWARM_MANAGER_DISPATCHER_DRAIN_H
@@ -46,6 +48,8 @@ struct drain_session {
     size_t n_covered;       /* how many of them the answer to @asked completes */
     struct sw_buf draining; /* tasks for the next message */
     struct sw_buf drained;
+    size_t announcing;       /* announcements that wait for a round */
+    struct sw_buf announced; /* their numbers, for the next message */
 };
 
 void drains_init(struct drains *all);
@@ -61,6 +65,9 @@ int64_t drains_run(struct dispatcher *d, int64_t now_ns);
 void drain_on_open(struct session *s, bool supported);
 /** drain_on_applied() - handle NodeUp.applied. A number that was not asked for is ignored. */
 void drain_on_applied(struct session *s, uint64_t sequence);
+/** drain_on_announcement() - handle NodeUp.announcement, which is borrowed. It is ignored if the
+ * node has too many outstanding. */
+void drain_on_announcement(struct session *s, const Swarm__V1__Announcement *a);
 /** drain_forget() - stop waiting for the node, and free the session's buffers. */
 void drain_forget(struct session *s);
 /** drain_fill_tasks() - move the session's lists of tasks into @down. */

@@ -134,6 +134,7 @@ static int fill_info(struct message *m)
     i->node_key = m->s->node;
     i->role = n->role;
     i->availability = n->spec != NULL ? n->spec->availability : 0;
+    i->announces = true;
     lease_fill_info(d, i);
     i->min_serial = n->certificate != NULL ? n->certificate->min_serial : 0;
     for (size_t k = 0; k < n->n_standalone_endpoints; k++) {
@@ -264,7 +265,7 @@ static bool is_empty(const struct message *m)
 {
     return m->body->len == 0 && m->head->info == NULL && m->head->assignments == NULL &&
            m->head->n_networks_gone == 0 && !m->head->synced && !m->head->acknowledge &&
-           m->head->n_draining + m->head->n_drained == 0;
+           m->head->n_draining + m->head->n_drained + m->head->n_announced == 0;
 }
 
 static int fill_and_send(struct message *m, struct sw_err *err)

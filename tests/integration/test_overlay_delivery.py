@@ -3,6 +3,7 @@
 import os
 import signal
 import socket
+import threading
 import time
 
 import pytest
@@ -60,15 +61,18 @@ def read_until(s, last):
     return got
 
 
-@pytest.mark.parametrize("network", ["sealed"])
+@pytest.mark.parametrize("network", NETWORKS)
 def test_first_packet_is_answered_although_the_other_node_learns_of_its_sender_late(lab, start, network):
     with udp(start(2, network, 100), 7000) as server:
         swarmd = lab.pid("swarmd", 2)
         os.kill(swarmd, signal.SIGSTOP)
+        resume = threading.Timer(1, os.kill, (swarmd, signal.SIGCONT))  # the start may wait for that node
+        resume.start()
         try:
             client = udp(start(1, network, 101))
             client.sendto(b"first", (NETWORKS[network] + ".100", 7000))
         finally:
+            resume.cancel()
             os.kill(swarmd, signal.SIGCONT)
         with client:
             data, sender = server.recvfrom(100)

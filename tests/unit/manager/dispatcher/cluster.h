@@ -20,8 +20,8 @@ struct node {
     struct sw_rpc_conn *ends[2];
     struct sw_rpc_stream *stream; /* NULL without a session */
     uint64_t sequence;
-    uint64_t to_acknowledge;  /* the last message that asked for it */
-    size_t draining, drained; /* tasks received in these lists */
+    uint64_t to_acknowledge;             /* the last message that asked for it */
+    size_t draining, drained, announced; /* entries received in these lists */
     struct table_receiver tables;
     struct task_receiver tasks;
     struct replica replica;

@@ -106,6 +106,35 @@ static void task_is_drained_when_all_members_have_acknowledged(void **state)
     assert_int_equal(view_index(c->m.view), index);
 }
 
+static void announce(struct node *n)
+{
+    uint64_t network = view_by_name(c->m.view, VIEW_NETWORK, "front")->key;
+    Swarm__V1__Announcement a = SWARM__V1__ANNOUNCEMENT__INIT;
+    Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
+    struct sw_err err;
+
+    a.number = 7;
+    a.n_networks = 1;
+    a.networks = &network;
+    up.what_case = SWARM__V1__NODE_UP__WHAT_ANNOUNCEMENT;
+    up.announcement = &a;
+    assert_int_equal(sw_rpc_stream_send_msg(n->stream, &up.base, &err), 0);
+    cluster_check(c);
+}
+
+static void announcement_is_answered_when_all_members_have_acknowledged(void **state)
+{
+    (void)state;
+    announce(OTHER);
+    assert_int_equal(c->d->drains.rounds, 0);
+    announce(OWNER);
+    acknowledge(OWNER);
+    assert_int_equal(OWNER->announced, 0);
+    acknowledge(CLIENT);
+    assert_int_equal(OWNER->announced, 1);
+    assert_int_equal(OWNER->drained, 0);
+}
+
 static void tasks_that_stop_during_a_round_share_the_next_one(void **state)
 {
     (void)state;
@@ -214,6 +243,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(task_is_drained_when_all_members_have_acknowledged),
+        T(announcement_is_answered_when_all_members_have_acknowledged),
         T(tasks_that_stop_during_a_round_share_the_next_one),
         T(acknowledgement_that_was_not_asked_for_is_ignored),
         T(stalled_node_delays_only_one_round_until_it_answers),
