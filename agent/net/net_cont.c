@@ -71,6 +71,7 @@ static void cont_forget(struct net_cont *c)
     sw_strmap_del(&c->net->conts, c->a.container_id);
     net_standalone_changed(c->net, &c->a);
     net_instance_sweep_soon(c->net);
+    net_ports_check_again(c->net);
 }
 
 /* -------------------------------------------------------------------------------------- attach */
@@ -132,6 +133,7 @@ static void attach_done(struct net_job *j)
             sw_close_ptr(&a->dns[i]);
     } else if (j->result < 0) {
         j->net->failures++;
+        net_ports_explain(j->net, &c->a, &j->err);
         cont_forget(c);
         cont_report(c, &j->err);
         net_cont_free(c);

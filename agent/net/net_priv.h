@@ -21,6 +21,7 @@
  *   net_watch.c       monitoring nftables for changes by other software
  *   net_problem.c     reporting what does not work
  *   net_paths.c       "swarm node ping", and reporting broken paths to other nodes
+ *   net_ports.c       reporting conflicts of published ports
  *   net_job.c         one job at a time on libuv's pool */
 #ifndef SWARM_AGENT_NET_NET_PRIV_H
 #define SWARM_AGENT_NET_NET_PRIV_H
@@ -62,6 +63,7 @@ struct net_table {
     struct replica *replica;      /* owned */
     Swarm__V1__NetworkTable *msg; /* the replica's settings, without entries */
     struct sw_list to_netd;       /* in net_netd.tables while netd has not been sent everything */
+    bool copying;                 /* the replica is receiving a complete copy */
     bool creating;                /* local_instance.c: containers have to wait for it */
     bool tap_told;                /* this netd has the TAP queues */
     bool tap_job;                 /* they are being opened */
@@ -189,6 +191,7 @@ struct net {
     struct sw_map silent; /* the set of keys of unreachable nodes */
     struct sw_map silent_changed; /* the set of nodes whose state the kernel does not have yet */
     struct sw_map configs;        /* key -> Swarm__V1__NetworkTable, of config-only networks */
+    struct sw_map port_conflicts; /* key -> Swarm__V1__NetworkService: net_ports.c */
     char *save_dir;
     char *sysctl_dir;
     struct kernel_limits limits; /* what the kernel's limits were last checked against */
@@ -255,6 +258,17 @@ void net_problem_netd(struct net *net); /* call at every check of the watchdog *
 /** net_problem_limits() - check the kernel's limits if the tables need more or less than at the
  * last check, and the ingress subnets if they have changed. With @always, check both. */
 void net_problem_limits(struct net *net, bool always);
+
+/* net_ports.c */
+/** net_ports_explain() - if @a was refused with @err because of a port of the routing mesh, add the
+ * service's name to the message. */
+void net_ports_explain(const struct net *net, const struct net_attach *a, struct sw_err *err);
+/** net_ports_check_diff() - update the problem after the difference @d was applied to the ingress network. */
+void net_ports_check_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d);
+void net_ports_check_all(struct net *net); /* the same for all services */
+void net_ports_check_again(
+    struct net *net);                   /* a container or the visualizer may have come or gone */
+void net_ports_forget(struct net *net); /* the ingress network is gone */
 
 /* net_cont.c */
 /** net_cont_add() - net_attach() or one of net_readopt() */

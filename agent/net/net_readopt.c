@@ -57,6 +57,7 @@ static void release_done(struct net_job *j)
     if (j->result < 0)
         net_failed(j->net, "start of the node's network incomplete", &j->err);
     net_netd_sweep(j->net);
+    net_ports_check_all(j->net);
     net_instance_sweep_soon(j->net);
     if (run->done != NULL)
         run->done(run->arg);

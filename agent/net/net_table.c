@@ -48,6 +48,8 @@ struct net_table *net_table_add(struct net *net, struct replica *replica)
 
 void net_table_drop(struct net *net, struct net_table *t)
 {
+    if (t->msg->ingress)
+        net_ports_forget(net);
     net_problem_forget(t->key);
     (void)sw_map_del(&net->tables, t->key);
     sw_list_del(&t->to_netd);
@@ -92,6 +94,21 @@ static int apply_to_copy(struct net *net, const Swarm__V1__NetworkTableDiff *d, 
     return sw_err_set(err, -ENOMEM, "network table");
 }
 
+/* @d has completed a change of @t, which is NULL for a new table. */
+static void check_ports(struct net *net, struct net_table *t, const Swarm__V1__NetworkTableDiff *d)
+{
+    bool whole = t == NULL || t->copying;
+
+    if (t != NULL)
+        t->copying = false;
+    if (!net_table_of(net, d->key)->ingress)
+        return;
+    if (whole)
+        net_ports_check_all(net);
+    else
+        net_ports_check_diff(net, d);
+}
+
 int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d,
                            struct sw_err *err)
 {
@@ -103,11 +120,14 @@ int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d
         copy_drop(net, d->key);
     else if (r < 0 && r != SW_E_CONFLICT)
         net_problem_table(d->key, err);
+    if (r == 0 && t != NULL)
+        t->copying = t->copying || d->complete;
     if (r < 0 || d->more)
         return r;
     net_problem_table(d->key, NULL);
     if (t != NULL)
         t->msg = replica_settings(t->replica);
+    check_ports(net, t, d);
     net_save_soon(net);
     net_flush_soon(net);
     net_cont_poll(net);

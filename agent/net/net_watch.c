@@ -84,6 +84,7 @@ void net_watch_fire(void *arg)
 
     net->guard_soon = false;
     net_problem_limits(net, true);
+    net_ports_check_again(net);
     if (!watch_submit(net, true) && !net->closing)
         sw_timer_start(&net->guard, WATCH_IDLE_MS);
 }

@@ -47,6 +47,9 @@ struct api_options {
     struct sw_id (*self)(void *arg); /* this node */
     /** node_conn() - the connection of a node's session, NULL: it has none now. */
     struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
+    /** visualizer_addr() - "host:port" of this manager's visualizer, borrowed; "" if it is off. The
+     * callback itself may be NULL. */
+    const char *(*visualizer_addr)(void *arg);
     enum api_lock (*lock)(void *arg); /* may be NULL */
     /** unlock_key() - get the latest unlock key for a user, and record that a user now has it. The
      * result is "" without autolock. With @in_force, get the key that a user fetched earlier

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/io/hostport.h"
+#include "common/rules/host_ip.h"
 #include "manager/api/api_priv.h"
 #include "manager/control/host_ip.h"
 #include "manager/view/status.h"
@@ -231,6 +233,47 @@ static int one_replica(Swarm__V1__ServiceSpec *s, struct sw_err *err)
     return 0;
 }
 
+#define VISUALIZER_WARNING                                                                         \
+    "The service publishes the port of the visualizer, which it hides on the managers. Publish "   \
+    "another port, or move the visualizer with \"visualizer-addr\" in swarmd.conf."
+
+/* @current is the specification that @spec replaces, or NULL. */
+static bool hides_visualizer(const struct api *a, const Swarm__V1__ServiceSpec *spec,
+                             const Swarm__V1__ServiceSpec *current)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *resolved = NULL;
+    struct sw_hostport page;
+    struct sw_err ignored;
+
+    if (spec == NULL || spec->endpoint == NULL || a->o.visualizer_addr == NULL ||
+        sw_hostport_parse(a->o.visualizer_addr(a->o.arg), 0, &page, &ignored) < 0)
+        return false;
+    for (size_t i = 0; i < spec->endpoint->n_ports; i++) {
+        const Swarm__V1__PortConfig *p = spec->endpoint->ports[i];
+
+        if (p->published != page.port || p->protocol != SWARM__V1__PORT_CONFIG__PROTOCOL__TCP ||
+            p->mode != SWARM__V1__PORT_CONFIG__MODE__INGRESS)
+            continue;
+        if (resolved == NULL && ((resolved = pb_clone(spec)) == NULL ||
+                                 host_ip_resolve(resolved, current, &ignored) < 0))
+            return false;
+        if (sw_host_ip_text_overlap(resolved->endpoint->ports[i]->host_ip, page.host))
+            return true;
+    }
+    return false;
+}
+
+static void ok_created_with_warning(struct http_request *req, const char *id)
+{
+    http_reply_json(req, 201, json_pack("{s:s,s:[s]}", "ID", id, "Warnings", VISUALIZER_WARNING));
+}
+
+static void ok_updated_with_warning(struct http_request *req, const char *id)
+{
+    (void)id;
+    http_reply_json(req, 200, json_pack("{s:[s]}", "Warnings", VISUALIZER_WARNING));
+}
+
 /* An earlier leader would ignore host addresses and publish the ports on all addresses, so a
  * follower must not forward such a request to it. Return: true if @req has been answered. */
 static bool refuse_for_earlier_leader(struct api *a, struct http_request *req)
@@ -266,7 +309,8 @@ static void create(struct http_request *req, void *arg)
         http_reply_err(req, &err);
         return;
     }
-    w = api_write_new(a, req, api_ok_created);
+    w = api_write_new(a, req,
+                      hides_visualizer(a, spec, NULL) ? ok_created_with_warning : api_ok_created);
     if (w == NULL)
         pb_free(spec);
     else if (control_service_create(a->control, spec, api_done, w, &err) < 0)
@@ -278,9 +322,10 @@ static void update(struct http_request *req, void *arg)
     const char *rollback = http_query(req, "rollback");
     struct control_service_update u = { 0 };
     struct api *a = arg;
-    struct view_object *o;
+    struct view_object *o = NULL;
     struct api_write *w;
     struct sw_err err;
+    bool warn;
     int r;
 
     if (refuse_for_earlier_leader(a, req) || !api_enter(a, req))
@@ -296,7 +341,9 @@ static void update(struct http_request *req, void *arg)
         http_reply_err(req, &err);
         return;
     }
-    w = api_write_new(a, req, api_ok_warnings);
+    warn = !u.rollback && hides_visualizer(a, u.spec, view_as_service(o)->s->spec) &&
+           !hides_visualizer(a, view_as_service(o)->s->spec, NULL);
+    w = api_write_new(a, req, warn ? ok_updated_with_warning : api_ok_warnings);
     if (w == NULL)
         pb_free(u.spec);
     else if (control_service_update(a->control, &u, api_done, w, &err) < 0)

@@ -92,6 +92,13 @@ static void on_link_up(void *arg)
     api_leader_found(((struct manager *)arg)->api);
 }
 
+static const char *visualizer_addr(void *arg)
+{
+    const struct manager *m = arg;
+
+    return m->visualizer != NULL ? m->file->visualizer_addr : "";
+}
+
 static struct sw_rpc_conn *node_conn(void *arg, uint64_t node)
 {
     return dispatcher_conn(((struct manager *)arg)->dispatcher, node);
@@ -232,6 +239,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .leader = leader,
                              .self = self,
                              .node_conn = node_conn,
+                             .visualizer_addr = visualizer_addr,
                              .lock = manager_autolock_state,
                              .unlock_key = manager_autolock_fetch,
                              .arg = m };

@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * net_ports.c - names conflicts between the routing mesh and this node's own ports.
+ *
+ * A container cannot publish a port that the mesh has. The other order cannot be refused, because
+ * the managers do not know the ports of standalone containers. The container then keeps the port on
+ * its node. The visualizer loses its port to the mesh. Both are reported as a node problem.
+ *
+ * Only the services in a change are checked, and only those in conflict are remembered. */
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "agent/net/net_priv.h"
+#include "agent/problem/problem.h"
+#include "common/base/alloc.h"
+#include "common/rules/host_ip.h"
+#include "proto/pb.h"
+
+#define KIND "port-conflict"
+
+static const struct {
+    enum net_proto proto;
+    const char *name;
+} protocols[] = { { NET_TCP, "tcp" }, { NET_UDP, "udp" }, { NET_SCTP, "sctp" } };
+
+static size_t protocol_index(const Swarm__V1__PortConfig *p)
+{
+    return (size_t)p->protocol % SW_ARRAY_LEN(protocols);
+}
+
+static struct sw_ip address_of(const struct net_port *p)
+{
+    struct sw_ip ip = { .len = p->family == NET_IP6 ? 16 : 0 };
+
+    if (p->family == NET_IP4 || p->host_addr != 0)
+        return sw_ip4(p->host_addr);
+    memcpy(ip.b, p->host_ip6, ip.len);
+    return ip;
+}
+
+static bool has_port(const struct net_port *own, size_t n, const Swarm__V1__PortConfig *p)
+{
+    for (size_t i = 0; i < n; i++)
+        if (own[i].published == p->published &&
+            own[i].proto == protocols[protocol_index(p)].proto &&
+            sw_host_ip_overlap(address_of(&own[i]), sw_host_ip_of(p->host_ip)))
+            return true;
+    return false;
+}
+
+/* ---- a container that asks for a port of the mesh -------------------------------------------- */
+
+struct refusal {
+    const struct net_attach *a;
+    struct sw_err *err;
+    bool named;
+};
+
+static void name_service(void *arg, const void *entry)
+{
+    const Swarm__V1__NetworkService *s = entry;
+    struct refusal *r = arg;
+    size_t len = strlen(r->err->msg);
+
+    for (size_t i = 0; !r->named && i < s->n_ports; i++) {
+        r->named = has_port(r->a->ports, r->a->n_ports, s->ports[i]);
+        if (r->named)
+            (void)snprintf(r->err->msg + len, sizeof(r->err->msg) - len,
+                           ". Service %s publishes port %u through the routing mesh", s->name,
+                           s->ports[i]->published);
+    }
+}
+
+static const struct net_table *ingress_table(const struct net *net)
+{
+    const struct net_table *t;
+
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
+        if (t->msg->ingress)
+            return t;
+    return NULL;
+}
+
+void net_ports_explain(const struct net *net, const struct net_attach *a, struct sw_err *err)
+{
+    const struct net_table *t = ingress_table(net);
+    struct refusal r = { a, err, false };
+
+    if (t != NULL && err->code == SW_E_CONFLICT && a->n_ports > 0)
+        (void)replica_each(t->replica, REPLICA_SERVICES, name_service, &r);
+}
+
+/* ---- a service that publishes a port of this node -------------------------------------------- */
+
+static bool has_listener(struct sw_ip ip, uint16_t port)
+{
+    SW_CLEANUP(sw_close_ptr)
+    int fd = socket(ip.len == 16 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct sockaddr_in6 sa6 = { .sin6_family = AF_INET6, .sin6_port = htons(port) };
+    struct sockaddr_in sa = { .sin_family = AF_INET, .sin_port = htons(port) };
+    int one = 1;
+
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) < 0)
+        return false;
+    memcpy(&sa.sin_addr, ip.b, sizeof(sa.sin_addr));
+    if (ip.len != 16)
+        return bind(fd, (const struct sockaddr *)&sa, sizeof(sa)) < 0 && errno == EADDRINUSE;
+    memcpy(&sa6.sin6_addr, ip.b, sizeof(sa6.sin6_addr));
+    (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof(one));
+    return bind(fd, (const struct sockaddr *)&sa6, sizeof(sa6)) < 0 && errno == EADDRINUSE;
+}
+
+static bool is_visualizer_port(const struct net *net, const Swarm__V1__PortConfig *p)
+{
+    return p->protocol == SWARM__V1__PORT_CONFIG__PROTOCOL__TCP &&
+           p->published == net->kern->defaults.page_port;
+}
+
+/* Only managers listen on that port, and only some time after they have started. Such a service is
+ * therefore remembered even without a conflict. */
+static bool has_visualizer_port(const struct net *net, const Swarm__V1__NetworkService *s)
+{
+    for (size_t i = 0; i < s->n_ports; i++)
+        if (is_visualizer_port(net, s->ports[i]))
+            return true;
+    return false;
+}
+
+/* @publishers: array of const struct net_cont *. Return: true, with the description in @text. */
+static bool find_conflict(const struct net *net, const struct sw_buf *publishers,
+                          const Swarm__V1__NetworkService *s, struct sw_buf *text)
+{
+    const struct net_cont *const *conts = (const void *)publishers->data;
+
+    for (size_t i = 0; i < s->n_ports; i++) {
+        const Swarm__V1__PortConfig *p = s->ports[i];
+
+        for (size_t k = 0; k < publishers->len / sizeof(*conts); k++) {
+            if (!has_port(conts[k]->result->ports, conts[k]->result->n_ports, p))
+                continue;
+            sw_buf_printf(
+                text,
+                "port %u/%s of service %s does not work on this node, because container %s "
+                "already publishes it",
+                p->published, protocols[protocol_index(p)].name, s->name,
+                conts[k]->a.container_name);
+            return true;
+        }
+        if (is_visualizer_port(net, p) &&
+            has_listener(sw_host_ip_of(p->host_ip), (uint16_t)p->published)) {
+            sw_buf_printf(
+                text,
+                "port %u/tcp of service %s hides the visualizer; publish another port, or "
+                "set \"visualizer-addr\" in swarmd.conf",
+                p->published, s->name);
+            return true;
+        }
+    }
+    return false;
+}
+
+struct check {
+    struct net *net;
+    struct sw_buf publishers;
+};
+
+/* A task's host-mode port that a service update moves into the mesh is no conflict: the task is
+ * about to be replaced. The managers refuse all other conflicts between services. */
+static struct check check_begin(struct net *net)
+{
+    struct check c = { net, SW_BUF_INIT };
+    const struct net_cont *cont;
+
+    for (size_t it = 0; (cont = sw_map_next(&net->conts, &it)) != NULL;)
+        if (cont->state == CONT_ATTACHED && cont->a.task == 0 && cont->result->n_ports > 0)
+            sw_buf_add(&c.publishers, &cont, sizeof(cont));
+    return c;
+}
+
+static void check_service(void *arg, const void *entry)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const Swarm__V1__NetworkService *s = entry;
+    struct check *c = arg;
+    void *copy;
+
+    pb_free(sw_map_del(&c->net->port_conflicts, s->key));
+    if (!find_conflict(c->net, &c->publishers, s, &text) && !has_visualizer_port(c->net, s))
+        return;
+    copy = pb_clone(s);
+    if (copy != NULL && sw_map_put(&c->net->port_conflicts, s->key, copy) < 0)
+        pb_free(copy);
+}
+
+/* Forget the conflicts that have ended, and report that of the oldest service. */
+static void check_end(struct check *c)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_map *all = &c->net->port_conflicts;
+    const Swarm__V1__NetworkService *s, *oldest = NULL;
+    size_t n = 0;
+
+    for (size_t it = 0; (s = sw_map_next(all, &it)) != NULL;) {
+        if (find_conflict(c->net, &c->publishers, s, &text)) {
+            oldest = n++ == 0 || s->key < oldest->key ? s : oldest;
+        } else if (!has_visualizer_port(c->net, s)) {
+            pb_free(sw_map_del(all, s->key));
+        }
+    }
+    sw_buf_clear(&text);
+    if (oldest != NULL && find_conflict(c->net, &c->publishers, oldest, &text)) {
+        if (n > 1)
+            sw_buf_printf(&text, " (%zu services have such conflicts)", n);
+        problem_set(KIND, 0, PROBLEM_WARNING, "%s", sw_buf_str(&text));
+    } else {
+        problem_clear(KIND, 0);
+    }
+    sw_buf_fini(&c->publishers);
+}
+
+void net_ports_forget(struct net *net)
+{
+    void *s;
+
+    for (size_t it = 0; (s = sw_map_next(&net->port_conflicts, &it)) != NULL;)
+        pb_free(s);
+    sw_map_fini(&net->port_conflicts);
+    sw_map_init(&net->port_conflicts);
+    problem_clear(KIND, 0);
+}
+
+void net_ports_check_all(struct net *net)
+{
+    const struct net_table *t = ingress_table(net);
+    struct check c = check_begin(net);
+
+    net_ports_forget(net);
+    if (t != NULL)
+        (void)replica_each(t->replica, REPLICA_SERVICES, check_service, &c);
+    check_end(&c);
+}
+
+void net_ports_check_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d)
+{
+    struct check c;
+
+    if (d->n_services + d->n_removed_services == 0)
+        return;
+    c = check_begin(net);
+    for (size_t i = 0; i < d->n_removed_services; i++)
+        pb_free(sw_map_del(&net->port_conflicts, d->removed_services[i]));
+    for (size_t i = 0; i < d->n_services; i++)
+        check_service(&c, d->services[i]);
+    check_end(&c);
+}
+
+void net_ports_check_again(struct net *net)
+{
+    struct check c;
+
+    if (net->port_conflicts.len == 0)
+        return;
+    c = check_begin(net);
+    check_end(&c);
+}
