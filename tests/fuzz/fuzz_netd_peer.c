@@ -33,6 +33,20 @@ static struct vtep_table *table(struct vtep_rx_sa *sa)
     return t;
 }
 
+/* The source of the first held frame becomes known, and the other frames expire. */
+static void release_held(struct vtep_rx *rx, const struct vtep_table *t)
+{
+    uint32_t addr = rx->hold.n > 0 ? vtep_mac_addr(rx->hold.frames + 6) : 0;
+
+    if (vtep_net_add(t->slots[0].net, addr, 1) < 0)
+        abort();
+    rx->now_ns += VTEP_HOLD_NS;
+    vtep_rx_release(rx, t);
+    assert(rx->hold.n == 0 && rx->hold.len == 0);
+    if (vtep_net_remove(t->slots[0].net, addr, 1) < 0)
+        abort();
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct sw_vtep_secret secret = { .key = "the key of a bad neighbour.....",
@@ -54,6 +68,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         rx_sa.node = 1;
         rx_sa.count = &peer;
         t = table(&rx_sa);
+        t->slots[0].net->multicast = true;
         vtep_merge_init(&rx.merge, merge);
         rx.merge.emit = on_emit;
         rx.merge.uso = true;
@@ -67,5 +82,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         abort();
     vtep_rx_datagram(&rx, t, pkt, size - 1 + VTEP_VXLAN + VTEP_HDR + VTEP_TAG, 0);
     vtep_merge_flush(&rx.merge);
+    release_held(&rx, t);
     return 0;
 }
