@@ -250,6 +250,9 @@ struct net_port {
     uint8_t host_ip6[16]; /* all zero: every address */
 };
 
+/** net_port_host() - the address that @p is published on; an empty one for all of both families. */
+struct sw_ip net_port_host(const struct net_port *p);
+
 struct net_attachment {
     uint64_t network;        /* the network's key; 0: look up @name */
     const char *name;        /* name or ID of the network; NULL if only the key is given */

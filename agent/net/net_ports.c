@@ -30,22 +30,12 @@ static size_t protocol_index(const Swarm__V1__PortConfig *p)
     return (size_t)p->protocol % SW_ARRAY_LEN(protocols);
 }
 
-static struct sw_ip address_of(const struct net_port *p)
-{
-    struct sw_ip ip = { .len = p->family == NET_IP6 ? 16 : 0 };
-
-    if (p->family == NET_IP4 || p->host_addr != 0)
-        return sw_ip4(p->host_addr);
-    memcpy(ip.b, p->host_ip6, ip.len);
-    return ip;
-}
-
 static bool has_port(const struct net_port *own, size_t n, const Swarm__V1__PortConfig *p)
 {
     for (size_t i = 0; i < n; i++)
         if (own[i].published == p->published &&
             own[i].proto == protocols[protocol_index(p)].proto &&
-            sw_host_ip_overlap(address_of(&own[i]), sw_host_ip_of(p->host_ip)))
+            sw_host_ip_overlap(net_port_host(&own[i]), sw_host_ip_of(p->host_ip)))
             return true;
     return false;
 }

@@ -1,10 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_spec.c - a copy of struct net_attach that outlives the caller's. */
+ * net_spec.c - a copy of struct net_attach that outlives the caller's, and its ports' addresses. */
 #include "agent/net/net_spec.h"
 
 #include <string.h>
 
 #include "common/base/alloc.h"
+
+struct sw_ip net_port_host(const struct net_port *p)
+{
+    struct sw_ip ip = { .len = p->family == NET_IP6 ? 16 : 0 };
+
+    if (p->family == NET_IP4 || p->host_addr != 0)
+        return sw_ip4(p->host_addr);
+    memcpy(ip.b, p->host_ip6, ip.len);
+    return ip;
+}
 
 static void list_free(const char *const *list, size_t n)
 {

@@ -272,8 +272,10 @@ static bool port_clash(const struct net_port *a, const struct net_port *b)
 
 static bool port_is_ingress(const struct kern *k, const struct net_port *p)
 {
-    return k->mesh != NULL &&
-           table_index_publishes(k->mesh->index, (uint8_t)p->proto, p->published, NULL) != 0;
+    struct sw_ip host = net_port_host(p);
+
+    return k->mesh != NULL && table_index_publishes(k->mesh->index, (uint8_t)p->proto, p->published,
+                                                    host.len != 0 ? &host : NULL) != 0;
 }
 
 /* Try to bind the port. If a program on the node listens on it, the DNAT rules would take over its
