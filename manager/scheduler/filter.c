@@ -5,7 +5,9 @@
 #include <strings.h>
 
 #include "common/base/macro.h"
+#include "manager/view/level.h"
 #include "manager/view/problems.h"
+#include "manager/view/subnets.h"
 
 static bool has_plugin(const Swarm__V1__Node *n, const char *type, const char *name)
 {
@@ -96,6 +98,23 @@ static bool constraints_fit(const struct filter_run *f, const Swarm__V1__Node *n
     return !f->spec->unsatisfiable && constraint_match(&f->spec->constraints, n);
 }
 
+/* A node can be below the feature level of a network if it was downgraded. */
+static bool networks_supported(const struct filter_run *f, const Swarm__V1__Node *n)
+{
+    const Swarm__V1__TaskSpec *t = f->spec->task;
+    bool is_new = level_of_node(n) >= SW_LEVEL_NETWORK;
+
+    if (is_new && n->description->ipv6)
+        return true;
+    for (size_t i = 0; i < t->n_networks; i++) {
+        const Swarm__V1__Network *net = view_network(f->view, t->networks[i]->network);
+
+        if (net != NULL && network_needs_new_nodes(net->spec) && (!is_new || net->spec->ipv6))
+            return false;
+    }
+    return true;
+}
+
 static const Swarm__V1__NodeProblem *problem_of(const struct filter_run *f, uint32_t node)
 {
     uint32_t prevents = f->nodes->rare[node].prevents;
@@ -140,6 +159,8 @@ enum filter filter_refusal(const struct filter_run *f, uint32_t i)
         return FILTER_CONSTRAINTS;
     if (!platform_fits(f, n))
         return FILTER_PLATFORM;
+    if (!networks_supported(f, n))
+        return FILTER_NETWORKS;
     if (problem_of(f, i) != NULL)
         return FILTER_PROBLEM;
     if (!nodes_ports_free(f->nodes, i, f->spec))
@@ -172,6 +193,7 @@ static void explain_one(const struct filter_run *f, enum filter which, struct sw
         [FILTER_PLUGINS] = "missing plugin on",
         [FILTER_CONSTRAINTS] = "scheduling constraints not satisfied on",
         [FILTER_PLATFORM] = "unsupported platform on",
+        [FILTER_NETWORKS] = "network needs IPv6 or a newer version on",
         [FILTER_HOST_PORT] = "host-mode port already in use on",
     };
     unsigned n = f->refused[which];

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/macro.h"
+#include "common/base/time.h"
 #include "manager/view/level.h"
 #include "manager/view/subnets.h"
 #include "proto/pb.h"
@@ -219,6 +220,28 @@ static void static_ipv6_address_determines_the_ipv4_address(void **state)
                         "IPv6 address fd00:1::5: network four has no IPv6");
 }
 
+static void tasks_of_a_dual_stack_network_wait_for_a_node_with_ipv6(void **state)
+{
+    uint64_t node = add_node("n1", SW_LEVEL_NETWORK);
+    Swarm__V1__Service *s = build_service("web", 1);
+    const Swarm__V1__Task *task;
+    uint64_t service;
+    struct txn *x;
+
+    (void)state;
+    build_network(s, create("six", "ipv6")->meta->key);
+    service = model_create(&f.m, VIEW_SERVICE, s);
+    model_settle(&f.m);
+    task = model_task(&f.m, model_in_slot(&f.m, service, 1));
+    assert_string_equal(task->status->err,
+                        "no suitable node (network needs IPv6 or a newer version on 1 node)");
+    x = model_begin(&f.m);
+    txn_edit_node(x, view_node(f.m.view, node))->description->ipv6 = true;
+    model_commit(&f.m, x);
+    model_advance(&f.m, 60 * SW_NS_PER_S); /* waiting tasks are retried with a delay */
+    assert_int_equal(model_task(&f.m, model_in_slot(&f.m, service, 1))->node, node);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fake_setup, fake_teardown)
@@ -228,6 +251,7 @@ int main(void)
         TEST(each_network_gets_its_own_unique_local_subnet),
         TEST(subnets_fill_in_order_around_ranges_and_reserved_addresses),
         TEST(static_ipv6_address_determines_the_ipv4_address),
+        TEST(tasks_of_a_dual_stack_network_wait_for_a_node_with_ipv6),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
