@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/ca/subnet_check.h"
 
+#include <string.h>
+
 #include "common/base/level.h"
+#include "manager/view/node_index.h"
 #include "manager/view/subnets.h"
 
 static const Swarm__V1__Network *ingress_of(const struct view *v)
@@ -16,10 +19,42 @@ static const Swarm__V1__Network *ingress_of(const struct view *v)
     return NULL;
 }
 
+static const char *family_of(const char *address)
+{
+    return strchr(address, ':') != NULL ? "IPv6" : "IPv4";
+}
+
+/* A node sends overlay traffic only in the family of its own data path address. The managers may
+ * briefly have both while a swarm is being renumbered. */
+static int check_family(const struct view *v, const char *data_addr, struct sw_err *err)
+{
+    const char *other = NULL;
+
+    sw_list_each(l, view_managers(v))
+    {
+        const Swarm__V1__NodeDescription *d =
+            sw_list_entry(l, struct view_node, of_managers)->n->description;
+
+        if (d == NULL || d->data_addr[0] == '\0')
+            continue;
+        other = family_of(d->data_addr);
+        if (strcmp(other, family_of(data_addr)) == 0)
+            return 0;
+    }
+    if (other == NULL || data_addr[0] == '\0')
+        return 0;
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "this node's data path address is %.50s, but the swarm's data path uses %s: "
+                      "join with an %s address in --advertise-addr or --data-path-addr",
+                      data_addr, other, other);
+}
+
 int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err)
 {
     const Swarm__V1__Network *n = ingress_of(v);
 
+    if (d != NULL && check_family(v, d->data_addr, err) < 0)
+        return err->code;
     if (n == NULL || d == NULL)
         return 0;
     if (n->n_more_subnets > 0 && d->feature_level < SW_LEVEL_SCALE)

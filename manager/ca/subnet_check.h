@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * subnet_check.h - refuse a joining node whose local subnet collides with the ingress network.
- * Pure. */
+ * subnet_check.h - refuse a joining node whose local subnet collides with the ingress network, or
+ * whose data path address is of another family than the swarm's. Pure. */
 #ifndef SWARM_MANAGER_CA_SUBNET_CHECK_H
 #define SWARM_MANAGER_CA_SUBNET_CHECK_H
 
@@ -16,7 +16,7 @@
  * addresses.
  *
  * Return: 0; SW_E_CONFLICT, naming both networks; SW_E_PRECONDITION if the network has been enlarged
- * and the node's version does not support that.
+ * and the node's version does not support that, or if no manager has the node's address family.
  */
 int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err);
 

@@ -40,9 +40,9 @@ def lab():
         sh(lab, 3, "for link in all default; do echo 1 >/proc/sys/net/ipv6/conf/$link/disable_ipv6; done")
         restart_swarmd(lab, 3)
         lab.docker("swarm", "init", *(f"--default-addr-pool={pool}" for pool in POOLS))
-        token = lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
-        for node in 2, 3:
-            lab.docker("swarm", "join", "--token", token, lab.ip(1), node=node)
+        tokens = lab.api("GET", "/swarm")["JoinTokens"]
+        for node, role in (2, "Manager"), (3, "Worker"):
+            lab.docker("swarm", "join", "--token", tokens[role], lab.ip(1), node=node)
         for node in 1, 2, 3:
             lab.images("busybox", node=node)
         for name, (subnet, subnet6) in NETWORKS.items():
@@ -75,7 +75,7 @@ def test_api_shows_ipv6_addresses(lab):
     assert here.ip6 + "/64" in [c["IPv6Address"] for c in network["Containers"].values()]
     assert ([here.ip + "/24"], [here.ip6 + "/64"]) in [
         (a["Addresses"], a["IPv6Addresses"]) for t in lab.running("on-encrypted") for a in t["NetworksAttachments"]]
-    on_worker = lab.api("GET", "/networks/encrypted", node=2)
+    on_worker = lab.api("GET", "/networks/encrypted", node=3)
     assert on_worker["EnableIPv6"] and on_worker["IPAM"]["Config"][1]["Subnet"] == "fd00:70::/64"
 
 

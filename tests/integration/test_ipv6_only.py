@@ -27,6 +27,8 @@ def lab():
         lab.run("up", 4, "--ipv6-only", "--no-join", timeout=120)
         assert "[fd00:150::1]:2377" in lab.docker("swarm", "init").stdout
         tokens = lab.api("GET", "/swarm")["JoinTokens"]
+        lab.refused = lab.docker("swarm", "join", "--token", tokens["Worker"], "--data-path-addr", "192.168.150.4",
+                                 "fd00:150::1", node=4, check=False).stderr
         for node, role, options in ((2, "Manager", ["[fd00:150::1]:2377"]),
                                     (3, "Manager", ["--advertise-addr", "fd00:150::3", "fd00:150::1"]),
                                     (4, "Worker", ["--advertise-addr", "eth0", "--listen-addr", "[::]:2377",
@@ -43,6 +45,10 @@ def test_nodes_show_their_addresses(lab):
     assert [nodes[f"node{i}"]["Status"]["Addr"] for i in NODES] == [lab.ip(i) for i in NODES]
     assert nodes["node2"]["ManagerStatus"]["Addr"] == "[fd00:150::2]:2377"
     assert lab.api("GET", "/info", node=4)["Swarm"]["NodeAddr"] == "fd00:150::4"
+
+
+def test_node_with_an_ipv4_data_path_cannot_join(lab):
+    assert "data path address is 192.168.150.4, but the swarm's data path uses IPv6" in lab.refused
 
 
 @pytest.mark.parametrize("encrypted, mtu", [("true", 1398), ("false", 1430)])
