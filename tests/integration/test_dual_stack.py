@@ -99,6 +99,15 @@ def test_dns_answers_aaaa_and_reverse_queries(lab, network):
     assert "status: NXDOMAIN" in a.run("dig", "@127.0.0.11", "-x", unused)
 
 
+@pytest.mark.parametrize("network", NETWORKS)
+def test_ipv6_vip_leads_to_a_task_that_sees_the_client(lab, network):
+    service = "behind-" + network
+    lab.create(service, networks=[network], Placement={"Constraints": ["node.hostname==node3"]})
+    server, = tasks(lab, service, network, 1)
+    for client in tasks(lab, "on-" + network, network, 3):
+        assert source_seen(client.netns, server.netns, vip6_of(lab, service)) == client.ip6
+
+
 def test_address_is_usable_as_soon_as_the_container_starts(lab):
     target = tasks(lab, "on-encrypted", "encrypted", 3)[0]
     out = lab.docker("run", "--rm", "--pull", "never", "--network", "encrypted", "busybox:1", "sh", "-c",
@@ -173,6 +182,10 @@ def test_containers_in_different_subnets_reach_each_other(lab, encrypted):
         assert b.ip.startswith(second + ".") and b.endpoint["IPPrefixLen"] == 24
         assert source_seen(a.netns, b.netns, b.ip) == a.ip
         wait_for("the reverse name", lambda: a.dig("-x", b.ip) == [f"{b.name}.{name}."])
+    lab.create(name, networks=[name], Placement={"Constraints": ["node.hostname==node3"]})
+    server, = tasks(lab, name, name, 1)
+    vip = lab.service(name)["Endpoint"]["VirtualIPs"][0]["Addr"].split("/")[0]
+    assert vip.startswith(second + ".") and source_seen(a.netns, server.netns, vip) == a.ip
 
 
 def test_default_pools_are_used_in_order(lab):

@@ -6,6 +6,7 @@ import pytest
 
 from conftest import Lab, wait_for
 from dual_stack import iperf3, source_seen, tasks
+from inside import Netns
 
 NODES = (1, 2, 3, 4)
 
@@ -62,6 +63,14 @@ def test_overlay_carries_both_families(lab, encrypted, mtu):
         assert source_seen(a.netns, b.netns, b.ip) == a.ip
         assert source_seen(b.netns, a.netns, a.ip6) == b.ip6
     assert iperf3(a, others[0], others[0].ip6)["sum_sent"]["bytes"] >= 20 << 20
+
+
+def test_published_port_answers_on_every_node_and_keeps_the_client_address(lab):
+    lab.create("published", ports=[(7000, 7000)], Placement={"Constraints": ["node.hostname==node4"]})
+    task, = lab.wait_running("published", 1, timeout=60)
+    server = Netns(lab.container_pid(task, 4))
+    for node in NODES:
+        assert source_seen(Netns(name=f"swl-{lab.name}-client"), server, lab.ip(node)) == lab.ip(250)
 
 
 def test_logs_come_from_other_nodes(lab):
