@@ -65,6 +65,7 @@ static int leg_make(struct kern *k, struct kern_net *n, const struct table *t, s
     if (r != 0)
         return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
     failclosed_link(k, l.index, failclosed_gateway_program(t));
+    ip6_disable(KERN_LEG_NAME); /* until leg_ip6() has turned off duplicate address detection */
     link_up(&k->node, l.index);
     leg_address(k, l.index, t);
     r = nlk_commit(&k->node, err);
