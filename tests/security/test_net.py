@@ -201,7 +201,7 @@ def test_ingress_drops_ipv6_between_tasks(lab, rights):
                "--constraint", "node.role==manager", "busybox:1", "sleep", "100000")
     a, b = [Endpoint(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress")
             for t in lab.wait_running(name, 2, 90)]
-    assert gets_in(host_socket(lab, 1), b"control", (b.ip, PORT), b, True)
+    assert gets_in(host_socket(lab, 1), b"by hand", (b.ip, PORT), b, True)
     a.check(b, icmp6("fe80::99", 128, bytes(4)), False)
     a.check(b, b"\x81\0\0\0" + icmp6("fe80::99", 128, bytes(4)), False)
 
