@@ -26,6 +26,11 @@
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
+/* Every dump walks the kernel's whole hash table, which takes as long as receiving this many entries.
+ * Above that, one filtered dump for each of a few backends is faster than one of everything. */
+#define FLUSH_WALK_ENTRIES  4096
+#define FLUSH_FILTER_SOURCE 1u /* CTA_FILTER_F_CTA_IP_SRC, which is in no public header */
+
 /* An endpoint that gets no new connections. by_number() requires @addr to be first. */
 struct gone {
     uint32_t addr;
@@ -241,20 +246,60 @@ static void queue_deletions(struct nlk *nl, struct sw_buf *tuples, uint8_t famil
     sw_buf_fini(tuples);
 }
 
-/* Handle the entries of the network namespace @ns, with one dump. */
+/* A request for the IPv4 entries whose replies come from @backend. Source: Linux 5.8,
+ * net/netfilter/nf_conntrack_netlink.c. */
+static struct nl_msg *backend_dump_msg(uint32_t backend)
+{
+    struct nl_msg *m = ct_msg(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_INET);
+    struct nlattr *outer;
+    struct nlattr *ip;
+
+    if (m == NULL)
+        return NULL;
+    outer = nla_nest_start(m, CTA_TUPLE_REPLY | NLA_F_NESTED);
+    ip = nla_nest_start(m, CTA_TUPLE_IP | NLA_F_NESTED);
+    nla_put_u32(m, CTA_IP_V4_SRC, htonl(backend));
+    nla_nest_end(m, ip);
+    nla_nest_end(m, outer);
+    outer = nla_nest_start(m, CTA_FILTER | NLA_F_NESTED);
+    nla_put_u32(m, CTA_FILTER_REPLY_FLAGS, FLUSH_FILTER_SOURCE);
+    nla_nest_end(m, outer);
+    return m;
+}
+
+/* IPv6 entries are not filtered, because some kernels invert the comparison of IPv6 addresses. */
+static int dump_backends(struct flush *f, struct nlk *nl, struct sw_err *err)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < f->n_gone && r == 0; i++)
+        r = nlk_dump(nl, backend_dump_msg(f->gone[i].addr), flush_one, f, err);
+    if (r == 0 && f->net != NULL && kern_net_has_ip6(f->net))
+        r = nlk_dump(nl, ct_msg(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_INET6), flush_one, f, err);
+    return r;
+}
+
+/* Handle the entries of the network namespace @ns. */
 static int flush_in(struct flush *f, int ns, struct sw_err *err)
 {
     struct sw_err ignored;
-    struct nlk nl;
+    struct nlk nl = { 0 };
+    bool shared = ns == f->k->home || ns == f->k->overlay; /* else @saw_vip needs all entries */
+    long entries = 1;
     int r = ns_enter(ns, err);
 
     if (r < 0)
         return r;
-    r = nlk_open(&nl, NETLINK_NETFILTER, err);
+    (void)ns_sysctl_get("net/netfilter/nf_conntrack_count", &entries);
+    if (entries > 0)
+        r = nlk_open(&nl, NETLINK_NETFILTER, err);
     ns_leave(f->k->home);
-    if (r < 0)
+    if (r < 0 || entries == 0)
         return r;
-    r = nlk_dump(&nl, ct_msg(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC), flush_one, f, err);
+    if (shared && f->n_ports == 0 && (size_t)entries > f->n_gone * FLUSH_WALK_ENTRIES)
+        r = dump_backends(f, &nl, err);
+    else
+        r = nlk_dump(&nl, ct_msg(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC), flush_one, f, err);
     queue_deletions(&nl, &f->found[0], AF_INET, f->zone);
     queue_deletions(&nl, &f->found[1], AF_INET6, f->zone);
     if (nlk_commit(&nl, r == 0 ? err : &ignored) < 0)

@@ -331,6 +331,73 @@ static void removed_service_keeps_its_connections_until_its_tasks_end(void **sta
     close(l);
 }
 
+/* With this many entries, flush.c lets the kernel select those of the backend. */
+static void udp_flow_moves_to_another_backend_on_a_busy_node(void **state)
+{
+    struct fixture *f = *state;
+    int client, near, far;
+
+    vip_network(f, false);
+    serve_only(f, FAR);
+    client = lab_udp(f->c[0], 0, 0);
+    near = lab_udp(f->c[1], 0, 53);
+    far = lab_udp(f->c[2], 0, 53);
+    assert_true(lab_udp_echo(client, VIP, 53, far, CALLER));
+    serve_only(f, NEAR);
+    for (uint16_t port = 10000; port < 15000; port++) {
+        struct sockaddr_in to = { AF_INET, htons(port), { htonl(VIP) }, { 0 } };
+
+        assert_int_equal(sendto(client, "x", 1, 0, (struct sockaddr *)&to, sizeof(to)), 1);
+    }
+    assert_true(lab_udp_echo(client, VIP, 53, far, CALLER));
+    f->b.t.n_endpoints = 2;
+    apply(f);
+    assert_true(lab_udp_echo(client, VIP, 53, near, CALLER));
+    assert_int_equal(lab_run(f->lab.nodes[0].k->overlay,
+                             "test $(cat /proc/sys/net/netfilter/nf_conntrack_count) -gt 4096"),
+                     0);
+    close(client);
+    close(near);
+    close(far);
+}
+
+/* More services than there are counters for round robin. */
+static void random_choice_reaches_every_backend(void **state)
+{
+    enum { SERVICES = BALANCER_COUNTERS + 1 };
+    Swarm__V1__NetworkTableDiff d = SWARM__V1__NETWORK_TABLE_DIFF__INIT;
+    Swarm__V1__NetworkTableDiff *diffs[] = { &d };
+    struct fixture *f = *state;
+    unsigned hits[2] = { 0, 0 };
+    int l[2];
+
+    vip_network(f, false);
+    d.key = NET;
+    d.services = f->b.sv_p;
+    d.n_services = 1;
+    d.endpoints = f->b.ep_p + 1;
+    d.n_endpoints = 2;
+    for (unsigned i = 1; i < SERVICES; i++) {
+        f->b.sv[0].key = f->b.ep[1].service = f->b.ep[2].service = SERVICE + i;
+        f->b.sv[0].vip = IP(10, 0, 1, 100 + i);
+        for (unsigned j = 1; j <= 2; j++)
+            snprintf(f->b.task_ids[j], sizeof(f->b.task_ids[j]), "more%u-%u", i, j);
+        assert_int_equal(kern_apply(lab_in(&f->lab, 0), diffs, 1, &f->err), 0);
+        lab_out(&f->lab);
+    }
+    assert_int_equal(lab_nft_lines(f->lab.nodes[0].k->overlay, "numgen random mod 2"), 1);
+    l[0] = lab_listen(f->c[1], 0, 80);
+    l[1] = lab_listen(f->c[2], 0, 80);
+    for (int i = 0; i < 40; i++)
+        close(lab_connect(f->c[0], f->b.sv[0].vip, 80));
+    for (size_t i = 0; i < 2; i++) {
+        for (int fd; (fd = accept(l[i], NULL, NULL)) >= 0; close(fd))
+            hits[i]++;
+        close(l[i]);
+    }
+    assert_true(hits[0] > 0 && hits[1] > 0);
+}
+
 static void preferred_local_task_gets_all_connections_while_it_serves(void **state)
 {
     struct fixture *f = *state;
@@ -454,6 +521,8 @@ int main(void)
         T(networks_with_the_same_subnet_stay_apart),
         T(connections_survive_a_restart_and_the_removal_of_a_containers_own_dnat),
         T(removed_service_keeps_its_connections_until_its_tasks_end),
+        T(udp_flow_moves_to_another_backend_on_a_busy_node),
+        T(random_choice_reaches_every_backend),
         T(preferred_local_task_gets_all_connections_while_it_serves),
         T(published_port_answers_over_ipv6_and_the_task_sees_the_client),
         T(port_with_a_host_address_is_published_only_there),
