@@ -54,6 +54,10 @@ static void on_purged(void *arg, const struct sw_err *err)
         log_warn("some networks could not be removed: %s", err->msg);
     member_files_remove(&m->files);
     renew_set_identity(m, NULL);
+    /* Otherwise the first session after another join would offer keys signed by this identity. */
+    session_epoch_installed(m->session, 0);
+    if (session_data_keys(m->session, 0, NULL) < 0)
+        log_error("no memory for the data plane's keys");
     pb_free(m->node);
     m->node = NULL;
     m->state = MEMBER_INACTIVE;
