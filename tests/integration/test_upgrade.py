@@ -2,6 +2,7 @@
 """Upgrades from earlier versions: the current programs take over their state directories and running tasks."""
 import contextlib
 import functools
+import glob
 import json
 import os
 import shutil
@@ -363,3 +364,85 @@ def test_snapshots_pass_between_versions_in_both_directions(lab, commit):
     assert sorted(env for _, _, env in expected.values()) == [["FROM=new"]] * 2 + [["FROM=old"]] * 2
     make_it_lead(lab, 3)
     assert task_summary(lab, 3) == expected
+
+
+# ---- the reduced tables of clusters above 100 nodes ----
+
+@pytest.fixture
+def mixed(build, commit):
+    """Nodes 2 and 3 run the earlier programs. Nodes 4 and 5 are not in the cluster.
+
+    Node 5 has no working swarm-netd and thus no keys, because that of 7a342ee crashes with 64 peers."""
+    lab = Lab("mixed")
+    keyless = own_folder("keyless")
+    try:
+        lab.up(5, join=False)
+        os.chmod(keyless, 0o755)
+        install(earlier.TODAYS, keyless)
+        for node, programs in ((2, build(commit)), (3, build(commit)), (5, keyless)):
+            lab.env["SWARM_BIN"] = programs
+            lab.run("kill", node, "all")
+            lab.run("start", node)
+        os.unlink(keyless + "/swarm-netd")
+        lab.run("kill", 5, "swarm-netd")
+        lab.docker("swarm", "init", "--advertise-addr", lab.ip(1))
+        lab.token = lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
+        for node in (2, 3):
+            join(lab, node)
+        lab.images("busybox")
+        yield lab
+    finally:
+        lab.down()
+        shutil.rmtree(keyless)
+
+
+def join(lab, node):
+    lab.api("POST", "/swarm/join", {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": lab.ip(node),
+                                    "RemoteAddrs": [f"{lab.ip(1)}:2377"], "JoinToken": lab.token}, node=node)
+    return True
+
+
+def saved_tables_name(lab, node, other):
+    for path in glob.glob(f"/var/lib/swarm-lab/{lab.name}/{node}/net/*"):
+        with contextlib.suppress(OSError), open(path, "rb") as f:
+            if lab.ip(other).encode() in f.read():
+                return True
+    return False
+
+
+@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
+def test_versions_work_together_in_a_cluster_above_100_nodes(mixed, commit):
+    def publish(port, node):
+        lab.create(f"on{node}", ports=[(port, 80)], Placement={"Constraints": [f"node.hostname==node{node}"]},
+                   ContainerSpec={"Image": "busybox:1", "Hostname": f"on{node}",
+                                  "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"], "StopSignal": "SIGKILL"})
+        lab.wait_running(f"on{node}", 1, 60)  # its node fetches the image from another node
+
+    def check(port, node):
+        for entry in (1, 2, 3, 4):
+            wait_for(f"port {port} on node {entry}", lambda: lab.get(entry, port, "/hostname") == f"on{node}\n")
+
+    lab = mixed
+    publish(8082, 2)
+    for _ in range(98):  # a node that has left stays in the list
+        wait_for("a join within the rate limit", lambda: join(lab, 5))
+        lab.api("POST", "/swarm/leave", node=5)
+    join(lab, 4)
+    assert len(lab.nodes()) > 100
+    check(8082, 2)
+    wait_for("the saved table", lambda: saved_tables_name(lab, 4, 2))
+    assert not saved_tables_name(lab, 4, 3), "the ingress table of a node without a published task is reduced"
+
+    lab.api("POST", "/swarm/leave", node=4)
+    join(lab, 4)
+    wait_for("the mesh", lambda: lab.get(4, 8082, "/hostname"))
+    assert "cannot be verified" not in lab.log(1), "a node that joins again offers no keys of its former identity"
+
+    publish(8084, 4)
+    publish(8083, 3)
+    for node in (2, 3, 4):
+        check(8080 + node, node)
+    lab.api("DELETE", "/services/on4")
+    wait_for("its end", lambda: not lab.api("GET", "/containers/json", node=4), 60)
+    for node in (2, 3):
+        check(8080 + node, node)
