@@ -1,1 +1,1 @@
-swarm_library(agent_netd_path USES swarm_base)
+swarm_library(agent_netd_path USES agent_netd_packet swarm_base)
