@@ -87,7 +87,7 @@ static void report_unreachable(const Swarm__V1__NetdPathSummary *s, unsigned por
     else if (all_one_way)
         problem_set(KIND_PATH, 0, PROBLEM_WARNING,
                     "overlay packets from this node do not reach %u of %u other nodes, such as %s: "
-                    "allow outgoing traffic to port %u/udp",
+                    "check that it may send to port %u/udp, and that the port is open on them",
                     s->unreachable, peers, s->unreachable_addr, port);
     else
         problem_set(KIND_PATH, 0, PROBLEM_WARNING,
