@@ -159,6 +159,7 @@ services:
         published: 10
         protocol: udp
       - mode: ingress
+        host_ip: 127.0.0.1
         target: 81
         published: 8080
         protocol: tcp
