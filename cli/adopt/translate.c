@@ -53,6 +53,26 @@ bool translate_is_bridge(const json_t *network)
     return strcmp(js_str(network, "Driver"), "bridge") == 0;
 }
 
+/* A network shows both the name of its config-only network and the settings that it copied from
+ * there. A request may have only one of them. */
+static void translate_scope(const json_t *network, json_t *body)
+{
+    bool node_local = strcmp(js_str(network, "Scope"), "swarm") == 0 &&
+                      strcmp(js_str(network, "Driver"), "overlay") != 0;
+
+    if (node_local)
+        js_set_str(body, "Scope", "swarm");
+    if (*js_str(network, "ConfigFrom.Network") == '\0')
+        return;
+    if (node_local) {
+        js_del(body, "IPAM.Config");
+        js_del(body, "Options");
+        js_del(body, "EnableIPv6");
+    } else {
+        js_del(body, "ConfigFrom");
+    }
+}
+
 json_t *translate_network(const json_t *network)
 {
     static const char *const asked[] = {
@@ -68,6 +88,7 @@ json_t *translate_network(const json_t *network)
     (void)json_object_del(js_get(body, "Options"), "com.docker.network.bridge.name");
     if (translate_is_bridge(network))
         js_del(body, "IPAM.Config");
+    translate_scope(network, body);
     return body;
 }
 
