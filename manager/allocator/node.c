@@ -98,7 +98,8 @@ static void report_no_address(struct alloc_step *s, const Swarm__V1__Network *n,
     alloc_found_problem(s, found, "no-address", key, sw_buf_str(&message));
 }
 
-/* Such a node was downgraded after the network had grown. It rejects the network's table. */
+/* Such a node was downgraded after the feature was first used. It rejects the table of a network
+ * that has grown, and ignores the host addresses of ports. */
 static void report_old_version(struct alloc_step *s, const struct view_node *vn,
                                Swarm__V1__NodeStatus *found)
 {
@@ -108,6 +109,10 @@ static void report_old_version(struct alloc_step *s, const struct view_node *vn,
         alloc_found_problem(s, found, "old-version", s->a->ingress,
                             "its version of swarm does not support an ingress network with several "
                             "subnets: upgrade it");
+    else if (n != NULL && s->a->has_host_ips && level_of_node(vn->n) < SW_LEVEL_NETWORK)
+        alloc_found_problem(s, found, "old-version", s->a->ingress,
+                            "its version of swarm ignores host addresses, so it publishes those "
+                            "ports on all its addresses: upgrade it");
 }
 
 static void give_addr(struct alloc_step *s, const struct view_node *vn, uint64_t network,
