@@ -63,6 +63,13 @@ def vip6_of(lab, service):
     return lab.service(service)["Endpoint"]["VirtualIPs"][0]["IPv6Addr"].split("/")[0]
 
 
+def test_no_node_rejects_frames_of_other_nodes_bridges(lab):
+    """A bridge with IPv6 sends MLD reports when it comes up. swarm-netd holds a frame of unknown source for 2 s."""
+    a, b, _ = tasks(lab, "on-encrypted", "encrypted", 3)
+    a.run("ping", "-c4", b.ip6)
+    assert [node for node in (1, 2, 3) if "not their sender's" in lab.log(node)] == []
+
+
 def test_api_shows_ipv6_addresses(lab):
     here = tasks(lab, "on-encrypted", "encrypted", 3)[0]
     assert here.ip6 == "fd00:70::a46:%x" % int(here.ip.split(".")[3])

@@ -15,12 +15,17 @@
 
 /* No bridge tracks group membership, and overlays have no routers and no duplicate addresses. The
  * messages about those, which every starting container sends, therefore stay on the node. So do ARP
- * requests on unencrypted networks: the bridge answers those for other nodes' addresses. The rate
- * is that of agent/netd/packet/flood.h. */
+ * requests on unencrypted networks: the bridge answers those for other nodes' addresses. The
+ * bridge's own MLD reports stay too; other nodes would reject their source. The rate is that of
+ * agent/netd/packet/flood.h. */
 static const char flood_rules[] =
     "add table " T "\ndelete table " T "\nadd table " T "\n"
     "add set " T "rates { type iface_index ; flags dynamic, timeout ; timeout 1m ; size 65535 ; }\n"
     "add chain " T "forward { type filter hook forward priority 0 ; }\n"
+    "add chain " T "output { type filter hook output priority 0 ; }\n"
+    "add rule " T "output ether daddr & 01:00:00:00:00:00 == 00:00:00:00:00:00 accept\n"
+    "add rule " T "output oifname \"swT*\" drop\n"
+    "add rule " T "output oifname \"swX*\" drop\n"
     "add rule " T "forward ether daddr & 01:00:00:00:00:00 == 00:00:00:00:00:00 accept\n"
     "add rule " T "forward oifname != \"swT*\" oifname != \"swX*\" accept\n"
     "add rule " T "forward ip protocol igmp drop\n"
