@@ -47,11 +47,8 @@ int attach_port(const struct kern *k, struct kern_port *p, const struct net_atta
     if (net->bridge == 0 && !net_is_macvlan(net))
         return sw_err_set(err, SW_E_UNAVAILABLE, "network %llu could not be set up",
                           (unsigned long long)net->key);
-    if (net->t->subnet6.ip.len != 0 && !net->t->ingress && !k->ip6_in_kernel)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "the network with subnet %s needs IPv6, which is disabled in this "
-                          "node's kernel",
-                          sw_prefix_text(net->t->subnet6).s);
+    if (ip6_check(k, net, err) < 0)
+        return err->code;
     *p = (struct kern_port){ .net = net, .addr = a->addr };
     if (net->t->local != NULL && net->t->subnet6.ip.len != 0)
         p->addr6 = a->addr6;

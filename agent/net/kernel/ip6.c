@@ -52,6 +52,24 @@ bool ip6_is_usable(const struct kern *k, const struct table *t, uint32_t mtu)
     return t->subnet6.ip.len != 0 && k->ip6_in_kernel && mtu >= IP6_MTU_MIN;
 }
 
+int ip6_check(const struct kern *k, const struct kern_net *n, struct sw_err *err)
+{
+    struct sw_ip_text subnet = sw_prefix_text(n->t->subnet6);
+
+    if (n->t->subnet6.ip.len == 0 || n->t->ingress)
+        return 0;
+    if (!k->ip6_in_kernel)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "subnet %s needs IPv6, which is disabled in this node's kernel",
+                          subnet.s);
+    if (!kern_net_has_ip6(n))
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "subnet %s needs an MTU of %u, but this node's data path leaves an "
+                          "unencrypted network only %u: use an encrypted one",
+                          subnet.s, IP6_MTU_MIN, n->mtu);
+    return 0;
+}
+
 struct sw_prefix ip6_egress_subnet(void)
 {
     return sw_prefix_unique_local("egress");

@@ -21,6 +21,9 @@ void ip6_disable(const char *link);
 /** ip6_is_usable() - whether the containers on network @t get IPv6 addresses, if their interfaces
  * have @mtu bytes. */
 bool ip6_is_usable(const struct kern *k, const struct table *t, uint32_t mtu);
+/** ip6_check() - Return: 0; SW_E_UNSUPPORTED if @n was created with IPv6, but this node cannot give
+ * its containers that. */
+int ip6_check(const struct kern *k, const struct kern_net *n, struct sw_err *err);
 /** ip6_egress_subnet() - the subnet of the egress links. It is the same on every node. */
 struct sw_prefix ip6_egress_subnet(void);
 /** ip6_choose() - set the IPv6 addresses of the ports of @c that requested none, and of its egress

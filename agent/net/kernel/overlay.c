@@ -96,8 +96,9 @@ static uint32_t overlay_mtu(const struct kern *k, const struct table *t)
     uint32_t fits =
         k->underlay_mtu > overhead + OVERLAY_MTU_MIN ? k->underlay_mtu - overhead : OVERLAY_MTU_MIN;
 
-    /* IPv6 needs its minimum MTU even if the encapsulated packets must then be fragmented. */
-    if (t->subnet6.ip.len != 0 && (!t->ingress || v6))
+    /* IPv6 needs its minimum MTU even if swarm-netd must then split packets. The kernel's VXLAN
+     * device would drop them. */
+    if (t->subnet6.ip.len != 0 && t->encrypted && (!t->ingress || v6))
         fits = SW_MAX(fits, IP6_MTU_MIN);
     return t->mtu != 0 ? t->mtu : fits;
 }

@@ -49,6 +49,47 @@ static void containers_of_two_nodes_talk_over_plain_vxlan(void **state)
     close(l);
 }
 
+/* Return: why the first node refuses a container on a dual-stack network. */
+static const char *dual_stack_refusal(struct fixture *f)
+{
+    static char subnet6[] = "fd00:1::/64";
+    struct net_attachment at = { .network = NET, .addr = IP(10, 0, 1, 5) };
+    struct kern_port port;
+    int r;
+
+    build_start(&f->b, NET, IP(10, 0, 1, 0), 24);
+    f->b.t.subnet6 = subnet6;
+    build_node(&f->b, 1, "198.51.100.1", 0);
+    build_endpoint(&f->b, 0, 1, at.addr);
+    apply(f);
+    r = attach_port(lab_in(&f->lab, 0), &port, &at, &f->err);
+    lab_out(&f->lab);
+    assert_int_equal(r, SW_E_UNSUPPORTED);
+    return f->err.msg;
+}
+
+static void kernel_without_ipv6_refuses_only_dual_stack_networks(void **state)
+{
+    struct fixture *f = *state;
+    struct kern *k = lab_in(&f->lab, 0);
+
+    lab_out(&f->lab);
+    k->ip6_in_kernel = k->ip6_on_node = false;
+    mesh_network(f);
+    assert_int_equal(attach(f, 3, 0, 0, IP(10, 0, 0, 9))->ifaces[0].ip6.ip.len, 0);
+    assert_string_equal(dual_stack_refusal(f),
+                        "subnet fd00:1::/64 needs IPv6, which is disabled in this node's kernel");
+}
+
+static void unencrypted_dual_stack_network_needs_room_for_the_minimum_mtu(void **state)
+{
+    struct fixture *f = *state;
+
+    lab_in(&f->lab, 0)->underlay_mtu = 1329;
+    lab_out(&f->lab);
+    assert_non_null(strstr(dual_stack_refusal(f), "leaves an unencrypted network only 1279"));
+}
+
 static void a_vip_reaches_every_backend_in_turn(void **state)
 {
     struct fixture *f = *state;
@@ -537,6 +578,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(this_kernel_has_what_is_needed),
         T(containers_of_two_nodes_talk_over_plain_vxlan),
+        T(kernel_without_ipv6_refuses_only_dual_stack_networks),
+        T(unencrypted_dual_stack_network_needs_room_for_the_minimum_mtu),
         T(a_vip_reaches_every_backend_in_turn),
         T(interfaces_are_described_measured_and_counted),
         T(a_drained_backend_keeps_its_connections_and_gets_no_new_ones),
