@@ -8,6 +8,7 @@ import os
 import shutil
 import socket
 import subprocess
+import threading
 import time
 
 import pytest
@@ -15,7 +16,7 @@ import pytest
 import earlier
 from clocks import Clocks
 from conftest import TOP, Lab, wait_for
-from inside import Netns
+from inside import Netns, ask
 from own_names import own_folder
 from test_catch_up import make_it_lead, snapshots_every
 from writers import Writer
@@ -287,6 +288,51 @@ def roll(lab, node, programs, **how):
                                       for n in lab.nodes(node)) == 3, 60)
 
 
+def connect_to_echo_service(lab):
+    """From the task on each node to all tasks and to their VIP, and from outside to each node's published port."""
+    lab.api("POST", "/networks/create", {"Name": "inner", "Driver": "overlay"})
+    lab.docker("service", "create", "--detach", "--name", "echo", "--mode", "global", "--network", "inner",
+               "--publish", "8007:7", "busybox:1", "nc", "-ll", "-p", "7", "-e", "cat")
+    pids = [t["Status"]["ContainerStatus"]["PID"] for t in lab.wait_running("echo", 4, 60)]
+    ways = [(Netns(name=f"swl-{lab.name}-client"), lab.ip(node), 8007) for node in (1, 2, 3, 4)] * 2
+    for pid in pids:
+        tasks = wait_for("all tasks in DNS", lambda: len(found := ask(pid, "tasks.echo")[1]) == 4 and found)
+        ways += [(Netns(pid), host, 7) for host in tasks + ask(pid, "echo")[1] * 4]
+    sockets = []
+    for netns, host, port in ways:
+        with netns:
+            sockets.append(wait_for("a connection", lambda: socket.create_connection((host, port), 30)))
+    return sockets
+
+
+@contextlib.contextmanager
+def long_lived_connections(lab):
+    """Half of them carry traffic during the block and half are idle. All must work afterwards."""
+    def echo(sockets):
+        for s in sockets:
+            s.sendall(b"x")
+            assert s.recv(1) == b"x", s
+
+    def keep_busy():
+        with contextlib.suppress(OSError, AssertionError):  # the socket then fails the last echo too
+            while not done.wait(0.05):
+                echo(sockets[::2])
+
+    sockets, done = connect_to_echo_service(lab), threading.Event()
+    busy = threading.Thread(target=keep_busy)
+    try:
+        echo(sockets)
+        busy.start()
+        yield
+        done.set()
+        busy.join()
+        echo(sockets)
+    finally:
+        done.set()
+        for s in sockets:
+            s.close()
+
+
 @pytest.mark.parametrize("commit", earlier.COMMITS)
 def test_three_managers_are_upgraded_under_load(lab, commit):
     def refusal(*words, node=1):
@@ -297,7 +343,7 @@ def test_three_managers_are_upgraded_under_load(lab, commit):
         "Image": "busybox:1", "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"], "StopSignal": "SIGKILL"})
     lab.wait_running("web", 4, 60)
     before = identity(lab)
-    with Writer(lab, [1, 2, 3]) as writer:
+    with long_lived_connections(lab), Writer(lab, [1, 2, 3]) as writer:
         roll(lab, 3, earlier.TODAYS)
         roll(lab, 3, lab.bin, ending=both)  # a downgrade works until a new feature is used
         for node in (3, 2, 1):
@@ -307,6 +353,8 @@ def test_three_managers_are_upgraded_under_load(lab, commit):
             roll(lab, node, earlier.TODAYS)
             writer.wait_for_more(15)
             wait_for("an answer", lambda: lab.get(node, 8086, "/hostname"))
+        if commit != earlier.FIRST:  # swarmd checks for a newer swarm-netd every 20 s
+            wait_for("a newer swarm-netd", lambda: "replacing swarm-netd" in lab.log(2), 60)
     assert set(writer.done) <= {c["Spec"]["Name"] for c in lab.api("GET", "/configs")}
     assert identity(lab) == before
 
