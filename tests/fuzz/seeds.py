@@ -210,6 +210,7 @@ def netd_cut() -> Seeds:
 def netd_dns() -> Seeds:
     edns = b"\0" + struct.pack(">HHIH", 41, 1232, 0, 0)
     for name, kind in (("web", 1), ("tasks.web.backend", 1), ("db", 28), ("11.0.90.10.in-addr.arpa", 12),
+                       (".".join("b000a5a0" + "0" * 22 + "df") + ".ip6.arpa", 12),
                        ("example.test", 1)):
         question = prefixed("B", *name.encode().split(b"."), b"") + struct.pack(">HH", kind, 1)
         query = struct.pack(">6H", 7, 0x0100, 1, 0, 0, 1) + question + edns
