@@ -109,19 +109,34 @@ static void *serve(void *arg)
     return NULL;
 }
 
+/* Listens on IPv6 and IPv4, or only on IPv4 if the kernel has no IPv6. Returns -1 on failure. */
+static int listen_on(uint16_t port)
+{
+    struct sockaddr_in6 any6 = { .sin6_family = AF_INET6, .sin6_port = htons(port) };
+    struct sockaddr_in any = { .sin_family = AF_INET, .sin_port = htons(port) };
+    int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int ip6 = fd >= 0;
+    int one = 1;
+    int r;
+
+    if (!ip6)
+        fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+    r = ip6 ? bind(fd, (const struct sockaddr *)&any6, sizeof(any6))
+            : bind(fd, (const struct sockaddr *)&any, sizeof(any));
+    return r == 0 && listen(fd, 128) == 0 ? fd : -1;
+}
+
 int main(void)
 {
     struct sigaction sa = { .sa_handler = on_term }; /* no SA_RESTART: accept() shall wake up */
-    struct sockaddr_in any = { .sin_family = AF_INET, .sin_port = htons(80) };
     pthread_attr_t attr;
-    int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    int one = 1;
+    int listener;
 
     (void)sigaction(SIGTERM, &sa, NULL);
     (void)sigaction(SIGINT, &sa, NULL);
-    (void)setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
-    if (bind(listener, (const struct sockaddr *)&any, sizeof(any)) < 0 ||
-        listen(listener, 128) < 0) {
+    listener = listen_on(80);
+    if (listener < 0) {
         (void)fprintf(stderr, "web: listen on port 80: %s\n", strerror(errno));
         return 1;
     }
