@@ -210,6 +210,7 @@ static void traffic_without_a_vip_is_only_bridged(void **state)
     close(l);
 }
 
+/* On node 1. The container "own-mac" requests a MAC. */
 static void attach_to(struct fixture *f, const char *id, int ns, uint64_t net, uint32_t addr,
                       bool adopt)
 {
@@ -218,6 +219,8 @@ static void attach_to(struct fixture *f, const char *id, int ns, uint64_t net, u
     struct kern_spec s = { .a = &a, .ns = dup(ns), .adopt = adopt };
     struct kern_cont *c;
 
+    if (strcmp(id, "own-mac") == 0)
+        memcpy(at.mac, "\x02\x11\x22\x33\x44\x55", sizeof(at.mac));
     if (kern_attach(lab_in(&f->lab, 0), &s, &c, &f->err) < 0)
         fail_msg("%s", f->err.msg);
     lab_out(&f->lab);
@@ -233,7 +236,7 @@ static void networks_with_the_same_subnet_stay_apart(void **state)
     f->b.t.key = f->b.t.vni = NET + 1;
     serve_only(f, NEAR);
     clients[0] = f->c[0];
-    attach_to(f, "client", clients[1] = lab_ns(&f->lab), NET + 1, CALLER, false);
+    attach_to(f, "own-mac", clients[1] = lab_ns(&f->lab), NET + 1, CALLER, false);
     attach_to(f, "server", f->c[3] = lab_ns(&f->lab), NET + 1, NEAR, false);
     for (size_t i = 0; i < 2; i++) {
         l[i] = listen6(f, f->c[2 + i]);
@@ -247,6 +250,12 @@ static void networks_with_the_same_subnet_stay_apart(void **state)
         close(b[i]);
         close(l[i]);
     }
+    kern_detach(lab_in(&f->lab, 0), (const char *[]){ "own-mac", "server" }, 2);
+    assert_int_equal(kern_remove(f->lab.nodes[0].k, NET + 1, &f->err), 0);
+    lab_out(&f->lab);
+    assert_int_equal(lab_nft_lines(f->lab.nodes[0].k->overlay, "10.0.1.2 :"), 1);
+    assert_int_equal(lab_run(f->lab.nodes[0].k->overlay, "test $(ip rule | grep -c fwmark) = 1"),
+                     0);
     close(clients[1]);
 }
 
