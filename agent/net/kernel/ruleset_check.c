@@ -21,19 +21,19 @@
 static const struct ruleset_check_table {
     uint8_t family;
     const char *name;
-    const char *chains[8]; /* NULL-terminated */
+    const char *chains[9]; /* NULL-terminated */
 } ruleset_check_tables[KERN_RULES_COUNT] = {
     [KERN_RULES_NODE] = { AF_INET,
                           "swarm",
-                          { "guard", "forward", "input", "ports", "nat_pre", "nat_out",
-                            "nat_post" } },
+                          { "guard", "forward", "input", "ports", "nat_pre", "nat_out", "nat_post",
+                            "balance" } },
     [KERN_RULES_VXLAN] = { FAMILY_INET,
                            "swarm_vxlan",
                            { "input", "forward", "output", "inner", "leaving" } },
     [KERN_RULES_IP6] = { AF_INET6, "swarm_local", { "guard", "forward", "post" } },
     [KERN_RULES_MESH6] = { AF_INET6,
                            "swarm",
-                           { "forward", "input", "ports", "nat_pre", "nat_out" } },
+                           { "forward", "input", "ports", "nat_pre", "nat_out", "balance" } },
     [KERN_RULES_PASS] = { FAMILY_INET, "swarm_pass", { "from", "toward", "input" } },
 };
 
