@@ -239,7 +239,7 @@ struct consensus_options {
     {                                                                                              \
         .election_ms = 1000, .heartbeat_ms = 100, .snapshot_entries = 8192,                        \
         .snapshot_bytes = 16u << 20, .trailing_entries = 1024, .inflight_entries = 64,             \
-        .inflight_bytes = 1u << 20, .apply_bytes = 64u << 10, .queue_bytes = 64u << 20,            \
+        .inflight_bytes = 1u << 20, .apply_bytes = 32u << 10, .queue_bytes = 64u << 20,            \
         .reserve_bytes = 32u << 20                                                                 \
     }
 

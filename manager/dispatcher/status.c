@@ -14,8 +14,8 @@
 #define FLUSH_MS 2   /* statuses of one burst travel together */
 #define RETRY_MS 100 /* after one that could not be written */
 
-/* A batch is encoded in one turn of the loop, and applied in one turn on every manager. */
-#define BATCH_MAX       1000
+/* A batch is encoded in one turn of the loop. */
+#define BATCH_MAX       600
 #define BATCH_BYTES_MAX (512 * 1024)
 #define LOOK_MAX        4000 /* held entries examined by one status_queue_look() */
 

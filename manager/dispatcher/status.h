@@ -2,7 +2,7 @@
  * status.h - what nodes report of their tasks, on its way into the store.
  *
  * Only the newest status of a task is kept; at most one batch is under way, so batches grow with
- * the load, up to 1000 statuses. A status that goes backward, or says nothing new, is dropped.
+ * the load, up to 600 statuses. A status that goes backward, or says nothing new, is dropped.
  *
  * A node's writes are bounded. A status is truncated to 4 KiB, plus its task's ports. A change to a
  * later state is written at once, because a task has few states and the managers decide how many

@@ -19,7 +19,7 @@
 
 /* What one step may do, so that it fits one turn of the event loop. */
 #define ORCH_LOOKS_PER_STEP   1500 /* tasks, slots and services evaluated */
-#define ORCH_CHANGES_PER_STEP 500
+#define ORCH_CHANGES_PER_STEP 250
 #define ORCH_NOT_BUSY         INT64_MIN
 #define ORCH_BUSY             INT64_MAX
 

@@ -13,7 +13,7 @@
 
 #define ENTRIES     300
 #define ENTRY_BYTES 8192
-#define PER_TURN    8 /* 64 KiB */
+#define PER_TURN    4 /* 32 KiB */
 
 /* Counts the entries that the watched member applies between two polls of the loop. */
 static struct {
