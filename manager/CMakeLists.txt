@@ -9,5 +9,5 @@ foreach(dir view store consensus keys orchestrator scheduler allocator leader co
     add_subdirectory(${dir})
 endforeach()
 
-swarm_program(swarm-manager SOURCES main.c USES manager_daemon)
+swarm_program(swarm-manager SOURCES main.c aio_destroy.c USES manager_daemon Threads::Threads ${CMAKE_DL_LIBS})
 swarm_printed(swarm-manager.8 man/man8 swarm-manager --help=man)

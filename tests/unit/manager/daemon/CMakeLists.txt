@@ -3,4 +3,6 @@ swarm_test(test_manager_members SOURCES test_members.c ${CMAKE_SOURCE_DIR}/manag
 if(NOT SWARM_SANITIZE) # sanitizers make their own system calls, so such a build loads no seccomp filter
     swarm_test(test_manager_confine SOURCES test_confine.c ${CMAKE_SOURCE_DIR}/manager/daemon/confine.c
         USES swarm_base swarm_confine Threads::Threads)
+    swarm_test(test_aio_destroy SOURCES test_aio_destroy.c ${CMAKE_SOURCE_DIR}/manager/aio_destroy.c
+        USES swarm_base Threads::Threads ${CMAKE_DL_LIBS})
 endif()
