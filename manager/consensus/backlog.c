@@ -7,7 +7,8 @@
  * snapshots therefore keep their order, and the state machine is always at raft.last_applied.
  *
  * libraft has no call that continues applying. A later turn restores the index and passes it a
- * message that changes nothing else: a heartbeat on a follower, and its own acknowledgement on a leader. */
+ * message that changes nothing else: a heartbeat on a follower, and its own acknowledgement on a
+ * leader. */
 #include "manager/consensus/core.h"
 
 #define ENTRY_COST 512 /* bytes added to each entry's length */

@@ -343,8 +343,8 @@ int consensus_barrier(struct consensus *c, consensus_done_cb *done, void *arg, s
  * consensus_read_barrier() - wait until the state machine may be read linearizably.
  * @done: called with 0 when a quorum has confirmed, after this call, that this member leads. All
  *        that any member had applied before this call has then been applied here (up to @index).
- *        Otherwise called with SW_E_NO_LEADER or SW_E_CANCELED. A leader without a quorum steps down within
- *        two election timeouts, which bounds the wait.
+ *        Otherwise called with SW_E_NO_LEADER or SW_E_CANCELED. A leader without a quorum steps
+ *        down within two election timeouts, which bounds the wait.
  *
  * Unlike consensus_barrier() it writes nothing. Concurrent reads share their messages.
  *

@@ -3,10 +3,9 @@
  *
  * How it works. A table of nodes (struct of arrays: free CPU and memory, number of active tasks)
  * and the list of unplaced tasks are kept up to date by scheduler_note(). A step groups unplaced
- * tasks by (service, specification version), runs the filters once for each group over all nodes,
- * builds a heap of those that pass, and pops one node for each task: fewest tasks of this service,
- * then fewest tasks, then most free resources, then the older node. Global tasks come with their
- * node and are only checked.
+ * tasks by (service, specification version), and chooses for each task among the nodes that pass
+ * the filters (place.h): fewest tasks of this service, then fewest tasks, then most free resources,
+ * then the older node. Global tasks come with their node and are only checked.
  *
  * Groups take turns, and at first go only to nodes that have no task of their service, so that one
  * service does not take all of a scarce capacity. A replacement that fits nowhere else may be
