@@ -97,6 +97,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (table == NULL)
         setup(&sender, &rx);
+    rx.now_ns += 1000000000; /* for the rate limit of path messages */
     memset(rx.fragments->slots, 0, sizeof(rx.fragments->slots));
     while (size >= 3 && vtep_be16(data + 1) <= size - 3) {
         size_t n = vtep_be16(data + 1);

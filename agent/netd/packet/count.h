@@ -47,6 +47,8 @@ struct vtep_peer_count { /* one peer, one worker; tx_ by its sending thread, rx_
     vtep_counter tx_packets;
     vtep_counter rx_packets, rx_bad, rx_epoch;
     vtep_counter rx_beats;
+    int64_t path_second;    /* private to the worker: the second of the clock */
+    uint32_t path_messages; /* in which it has received this many path messages */
     /* The rest is used only in the element of worker 0. Intervals are in seconds; 0: unknown. */
     _Atomic uint16_t beat_promised, beat_wanted; /* of its last heartbeat; written by any worker */
     uint64_t beat_due; /* the round in which worker 0 sends it the next one; 0: not chosen yet */

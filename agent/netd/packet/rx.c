@@ -165,21 +165,35 @@ static int slot_of(const struct vtep_table *t, const uint8_t *plain)
 
 /* ---- packets that hold no whole frame ---- */
 
+/* One peer must not be able to keep the control thread from the other peers' messages. */
+static bool path_message_is_allowed(struct vtep_peer_count *count, int64_t now_ns)
+{
+    int64_t second = now_ns / 1000000000;
+
+    if (count->path_second != second) {
+        count->path_second = second;
+        count->path_messages = 0;
+    }
+    return count->path_messages++ < VTEP_PATH_MESSAGES;
+}
+
 static enum vtep_verdict beat_in(struct vtep_rx *rx, const struct vtep_rx_sa *sa,
                                  const uint8_t *plain, size_t n)
 {
     if (!sa->control)
         vtep_beat_received(sa->count, rx->worker, plain);
-    else if (rx->on_path != NULL)
+    else if (rx->on_path != NULL && path_message_is_allowed(&sa->count[rx->worker], rx->now_ns))
         rx->on_path(rx->ctx, sa->node, plain, n);
     return VTEP_OK;
 }
 
-static enum vtep_verdict relay_in(struct vtep_rx *rx, const uint8_t *plain, size_t n)
+static enum vtep_verdict relay_in(struct vtep_rx *rx, const struct vtep_rx_sa *sa,
+                                  const uint8_t *plain, size_t n)
 {
     const uint8_t *inner = plain + VTEP_RELAY_HDR;
 
-    if (rx->on_relay == NULL || !vtep_hdr_ok(inner, n - VTEP_RELAY_HDR) || inner[1] == VTEP_C_RELAY)
+    if (rx->on_relay == NULL || !vtep_hdr_ok(inner, n - VTEP_RELAY_HDR) ||
+        inner[1] == VTEP_C_RELAY || vtep_le64(plain) == sa->node)
         return VTEP_MALFORMED;
     rx->on_relay(rx->ctx, vtep_le64(plain), inner, n - VTEP_RELAY_HDR);
     return VTEP_OK;
@@ -214,7 +228,7 @@ static enum vtep_verdict other_packet_in(struct vtep_rx *rx, const struct vtep_t
     if (sa != NULL && pkt[1] == VTEP_C_BEAT)
         v = beat_in(rx, sa, plain, len);
     else if (sa != NULL && pkt[1] == VTEP_C_RELAY)
-        v = relay_in(rx, plain, len);
+        v = relay_in(rx, sa, plain, len);
     else if (sa != NULL && rx->fragments == NULL)
         v = VTEP_MALFORMED;
     else if (sa != NULL)

@@ -16,6 +16,8 @@
 #include "agent/netd/packet/merge.h"
 #include "agent/netd/packet/table.h"
 
+#define VTEP_PATH_MESSAGES 300u /* accepted from one peer in a second; probing needs fewer */
+
 struct vtep_rx {
     unsigned worker;
     struct vtep_drops *drops;

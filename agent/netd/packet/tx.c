@@ -375,8 +375,12 @@ void vtep_tx_relay(struct vtep_tx *tx, const struct vtep_table *t, uint64_t node
     const struct vtep_peer *peer = vtep_table_direct_peer(t, node);
     struct vtep_run *run;
 
+    /* A peer has no limit until a probe has shown that it is at its address. Other nodes' bytes are
+     * not sent there before; counting the packet has the control thread probe. */
+    if (peer != NULL && peer->limit == 0)
+        vtep_count(&peer->count[tx->worker].tx_packets, 1);
     /* What is too large is dropped, so that its sender's probes find the MTU of both hops. */
-    if (peer == NULL || n > (peer->limit != 0 ? peer->limit : VTEP_BATCH_MAX)) {
+    if (peer == NULL || n > peer->limit) {
         vtep_count(&tx->drops->n[VTEP_NOT_RELAYED], 1);
         return;
     }

@@ -51,7 +51,7 @@ struct path_msg {
     uint64_t time_us;
     uint64_t relay;
     /* In an acknowledgement, the source address of the probe. In a relayed probe, the address at
-     * which the relay sees the sender. */
+     * which the relay sees the sender; the receiver cannot verify that, and only probes it. */
     struct path_addr addr;
 };
 

@@ -290,6 +290,19 @@ static void acknowledge(const struct path *p, const struct path_env *env, const 
     env->send(env->ctx, p->node, &back, &ack, 0);
 }
 
+/* A reported address is only the peer's claim. No NAT has one that is unspecified, loopback,
+ * link-local or multicast, and an IPv4-mapped one could hide those. */
+static bool may_be_a_mapping(struct path_addr a)
+{
+    const uint8_t *b = a.ip.b;
+
+    if (a.port == 0 || a.ip.len == 0)
+        return false;
+    if (a.ip.len == 4)
+        return b[0] != 0 && b[0] != 127 && b[0] < 224 && !(b[0] == 169 && b[1] == 254);
+    return (b[0] & 0xe0) == 0x20 || (b[0] & 0xfe) == 0xfc; /* 2000::/3, fc00::/7 */
+}
+
 static void learn_candidates(struct path *p, const struct path_env *env, const struct path_msg *m,
                              struct path_addr from)
 {
@@ -301,7 +314,7 @@ static void learn_candidates(struct path *p, const struct path_env *env, const s
     }
     candidate_set(p, env, PATH_PEERS_RELAY,
                   (struct path_route){ .way = PATH_RELAY, .relay = m->relay });
-    if (m->addr.ip.len != 0)
+    if (may_be_a_mapping(m->addr))
         candidate_set(p, env, PATH_REPORTED, (struct path_route){ PATH_DATA_PORT, m->addr, 0 });
 }
 

@@ -9,13 +9,13 @@
  *   UNKNOWN, UP --check fails--> LOST --search fails--> DOWN (searches again, with back-off)
  *   any state --a probe is acknowledged--> UP
  *
- * While UP on another route than the plain one, searches look for a better way. A search makes the
- * peer search too, and the two sets of probes open both NATs.
+ * While UP on another route than the plain one, searches look for a preferred one. A search makes
+ * the peer search too, and the two sets of probes create a mapping in both NATs.
  *
  * Invariants:
  * 1. The route changes only when a probe on the new route is acknowledged with its random nonce. A
  *    message from a new address merely adds a candidate.
- * 2. A working route is replaced only by one of a better way.
+ * 2. A working route is replaced only by one whose way is preferred (enum path_way).
  * 3. A search that a peer has caused never causes another. */
 #ifndef SWARM_AGENT_NETD_PATH_PATH_H
 #define SWARM_AGENT_NETD_PATH_PATH_H

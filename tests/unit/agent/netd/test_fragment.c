@@ -168,11 +168,39 @@ static void a_relay_sends_unchanged_what_fits_a_direct_path(void **state)
     relay_one(f, 4711, inner, 600);
     f->peer[0].relay = 103;
     relay_one(f, NODE_2, inner, 600);
-    assert_int_equal(path_drops(f, 0, VTEP_NOT_RELAYED), 3);
+    f->peer[0].relay = 0;
+    f->peer[0].limit = 0; /* it has answered no probe */
+    relay_one(f, NODE_2, inner, 600);
+    assert_int_equal(path_drops(f, 0, VTEP_NOT_RELAYED), 4);
+    relay_one(f, NODE_1, inner, 600); /* back to the sender */
     inner[1] = VTEP_C_RELAY;
     relay_one(f, NODE_2, inner, 600);
-    assert_int_equal(path_drops(f, 1, VTEP_MALFORMED), 1);
+    assert_int_equal(path_drops(f, 1, VTEP_MALFORMED), 2);
     assert_int_equal(f->n_sent, 1);
+}
+
+static void count_message(void *ctx, uint64_t node, const uint8_t *p, size_t n)
+{
+    (void)node;
+    (void)p;
+    (void)n;
+    ++*(unsigned *)ctx;
+}
+
+static void path_messages_of_one_peer_are_rate_limited(void **state)
+{
+    struct path *f = *state;
+    uint8_t message[48] = { 0 }, pkt[80];
+    unsigned passed = 0;
+
+    f->rx_sa.control = true;
+    f->rx.on_path = count_message;
+    f->rx.ctx = &passed;
+    for (f->rx.now_ns = 0; f->rx.now_ns < 2000000000; f->rx.now_ns += 1000000) {
+        assert_true(vtep_seal(&f->tx_sa, VTEP_C_BEAT, message, sizeof(message), pkt));
+        vtep_rx_datagram(&f->rx, f->table[1], pkt, sizeof(pkt), 0);
+    }
+    assert_int_equal(passed, 600);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, path_teardown)
@@ -186,6 +214,7 @@ int main(void)
         TEST(fragments_may_be_reordered_and_mixed_with_others),
         TEST(incomplete_frames_do_not_block_later_ones),
         TEST(fragments_that_would_leave_a_gap_are_refused),
+        TEST(path_messages_of_one_peer_are_rate_limited),
         TEST(a_relay_sends_unchanged_what_fits_a_direct_path),
     };
     struct sw_err err;

@@ -312,6 +312,27 @@ static void only_the_right_recent_nonce_moves_a_route(void **state)
     assert_true(path_addr_equal(e->path.current.route.addr, elsewhere));
 }
 
+static void reported_addresses_that_no_nat_has_are_not_probed(void **state)
+{
+    static const char *const texts[] = {
+        "127.0.0.1", "169.254.0.9", "224.0.0.1", "0.0.0.0",
+        "::1",       "fe80::1",     "ff02::1",   "::ffff:127.0.0.1"
+    };
+    struct end *e = &((struct fixture *)*state)->ends[0];
+    struct path_msg m = {
+        .type = PATH_PROBE, .way = PATH_RELAY, .relay = RELAY, .addr.port = PORT
+    };
+
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        assert_true(sw_ip_parse(texts[i], &m.addr.ip));
+        path_receive(&e->path, &e->env, &m, e->outside, PROBE);
+        assert_int_equal(e->path.candidates[PATH_REPORTED].nonce, 0);
+    }
+    assert_true(sw_ip_parse("2001:db8::1", &m.addr.ip));
+    path_receive(&e->path, &e->env, &m, e->outside, PROBE);
+    assert_int_not_equal(e->path.candidates[PATH_REPORTED].nonce, 0);
+}
+
 static void every_mtu_is_found_exactly(void **state)
 {
     static const size_t sizes[] = { 560, 1252, 1372, 1471, 1472, 8971, 8972 };
@@ -374,6 +395,7 @@ int main(void)
         TEST(blocked_path_is_relayed_until_it_works_again),
         TEST(both_ends_notice_a_one_way_break_and_recover),
         TEST(only_the_right_recent_nonce_moves_a_route),
+        TEST(reported_addresses_that_no_nat_has_are_not_probed),
         TEST(every_mtu_is_found_exactly),
         TEST(black_hole_under_traffic_lowers_the_limit_and_its_end_raises_it),
         TEST(loss_is_measured_and_changes_neither_route_nor_mtu),
