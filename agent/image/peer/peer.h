@@ -39,7 +39,7 @@ struct image_fetch_options {
     const char *reference;
     const char *const *addresses; /* "10.0.0.2:7946"; copied; tried in this order */
     size_t n_addresses;
-    const uint64_t *nodes; /* their keys, copied, to try them through the leader too; may be NULL */
+    const uint64_t *nodes; /* keys for trying them through the leader, or 0; copied; may be NULL */
     uint64_t stall_ms;     /* without a byte from a peer, 0: 10 000 */
     image_done *done;      /* once, unless canceled; SW_E_NOT_FOUND when no peer has it */
     void *arg;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * peer_list.h - the order in which the holders of an image are tried.
  *
- * Each is dialed at its own address. Those that fail, such as nodes behind NAT, are tried once more
+ * Each is dialed at its own address. Those that the leader sees behind NAT are tried once more
  * through the leader: when no other is left, or when several have failed. */
 #ifndef SWARM_AGENT_IMAGE_PEER_PEER_LIST_H
 #define SWARM_AGENT_IMAGE_PEER_PEER_LIST_H

@@ -2,12 +2,17 @@
 #include "manager/dispatcher/image/relay.h"
 
 #include "common/base/alloc.h"
+#include "common/base/list.h"
+#include "common/base/time.h"
 #include "proto/pb.h"
 #include "swarm/v1/node.pb-c.h"
 
-#define REQUEST_MAX 4096u /* bytes */
+#define REQUEST_MAX 4096u              /* bytes */
+#define IDLE_NS     (30 * SW_NS_PER_S) /* a requester gives up after 10 s without a byte */
 
-struct relay { /* lives as long as @requester */
+struct relay {           /* lives as long as @requester */
+    struct sw_list link; /* in relays */
+    int64_t active_ns;   /* monotonic time of the last message */
     struct dispatcher *d;
     uint32_t method;
     struct sw_rpc_stream *requester;
@@ -15,13 +20,14 @@ struct relay { /* lives as long as @requester */
     bool requested;
 };
 
-static unsigned relays; /* a process has one dispatcher, and a stream may outlive its leadership */
+/* A process has one dispatcher, and a stream may outlive its leadership. */
+static struct sw_list relays = { &relays, &relays };
 
 static void relay_free(struct relay *r)
 {
     if (r->holder != NULL)
         sw_rpc_stream_cancel(r->holder);
-    relays--;
+    sw_list_del(&r->link);
     sw_free(r);
 }
 
@@ -39,6 +45,7 @@ static void holder_on_message(struct sw_rpc_stream *s, const uint8_t *bytes, siz
     struct sw_err err;
     int sent = sw_rpc_stream_send(r->requester, bytes, len, &err);
 
+    r->active_ns = sw_mono_ns();
     if (sent < 0)
         relay_fail(r, &err);
     else if (sent == SW_RPC_FULL)
@@ -127,11 +134,33 @@ static void requester_on_close(struct sw_rpc_stream *s, const struct sw_err *err
     relay_free(arg);
 }
 
+/* Ends the streams that have stalled. Return: whether the node of @s may have another one. */
+static bool make_room(const struct sw_rpc_stream *s)
+{
+    const struct sw_id *node = &sw_rpc_stream_peer(s)->node_id;
+    unsigned all = 0, own = 0;
+    struct sw_err stalled;
+
+    (void)sw_err_set(&stalled, SW_E_DEADLINE, "the relayed transfer has stalled");
+    sw_list_each_safe(l, &relays)
+    {
+        struct relay *r = sw_list_entry(l, struct relay, link);
+
+        if (sw_mono_ns() - r->active_ns > IDLE_NS) {
+            relay_fail(r, &stalled);
+            continue;
+        }
+        all++;
+        own += sw_id_equal(&sw_rpc_stream_peer(r->requester)->node_id, node);
+    }
+    return all < IMAGE_RELAYS_MAX && own < IMAGE_RELAYS_PER_NODE;
+}
+
 void image_relay_open(struct dispatcher *d, struct sw_rpc_stream *s, uint32_t method)
 {
     static const struct sw_rpc_stream_cb cb = { requester_on_message, NULL, requester_on_writable,
                                                 requester_on_close };
-    struct relay *r = relays < IMAGE_RELAYS_MAX ? sw_calloc(1, sizeof(*r)) : NULL;
+    struct relay *r = make_room(s) ? sw_calloc(1, sizeof(*r)) : NULL;
     struct sw_err err;
 
     if (r == NULL) {
@@ -139,7 +168,7 @@ void image_relay_open(struct dispatcher *d, struct sw_rpc_stream *s, uint32_t me
         sw_rpc_stream_fail(s, &err);
         return;
     }
-    relays++;
-    *r = (struct relay){ .d = d, .method = method, .requester = s };
+    *r = (struct relay){ .active_ns = sw_mono_ns(), .d = d, .method = method, .requester = s };
+    sw_list_push_back(&relays, &r->link);
     sw_rpc_stream_set_cb(s, &cb, r);
 }

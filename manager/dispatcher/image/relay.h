@@ -8,7 +8,8 @@
 
 #include "manager/dispatcher/dispatcher.h"
 
-#define IMAGE_RELAYS_MAX 128u /* streams at a time; each buffers about half a megabyte */
+#define IMAGE_RELAYS_MAX      128u /* streams at a time; each buffers about half a megabyte */
+#define IMAGE_RELAYS_PER_NODE 8u   /* of those, for one requester */
 
 /** image_relay_open() - take over @s, a new stream of one of the two methods. The stream fails with
  * SW_E_UNAVAILABLE if the holder has no session or too many streams are being relayed.
