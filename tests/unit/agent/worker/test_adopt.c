@@ -243,7 +243,7 @@ static void task_fails_if_its_network_cannot_be_attached_again(void **state)
     }
     world_expect_calls(w, "readopt, attach again, attach again, attach again, stop 0 10000, ");
     world_settle(w);
-    world_expect_states(w, "FAILED, ");
+    world_expect_states(w, "RUNNING, FAILED, "); /* the first one announces the stop */
     assert_string_equal(w->why, "network lost when the node agent restarted: no table");
 }
 

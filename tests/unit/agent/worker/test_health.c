@@ -59,7 +59,7 @@ static void only_failures_in_a_row_count(void **state)
     probe(w, 2000, 1);
     world_expect_calls(w, "stop 0 10000, ");
     world_settle(w);
-    world_expect_states(w, "FAILED, ");
+    world_expect_states(w, "RUNNING, FAILED, "); /* the first one announces the stop */
     assert_string_equal(w->why, "task: unhealthy container");
     test_clock_pass(10000);
     world_expect_calls(w, "detach, ");
