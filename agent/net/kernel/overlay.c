@@ -536,7 +536,7 @@ void overlay_delete(struct kern *k, struct kern_net *n)
         return;
     vip_remove_network(k, n);
     refuse_delete_rules(k, n);
-    for (const char *kind = n->t != NULL && n->t->local != NULL ? "lb" : "RTXB"; *kind != '\0';
+    for (const char *kind = n->t != NULL && n->t->local != NULL ? "lb" : "RQTXB"; *kind != '\0';
          kind++)
         if (overlay_remove_link(k, *kind, n->key, &err) < 0)
             log_warn("link of network not removed network=%llu error=%s",

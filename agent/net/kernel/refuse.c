@@ -3,7 +3,7 @@
  *
  * An address is dead if it has left the table, or if its node is lost: declared down by the managers
  * and unreachable from this node. Its neighbor entry stays, and its FDB entry leads to the refusing
- * port. That is a veth pair whose other end has an nftables ingress chain that rejects everything.
+ * port. That is a veth pair whose other end has an nftables chain that rejects everything.
  * The answer takes the path of a real one, so it works through any DNAT, and without swarmd.
  *
  * The port is created when a network first needs it. It also sends the probes of reset.c. */
@@ -36,7 +36,15 @@ static void delete_table(struct sw_buf *b, uint64_t key)
 
 /* A SYN-ACK is dropped, because it may be for a new container that has reused the address and is not
  * in this node's table yet. */
-static int install_rules(struct kern *k, uint64_t key, const char *device, struct sw_err *err)
+#define REFUSE_RULES                                                                               \
+    "tcp flags & (syn | ack) == syn | ack drop\n"                                                  \
+    "meta l4proto tcp reject with tcp reset\n"                                                     \
+    "meta l4proto udp reject with icmpx type port-unreachable\n"                                   \
+    "reject with icmpx type host-unreachable\n"                                                    \
+    "drop\n"
+
+static int reject_at_ingress(struct kern *k, uint64_t key, const struct link_info *peer,
+                             struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
 
@@ -44,14 +52,46 @@ static int install_rules(struct kern *k, uint64_t key, const char *device, struc
     sw_buf_printf(&b,
                   "table " REFUSE_TABLE " {\n"
                   "chain refuse {\n"
-                  "type filter hook ingress device \"%s\" priority 0 ; policy drop ;\n"
-                  "tcp flags & (syn | ack) == syn | ack drop\n"
-                  "meta l4proto tcp reject with tcp reset\n"
-                  "meta l4proto udp reject with icmpx type port-unreachable\n"
-                  "reject with icmpx type host-unreachable\n"
-                  "}\n}\n",
-                  key, device);
+                  "type filter hook ingress device \"%s\" priority 0 ;\n" REFUSE_RULES "}\n}\n",
+                  key, peer->name);
     return overlay_nft(k, &b, err);
+}
+
+/* For kernels without CONFIG_NFT_REJECT_NETDEV, such as Debian 12's. The bridge family sees only
+ * bridge ports, so @peer gets a bridge of its own. All networks share the table, because every
+ * bridged frame passes it. */
+static int reject_at_bridge(struct kern *k, uint64_t key, const struct link_info *peer,
+                            struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    char name[NET_IFNAME_MAX];
+    struct link_info bridge;
+    uint8_t mac[6];
+    int r;
+
+    sw_buf_puts(&b, "add table bridge swarm_refuse\n"
+                    "delete table bridge swarm_refuse\n"
+                    "table bridge swarm_refuse {\n"
+                    "chain refuse {\n" REFUSE_RULES "}\n"
+                    "chain prerouting {\n"
+                    "type filter hook prerouting priority -400 ;\n"
+                    "iifname \"swr*\" goto refuse\n"
+                    "}\n}\n");
+    if (overlay_nft(k, &b, err) < 0)
+        return err->code;
+    name_of_net(name, 'Q', key);
+    r = link_get(&k->over, name, &bridge, err);
+    if (r == LINK_ABSENT) {
+        link_mac_of(0, mac);
+        link_add_bridge(&k->over, name, mac, ETH_DATA_LEN);
+        r = nlk_commit(&k->over, err);
+        if (r == 0)
+            r = link_get(&k->over, name, &bridge, err);
+    }
+    if (r != 0)
+        return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", name);
+    link_set_master(&k->over, peer->index, bridge.index);
+    return nlk_commit(&k->over, err);
 }
 
 static int find_links(struct kern *k, uint64_t key, struct link_info *port, struct link_info *peer,
@@ -94,7 +134,8 @@ static int open_port(struct kern *k, struct kern_net *n, bool create, struct sw_
     link_set_master(&k->over, port.index, n->bridge);
     link_set_port(&k->over, port.index, LINK_PORT_UPLINK);
     link_up(&k->over, peer.index);
-    if (nlk_commit(&k->over, err) < 0 || install_rules(k, n->key, peer.name, err) < 0)
+    if (nlk_commit(&k->over, err) < 0 || (reject_at_ingress(k, n->key, &peer, err) < 0 &&
+                                          reject_at_bridge(k, n->key, &peer, err) < 0))
         return err->code;
     link_settle(&k->over, port.name);
     link_settle(&k->over, peer.name);
