@@ -9,6 +9,8 @@
 
 #define ANNOUNCING_MAX         4096 /* of one node */
 #define ANNOUNCED_NETWORKS_MAX 64
+/* Nodes choose when to announce, so such rounds are spaced by this much for each member. */
+#define ANNOUNCE_PAUSE_NS (200 * SW_NS_PER_US)
 
 struct drain_task {
     uint64_t key; /* or the number of an announcement */
@@ -20,11 +22,12 @@ struct drain_task {
 struct drain_network {
     struct sw_list link; /* drains.networks */
     uint64_t key;
-    uint64_t round;      /* the number of the round in progress; 0: none */
-    size_t unanswered;   /* the nodes that it waits for */
-    int64_t deadline_ns; /* monotonic */
-    struct sw_buf tasks; /* array of struct drain_task *, oldest first */
-    size_t n_in_round;   /* the others wait for the next round */
+    uint64_t round;       /* the number of the round in progress; 0: none */
+    size_t unanswered;    /* the nodes that it waits for */
+    int64_t deadline_ns;  /* monotonic */
+    struct sw_buf tasks;  /* array of struct drain_task *, oldest first */
+    size_t n_in_round;    /* the others wait for the next round */
+    int64_t pause_end_ns; /* monotonic; no round begins before */
 };
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
@@ -102,20 +105,26 @@ static void on_task_change(struct dispatcher *d, const Swarm__V1__Task *before,
     push_arm(d);
 }
 
+/* On encrypted networks swarm-netd holds early frames, and ingress tasks only answer. */
+static bool may_announce(const struct view_node *node, const Swarm__V1__Network *n)
+{
+    return n != NULL && n->spec != NULL && !n->spec->encrypted && !n->spec->ingress &&
+           tables_node_takes_part(node, n);
+}
+
 void drain_on_announcement(struct session *s, const Swarm__V1__Announcement *a)
 {
     const struct view_node *node = view_node(s->d->view, s->node);
+    size_t unsent = s->drain.announced.len / sizeof(uint64_t);
     struct drain_task *t;
 
-    if (node == NULL || s->drain.announcing >= ANNOUNCING_MAX ||
+    if (node == NULL || s->drain.announcing + unsent >= ANNOUNCING_MAX ||
         a->n_networks > ANNOUNCED_NETWORKS_MAX || (t = sw_malloc(sizeof(*t))) == NULL)
         return;
     *t = (struct drain_task){ a->number, s->node, 1, true };
     s->drain.announcing++;
     for (size_t i = 0; i < a->n_networks; i++) {
-        const Swarm__V1__Network *network = view_network(s->d->view, a->networks[i]);
-
-        if (network != NULL && tables_node_takes_part(node, network))
+        if (may_announce(node, view_network(s->d->view, a->networks[i])))
             join_next_round(&s->d->drains, a->networks[i], t);
     }
     task_unref(s->d, t);
@@ -244,6 +253,17 @@ static bool is_awaited(const struct session *s)
     return !s->drain.unsupported && !s->drain.late && n != NULL && !tables_node_is_down(n->n);
 }
 
+static bool has_announcement(const struct drain_network *n)
+{
+    struct drain_task *const *tasks = (const void *)n->tasks.data;
+
+    for (size_t i = 0; i < count_tasks(n); i++) {
+        if (tasks[i]->announcement)
+            return true;
+    }
+    return false;
+}
+
 static void begin_round(struct dispatcher *d, struct drain_network *n,
                         const struct catalog_network *network, int64_t now_ns)
 {
@@ -263,6 +283,8 @@ static void begin_round(struct dispatcher *d, struct drain_network *n,
         s->drain.must_ask = true;
         outbox_wake(s);
     }
+    if (has_announcement(n))
+        n->pause_end_ns = now_ns + (int64_t)n->unanswered * ANNOUNCE_PAUSE_NS;
 }
 
 static bool is_in_round(const struct drain_session *ds, uint64_t round)
@@ -324,6 +346,8 @@ static int64_t run_network(struct dispatcher *d, struct drain_network *n, int64_
         mark_late_nodes(d, n, network);
     if (n->round != 0)
         end_round(d, n);
+    if (now_ns < n->pause_end_ns)
+        return n->pause_end_ns;
     if (count_tasks(n) == 0) {
         network_free(&d->drains, n);
         return INT64_MAX;

@@ -118,6 +118,7 @@ def test_local_network_copies_a_config_only_network(lab):
             lab, *create, "--scope", scope, "--config-from", "settings", "--subnet", "172.29.7.0/24", "x")
     lab.docker(*create, "--config-from", "settings", "copy")
     copy = lab.api("GET", "/networks/copy")
-    assert (copy["Driver"], copy["IPAM"]["Config"][0]["Subnet"], copy["Labels"]) == ("bridge", "172.29.6.0/24", {"a": "b"})
+    assert (copy["Driver"], copy["IPAM"]["Config"][0]["Subnet"], copy["Labels"]) == (
+        "bridge", "172.29.6.0/24", {"a": "b"})
     assert lab.api("POST", "/networks/prune")["NetworksDeleted"] == ["copy"]
     lab.docker("network", "rm", "settings")

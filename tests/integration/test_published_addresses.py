@@ -69,7 +69,8 @@ version: "3.8"
 
 
 def test_two_services_share_a_port_on_different_addresses(lab):
-    lab.docker("service", "create", *QUICK, "--name", "one", "-p", "8082:80", "-l", "swarm.host-ip=" + lab.ip(1), "web:1")
+    lab.docker("service", "create", *QUICK, "--name", "one", "-p", "8082:80", "-l", "swarm.host-ip=" + lab.ip(1),
+               "web:1")
     swarm(lab, "service", "create", *QUICK, "--name", "two", "-p", lab.ip(2) + ":8082:80",
           "-p", f"published=8082,target=80,host_ip={IP6}", "web:1", *DUAL_STACK_SERVER)
     refused = lab.docker("service", "create", *QUICK, "-p", "8082:80", "web:1", check=False)

@@ -135,6 +135,34 @@ static void announcement_is_answered_when_all_members_have_acknowledged(void **s
     assert_int_equal(OWNER->drained, 0);
 }
 
+static void rounds_for_announcements_are_spaced(void **state)
+{
+    int64_t pause_end_ns;
+
+    (void)state;
+    announce(OWNER);
+    announce(OWNER);
+    acknowledge(OWNER);
+    acknowledge(CLIENT);
+    pause_end_ns = drains_run(c->d, 0);
+    assert_int_equal(c->d->drains.rounds, 1);
+    (void)drains_run(c->d, pause_end_ns);
+    assert_int_equal(c->d->drains.rounds, 2);
+}
+
+static void announcement_on_an_encrypted_network_starts_no_round(void **state)
+{
+    struct txn *x = model_begin(&c->m);
+    Swarm__V1__Network *n = txn_edit(x, view_by_name(c->m.view, VIEW_NETWORK, "front"));
+
+    (void)state;
+    n->spec->encrypted = true;
+    model_commit(&c->m, x);
+    announce(OWNER);
+    assert_int_equal(c->d->drains.rounds, 0);
+    assert_int_equal(OWNER->announced, 1);
+}
+
 static void tasks_that_stop_during_a_round_share_the_next_one(void **state)
 {
     (void)state;
@@ -244,6 +272,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(task_is_drained_when_all_members_have_acknowledged),
         T(announcement_is_answered_when_all_members_have_acknowledged),
+        T(rounds_for_announcements_are_spaced),
+        T(announcement_on_an_encrypted_network_starts_no_round),
         T(tasks_that_stop_during_a_round_share_the_next_one),
         T(acknowledgement_that_was_not_asked_for_is_ignored),
         T(stalled_node_delays_only_one_round_until_it_answers),
