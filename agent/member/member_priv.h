@@ -165,7 +165,7 @@ int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key);
 /** peers_set_node_list() - store a copy of @node_list and disconnect the peers that are not on it. NULL
  * means that the leader is too old to send a list. */
 void peers_set_node_list(struct member *m, const Swarm__V1__NodeList *node_list);
-/** peers_on_node_list() - implements table_sink.on_node_list; @arg is the member. */
+/** peers_on_node_list() - implements table_sink.on_node_list; @arg is the member. @update is borrowed. */
 int peers_on_node_list(void *arg, const Swarm__V1__TableUpdate *update);
 /** peers_set_revoked() - store the `removed` of @list in node.pb, if they have changed. */
 void peers_set_revoked(struct member *m, const Swarm__V1__NodeList *list);

@@ -220,6 +220,8 @@ void net_idle(struct net *net); /* after each job: is this the end? */
 /** net_table_add() - take over @replica, which has settings. Return: NULL if out of memory; the
  * caller then still owns @replica. */
 struct net_table *net_table_add(struct net *net, struct replica *replica);
+/** net_table_is_usable() - false for an overlay's table while the node has no data path address.
+ */
 bool net_table_is_usable(const struct net *net, const struct net_table *t);
 bool net_has_table(const struct net *net, uint64_t key);
 void net_table_drop(struct net *net, struct net_table *t);

@@ -32,6 +32,7 @@ int table_journal_append(const char *dir, uint64_t key, const struct sw_buf *dif
 /** table_journal_compact() - merge the journal, if there is one, into the snapshot. Return: also the
  * codes of table_journal_load(). */
 int table_journal_compact(const char *dir, uint64_t key, struct sw_err *err);
+/** table_journal_remove() - delete the snapshot and the journal, if they exist. */
 int table_journal_remove(const char *dir, uint64_t key, struct sw_err *err);
 
 /**

@@ -18,6 +18,7 @@ struct report_queue {
 };
 
 void report_queue_init(struct report_queue *q);
+/** report_queue_clear() - discard all statuses and free their memory. The queue stays usable. */
 void report_queue_clear(struct report_queue *q);
 bool report_queue_is_empty(const struct report_queue *q);
 /** report_queue_add() - @status is copied. Return: 0; -ENOMEM, also if REPORT_QUEUE_BYTES are

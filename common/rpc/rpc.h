@@ -338,8 +338,8 @@ int sw_rpc_server_new(struct sw_rpc_server **out, const struct sw_rpc_listen *li
 void sw_rpc_server_free(struct sw_rpc_server *server);
 /** sw_rpc_server_port() - the bound TCP port (for address ":0"), 0 for Unix sockets. */
 uint16_t sw_rpc_server_port(const struct sw_rpc_server *server);
-/** sw_rpc_server_is_behind() - true if, within the last 10 s, input has waited for a second or all
- * handshake slots were in use. Peers may then have been unable to connect. */
+/** sw_rpc_server_is_behind() - true if, within the last 10 s, input has waited for a second or a
+ * member had to wait for a handshake slot. Peers may then have been unable to connect. */
 bool sw_rpc_server_is_behind(const struct sw_rpc_server *server);
 /** sw_rpc_server_set_identity() - for handshakes from now on; live connections keep theirs until
  * the old certificate expires. */

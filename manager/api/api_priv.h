@@ -66,7 +66,8 @@ bool api_enter_reading(struct api *a, struct http_request *req);
 /** api_find() - view_find() of the request's {id}; answers 404 itself. NULL: answered. */
 struct view_object *api_find(struct api *a, struct http_request *req, enum view_kind kind);
 /** api_find_node() - view_find() for nodes, which can also be named by hostname. With @loosely,
- * case is ignored, and a node that was given a name is still found by its hostname. */
+ * case is ignored, and a node that was given a name is still found by its hostname. @out: borrowed from @v.
+ * Return: as view_find(). */
 int api_find_node(const struct view *v, const char *what, bool loosely, struct view_object **out,
                   struct sw_err *err);
 /** api_version_of() - the query's version. Return: 0; SW_E_INVALID "invalid node version ''...". */

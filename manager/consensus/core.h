@@ -218,8 +218,13 @@ void cons_io_init(struct consensus *c);
 /* fsm.c */
 #define CONS_AD_ENTRY    0x31797274ull /* first word of the associated data */
 #define CONS_AD_SNAPSHOT 0x3170616eull
+/** cons_seal() - encrypt @len bytes with consensus_options.seal, or copy them if there is none.
+ * @out needs room for its overhead too. @ad: the associated data. Return: 0, or the error of the
+ * seal. */
 int cons_seal(const struct consensus *c, const uint64_t ad[3], const void *in, size_t len,
               uint8_t *out, size_t *out_len, struct sw_err *err);
+/** cons_unseal() - the reverse; @out needs room for @len bytes. It fails if @ad is not the same.
+ */
 int cons_unseal(const struct consensus *c, const uint64_t ad[3], const uint8_t *in, size_t len,
                 uint8_t *out, size_t *out_len, struct sw_err *err);
 void cons_fsm_init(struct consensus *c);
@@ -235,10 +240,13 @@ void cons_prop_fail(struct consensus *c, int inflight, int queued);
 /* read.c */
 /** cons_read_flush() - start a round if one is needed, and complete the reads that are ready. */
 void cons_read_flush(struct consensus *c);
+/** cons_read_tick() - call at every tick: repeats the round if reads are still waiting. */
 void cons_read_tick(struct consensus *c);
 /** cons_read_take_reply() - Return: true if @m answers a round and must not reach libraft. */
 bool cons_read_take_reply(struct consensus *c, struct cons_peer *peer,
                           const struct raft_message *m);
+/** cons_read_fail() - complete every waiting read with the negative @status, inside this call.
+ */
 void cons_read_fail(struct consensus *c, int status);
 
 /* backlog.c */
@@ -266,11 +274,16 @@ bool cons_failure_tick(struct consensus *c);
 void cons_failure_campaign(struct consensus *c);
 /** cons_failure_timeout() - how long the leader may be silent now, in ms. */
 unsigned cons_failure_timeout(const struct consensus *c);
+/** cons_failure_on_message() - measure the delays of the peers; call it for each message
+ * received. */
 void cons_failure_on_message(struct consensus *c, const struct raft_message *m);
+/** cons_failure_on_write() - a disk write that began at @started_ms, by cons_now(), has
+ * completed. */
 void cons_failure_on_write(struct consensus *c, uint64_t started_ms);
 void cons_failure_on_vote_request(struct consensus *c, const struct raft_request_vote *v);
 /** cons_failure_on_vote() - this member is sending @v to a candidate. */
 void cons_failure_on_vote(struct consensus *c, const struct raft_request_vote_result *v);
+/** cons_failure_on_leader_changed() - @before: the member id of the previous leader, or 0. */
 void cons_failure_on_leader_changed(struct consensus *c, uint64_t before);
 
 /* member.c */

@@ -71,7 +71,8 @@ void cons_snap_unload(struct consensus *c);
 /** cons_snap_stored() - libraft has finished with the snapshot at @index. */
 void cons_snap_stored(struct consensus *c, uint64_t index);
 /** cons_snap_seal_now() - encode and encrypt the state machine as a snapshot at @index, without
- * going through libraft. Blocking. Release @out->base with raft_free(). */
+ * going through libraft. Blocking. Release @out->base with raft_free().
+ * Return: 0; -ENOMEM, or the error of the state machine or the seal. */
 int cons_snap_seal_now(struct consensus *c, uint64_t index, struct raft_buffer *out,
                        struct sw_err *err);
 /** cons_snap_cancel() - consensus is closing or has failed: complete everything that waits. */

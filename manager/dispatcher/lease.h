@@ -70,6 +70,7 @@ int leases_init(struct dispatcher *d, struct sw_err *err);
 void leases_fini(struct dispatcher *d);
 /** leases_start() - give each node that is not down a grace period, and start the checks. */
 void leases_start(struct dispatcher *d);
+/** leases_stop() - stop the checks. The leases themselves end with lease_fini(). */
 void leases_stop(struct dispatcher *d);
 /** dispatcher_look() - mark the nodes whose lease has expired as down. @now_ns is monotonic. */
 void dispatcher_look(struct dispatcher *d, int64_t now_ns);

@@ -41,12 +41,16 @@ void outbox_clear(struct session *s);
 void outbox_wake(struct session *s);
 /** outbox_wake_paced() - likewise, within the rate limit for changed tasks (push.h). */
 void outbox_wake_paced(struct session *s);
+/** outbox_on_writable() - the stream has credit again. */
 void outbox_on_writable(struct session *s);
 /* These remember something to send and wake the session. */
 void outbox_mark_task(struct session *s, uint64_t task);
 void outbox_mark_info(struct session *s);
 void outbox_mark_epochs(struct session *s);
+/** outbox_review() - the set of tables that the node needs may have changed. */
 void outbox_review(struct session *s);
+/** outbox_resend() - start a complete copy of @table: the key of a network, or
+ * SUBSCRIPTION_NODE_LIST. */
 void outbox_resend(struct session *s, uint64_t table);
 
 /** outbox_send() - send one message if there is anything to send, and wake the session again if more

@@ -34,6 +34,8 @@ struct task_stream { /* {0} has nothing to send */
     struct key_array common; /* ids that the node has, oldest first */
 };
 
+/** spec_cache_clear() - free all entries. The cache stays usable, and does not use an id again.
+ */
 void spec_cache_clear(struct spec_cache *cache);
 
 /** task_stream_reset() - free everything; the node is assumed to know nothing. */

@@ -26,6 +26,7 @@ int rows_delete(struct rows *r, enum view_kind kind, uint64_t key);
 /* A task has rows only for its addresses. @stored is the task before this transaction. */
 int rows_create_task(struct rows *r, const struct view *v, const Swarm__V1__Task *t);
 int rows_update_task(struct rows *r, const Swarm__V1__Task *stored, const Swarm__V1__Task *t);
+/** rows_end_task() - release the addresses of a task that has ended. It stays in the view. */
 int rows_end_task(struct rows *r, const Swarm__V1__Task *stored);
 int rows_delete_task(struct rows *r, const Swarm__V1__Task *stored);
 /** rows_task_addresses() - how many addresses @t holds; none once it has ended. */

@@ -88,6 +88,8 @@ void view_cursors_reset(struct view *v);
 /* view_index_node() - node_index.c: index @node by the message @n. If it was indexed before, that
  * was by node->n. Return: 0; -ENOMEM, and nothing has changed. */
 int view_index_node(struct view *v, struct view_node *node, const Swarm__V1__Node *n);
+/** view_unindex_node() - call it while node->n is still the message by which @node was indexed.
+ */
 void view_unindex_node(struct view *v, struct view_node *node);
 void view_clear_node_index(struct view *v);
 

@@ -54,6 +54,7 @@ int replica_apply_keys(struct replica *r, const Swarm__V1__DataPlaneKeysDiff *d,
 /** replica_settings() - the NetworkTable or DataPlaneKeys without its entries. Borrowed until the
  * next change. Return: NULL until the first complete copy is finished. */
 void *replica_settings(const struct replica *r);
+/** replica_count() - the number of entries in @list, in constant time. */
 size_t replica_count(const struct replica *r, enum replica_list list);
 /** replica_endpoint() - Return: the endpoint with @task_id, to be released with pb_free(); NULL if
  * there is none or if out of memory. */

@@ -37,7 +37,10 @@ struct image_index {
 
 /** image_index_new() - Return: NULL without memory. */
 struct image_index *image_index_new(void);
+/** image_index_free() - @index may be NULL. */
 void image_index_free(struct image_index *index);
+/** image_index_clear() - drop all entries, which invalidates the results of image_index_get().
+ */
 void image_index_clear(struct image_index *index);
 /** image_index_update() - the node's state or dispatcher_description() may have changed. */
 void image_index_update(const struct dispatcher *d, uint64_t node);

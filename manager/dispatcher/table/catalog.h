@@ -101,6 +101,8 @@ const struct catalog_user *catalog_user(const struct catalog *c, uint64_t key);
  * none. Without a network (NULL), the entry has only the node's keys. */
 void catalog_put_member(struct catalog *c, struct feed *f, const struct catalog_network *network,
                         uint64_t node);
+/** catalog_network_unref() - drop a reference. The last one frees @network if the network is
+ * gone. @network must not be NULL. */
 void catalog_network_unref(struct catalog *c, struct catalog_network *network);
 
 #endif

@@ -7,7 +7,10 @@
 #include "manager/dispatcher/table/catalog.h"
 
 /* catalog.c */
+/** catalog_put() - feed_put() of the encoded @u, which is borrowed. Without memory, it marks the
+ * catalog as broken. */
 void catalog_put(struct catalog *c, struct feed *f, uint64_t key, const Swarm__V1__TableUpdate *u);
+/** catalog_remove() - the same for feed_remove(); @u is what readers get as the tombstone. */
 void catalog_remove(struct catalog *c, struct feed *f, uint64_t key,
                     const Swarm__V1__TableUpdate *u);
 /** catalog_remove_endpoint() - remove the record @key, whose NetworkEndpoint.task_id is @id. */

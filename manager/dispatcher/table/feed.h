@@ -75,6 +75,7 @@ void feed_checkpoint(struct feed *f);
 
 /** feed_attach() - make @r a reader at the start of a complete copy. */
 void feed_attach(struct feed_reader *r, struct feed *f, void *owner);
+/** feed_detach() - @r must be attached, so do not call it twice. */
 void feed_detach(struct feed_reader *r);
 /** feed_rewind() - go back to the start of a complete copy. */
 void feed_rewind(struct feed_reader *r);
@@ -82,6 +83,7 @@ void feed_rewind(struct feed_reader *r);
 bool feed_resume(struct feed_reader *r, uint64_t digest);
 /** feed_skip() - go to the end without reading. */
 void feed_skip(struct feed_reader *r);
+/** feed_is_behind() - true if feed_read() has something for @r, which must be attached. */
 bool feed_is_behind(const struct feed_reader *r);
 /** feed_has_gap() - true if @r must be rewound before it reads on. */
 bool feed_has_gap(const struct feed_reader *r);
