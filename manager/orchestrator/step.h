@@ -122,9 +122,10 @@ bool succeed_is_stuck(const struct entry *next);
  * place, so that the old task stops first and frees one. The scheduler handles the other in-place
  * cases, but a task without an address never reaches it. */
 void succeed_for_address(struct slot_eval *v, struct entry *next);
-/** succeed_may_return() - @old is still wanted on a node that is down and may be running there with
- * a local volume. A new task of its slot must be created with desired READY, because it may be
- * placed on that node when the node returns. False for start-first, which allows the overlap. */
+/** succeed_may_return() - @old is still wanted on a node that is down, and would be in the way if
+ * that node returned: it has a local volume, or it is outdated and so would not cancel its
+ * replacement. A new task of its slot then keeps desired READY until it is placed on another node.
+ * False for start-first, which allows the overlap. */
 bool succeed_may_return(const struct orch_step *x, const struct svc *s, const struct entry *old);
 /** promote() - raise the desired state from READY to RUNNING once the delay has passed and no
  * earlier task is in the way. */

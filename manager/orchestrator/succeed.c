@@ -54,7 +54,7 @@ bool succeed_may_return(const struct orch_step *x, const struct svc *s, const st
 {
     return slot_node_dead(x, old->t) && status_wanted(old->t) && is_placed(old->t) &&
            !status_ended(old->t) && !update_start_first(s) &&
-           local_volume_any(view_task_spec(old->vt, NULL));
+           (!old->clean || local_volume_any(view_task_spec(old->vt, NULL)));
 }
 
 /* Return: the time until which a replacement waits for @old, which has been told to stop. A node

@@ -110,6 +110,32 @@ static uint64_t bound_to_n0(struct fixture *f, Swarm__V1__Service *s,
     return key;
 }
 
+static void stop_first_holds_after_the_old_tasks_node_was_down(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t db = bound_to_n0(f, build_service("db", 1), ORDER(STOP_FIRST));
+    uint64_t old = model_in_slot(&f->m, db, 1);
+    uint64_t node = model_task(&f->m, old)->node;
+    uint64_t new;
+
+    model_node_availability(&f->m, node, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    change_image(f, db, "nginx:2");
+    model_settle(&f->m);
+    new = model_in_slot(&f->m, db, 1);
+    assert_int_not_equal(new, old);
+    model_node_state(&f->m, node, NODE_STATE(DOWN));
+    model_settle(&f->m);
+    model_node_state(&f->m, node, NODE_STATE(READY));
+    model_node_availability(&f->m, node, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    model_advance(&f->m, MODEL_S(1));
+    assert_int_equal(model_task(&f->m, new)->node, node);
+    assert_int_equal(model_task(&f->m, old)->desired, TASK_STATE(RUNNING));
+    assert_int_equal(model_task(&f->m, new)->desired, TASK_STATE(READY));
+    model_run(&f->m);
+    assert_int_equal(fresh(f, db, TASK_STATE(RUNNING)), 1);
+    assert_int_equal(running(f, db), 1);
+}
+
 /* A task that fitted nowhere is retried a moment later. */
 static void run_a_while(struct fixture *f)
 {
@@ -200,6 +226,7 @@ int main(void)
         T(the_old_task_stops_when_the_new_one_is_prepared),
         T(an_image_that_does_not_exist_takes_nothing_down),
         T(a_long_grace_period_is_waited_for),
+        T(stop_first_holds_after_the_old_tasks_node_was_down),
         T(start_first_falls_back_where_both_do_not_fit),
         T(replacement_is_prepared_in_place),
         T(a_constraint_that_nothing_meets_takes_nothing_down),
