@@ -220,12 +220,10 @@ static bool has_newer(const struct view_service *vs, const struct view_task *vt)
 }
 
 /* A replacement that no node can take waits next to the old task. Scaling the service meanwhile
- * clears its update status. Its desired state is RUNNING if the old task's node was down for a
- * while. */
+ * clears its update status. */
 static bool waits_for_a_node(const struct view_task *vt)
 {
-    return (vt->t->desired == TASK_STATE(READY) || vt->t->replaces != 0) &&
-           status_state(vt->t) <= TASK_STATE(PENDING);
+    return vt->t->desired == TASK_STATE(READY) && status_state(vt->t) <= TASK_STATE(PENDING);
 }
 
 static void check_service(struct oracle *o, const struct view_service *vs)
