@@ -105,11 +105,16 @@ static void bridge_base(struct sw_buf *b)
                    "add rule " B "output meta mark set 0 meta priority set 0:0\n");
 }
 
+/* A packet from an interface without VIPs is dropped. It may still have the mark that the bridge
+ * derived from its source MAC, which must not select a network's routing table. */
 static void ip_chains(struct sw_buf *b, const char *t)
 {
     sw_buf_printf(b, "add map %s marks { type ifname : mark ; }\n", t);
     sw_buf_printf(b, "add map %s zones { typeof meta mark : ct zone ; }\n", t);
-    sw_buf_printf(b, "add chain %s classify { type filter hook prerouting priority -300 ; }\n", t);
+    sw_buf_printf(b,
+                  "add chain %s classify { type filter hook prerouting priority -300 ; "
+                  "policy drop ; }\n",
+                  t);
     sw_buf_printf(b, "add chain %s nat_pre { type nat hook prerouting priority -100 ; }\n", t);
     sw_buf_printf(b, "add chain %s forward { type filter hook forward priority 0 ; }\n", t);
     sw_buf_printf(b, "add chain %s nat_post { type nat hook postrouting priority 100 ; }\n", t);
@@ -117,7 +122,7 @@ static void ip_chains(struct sw_buf *b, const char *t)
                   t);
     sw_buf_printf(b,
                   "add rule %s classify meta mark set iifname map @marks "
-                  "ct zone set meta mark map @zones\n",
+                  "ct zone set meta mark map @zones accept\n",
                   t);
 }
 
