@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "agent/net/model/balancer.h"
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
@@ -110,10 +111,11 @@ static bool attr_is(const struct nlattr *a, const char *text)
     return a != NULL && (size_t)nla_len(a) > strlen(text) && strcmp(nla_data(a), text) == 0;
 }
 
-/* Whether this is the chain of a published port, which rules_mesh() adds and deletes routinely. */
-static bool is_chain_of_port(const struct nlattr *a)
+/* The balancer replaces the rule of such a chain whenever a port's number of backends changes. */
+static bool is_picker_chain(const struct nlattr *a)
 {
-    return a != NULL && nla_len(a) > 2 && memcmp(nla_data(a), "p_", 2) == 0;
+    return a != NULL && memchr(nla_data(a), '\0', (size_t)nla_len(a)) != NULL &&
+           balancer_is_picker_chain(nla_data(a));
 }
 
 /* Classify one notification. swarmd's own changes are reported too, so only the deletion of one of
@@ -129,7 +131,7 @@ static enum watch_change watch_message(struct nlmsghdr *h)
         return WATCH_NOTHING;
     if (attr_is(a[1], "swarm") || attr_is(a[1], "swarm_vxlan") || attr_is(a[1], "swarm_local") ||
         attr_is(a[1], "swarm_pass"))
-        return type == NFT_MSG_DELTABLE || (type == NFT_MSG_DELRULE && !is_chain_of_port(a[2]))
+        return type == NFT_MSG_DELTABLE || (type == NFT_MSG_DELRULE && !is_picker_chain(a[2]))
                    ? WATCH_OURS
                    : WATCH_NOTHING;
     return type == NFT_MSG_NEWCHAIN || type == NFT_MSG_DELCHAIN || type == NFT_MSG_NEWRULE ||

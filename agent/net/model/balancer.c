@@ -32,6 +32,9 @@
 #define PICKER_RANDOM  0x20000000u
 #define PICKER_NUMBER  0x0fffffffu
 
+#define CHAIN_COUNTER "round_robin_"
+#define CHAIN_RANDOM  "random_"
+
 #define CLASSID(n) (unsigned)(n) >> 16, (unsigned)(n)&0xffff /* for "%x:%x" */
 
 struct frontend {
@@ -109,10 +112,16 @@ static struct chain_name picker_chain(uint32_t picker)
 {
     struct chain_name name;
 
-    (void)snprintf(name.s, sizeof(name.s), "%s_%u",
-                   (picker & PICKER_COUNTER) != 0 ? "round_robin" : "random",
+    (void)snprintf(name.s, sizeof(name.s), "%s%u",
+                   (picker & PICKER_COUNTER) != 0 ? CHAIN_COUNTER : CHAIN_RANDOM,
                    picker & PICKER_NUMBER);
     return name;
+}
+
+bool balancer_is_picker_chain(const char *name)
+{
+    return strncmp(name, CHAIN_COUNTER, strlen(CHAIN_COUNTER)) == 0 ||
+           strncmp(name, CHAIN_RANDOM, strlen(CHAIN_RANDOM)) == 0;
 }
 
 static void picker_add_chain(const struct balancer *b, uint32_t picker, struct sw_buf *out)

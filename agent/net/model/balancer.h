@@ -58,6 +58,8 @@ void balancer_start(struct balancer *b, const struct balancer_spec *spec, uint32
                     struct sw_buf *out);
 void balancer_fini(struct balancer *b);
 bool balancer_is_empty(const struct balancer *b); /* true if it has no frontend */
+/** balancer_is_picker_chain() - whether @name is that of a chain that chooses among backends. */
+bool balancer_is_picker_chain(const char *name);
 
 /** balancer_set() - add the frontend @key, or change its backends. @key is copied; it is a value of
  * the key type in nftables syntax. Sets @out->failed if memory runs out. */

@@ -124,6 +124,8 @@ static void frontends_beyond_the_counters_share_a_random_chain(void **state)
     }
     assert_int_equal(count(&b, "delete chain ip t random_3"), 1);
     assert_true(balancer_is_empty(&lb));
+    assert_true(balancer_is_picker_chain("random_3") && balancer_is_picker_chain("round_robin_0"));
+    assert_false(balancer_is_picker_chain("balance"));
 }
 
 static void removing_one_of_many_backends_changes_two_slots(void **state)
