@@ -5,7 +5,7 @@
  * own nftables table does not override that. Six rules near the top of FORWARD therefore accept
  * swarmd's interfaces. This exposes nothing, because swarmd's own forward chain still drops traffic
  * to ports that are not published. The rules come after a jump to DOCKER-USER, the chain in which
- * Docker users expect to put their own rules.
+ * Docker users expect to put their own rules. The same is done for IPv6 with ip6tables.
  *
  * The rules are written by running the iptables program. A host may use the legacy or the nftables
  * backend, and neither copes with rules that it did not create.
@@ -24,20 +24,24 @@
 
 #include "agent/net/kernel/firewall.h"
 #include "agent/net/kernel/kern_priv.h"
+#include "agent/net/model/rules.h"
 #include "agent/net/netlink/nft.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
 extern char **environ;
 
-static const char *firewall_program(void)
+/* Return: NULL if the program for @family is not installed. */
+static const char *firewall_program(size_t family)
 {
-    static const char *const places[] = { "/usr/sbin/iptables", "/sbin/iptables",
-                                          "/usr/bin/iptables" };
+    static const char *const places[RULES_FAMILIES][3] = {
+        [RULES_IP4] = { "/usr/sbin/iptables", "/sbin/iptables", "/usr/bin/iptables" },
+        [RULES_IP6] = { "/usr/sbin/ip6tables", "/sbin/ip6tables", "/usr/bin/ip6tables" },
+    };
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(places); i++)
-        if (access(places[i], X_OK) == 0)
-            return places[i];
+    for (size_t i = 0; i < SW_ARRAY_LEN(places[family]); i++)
+        if (access(places[family][i], X_OK) == 0)
+            return places[family][i];
     return NULL;
 }
 
@@ -139,7 +143,8 @@ static bool firewall_iptables(const char *program, bool add)
     if (r != 0)
         log_warn("cannot change the iptables rules program=%s status=%d", program, r);
     else
-        log_info("rules of the host's firewall %s iptables=%zu", add ? "added" : "removed", n);
+        log_info("rules of the host's firewall %s program=%s rules=%zu", add ? "added" : "removed",
+                 program, n);
     return r == 0 && add;
 }
 
@@ -154,14 +159,19 @@ static bool foreign_forwards(const char *at)
     return hook != NULL && end != NULL && hook < end;
 }
 
-/* Whether a chain needs no check: it is not of family ip or inet, belongs to swarmd, or is the
- * iptables FORWARD chain and has swarmd's rules. */
-static bool foreign_is_exempt(const char *family, const char *table, const char *chain,
-                              bool iptables)
+/* Whether a chain needs no check: no container traffic passes its family, it belongs to swarmd, or it
+ * is a FORWARD chain of iptables that has swarmd's rules. */
+static bool foreign_is_exempt(const struct kern *k, const char *family, const char *table,
+                              const char *chain, const bool iptables[RULES_FAMILIES])
 {
-    return (strcmp(family, "ip") != 0 && strcmp(family, "inet") != 0) ||
-           strcmp(table, "swarm") == 0 || strcmp(table, "swarm_vxlan") == 0 ||
-           (iptables && strcmp(table, "filter") == 0 && strcmp(chain, "FORWARD") == 0);
+    bool ip6 = strcmp(family, "ip6") == 0;
+
+    if (ip6 ? !k->has_ip6_table : strcmp(family, "ip") != 0 && strcmp(family, "inet") != 0)
+        return true;
+    if (strcmp(table, "filter") == 0 && strcmp(chain, "FORWARD") == 0)
+        return iptables[ip6 ? RULES_IP6 : RULES_IP4];
+    return strcmp(table, "swarm") == 0 || strcmp(table, "swarm_vxlan") == 0 ||
+           strcmp(table, "swarm_local") == 0;
 }
 
 /* A base chain may jump to other chains, so the whole table is searched for swarmd's interface
@@ -181,7 +191,8 @@ static bool foreign_drops(struct kern *k, const char *family, const char *table,
 }
 
 /* Append to @out the names of other software's chains that drop forwarded container traffic. */
-static void foreign_find(struct kern *k, const char *listing, bool iptables, struct sw_buf *out)
+static void foreign_find(struct kern *k, const char *listing, const bool iptables[RULES_FAMILIES],
+                         struct sw_buf *out)
 {
     char family[16] = "";
     char table[128] = "";
@@ -192,13 +203,13 @@ static void foreign_find(struct kern *k, const char *listing, bool iptables, str
         if (sscanf(line, "table %15s %127s {", family, table) == 2)
             continue;
         if (sscanf(line, " chain %127s {", chain) == 1 && foreign_forwards(line) &&
-            !foreign_is_exempt(family, table, chain, iptables) &&
+            !foreign_is_exempt(k, family, table, chain, iptables) &&
             foreign_drops(k, family, table, chain))
             sw_buf_printf(out, "%s%s %s %s", out->len > 0 ? ", " : "", family, table, chain);
     }
 }
 
-static void firewall_foreign(struct kern *k, bool iptables)
+static void firewall_foreign(struct kern *k, const bool iptables[RULES_FAMILIES])
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf q = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf all = SW_BUF_INIT;
@@ -223,10 +234,9 @@ static void firewall_foreign(struct kern *k, bool iptables)
     k->foreign = sw_buf_steal(&found);
 }
 
-void kern_firewall_link(const char *link, bool add)
+static void firewall_link(const char *program, const char *link, bool add)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf now = SW_BUF_INIT;
-    const char *program = firewall_program();
     struct firewall_step steps[FIREWALL_STEPS_MAX];
     size_t n;
 
@@ -235,6 +245,12 @@ void kern_firewall_link(const char *link, bool add)
     n = firewall_plan_link(sw_buf_str(&now), link, add, steps);
     if (n > 0 && firewall_change(program, steps, n) != 0)
         log_warn("cannot change the iptables rules program=%s link=%s", program, link);
+}
+
+void kern_firewall_link(const char *link, bool add)
+{
+    for (size_t family = 0; family < RULES_FAMILIES; family++)
+        firewall_link(firewall_program(family), link, add);
 }
 
 static void firewall_links(const struct kern *k, bool add)
@@ -249,12 +265,14 @@ static void firewall_links(const struct kern *k, bool add)
 
 void kern_firewall(struct kern *k, bool add)
 {
-    const char *program = firewall_program();
-    bool passes = program != NULL && firewall_iptables(program, add);
+    bool passes[RULES_FAMILIES];
 
-    if (program != NULL)
-        firewall_links(k, add);
+    for (size_t family = 0; family < RULES_FAMILIES; family++) {
+        const char *program = firewall_program(family);
 
+        passes[family] = program != NULL && firewall_iptables(program, add);
+    }
+    firewall_links(k, add);
     if (add) {
         firewall_foreign(k, passes);
         overlay_bypass_br_netfilter(k);

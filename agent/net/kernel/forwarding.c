@@ -110,16 +110,28 @@ bool forwarding_is_restricted(const struct kern *k, enum forwarding_family famil
 }
 
 /* With forwarding enabled, an interface ignores router advertisements unless accept_ra is 2. */
-static void keep_accepting_ra(void *arg, const struct link_info *l)
+static void keep_accepting_ra(const char *link)
 {
     struct sw_err ignored;
     char path[128];
     long now = 0;
 
-    (void)arg;
-    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/accept_ra", l->name);
+    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/accept_ra", link);
     if (ns_sysctl_get(path, &now) == 0 && now == 1)
         (void)ns_sysctl(path, "2", &ignored);
+}
+
+static void keep_link_accepting_ra(void *arg, const struct link_info *l)
+{
+    (void)arg;
+    keep_accepting_ra(l->name);
+}
+
+/* The default covers the interfaces that are added later. */
+static int keep_all_accepting_ra(struct kern *k, struct sw_err *err)
+{
+    keep_accepting_ra("default");
+    return link_list(&k->node, keep_link_accepting_ra, NULL, err);
 }
 
 int forwarding_enable(struct kern *k, enum forwarding_family family, struct sw_err *err)
@@ -133,7 +145,7 @@ int forwarding_enable(struct kern *k, enum forwarding_family family, struct sw_e
         return err->code;
     if (!(k->forwarding.pending & family))
         return 0;
-    if (family == FORWARDING_IP6 && link_list(&k->node, keep_accepting_ra, NULL, err) < 0)
+    if (family == FORWARDING_IP6 && keep_all_accepting_ra(k, err) < 0)
         return err->code;
     if (ns_sysctl(sysctl_of(family), "1", err) < 0)
         return err->code;

@@ -259,6 +259,45 @@ static void networks_with_the_same_subnet_stay_apart(void **state)
     close(clients[1]);
 }
 
+/* The interface "other" stands for the bridge of a local network. Its packets have the mark of the
+ * overlay network, as they may when the map "senders" is full. */
+static void packet_from_an_interface_without_vips_is_not_routed(void **state)
+{
+    struct fixture *f = *state;
+    struct pollfd server = { .events = POLLIN };
+    struct kern *k = f->lab.nodes[0].k;
+    int client;
+
+    vip_network(f, false);
+    f->c[3] = lab_ns(&f->lab);
+    assert_int_equal(lab_run(k->overlay,
+                             "ip link add other up address 02:00:00:00:00:01 type veth "
+                             "peer name eth0 netns /proc/%d/fd/%d && cd /proc/sys/net/ipv4/conf && "
+                             "echo 1 >other/forwarding && echo 0 >other/rp_filter",
+                             getpid(), f->c[3]),
+                     0);
+    assert_int_equal(lab_run(k->overlay,
+                             "nft 'add table ip test; add chain ip test pre { type filter hook "
+                             "prerouting priority -500; }; add rule ip test pre meta mark set %d'",
+                             kern_net_find(k, NET)->bridge),
+                     0);
+    assert_int_equal(lab_run(f->c[3], "ip addr add 10.0.1.99/24 dev eth0 && ip link set eth0 up && "
+                                      "ip neigh add 10.0.1.6 lladdr 02:00:00:00:00:01 dev eth0"),
+                     0);
+    server.fd = socket6(f, f->c[1], SOCK_DGRAM, 53);
+    client = socket6(f, f->c[3], SOCK_DGRAM, 0);
+    assert_int_equal(connect6(client, "::ffff:10.0.1.6", 53), 0);
+    assert_int_equal(send(client, "x", 1, 0), 1);
+    assert_int_equal(poll(&server, 1, 200), 0);
+    /* The control: nothing else stops the packet. */
+    assert_int_equal(lab_run(k->overlay, "nft 'chain ip swarm_vips classify { policy accept; }'"),
+                     0);
+    assert_int_equal(send(client, "x", 1, 0), 1);
+    assert_int_equal(poll(&server, 1, WAIT_MS), 1);
+    close(client);
+    close(server.fd);
+}
+
 /* Start node 1 again, and adopt container 0 on network @net. */
 static void restart(struct fixture *f, uint64_t net, uint32_t addr)
 {
@@ -427,18 +466,25 @@ static void preferred_local_task_gets_all_connections_while_it_serves(void **sta
 
 /* ---- the routing mesh ------------------------------------------------------------------------ */
 
-static void published_port_answers_over_ipv6_and_the_task_sees_the_client(void **state)
+static const char *const nodes[] = { "fd00:51::1", "fd00:51::2" };
+
+static void add_ip6_addresses(struct fixture *f)
 {
-    static const char *const nodes[] = { "fd00:51::1", "fd00:51::2" };
     static const char add[] = "ip addr add %s/64 nodad dev $(ip -o route show 198.51.100.0/24 | "
                               "cut -d' ' -f3)";
+
+    for (unsigned i = 0; i < LAB_NODES; i++)
+        assert_int_equal(lab_run(f->lab.nodes[i].ns, add, nodes[i]), 0);
+    assert_int_equal(lab_run(f->lab.client, add, "fd00:51::9"), 0);
+}
+
+static void published_port_answers_over_ipv6_and_the_task_sees_the_client(void **state)
+{
     struct fixture *f = *state;
     int tcp, udp;
 
     mesh_network(f);
-    for (unsigned i = 0; i < LAB_NODES; i++)
-        assert_int_equal(lab_run(f->lab.nodes[i].ns, add, nodes[i]), 0);
-    assert_int_equal(lab_run(f->lab.client, add, "fd00:51::9"), 0);
+    add_ip6_addresses(f);
     tcp = listen6(f, f->c[1]);
     udp = socket6(f, f->c[1], SOCK_DGRAM, 53);
     assert_refused(f, f->lab.client, nodes[0], 8080); /* the task's node has not announced IPv6 */
@@ -452,6 +498,58 @@ static void published_port_answers_over_ipv6_and_the_task_sees_the_client(void *
     }
     close(tcp);
     close(udp);
+}
+
+/* ufw and Docker set this policy. */
+static void published_port_works_with_ip6tables_policy_drop(void **state)
+{
+    struct fixture *f = *state;
+    struct kern *k = f->lab.nodes[0].k;
+    int ns = f->lab.nodes[0].ns;
+    int l;
+
+    if (access("/usr/sbin/ip6tables", X_OK) != 0) {
+        print_message("skipped: needs ip6tables\n");
+        return;
+    }
+    mesh_network(f);
+    add_ip6_addresses(f);
+    f->b.no[1].ipv6 = true;
+    apply(f);
+    l = listen6(f, f->c[1]);
+    assert_int_equal(lab_run(ns, "ip6tables -P FORWARD DROP"), 0);
+    kern_firewall(lab_in(&f->lab, 0), true);
+    lab_out(&f->lab);
+    assert_null(k->foreign);
+    assert_tcp(f, f->lab.client, nodes[0], 8080, l, "fd00:51::9");
+    assert_int_equal(lab_run(ns,
+                             "ip6tables -I DOCKER-USER -p tcp -m conntrack --ctorigdstport 8080 "
+                             "--ctdir ORIGINAL -j REJECT --reject-with tcp-reset"),
+                     0);
+    assert_refused(f, f->lab.client, nodes[0], 8080);
+    assert_int_equal(lab_run(ns,
+                             "ip6tables -F DOCKER-USER && nft 'add table ip6 mine; add chain ip6 "
+                             "mine passing { type filter hook forward priority 0; policy drop; }'"),
+                     0);
+    kern_firewall(lab_in(&f->lab, 0), true);
+    assert_string_equal(k->foreign, "ip6 mine passing");
+    kern_firewall(k, false);
+    lab_out(&f->lab);
+    assert_int_equal(lab_run(ns, "test $(ip6tables -S FORWARD | wc -l) = 1"), 0);
+    close(l);
+}
+
+static void interfaces_accept_router_advertisements_although_the_mesh_forwards(void **state)
+{
+    struct fixture *f = *state;
+    int ns = f->lab.nodes[0].ns;
+
+    assert_int_equal(lab_run(ns, "ip link add early type bridge"), 0);
+    mesh_network(f);
+    assert_int_equal(lab_run(ns, "ip link add late type bridge && cd /proc/sys/net/ipv6/conf && "
+                                 "grep -qx 1 all/forwarding && grep -qx 2 early/accept_ra && "
+                                 "grep -qx 2 late/accept_ra && grep -qx 0 swgw/accept_ra"),
+                     0);
 }
 
 static void port_with_a_host_address_is_published_only_there(void **state)
@@ -528,12 +626,15 @@ int main(void)
         T(direct_connection_may_use_the_port_of_a_vip_connection),
         T(traffic_without_a_vip_is_only_bridged),
         T(networks_with_the_same_subnet_stay_apart),
+        T(packet_from_an_interface_without_vips_is_not_routed),
         T(connections_survive_a_restart_and_the_removal_of_a_containers_own_dnat),
         T(removed_service_keeps_its_connections_until_its_tasks_end),
         T(udp_flow_moves_to_another_backend_on_a_busy_node),
         T(random_choice_reaches_every_backend),
         T(preferred_local_task_gets_all_connections_while_it_serves),
         T(published_port_answers_over_ipv6_and_the_task_sees_the_client),
+        T(published_port_works_with_ip6tables_policy_drop),
+        T(interfaces_accept_router_advertisements_although_the_mesh_forwards),
         T(port_with_a_host_address_is_published_only_there),
         T(task_needs_no_entry_for_each_node_and_keeps_connections_over_a_restart),
         T(tasks_on_the_ingress_network_do_not_reach_each_other),
