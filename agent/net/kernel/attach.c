@@ -13,7 +13,6 @@
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
-#include "agent/net/netlink/peer6.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
@@ -139,17 +138,6 @@ static bool is_isolated(const struct table *t)
     return t->ingress || (t->local != NULL && t->local->isolated);
 }
 
-/* The bridge routes the replies from VIPs, and the table knows only the MAC derived from the
- * address. @mac equals p->mac only if the user has chosen it. */
-static void own_neighbor(struct kern *k, const struct kern_port *p, const uint8_t mac[6])
-{
-    if (p->net->t->local != NULL || p->net->t->ingress || memcmp(p->mac, mac, sizeof(p->mac)) != 0)
-        return;
-    link_neigh_mac(&k->over, p->net->bridge, p->addr, mac);
-    if (p->addr6.len != 0)
-        link_neigh6_put(&k->over, p->net->bridge, &p->addr6, mac);
-}
-
 static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw_err *err)
 {
     char name[NET_IFNAME_MAX];
@@ -179,7 +167,7 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
         link_set_port(&k->over, index,
                       is_isolated(p->net->t) ? LINK_PORT_ISOLATED : LINK_PORT_CONTAINER);
         link_fdb_mac(&k->over, index, c->result.ifaces[i].mac);
-        own_neighbor(k, p, c->result.ifaces[i].mac);
+        overlay_own_mac(k, p);
     }
     if (r == 0 && c->n_ports > 0 && k->overlay >= 0)
         r = nlk_commit(&k->over, err);

@@ -39,6 +39,9 @@ int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
 /** overlay_neighbor() - queue the addition or removal of the neighbor entries of @addr. */
 void overlay_neighbor(struct kern *k, const struct kern_net *n, const struct table *t,
                       uint32_t addr, bool put);
+/** overlay_own_mac() - if the container on an overlay port @p has requested a MAC, queue the neighbor
+ * entries by which the bridge routes the replies from VIPs to it. */
+void overlay_own_mac(struct kern *k, const struct kern_port *p);
 /** overlay_cut() - delete an unencrypted network's VXLAN device until the next overlay_apply(). */
 void overlay_cut(struct kern *k, const struct table *t);
 void overlay_delete(struct kern *k, struct kern_net *n);

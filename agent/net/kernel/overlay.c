@@ -481,6 +481,28 @@ static int overlay_entries_diff(struct kern *k, struct kern_net *n, const struct
 
 /* -------------------------------------------------------------------------------------- whole */
 
+void overlay_own_mac(struct kern *k, const struct kern_port *p)
+{
+    static const uint8_t none[6];
+
+    if (p->net->t->local != NULL || memcmp(p->mac, none, sizeof(none)) == 0)
+        return;
+    link_neigh_mac(&k->over, p->net->bridge, p->addr, p->mac);
+    if (p->addr6.len != 0)
+        link_neigh6_put(&k->over, p->net->bridge, &p->addr6, p->mac);
+}
+
+/* Call after entries of residents were written, because those have the derived MAC. */
+static void overlay_own_macs(struct kern *k, const struct kern_net *n)
+{
+    const struct kern_cont *c;
+
+    for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;)
+        for (size_t i = 0; i < c->n_ports; i++)
+            if (c->ports[i].net == n)
+                overlay_own_mac(k, &c->ports[i]);
+}
+
 static bool overlay_links_changed(const struct kern *k, const struct kern_net *n,
                                   const struct table *t)
 {
@@ -508,6 +530,8 @@ int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
     }
     if (r == 0)
         r = anew ? overlay_entries_all(k, n, err) : overlay_entries_diff(k, n, old, t, err);
+    if (r == 0 && (anew || t->n_residents > 0))
+        overlay_own_macs(k, n);
     if (r == 0)
         r = refuse_apply(k, n, old, t, err);
     n->dirty = r < 0;

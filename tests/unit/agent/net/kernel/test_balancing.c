@@ -238,6 +238,8 @@ static void networks_with_the_same_subnet_stay_apart(void **state)
     clients[0] = f->c[0];
     attach_to(f, "own-mac", clients[1] = lab_ns(&f->lab), NET + 1, CALLER, false);
     attach_to(f, "server", f->c[3] = lab_ns(&f->lab), NET + 1, NEAR, false);
+    kern_net_find(f->lab.nodes[0].k, NET + 1)->dirty = true; /* all entries are written again */
+    apply(f);
     for (size_t i = 0; i < 2; i++) {
         l[i] = listen6(f, f->c[2 + i]);
         a[i] = socket6(f, clients[i], SOCK_STREAM, 40000);
