@@ -147,6 +147,19 @@ void net_standalone_refused(struct net *net, const char *container_id, const cha
     record(why, 0);
 }
 
+void net_standalone_local(struct net *net, const Swarm__V1__StandaloneEndpointAddr *answer)
+{
+    (void)net;
+    (void)answer;
+}
+
+void net_announced(struct net *net, const uint64_t *numbers, size_t n)
+{
+    (void)net;
+    (void)numbers;
+    (void)n;
+}
+
 void worker_assign(struct worker *w, const Swarm__V1__Assignments *a)
 {
     (void)w;
