@@ -378,11 +378,52 @@ static int check_prefer_local(const Swarm__V1__ServiceSpec *s, struct sw_err *er
         INVALID "label " SW_LABEL_PREFER_LOCAL " must be true or false, not \"%.64s\"", value);
 }
 
+/* Whether @key is @name or begins with @name and a dot, ignoring case, hyphens and underscores. */
+static bool resembles(const char *key, const char *name)
+{
+    for (;; key++, name++) {
+        key += strspn(key, "-_");
+        name += strspn(name, "-");
+        if (*name == '\0')
+            return *key == '\0' || *key == '.';
+        if (strncasecmp(key, name, 1) != 0)
+            return false;
+    }
+}
+
+static int check_label_name(const Swarm__V1__ServiceSpec *s, const char *name, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = s->task->container;
+
+    for (size_t i = 0; i < s->annotations->n_labels; i++) {
+        const char *key = s->annotations->labels[i]->key;
+
+        if (resembles(key, name) && strncmp(key, name, strlen(name)) != 0)
+            return sw_err_set(err, SW_E_INVALID, INVALID "unknown label %.80s; did you mean %s?",
+                              key, name);
+    }
+    for (size_t i = 0; i < c->n_labels; i++)
+        if (resembles(c->labels[i]->key, name))
+            return sw_err_set(err, SW_E_INVALID,
+                              INVALID "%s must be a service label (--label, or deploy.labels in a "
+                                      "stack file), not a container label",
+                              name);
+    return 0;
+}
+
+/* A misspelled or misplaced label would have no effect, and could leave a port open to everybody. */
+static int check_label_names(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
+{
+    int r = check_label_name(s, SW_LABEL_HOST_IP, err);
+
+    return r < 0 ? r : check_label_name(s, SW_LABEL_PREFER_LOCAL, err);
+}
+
 /* The order matters: clients expect a particular error when several parts are invalid. */
 static int (*const parts[])(const Swarm__V1__ServiceSpec *s, struct sw_err *err) = {
     check_endpoint, check_mode,  check_limits,        check_reservations, check_swap,
     check_task,     check_image, check_mounts,        check_container,    check_templates,
-    check_update,   check_log,   check_volume_labels, check_prefer_local,
+    check_update,   check_log,   check_volume_labels, check_prefer_local, check_label_names,
 };
 
 int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
