@@ -123,6 +123,10 @@ static int start(struct api *a, struct http_request *req, struct sw_err *err)
     if (api_find_node(a->view, http_arg(req, "id"), false, &o, err) < 0 ||
         read_peers(a, req, &m, err) < 0)
         return err->code;
+    for (size_t i = 0; i < m.n_nodes; i++)
+        if (peers[i] == o->key)
+            return sw_err_set(err, SW_E_INVALID, "node %s cannot be its own peer",
+                              api_node_name(view_as_node(o)));
     conn = a->o.node_conn(a->o.arg, o->key);
     if (conn == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE, "node %s is not connected to the leader",

@@ -137,6 +137,7 @@ def test_node_ping_shows_direct_and_relayed_paths(lab):
     assert row.split()[:2] == ["node4", "direct"] and row.split()[2].startswith(lab.ip(4) + ":")
     assert r.returncode == 0
     assert "not found" in swarm(lab, "node", "ping", "node9").stderr
+    assert "cannot be its own peer" in swarm(lab, "node", "ping", "node1", "node1").stderr
 
 
 def test_logs_and_images_come_from_behind_nat(lab):
