@@ -92,7 +92,7 @@ static void report_unreachable(const Swarm__V1__NetdPathSummary *s, unsigned por
     else
         problem_set(KIND_PATH, 0, PROBLEM_WARNING,
                     "no overlay packets arrive from %u of %u other nodes, such as %s: check that "
-                    "port %u/udp is open on this node and on the way",
+                    "port %u/udp is open on this node and in any firewall between them",
                     s->unreachable - s->one_way, peers, s->unreachable_addr, port);
 }
 
