@@ -129,7 +129,7 @@ int address_pick(const char *wish, uint16_t port, char *out, size_t cap, struct 
             "could not choose an IP address to advertise since this system has multiple "
             "addresses (%.300s)", /* the CLI matches this text to add a hint */
             found.text);
-    address_join(sw_ip_text(found.first).s, port, out, cap);
+    address_join(sw_ip_text(found.ips[0]).s, port, out, cap);
     return 0;
 }
 
@@ -319,9 +319,9 @@ static bool find_new(const Swarm__V1__NodeFile *n, const char *old, struct sw_ip
 
     if (n->interface[0] != '\0')
         interfaces_addrs(n->interface, strchr(old, ':') != NULL ? 16 : 4, &found);
-    *out = sw_ip_text(found.first);
+    *out = sw_ip_text(found.ips[0]);
     /* It gives itself a link-local address while there is no DHCP. */
-    if (found.n == 1 && !sw_ip_is_link_local(found.first))
+    if (found.n == 1 && !sw_ip_is_link_local(found.ips[0]))
         return true;
     log_warn("this machine does not have the node's address %s now, which is kept; if it has moved "
              "for good, start swarmd with --advertise-addr",

@@ -67,8 +67,9 @@ void interfaces_addrs(const char *name, uint8_t len, struct interface_addrs *out
 
         if (ip.len != len || !is_candidate(i, name, ip))
             continue;
-        if (out->n++ == 0)
-            out->first = ip;
+        if (out->n < INTERFACE_ADDRS_MAX)
+            out->ips[out->n] = ip;
+        out->n++;
         (void)snprintf(out->text + used, sizeof(out->text) - used, "%s%s on interface %s",
                        used > 0 ? ", " : "", sw_ip_text(ip).s, i->ifa_name);
     }

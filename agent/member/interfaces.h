@@ -7,10 +7,12 @@
 
 #include "common/base/ip.h"
 
+#define INTERFACE_ADDRS_MAX 64u
+
 struct interface_addrs {
     unsigned n;
-    struct sw_ip first;
-    char text[512]; /* for messages: "10.0.0.7 on interface eth0, ..." */
+    struct sw_ip ips[INTERFACE_ADDRS_MAX]; /* the first ones, if @n is larger */
+    char text[512];                        /* for messages: "10.0.0.7 on interface eth0, ..." */
 };
 
 /**

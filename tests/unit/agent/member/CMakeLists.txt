@@ -21,3 +21,7 @@ swarm_test(test_member_active SOURCES test_active.c ${CMAKE_SOURCE_DIR}/agent/me
            USES agent_image agent_net agent_session swarm_json swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_member_peers SOURCES test_peers.c ${CMAKE_SOURCE_DIR}/agent/member/peers.c
            ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c USES swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
+swarm_test(test_member_moved SOURCES test_moved.c ${CMAKE_SOURCE_DIR}/agent/member/moved.c
+           ${CMAKE_SOURCE_DIR}/agent/member/move_policy.c ${CMAKE_SOURCE_DIR}/agent/member/address.c
+           USES swarm_json swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
+swarm_test_clock(test_member_moved)
