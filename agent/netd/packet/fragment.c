@@ -3,11 +3,38 @@
 
 #include <string.h>
 
-/* Return: the slot of the frame; otherwise a free slot or the oldest one, with nothing missing. */
+static unsigned slots_of(const struct vtep_fragments *f, uint64_t node)
+{
+    unsigned n = 0;
+
+    for (size_t i = 0; i < VTEP_FRAGMENT_SLOTS; i++)
+        n += f->slots[i].node == node;
+    return n;
+}
+
+/* All slots are in use. Return: the oldest frame of a peer that exceeds its share, if there is such
+ * a peer, or else the oldest of all. */
+static struct vtep_reassembly *slot_to_reuse(struct vtep_fragments *f)
+{
+    struct vtep_reassembly *oldest = &f->slots[0];
+    struct vtep_reassembly *excess = NULL;
+
+    for (size_t i = 0; i < VTEP_FRAGMENT_SLOTS; i++) {
+        struct vtep_reassembly *r = &f->slots[i];
+
+        if (r->age < oldest->age)
+            oldest = r;
+        if ((excess == NULL || r->age < excess->age) && slots_of(f, r->node) > VTEP_FRAGMENT_SHARE)
+            excess = r;
+    }
+    return excess != NULL ? excess : oldest;
+}
+
+/* Return: the slot of the frame; otherwise a free or reused slot, with nothing missing. */
 static struct vtep_reassembly *slot_for(struct vtep_fragments *f, const struct vtep_rx_sa *sa,
                                         uint64_t first)
 {
-    struct vtep_reassembly *spare = &f->slots[0];
+    struct vtep_reassembly *spare = NULL;
 
     for (size_t i = 0; i < VTEP_FRAGMENT_SLOTS; i++) {
         struct vtep_reassembly *r = &f->slots[i];
@@ -15,9 +42,11 @@ static struct vtep_reassembly *slot_for(struct vtep_fragments *f, const struct v
         if (r->missing != 0 && r->first == first && r->node == sa->node &&
             r->index == sa->secret.index)
             return r;
-        if (spare->missing != 0 && (r->missing == 0 || r->age < spare->age))
+        if (spare == NULL && r->missing == 0)
             spare = r;
     }
+    if (spare == NULL)
+        spare = slot_to_reuse(f);
     *spare = (struct vtep_reassembly){
         .node = sa->node,
         .index = sa->secret.index,

@@ -3,13 +3,15 @@
  *
  * Only verified fragments come here. The fragments of one frame have consecutive counters, so the
  * counter of the first one identifies the frame. An incomplete frame stays until its slot is
- * needed. */
+ * needed. Slots are taken first from peers that exceed their share, so one peer cannot keep
+ * displacing the frames of others. */
 #ifndef SWARM_AGENT_NETD_PACKET_FRAGMENT_H
 #define SWARM_AGENT_NETD_PACKET_FRAGMENT_H
 
 #include "agent/netd/packet/sa.h"
 
 #define VTEP_FRAGMENT_SLOTS 32u /* frames that one worker reassembles at a time */
+#define VTEP_FRAGMENT_SHARE 8u  /* of those, for one peer while no slot is free */
 
 struct vtep_reassembly {
     uint64_t node;    /* the sender */

@@ -122,6 +122,26 @@ static void incomplete_frames_do_not_block_later_ones(void **state)
     assert_int_equal(f->n_frames, 1);
 }
 
+static void one_peer_cannot_displace_the_frames_of_another(void **state)
+{
+    const struct vtep_rx_sa quiet = { .node = 1 }, busy = { .node = 2 };
+    const uint8_t first[6 + 100] = { 0, 2, 0, 0, 0, 100 };
+    const uint8_t last[6 + 50] = { 1, 2, 0, 0, 0, 100 };
+    const struct vtep_reassembly *whole;
+
+    (void)state;
+    for (uint64_t i = 0; i < 200; i++) {
+        if (i == 0 || i == 100) /* into a free slot, and when there is none */
+            assert_int_equal(vtep_fragments_add(&fragments, &quiet, i, first, 106, &whole),
+                             VTEP_OK);
+        assert_int_equal(vtep_fragments_add(&fragments, &busy, 2 * i, first, 106, &whole), VTEP_OK);
+    }
+    for (uint64_t i = 0; i <= 100; i += 100) {
+        assert_int_equal(vtep_fragments_add(&fragments, &quiet, i + 1, last, 56, &whole), VTEP_OK);
+        assert_non_null(whole);
+    }
+}
+
 static void fragments_that_would_leave_a_gap_are_refused(void **state)
 {
     struct path *f = *state;
@@ -213,6 +233,7 @@ int main(void)
         TEST(packs_stay_within_the_limit),
         TEST(fragments_may_be_reordered_and_mixed_with_others),
         TEST(incomplete_frames_do_not_block_later_ones),
+        TEST(one_peer_cannot_displace_the_frames_of_another),
         TEST(fragments_that_would_leave_a_gap_are_refused),
         TEST(path_messages_of_one_peer_are_rate_limited),
         TEST(a_relay_sends_unchanged_what_fits_a_direct_path),
