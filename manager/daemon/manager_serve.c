@@ -80,12 +80,16 @@ static void on_locate_image(struct sw_rpc_stream *s, const uint8_t *bytes, size_
 
 static void on_image_get(struct sw_rpc_stream *s, void *arg)
 {
-    image_relay_open(((struct manager *)arg)->dispatcher, s, SWARM__V1__METHOD__METHOD_IMAGE_GET);
+    struct manager *m = arg;
+
+    image_relay_open(m->loop, m->dispatcher, s, SWARM__V1__METHOD__METHOD_IMAGE_GET);
 }
 
 static void on_blob_get(struct sw_rpc_stream *s, void *arg)
 {
-    image_relay_open(((struct manager *)arg)->dispatcher, s, SWARM__V1__METHOD__METHOD_BLOB_GET);
+    struct manager *m = arg;
+
+    image_relay_open(m->loop, m->dispatcher, s, SWARM__V1__METHOD__METHOD_BLOB_GET);
 }
 
 /* A node asks for a secret or config because it is creating a container that uses it. */

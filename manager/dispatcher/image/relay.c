@@ -3,16 +3,15 @@
 
 #include "common/base/alloc.h"
 #include "common/base/list.h"
-#include "common/base/time.h"
+#include "common/io/timer.h"
 #include "proto/pb.h"
 #include "swarm/v1/node.pb-c.h"
 
-#define REQUEST_MAX 4096u              /* bytes */
-#define IDLE_NS     (30 * SW_NS_PER_S) /* a requester gives up after 10 s without a byte */
+#define REQUEST_MAX 4096u /* bytes */
 
 struct relay {           /* lives as long as @requester */
     struct sw_list link; /* in relays */
-    int64_t active_ns;   /* monotonic time of the last message */
+    struct sw_timer idle;
     struct dispatcher *d;
     uint32_t method;
     struct sw_rpc_stream *requester;
@@ -27,6 +26,7 @@ static void relay_free(struct relay *r)
 {
     if (r->holder != NULL)
         sw_rpc_stream_cancel(r->holder);
+    sw_timer_fini(&r->idle);
     sw_list_del(&r->link);
     sw_free(r);
 }
@@ -37,6 +37,21 @@ static void relay_fail(struct relay *r, const struct sw_err *err)
     relay_free(r);
 }
 
+static void on_idle(void *arg)
+{
+    struct relay *r = arg;
+    struct sw_err err;
+
+    /* An error would wait behind the data that the requester does not read, and keep it in memory. */
+    if (sw_rpc_stream_queued(r->requester) > 0) {
+        sw_rpc_stream_cancel(r->requester);
+        relay_free(r);
+        return;
+    }
+    (void)sw_err_set(&err, SW_E_DEADLINE, "the relayed transfer has stalled");
+    relay_fail(r, &err);
+}
+
 /* ---- the holder's stream --------------------------------------------------------------------- */
 
 static void holder_on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
@@ -45,7 +60,7 @@ static void holder_on_message(struct sw_rpc_stream *s, const uint8_t *bytes, siz
     struct sw_err err;
     int sent = sw_rpc_stream_send(r->requester, bytes, len, &err);
 
-    r->active_ns = sw_mono_ns();
+    sw_timer_start(&r->idle, IMAGE_RELAY_IDLE_MS);
     if (sent < 0)
         relay_fail(r, &err);
     else if (sent == SW_RPC_FULL)
@@ -134,41 +149,40 @@ static void requester_on_close(struct sw_rpc_stream *s, const struct sw_err *err
     relay_free(arg);
 }
 
-/* Ends the streams that have stalled. Return: whether the node of @s may have another one. */
-static bool make_room(const struct sw_rpc_stream *s)
+/* Return: whether the node of @s may have another stream. */
+static bool has_room(const struct sw_rpc_stream *s)
 {
     const struct sw_id *node = &sw_rpc_stream_peer(s)->node_id;
     unsigned all = 0, own = 0;
-    struct sw_err stalled;
 
-    (void)sw_err_set(&stalled, SW_E_DEADLINE, "the relayed transfer has stalled");
-    sw_list_each_safe(l, &relays)
+    sw_list_each(l, &relays)
     {
-        struct relay *r = sw_list_entry(l, struct relay, link);
+        const struct relay *r = sw_list_entry(l, struct relay, link);
 
-        if (sw_mono_ns() - r->active_ns > IDLE_NS) {
-            relay_fail(r, &stalled);
-            continue;
-        }
         all++;
         own += sw_id_equal(&sw_rpc_stream_peer(r->requester)->node_id, node);
     }
     return all < IMAGE_RELAYS_MAX && own < IMAGE_RELAYS_PER_NODE;
 }
 
-void image_relay_open(struct dispatcher *d, struct sw_rpc_stream *s, uint32_t method)
+void image_relay_open(struct uv_loop_s *loop, struct dispatcher *d, struct sw_rpc_stream *s,
+                      uint32_t method)
 {
     static const struct sw_rpc_stream_cb cb = { requester_on_message, NULL, requester_on_writable,
                                                 requester_on_close };
-    struct relay *r = make_room(s) ? sw_calloc(1, sizeof(*r)) : NULL;
+    struct relay *r = has_room(s) ? sw_calloc(1, sizeof(*r)) : NULL;
     struct sw_err err;
 
-    if (r == NULL) {
+    if (r == NULL || sw_timer_init(&r->idle, loop, on_idle, r, &err) < 0) {
+        sw_free(r);
         (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the leader cannot relay any more images now");
         sw_rpc_stream_fail(s, &err);
         return;
     }
-    *r = (struct relay){ .active_ns = sw_mono_ns(), .d = d, .method = method, .requester = s };
+    r->d = d;
+    r->method = method;
+    r->requester = s;
+    sw_timer_start(&r->idle, IMAGE_RELAY_IDLE_MS);
     sw_list_push_back(&relays, &r->link);
     sw_rpc_stream_set_cb(s, &cb, r);
 }

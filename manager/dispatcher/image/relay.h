@@ -8,12 +8,15 @@
 
 #include "manager/dispatcher/dispatcher.h"
 
-#define IMAGE_RELAYS_MAX      128u /* streams at a time; each buffers about half a megabyte */
-#define IMAGE_RELAYS_PER_NODE 8u   /* of those, for one requester */
+#define IMAGE_RELAYS_MAX      128u  /* streams at a time; each buffers about half a megabyte */
+#define IMAGE_RELAYS_PER_NODE 8u    /* of those, for one requester */
+#define IMAGE_RELAY_IDLE_MS   30000 /* a requester itself gives up after 10 s without a byte */
 
 /** image_relay_open() - take over @s, a new stream of one of the two methods. The stream fails with
- * SW_E_UNAVAILABLE if the holder has no session or too many streams are being relayed.
- * @d: borrowed; it must outlive the connection of @s. */
-void image_relay_open(struct dispatcher *d, struct sw_rpc_stream *s, uint32_t method);
+ * SW_E_UNAVAILABLE if the holder has no session or too many streams are being relayed. It ends
+ * when the holder has delivered nothing for IMAGE_RELAY_IDLE_MS, whichever side has stalled.
+ * @loop, @d: borrowed; they must outlive the connection of @s. */
+void image_relay_open(struct uv_loop_s *loop, struct dispatcher *d, struct sw_rpc_stream *s,
+                      uint32_t method);
 
 #endif
