@@ -11,9 +11,10 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define RELAYS_MAX   12u
-#define ETHERNET_MTU 1500u
-#define NET_MTU_MAX  65000u
+#define RELAYS_MAX     12u
+#define NAT_CLAIMS_MAX 8u
+#define ETHERNET_MTU   1500u
+#define NET_MTU_MAX    65000u
 
 #define OVERDUE_BEATS 2 /* intervals without a packet, after which a peer is checked */
 /* A peer whose packets still arrive may only be too busy to acknowledge probes. */
@@ -31,6 +32,14 @@ struct budget {
 struct relay_choice {
     size_t n;
     uint64_t nodes[RELAYS_MAX], ranks[RELAYS_MAX]; /* the highest rank first */
+};
+
+struct nat_evidence {
+    struct sw_ip
+        claims[NAT_CLAIMS_MAX]; /* foreign addresses at which peers say they see this node */
+    size_t n_claims;
+    struct sw_ip confirmed; /* one that two peers have named */
+    bool contradicted;      /* a peer with a direct route makes no such claim */
 };
 
 struct netd_prober {
@@ -272,6 +281,31 @@ static bool is_undecided(const struct peer *p, int64_t now_ms)
            now_ms - SW_MAX(p->path.failed_ms, p->probing.down_ms) < REPORT_AFTER_MS;
 }
 
+static void note_nat_evidence(struct nat_evidence *e, const struct path *path,
+                              struct path_traffic t, struct sw_ip own)
+{
+    struct sw_ip seen = path->observed.ip;
+
+    if (path->state != PATH_UP || seen.len == 0 || sw_ip_equal(seen, own)) {
+        e->contradicted = e->contradicted || can_relay(path, t);
+        return;
+    }
+    for (size_t i = 0; i < e->n_claims; i++) {
+        if (sw_ip_equal(e->claims[i], seen)) {
+            e->confirmed = seen;
+            return;
+        }
+    }
+    if (e->n_claims < NAT_CLAIMS_MAX)
+        e->claims[e->n_claims++] = seen;
+}
+
+/* A claim cannot be verified. That of a single peer counts only if no other peer contradicts it. */
+static struct sw_ip nat_addr_of(const struct nat_evidence *e)
+{
+    return e->confirmed.len != 0 || e->contradicted ? e->confirmed : e->claims[0];
+}
+
 static void set_sizes(struct netd_prober *pr, struct sw_ip own, uint32_t net_mtu)
 {
     pr->needed = (uint16_t)(SW_MIN(net_mtu, NET_MTU_MAX) + VTEP_ETH + VTEP_PKT_ADD);
@@ -296,6 +330,7 @@ void netd_prober_tick(struct netd_prober *pr, int64_t now_us, struct sw_ip own, 
 {
     unsigned interval = liveness_interval((unsigned)pr->keys->n_present);
     struct relay_choice relays = { 0 };
+    struct nat_evidence nat = { 0 };
     int64_t now_ms = now_us / 1000;
     size_t position = 0;
 
@@ -316,20 +351,20 @@ void netd_prober_tick(struct netd_prober *pr, int64_t now_us, struct sw_ip own, 
             (p->probing.unreachable || !t.heard || now_ms - path->failed_ms >= ONE_WAY_SILENT_MS);
         if (!netd_peer_is_probed(p)) {
             summary->reachable += p->present && p->ready && !t.overdue;
+            nat.contradicted = nat.contradicted || (p->present && !t.overdue);
             continue;
         }
         summarize(summary, pr, p, t, now_ms);
         summary->reachable += is_undecided(p, now_ms);
         if (can_relay(path, t))
             consider_relay(&relays, p, pr->keys->self);
-        if (path->state == PATH_UP && path->observed.ip.len != 0 &&
-            !sw_ip_equal(path->observed.ip, own))
-            summary->nat_addr = path->observed.ip;
+        note_nat_evidence(&nat, path, t, own);
         start_if_needed(pr, p, t, position++);
     }
     pr->relays = relays;
     pr->env.n_relays = relays.n;
-    pr->env.behind_nat = summary->nat_addr.len != 0;
+    pr->env.behind_nat = nat.n_claims != 0; /* this only ranks relays and suppresses a warning */
+    summary->nat_addr = nat_addr_of(&nat);
 }
 
 /* ---- "swarm node ping" ----------------------------------------------------------------------- */
