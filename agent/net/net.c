@@ -103,6 +103,7 @@ static void net_destroy(struct net *net)
     sw_map_fini(&net->silent_changed);
     sw_map_fini(&net->tables);
     sw_map_fini(&net->silent);
+    sw_map_fini(&net->no_path);
     sw_map_fini(&net->conts);
     sw_timer_fini(&net->flush);
     sw_timer_fini(&net->repair);
@@ -173,6 +174,7 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
     sw_map_init(&net->tables);
     sw_map_init(&net->copies);
     sw_map_init(&net->silent);
+    sw_map_init(&net->no_path);
     sw_map_init(&net->silent_changed);
     sw_list_init(&net->netd.tables);
     sw_map_init(&net->conts);
@@ -187,7 +189,7 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
     if (r == 0) {
         kern_hold(net->kern);
         net_save_load(net);
-    net_config_load(net);
+        net_config_load(net);
         r = net_netd_start(net, err);
     }
     if (r < 0) {

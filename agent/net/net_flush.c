@@ -22,8 +22,9 @@ struct flush_job {
     struct net_job job;
     struct flush_table *tables;
     size_t n;
-    uint64_t *nodes; /* first those that became unreachable, then those that answer again */
-    size_t n_silent, n_heard;
+    uint64_t *nodes;        /* whose reachability has changed */
+    enum kern_reach *reach; /* of each of them */
+    size_t n_nodes;
     bool identity;
     bool identity_failed; /* result: no table was applied */
     uint64_t node_key;
@@ -39,6 +40,7 @@ static void flush_free(struct flush_job *f)
     sw_buf_fini(&f->lost);
     sw_free(f->tables);
     sw_free(f->nodes);
+    sw_free(f->reach);
     sw_free(f);
 }
 
@@ -85,8 +87,8 @@ static void flush_run(struct net_job *j)
     struct kern *k = j->net->kern;
     struct sw_err err;
 
-    if (f->n_silent + f->n_heard > 0)
-        j->result = kern_silence(k, f->nodes, f->n_silent, f->n_heard, &j->err);
+    if (f->n_nodes > 0)
+        j->result = kern_silence(k, f->nodes, f->reach, f->n_nodes, &j->err);
     f->identity_failed =
         f->identity && kern_identity(k, f->node_key, &f->data_ip, f->data_port, &err) < 0;
     for (size_t i = 0; f->identity_failed && i < f->n; i++)
@@ -156,16 +158,20 @@ static bool flush_is_needed(const struct net *net)
     return identity_is_pending(net) || net->silent_changed.len > 0 || count_waiting(net) > 0;
 }
 
+static enum kern_reach reach_of(const struct net *net, uint64_t node)
+{
+    if (sw_map_get(&net->silent, node) == NULL)
+        return KERN_REACHABLE;
+    return sw_map_get(&net->no_path, node) != NULL ? KERN_NO_PATH : KERN_SILENT;
+}
+
 static void take_silent_nodes(struct net *net, struct flush_job *f)
 {
-    size_t n = net->silent_changed.len;
     uint64_t node;
 
     for (size_t it = 0; sw_map_next_key(&net->silent_changed, &it, &node) != NULL;) {
-        if (sw_map_get(&net->silent, node) != NULL)
-            f->nodes[f->n_silent++] = node;
-        else
-            f->nodes[n - ++f->n_heard] = node;
+        f->nodes[f->n_nodes] = node;
+        f->reach[f->n_nodes++] = reach_of(net, node);
     }
     sw_map_fini(&net->silent_changed);
     sw_map_init(&net->silent_changed);
@@ -180,7 +186,8 @@ static struct flush_job *flush_new(struct net *net)
         return NULL;
     f->tables = sw_calloc(count_waiting(net) + 1, sizeof(*f->tables));
     f->nodes = sw_calloc(net->silent_changed.len + 1, sizeof(*f->nodes));
-    if (f->tables == NULL || f->nodes == NULL) {
+    f->reach = sw_calloc(net->silent_changed.len + 1, sizeof(*f->reach));
+    if (f->tables == NULL || f->nodes == NULL || f->reach == NULL) {
         flush_free(f);
         return NULL;
     }
@@ -242,20 +249,26 @@ void net_flush_again(struct net *net)
     net_flush_soon(net);
 }
 
-void net_node_silent(struct net *net, uint64_t node, bool silent)
+void net_node_silent(struct net *net, uint64_t node, enum kern_reach reach)
 {
-    if ((sw_map_get(&net->silent, node) != NULL) == silent)
+    enum kern_reach was = reach_of(net, node);
+    bool silent = reach != KERN_REACHABLE;
+
+    if (reach == was)
         return;
-    if (silent)
+    if (was == KERN_REACHABLE)
         log_warn("node does not answer: new connections go elsewhere node=%llu",
                  (unsigned long long)node);
-    else
+    else if (!silent)
         log_info("node answers again node=%llu", (unsigned long long)node);
+    (void)sw_map_del(&net->no_path, node);
     if (sw_map_put(&net->silent_changed, node, net) < 0 ||
-        (silent && sw_map_put(&net->silent, node, net) < 0))
+        (silent && sw_map_put(&net->silent, node, net) < 0) ||
+        (reach == KERN_NO_PATH && sw_map_put(&net->no_path, node, net) < 0))
         log_error("cannot update the backends of services error=out of memory");
     else if (!silent)
         (void)sw_map_del(&net->silent, node);
-    net_reset_node(net, node, silent);
+    if (was == KERN_REACHABLE || !silent)
+        net_reset_node(net, node, silent);
     net_flush_soon(net);
 }

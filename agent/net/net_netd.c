@@ -130,9 +130,16 @@ static void netd_on_down(void *ctx, const struct sw_err *why)
 
 static void netd_on_event(void *ctx, const Swarm__V1__NetdEvent *e)
 {
-    if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_SILENT ||
-        e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_HEARD) {
-        net_node_silent(ctx, e->node, e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_SILENT);
+    if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_HEARD) {
+        net_node_silent(ctx, e->node, KERN_REACHABLE);
+        return;
+    }
+    if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_NO_PATH) {
+        net_node_silent(ctx, e->node, KERN_NO_PATH);
+        return;
+    }
+    if (e->kind == SWARM__V1__NETD_EVENT__KIND__PEER_SILENT) {
+        net_node_silent(ctx, e->node, KERN_SILENT);
         return;
     }
     if (e->kind == SWARM__V1__NETD_EVENT__KIND__PATHS) {
@@ -189,6 +196,8 @@ int net_netd_start(struct net *net, struct sw_err *err)
         r = sw_timer_init(&net->netd.send, net->loop, net_tell_send_fire, net, err);
     if (r == 0)
         r = sw_timer_init(&net->netd.retry, net->loop, net_tell_retry_fire, net, err);
+    if (r == 0)
+        r = sw_timer_init(&net->netd.sockets_retry, net->loop, net_tell_sockets_fire, net, err);
     if (r < 0)
         return r;
     /* Probe before the client connects, because swarm-netd serves only its latest connection. */
@@ -217,6 +226,7 @@ void net_netd_close(struct net *net)
     sw_timer_stop(&d->watchdog_timer);
     sw_timer_stop(&d->send);
     sw_timer_stop(&d->retry);
+    sw_timer_stop(&d->sockets_retry);
     sw_helper_close(d->process);
     if (d->client == NULL)
         return;
@@ -234,6 +244,7 @@ void net_netd_free(struct net *net)
     sw_timer_fini(&d->watchdog_timer);
     sw_timer_fini(&d->send);
     sw_timer_fini(&d->retry);
+    sw_timer_fini(&d->sockets_retry);
     net_tell_free(net);
 }
 

@@ -128,6 +128,8 @@ struct net_netd {
     bool has_udp;      /* it has its data path sockets, */
     char udp_addr[64]; /* for this address and port */
     uint32_t udp_port;
+    bool sockets_failing; /* and that was logged */
+    struct sw_timer sockets_retry;
     struct sw_ip nat_addr; /* where peers see this node; empty unless it is behind NAT */
     uint64_t round;        /* +1 with each greeting: descriptors made for an older one are stale */
     struct sw_helper *process;      /* the child of this swarmd; NULL: none */
@@ -184,11 +186,12 @@ struct net {
     bool flushing;   /* a flush job is under way */
     bool adopted;    /* net_readopt() was called: the kernel may be changed */
     bool identity_new;
-    bool saving;          /* a save job is under way */
-    bool kernel_problems; /* net_problem_kernel() has set some; belongs to the running job */
-    struct sw_map tables; /* key -> struct net_table */
-    struct sw_map copies; /* key -> struct replica, of networks without a first complete copy */
-    struct sw_map silent; /* the set of keys of unreachable nodes */
+    bool saving;           /* a save job is under way */
+    bool kernel_problems;  /* net_problem_kernel() has set some; belongs to the running job */
+    struct sw_map tables;  /* key -> struct net_table */
+    struct sw_map copies;  /* key -> struct replica, of networks without a first complete copy */
+    struct sw_map silent;  /* the set of keys of unreachable nodes */
+    struct sw_map no_path; /* those of them that are only KERN_NO_PATH */
     struct sw_map silent_changed; /* the set of nodes whose state the kernel does not have yet */
     struct sw_map configs;        /* key -> Swarm__V1__NetworkTable, of config-only networks */
     struct sw_map port_conflicts; /* key -> Swarm__V1__NetworkService: net_ports.c */
@@ -234,7 +237,7 @@ void net_flush_soon(struct net *net);
 void net_flush_fire(void *arg);        /* the flush timer */
 void net_flush_again(struct net *net); /* send the kernel a complete copy of every table */
 /** net_node_silent() - exclude a node's endpoints from load balancing, or include them again. */
-void net_node_silent(struct net *net, uint64_t node, bool silent);
+void net_node_silent(struct net *net, uint64_t node, enum kern_reach reach);
 
 /* net_applied.c */
 void net_applied_check(struct net *net); /* call when netd has answered a piece or is gone */
@@ -295,6 +298,7 @@ void net_netd_free(struct net *net);
 void net_netd_end(struct net *net, bool off); /* tell the program to stop; @off: for good */
 void net_netd_wanted(struct net *net);        /* there is something to do for it */
 void net_netd_identity(struct net *net);
+void net_tell_sockets_fire(void *arg); /* the callback of net_netd.sockets_retry */
 /** net_netd_keys() - make missing start keys, send the peers, and report the result. */
 void net_netd_keys(struct net *net);
 void net_netd_table(struct net *net, struct net_table *t);

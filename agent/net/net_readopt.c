@@ -250,6 +250,8 @@ void net_purge(struct net *net, bool egress_too, void (*done)(void *arg, const s
     net_reset_forget(net);
     sw_map_fini(&net->silent);
     sw_map_init(&net->silent);
+    sw_map_fini(&net->no_path);
+    sw_map_init(&net->no_path);
     sw_map_fini(&net->silent_changed);
     sw_map_init(&net->silent_changed);
     net_table_drop_copies(net);

@@ -16,6 +16,8 @@
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
+#define SOCKETS_RETRY_MS 2000
+
 typedef Swarm__V1__NetdRequest request;
 
 static void tell_reply(void *ctx, const struct sw_err *status, const Swarm__V1__NetdReply *reply)
@@ -39,13 +41,32 @@ void net_tell(struct net *net, request *q, const int *fds, size_t n_fds, const c
 
 /* ------------------------------------------------------------------------------------- sockets */
 
+/* The port may be in use for a while, or the address not usable yet. */
+static void sockets_failed(struct net *net, const struct sw_err *err)
+{
+    if (!net->netd.sockets_failing)
+        log_error("data path sockets not set up, retrying error=%s", err->msg);
+    net->netd.sockets_failing = true;
+    sw_timer_start(&net->netd.sockets_retry, SOCKETS_RETRY_MS);
+}
+
+void net_tell_sockets_fire(void *arg)
+{
+    net_netd_identity(arg);
+}
+
 static void sockets_reply(void *ctx, const struct sw_err *status, const Swarm__V1__NetdReply *reply)
 {
     struct net *net = ctx;
 
-    if (status->code < 0)
-        net->netd.has_udp = false; /* next time others */
-    tell_reply((void *)(uintptr_t) "configure_udp", status, reply);
+    (void)reply;
+    if (status->code == 0) {
+        net->netd.sockets_failing = false;
+        return;
+    }
+    net->netd.has_udp = false; /* next time others */
+    if (status->code != SW_E_CANCELED && status->code != SW_E_UNAVAILABLE)
+        sockets_failed(net, status);
 }
 
 void net_netd_identity(struct net *net)
@@ -57,12 +78,13 @@ void net_netd_identity(struct net *net)
     size_t n = 2 * SW_MIN(net->netd.workers, NETD_WORKERS_MAX);
     struct sw_err err;
 
+    sw_timer_stop(&d->sockets_retry);
     if (!d->up || net->data_addr == NULL)
         return;
     if (d->has_udp && strcmp(d->udp_addr, net->data_addr) == 0 && d->udp_port == net->data_port)
         n = 0;
     else if (netd_udp_open(net->data_addr, net->data_port, n / 2, fds, &err) < 0) {
-        log_error("data path sockets not opened error=%s", err.msg);
+        sockets_failed(net, &err);
         return;
     }
     m.local_addr = net->data_addr;
@@ -70,7 +92,7 @@ void net_netd_identity(struct net *net)
     q.what_case = SWARM__V1__NETD_REQUEST__WHAT_CONFIGURE_UDP;
     q.configure_udp = &m;
     if (netd_client_request(d->client, &q, fds, n, sockets_reply, net, &err) < 0) {
-        log_warn("swarm-netd not told request=configure_udp error=%s", err.msg);
+        sockets_failed(net, &err);
         return;
     }
     d->has_udp = true;

@@ -307,6 +307,7 @@ void netd_control_event(struct netd_control *c, Swarm__V1__NetdEvent__Kind kind,
     Swarm__V1__NetdEvent ev = SWARM__V1__NETD_EVENT__INIT;
 
     if (kind != SWARM__V1__NETD_EVENT__KIND__PEER_HEARD &&
+        kind != SWARM__V1__NETD_EVENT__KIND__PEER_NO_PATH &&
         kind != SWARM__V1__NETD_EVENT__KIND__PEER_SILENT) /* swarmd logs these itself */
         log_warn("%s node=%llu value=%llu", text, (unsigned long long)node,
                  (unsigned long long)value);
@@ -365,12 +366,16 @@ static void on_flush(void *arg)
         conn_drop(c);
 }
 
-static void report_liveness(void *ctx, uint64_t node, bool heard)
+static void report_liveness(void *ctx, uint64_t node, enum liveness_change news)
 {
-    netd_control_event(ctx,
-                       heard ? SWARM__V1__NETD_EVENT__KIND__PEER_HEARD
-                             : SWARM__V1__NETD_EVENT__KIND__PEER_SILENT,
-                       node, 0, heard ? "node answers" : "node does not answer");
+    if (news == LIVENESS_HEARD)
+        netd_control_event(ctx, SWARM__V1__NETD_EVENT__KIND__PEER_HEARD, node, 0, "node answers");
+    else if (news == LIVENESS_NO_PATH)
+        netd_control_event(ctx, SWARM__V1__NETD_EVENT__KIND__PEER_NO_PATH, node, 0,
+                           "no path to node");
+    else
+        netd_control_event(ctx, SWARM__V1__NETD_EVENT__KIND__PEER_SILENT, node, 0,
+                           "node does not answer");
 }
 
 /* Once a second: epochs that are over, a path that became narrower, packets that should not be. */

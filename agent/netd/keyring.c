@@ -321,14 +321,16 @@ static enum liveness_change peer_liveness(struct peer *p, unsigned interval, int
         beats += atomic_load_explicit(&p->count[w].rx_beats, memory_order_relaxed);
         packets += atomic_load_explicit(&p->count[w].rx_packets, memory_order_relaxed);
     }
+    if (promised != 0)
+        interval = promised;
     if (p->probing.unreachable)
-        return liveness_unreachable(&p->liveness, beats, packets, now_ms);
-    return liveness_check(&p->liveness, beats, packets, promised != 0 ? promised : interval, now_ms,
-                          late);
+        return liveness_unreachable(&p->liveness, beats, packets, interval, now_ms, late);
+    return liveness_check(&p->liveness, beats, packets, interval, now_ms, late);
 }
 
 unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
-                               void (*tell)(void *ctx, uint64_t node, bool heard), void *ctx)
+                               void (*tell)(void *ctx, uint64_t node, enum liveness_change news),
+                               void *ctx)
 {
     bool late = now_ms - k->liveness_ms > 2 * LIVENESS_TICK_MS;
     unsigned interval = liveness_interval((unsigned)k->n_present);
@@ -345,7 +347,7 @@ unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
             news = peer_liveness(p, interval, now_ms, late);
         told += news != LIVENESS_SAME;
         if (news != LIVENESS_SAME)
-            tell(ctx, p->node, news == LIVENESS_HEARD);
+            tell(ctx, p->node, news);
     }
     return interval;
 }

@@ -19,6 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/netd/liveness.h"
 #include "agent/netd/packet/garbage.h"
 #include "agent/netd/packet/table.h"
 #include "common/base/err.h"
@@ -93,7 +94,8 @@ int netd_keyring_fill(struct netd_keyring *k, struct vtep_table *t);
 /** netd_keyring_liveness() - update the liveness of every peer (see liveness.h) and call @tell for
  * each change. Return: the heartbeat interval in ticks, for netd_workers_beat(). */
 unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
-                               void (*tell)(void *ctx, uint64_t node, bool heard), void *ctx);
+                               void (*tell)(void *ctx, uint64_t node, enum liveness_change news),
+                               void *ctx);
 /** netd_keyring_liveness_again() - report every peer's state again, even if it is unchanged. */
 void netd_keyring_liveness_again(struct netd_keyring *k);
 

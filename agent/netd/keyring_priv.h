@@ -48,7 +48,7 @@ struct peer_probing {                /* what prober.c remembers of a peer */
     struct path_route route;         /* as published */
     uint16_t limit;
     uint16_t logged_size;
-    bool unreachable; /* it counts as silent, even if its heartbeats arrive */
+    bool unreachable; /* probes find no route, even if its heartbeats arrive */
 };
 
 struct peer {

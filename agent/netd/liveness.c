@@ -15,14 +15,18 @@ enum liveness_change liveness_check(struct netd_liveness *p, uint64_t beats, uin
     p->beats = beats;
     p->packets = packets;
     if (heard) {
-        bool back = p->silent || first || p->again;
+        bool back = p->silent || p->no_path || first || p->again;
 
         p->heard_ms = now_ms;
-        p->silent = p->again = false;
+        p->silent = p->no_path = p->again = false;
         return back ? LIVENESS_HEARD : LIVENESS_SAME;
     }
     if (late && p->heard_ms != 0)
         p->heard_ms = now_ms;
+    if (p->again && p->no_path && !p->silent) {
+        p->again = false;
+        return LIVENESS_NO_PATH;
+    }
     if (p->heard_ms == 0 || (p->silent && !p->again) ||
         now_ms - p->heard_ms < (int64_t)interval * LIVENESS_MISSED * LIVENESS_TICK_MS)
         return LIVENESS_SAME;
@@ -32,12 +36,14 @@ enum liveness_change liveness_check(struct netd_liveness *p, uint64_t beats, uin
 }
 
 enum liveness_change liveness_unreachable(struct netd_liveness *p, uint64_t beats, uint64_t packets,
-                                          int64_t now_ms)
+                                          unsigned interval, int64_t now_ms, bool late)
 {
-    bool news = !p->silent || p->again;
+    const struct netd_liveness was = *p;
 
-    *p = (struct netd_liveness){
-        .beats = beats, .packets = packets, .heard_ms = now_ms, .silent = true
-    };
-    return news ? LIVENESS_SILENT : LIVENESS_SAME;
+    (void)liveness_check(p, beats, packets, interval, now_ms, late);
+    p->no_path = true;
+    p->again = false;
+    if (p->silent)
+        return was.again || !was.silent ? LIVENESS_SILENT : LIVENESS_SAME;
+    return was.again || was.silent || !was.no_path ? LIVENESS_NO_PATH : LIVENESS_SAME;
 }

@@ -18,10 +18,11 @@ struct netd_liveness {
     uint64_t beats, packets; /* the peer's counters at the last check */
     int64_t heard_ms;        /* when it was last heard from; 0: never */
     bool silent;
-    bool again; /* report the state at the next check even if unchanged */
+    bool no_path; /* probes have failed, and it has not been heard since they ended */
+    bool again;   /* report the state at the next check even if unchanged */
 };
 
-enum liveness_change { LIVENESS_SAME, LIVENESS_HEARD, LIVENESS_SILENT };
+enum liveness_change { LIVENESS_SAME, LIVENESS_HEARD, LIVENESS_SILENT, LIVENESS_NO_PATH };
 
 /** liveness_interval() - the number of ticks between two heartbeats to the same peer, if there are
  * @peers peers. */
@@ -39,8 +40,9 @@ unsigned liveness_interval(unsigned peers);
 enum liveness_change liveness_check(struct netd_liveness *p, uint64_t beats, uint64_t packets,
                                     unsigned interval, int64_t now_ms, bool late);
 /** liveness_unreachable() - call it instead of liveness_check() while probes find no path to the
- * peer. It is then silent, whatever arrives from it. Return: as liveness_check(). */
+ * peer. The peer is then in the state LIVENESS_NO_PATH, unless its heartbeats have stopped too.
+ * Arguments and return: as liveness_check(). */
 enum liveness_change liveness_unreachable(struct netd_liveness *p, uint64_t beats, uint64_t packets,
-                                          int64_t now_ms);
+                                          unsigned interval, int64_t now_ms, bool late);
 
 #endif

@@ -51,6 +51,7 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
     sw_map_init(&k->nets);
     sw_map_init(&k->conts);
     sw_map_init(&k->silent);
+    sw_map_init(&k->silent_plain);
     sw_map_init(&k->guard_peers);
     k->state_dir = sw_strdup(o->state_dir);
     k->bridge_name = sw_strdup(o->bridge_name != NULL ? o->bridge_name : NET_BRIDGE_NAME);
@@ -123,6 +124,7 @@ void kern_free(struct kern *k)
     sw_free(k->bridge_name);
     guard_fini(k);
     sw_map_fini(&k->silent);
+    sw_map_fini(&k->silent_plain);
     sw_free(k->foreign);
     sw_free(k);
 }
@@ -289,8 +291,9 @@ static int kern_index_replace(struct kern *k, const Swarm__V1__NetworkTableDiff 
     SW_CLEANUP(table_free_ptr) struct table *old = NULL;
     SW_CLEANUP(table_free_ptr) struct table *new = NULL;
     struct kern_net *n = kern_net_find(k, diff->key);
+    const struct sw_map *silent = diff->settings->encrypted ? &k->silent : &k->silent_plain;
 
-    if (table_index_new(&index, diff, k->node_key, &k->silent, err) < 0)
+    if (table_index_new(&index, diff, k->node_key, silent, err) < 0)
         return err->code;
     new = table_index_view(index, TABLE_ALL);
     if (new == NULL || (n != NULL && (old = table_index_view(n->index, TABLE_ALL)) == NULL))
@@ -383,7 +386,7 @@ void kern_net_needs_copy(struct kern *k, uint64_t key)
         n->needs_copy = true;
 }
 
-int kern_silence(struct kern *k, const uint64_t *nodes, size_t n_silent, size_t n_heard,
+int kern_silence(struct kern *k, const uint64_t *nodes, const enum kern_reach *reach, size_t n,
                  struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) struct inside_delta *d = sw_calloc(k->nets.len + 1, sizeof(*d));
@@ -391,17 +394,17 @@ int kern_silence(struct kern *k, const uint64_t *nodes, size_t n_silent, size_t 
     size_t n_d = 0;
     int first = 0;
 
-    for (size_t i = 0; i < n_silent + n_heard; i++) {
-        if (i >= n_silent)
-            (void)sw_map_del(&k->silent, nodes[i]);
-        else if (sw_map_put(&k->silent, nodes[i], k) < 0)
+    for (size_t i = 0; i < n; i++) {
+        (void)sw_map_del(&k->silent, nodes[i]);
+        (void)sw_map_del(&k->silent_plain, nodes[i]);
+        if ((reach[i] != KERN_REACHABLE && sw_map_put(&k->silent, nodes[i], k) < 0) ||
+            (reach[i] == KERN_SILENT && sw_map_put(&k->silent_plain, nodes[i], k) < 0))
             first = sw_err_set(err, -ENOMEM, "unreachable nodes");
     }
     for (size_t it = 0; (net = sw_map_next(&k->nets, &it)) != NULL;) {
         if (net->gone || net->needs_copy)
             continue;
-        if (d == NULL || table_index_silence(net->index, nodes, n_silent + n_heard, &d[n_d].old,
-                                             &d[n_d].new) < 0) {
+        if (d == NULL || table_index_silence(net->index, nodes, n, &d[n_d].old, &d[n_d].new) < 0) {
             net->needs_copy = true;
             first = sw_err_set(err, -ENOMEM, "unreachable nodes");
         } else if (d[n_d].new != NULL) {
@@ -660,7 +663,9 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
     k->node_key = 0;
     reset_forget(k);
     sw_map_fini(&k->silent);
+    sw_map_fini(&k->silent_plain);
     sw_map_init(&k->silent);
+    sw_map_init(&k->silent_plain);
     if (local)
         return first;
     kern_overlay_close(k);

@@ -190,9 +190,10 @@ struct kern {
     bool has_ip6_table; /* the table "ip6 swarm_local" exists */
     bool ip6_dirty;     /* that table must be rebuilt */
     char *guard;        /* rules of unencrypted networks in force; NULL: none, or unknown */
-    struct sw_map guard_peers; /* guard.c: the addresses in the sets of those rules */
-    bool guard_stale;          /* @guard_peers must be counted again */
-    struct sw_map silent;      /* the set of keys of unreachable nodes */
+    struct sw_map guard_peers;  /* guard.c: the addresses in the sets of those rules */
+    bool guard_stale;           /* @guard_peers must be counted again */
+    struct sw_map silent;       /* the set of keys of unreachable nodes */
+    struct sw_map silent_plain; /* those of them that unencrypted networks avoid too */
     uint32_t next_egress,
         next_default_bridge;   /* where egress_addr_take() continues; 0: at the start */
     bool has_flood_rules;      /* flood.c has installed its table in the overlay namespace */
@@ -222,9 +223,16 @@ int kern_identity(struct kern *k, uint64_t node_key, const struct sw_ip *addr, u
  */
 int kern_apply(struct kern *k, Swarm__V1__NetworkTableDiff *const *diffs, size_t n,
                struct sw_err *err);
-/** kern_silence() - exclude the endpoints on the @n_silent nodes in @nodes from load balancing, and
- * include those on the @n_heard nodes that follow them. Return: as kern_apply(). */
-int kern_silence(struct kern *k, const uint64_t *nodes, size_t n_silent, size_t n_heard,
+
+enum kern_reach {
+    KERN_REACHABLE,
+    KERN_NO_PATH, /* probes of the encrypted data path fail; unencrypted networks use another port */
+    KERN_SILENT,  /* its heartbeats have stopped */
+};
+
+/** kern_silence() - exclude the endpoints on each of the @n @nodes from load balancing, or include
+ * them again, as its element of @reach says. Return: as kern_apply(). */
+int kern_silence(struct kern *k, const uint64_t *nodes, const enum kern_reach *reach, size_t n,
                  struct sw_err *err);
 /** kern_reset_nodes() - the first @n_unreachable of @nodes have been silent for some time, and the
  * @n_returned that follow them answer again. Connections to an unreachable node are reset once it is

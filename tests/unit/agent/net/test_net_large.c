@@ -3,6 +3,7 @@
  * published services. The tests build on each other, and count the work that each change causes.
  *
  * The whole process enters the node's namespace before libuv starts its threads. */
+#include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -333,12 +335,33 @@ static void silent_node_changes_only_the_services_that_have_other_backends(void 
     struct cost spent;
 
     (void)state;
-    net_node_silent(f.net, 100, true);
+    net_node_silent(f.net, 100, KERN_SILENT);
     spent = settle();
     assert_memory_equal(&spent, &nothing, sizeof(spent));
-    net_node_silent(f.net, NODES, true);
+    net_node_silent(f.net, NODES, KERN_NO_PATH); /* enough for an encrypted network */
     spent = settle();
     assert_memory_equal(&spent, &one_transaction, sizeof(spent));
+}
+
+static void data_path_sockets_are_opened_once_their_port_is_free(void **state)
+{
+    struct net_identity id = { .node_key = 1, .data_addr = f.lab.nodes[0].addr, .data_port = 4795 };
+    const struct sockaddr_in sa = { .sin_family = AF_INET, .sin_port = htons(4795) };
+    int64_t deadline_ns = sw_mono_ns() + 60 * SW_NS_PER_S;
+    int other = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+    (void)state;
+    assert_int_equal(bind(other, (const struct sockaddr *)&sa, sizeof(sa)), 0);
+    assert_int_equal(net_set_identity(f.net, &id, &f.err), 0);
+    (void)settle();
+    assert_int_equal(f.net->netd.udp_port, 4789);
+    close(other);
+    while (f.net->netd.sockets_failing && sw_mono_ns() < deadline_ns)
+        (void)uv_run(&f.loop, UV_RUN_ONCE);
+    assert_int_equal(f.net->netd.udp_port, 4795);
+    id.data_port = 4789;
+    assert_int_equal(net_set_identity(f.net, &id, &f.err), 0);
+    (void)settle();
 }
 
 static void invalid_difference_is_a_problem_until_one_is_accepted(void **state)
@@ -444,6 +467,7 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(data_path_sockets_are_opened_once_their_port_is_free),
         cmocka_unit_test(complete_copy_is_accepted),
         cmocka_unit_test(equal_complete_copy_costs_nothing),
         cmocka_unit_test(one_more_service_costs_only_its_own_entries),

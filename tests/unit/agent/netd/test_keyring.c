@@ -505,10 +505,10 @@ static void complete_copy_removes_unlisted_peers_with_its_last_piece(void **stat
     assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_NO_KEY);
 }
 
-static void count_silent(void *ctx, uint64_t node, bool heard)
+static void count_silent(void *ctx, uint64_t node, enum liveness_change news)
 {
     (void)node;
-    *(unsigned *)ctx += !heard;
+    *(unsigned *)ctx += news == LIVENESS_SILENT;
 }
 
 /* Return: how many peers became silent from second @from to second @to. */

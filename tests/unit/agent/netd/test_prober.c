@@ -21,8 +21,9 @@ struct fixture {
     struct netd_path_summary summary;
     int64_t now_us;
     unsigned peers, packets;
-    uint64_t silent, dead; /* the last peer reported as silent; one that sends no heartbeats */
-    bool quiet;            /* no peer sends heartbeats */
+    enum liveness_change told[MANY]; /* the last report about each peer */
+    uint64_t dead;                   /* a peer that sends no heartbeats */
+    bool quiet;                      /* no peer sends heartbeats */
 };
 
 static void on_retire(void *ctx, struct netd_garbage *g)
@@ -46,10 +47,9 @@ static void on_send(void *ctx, bool from_data_port, struct path_addr to, const u
     ((struct fixture *)ctx)->packets++;
 }
 
-static void on_liveness(void *ctx, uint64_t node, bool heard)
+static void on_liveness(void *ctx, uint64_t node, enum liveness_change news)
 {
-    if (!heard)
-        ((struct fixture *)ctx)->silent = node;
+    ((struct fixture *)ctx)->told[node - FIRST] = news;
 }
 
 /* All peers have the same identity and key, which the keyring does not mind. */
@@ -156,7 +156,7 @@ static void many_peers_cost_nothing_when_idle_and_a_bounded_amount_when_lost(voi
     f->dead = FIRST + 4000; /* heartbeats alone would take 80 s */
     vtep_count(&peer(f, f->dead)->count[0].tx_packets, 1);
     run(f, 4);
-    assert_int_equal(f->silent, f->dead);
+    assert_int_equal(f->told[4000], LIVENESS_NO_PATH);
 
     f->quiet = true;
     for (unsigned i = 0; i < 90; i++)
@@ -178,7 +178,7 @@ static void peers_of_an_earlier_version_get_no_probes(void **state)
     for (unsigned i = 0; i < 20; i++)
         assert_int_equal(run(f, 1), 0);
     assert_int_equal(f->summary.unreachable, 0);
-    assert_int_equal(f->silent, 0);
+    assert_int_equal(f->told[0], LIVENESS_SAME);
 }
 
 static void unreachable_peers_count_only_while_the_managers_consider_them_ready(void **state)
@@ -192,13 +192,59 @@ static void unreachable_peers_count_only_while_the_managers_consider_them_ready(
     run(f, 1);
     assert_int_equal(f->summary.unreachable, 2);
     assert_int_equal(f->summary.one_way, 1);
-    assert_int_equal(f->silent, FIRST + 1); /* although its heartbeats arrive */
+    assert_int_equal(f->told[1], LIVENESS_NO_PATH); /* although its heartbeats arrive */
     set_peers(f, 2, NETD_SUITE_PATHS, false);
     run(f, 20);
     assert_int_equal(f->summary.unreachable, 0);
     set_peers(f, 2, NETD_SUITE_PATHS, true);
     run(f, 3);
     assert_int_equal(f->summary.unreachable, 0);
+}
+
+/* Unencrypted networks avoid only silent peers. */
+static void peer_without_a_path_is_silent_only_when_its_heartbeats_stop(void **state)
+{
+    struct fixture *f = *state;
+
+    set_peers(f, 2, NETD_SUITE_PATHS, true);
+    f->dead = FIRST;
+    run(f, 20);
+    assert_int_equal(f->told[1], LIVENESS_NO_PATH);
+    f->quiet = true;
+    run(f, 5);
+    assert_int_equal(f->told[0], LIVENESS_NO_PATH); /* never heard */
+    assert_int_equal(f->told[1], LIVENESS_SILENT);
+    f->quiet = false;
+    run(f, 1);
+    assert_int_equal(f->told[1], LIVENESS_NO_PATH);
+    f->told[0] = LIVENESS_SAME;
+    netd_keyring_liveness_again(f->ring);
+    peer(f, FIRST + 1)->path.state = PATH_UP;
+    run(f, 1);
+    assert_int_equal(f->told[0], LIVENESS_NO_PATH);
+    assert_int_equal(f->told[1], LIVENESS_HEARD);
+}
+
+/* Return: the NAT address that is reported once @node says that it sees this node at @addr. */
+static struct sw_ip claim(struct fixture *f, uint64_t node, uint32_t addr)
+{
+    struct path *path = &peer(f, node)->path;
+
+    path->state = PATH_UP;
+    path->observed = (struct path_addr){ sw_ip4(addr), 4789 };
+    netd_prober_tick(f->prober, f->now_us, sw_ip4(0xc0000201), 1418, &f->summary);
+    return f->summary.nat_addr;
+}
+
+static void nat_is_reported_if_two_peers_agree_or_none_contradicts(void **state)
+{
+    struct fixture *f = *state;
+
+    set_peers(f, 4, NETD_SUITE_PATHS, true);
+    assert_true(sw_ip_equal(claim(f, FIRST, 0xc6336401), sw_ip4(0xc6336401)));
+    assert_int_equal(claim(f, FIRST + 1, 0xc0000201).len, 0);
+    assert_int_equal(claim(f, FIRST + 2, 0xc6336402).len, 0);
+    assert_true(sw_ip_equal(claim(f, FIRST + 3, 0xc6336402), sw_ip4(0xc6336402)));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -209,6 +255,8 @@ int main(void)
         TEST(many_peers_cost_nothing_when_idle_and_a_bounded_amount_when_lost),
         TEST(peers_of_an_earlier_version_get_no_probes),
         TEST(unreachable_peers_count_only_while_the_managers_consider_them_ready),
+        TEST(peer_without_a_path_is_silent_only_when_its_heartbeats_stop),
+        TEST(nat_is_reported_if_two_peers_agree_or_none_contradicts),
     };
     struct sw_err err;
 

@@ -237,7 +237,14 @@ static void udp_clients_move_away_from_an_unreachable_node(void **state)
     attach(f, 0, 0, 0, IP(10, 0, 0, 5));
     s[1] = lab_udp(f->c[0], 0, 53);
     assert_true(lab_udp_echo(client, NODE1, 5353, s[0], CLIENT)); /* same backend */
-    assert_int_equal(kern_silence(lab_in(&f->lab, 0), &silent, 1, 0, &f->err), 0);
+    assert_int_equal(
+        kern_silence(lab_in(&f->lab, 0), &silent, &(enum kern_reach){ KERN_NO_PATH }, 1, &f->err),
+        0);
+    lab_out(&f->lab);
+    assert_true(lab_udp_echo(client, NODE1, 5353, s[0], CLIENT)); /* the network is unencrypted */
+    assert_int_equal(
+        kern_silence(lab_in(&f->lab, 0), &silent, &(enum kern_reach){ KERN_SILENT }, 1, &f->err),
+        0);
     lab_out(&f->lab);
     assert_true(lab_udp_echo(client, NODE1, 5353, s[1], CLIENT));
     close(s[0]);
