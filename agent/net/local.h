@@ -33,7 +33,9 @@
 #define NET_LOCAL_HOST_ADDR  "com.docker.network.bridge.host_binding_ipv4"
 #define NET_LOCAL_MTU        "com.docker.network.driver.mtu"
 
-#define NET_LOCAL_CONFIG_FIELDS "configuration network can only contain network specific fields. Network operator fields like [ ingress | internal | attachable | scope ] are not supported."
+#define NET_LOCAL_CONFIG_FIELDS                                                                    \
+    "configuration network can only contain network specific fields. Network operator fields "     \
+    "like [ ingress | internal | attachable | scope ] are not supported."
 
 typedef void (*net_local_cb)(void *arg, const Swarm__V1__NetworkTable *t, const struct sw_err *err);
 

@@ -142,9 +142,9 @@ int net_config_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_loc
 
     for (size_t it = 0; (user = sw_map_next(&net->tables, &it)) != NULL;)
         if (user->msg->local != NULL && strcmp(user->msg->local->config_from, t->name) == 0)
-            return sw_err_set(err, SW_E_FORBIDDEN,
-                              "error while removing network: configuration network \"%s\" is in use",
-                              t->name);
+            return sw_err_set(
+                err, SW_E_FORBIDDEN,
+                "error while removing network: configuration network \"%s\" is in use", t->name);
     j = job_new(net, t->key, done, arg);
     if (j == NULL)
         return sw_err_set(err, -ENOMEM, "remove a network");

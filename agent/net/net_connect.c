@@ -139,7 +139,8 @@ bool net_change_is_pending(const struct net *net)
         if (sw_list_entry(l, struct net_job, link)->run == change_run)
             return true;
     }
-    return !sw_list_empty(&net->changes) || (net->running != NULL && net->running->run == change_run);
+    return !sw_list_empty(&net->changes) ||
+           (net->running != NULL && net->running->run == change_run);
 }
 
 void net_change_check(struct net *net)

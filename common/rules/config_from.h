@@ -4,7 +4,10 @@
 #ifndef SWARM_COMMON_RULES_CONFIG_FROM_H
 #define SWARM_COMMON_RULES_CONFIG_FROM_H
 
-#define SW_CONFIG_FROM_SETTINGS "user specified configurations are not supported if the network depends on a configuration network"
-#define SW_CONFIG_FROM_OPTIONS "network driver options are not supported if the network depends on a configuration network"
+#define SW_CONFIG_FROM_SETTINGS                                                                    \
+    "user specified configurations are not supported if the network depends on a configuration "   \
+    "network"
+#define SW_CONFIG_FROM_OPTIONS                                                                     \
+    "network driver options are not supported if the network depends on a configuration network"
 
 #endif

@@ -42,8 +42,8 @@ static bool plugins_present(const struct filter_run *f, const Swarm__V1__Node *n
     for (size_t i = 0; i < t->n_networks; i++) {
         const Swarm__V1__Network *net = view_network(f->view, t->networks[i]->network);
 
-        if (net != NULL && net->spec != NULL && !net->spec->node_local && !built_in_network(net->spec->driver) &&
-            !has_plugin(n, "Network", net->spec->driver))
+        if (net != NULL && net->spec != NULL && !net->spec->node_local &&
+            !built_in_network(net->spec->driver) && !has_plugin(n, "Network", net->spec->driver))
             return false;
     }
     /* Log drivers are judged only where the node tells which ones it has. */
