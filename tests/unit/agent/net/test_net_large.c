@@ -302,7 +302,7 @@ static void one_more_service_costs_only_its_own_entries(void **state)
     add_endpoint(d, SERVICES + 2, SERVICES + 1, NODES);
     apply(d);
     spent = settle();
-    assert_int_equal(spent.netlink, 4); /* a neighbor and an FDB entry for each task */
+    assert_int_equal(spent.netlink, 6); /* each task: IPv4 and IPv6 neighbors, and an FDB entry */
     assert_int_equal(spent.nft, 1);
     assert_in_range(spent.netd_bytes, 1, 400);
     assert_in_range(spent.journal_bytes, 1, 400);
