@@ -303,13 +303,14 @@ static void select_backend(const struct index_service *service, bool serving,
         index_select(&s->services, service->key);
 }
 
+/* Endpoints that do not serve are included, because they can be in the list of silent ones. */
 static void select_backends_on(const struct index_node *n, struct index_selection *s)
 {
     sw_list_each(l, &n->endpoints)
     {
         const struct index_endpoint *e = sw_list_entry(l, struct index_endpoint, of_node);
 
-        select_backend(e->service, e->serving, s);
+        select_backend(e->service, true, s);
     }
 }
 

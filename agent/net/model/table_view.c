@@ -192,9 +192,11 @@ static size_t add_backends(const struct table_index *x, const struct index_servi
         const struct index_endpoint *e = sw_list_entry(l, struct index_endpoint, of_service);
         enum rank rank = rank_of(x, e, ip6);
 
+        /* The managers may declare a node down before it is silent, so an endpoint that no longer
+         * serves is listed as silent too: unanswered connections to it must choose again. */
         if (rank == best)
             sw_buf_add(&out->backends, &e->at->addr, sizeof(e->at->addr));
-        else if (rank == RANK_SILENT && !ip6)
+        else if (e->node->silent && !ip6)
             sw_buf_add(&out->silent, &e->at->addr, sizeof(e->at->addr));
     }
     sort_addrs(&out->backends, start);

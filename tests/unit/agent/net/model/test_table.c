@@ -308,10 +308,42 @@ static void unreachable_backends_are_excluded_unless_none_would_remain(void **st
     sw_map_fini(&silent);
 }
 
+static void endpoint_that_stopped_serving_is_listed_when_its_node_becomes_silent(void **state)
+{
+    const uint64_t node = 2;
+    struct table_index *index = NULL;
+    struct table *old = NULL;
+    struct table *new = NULL;
+    Swarm__V1__NetworkTableDiff d;
+    struct sw_map silent;
+    struct sw_err err;
+    struct build b;
+
+    (void)state;
+    sw_map_init(&silent);
+    base(&b);
+    build_service(&b, 0x28, IP(10, 0, 1, 2));
+    build_endpoint(&b, 0x28, node, IP(10, 0, 1, 5))->serving = false;
+    build_endpoint(&b, 0x28, 1, IP(10, 0, 1, 6));
+    d = table_as_diff(&b.t);
+    assert_int_equal(table_index_new(&index, &d, 1, &silent, &err), 0);
+    assert_int_equal(sw_map_put(&silent, node, &silent), 0);
+    assert_int_equal(table_index_silence(index, &node, 1, &old, &new), 0);
+    assert_non_null(new);
+    assert_int_equal(old->n_silent, 0);
+    assert_int_equal(new->n_silent, 1);
+    assert_int_equal(new->silent[0], IP(10, 0, 1, 5));
+    table_free(old);
+    table_free(new);
+    table_index_free(index);
+    sw_map_fini(&silent);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(unreachable_backends_are_excluded_unless_none_would_remain),
+        cmocka_unit_test(endpoint_that_stopped_serving_is_listed_when_its_node_becomes_silent),
         cmocka_unit_test(remotes_are_the_endpoints_and_nodes_elsewhere_in_order),
         cmocka_unit_test(only_serving_endpoints_are_backends_of_their_own_service),
         cmocka_unit_test(nonsense_is_refused),
