@@ -321,8 +321,8 @@ static void one_more_node_costs_only_its_own_entries(void **state)
     assert_int_equal(net_apply_keys_diff(f.net, keys, &f.err), 0);
     pb_free(keys);
     spent = settle();
-    assert_int_equal(spent.netlink, 2);
-    assert_int_equal(spent.nft, 0);
+    assert_int_equal(spent.netlink, 3);
+    assert_int_equal(spent.nft, 1); /* tasks accept frames from the new gateway */
     assert_in_range(spent.netd_bytes, 1, 400);
     assert_in_range(spent.journal_bytes, 1, 100);
     assert_int_equal(usable_peers(), NODES);
