@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/scheduler/scheduler.h"
+#include "manager/view/problems.h"
 
 struct branch {
     struct branch *parent;
@@ -50,6 +51,9 @@ bool ranking_evaluate(const struct ranking_input *in, uint32_t node, struct cand
     ++*in->evaluated;
     if (f->nodes->rare[node].msg == NULL || filter_refusal(f, node) != FILTERS)
         return false;
+    if (f->nodes->rare[node].cut_off &&
+        task_needs_data_path(f->view, f->spec->task, f->spec->ingress))
+        failures = UINT32_MAX; /* the last choice */
     *out = (struct candidate){
         .failures = failures >= SCHED_MAX_FAILURES ? failures : 0,
         .of_service = less(specs_count(f->svc, node), leaving),

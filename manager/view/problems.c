@@ -17,6 +17,16 @@ const Swarm__V1__NodeProblem *node_problem_at(const Swarm__V1__Node *n, size_t i
     return n->status != NULL && i < n->status->n_problems ? n->status->problems[i] : NULL;
 }
 
+static bool is_data_path(const Swarm__V1__NodeProblem *p)
+{
+    return strcmp(p->kind, "data-path") == 0;
+}
+
+static bool is_warning(const Swarm__V1__NodeProblem *p)
+{
+    return p->prevents == 0 && !is_data_path(p);
+}
+
 const Swarm__V1__NodeProblem *node_problem_worst(const Swarm__V1__Node *n)
 {
     const Swarm__V1__NodeProblem *p;
@@ -33,7 +43,7 @@ static bool is_listed_before(const Swarm__V1__Node *n, size_t at, bool warnings)
     for (size_t i = 0; i < at; i++) {
         const Swarm__V1__NodeProblem *p = node_problem_at(n, i);
 
-        if ((warnings || p->prevents != 0) && strcmp(p->kind, node_problem_at(n, at)->kind) == 0)
+        if ((warnings || !is_warning(p)) && strcmp(p->kind, node_problem_at(n, at)->kind) == 0)
             return true;
     }
     return false;
@@ -45,7 +55,7 @@ void node_problem_kinds(const Swarm__V1__Node *n, bool warnings, struct sw_buf *
     const char *separator = "";
 
     for (size_t i = 0; (p = node_problem_at(n, i)) != NULL; i++) {
-        if ((!warnings && p->prevents == 0) || is_listed_before(n, i, warnings))
+        if ((!warnings && is_warning(p)) || is_listed_before(n, i, warnings))
             continue;
         sw_buf_printf(out, "%s%s", separator, p->kind);
         separator = ",";
@@ -82,6 +92,26 @@ const Swarm__V1__NodeProblem *node_problem_for(const struct view *v, const Swarm
             return p;
     }
     return NULL;
+}
+
+bool node_is_cut_off(const Swarm__V1__Node *n)
+{
+    const Swarm__V1__NodeProblem *p;
+
+    for (size_t i = 0; (p = node_problem_at(n, i)) != NULL; i++) {
+        if (is_data_path(p))
+            return true;
+    }
+    return false;
+}
+
+bool task_needs_data_path(const struct view *v, const Swarm__V1__TaskSpec *task, bool ingress)
+{
+    static const Swarm__V1__NodeProblem overlays = {
+        .prevents = SWARM__V1__NODE_PROBLEM__PREVENTS__OVERLAYS,
+    };
+
+    return prevents(v, &overlays, task, ingress);
 }
 
 /* An empty string may be protobuf-c's constant, so only bytes before the NUL are written. */

@@ -221,11 +221,37 @@ static void leader_bounds_the_problems_that_a_node_reports(void **state)
     pb_free(d);
 }
 
+static uint64_t node_of_new_task(const char *name, uint64_t network)
+{
+    Swarm__V1__Service *s = build_service(name, 1);
+
+    if (network != 0)
+        build_network(s, network);
+    return model_task(&m, model_in_slot(&m, create(s), 1))->node;
+}
+
+static void node_without_a_data_path_is_the_last_choice_for_overlay_tasks(void **state)
+{
+    uint64_t second = model_node(&m, "n2", 8000000000ll, 8ll << 30);
+
+    (void)state;
+    report(node, "data-path", 0, 0);
+    assert_int_equal(node_of_new_task("a", lan), second);
+    assert_int_equal(node_of_new_task("b", lan), second);
+    assert_int_equal(node_of_new_task("plain", 0), node);
+    report(second, "data-path", 0, 0);
+    assert_int_equal(node_of_new_task("c", lan), node);
+    report(node, NULL, 0, 0);
+    assert_int_equal(node_of_new_task("d", lan), node);
+    assert_int_equal(node_of_new_task("e", lan), node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
         T(problem_prevents_only_the_tasks_that_it_names),
+        T(node_without_a_data_path_is_the_last_choice_for_overlay_tasks),
         T(running_tasks_stay_and_pending_ones_name_the_problem),
         T(global_task_waits_for_its_node_and_says_why),
         T(update_keeps_a_global_task_until_its_node_can_start_the_next),
