@@ -284,6 +284,17 @@ uint16_t address_peer_port(const Swarm__V1__NodeFile *n)
     return 7946;
 }
 
+const char *address_any(const Swarm__V1__NodeFile *n)
+{
+    (void)n;
+    return "0.0.0.0";
+}
+
+void address_join(const char *host, uint16_t port, char *out, size_t cap)
+{
+    (void)snprintf(out, cap, "%s:%u", host, port);
+}
+
 const char *address_to_dial(const Swarm__V1__NodeFile *n, const char *address)
 {
     (void)n;
