@@ -113,7 +113,8 @@ def problems(lab):
 
 @contextlib.contextmanager
 def dropping(lab, i, match):
-    lab.run("exec", i, "--", "nft", "add table ip closed; add chain ip closed in { type filter hook input priority 0; }; "
+    lab.run("exec", i, "--", "nft",
+            "add table ip closed; add chain ip closed in { type filter hook input priority 0; }; "
             f"add rule ip closed in {match} drop")
     try:
         yield

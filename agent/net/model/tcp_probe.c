@@ -12,10 +12,12 @@
 /* The Internet checksum (RFC 1071). @len is even. */
 static uint32_t sum_add(uint32_t sum, const void *bytes, size_t len)
 {
-    const uint8_t *p = bytes;
+    uint16_t word;
 
-    for (size_t i = 0; i < len; i += 2)
-        sum += (uint32_t)p[i] << 8 | p[i + 1];
+    for (size_t i = 0; i < len; i += sizeof(word)) {
+        memcpy(&word, (const uint8_t *)bytes + i, sizeof(word));
+        sum += ntohs(word);
+    }
     return sum;
 }
 
