@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "agent/net/kernel/kern_priv.h"
+#include "agent/net/kernel/tc_bpf.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
@@ -42,10 +43,10 @@ void failclosed_link(struct kern *k, int index, enum failclosed_program in)
         if (p[i] < 0)
             r = p[i] = failclosed_program_load(i, &err);
     if (r >= 0 && in == FAILCLOSED_FROM_VXLAN) {
-        r = failclosed_program_attach(&k->over, index, p[in], -1, &err);
+        r = tc_bpf_attach(&k->over, index, p[in], -1, &err);
     } else if (r >= 0) {
         link_set_group(&k->node, index, KERN_FAILCLOSED_GROUP);
-        r = failclosed_program_attach(&k->node, index, p[in], p[FAILCLOSED_TO], &err);
+        r = tc_bpf_attach(&k->node, index, p[in], p[FAILCLOSED_TO], &err);
     }
     if (r >= 0 || r == -ENODEV || r == k->failclosed.last_error)
         return;

@@ -50,16 +50,4 @@ enum failclosed_program {
  * syscalls: bpf */
 int failclosed_program_load(enum failclosed_program which, struct sw_err *err);
 
-/**
- * failclosed_program_attach() - attach filters to interface @index, replacing earlier ones
- * @in:  borrowed; the program for received packets
- * @out: borrowed; the program for sent packets, or -1 for none
- *
- * The filters stay attached until the interface is deleted.
- *
- * Return: 0 or -errno.
- * Source: tc-bpf(8).
- */
-int failclosed_program_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err);
-
 #endif
