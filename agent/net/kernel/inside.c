@@ -10,6 +10,7 @@
 
 #include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
+#include "agent/net/kernel/return_bpf.h"
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
@@ -190,7 +191,9 @@ static bool is_on_overlay(const struct kern_cont *c)
     return false;
 }
 
-int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err)
+/* @mesh: the container's port on the ingress network, or NULL. */
+static int inside_apply(struct kern *k, struct kern_cont *c, const struct kern_port *mesh,
+                        bool link_rules, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct nft_ctx *ctx;
@@ -198,16 +201,30 @@ int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err)
 
     if (c->has_table && is_on_overlay(c))
         rules_task_clear(&b, k->ip6_in_kernel);
-    for (size_t i = 0; i < c->n_ports; i++)
-        if (c->ports[i].net->t->ingress)
-            inside_return_text(&b, c, &c->ports[i]);
-    c->dirty = false;
+    if (mesh != NULL && link_rules)
+        rules_return_link(&b, mesh->inner_name);
+    if (mesh != NULL)
+        inside_return_text(&b, c, mesh);
     if (b.len == 0 && !sw_buf_failed(&b))
         return 0;
     ctx = nft_open();
     r = kern_nft(k, ctx, &b, err);
     nft_close(ctx);
     c->has_table = true;
+    return r;
+}
+
+int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err)
+{
+    const struct kern_port *mesh = NULL;
+    int r;
+
+    for (size_t i = 0; i < c->n_ports; i++)
+        if (c->ports[i].net->t->ingress)
+            mesh = &c->ports[i];
+    r = inside_apply(k, c, mesh, true, err);
+    if (r < 0 && r != -ENOMEM && mesh != NULL && inside_apply(k, c, mesh, false, err) == 0)
+        r = return_bpf_attach(mesh->inner, err);
     c->dirty = r < 0;
     return r < 0 ? sw_err_wrap(err, "rules of container %.12s", c->id) : 0;
 }

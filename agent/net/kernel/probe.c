@@ -103,8 +103,6 @@ static void probe_swarm_hooks(void)
     static const struct probe_rule chains[] = {
         { "CONFIG_NF_TABLES_BRIDGE", "overlay networks",
           "table bridge probe { chain c { type filter hook input priority 0 ; } ; }" },
-        { "CONFIG_NETFILTER_EGRESS of Linux 5.16", "tasks of the routing mesh",
-          "table netdev probe { chain c { type filter hook egress device lo priority 0 ; } ; }" },
     };
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct nft_ctx *ctx = nft_open();

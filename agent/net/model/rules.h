@@ -59,6 +59,8 @@ struct rules_return_addrs {
  * connection came through. @ifname is the task's interface on the ingress network. */
 void rules_return(struct sw_buf *b, const char *ifname,
                   const struct rules_return_addrs addrs[RULES_FAMILIES]);
+/** rules_return_link() - the rules that record and replace MACs for rules_return(). */
+void rules_return_link(struct sw_buf *b, const char *ifname);
 
 /* ------------------------------------------------------------------- in the overlay namespace */
 

@@ -51,7 +51,7 @@ void rules_task_clear(struct sw_buf *b, bool ip6)
 
 /* The table is never deleted, because established connections need the learned map. The fields are
  * given as offsets because "ether daddr" implies a test of the input interface. */
-static void return_link(struct sw_buf *b, const char *ifname)
+void rules_return_link(struct sw_buf *b, const char *ifname)
 {
     sw_buf_printf(b,
                   "add table " N "\n"
@@ -120,7 +120,6 @@ static void return_unbound(struct sw_buf *b, const char *ip, const char *ifname,
 void rules_return(struct sw_buf *b, const char *ifname,
                   const struct rules_return_addrs addrs[RULES_FAMILIES])
 {
-    return_link(b, ifname);
     for (size_t i = 0; i < RULES_FAMILIES && addrs[i].own.len != 0; i++) {
         return_marks(b, i == RULES_IP6 ? "ip6" : "ip", ifname, addrs[i].own);
         return_unbound(b, i == RULES_IP6 ? "ip6" : "ip", ifname, &addrs[i]);
