@@ -2,6 +2,7 @@
 """Key changes in a new cluster whose feature level has not been raised by anything else."""
 import os
 import pathlib
+import signal
 import sys
 
 import pytest
@@ -68,6 +69,9 @@ def test_unlock_key_rotated_while_swarmd_was_down_renews_the_node_key(lab):
 
 @step(test_unlock_key_rotated_while_swarmd_was_down_renews_the_node_key)
 def test_damaged_manager_file_leaves_the_node_key_encrypted(lab):
+    pid = lab.manager_pid(2)
+    os.kill(pid, signal.SIGSTOP)  # a running manager rewrites the file when it applies the renewed certificate
+    wait_for("a stopped manager", lambda: "State:\tT" in pathlib.Path(f"/proc/{pid}/status").read_text())
     state(lab, 2, "manager/manager.pb").write_bytes(b"\xff")
     stop(lab, 2, "swarm-manager")
     wait_for("the complaint", lambda: "manager.pb is damaged" in lab.log(2), 60)
