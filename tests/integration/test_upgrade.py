@@ -42,7 +42,11 @@ def missing(then, now, path=""):
 # ---- state directories ----
 
 def unpack(lab, commit):
-    """Replaces the node's state, and rewrites the old lab's name in paths and cgroup names to that of this lab."""
+    """Replaces the node's state, and rewrites the old lab's name in paths and cgroup names to that of this lab.
+
+    The state is always that of an earlier boot, even if this machine has written it since its last one."""
+    with open("/proc/sys/kernel/random/boot_id", "rb") as f:
+        boot_id = f.read().strip()
     state = f"/var/lib/swarm-lab/{lab.name}/1"
     shutil.rmtree(state)
     os.mkdir(state)
@@ -52,9 +56,10 @@ def unpack(lab, commit):
         for path in (os.path.join(folder, f) for f in files):
             with open(path, "rb") as f:
                 data = f.read()
-            if earlier.STATE.encode() in data:
+            rewritten = data.replace(earlier.STATE.encode(), lab.name.encode()).replace(boot_id, boot_id[::-1])
+            if rewritten != data:
                 with open(path, "wb") as f:
-                    f.write(data.replace(earlier.STATE.encode(), lab.name.encode()))
+                    f.write(rewritten)
     with open(state + "/seen.json") as f:
         return json.load(f)
 
@@ -92,10 +97,12 @@ def check_standalone_state(lab, then):
 @pytest.mark.parametrize("commit", earlier.COMMITS)
 def test_old_state_directory_opens_without_loss(opened, commit):
     lab, then = opened
-    if commit != earlier.FIRST:
+    if commit == earlier.FIRST:  # it recorded no boot ID, so its containers count as lost
+        wait_for("new tasks", lambda: len({t["ID"] for t in lab.running("steady")} - set(then["tasks"])) == 2)
+    else:
         check_standalone_state(lab, then.pop("standalone"))
-    wait_for("new tasks, as those of then ended with the machine",
-             lambda: len({t["ID"] for t in lab.running("steady")} - set(then["tasks"])) == 2)
+        wait_for("the same tasks with new processes", lambda: set(then["tasks"]) == {
+            t["ID"] for t in lab.running("steady") if lab.container_pid(t, 1) == t["Status"]["ContainerStatus"]["PID"]})
     assert missing(then, earlier.seen(lab)) == []
     lab.docker("service", "update", "--detach", "--replicas", "1", "keyed")  # created before tasks supported secrets
     keyed = f"/proc/{lab.container_pid(lab.wait_running('keyed', 1)[0], 1)}/root"
