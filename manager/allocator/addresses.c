@@ -163,9 +163,12 @@ void alloc_grow(struct alloc_step *s, const struct view_object *o)
     struct sw_err err = { 0 };
     uint64_t key;
 
-    if (o->key != a->ingress || !grows_by_itself(n) || !is_ingress_full(a) ||
-        n->n_more_subnets != stored->n_more_subnets)
+    if (o->key != a->ingress || !grows_by_itself(n) || n->n_more_subnets != stored->n_more_subnets)
         return;
+    if (!is_ingress_full(a)) {
+        a->growth_tried = false; /* an address was released meanwhile, but it may not suffice */
+        return;
+    }
     if (ingress_enlarge(s->view, s->txn, o, "", &err) == 0) {
         a->growth_refusal.code = 0;
         txn_mark(s->txn);

@@ -256,6 +256,29 @@ static void earlier_node_holds_back_the_growth_until_it_is_upgraded(void **state
     assert_string_equal(view_node(m.view, old)->n->status->problems[0]->kind, "old-version");
 }
 
+static void ingress_grows_although_one_address_is_released_just_before(void **state)
+{
+    uint64_t web, idle;
+
+    (void)state;
+    set_pool(0x0a000000, 8, 29);
+    model_settle(&m);
+    idle = publish("idle", 0);
+    web = publish("web", 2);
+    model_scale(&m, web, 4);
+    for (unsigned i = 0; i < 10; i++) {
+        uint64_t last = model_in_slot(&m, web, 4);
+
+        if (last != 0 && model_task(&m, last)->status->err[0] != '\0')
+            break;
+        (void)model_round(&m);
+    }
+    assert_int_equal(view_network(m.view, ingress)->n_more_subnets, 0);
+    model_delete(&m, idle);
+    model_run(&m);
+    assert_int_equal(running(web), 4);
+}
+
 static void ingress_with_a_subnet_of_the_user_grows_only_on_request(void **state)
 {
     struct txn *x;
@@ -342,6 +365,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
         T(ingress_grows_only_when_an_address_is_missing),
+        T(ingress_grows_although_one_address_is_released_just_before),
         T(added_subnet_avoids_overlays_and_the_routes_of_nodes),
         T(added_subnet_stays_in_the_pool_that_the_user_chose),
         T(earlier_node_holds_back_the_growth_until_it_is_upgraded),
