@@ -430,8 +430,14 @@ void cons_give_up(struct consensus *c)
 
 static int start_raft(struct consensus *c, struct sw_err *err)
 {
-    int code = raft_start(&c->raft);
+    int code;
 
+    /* libraft would leak the loaded entries if the restore failed inside raft_start(). */
+    if (c->snap.received != NULL && c->snap.result < 0) {
+        *err = c->snap.err;
+        return sw_err_wrap(err, "restore a raft snapshot");
+    }
+    code = raft_start(&c->raft);
     cons_apply_settle(c);
     cons_snap_unload(c);
     if (c->failed) {
