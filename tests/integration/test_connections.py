@@ -119,7 +119,8 @@ def test_update_waits_for_a_stalled_entry_node(lab):
         os.kill(stalled, signal.SIGSTOP)
         lab.update("web", force)
         wait_for("the decision to stop the old task", lambda: old_task()["DesiredState"] == "shutdown")
-        time.sleep(1)  # four times the minimum delay of the stop signal
+        # No event may occur here: the node stays stalled for four times the minimum delay of the stop signal.
+        time.sleep(1)
         os.kill(stalled, signal.SIGCONT)
         wait_for("the end of the old task", lambda: old_task()["Status"]["State"] == "shutdown")
         count = len(results)

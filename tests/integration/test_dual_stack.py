@@ -151,14 +151,15 @@ def test_egress_links_are_isolated_from_each_other_and_from_outside(lab):
 
 def test_connect_and_disconnect_add_and_remove_ipv6(lab):
     lab.docker("network", "create", "-d", "overlay", "--attachable", "--subnet", "10.72.0.0/24", "four")
-    guest = run(lab, 1, "guest", "four")
-    assert guest.ip6 == "" and guest.run("ip", "-6", "route") == ""
-    lab.docker("network", "connect", "plain", "guest")
+    standalone = run(lab, 1, "standalone", "four")
+    assert standalone.ip6 == "" and standalone.run("ip", "-6", "route") == ""
+    lab.docker("network", "connect", "plain", "standalone")
     other = tasks(lab, "on-plain", "plain", 3)[1]
-    assert source_seen(guest.netns, other.netns, other.ip6) == Container(lab, 1, "guest", "plain").ip6
-    assert source_seen(guest.netns, Netns(name=f"swl-{lab.name}-client"), CLIENT) == "fd00:150::1"
-    lab.docker("network", "disconnect", "plain", "guest")
-    assert guest.run("ip", "-6", "route") == ""
+    connected = Container(lab, 1, "standalone", "plain")
+    assert source_seen(standalone.netns, other.netns, other.ip6) == connected.ip6
+    assert source_seen(standalone.netns, Netns(name=f"swl-{lab.name}-client"), CLIENT) == "fd00:150::1"
+    lab.docker("network", "disconnect", "plain", "standalone")
+    assert standalone.run("ip", "-6", "route") == ""
 
 
 def test_stack_enables_ipv6_on_an_internal_network(lab, tmp_path):
