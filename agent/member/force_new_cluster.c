@@ -132,8 +132,11 @@ static void retry(struct member *m)
 void force_new_cluster_start(struct member *m, const json_t *body, member_answer *answer, void *arg)
 {
     struct sw_err err;
-    int r = check(m, &err);
+    int r;
 
+    if (member_request_defer(m, force_new_cluster_start, body, answer, arg))
+        return;
+    r = check(m, &err);
     if (r == 0 && may_have_leader(m)) {
         r = member_request_wait(m, answer, arg, &err);
         if (r == 0) {

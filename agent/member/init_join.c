@@ -21,8 +21,6 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define START_WAIT_MS 10000 /* how long a request waits for the adoption of existing containers */
-
 static void fail_request(struct member *m, const struct sw_err *err)
 {
     m->state = MEMBER_INACTIVE;
@@ -36,7 +34,7 @@ static void fail_still_starting(struct member *m)
 {
     struct sw_err err;
 
-    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "this node is still starting: try again in a moment");
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE, MEMBER_STILL_STARTING);
     fail_request(m, &err);
 }
 
@@ -67,7 +65,7 @@ void enter_begin(struct member *m, const json_t *body, member_answer *answer, vo
         m->member_request.begin = how;
         m->member_request.body = json_deep_copy(body);
         m->member_request.on_timeout = fail_still_starting;
-        sw_timer_start(&m->member_request.limit, START_WAIT_MS);
+        sw_timer_start(&m->member_request.limit, MEMBER_START_WAIT_MS);
     } else if (how(m, body, &err) < 0) {
         fail_request(m, &err);
     }

@@ -80,18 +80,20 @@ static void on_tasks_gone(void *arg)
     manager_process_end(m->manager, on_manager_ended);
 }
 
-void member_leave(struct member *m, bool force, member_answer *answer, void *arg)
+/* @force is the JSON value true or false. */
+static void leave(struct member *m, const json_t *force, member_answer *answer, void *arg)
 {
     struct sw_err err = { 0 };
 
+    if (member_request_defer(m, leave, force, answer, arg))
+        return;
     /* A member that cannot resume, for example because its port is in use, may still leave. */
-    if (m->member_request.answer != NULL ||
-        (m->state != MEMBER_IN && !(member_active_belongs(m) && m->worker_ready)))
-        (void)sw_err_set(&err, SW_E_UNAVAILABLE, "%s",
-                         member_active_belongs(m)
-                             ? "this node is still starting: try again in a moment"
-                             : "This node is not part of a swarm");
-    else if (!force)
+    if (!member_active_belongs(m))
+        (void)sw_err_set(&err, SW_E_UNAVAILABLE, "This node is not part of a swarm");
+    else if (m->member_request.answer != NULL)
+        (void)sw_err_set(&err, SW_E_UNAVAILABLE,
+                         "another swarm operation is in progress on this node");
+    else if (!json_is_true(force))
         (void)check(m, &err);
     if (err.code != 0) {
         answer(arg, NULL, &err);
@@ -102,4 +104,9 @@ void member_leave(struct member *m, bool force, member_answer *answer, void *arg
     m->member_request.answer_arg = arg;
     member_active_end(m);
     worker_forget_all(m->with.worker, TASKS_MS, on_tasks_gone, m);
+}
+
+void member_leave(struct member *m, bool force, member_answer *answer, void *arg)
+{
+    leave(m, json_boolean(force), answer, arg);
 }

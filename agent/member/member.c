@@ -139,12 +139,13 @@ void member_start(struct member *m)
     m->worker_ready = true;
     if (m->identity == NULL) {
         enter_ready(m);
-        return;
+    } else {
+        if (m->node->manager && !manager_process_is_wanted(m->manager))
+            manager_process_start(m->manager, NULL, NULL);
+        member_active_resume(m);
+        lock_save(m);
     }
-    if (m->node->manager && !manager_process_is_wanted(m->manager))
-        manager_process_start(m->manager, NULL, NULL);
-    member_active_resume(m);
-    lock_save(m);
+    member_request_resume(m);
 }
 
 void member_stop(struct member *m)

@@ -30,6 +30,12 @@
 #include "common/rpc/rpc.h"
 #include "swarm/v1/local.pb-c.h"
 
+/* How long a request waits for the adoption of existing containers. */
+#define MEMBER_START_WAIT_MS  10000
+#define MEMBER_STILL_STARTING "this node is still starting: try again in a moment"
+
+typedef void member_handler(struct member *m, const json_t *body, member_answer *answer, void *arg);
+
 /* The request in progress: init, join, leave, unlock or restore. */
 struct member_request {
     member_answer *answer; /* NULL if there is no request */
@@ -39,8 +45,10 @@ struct member_request {
      * answered with the node's ID, provided that the node is a member by then. */
     void (*on_timeout)(struct member *m);
     void (*on_session_up)(struct member *m);
-    /* Set while the request waits for the worker to adopt the existing containers. */
+    /* One of these is set while the request waits for the worker to adopt the existing containers:
+     * @begin outside a swarm, @deferred in a swarm. */
     int (*begin)(struct member *m, const json_t *body, struct sw_err *err);
+    member_handler *deferred;
     json_t *body;
 
     struct join *join;
@@ -118,6 +126,14 @@ int member_request_take(struct member *m, member_answer *answer, void *arg, stru
 /** member_request_wait() - like member_request_take(), and answer with the node's ID when a session
  * is up or after a timeout. */
 int member_request_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err);
+/** member_request_defer() - if this member of a swarm is still adopting its containers, keep the
+ * request and a copy of @body, and pass them to @handler when member_request_resume() is called.
+ * After MEMBER_START_WAIT_MS the request fails instead.
+ *
+ * Return: true if the request has been kept or answered; false if the caller must handle it now. */
+bool member_request_defer(struct member *m, member_handler *handler, const json_t *body,
+                          member_answer *answer, void *arg);
+void member_request_resume(struct member *m); /* legal without a deferred request */
 /** member_request_continue() - the node has become a member. Delay the answer until the first
  * session or a timeout, so that a following `node ls` shows the node as ready. */
 void member_request_continue(struct member *m);

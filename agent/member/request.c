@@ -16,6 +16,7 @@ void member_request_clear(struct member *m)
     o->answer = NULL;
     o->on_timeout = o->on_session_up = NULL;
     o->begin = NULL;
+    o->deferred = NULL;
     o->trust_remotes = false;
     json_decref(o->body);
     o->body = NULL;
@@ -96,4 +97,44 @@ int member_request_wait(struct member *m, member_answer *answer, void *arg, stru
     if (r == 0)
         member_request_continue(m);
     return r;
+}
+
+static void on_start_timeout(struct member *m)
+{
+    struct sw_err err;
+
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE, MEMBER_STILL_STARTING);
+    member_request_end(m, NULL, &err);
+}
+
+bool member_request_defer(struct member *m, member_handler *handler, const json_t *body,
+                          member_answer *answer, void *arg)
+{
+    struct member_request *o = &m->member_request;
+    struct sw_err err;
+
+    if (m->worker_ready || !member_active_belongs(m) || o->answer != NULL)
+        return false;
+    if (member_request_take(m, answer, arg, &err) < 0) {
+        answer(arg, NULL, &err);
+        return true;
+    }
+    o->deferred = handler;
+    o->body = json_deep_copy(body);
+    o->on_timeout = on_start_timeout;
+    sw_timer_start(&o->limit, MEMBER_START_WAIT_MS);
+    return true;
+}
+
+void member_request_resume(struct member *m)
+{
+    member_handler *handler = m->member_request.deferred;
+    member_answer *answer = m->member_request.answer;
+    void *arg = m->member_request.answer_arg;
+    SW_CLEANUP(json_decrefp) json_t *body = json_incref(m->member_request.body);
+
+    if (handler == NULL)
+        return;
+    member_request_clear(m);
+    handler(m, body, answer, arg);
 }

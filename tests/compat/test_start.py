@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node that has just been started: the first request may come before it knows its containers."""
+import contextlib
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -9,7 +11,9 @@ import time
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import LAB, make_lab, wait_for  # noqa: E402
+from conftest import LAB, ApiError, make_lab, wait_for  # noqa: E402
+
+INIT = {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": "192.168.150.1"}
 
 
 @pytest.fixture(scope="module")
@@ -37,10 +41,12 @@ def start_at_once(lab, during):
             assert p.wait(60) == 0
 
 
-def test_init_waits_until_the_containers_of_before_are_known(lab):
-    """The shim of a container is stopped, so that the node takes seconds to know: it must not refuse
-    to make a swarm meanwhile. (Its membership was lost, its containers were not.)"""
-    lab.api("POST", "/swarm/init", {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": lab.ip(1)})
+def restart_slowly(lab, request, lose_membership=False):
+    """Restarts a swarm of one node while the shim of its container is stopped, so that the adoption takes seconds.
+    Returns the answer to a request that is sent meanwhile."""
+    if state(lab) != "inactive":
+        lab.api("POST", "/swarm/leave?force=1")
+    lab.api("POST", "/swarm/init", INIT)
     lab.create("one")
     task = lab.wait_running("one", 1)[0]
     with open(f"/proc/{lab.container_pid(task, 1)}/status") as f:
@@ -48,13 +54,26 @@ def test_init_waits_until_the_containers_of_before_are_known(lab):
     shim = int(inner["PPid"])
     for program in ("swarmd", "swarm-manager", "swarm-netd"):
         lab.run("kill", 1, program, "KILL")
-    subprocess.run(["find", f"/var/lib/swarm-lab/{lab.name}/1", "-maxdepth", "1", "-name", "identity.pb",
-                    "-delete"], check=True, timeout=10)
-    os.kill(shim, 19)
+    if lose_membership:
+        os.unlink(f"/var/lib/swarm-lab/{lab.name}/1/identity.pb")
+    os.kill(shim, signal.SIGSTOP)
     try:
-        answer = start_at_once(lab, lambda: lab.api(
-            "POST", "/swarm/init", {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": lab.ip(1)}))
+        return start_at_once(lab, request)
     finally:
-        os.kill(shim, 18)
-    assert len(answer) == 25
-    wait_for("it is a member", lambda: lab.api("GET", "/info")["Swarm"]["LocalNodeState"] == "active")
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(shim, signal.SIGCONT)
+
+
+def state(lab):
+    return lab.api("GET", "/info")["Swarm"]["LocalNodeState"]
+
+
+def test_init_waits_until_the_containers_of_before_are_known(lab):
+    assert len(restart_slowly(lab, lambda: lab.api("POST", "/swarm/init", INIT), lose_membership=True)) == 25
+    wait_for("it is a member", lambda: state(lab) == "active")
+
+
+def test_leave_waits_until_the_containers_are_adopted(lab):
+    """Without --force, so that the stopped shim does not delay the answer."""
+    with pytest.raises(ApiError, match="Removing the last manager erases"):
+        restart_slowly(lab, lambda: lab.api("POST", "/swarm/leave"))

@@ -39,11 +39,7 @@ def test_restarted_manager_looks_for_a_leader_before_forcing_a_new_cluster(lab):
     """Boot scripts may do this. A new cluster would lack the writes that the manager missed while it was down."""
     lab.run("kill", 1, "all")
     lab.run("start", 1)
-
-    def answer():
-        message = refused(lambda: lab.api("POST", "/swarm/init", FORCE))
-        return "" if "still starting" in message else message
-    assert "has a leader" in wait_for("an answer", answer, 30)
+    assert "has a leader" in refused(lambda: lab.api("POST", "/swarm/init", FORCE))
     wait_for("it is back", lambda: lab.leader([1]), 15)
 
 
