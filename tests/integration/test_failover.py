@@ -32,6 +32,12 @@ def healthy_leader(lab):
     return wait_for("a healthy cluster", check, 60)
 
 
+def wait_for_sessions(lab):
+    """After an election a node is shown as ready during its grace period. A ping needs its session."""
+    for i in (*MANAGERS, WORKER):
+        wait_for(f"a session of node{i}", lambda: "Paths" in lab.api("POST", f"/nodes/node{i}/ping"), 60)
+
+
 def test_followers_notice_a_killed_leader_by_its_closed_port(lab):
     leader = healthy_leader(lab)
     before = logged(lab, "raft leadership gained")
@@ -61,7 +67,7 @@ def test_nodes_move_from_a_silent_leader_to_the_new_one(lab):
 
 
 def test_nothing_is_given_up_with_a_round_trip_of_200_ms(lab):
-    healthy_leader(lab)
+    wait_for_sessions(lab)
     with round_trip(lab.name, 4, 0.2):
         lab.create("first", replicas=0)
         leader = healthy_leader(lab)

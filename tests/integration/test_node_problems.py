@@ -120,7 +120,7 @@ def test_ingress_subnet_that_overlaps_a_network_of_the_node_is_reported(lab):
     swarm(lab, "network", "enlarge", "--subnet", added, "ingress")
     for node, expected in ((1, f"{added} overlaps the node's network {subnet('bridge')}"),
                            (2, f"{subnet('ingress')} overlaps the node's network {route} (eth0)")):
-        assert expected in wait_for("the problem", lambda: message(lab, node, "subnet-conflict"))
+        wait_for(expected, lambda: expected in (message(lab, node, "subnet-conflict") or ""))
     assert "subnet-conflict" not in problems(lab)
 
 
@@ -128,7 +128,7 @@ def test_volumes_and_images_that_do_not_fit_into_the_description_are_reported(la
     volumes = [f"v{i:0199}" for i in range(70)]
     for name in volumes:
         lab.api("POST", "/volumes/create", {"Name": name})
-    assert "of 70 named volumes" in wait_for("the problem", lambda: message(lab, 1, "volume-list"))
+    wait_for("the problem", lambda: "of 70 named volumes" in (message(lab, 1, "volume-list") or ""))
     for i in range(200):
         lab.api("POST", f"/images/busybox:1/tag?repo={'r' * 200}&tag=t{i:0100}")
     assert "image prune" in wait_for("the problem", lambda: message(lab, 1, "image-list"))

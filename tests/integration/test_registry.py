@@ -253,7 +253,7 @@ def test_a_push_survives_a_restart_of_the_registry(lab, tmp_path):
 def test_digest_and_size_mismatches_are_rejected(lab, odd):
     blob = odd.image("2", {"data": os.urandom(300000)})
     good = odd.blobs[blob]
-    odd.blobs[blob] = good[:1000] + b"x" + good[1001:]
+    odd.blobs[blob] = good[:1000] + bytes([good[1000] ^ 1]) + good[1001:]
     r = pull(lab, "localhost:5001/app:2", check=False)
     assert "filesystem layer verification failed for digest " + blob in r.stderr, r.stderr
     odd.blobs[blob] = good + b"more"
