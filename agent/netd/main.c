@@ -16,6 +16,7 @@
 #include "common/base/macro.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
+#include "common/confine/confine.h"
 #include "common/crypto/aead.h"
 #include "common/io/loop.h"
 #include "common/io/unixsock.h"
@@ -138,6 +139,8 @@ static int run(const struct options *o, struct sw_err *err)
         r = sw_unix_listen(o->socket, 0600, &fd, err);
     if (r == 0)
         r = netd_sandbox_enter(o->user, err);
+    if (r == 0 && !o->no_sandbox)
+        r = sw_confine_no_io_uring(err);
     if (r < 0)
         return r;
     r = uv_loop_init(&loop);

@@ -21,6 +21,7 @@
 #include "common/base/macro.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
+#include "common/confine/confine.h"
 #include "common/io/unixsock.h"
 #include "common/log/log.h"
 
@@ -147,6 +148,8 @@ static int open_all(struct listening *l, const struct options *o, struct sw_err 
 {
     int r = tls_files_load(&l->tls_server.tls, &o->files, err);
 
+    if (r == 0)
+        r = sw_confine_no_io_uring(err);
     if (r < 0)
         return r;
     r = uv_loop_init(&l->loop);

@@ -124,3 +124,19 @@ int sw_confine_calls(const struct sw_calls *const *tables, int otherwise, struct
     seccomp_release(filter);
     return r;
 }
+
+int sw_confine_no_io_uring(struct sw_err *err)
+{
+    static const struct sw_calls row = { .names = "io_uring_setup io_uring_enter io_uring_register",
+                                         .fail_with = ENOSYS };
+    scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
+    int r;
+
+    if (filter == NULL)
+        return sw_err_errno(err, ENOMEM, "create a seccomp filter");
+    r = add_row(filter, &row, err);
+    if (r == 0)
+        r = load(filter, err);
+    seccomp_release(filter);
+    return r;
+}

@@ -67,4 +67,16 @@ extern const struct sw_calls sw_calls_network_client[];
  */
 int sw_confine_calls(const struct sw_calls *const *tables, int otherwise, struct sw_err *err);
 
+/**
+ * sw_confine_no_io_uring() - make the io_uring system calls fail with ENOSYS, in all threads
+ *
+ * For a program that creates its event loop before sw_confine_calls(): call this before the loop.
+ * Since version 1.45, libuv opens an io_uring for each loop if it can, and then cannot do without
+ * io_uring_enter(2). No table may allow that call, because the operations submitted through it
+ * bypass seccomp. Sets no_new_privs.
+ * Return: 0; -errno.
+ * syscalls: prctl, seccomp
+ */
+int sw_confine_no_io_uring(struct sw_err *err);
+
 #endif

@@ -1,3 +1,3 @@
 if(NOT SWARM_SANITIZE) # a sanitizer build loads no seccomp filter
-    swarm_test(test_confine SOURCES test_confine.c USES swarm_confine)
+    swarm_test(test_confine SOURCES test_confine.c USES swarm_confine PkgConfig::UV)
 endif()

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+#include <uv.h>
 
 #define CHECK(condition) ((condition) ? (void)0 : _exit(__LINE__))
 
@@ -108,6 +109,32 @@ static void network_client_resolves_names_but_cannot_write_files_or_run_programs
     assert_int_equal(in_child(check_network_client), 0);
 }
 
+static void on_timer(uv_timer_t *timer)
+{
+    uv_stop(timer->loop);
+}
+
+static void check_event_loop(void)
+{
+    static const struct sw_calls calls[] = { { .names = "epoll_ctl epoll_wait epoll_pwait" },
+                                             { 0 } };
+    uv_timer_t timer;
+    uv_loop_t loop;
+
+    CHECK(sw_confine_no_io_uring(&err) == 0);
+    CHECK(syscall(SYS_io_uring_setup, 1, NULL) < 0 && errno == ENOSYS);
+    CHECK(uv_loop_init(&loop) == 0 && uv_timer_init(&loop, &timer) == 0);
+    CHECK(load(calls, SW_CONFINE_KILL) == 0);
+    CHECK(uv_timer_start(&timer, on_timer, 10, 0) == 0);
+    CHECK(uv_run(&loop, UV_RUN_DEFAULT) == 0);
+}
+
+static void event_loop_created_before_the_filter_runs_without_io_uring(void **state)
+{
+    (void)state;
+    assert_int_equal(in_child(check_event_loop), 0);
+}
+
 static void check_privileges(void)
 {
     const struct sw_privileges p = { .change_user = true,
@@ -145,6 +172,7 @@ int main(void)
         cmocka_unit_test(unlisted_call_can_kill_the_process),
         cmocka_unit_test(unknown_name_is_an_error),
         cmocka_unit_test(network_client_resolves_names_but_cannot_write_files_or_run_programs),
+        cmocka_unit_test(event_loop_created_before_the_filter_runs_without_io_uring),
         cmocka_unit_test(process_keeps_only_the_named_capabilities),
     };
 
