@@ -59,6 +59,7 @@ static void start_later(struct net *net)
 static void process_on_exit(void *arg, int64_t status, int sig)
 {
     log_warn("swarm-netd ended status=%lld signal=%d", (long long)status, sig);
+    net_problem_netd_exited(arg, status, sig);
     start_later(arg);
 }
 

@@ -118,6 +118,9 @@ struct net_netd {
     bool keys_copying;         /* a complete copy of @keys is unfinished */
     bool report_installed;     /* call on_epoch_installed when netd has all peers */
     unsigned checks_down;      /* consecutive checks of the watchdog without a connection */
+    unsigned checks_up;        /* consecutive checks with one */
+    unsigned crashes;          /* since a process last stayed up */
+    char last_crash[64];       /* how the last of them ended */
     struct net_data_key *made; /* start keys of this netd */
     size_t n_made;
     size_t making;  /* requests under way */
@@ -260,6 +263,8 @@ void net_problem_netd_table(uint64_t key, const struct sw_err *err);
 void net_problem_kernel(struct net *net, const struct sw_err *err);
 void net_problem_forget(uint64_t key);  /* the network was removed */
 void net_problem_netd(struct net *net); /* call at every check of the watchdog */
+/** net_problem_netd_exited() - swarm-netd has exited with @status, or was killed by @signo. */
+void net_problem_netd_exited(struct net *net, int64_t status, int signo);
 /** net_problem_limits() - check the kernel's limits if the tables need more or less than at the
  * last check, and the ingress subnets if they have changed. With @always, check both. */
 void net_problem_limits(struct net *net, bool always);

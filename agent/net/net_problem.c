@@ -1,12 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
  * net_problem.c - reports to the managers what does not work in this node's network. */
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
 #include "agent/net/host_routes.h"
 #include "agent/net/net_priv.h"
 #include "agent/problem/problem.h"
 #include "common/base/alloc.h"
 #include "proto/pb.h"
 
-#define NETD_DOWN_MS 10000 /* a restart or an upgrade of swarm-netd takes far less */
+#define NETD_DOWN_MS   10000 /* a restart or an upgrade of swarm-netd takes far less */
+#define NETD_CRASHES   3     /* in a row, each within NETD_STABLE_MS of the start */
+#define NETD_STABLE_MS 2000
+#define NETD_CONSEQUENCE                                                                           \
+    "so encrypted networks and container DNS do not work; see the log of swarmd"
 
 #define KIND_TABLE      "network-table"
 #define KIND_NETD_TABLE "netd-table"
@@ -68,19 +76,36 @@ void net_problem_kernel(struct net *net, const struct sw_err *err)
     net->kernel_problems = any;
 }
 
+void net_problem_netd_exited(struct net *net, int64_t status, int signo)
+{
+    struct net_netd *d = &net->netd;
+
+    d->checks_up = 0;
+    if (signo == SIGTERM || signo == SIGKILL || (signo == 0 && status == 0))
+        return; /* it was stopped from outside */
+    d->crashes++;
+    if (signo != 0)
+        (void)snprintf(d->last_crash, sizeof(d->last_crash), "signal %d, %s", signo,
+                       strsignal(signo));
+    else
+        (void)snprintf(d->last_crash, sizeof(d->last_crash), "exit status %d", (int)status);
+}
+
 void net_problem_netd(struct net *net)
 {
     struct net_netd *d = &net->netd;
 
-    if (!d->up && !d->off) {
-        if (++d->checks_down >= NETD_DOWN_MS / NET_WATCHDOG_MS)
-            problem_set(KIND_NETD, 0, PROBLEM_OVERLAYS,
-                        "swarm-netd is not running, so encrypted networks and container DNS do not "
-                        "work; the log of swarmd has the reason");
-    } else if (d->checks_down > 0) {
-        d->checks_down = 0;
+    d->checks_down = d->up || d->off ? 0 : d->checks_down + 1;
+    d->checks_up = d->up ? d->checks_up + 1 : 0;
+    if (d->off || d->checks_up >= NETD_STABLE_MS / NET_WATCHDOG_MS)
+        d->crashes = 0;
+    if (d->crashes >= NETD_CRASHES)
+        problem_set(KIND_NETD, 0, PROBLEM_OVERLAYS,
+                    "swarm-netd keeps crashing (%s), " NETD_CONSEQUENCE, d->last_crash);
+    else if (d->checks_down >= NETD_DOWN_MS / NET_WATCHDOG_MS)
+        problem_set(KIND_NETD, 0, PROBLEM_OVERLAYS, "swarm-netd is not running, " NETD_CONSEQUENCE);
+    else
         problem_clear(KIND_NETD, 0);
-    }
 }
 
 static struct kernel_limits limits_needed(const struct net *net)

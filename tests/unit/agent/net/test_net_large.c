@@ -5,6 +5,7 @@
  * The whole process enters the node's namespace before libuv starts its threads. */
 #include <netinet/in.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -414,6 +415,25 @@ static void netd_is_a_problem_after_ten_seconds_without_it(void **state)
     assert_false(problem_is_set("netd-down", 0));
 }
 
+static void netd_that_keeps_crashing_is_a_problem_until_it_stays_up(void **state)
+{
+    static struct net net = { .netd.up = true };
+
+    (void)state;
+    for (unsigned i = 0; i < 3; i++) {
+        net_problem_netd_exited(&net, 0, SIGKILL);
+        net_problem_netd(&net);
+        assert_false(problem_is_set("netd-down", 0));
+        net_problem_netd_exited(&net, 0, SIGSYS);
+    }
+    for (unsigned ms = NET_WATCHDOG_MS; ms < 2000; ms += NET_WATCHDOG_MS) {
+        net_problem_netd(&net);
+        assert_true(problem_is_set("netd-down", 0));
+    }
+    net_problem_netd(&net);
+    assert_false(problem_is_set("netd-down", 0));
+}
+
 static void on_installed(void *arg, uint64_t epoch)
 {
     (void)arg;
@@ -476,6 +496,7 @@ int main(void)
         cmocka_unit_test(invalid_difference_is_a_problem_until_one_is_accepted),
         cmocka_unit_test(table_that_netd_refuses_is_a_problem_until_a_retry_succeeds),
         cmocka_unit_test(netd_is_a_problem_after_ten_seconds_without_it),
+        cmocka_unit_test(netd_that_keeps_crashing_is_a_problem_until_it_stays_up),
     };
 
     sw_log_init("test_net_large", getenv("NET_TEST_DEBUG") != NULL ? SW_LOG_DEBUG : SW_LOG_ERROR);
