@@ -8,6 +8,7 @@
 
 #include "common/base/macro.h"
 #include "common/crypto/aead_ipsecmb.h"
+#include "common/crypto/aead_nettle.h"
 #include "common/crypto/secret.h"
 
 static_assert(sizeof(crypto_aead_aes256gcm_state) <= SW_AEAD_STATE_BYTES, "libsodium's state");
@@ -178,11 +179,14 @@ static struct {
 static void collect(void)
 {
     const struct sw_aead *mb = aead_ipsecmb_gcm();
+    const struct sw_aead *nettle = aead_nettle_gcm();
 
     if (chosen.n > 0)
         return;
     if (mb != NULL)
         chosen.all[chosen.n++] = mb;
+    if (nettle != NULL)
+        chosen.all[chosen.n++] = nettle;
     if (crypto_aead_aes256gcm_is_available() != 0)
         chosen.all[chosen.n++] = &sodium_gcm;
     chosen.all[chosen.n++] = &sodium_chacha;

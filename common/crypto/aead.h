@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * aead.h - packet encryption: two suites, each from the fastest library that passes its self-test.
  *
- *   AES-256-GCM        libipsec-mb (x86-64, when built with it), else libsodium with AES-NI
+ *   AES-256-GCM        libipsec-mb (x86-64, when built with it), else libsodium with AES-NI;
+ *                      Nettle on arm64 with the cryptographic extension
  *   ChaCha20-Poly1305  libsodium (RFC 8439), everywhere
  *
  * A provider is chosen once, by processor features *and* by known answers; one that fails its test
@@ -19,8 +20,14 @@
 #define SW_AEAD_KEY_BYTES   32
 #define SW_AEAD_NONCE_BYTES 12
 #define SW_AEAD_TAG_BYTES   16
-#define SW_AEAD_STATE_BYTES 1024 /* an expanded key of any provider */
 #define SW_AEAD_STATE_ALIGN 64
+
+/* Room for an expanded key of any provider; a multiple of SW_AEAD_STATE_ALIGN. */
+#ifdef __aarch64__
+#define SW_AEAD_STATE_BYTES 4352 /* Nettle */
+#else
+#define SW_AEAD_STATE_BYTES 1280 /* libipsec-mb 2.0 */
+#endif
 
 enum sw_aead_suite { /* bits of NodeDataKey.suites */
                      SW_AEAD_AES256_GCM = 1,

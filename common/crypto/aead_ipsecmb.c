@@ -74,7 +74,9 @@ static IMB_ARCH arch_for(uint64_t features)
     } best[] = {
         { IMB_CPUFLAGS_AVX512, IMB_ARCH_AVX512 },
         { IMB_CPUFLAGS_AVX2, IMB_ARCH_AVX2 },
+#if IMB_VERSION_NUM < IMB_VERSION(2, 0, 0)
         { IMB_CPUFLAGS_AVX, IMB_ARCH_AVX },
+#endif
         { IMB_CPUFLAGS_SSE, IMB_ARCH_SSE },
     };
 
@@ -103,7 +105,7 @@ static const char *name_of(IMB_ARCH arch, uint64_t features)
                                                   : "aes-256-gcm ipsec-mb avx512";
     if (arch == IMB_ARCH_AVX2)
         return "aes-256-gcm ipsec-mb avx2";
-    return arch == IMB_ARCH_AVX ? "aes-256-gcm ipsec-mb avx" : "aes-256-gcm ipsec-mb sse";
+    return arch == IMB_ARCH_SSE ? "aes-256-gcm ipsec-mb sse" : "aes-256-gcm ipsec-mb avx";
 }
 
 const struct sw_aead *aead_ipsecmb_gcm(void)

@@ -10,7 +10,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define KEYMEM_SLOT 1152u /* an expanded packet key and a few words; a multiple of 64 */
+#include "common/crypto/aead.h"
+
+/* An expanded packet key and a few words; a multiple of 64. */
+#define KEYMEM_SLOT (SW_AEAD_STATE_BYTES + 64u)
 
 /** keymem_get() - a zeroed slot of KEYMEM_SLOT bytes, 64-byte aligned. Return: NULL when memory is
  * gone. syscalls: mmap, mlock, madvise. */

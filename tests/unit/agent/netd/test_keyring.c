@@ -227,6 +227,36 @@ static void both_up(struct fixture *f)
     assert_int_equal(tell(f, &f->b, &f->a, 1, 1, 1, 0), 0);
 }
 
+/* Replaces the suites in the first key of @n, as another processor would announce them. */
+static void announce_suites(struct node *n, uint32_t suites)
+{
+    uint8_t msg[NETD_KEY_MSG_BYTES];
+
+    n->keys[0].suites = suites;
+    netd_key_message(&n->id, n->keys[0].epoch, n->start[0], suites, msg);
+    assert_int_equal(sw_sign(&n->sign, NETD_KEY_DOMAIN, msg, sizeof(msg), n->signature[0]), 0);
+}
+
+/* Both keyrings run on this processor, so each is told that the other lacks AES. */
+static void peer_without_aes_gets_chacha20_in_both_directions(void **state)
+{
+    struct fixture *f = *state;
+    struct vtep_table *t;
+
+    node_epoch(&f->a, 1);
+    node_epoch(&f->b, 1);
+    announce_suites(&f->b, SW_AEAD_CHACHA20_POLY1305);
+    assert_int_equal(tell(f, &f->a, &f->b, 1, 1, 1, 0), 0);
+    announce_suites(&f->a, SW_AEAD_CHACHA20_POLY1305);
+    assert_int_equal(tell(f, &f->b, &f->a, 1, 1, 1, 0), 0);
+
+    t = table_of(&f->a);
+    assert_int_equal(vtep_table_peer(t, f->b.key)->tx[0].aead->suite, SW_AEAD_CHACHA20_POLY1305);
+    vtep_table_free(t);
+    assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_OK);
+    assert_int_equal(carry(&f->b, &f->a, 0, NULL), VTEP_OK);
+}
+
 static void two_nodes_agree_on_a_path_for_each_worker_and_direction(void **state)
 {
     struct fixture *f = *state;
@@ -542,6 +572,7 @@ int main(void)
 #define TEST(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(two_nodes_agree_on_a_path_for_each_worker_and_direction),
+        TEST(peer_without_aes_gets_chacha20_in_both_directions),
         TEST(difference_changes_only_its_own_peers),
         TEST(complete_copy_removes_unlisted_peers_with_its_last_piece),
         TEST(peer_with_a_long_heartbeat_interval_is_not_silent_between_heartbeats),
