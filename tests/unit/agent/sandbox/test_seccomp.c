@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
+#include <sys/syscall.h>
 
 #include <cmocka.h>
 
@@ -129,7 +130,7 @@ static void what_everybody_may_and_nobody_may(void **state)
         { "kexec_load", 0, EPERM, 0 },
         { "swapon", 0, EPERM, 0 },
         { "pivot_root", 0, EPERM, 0 },
-        { "nfsservctl", 0, EPERM, 180 },
+        { "nfsservctl", 0, EPERM, SYS_nfsservctl },
         { "lsm_get_self_attr", 0, ENOSYS, 459 },
         { "what comes next", 0, ENOSYS, 500 },
     };
@@ -185,7 +186,9 @@ static void capabilities_open_what_they_are_for(void **state)
         { "SYS_MODULE", "init_module" },
         { "SYS_PACCT", "acct" },
         { "SYS_PTRACE", "kcmp" },
+#ifdef __x86_64__
         { "SYS_RAWIO", "iopl" },
+#endif
         { "SYS_TIME", "settimeofday" },
         { "SYS_NICE", "mbind" },
         { "SYS_TTY_CONFIG", "vhangup" },

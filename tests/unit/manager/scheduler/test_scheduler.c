@@ -284,6 +284,41 @@ static void platforms_of_the_image_are_respected(void **state)
     assert_string_equal(why(f, web, 1), "no suitable node (unsupported platform on 4 nodes)");
 }
 
+/* An image says "arm64" and "amd64", whereas a node reports "aarch64" and "x86_64". */
+static void tasks_go_to_the_architectures_of_their_image(void **state)
+{
+    static const struct {
+        const char *name, *archs[2];
+        unsigned on_x86, on_arm;
+    } rows[] = {
+        { "arm", { "arm64" }, 0, 12 },
+        { "x86", { "amd64" }, 4, 0 },
+        { "both", { "amd64", "arm64" }, 3, 3 },
+    };
+    struct fixture *f = *state;
+    struct txn *x = model_begin(&f->m);
+    Swarm__V1__Node *arm = txn_edit_node(x, view_node(f->m.view, f->n[3]));
+
+    (void)pb_set_string(&arm->description->arch, "aarch64");
+    model_commit(&f->m, x);
+    for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
+        Swarm__V1__Service *s = build_service(rows[i].name, 12);
+        Swarm__V1__Placement *placement = build_placement(s);
+        uint64_t service;
+
+        for (size_t j = 0; j < 2 && rows[i].archs[j] != NULL; j++) {
+            Swarm__V1__Platform *p = pb_new(&swarm__v1__platform__descriptor);
+
+            (void)pb_set_string(&p->os, "linux");
+            (void)pb_set_string(&p->arch, rows[i].archs[j]);
+            (void)pb_add(&placement->n_platforms, &placement->platforms, p);
+        }
+        service = create(f, s);
+        for (unsigned node = 0; node < 4; node++)
+            assert_int_equal(on(f, node, service), node == 3 ? rows[i].on_arm : rows[i].on_x86);
+    }
+}
+
 static void volume_drivers_must_be_there(void **state)
 {
     struct fixture *f = *state;
@@ -512,6 +547,7 @@ int main(void)
         T(host_ports_on_different_addresses_share_a_node),
         T(at_most_max_replicas_per_node),
         T(platforms_of_the_image_are_respected),
+        T(tasks_go_to_the_architectures_of_their_image),
         T(volume_drivers_must_be_there),
         T(named_resources_are_given_out_once),
         T(preferences_equalise_branches),
