@@ -512,7 +512,7 @@ struct sweep {
     struct kern *k;
     bool overlay;
     bool networks;
-    struct sw_buf gone; /* int: indexes */
+    struct sw_buf gone; /* array of struct link_info */
 };
 
 static bool sweep_container_known(const struct kern *k, const char *name)
@@ -563,17 +563,30 @@ static void sweep_link(void *arg, const struct link_info *l)
         gone = !sweep_network_known(s->k, l->name);
     if (gone) {
         log_info("removing left-over link name=%s", l->name);
-        sw_buf_add(&s->gone, &l->index, sizeof(l->index));
+        sw_buf_add(&s->gone, l, sizeof(*l));
     }
+}
+
+/* The kernel keeps the rules that refer to a deleted link. */
+static void sweep_rules(struct kern *k, const struct link_info *l)
+{
+    if (strncmp(l->name, "swB", 3) == 0)
+        vip_delete_routing(k, l->index);
+    else if (strncmp(l->name, "swR", 3) == 0)
+        refuse_delete_rules(k, name_net_key(l->name));
 }
 
 static int sweep_ns(struct kern *k, struct nlk *nl, bool overlay, bool networks, struct sw_err *err)
 {
     struct sweep s = { k, overlay, networks, SW_BUF_INIT };
     int r = link_list(nl, sweep_link, &s, err);
+    const struct link_info *gone = (const void *)s.gone.data;
+    size_t n = r == 0 ? s.gone.len / sizeof(*gone) : 0;
 
-    for (size_t i = 0; r == 0 && i < s.gone.len / sizeof(int); i++)
-        link_del(nl, ((const int *)(const void *)s.gone.data)[i]);
+    for (size_t i = 0; overlay && i < n; i++)
+        sweep_rules(k, &gone[i]);
+    for (size_t i = 0; i < n; i++)
+        link_del(nl, gone[i].index);
     sw_buf_fini(&s.gone);
     return r == 0 ? nlk_commit(nl, err) : r;
 }

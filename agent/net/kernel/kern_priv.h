@@ -21,6 +21,8 @@
 /* Interface names. A network's interfaces contain its key, a container's a hash of its ID. */
 void name_of_net(char out[NET_IFNAME_MAX], char kind, uint64_t key);       /* 'B' 'T' 'X' 'L' */
 void name_of_port(char out[NET_IFNAME_MAX], const char *id, uint64_t net); /* net 0: egress */
+/** name_net_key() - the key in @name, which name_of_net() has made. */
+uint64_t name_net_key(const char *name);
 bool name_is_container(const char *name);
 bool name_is_egress(const char *name);
 
@@ -88,6 +90,9 @@ int mesh_isolate(struct kern *k, const struct inside_delta *d, struct sw_err *er
 int vip_update(struct kern *k, const struct inside_delta *d, size_t n, struct sw_err *err);
 bool vip_is_pending(const struct kern *k); /* whether a network still lacks its rules */
 void vip_remove_network(struct kern *k, struct kern_net *n); /* call before its bridge is deleted */
+/** vip_delete_routing() - delete the routing rules of the bridge with the interface index @bridge,
+ * if it has any. Its routes are deleted with it. A failure is logged. */
+void vip_delete_routing(struct kern *k, int bridge);
 /** vip_zone() - the conntrack zone of the network's VIPs in the overlay namespace. */
 uint16_t vip_zone(const struct kern_net *n);
 
@@ -185,7 +190,8 @@ bool refuse_can_probe(struct kern *k, struct kern_net *n);
 bool refuse_send_probe(struct kern *k, const struct kern_net *n, const struct tcp_probe *p);
 void refuse_forget(
     struct kern_net *n); /* frees or initializes n->refuse; the kernel is unchanged */
-void refuse_delete_rules(struct kern *k, const struct kern_net *n);
+/** refuse_delete_rules() - delete the nftables table of network @key, if any. A failure is logged. */
+void refuse_delete_rules(struct kern *k, uint64_t key);
 
 /* reset.c */
 enum reset_cause {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * name.c - names of links, the same at every start: what exists is found again by its name. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/kernel/kern_priv.h"
@@ -25,6 +26,11 @@ void name_of_net(char out[NET_IFNAME_MAX], char kind, uint64_t key)
     name_digits(key, digits);
     skip = strspn(digits, "0");
     snprintf(out, NET_IFNAME_MAX, "sw%c%s", kind, digits + SW_MIN(skip, (size_t)NAME_DIGITS - 1));
+}
+
+uint64_t name_net_key(const char *name)
+{
+    return strtoull(name + strlen("swB"), NULL, 36);
 }
 
 void name_of_port(char out[NET_IFNAME_MAX], const char *id, uint64_t net)

@@ -559,7 +559,8 @@ void overlay_delete(struct kern *k, struct kern_net *n)
     if (k->overlay < 0)
         return;
     vip_remove_network(k, n);
-    refuse_delete_rules(k, n);
+    if (n->refuse.port != 0)
+        refuse_delete_rules(k, n->key);
     for (const char *kind = n->t != NULL && n->t->local != NULL ? "lb" : "RQTXB"; *kind != '\0';
          kind++)
         if (overlay_remove_link(k, *kind, n->key, &err) < 0)

@@ -347,14 +347,12 @@ void refuse_forget(struct kern_net *n)
     sw_list_init(&n->refuse.gone);
 }
 
-void refuse_delete_rules(struct kern *k, const struct kern_net *n)
+void refuse_delete_rules(struct kern *k, uint64_t key)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct sw_err err;
 
-    if (n->refuse.port == 0)
-        return;
-    delete_table(&b, n->key);
+    delete_table(&b, key);
     if (overlay_nft(k, &b, &err) < 0)
         log_warn("cannot remove the rules of a network error=%s", err.msg);
 }

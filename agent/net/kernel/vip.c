@@ -86,18 +86,18 @@ static int write_sysctls(const struct sysctl *s, const char *bridge, struct sw_e
     return r;
 }
 
-static struct policy_rule routing_rule(const struct kern_net *n, uint8_t family)
+static struct policy_rule routing_rule(int bridge, uint8_t family)
 {
     return (struct policy_rule){ .family = family,
                                  .pref = VIP_RULE_PREF,
-                                 .mark = (uint32_t)n->vip_bridge,
+                                 .mark = (uint32_t)bridge,
                                  .mask = UINT32_MAX,
-                                 .table = VIP_TABLE_BASE + (uint32_t)n->vip_bridge };
+                                 .table = VIP_TABLE_BASE + (uint32_t)bridge };
 }
 
 static void route_family(struct kern *k, const struct kern_net *n, uint8_t family)
 {
-    struct policy_rule rule = routing_rule(n, family);
+    struct policy_rule rule = routing_rule(n->vip_bridge, family);
 
     policy_route_add(&k->over, &rule, n->vip_bridge, NULL);
     policy_rule_add(&k->over, &rule);
@@ -125,15 +125,17 @@ static int route(struct kern *k, const struct kern_net *n, struct sw_err *err)
     return nlk_commit(&k->over, err);
 }
 
-/* Queue the deletion of the routing rules. The routes are deleted with the bridge. */
-static void unroute(struct kern *k, const struct kern_net *n)
+void vip_delete_routing(struct kern *k, int bridge)
 {
-    struct policy_rule rule4 = routing_rule(n, AF_INET);
-    struct policy_rule rule6 = routing_rule(n, AF_INET6);
+    struct policy_rule rule4 = routing_rule(bridge, AF_INET);
+    struct policy_rule rule6 = routing_rule(bridge, AF_INET6);
+    struct sw_err err;
 
     policy_rule_del(&k->over, &rule4);
-    if (n->vip_ip6)
+    if (k->ip6_in_kernel)
         policy_rule_del(&k->over, &rule6);
+    if (nlk_commit(&k->over, &err) < 0)
+        log_warn("cannot remove the routing rule of a network error=%s", err.msg);
 }
 
 /* -------------------------------------------------------------------------------------- rules */
@@ -235,11 +237,12 @@ void vip_remove_network(struct kern *k, struct kern_net *n)
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct sw_err err;
 
-    if (n->vip_bridge == 0)
+    if (n->vip_bridge == 0) {
+        if (has_vips(n)) /* an earlier swarmd may have added them */
+            vip_delete_routing(k, n->bridge);
         return;
-    unroute(k, n);
-    if (nlk_commit(&k->over, &err) < 0)
-        log_warn("cannot remove the routing rule of a network error=%s", err.msg);
+    }
+    vip_delete_routing(k, n->vip_bridge);
     k->vips.installed = k->vips.installed && !n->needs_copy;
     if (k->vips.installed) {
         network_text(&b, k, n, false);

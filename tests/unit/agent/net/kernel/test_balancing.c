@@ -348,6 +348,27 @@ static void connections_survive_a_restart_and_the_removal_of_a_containers_own_dn
     close(l);
 }
 
+static void sweep_removes_the_rules_of_a_network_that_was_removed_while_stopped(void **state)
+{
+    struct fixture *f = *state;
+    struct kern *k;
+
+    vip_table(f, true);
+    f->b.t.key = 1000; /* two digits in the names of its links */
+    apply(f);
+    k = lab_in(&f->lab, 0);
+    assert_true(refuse_can_probe(k, kern_net_find(k, 1000)));
+    lab_out(&f->lab);
+    assert_int_equal(lab_run(k->overlay, "test $( (ip rule; ip -6 rule) | grep -c fwmark) = 2"), 0);
+    lab_kern_stop(&f->lab, 0);
+    lab_kern_start(&f->lab, 0);
+    k = lab_in(&f->lab, 0);
+    assert_int_equal(kern_sweep(k, true, &f->err), 0);
+    lab_out(&f->lab);
+    assert_int_equal(lab_run(k->overlay, "! (ip rule; ip -6 rule) | grep fwmark"), 0);
+    assert_int_equal(lab_nft_lines(k->overlay, "swarm_refuse_"), 0);
+}
+
 static void removed_service_keeps_its_connections_until_its_tasks_end(void **state)
 {
     Swarm__V1__NetworkTableDiff d = SWARM__V1__NETWORK_TABLE_DIFF__INIT;
@@ -630,6 +651,7 @@ int main(void)
         T(networks_with_the_same_subnet_stay_apart),
         T(packet_from_an_interface_without_vips_is_not_routed),
         T(connections_survive_a_restart_and_the_removal_of_a_containers_own_dnat),
+        T(sweep_removes_the_rules_of_a_network_that_was_removed_while_stopped),
         T(removed_service_keeps_its_connections_until_its_tasks_end),
         T(udp_flow_moves_to_another_backend_on_a_busy_node),
         T(random_choice_reaches_every_backend),
