@@ -56,6 +56,18 @@ static const char antispoof_rules[] =
     "add rule " T "from ip6 saddr { ::, fe80::/64 } accept\n"
     "add rule " T "from meta protocol { ip, ip6, arp } counter drop\n";
 
+/* A router may bridge frames from any address, but not send them to a VIP. They could not be answered,
+ * and each new address would take an element of the sets that all networks share (rules_vip.c). */
+static const char antispoof_vip_rules[] =
+    "add chain " T "input { type filter hook input priority -200 ; }\n"
+    "add rule " T "input iifgroup & 0x20000000 == 0 accept\n"
+    "add rule " T "input iifgroup . ether saddr . ip saddr @own accept\n"
+    "add rule " T "input iifgroup . ip6 saddr @own6 accept\n"
+    "add rule " T "input meta protocol arp accept\n"
+    "add rule " T "input icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } "
+    "ip6 saddr fe80::/64 accept\n"
+    "add rule " T "input counter drop\n";
+
 bool antispoof_is_fixed(const struct link_info *l)
 {
     return l->group == (ANTISPOOF_ALL | (uint32_t)l->index);
@@ -143,6 +155,7 @@ int antispoof_build(struct kern *k, struct sw_err *err)
         return 0;
     sw_buf_puts(&b, antispoof_empty);
     sw_buf_puts(&b, antispoof_rules);
+    sw_buf_puts(&b, antispoof_vip_rules);
     for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;) {
         n += antispoof_has_ports(c);
         antispoof_elements(&b, c);

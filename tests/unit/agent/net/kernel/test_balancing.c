@@ -300,6 +300,56 @@ static void packet_from_an_interface_without_vips_is_not_routed(void **state)
     close(server.fd);
 }
 
+static void send_from(struct fixture *f, const char *source, const char *to)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = socket6(f, f->c[0], SOCK_DGRAM, 0);
+    struct sockaddr_in6 from = at(source, 0);
+
+    assert_int_equal(bind(fd, (struct sockaddr *)&from, sizeof(from)), 0);
+    assert_int_equal(connect6(fd, to, 53), 0);
+    assert_int_equal(send(fd, "x", 1, 0), 1);
+}
+
+static void assert_next_datagram_is_from(int server, const char *source)
+{
+    struct sockaddr_in6 from;
+    char c;
+
+    assert_int_equal(
+        recvfrom(server, &c, 1, 0, (struct sockaddr *)&from, &(socklen_t){ sizeof(from) }), 1);
+    assert_peer(&from, source);
+}
+
+static void router_reaches_a_vip_only_from_its_own_address(void **state)
+{
+    static const struct {
+        const char *own, *other, *vip, *backend;
+    } families[] = {
+        { "::ffff:10.0.1.5", "::ffff:10.0.1.99", "::ffff:10.0.1.2", "::ffff:10.0.1.6" },
+        { "fd00:1::a00:105", "fd00:1::99", "fd00:1::a00:102", "fd00:1::a00:106" },
+    };
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_close_ptr) int server = -1;
+
+    vip_network(f, true);
+    serve_only(f, NEAR);
+    assert_int_equal(kern_let_route(lab_in(&f->lab, 0), "c0", &f->err), 0);
+    lab_out(&f->lab);
+    assert_int_equal(lab_run(f->c[0], "ip addr add 10.0.1.99/24 dev eth0 && "
+                                      "ip addr add fd00:1::99/64 dev eth0 nodad"),
+                     0);
+    server = socket6(f, f->c[1], SOCK_DGRAM, 53);
+    for (size_t i = 0; i < SW_ARRAY_LEN(families); i++) {
+        send_from(f, families[i].other, families[i].vip);
+        send_from(f, families[i].own, families[i].vip);
+        assert_next_datagram_is_from(server, families[i].own);
+        send_from(f, families[i].other, families[i].backend);
+        assert_next_datagram_is_from(server, families[i].other);
+    }
+    assert_int_equal(lab_nft_lines(f->lab.nodes[0].k->overlay, "10.0.1.99"), 0);
+    assert_int_equal(lab_nft_lines(f->lab.nodes[0].k->overlay, "fd00:1::99"), 0);
+}
+
 /* Start node 1 again, and adopt container 0 on network @net. */
 static void restart(struct fixture *f, uint64_t net, uint32_t addr)
 {
@@ -650,6 +700,7 @@ int main(void)
         T(traffic_without_a_vip_is_only_bridged),
         T(networks_with_the_same_subnet_stay_apart),
         T(packet_from_an_interface_without_vips_is_not_routed),
+        T(router_reaches_a_vip_only_from_its_own_address),
         T(connections_survive_a_restart_and_the_removal_of_a_containers_own_dnat),
         T(sweep_removes_the_rules_of_a_network_that_was_removed_while_stopped),
         T(removed_service_keeps_its_connections_until_its_tasks_end),
