@@ -4,6 +4,7 @@
  * Changes wait in the replicas until the flush timer fires or a container needs them. One job then
  * takes all of them. The loop only copies their encoding; the job decodes it. */
 #include <errno.h>
+#include <string.h>
 
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
@@ -249,6 +250,25 @@ void net_flush_again(struct net *net)
     net_flush_soon(net);
 }
 
+/* Only managers know hostnames, so a node is named by its ID and its data path address. */
+static void log_silence(const struct net *net, uint64_t node, bool silent)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__DataPeer *peer = net->netd.keys != NULL ? replica_peer(net->netd.keys, node) : NULL;
+    char text[SW_ID_CHARS + 1];
+    struct sw_id id;
+
+    if (peer == NULL || peer->node_id.len != SW_ID_BYTES)
+        return; /* it is no longer a peer, so no connection goes there */
+    memcpy(id.b, peer->node_id.data, SW_ID_BYTES);
+    sw_id_format(&id, text);
+    if (silent)
+        log_warn("node does not answer: new connections go elsewhere node=%s addr=%s", text,
+                 peer->data_addr);
+    else
+        log_info("node answers again node=%s addr=%s", text, peer->data_addr);
+}
+
 void net_node_silent(struct net *net, uint64_t node, enum kern_reach reach)
 {
     enum kern_reach was = reach_of(net, node);
@@ -256,11 +276,8 @@ void net_node_silent(struct net *net, uint64_t node, enum kern_reach reach)
 
     if (reach == was)
         return;
-    if (was == KERN_REACHABLE)
-        log_warn("node does not answer: new connections go elsewhere node=%llu",
-                 (unsigned long long)node);
-    else if (!silent)
-        log_info("node answers again node=%llu", (unsigned long long)node);
+    if (was == KERN_REACHABLE || !silent)
+        log_silence(net, node, silent);
     (void)sw_map_del(&net->no_path, node);
     if (sw_map_put(&net->silent_changed, node, net) < 0 ||
         (silent && sw_map_put(&net->silent, node, net) < 0) ||

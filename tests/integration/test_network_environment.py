@@ -87,11 +87,12 @@ def test_published_ports_survive_a_firewall_reload(lab, web):
 def test_dead_node_gets_no_connections_even_without_quorum(lab, web):
     own = [t for t in lab.running("web") if lab.number_of(t["NodeID"]) == 1]
     assert len(own) == 1
+    named = f"node={lab.api('GET', '/nodes/node2')['ID']} addr={lab.ip(2)}"
     lab.run("kill", 2, "all")
-    wait_for("the silence is noticed", lambda: "node does not answer" in lab.log(1))
+    wait_for("the silence is noticed", lambda: "does not answer: new connections go elsewhere " + named in lab.log(1))
     wait_for("ten answers in a row", lambda: all(lab.get(1, PORT, seconds=1) for _ in range(10)))
     lab.run("start", 2)
-    wait_for("node 2 is heard", lambda: "node answers again" in lab.log(1))
+    wait_for("node 2 is heard", lambda: "node answers again " + named in lab.log(1))
 
 
 def test_ports_work_if_a_local_network_overlaps_the_ingress_subnet():

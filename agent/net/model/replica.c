@@ -513,6 +513,15 @@ Swarm__V1__NetworkEndpoint *replica_endpoint(const struct replica *r, const char
     return value_decode(e->value, &swarm__v1__network_endpoint__descriptor);
 }
 
+Swarm__V1__DataPeer *replica_peer(const struct replica *r, uint64_t node)
+{
+    const struct entry *e = entry_find(r, REPLICA_NODES, &node);
+
+    if (e == NULL || e->value == NULL)
+        return NULL;
+    return value_decode(e->value, &swarm__v1__data_peer__descriptor);
+}
+
 int replica_each(const struct replica *r, enum replica_list list,
                  void (*visit)(void *arg, const void *entry), void *arg)
 {

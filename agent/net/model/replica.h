@@ -59,6 +59,9 @@ size_t replica_count(const struct replica *r, enum replica_list list);
 /** replica_endpoint() - Return: the endpoint with @task_id, to be released with pb_free(); NULL if
  * there is none or if out of memory. */
 Swarm__V1__NetworkEndpoint *replica_endpoint(const struct replica *r, const char *task_id);
+/** replica_peer() - for a replica from replica_new_keys(). Return: the peer with the key @node, to
+ * be released with pb_free(); NULL if there is none or if out of memory. */
+Swarm__V1__DataPeer *replica_peer(const struct replica *r, uint64_t node);
 /** replica_each() - call @visit for each entry of @list, in no particular order. The message is
  * borrowed for the call. Return: 0 or -ENOMEM. */
 int replica_each(const struct replica *r, enum replica_list list,
