@@ -74,14 +74,19 @@ def test_a_task_says_whose_image_it_waits_for(lab, tmp_path):
         lab.docker("import", str(tmp_path / "third.tar"), f"third:{name}", node=3)
         lab.create(name, pinned(lab, f"third:{name}"), ("/busybox", "sleep", "1000"), replicas=0, **ON_2)
 
-    lab.run("partition", 2, 3)  # the manager sees both
+    # Node 2 keeps its session, but can dial neither node 3 nor the leader.
+    lab.run("exec", 2, "--", "nft",
+            "add table ip closed; add chain ip closed out { type filter hook output priority 0; }; "
+            "add set ip closed ports { type inet_service; elements = { 2377, 7946 }; }; "
+            "add rule ip closed out tcp dport @ports tcp flags == syn reject with tcp reset")
     begin(lab, "cut")
     why = wait_for("the reason", lambda: lab.tasks("cut")[0]["Status"].get("Err"), timeout=10)
-    assert why.startswith(f"fetch image third:cut: {lab.ip(3)}:7946: "), why
+    assert why.startswith(f"fetch image third:cut: connect to {lab.ip(3)}:7946: "), why
     assert lab.tasks("cut")[0]["Status"]["State"] == "preparing"
-    lab.run("heal")
-    lab.wait_running("cut", 1)
+    lab.run("exec", 2, "--", "nft", "delete element ip closed ports { 2377 }")
+    lab.wait_running("cut", 1)  # the leader relays the image
     assert not lab.tasks("cut")[0]["Status"].get("Err")
+    lab.run("exec", 2, "--", "nft", "delete table ip closed")
 
     lab.run("kill", 3, "all")
     wait_for("its loss", lambda: [n for n in lab.nodes() if n["Status"]["State"] == "down"])

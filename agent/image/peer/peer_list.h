@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * peer_list.h - the order in which the holders of an image are tried.
  *
- * Each is dialed at its own address. Those that the leader sees behind NAT are tried once more
- * through the leader: when no other is left, or when several have failed. */
+ * Each is dialed at its own address. One that fails may be behind NAT or a firewall, and is tried
+ * once more through the leader: when no other is left, or when several have failed. */
 #ifndef SWARM_AGENT_IMAGE_PEER_PEER_LIST_H
 #define SWARM_AGENT_IMAGE_PEER_PEER_LIST_H
 

@@ -5,22 +5,10 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/io/hostport.h"
 #include "manager/dispatcher/image/claims.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
 #include "proto/pb.h"
-
-/* Only such nodes are offered through the leader. For the others, a closed port is reported instead
- * of loading the leader with their transfers. */
-static bool is_behind_nat(const Swarm__V1__Node *n, const Swarm__V1__NodeDescription *d)
-{
-    struct sw_hostport advertised;
-    struct sw_err ignored;
-
-    return n->status != NULL && sw_hostport_parse(d->peer_addr, 0, &advertised, &ignored) == 0 &&
-           strcmp(advertised.host, n->status->addr) != 0;
-}
 
 /* If memory runs out, the two lists differ in length and the node ignores this one. */
 static void add_key(Swarm__V1__LocateImageReply *reply, uint64_t node)
@@ -119,7 +107,7 @@ static const char *add_holders(const struct dispatcher *d, const struct image_no
         else if (have->truncated
                      ? at->ready
                      : reply->digest[0] == '\0' || description_has_image(said, reply->digest))
-            add_holder(reply, is_behind_nat(n->n, said) ? at->key : 0, said, at->ready);
+            add_holder(reply, at->key, said, at->ready);
     }
     return worker;
 }
