@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node on a machine that has nothing but cgroup v2, in QEMU (vm/): one boot, one verdict a part."""
+"""A node on a machine that has only cgroup v2 and no IPv6, in QEMU (vm/): one boot, one verdict a part."""
 import os
 import re
 import shutil
@@ -16,7 +16,7 @@ SECONDS = 240
 BIN = os.path.abspath(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")))
 UNIT = ("test_sandbox_cgroup", "test_container_limits", "sandbox_probe")
 PARTS = ("unit_test_sandbox_cgroup", "unit_test_container_limits",
-         "node_starts", "image_comes", "limits_hold", "published_port_answers", "scales",
+         "node_starts", "image_comes", "limits_hold", "published_port_answers", "overlays_work_without_ipv6", "scales",
          "restart_touches_no_task", "devices_are_refused", "out_of_memory_is_told", "fork_limit_holds", "nothing_stays")
 
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # shellcheck shell=dash disable=SC2045,SC2046
-# guest.sh - what runs inside the machine of vm.py: pure cgroup v2, no systemd, no other machine.
+# guest.sh - what runs inside the machine of vm.py: pure cgroup v2, no IPv6, no systemd, no other machine.
 #
 # Each part prints "@@ pass NAME" or "@@ fail NAME REASON"; the host reads those lines.
 export PATH=/swarm/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C
@@ -83,8 +83,11 @@ image_comes() {
 }
 
 limits_hold() {
+    swarm network create -d overlay encrypted || fail "network create"
+    swarm network create -d overlay -o encrypted=false plain || fail "network create"
     swarm service create --detach --name web --replicas 1 --limit-cpu 0.5 --limit-memory 48M \
-        --limit-pids 20 --publish 8090:80 busybox:1 httpd -f -h /www || fail "service create"
+        --limit-pids 20 --publish 8090:80 --network encrypted --network plain \
+        busybox:1 httpd -f -h /www || fail "service create"
     until_true 30 running web 1 || fail "web does not run"
     cg=$(cg_of web)
     [ -d "$cg" ] || fail "no cgroup '$cg'"
@@ -99,6 +102,14 @@ limits_hold() {
 published_port_answers() {
     until_true 20 curl -sf --max-time 3 http://$ADDR:8090/ || fail "no answer on $ADDR:8090"
     [ "$(cat /tmp/until)" = "hello from cgroup2" ] || fail "it says: $(cat /tmp/until)"
+}
+
+overlays_work_without_ipv6() {
+    [ ! -e /proc/sys/net/ipv6 ] || fail "the kernel has IPv6"
+    pid=$(head -n 1 "$(cg_of web)/cgroup.procs")
+    for name in web.encrypted web.plain; do
+        until_true 4 timeout 5 nsenter -t "$pid" -m -n wget -qO- http://$name/ || fail "no answer from $name"
+    done
 }
 
 # The cgroup "programs" holds the swarm daemons and is not a container.
@@ -183,8 +194,8 @@ prepare
 for t in $(ls /swarm/tests); do
     [ "$t" = sandbox_probe ] || run "unit_$t" unit "$t"
 done
-for part in node_starts image_comes limits_hold published_port_answers scales restart_touches_no_task \
-    devices_are_refused out_of_memory_is_told fork_limit_holds nothing_stays; do
+for part in node_starts image_comes limits_hold published_port_answers overlays_work_without_ipv6 scales \
+    restart_touches_no_task devices_are_refused out_of_memory_is_told fork_limit_holds nothing_stays; do
     run $part $part
 done
 echo "@@ end $(cut -d' ' -f1 /proc/uptime)"

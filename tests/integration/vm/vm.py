@@ -124,7 +124,7 @@ def guest_root(tmp, linux, programs, tests, script):
     os.symlink("lib", root + "/lib64") if not os.path.exists(root + "/lib64") else None
     busybox(root)
     shutil.copy(root + "/bin/busybox", root + "/image/bin/busybox")
-    for applet in ("sh", "httpd", "tail", "sleep", "cat", "head", "mknod"):
+    for applet in ("sh", "httpd", "tail", "sleep", "cat", "head", "mknod", "wget"):
         os.symlink("busybox", f"{root}/image/bin/{applet}")
     write(root + "/image/www/index.html", "hello from cgroup2\n")
     for f in (root + "/image/etc/passwd", root + "/etc/passwd"):
@@ -166,7 +166,7 @@ def boot(tmp, programs, tests, script, seconds):
             "-drive", f"file={disk},format=raw,if=none,id=d,cache=unsafe",
             "-device", "virtio-blk-pci,drive=d", "-device", "virtio-rng-pci",
             "-kernel", glob.glob(linux + "/boot/vmlinuz-*")[0], "-initrd", boot_ramdisk(tmp, linux),
-            "-append", "console=ttyS0 quiet panic=-1 mitigations=off random.trust_cpu=on"]
+            "-append", "console=ttyS0 quiet panic=-1 mitigations=off random.trust_cpu=on ipv6.disable=1"]
     with open(tmp + "/console", "w+b") as console:
         try:
             subprocess.run(args, stdin=subprocess.DEVNULL, stdout=console, stderr=subprocess.STDOUT,
