@@ -143,8 +143,8 @@ def cluster(build, commit):
         lab.down()
 
 
-def install(programs, folder):
-    for p in os.listdir(programs):  # replace by rename, as dpkg does
+def install(programs, folder, except_for=()):
+    for p in set(os.listdir(programs)) - set(except_for):  # replace by rename, as dpkg does
         shutil.copy2(f"{programs}/{p}", f"{folder}/{p}.new")
         os.rename(f"{folder}/{p}.new", f"{folder}/{p}")
 
@@ -278,9 +278,9 @@ def lab(build, commit):
         lab.down()
 
 
-def change_version(lab, node, programs, ending=("swarmd",)):
+def change_version(lab, node, programs, ending=("swarmd",), except_for=()):
     lab.env["SWARM_BIN"] = f"{lab.bin}-{node}"
-    install(programs, lab.env["SWARM_BIN"])
+    install(programs, lab.env["SWARM_BIN"], except_for)
     for program in ending:
         lab.run("kill", node, program, "TERM")
         wait_for("its end", lambda: lab.pid(program, node) is None)
@@ -340,6 +340,23 @@ def long_lived_connections(lab):
             s.close()
 
 
+def check_changes_reach_node(lab, node):
+    """A new network, and a new task on an existing one, work between that node and node 2."""
+    lab.api("POST", "/networks/create", {"Name": "later", "Driver": "overlay"})
+    pids = {}
+    for n in (node, 2):
+        lab.create(f"on{n}", networks=["inner", "later"], Placement={"Constraints": [f"node.hostname==node{n}"]},
+                   ContainerSpec={"Image": "busybox:1", "Hostname": f"on{n}", "StopSignal": "SIGKILL",
+                                  "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"]})
+        pids[n] = lab.wait_running(f"on{n}", 1, 60)[0]["Status"]["ContainerStatus"]["PID"]
+    for client, server in ((node, 2), (2, node)):
+        for name in (f"on{server}.inner", f"on{server}.later"):
+            wait_for(f"{name} from node {client}", lambda: lab.inside(
+                pids[client], "timeout", "2", "wget", "-qO-", f"http://{name}/hostname").stdout == f"on{server}\n")
+    lab.api("DELETE", "/services/on2")
+    wait_for("its removal from DNS", lambda: not ask(pids[node], "tasks.on2")[1])
+
+
 @pytest.mark.parametrize("commit", earlier.COMMITS)
 def test_three_managers_are_upgraded_under_load(lab, commit):
     def refusal(*words, node=1):
@@ -349,7 +366,7 @@ def test_three_managers_are_upgraded_under_load(lab, commit):
     lab.create("web", replicas=4, ports=[(8086, 80)], ContainerSpec={
         "Image": "busybox:1", "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"], "StopSignal": "SIGKILL"})
     lab.wait_running("web", 4, 60)
-    before = identity(lab)
+    before, old_netd = identity(lab), lab.pid("swarm-netd", 1)
     with long_lived_connections(lab), Writer(lab, [1, 2, 3]) as writer:
         roll(lab, 3, earlier.TODAYS)
         roll(lab, 3, lab.bin, ending=both)  # a downgrade works until a new feature is used
@@ -357,10 +374,13 @@ def test_three_managers_are_upgraded_under_load(lab, commit):
             if commit == earlier.FIRST:
                 assert "autolock" in wait_for("a refusal", lambda: (r := refusal("swarm", "update", "--autolock"))
                                               and ("not supported" in r or "upgrade or remove node1" in r) and r)
-            roll(lab, node, earlier.TODAYS)
+            roll(lab, node, earlier.TODAYS, except_for=["swarm-netd"] if node == 1 else [])
             writer.wait_for_more(15)
             wait_for("an answer", lambda: lab.get(node, 8086, "/hostname"))
-        if commit != earlier.FIRST:  # swarmd checks for a newer swarm-netd every 20 s
+        if commit != earlier.FIRST:
+            check_changes_reach_node(lab, 1)
+            assert lab.pid("swarm-netd", 1) == old_netd
+            # swarmd checks for a newer swarm-netd every 20 s
             wait_for("a newer swarm-netd", lambda: "replacing swarm-netd" in lab.log(2), 60)
     assert set(writer.done) <= {c["Spec"]["Name"] for c in lab.api("GET", "/configs")}
     assert identity(lab) == before
