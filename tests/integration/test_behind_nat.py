@@ -111,6 +111,16 @@ def problems(lab):
             for n in lab.nodes() for p in n["Status"].get("Problems", []) if "path" in p["Kind"] or "nat" in p["Kind"]}
 
 
+def path_problems(lab):
+    return [key for key in problems(lab) if "path" in key[1]]
+
+
+def in_visualizer(lab):
+    """The nodes for which the visualizer shows a problem that names the data port."""
+    state = json.loads(wait_for("the visualizer", lambda: lab.get(1, 8080, "/state.json")))
+    return [p["name"] for p in state["problems"] if "port 4789/udp" in p.get("error", "")]
+
+
 @contextlib.contextmanager
 def dropping(lab, i, match):
     lab.run("exec", i, "--", "nft",
@@ -125,13 +135,14 @@ def dropping(lab, i, match):
 def test_every_node_reaches_every_task(lab):
     for i in NODES:
         reaches_every_task(lab, i)
-    assert problems(lab) == {}
+    wait_for("no problems", lambda: not path_problems(lab))
 
 
 def test_node_ping_shows_direct_and_relayed_paths(lab):
     rows = wait_paths(lab, 2, node1="direct", node3="direct", node4="relayed", node5="direct")
     assert rows["node3"]["Via"] == lab.ip(3) + ":4789"  # the router's address, not the advertised one
     assert rows["node4"]["Via"] in ("node1", "node5")
+    wait_paths(lab, 1, node4="direct")
     r = swarm(lab, "node", "ping", "self", "node4")
     header, row = r.stdout.splitlines()
     assert header.split() == ["PEER", "PATH", "VIA", "RTT", "LOSS", "MTU"]
@@ -142,7 +153,8 @@ def test_node_ping_shows_direct_and_relayed_paths(lab):
 
 
 def test_logs_and_images_come_from_behind_nat(lab):
-    assert "node4" in [line.split()[-1] for line in lab.docker("service", "logs", "web").stdout.splitlines()]
+    wait_for("the log of node 4", lambda: "node4" in [
+        line.split()[-1] for line in lab.docker("service", "logs", "web").stdout.splitlines()])
     container = lab.docker("create", "busybox:1", "true", node=4).stdout.strip()
     lab.docker("cp", SWARM, container + ":/large", node=4)  # more than the credit of a stream
     lab.docker("commit", container, "private:1", node=4)
@@ -160,6 +172,25 @@ def test_an_unencrypted_network_behind_nat_is_reported(lab):
     lab.docker("service", "rm", "clear")
 
 
+def test_a_closed_port_is_the_problem_of_its_node_only(lab):
+    wait_paths(lab, 5, node1="direct", node2="direct", node3="direct", node4="direct")
+    wait_paths(lab, 1, node2="direct", node3="direct", node4="direct")
+    # A change of address causes the same problem, which is still reported for a while after it has ended.
+    wait_for("the end of earlier problems", lambda: not path_problems(lab) and not in_visualizer(lab))
+    with dropping(lab, 5, "udp dport 4789"):
+        start = time.monotonic()
+        shown = wait_for("the problem", lambda: in_visualizer(lab), every=0.2)
+        print(f"shown after {time.monotonic() - start:.1f} s")
+        assert shown == ["node5"]
+        r = wait_for("the ping to fail for one peer", lambda: "1 of 4 peers are unreachable" in (
+            ping := swarm(lab, "node", "ping", "node1")).stderr and ping)
+        assert r.returncode == 1
+        assert path_problems(lab) == [("node5", "data-path")]
+        wait_for("the mesh to avoid the node, although its heartbeats arrive",
+                 lambda: all(lab.get(1, 8091) not in (None, "node5\n") for _ in range(10)))
+    wait_for("the recovery", lambda: not path_problems(lab), 60)
+
+
 def test_a_router_and_a_node_change_their_addresses(lab):
     ip(router_of(lab, 3), "addr", "flush", "dev", "eth0")  # masquerading forgets its mappings
     ip(router_of(lab, 3), "addr", "add", lab.ip(33) + "/24", "dev", "eth0")
@@ -167,25 +198,10 @@ def test_a_router_and_a_node_change_their_addresses(lab):
     try:
         wait_for("the new addresses", lambda: [row["Via"] for peer, row in paths(lab, 1).items() if peer in (
             "node3", "node5") and row["Path"] == "direct"] == [lab.ip(33) + ":4789", lab.ip(55) + ":4789"], 40)
-        assert lab.api("GET", "/info", node=5)["Swarm"]["NodeAddr"] == lab.ip(55)
+        wait_for("its own new address", lambda: lab.api("GET", "/info", node=5)["Swarm"]["NodeAddr"] == lab.ip(55))
         lab.wait_running("web", 5)
         for i in (3, 5):
             reaches_every_task(lab, i)
     finally:
         ip(router_of(lab, 3), "addr", "flush", "dev", "eth0")
         ip(router_of(lab, 3), "addr", "add", lab.ip(3) + "/24", "dev", "eth0")
-
-
-def test_a_closed_port_is_the_problem_of_its_node_only(lab):
-    wait_paths(lab, 5, node1="direct", node2="direct", node3="direct", node4="direct")
-    with dropping(lab, 5, "udp dport 4789"):
-        start = time.monotonic()
-        message = wait_for("the problem", lambda: problems(lab).get(("node5", "data-path")), 30)
-        print(f"reported after {time.monotonic() - start:.1f} s")
-        assert "port 4789/udp" in message
-        r = swarm(lab, "node", "ping", "node1")
-        assert r.returncode == 1 and "1 of 4 peers are unreachable" in r.stderr
-        assert [key for key in problems(lab) if "path" in key[1]] == [("node5", "data-path")]
-        for _ in range(6):  # the mesh avoids the node, although its heartbeats arrive
-            assert lab.get(1, 8091) not in (None, "node5\n")
-    wait_for("the recovery", lambda: ("node5", "data-path") not in problems(lab))

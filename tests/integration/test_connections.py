@@ -114,6 +114,8 @@ def test_update_waits_for_a_stalled_entry_node(lab):
 
     client = threading.Thread(target=request)
     stalled = lab.pid("swarmd", 3)
+    # The leader does not wait for a node that is down, and the new task may take longer to start than a lease lasts.
+    lab.docker("swarm", "update", "--dispatcher-heartbeat", "60s")
     client.start()
     try:
         os.kill(stalled, signal.SIGSTOP)
@@ -129,6 +131,7 @@ def test_update_waits_for_a_stalled_entry_node(lab):
         os.kill(stalled, signal.SIGCONT)
         done.set()
         client.join()
+        lab.docker("swarm", "update", "--dispatcher-heartbeat", "5s")
     assert set(results) == {"200"}
     lab.api("DELETE", "/services/web")
 
@@ -140,8 +143,8 @@ def test_proxy_with_an_old_address_is_refused_at_once(lab):
     lab.api("DELETE", "/services/backend")
     wait_for("the end of the backend", lambda: backend["ID"] not in [t["ID"] for t in lab.api("GET", "/tasks")])
     assert http_status(lab.inner, address(proxy), 80) == "502"
-    log = wait_for("the proxy's log", lambda: lab.docker("service", "logs", "proxy").stderr)
-    assert "Connection refused" in log  # and not a timeout of ARP or TCP
+    wait_for("a refusal, and not a timeout of ARP or TCP",
+             lambda: "Connection refused" in lab.docker("service", "logs", "proxy").stderr)
     lab.api("DELETE", "/services/proxy")
 
 

@@ -36,6 +36,7 @@ def lab():
                                                    "--data-path-addr", "fd00:150::4", "[fd00:150::2]"])):
             lab.docker("swarm", "join", "--token", tokens[role], *options, node=node)
         lab.images("busybox")
+        wait_for("all nodes", lambda: [n["Status"]["State"] for n in lab.nodes(node=3)] == ["ready"] * 4)
         yield lab
     finally:
         lab.down()

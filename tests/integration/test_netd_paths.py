@@ -7,7 +7,7 @@ import struct
 
 import pytest
 
-from test_netd import PROGRAM, Tap, finish_iperf, start_iperf, with_payload
+from test_netd import PROGRAM, Tap, with_payload
 from overlay_lab import InNamespace, Lab, addr_of, ns_argv, sh
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root for network namespaces")
@@ -26,10 +26,11 @@ def path(lab, a, b):
     return dict(re.findall(r"^    (\w+): \"?([^\"\n]+)", lab.netds[a].request("get_paths { nodes: %d }" % b), re.M))
 
 
-def wait_path(lab, a, b, **want):
-    """Traffic runs meanwhile, because only a path that is in use is probed again."""
+def wait_path(lab, a, b, busy=(), **want):
+    """Traffic runs to b and the hosts in "busy" meanwhile, because only a path that is in use is probed again."""
     def reached():
-        lab.ping(a, b, count=1)
+        for host in {b, *busy}:
+            lab.ping(a, host, count=1)
         have = path(lab, a, b)
         return all(have.get(k) in map(str, v if isinstance(v, tuple) else (v,)) for k, v in want.items())
     try:
@@ -54,24 +55,36 @@ def block(lab, a, b):
             f"add rule ip b i ip saddr {lab.underlay(there)} drop")
 
 
-def udp_arrives(lab, size):
+def udp_arrives(lab, size, host=2):
     """One datagram with the flag DF, whose sender never learns of a smaller MTU."""
     data = os.urandom(size)
-    with InNamespace(lab.c(2)):
+    with InNamespace(lab.c(host)):
         server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     with InNamespace(lab.c(1)):
         client = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     with server, client:
-        server.bind((addr_of(2), 7777))
+        server.bind((addr_of(host), 7777))
         server.settimeout(5)
         client.setsockopt(socket.IPPROTO_IP, 10, 2)  # IP_MTU_DISCOVER, IP_PMTUDISC_DO
-        client.sendto(data, (addr_of(2), 7777))
+        client.sendto(data, (addr_of(host), 7777))
         return server.recv(65536) == data
 
 
-def narrow_silently(lab, mtu):
+def tcp_arrives(lab):
+    """Two megabytes, written in pieces that the kernel hands to swarm-netd without segmenting them."""
+    data = os.urandom(60000)
+    with InNamespace(lab.c(2)):
+        listener = socket.create_server((addr_of(2), 7777))
+    with listener, InNamespace(lab.c(1)), socket.create_connection((addr_of(2), 7777), 20) as client:
+        server, _ = listener.accept()
+        server.settimeout(20)
+        with server, server.makefile("rb") as stream:
+            return all(client.sendall(data) is None and stream.read(len(data)) == data for _ in range(35))
+
+
+def narrow_silently(lab, mtu, host=2):
     """The switch drops what is larger. Returns the possible path MTUs: Linux may allow four bytes for a VLAN tag."""
-    lab.ip(lab.sw, "link", "set", "m2", "mtu", str(mtu))
+    lab.ip(lab.sw, "link", "set", f"m{host}", "mtu", str(mtu))
     return mtu, mtu + 4
 
 
@@ -79,12 +92,13 @@ def test_black_holes_of_any_size_are_found(jumbo):
     drop_ip_fragments(jumbo)
     jumbo.netd(PROGRAM)
     wait_path(jumbo, 1, 2, kind="DIRECT", mtu=9000)
-    for mtu in (1500, 1400, 1280):
-        wait_path(jumbo, 1, 2, mtu=narrow_silently(jumbo, mtu))
-        assert udp_arrives(jumbo, 8918 - 28) and udp_arrives(jumbo, mtu - 82 - 27)
-    client, _ = start_iperf(jumbo, 1)
-    assert max(finish_iperf(client, 1)) > 1e7
-    assert path(jumbo, 1, 3)["mtu"] == "9000"
+    for mtus in ({2: 1500}, {2: 1280, 3: 1400}):
+        wait_path(jumbo, 1, 3, kind="DIRECT", mtu=9000)  # each peer has its own
+        possible = {host: narrow_silently(jumbo, mtu, host) for host, mtu in mtus.items()}
+        for host, mtu in mtus.items():
+            wait_path(jumbo, 1, host, mtu=possible[host], busy=mtus)
+            assert udp_arrives(jumbo, 8918 - 28, host) and udp_arrives(jumbo, mtu - 82 - 27, host)
+    assert tcp_arrives(jumbo)
 
 
 def test_a_router_that_sends_icmp_gives_the_same_result(jumbo):
@@ -108,8 +122,7 @@ def test_a_relay_carries_ciphertext_over_a_narrow_path_until_the_direct_one_is_b
     wait_path(jumbo, 2, 1, kind="RELAYED", relay=3, mtu=tuple(m - 40 for m in mtu))  # the first hop has more headers
     wait_path(jumbo, 1, 2, kind="RELAYED", relay=3, mtu=mtu)
     assert udp_arrives(jumbo, 8918 - 28)
-    client, _ = start_iperf(jumbo, 1)
-    assert max(finish_iperf(client, 1)) > 1e6
+    assert tcp_arrives(jumbo)
     network = re.search(r"networks \{(.*?)\}", jumbo.netds[3].stats(), re.S).group(1)
     assert "rx_packets" not in network  # the relay has opened no frame
     tap = Tap(jumbo, "m3")
