@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_announce.c - delays a new container until the other nodes of its unencrypted networks know it.
+ * net_announce.c - delays attaching a container to an unencrypted network until its nodes know it.
  *
  * A node drops VXLAN packets from an unknown node and cannot answer an unknown container. On
  * encrypted networks swarm-netd holds such frames (agent/netd/packet/hold.h), but the kernel has no
@@ -15,37 +15,50 @@ static bool needs_announcement(const struct net_table *t)
            replica_count(t->replica, REPLICA_NODES) > 1;
 }
 
-static void announce(struct net_cont *c)
+static bool is_on(const struct net_attach *a, uint64_t network)
 {
-    struct net *net = c->net;
+    for (size_t i = 0; a != NULL && i < a->n_attachments; i++)
+        if (a->attachments[i].network == network)
+            return true;
+    return false;
+}
+
+static void announce(struct net *net, struct net_announcement *an, const struct net_attach *a,
+                     const struct net_attach *before)
+{
     uint64_t networks[NET_IFACE_MAX];
     size_t n = 0;
 
-    for (size_t i = 0; i < c->a.n_attachments; i++)
-        if (needs_announcement(sw_map_get(&net->tables, c->a.attachments[i].network)))
-            networks[n++] = c->a.attachments[i].network;
-    c->announcement = ++net->announcements;
-    if (n > 0 && net->cb.announce != NULL &&
-        net->cb.announce(net->cb.arg, c->announcement, networks, n))
-        c->announced_ms = uv_now(net->loop) + ANNOUNCE_WAIT_MS;
+    for (size_t i = 0; i < a->n_attachments && n < NET_IFACE_MAX; i++) {
+        const struct net_table *t = sw_map_get(&net->tables, a->attachments[i].network);
+
+        if (t != NULL && needs_announcement(t) && !is_on(before, t->key))
+            networks[n++] = t->key;
+    }
+    an->number = ++net->announcements;
+    if (n > 0 && net->cb.announce != NULL && net->cb.announce(net->cb.arg, an->number, networks, n))
+        an->until_ms = uv_now(net->loop) + ANNOUNCE_WAIT_MS;
 }
 
-bool net_announce_is_done(struct net_cont *c)
+bool net_announce_is_done(struct net *net, struct net_announcement *an, const struct net_attach *a,
+                          const struct net_attach *before)
 {
-    if (c->announcement == 0 && !c->adopt)
-        announce(c);
-    return uv_now(c->net->loop) >= c->announced_ms;
+    if (an->number == 0)
+        announce(net, an, a, before);
+    return uv_now(net->loop) >= an->until_ms;
 }
 
 void net_announced(struct net *net, const uint64_t *numbers, size_t n)
 {
     struct net_cont *c;
 
+    for (size_t i = 0; i < n; i++)
+        net_change_announced(net, numbers[i]);
     for (size_t it = 0; n > 0 && (c = sw_map_next(&net->conts, &it)) != NULL;) {
         for (size_t i = 0; c->state == CONT_WAITING && i < n; i++) {
-            if (c->announcement != numbers[i])
+            if (c->announcement.number != numbers[i])
                 continue;
-            c->announced_ms = 0;
+            c->announcement.until_ms = 0;
             net_cont_poll(net);
         }
     }

@@ -45,6 +45,7 @@ struct change_job {
     struct net_job job;
     struct sw_list link; /* in net.changes, while waiting for the managers */
     uint64_t deadline_ms;
+    struct net_announcement announcement;
     struct net_attach a; /* a copy */
     struct net_result *result;
     net_attach_cb cb;
@@ -110,6 +111,14 @@ static void change_submit(struct net *net, struct change_job *j)
     net_job_submit(net, &j->job, change_run, change_done);
 }
 
+/* For a change whose networks are resolved. */
+static bool change_is_announced(struct net *net, struct change_job *j)
+{
+    const struct net_cont *c = sw_strmap_get(&net->conts, j->a.container_id);
+
+    return c == NULL || net_announce_is_done(net, &j->announcement, &j->a, &c->a);
+}
+
 static void change_fail(struct net *net, struct change_job *j, const struct sw_err *err)
 {
     sw_list_del(&j->link);
@@ -152,15 +161,29 @@ void net_change_check(struct net *net)
     {
         struct change_job *j = sw_list_entry(l, struct change_job, link);
 
-        if (net_standalone_resolve(net, &j->a)) {
+        if (!net_standalone_resolve(net, &j->a)) {
+            if (uv_now(net->loop) >= j->deadline_ms)
+                change_fail(net, j, &err);
+        } else if (change_is_announced(net, j)) {
             sw_list_del(l);
             change_submit(net, j);
-        } else if (uv_now(net->loop) >= j->deadline_ms) {
-            change_fail(net, j, &err);
         }
     }
     if (!sw_list_empty(&net->changes) && !net->closing && !sw_timer_is_running(&net->wait))
         sw_timer_start(&net->wait, CHANGE_WAIT_STEP_MS);
+}
+
+void net_change_announced(struct net *net, uint64_t number)
+{
+    sw_list_each(l, &net->changes)
+    {
+        struct change_job *j = sw_list_entry(l, struct change_job, link);
+
+        if (j->announcement.number != number)
+            continue;
+        j->announcement.until_ms = 0;
+        net_cont_poll(net);
+    }
 }
 
 bool net_change_refused(struct net *net, const char *container_id, const struct sw_err *why)
@@ -224,7 +247,7 @@ int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, vo
     }
     j->cb = cb;
     j->arg = arg;
-    if (net_standalone_resolve(net, &j->a)) {
+    if (net_standalone_resolve(net, &j->a) && change_is_announced(net, j)) {
         change_submit(net, j);
         return 0;
     }

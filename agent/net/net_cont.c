@@ -208,7 +208,8 @@ static void cont_check(struct net *net)
     while ((c = sw_map_next(&net->conts, &it)) != NULL) {
         if (c->state != CONT_WAITING)
             continue;
-        if (cont_ready(c) && !net_announce_is_done(c)) {
+        if (cont_ready(c) && !c->adopt &&
+            !net_announce_is_done(net, &c->announcement, &c->a, NULL)) {
             waiting = true;
         } else if (cont_ready(c)) {
             cont_attach(c);

@@ -82,15 +82,19 @@ enum net_cont_state {
     CONT_STATES
 };
 
+struct net_announcement { /* net_announce.c */
+    uint64_t number;      /* 0: not yet decided */
+    uint64_t until_ms;    /* loop time until which the answer is awaited */
+};
+
 struct net_cont {
     struct net *net;
     enum net_cont_state state;
     struct net_attach a; /* a copy, see net_spec.h */
     int ns;              /* owned until the attach job has it; -1 afterwards */
     bool adopt;
-    uint64_t deadline_ms;  /* loop time */
-    uint64_t announcement; /* its number; 0: not yet decided */
-    uint64_t announced_ms; /* loop time until which it waits for the answer */
+    uint64_t deadline_ms; /* loop time */
+    struct net_announcement announcement;
     net_attach_cb cb;
     void *cb_arg;
     struct net_result *result; /* owned */
@@ -292,9 +296,12 @@ void net_cont_close_all(struct net *net);
 void net_cont_free(struct net_cont *c);
 
 /* net_announce.c */
-/** net_announce_is_done() - for a waiting container that has all its tables. The first call asks the
- * leader if necessary. Return: whether the container may be attached. */
-bool net_announce_is_done(struct net_cont *c);
+/** net_announce_is_done() - for a container that waits to be attached as @a, and has all its tables.
+ * The first call with @an, which starts zeroed, asks the leader if necessary.
+ * @before: the container's present configuration; NULL if it is new.
+ * Return: whether the container may be attached. */
+bool net_announce_is_done(struct net *net, struct net_announcement *an, const struct net_attach *a,
+                          const struct net_attach *before);
 
 /* net_netd.c */
 int net_netd_start(struct net *net, struct sw_err *err);
@@ -380,6 +387,8 @@ bool net_standalone_resolve(const struct net *net, const struct net_attach *a);
 const struct net_attach *net_change_of(const struct net *net, const char *container_id);
 bool net_change_is_pending(const struct net *net); /* of any container, waiting or as a job */
 void net_change_check(struct net *net); /* call when tables arrive or the wait timer fires */
+/** net_change_announced() - the leader has answered the announcement @number. */
+void net_change_announced(struct net *net, uint64_t number);
 bool net_change_refused(struct net *net, const char *container_id, const struct sw_err *why);
 void net_change_end(struct net *net);                           /* cancel all waiting changes */
 struct net_result *net_result_copy(const struct net_result *r); /* NULL if out of memory */

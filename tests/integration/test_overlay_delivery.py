@@ -61,16 +61,20 @@ def read_until(s, last):
     return got
 
 
-@pytest.mark.parametrize("network", NETWORKS)
-def test_first_packet_is_answered_although_the_other_node_learns_of_its_sender_late(lab, start, network):
-    with udp(start(2, network, 100), 7000) as server:
+@pytest.mark.parametrize("network, how", [("sealed", "run"), ("clear", "run"), ("clear", "connect")])
+def test_first_packet_is_answered_although_the_other_node_learns_of_its_sender_late(lab, start, network, how):
+    sender_pid = start(1, "sealed", 102) if how == "connect" else None
+    host = 103 if how == "connect" else 100  # the managers release an address some time after its container
+    with udp(start(2, network, host), 7000) as server:
         swarmd = lab.pid("swarmd", 2)
         os.kill(swarmd, signal.SIGSTOP)
         resume = threading.Timer(1, os.kill, (swarmd, signal.SIGCONT))  # the start may wait for that node
         resume.start()
         try:
-            client = udp(start(1, network, 101))
-            client.sendto(b"first", (NETWORKS[network] + ".100", 7000))
+            if how == "connect":
+                lab.docker("network", "connect", network, "c102")
+            client = udp(sender_pid or start(1, network, 101))
+            client.sendto(b"first", (f"{NETWORKS[network]}.{host}", 7000))
         finally:
             resume.cancel()
             os.kill(swarmd, signal.SIGCONT)
