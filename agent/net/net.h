@@ -183,7 +183,9 @@ int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d
  * interfaces until they are detached; the bridge goes with the last of them. */
 void net_remove_network(struct net *net, uint64_t key);
 
-/** net_retain_networks() - the managers' complete list: forget every network not in it. */
+/** net_retain_networks() - the managers' complete list: forget every network not in it. One that
+ * has tasks on this node keeps its last table until they are detached, because a new leader does not
+ * know a network that was removed during their stop grace period. */
 void net_retain_networks(struct net *net, const uint64_t *keys, size_t n);
 
 /** net_when_applied() - call @done on the loop once the tables received so far are in effect in the

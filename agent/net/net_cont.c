@@ -70,6 +70,7 @@ static void cont_forget(struct net_cont *c)
         return;
     sw_strmap_del(&c->net->conts, c->a.container_id);
     net_standalone_changed(c->net, &c->a);
+    net_table_release(c->net, &c->a);
     net_instance_sweep_soon(c->net);
     net_ports_check_again(c->net);
 }
@@ -230,6 +231,7 @@ void net_cont_wait_fire(void *arg)
     cont_check(arg);
     net_change_check(arg);
     net_instance_sweep(arg);
+    net_table_sweep(arg);
 }
 
 static bool cont_waits_for(const struct net_cont *c, uint64_t key)

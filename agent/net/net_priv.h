@@ -65,9 +65,10 @@ struct net_table {
     struct sw_list to_netd;       /* in net_netd.tables while netd has not been sent everything */
     bool copying;                 /* the replica is receiving a complete copy */
     bool creating;                /* local_instance.c: containers have to wait for it */
-    bool tap_told;                /* this netd has the TAP queues */
-    bool tap_job;                 /* they are being opened */
-    uint32_t tap_mtu;             /* what it was told of them */
+    bool unlisted;    /* the leader no longer lists it; it is kept until its tasks have ended */
+    bool tap_told;    /* this netd has the TAP queues */
+    bool tap_job;     /* they are being opened */
+    uint32_t tap_mtu; /* what it was told of them */
     uint32_t tap_vni;
     uint32_t mtu; /* of the containers' interfaces, once in force; 0 before */
 };
@@ -235,6 +236,10 @@ struct net_table *net_table_add(struct net *net, struct replica *replica);
 bool net_table_is_usable(const struct net *net, const struct net_table *t);
 bool net_has_table(const struct net *net, uint64_t key);
 void net_table_drop(struct net *net, struct net_table *t);
+/** net_table_release() - a container that was attached as @a is gone. */
+void net_table_release(struct net *net, const struct net_attach *a);
+/** net_table_sweep() - remove the unlisted networks that no task uses; from the wait timer. */
+void net_table_sweep(struct net *net);
 /** net_table_drop_copies() - forget the unfinished first copies of all networks. */
 void net_table_drop_copies(struct net *net);
 

@@ -109,6 +109,16 @@ static void check_ports(struct net *net, struct net_table *t, const Swarm__V1__N
         net_ports_check_diff(net, d);
 }
 
+/* A node cannot have two networks with one VNI. */
+static void remove_unlisted_with_vni(struct net *net, uint32_t vni)
+{
+    const struct net_table *t;
+
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
+        if (t->unlisted && t->msg->vni == vni)
+            net_remove_network(net, t->key);
+}
+
 int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d,
                            struct sw_err *err)
 {
@@ -122,11 +132,15 @@ int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d
         net_problem_table(d->key, err);
     if (r == 0 && t != NULL)
         t->copying = t->copying || d->complete;
+    if (t != NULL)
+        t->unlisted = false;
     if (r < 0 || d->more)
         return r;
     net_problem_table(d->key, NULL);
     if (t != NULL)
         t->msg = replica_settings(t->replica);
+    else
+        remove_unlisted_with_vni(net, net_table_of(net, d->key)->vni);
     check_ports(net, t, d);
     net_save_soon(net);
     net_flush_soon(net);
@@ -192,6 +206,37 @@ static bool key_in(const uint64_t *keys, size_t n, uint64_t key)
     return false;
 }
 
+/* Standalone containers, which name their networks, do not count: nothing makes them stop. */
+static bool has_tasks(const struct net *net, uint64_t key)
+{
+    const struct net_cont *c;
+
+    for (size_t it = 0; (c = sw_map_next(&net->conts, &it)) != NULL;)
+        for (size_t i = 0; i < c->a.n_attachments; i++)
+            if (c->a.attachments[i].network == key && c->a.attachments[i].name == NULL)
+                return true;
+    return false;
+}
+
+void net_table_release(struct net *net, const struct net_attach *a)
+{
+    for (size_t i = 0; i < a->n_attachments; i++) {
+        const struct net_table *t = sw_map_get(&net->tables, a->attachments[i].network);
+
+        if (t != NULL && t->unlisted)
+            net_cont_poll(net);
+    }
+}
+
+void net_table_sweep(struct net *net)
+{
+    const struct net_table *t;
+
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
+        if (t->unlisted && (t->msg->ingress || !has_tasks(net, t->key)))
+            net_remove_network(net, t->key);
+}
+
 static void sweep_run(struct net_job *j)
 {
     j->result = kern_sweep(j->net->kern, true, &j->err);
@@ -216,8 +261,8 @@ void net_retain_networks(struct net *net, const uint64_t *keys, size_t n)
             copy_drop(net, key);
     it = 0;
     while ((t = sw_map_next(&net->tables, &it)) != NULL)
-        if (!key_in(keys, n, t->key) && t->msg->local == NULL)
-            net_remove_network(net, t->key);
+        t->unlisted = !key_in(keys, n, t->key) && t->msg->local == NULL;
+    net_table_sweep(net);
     if (!net->adopted || net->data_addr == NULL)
         return;
     net_flush_now(net); /* what is known must be in place before the unknown is removed */

@@ -3,6 +3,7 @@
 import contextlib
 import glob
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -160,13 +161,20 @@ def test_idle_client_is_reset_when_a_container_is_removed_by_force(lab):
             assert s.recv(1) == b""
 
 
-def test_tasks_keep_their_network_during_the_grace_period_after_stack_rm(lab):
+def bridges(lab, node):
+    pinned = f"--net=/var/lib/swarm-lab/{lab.name}/{node}/netns/overlay"
+    return set(re.findall(r"swB\w+", lab.run("exec", node, "--", "nsenter", pinned, "ip", "link")))
+
+
+@pytest.mark.parametrize("leader", ["same", "new"])
+def test_tasks_keep_their_network_during_the_grace_period_after_stack_rm(lab, leader):
     service = """
     image: busybox:1
     command: [sh, -c, "trap 'touch /tmp/stopping' TERM; nc -ll -p 7 -e cat & while :; do wait; done"]
     stop_grace_period: 60s
     deploy: {placement: {constraints: [node.hostname==node%d]}}"""
     stack = f"version: '3.8'\nservices:\n  a:{service % 1}\n  b:{service % 2}"
+    before = {node: bridges(lab, node) for node in (1, 2)}
     lab.docker("stack", "deploy", "-c", "-", "last", stdin=stack)
     a, b = (lab.wait_running(name, 1)[0] for name in ("last_a", "last_b"))
     inside = Netns(pid_of(a))
@@ -176,6 +184,10 @@ def test_tasks_keep_their_network_during_the_grace_period_after_stack_rm(lab):
             lab.docker("stack", "rm", "last")
             for task in (a, b):
                 wait_for("the stop signal", lambda: os.path.exists(f"/proc/{pid_of(task)}/root/tmp/stopping"))
+            if leader == "new":  # it does not know the removed network
+                old_manager = lab.manager_pid(1)
+                os.kill(old_manager, signal.SIGKILL)
+                wait_for("another manager", lambda: lab.manager_pid(1) not in (None, old_manager) and lab.nodes())
             lab.docker("stack", "deploy", "-c", "-", "last", stdin=stack.replace("60s", "0s"))  # the same subnet again
             again = [lab.wait_running(name, 1)[0] for name in ("last_a", "last_b")]
             wait_for("the new stack", lambda: connect(Netns(pid_of(again[0])), address(again[1]), 7)).close()
@@ -187,6 +199,8 @@ def test_tasks_keep_their_network_during_the_grace_period_after_stack_rm(lab):
         for task in (a, b):
             os.kill(pid_of(task), signal.SIGKILL)
         lab.docker("stack", "rm", "last")
+    for node in (1, 2):
+        wait_for("the removal of the network", lambda: bridges(lab, node) <= before[node])
 
 
 def restart(lab, node):

@@ -96,7 +96,8 @@ void catalog_network_unref(struct catalog *c, struct catalog_network *network)
 }
 
 /* "stack rm" removes a network while its tasks are in their grace period. They keep its table until
- * they have ended, or until the leader changes. Return: true if @n is kept. */
+ * they have ended. A new leader does not know it; the nodes then keep their last copy.
+ * Return: true if @n is kept. */
 static bool keep_removed(struct catalog *c, struct catalog_network *n)
 {
     n->removed = n->usable && !n->ingress && sw_map_put(&c->removed, n->vni, n) == 0;
