@@ -31,7 +31,7 @@ if(SWARM_SANITIZE)
                         -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${SWARM_SANITIZE})
     # gcc's -Wnull-dereference and -Wmaybe-uninitialized misfire on instrumented code.
-    add_compile_options(-Wno-null-dereference -Wno-maybe-uninitialized)
+    add_compile_options(-Wno-null-dereference $<$<C_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 else()
     add_compile_options($<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2> -fPIE
                         -fstack-protector-strong -fstack-clash-protection

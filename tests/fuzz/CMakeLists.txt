@@ -1,7 +1,7 @@
 # One libFuzzer entry per decoder of outside bytes: fuzz_<x>.c becomes the program fuzz_<x>, linked
 # with the targets that its line "// uses: target..." names. Only with -DSWARM_FUZZ=ON and clang:
-#   cmake -S . -B build-fuzz -DCMAKE_C_COMPILER=clang -DSWARM_FUZZ=ON -DSWARM_SANITIZE=address,undefined,fuzzer-no-link
-#   build-fuzz/fuzz/fuzz_http_parse -max_total_time=60
+#   cmake -S . -B build-asan -C .cmake/Instrumented.cmake
+#   build-asan/fuzz/fuzz_http_parse -max_total_time=60
 option(SWARM_FUZZ "build the fuzz entries (clang)" OFF)
 if(NOT SWARM_FUZZ)
     return()

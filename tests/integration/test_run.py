@@ -39,15 +39,15 @@ def folder(tmp_path):
 
 
 def test_it_counts_what_the_layers_report(folder):
-    folder.script("tests/clang", "echo '<testsuite><testcase/><testcase><skipped/></testcase></testsuite>' >$1")
-    out, code = folder.run("clang")
+    folder.script("tests/threads", "echo '<testsuite><testcase/><testcase><skipped/></testcase></testsuite>' >$1")
+    out, code = folder.run("threads")
     assert out.endswith("\n1 passed, 0 failed, 1 skipped\n") and code == 0
 
 
 def test_skip_is_shown_with_its_reason(folder):
-    folder.script("tests/clang", """echo '<testsuite><testcase name="a"><skipped message="no IPv6"/></testcase>'>$1
+    folder.script("tests/threads", """echo '<testsuite><testcase name="a"><skipped message="no IPv6"/></testcase>'>$1
 echo '</testsuite>' >>$1""")
-    assert "\nskipped clang: a: no IPv6\n" in folder.run("clang")[0]
+    assert "\nskipped threads: a: no IPv6\n" in folder.run("threads")[0]
 
 
 UNIT_PROJECT = f"""cmake_minimum_required(VERSION 3.18)
@@ -105,34 +105,34 @@ def test_unit_tests_are_counted_by_case(folder):
 
 
 def test_a_report_cut_short_is_a_failure(folder):
-    folder.script("tests/clang", "echo '<testsuite><testcase/><testca' >$1")
-    out, code = folder.run("clang")
-    assert "clang.xml is no complete report" in out
+    folder.script("tests/threads", "echo '<testsuite><testcase/><testca' >$1")
+    out, code = folder.run("threads")
+    assert "threads.xml is no complete report" in out
     assert out.endswith("\n0 passed, 1 failed, 0 skipped\n") and code == 1
 
 
 def test_what_is_missing_is_named(folder):
-    usage = "usage: tests/run [LAYER...]   of: unit sanitize clang lint threads fuzz lab machine\n"
+    usage = "usage: tests/run [LAYER...]   of: unit clang sanitize lint threads fuzz lab machine\n"
     assert folder.run("nonsense") == (usage, 2)
     folder.script("deploy/packages", "echo no network; exit 1")
-    out, code = folder.run("clang")
+    out, code = folder.run("threads")
     assert "no network\ntests/run: packages could not be installed" in out and code == 1
     for parent in (folder.path, *(p for p in folder.path.parents if "pytest-of" in str(p))):
         parent.chmod(0o755)
-    out, code = folder.run("clang", before=("setpriv", "--reuid", "65534", "--clear-groups"))
+    out, code = folder.run("threads", before=("setpriv", "--reuid", "65534", "--clear-groups"))
     assert out == "tests/run: needs root: it installs packages and makes namespaces\n0 passed, 1 failed, 0 skipped\n"
 
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM])
 def test_interrupted_it_waits_until_what_runs_has_cleaned_up(folder, how):
-    folder.script("tests/clang", "trap 'sleep 0.3; touch cleaned; exit 1' TERM\n"
-                                 "touch started\nwhile :; do sleep 0.05; done")
-    p = folder.start("clang", "fuzz")
+    folder.script("tests/threads", "trap 'sleep 0.3; touch cleaned; exit 1' TERM\n"
+                                   "touch started\nwhile :; do sleep 0.05; done")
+    p = folder.start("threads")
     wait_for("the layer", (folder.path / "started").exists)
-    assert "another tests/run is running" in folder.run("clang")[0]
+    assert "another tests/run is running" in folder.run("threads")[0]
     p.send_signal(how)
     out = p.communicate(timeout=30)[0]
-    assert p.returncode == 130 and "interrupted" in out and "fuzz" not in out
+    assert p.returncode == 130 and "interrupted" in out and "summary" not in out
     assert (folder.path / "cleaned").exists()
 
 
