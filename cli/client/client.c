@@ -66,6 +66,11 @@ void client_free(struct client *c)
     sw_free(c);
 }
 
+void client_set_timeout(struct client *c, unsigned timeout_ms)
+{
+    c->timeout_ms = timeout_ms;
+}
+
 const char *client_api_version(const struct client *c)
 {
     return c->version != NULL ? c->version : CLIENT_API_VERSION;
@@ -116,7 +121,7 @@ int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err)
                        "run the command as root%s",
                        c->host, members));
     }
-    if (c->ssh.n > 0)
+    if (c->ssh.n > 0 && rc != CURLE_OPERATION_TIMEDOUT)
         return fail(c, err, SW_E_UNAVAILABLE, client_ssh_error(c));
     if (rc != CURLE_COULDNT_CONNECT && rc != CURLE_COULDNT_RESOLVE_HOST)
         return fail(c, err, SW_E_UNAVAILABLE,

@@ -39,6 +39,10 @@ int client_clone(struct client **out, const struct client *c, struct sw_err *err
 void client_free(struct client *c);
 SW_DEFINE_CLEANUP(client_free, struct client *);
 
+/** client_set_timeout() - let each later request of @c fail with SW_E_UNAVAILABLE after @timeout_ms
+ * milliseconds. 0, the default, means no limit. Clones do not inherit it. */
+void client_set_timeout(struct client *c, unsigned timeout_ms);
+
 /** client_negotiate() - ask _ping once. Return: 0; SW_E_UNAVAILABLE when nobody answers. */
 int client_negotiate(struct client *c, struct sw_err *err);
 const char *client_api_version(const struct client *c);

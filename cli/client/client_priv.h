@@ -18,6 +18,8 @@ struct client {
     struct client_tls tls; /* the paths are owned copies */
     struct strv ssh;       /* ssh command line; empty for other transports */
     pid_t ssh_pid;         /* the most recently started ssh process */
+    bool ssh_runs_swarm;   /* the remote command is "swarm", not "docker" */
+    unsigned timeout_ms;   /* of each request; 0: none */
     char *product;
     char *version; /* negotiated, NULL before */
     char *server_version;

@@ -16,6 +16,7 @@
 
 #include "cli/base/text.h"
 #include "cli/client/client_priv.h"
+#include "cli/client/ssh.h"
 #include "common/base/macro.h"
 
 #define CONNECT_TIMEOUT_MS 15000
@@ -29,67 +30,27 @@ static void find_socket(struct client *c, const char *path)
     c->base = cli_strdup("http://localhost");
 }
 
-/* Quotes @s for the remote shell. */
-static char *quoted(const char *s)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-
-    sw_buf_putc(&b, '\'');
-    for (; *s != '\0'; s++) {
-        if (*s == '\'')
-            sw_buf_puts(&b, "'\\''");
-        else
-            sw_buf_putc(&b, *s);
-    }
-    sw_buf_putc(&b, '\'');
-    return cli_take(&b);
-}
-
 /* Builds the ssh command line from "user@host:port/path", where the path is the remote socket.
  * Source: docker/cli cli/connhelper. */
 static int find_ssh(struct client *c, const char *at, struct sw_err *err)
 {
     size_t n = strcspn(at, "/");
     const char *path = at + n;
-    SW_CLEANUP(sw_free_ptr) char *place = cli_strndup(at, n);
-    SW_CLEANUP(sw_free_ptr) char *user = NULL;
-    const char *host = text_cut(place, '@', &user);
-    char *port;
+    SW_CLEANUP(sw_free_ptr) char *authority = cli_strndup(at, n);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf command = SW_BUF_INIT;
 
-    if (host == NULL)
-        host = place;
-    else if (strchr(user, ':') != NULL)
-        return sw_err_set(err, SW_E_INVALID,
-                          "invalid SSH URL: plain-text password is not supported");
     strv_add(&c->ssh, "ssh");
-    if (host != place) {
-        strv_add(&c->ssh, "-l");
-        strv_add(&c->ssh, user);
-    }
-    port = strrchr(host, ':');
-    if (port != NULL && strchr(port, ']') == NULL) {
-        *port = '\0';
-        strv_add(&c->ssh, "-p");
-        strv_add(&c->ssh, port + 1);
-    }
-    if (*host == '[') {
-        host++;
-        *strchrnul(host, ']') = '\0';
-    }
-    if (*host == '\0')
-        return sw_err_set(err, SW_E_INVALID, "invalid SSH URL: hostname is empty");
-    strv_add(&c->ssh, "-o");
-    strv_add(&c->ssh, "ConnectTimeout=30");
-    strv_add(&c->ssh, "-T");
-    strv_add(&c->ssh, "--");
-    strv_add(&c->ssh, host);
+    if (ssh_add_destination(&c->ssh, authority, err) < 0)
+        return err->code;
+    /* A host with swarmd's socket has our client, but need not have a command "docker". */
+    c->ssh_runs_swarm = strcmp(path, SSH_SWARM_SOCKET) == 0;
+    sw_buf_puts(&command, c->ssh_runs_swarm ? "swarm" : "docker");
     if (path[strspn(path, "/")] != '\0') {
-        SW_CLEANUP(sw_free_ptr) char *q = quoted(path);
-
-        strv_take(&c->ssh, cli_printf("docker --host=unix://%s system dial-stdio", q));
-    } else {
-        strv_add(&c->ssh, "docker system dial-stdio");
+        sw_buf_puts(&command, " --host=unix://");
+        ssh_quote(&command, path);
     }
+    sw_buf_puts(&command, " system dial-stdio");
+    strv_take(&c->ssh, cli_take(&command));
     c->base = cli_strdup("http://127.0.0.1"); /* a placeholder that needs no DNS lookup */
     return 0;
 }
@@ -198,9 +159,11 @@ char *client_ssh_error(struct client *c)
     }
     if (ended == c->ssh_pid && ended > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 127)
         return cli_printf(
-            "error during connect to %s: \"docker\" was not found on the remote host: install "
-            "the package swarm-docker, or Docker",
-            c->host);
+            "error during connect to %s: %s", c->host,
+            c->ssh_runs_swarm
+                ? "\"swarm\" was not found on the remote host: install the package swarmd"
+                : "\"docker\" was not found on the remote host: install the package swarm-docker, "
+                  "or Docker");
     if (ended == c->ssh_pid && ended > 0 && WIFEXITED(status))
         return cli_printf("error during connect to %s: ssh exited with status %d", c->host,
                           WEXITSTATUS(status));
@@ -232,6 +195,7 @@ void client_set_transport(struct client *c, const char *url)
     curl_easy_setopt(c->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, c->curl_error);
     curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_TIMEOUT_MS);
+    curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)c->timeout_ms);
     if (c->socket != NULL || c->ssh.n > 0)
         curl_easy_setopt(c->curl, CURLOPT_NOPROXY, "*");
     if (c->socket != NULL)
