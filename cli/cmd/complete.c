@@ -126,7 +126,8 @@ static void offer_alternative(struct complete *c, const char *alt, bool is_new)
 
     if (c->local && text_prefix(alt, "SERVICE"))
         return;
-    if (strcmp(alt, "file") == 0 || (*after == '\0' && text_suffix(alt, "_PATH")))
+    if (strcmp(alt, "file") == 0 || strcmp(alt, "PACKAGE") == 0 ||
+        (*after == '\0' && text_suffix(alt, "_PATH")))
         c->files = true;
     else if (islower((unsigned char)*alt))
         offer(c, alt, "");

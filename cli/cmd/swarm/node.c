@@ -7,6 +7,7 @@
 #include "cli/cmd/pretty.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/swarm/node_ping.h"
+#include "cli/cmd/swarm/setup.h"
 #include "cli/render/human.h"
 #include "common/base/macro.h"
 
@@ -364,6 +365,14 @@ static const struct option rm_options[] = {
 };
 
 const struct command cmd_node[] = {
+    { .name = "add",
+      .usage = "[OPTIONS] USER@HOST [USER@HOST...]",
+      .summary = "Install swarmd on one or more machines over SSH and join them to the swarm",
+      .more = node_add_more,
+      .options = node_add_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = node_add_run },
     { .name = "demote",
       .usage = "NODE [NODE...]",
       .summary = "Demote one or more nodes from manager in the swarm",
@@ -417,5 +426,13 @@ const struct command cmd_node[] = {
       .min = 1,
       .max = 1,
       .run = run_update },
+    { .name = "upgrade",
+      .usage = "[OPTIONS] PACKAGE [NODE...]",
+      .summary = "Upgrade swarmd on one node after the other over SSH",
+      .more = node_upgrade_more,
+      .options = node_upgrade_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = node_upgrade_run },
     { .name = NULL },
 };

@@ -5,6 +5,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"
+#include "cli/cmd/swarm/setup.h"
 #include "common/crypto/token.h"
 
 #define TOKEN_FILE_MAX 4096
@@ -111,7 +112,7 @@ static json_t *init_body(const struct args *args)
     return b;
 }
 
-static int check_availability(const struct args *args, struct sw_err *err)
+int swarm_check_availability(const struct args *args, struct sw_err *err)
 {
     const char *a = args_str(args, "availability");
 
@@ -132,7 +133,7 @@ int swarm_hint_address(struct sw_err *err)
     return sw_err_set(err, why.code, "%.400s - specify one with --advertise-addr", why.msg);
 }
 
-static int run_init(struct cli *cli, const struct args *args, struct sw_err *err)
+static int init_here(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *token_words = command_say(cli, "swarm join-token");
     json_auto_t *body = init_body(args);
@@ -140,7 +141,7 @@ static int run_init(struct cli *cli, const struct args *args, struct sw_err *err
     struct client *c = NULL;
     int r;
 
-    if (check_availability(args, err) < 0 || cli_client(cli, &c, err) < 0)
+    if (cli_client(cli, &c, err) < 0)
         return err->code;
     r = client_call(c, "POST", "/swarm/init", body, &answer, err);
     if (r < 0)
@@ -153,6 +154,35 @@ static int run_init(struct cli *cli, const struct args *args, struct sw_err *err
     if (args_bool(args, "autolock"))
         return swarm_say_unlock_key(cli, err);
     return 0;
+}
+
+/* The options of "init" that concern the installation, not the swarm. */
+static const struct option install_options[] = { SETUP_OPTIONS, SETUP_OPTION_PACKAGE, OPTION_END };
+
+static bool is_install_option(const char *name)
+{
+    for (const struct option *o = install_options; o->name != NULL; o++)
+        if (strcmp(o->name, name) == 0)
+            return true;
+    return false;
+}
+
+static int run_init(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv forwarded = { 0 };
+
+    if (swarm_check_availability(args, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < args->n_options; i++) {
+        const struct option one[] = { args->options[i], OPTION_END };
+
+        if (!is_install_option(one->name))
+            args_pass_on(args, one, &forwarded);
+        else if (args->values[i].set && args->pos.n == 0)
+            return sw_err_set(err, SW_E_INVALID, "--%s needs a host to install on", one->name);
+    }
+    return args->pos.n > 0 ? init_remote_run(cli, args, &forwarded, err)
+                           : init_here(cli, args, err);
 }
 
 /* --token-file exists because a command line is visible to every user of the machine. */
@@ -181,7 +211,7 @@ static int run_join(struct cli *cli, const struct args *args, struct sw_err *err
     json_auto_t *b = json_object();
     json_auto_t *info = NULL;
 
-    if (check_availability(args, err) < 0)
+    if (swarm_check_availability(args, err) < 0)
         return err->code;
     js_set_str(b, "ListenAddr",
                args_set(args, "listen-addr") ? args_str(args, "listen-addr") : LISTEN);
@@ -263,6 +293,8 @@ static int run_update(struct cli *cli, const struct args *args, struct sw_err *e
     "Enable manager autolocking (requiring an unlock key to start a stopped manager)"
 static const struct option init_options[] = {
     SWARM_OPTIONS,
+    SETUP_OPTIONS,
+    SETUP_OPTION_PACKAGE,
     { "advertise-addr", 0, OPT_STRING, NULL,
       "Advertised address (format: \"<ip|interface>[:port]\")", NULL, NULL, false },
     { "availability", 0, OPT_STRING, NULL,
@@ -376,9 +408,11 @@ const struct command cmd_swarm[] = {
       .options = ca_options,
       .run = swarm_run_ca },
     { .name = "init",
-      .usage = "[OPTIONS]",
+      .usage = "[OPTIONS] [USER@HOST]",
       .summary = "Initialize a swarm",
+      .more = init_remote_more,
       .options = init_options,
+      .max = 1,
       .run = run_init },
     { .name = "join",
       .usage = "[OPTIONS] HOST:PORT",

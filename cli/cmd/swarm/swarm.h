@@ -22,6 +22,8 @@
 void swarm_settings(json_t *spec, const struct args *args);
 /** swarm_refuse_external_ca() - the option.check of --external-ca; always fails. */
 int swarm_refuse_external_ca(const char *value, struct sw_err *err);
+/** swarm_check_availability() - validate --availability. Return: 0; SW_E_INVALID. */
+int swarm_check_availability(const struct args *args, struct sw_err *err);
 /** swarm_inspect() - GET /swarm. */
 int swarm_inspect(struct cli *cli, json_t **out, struct sw_err *err);
 /** swarm_update() - POST the spec of @cluster back. @rotate: "", "Worker", "Manager" (tokens),

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * init_remote.c - "init HOST": install swarmd over SSH, create the swarm, and select a context. */
+#include <string.h>
+
+#include "cli/client/config.h"
+#include "cli/client/context.h"
+#include "cli/client/ssh.h"
+#include "cli/cmd/endpoint.h"
+#include "cli/cmd/swarm/setup.h"
+#include "cli/cmd/swarm/swarm.h"
+#include "cli/provision/destination.h"
+#include "common/base/time.h"
+#include "common/base/version.h"
+
+#define CONTEXT_NAME_TRIES 100
+
+const char init_remote_more[] =
+    "With a host, it logs in by SSH, checks the machine, installs swarmd and creates\n"
+    "the swarm there. It then creates a context for that machine and selects it. The\n"
+    "user must be root or be allowed to use sudo, and is added to the group\n"
+    "swarm-users. After a failure, the command can be repeated.\n"
+    "\n"
+    "Without --package, it takes the package of this client's version from the current\n"
+    "directory, from the build directory, or from this computer's own installation.";
+
+static int install(struct setup *s, struct machine *m, const struct facts *facts,
+                   const struct args *args, struct sw_err *err)
+{
+    struct setup_plan plan = { .version = sw_version, .manager_address = "" };
+    struct sw_err skew;
+    int r;
+
+    /* Only a warning, because this computer's clock may be the wrong one. */
+    if (facts_check_clock(facts, sw_now_ns() / SW_NS_PER_S, "this computer", &skew) < 0)
+        machine_say(m, "warning: %s", skew.msg);
+    if (!args_set(args, "listen-addr")) { /* otherwise swarmd chooses the ports, and checks them */
+        strv_add(&plan.ports, "2377/tcp");
+        strv_add(&plan.ports, "7946/tcp");
+        if (args_int(args, "data-path-port") == 0)
+            strv_add(&plan.ports, "4789/udp");
+    }
+    r = setup_install(s, m, facts, &plan, err);
+    strv_fini(&plan.ports);
+    return r;
+}
+
+static int create_swarm(struct machine *m, const struct strv *forwarded, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv words = { 0 };
+
+    machine_say(m, "creating the swarm");
+    strv_add(&words, "client");
+    strv_add(&words, "init");
+    for (size_t i = 0; i < forwarded->n; i++)
+        strv_add(&words, forwarded->v[i]);
+    return machine_step(m, (const char *const *)words.v, NULL, NULL, err);
+}
+
+/* A context of the same name that points elsewhere is kept. @out: the name, returned. */
+static int select_context(const char *destination, const char *url, char **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *base = destination_context_name(destination);
+
+    for (int n = 1; n <= CONTEXT_NAME_TRIES; n++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *name = n == 1 ? cli_strdup(base) : cli_printf("%s-%d", base, n);
+        json_auto_t *meta = NULL;
+
+        if (context_load(name, &meta, err) == SW_E_NOT_FOUND) {
+            meta = json_pack("{s:s,s:{},s:{s:{s:s,s:b}}}", "Name", name, "Metadata", "Endpoints",
+                             "docker", "Host", url, "SkipTLSVerify", 0);
+            if (context_save(meta, err) < 0)
+                return err->code;
+        }
+        if (strcmp(js_str(meta, "Endpoints.docker.Host"), url) != 0)
+            continue;
+        if (config_set_context(name, err) < 0)
+            return err->code;
+        *out = sw_steal(name);
+        return 0;
+    }
+    return sw_err_set(err, SW_E_CONFLICT, "found no free context name that begins with %s", base);
+}
+
+/* Points @cli at @url, so that the remaining steps also test the new context. */
+static int use_endpoint(struct cli *cli, const char *url, struct sw_err *err)
+{
+    client_free(sw_steal(cli->client));
+    endpoint_fini(cli);
+    cli->context = cli_strdup(CONTEXT_DEFAULT);
+    cli->host = cli_strdup(url);
+    return setup_limit_requests(cli, err);
+}
+
+static int set_up(struct cli *cli, const struct args *args, const struct strv *forwarded,
+                  struct setup *s, const char *destination, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *url = cli_printf("ssh://%s" SSH_SWARM_SOCKET, destination);
+    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+    SW_CLEANUP(sw_free_ptr) char *context = NULL;
+    struct facts facts;
+    struct node_wait wait = { .id = facts.node, .timeout_ns = s->timeout_ns };
+    int membership;
+
+    if (setup_connect(s, destination, &m, &facts, err) < 0)
+        return err->code;
+    membership = facts_may_init(&facts, err);
+    if (membership < 0)
+        return membership;
+    if (membership == FACTS_MEMBER)
+        machine_say(m,
+                    "the machine is already a manager; its version and settings are not changed");
+    else if (install(s, m, &facts, args, err) < 0 || create_swarm(m, forwarded, err) < 0 ||
+             machine_facts(m, &facts, err) < 0)
+        return err->code;
+    if (*machine_user(m) != '\0' &&
+        machine_step(m, MACHINE_WORDS("allow-user", machine_user(m)), NULL, NULL, err) < 0)
+        return err->code;
+    wait.machine = m;
+    if (use_endpoint(cli, url, err) < 0 ||
+        setup_label_node(cli, facts.node, destination, &(struct strv){ 0 }, false, err) < 0 ||
+        node_wait(cli, &wait, err) < 0 || select_context(destination, url, &context, err) < 0)
+        return err->code;
+    printf("Swarm initialized: %s (%s) is a manager.\n"
+           "The current context is now \"%s\". Add machines with '%s node add USER@HOST'.\n",
+           destination, facts.node, context, cli->program);
+    return 0;
+}
+
+int init_remote_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
+                    struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *destination = NULL;
+    SW_CLEANUP(setup_fini) struct setup s = { 0 };
+    const char *variable = endpoint_host_variable();
+
+    if (args_bool(args, "force-new-cluster"))
+        return sw_err_set(err, SW_E_INVALID,
+                          "--force-new-cluster cannot be used with a host: run it on the manager");
+    if (destination_parse(args->pos.v[0], &destination, err) < 0 || setup_init(&s, args, err) < 0)
+        return err->code;
+    if (set_up(cli, args, forwarded, &s, destination, err) < 0)
+        return sw_err_wrap(err, "%s", destination);
+    if (variable == NULL && cmd_getenv(NULL, "DOCKER_CONTEXT") != NULL)
+        variable = "DOCKER_CONTEXT";
+    if (variable != NULL)
+        fprintf(stderr, "WARNING: %s is set and overrides the context\n", variable);
+    return args_bool(args, "autolock") ? swarm_say_unlock_key(cli, err) : 0;
+}

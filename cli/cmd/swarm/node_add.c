@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * node_add.c - "node add": install swarmd over SSH and join the machine to the current swarm. */
+#include <string.h>
+
+#include "cli/cmd/swarm/setup.h"
+#include "cli/cmd/swarm/swarm.h"
+#include "cli/provision/destination.h"
+#include "cli/provision/rollout.h"
+#include "common/base/time.h"
+
+static int check_label(const char *label, struct sw_err *err)
+{
+    if (*label == '\0' || *label == '=')
+        return sw_err_set(err, SW_E_INVALID, "a label needs a key");
+    return 0;
+}
+
+/* These are passed on to "swarm join" on the machine. */
+/* clang-format off */
+#define JOIN_OPTIONS \
+    { "advertise-addr", 0, OPT_STRING, NULL, "Advertised address (format: \"<ip|interface>[:port]\")", NULL, NULL, false }, \
+    { "availability", 0, OPT_STRING, NULL, "Availability of the node (\"active\", \"pause\", \"drain\")", "active", NULL, false }, \
+    { "data-path-addr", 0, OPT_STRING, NULL, "Address or interface to use for data path traffic (format: \"<ip|interface>\")", NULL, NULL, false }, \
+    { "listen-addr", 0, OPT_STRING, "node-addr", "Listen address (format: \"<ip|interface>[:port]\")", "0.0.0.0:2377", NULL, false }
+/* clang-format on */
+
+static const struct option join_options[] = { JOIN_OPTIONS, OPTION_END };
+
+const struct option node_add_options[] = {
+    JOIN_OPTIONS,
+    SETUP_OPTIONS,
+    SETUP_OPTION_PACKAGE,
+    { "label", 0, OPT_LIST, NULL, "Set a node label (\"key=value\")", NULL, check_label, false },
+    { "manager", 0, OPT_BOOL, NULL, "Join as a manager", NULL, NULL, false },
+    OPTION_END,
+};
+
+const char node_add_more[] =
+    "Logs in to each machine by SSH, checks it, installs swarmd, joins it to the swarm,\n"
+    "and waits until the node is Ready and its data path works. The user must be root\n"
+    "or be allowed to use sudo. ~/.ssh/config applies. After a failure, the command\n"
+    "can be repeated.\n"
+    "\n"
+    "Without --package, it takes the package of the manager's version from the current\n"
+    "directory, from the build directory, or from the installation on this computer or\n"
+    "on the manager of an ssh:// context.";
+
+struct add {
+    struct cli *cli;
+    const struct args *args;
+    struct setup setup;
+    bool manager;
+    json_t *info; /* of the manager that the client uses */
+    int64_t info_mono_ns;
+};
+
+static void add_fini(struct add *a)
+{
+    setup_fini(&a->setup);
+    json_decref(a->info);
+}
+
+static const char *leader_address(const json_t *nodes)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (js_bool(json_array_get(nodes, i), "ManagerStatus.Leader"))
+            return js_str(json_array_get(nodes, i), "ManagerStatus.Addr");
+    return "";
+}
+
+static int install(struct add *a, struct machine *m, const struct facts *facts, const char *address,
+                   struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *manager_login = destination_of_url(a->cli->host);
+    int64_t manager_ns = cmd_time(a->info, "SystemTime") + (sw_mono_ns() - a->info_mono_ns);
+    int64_t data_port = js_int(a->info, "Swarm.Cluster.DataPathPort");
+    struct setup_plan plan = { .version = js_str(a->info, "ServerVersion"),
+                               .manager_login = manager_login,
+                               .manager_address = address };
+    int r;
+
+    if (facts_check_clock(facts, manager_ns / SW_NS_PER_S, "the manager", err) < 0)
+        return err->code;
+    if (!args_set(a->args,
+                  "listen-addr")) { /* otherwise swarmd chooses the ports, and checks them */
+        if (a->manager)
+            strv_add(&plan.ports, "2377/tcp");
+        strv_add(&plan.ports, "7946/tcp");
+    }
+    if (data_port > 0)
+        strv_take(&plan.ports, cli_printf("%lld/udp", (long long)data_port));
+    r = setup_install(&a->setup, m, facts, &plan, err);
+    strv_fini(&plan.ports);
+    return r;
+}
+
+static int join(struct add *a, struct machine *m, const char *address, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv words = { 0 };
+    json_auto_t *cluster = NULL;
+
+    /* The token is read last, because it may have been rotated during the installation. */
+    if (swarm_inspect(a->cli, &cluster, err) < 0)
+        return err->code;
+    machine_say(m, "joining %s as a %s", address, a->manager ? "manager" : "worker");
+    strv_add(&words, "client");
+    strv_add(&words, "join");
+    strv_add(&words, "--token-file=-");
+    args_pass_on(a->args, join_options, &words);
+    strv_add(&words, "--");
+    strv_add(&words, address);
+    return machine_step(m, (const char *const *)words.v,
+                        js_str(cluster, a->manager ? "JoinTokens.Manager" : "JoinTokens.Worker"),
+                        NULL, err);
+}
+
+/* On return, @facts has the machine's node ID. */
+static int make_member(struct add *a, struct machine *m, struct facts *facts, struct sw_err *err)
+{
+    json_auto_t *nodes = NULL;
+    const char *address;
+    int r;
+
+    if (node_wait_list(a->cli, a->setup.timeout_ns, &nodes, err) < 0)
+        return err->code;
+    r = facts_may_join(facts, rollout_find(nodes, facts->node) != NULL, err);
+    if (r == FACTS_MEMBER)
+        machine_say(m,
+                    "the machine is already a member; its version and addresses are not changed");
+    if (r != 0)
+        return r < 0 ? r : 0;
+    address = leader_address(nodes);
+    if (*address == '\0')
+        return sw_err_set(err, SW_E_UNAVAILABLE, "the swarm has no leader");
+    if (install(a, m, facts, address, err) < 0 || join(a, m, address, err) < 0)
+        return err->code;
+    return machine_facts(m, facts, err);
+}
+
+static int add_machine(struct add *a, const char *destination, struct sw_err *err)
+{
+    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+    json_auto_t *node = NULL;
+    struct facts facts;
+    struct node_wait wait = { .id = facts.node,
+                              .all_paths = true,
+                              .timeout_ns = a->setup.timeout_ns };
+
+    if (setup_connect(&a->setup, destination, &m, &facts, err) < 0 ||
+        make_member(a, m, &facts, err) < 0 ||
+        setup_label_node(a->cli, facts.node, destination, args_list(a->args, "label"), a->manager,
+                         err) < 0)
+        return err->code;
+    wait.machine = m;
+    if (node_wait(a->cli, &wait, err) < 0 || cmd_get(a->cli, "/nodes/", facts.node, &node, err) < 0)
+        return err->code;
+    printf("Node %s (%s) is a %s of the swarm.\n", js_str(node, "Description.Hostname"), facts.node,
+           js_str(node, "Spec.Role"));
+    return 0;
+}
+
+int node_add_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(add_fini)
+    struct add a = { .cli = cli, .args = args, .manager = args_bool(args, "manager") };
+    SW_CLEANUP(strv_fini) struct strv destinations = { 0 };
+    json_auto_t *cluster = NULL;
+
+    for (size_t i = 0; i < args->pos.n; i++) {
+        char *destination = NULL;
+
+        if (destination_parse(args->pos.v[i], &destination, err) < 0)
+            return err->code;
+        strv_take(&destinations, destination);
+    }
+    /* GET /swarm fails, with the reason, unless the daemon is a manager that has a leader. */
+    if (swarm_check_availability(args, err) < 0 || setup_init(&a.setup, args, err) < 0 ||
+        setup_limit_requests(cli, err) < 0 || swarm_inspect(cli, &cluster, err) < 0 ||
+        cli_get(cli, "/info", &a.info, err) < 0)
+        return err->code;
+    a.info_mono_ns = sw_mono_ns();
+    if (strcmp(js_str(a.info, "DefaultRuntime"), "swarm-shim") != 0)
+        return sw_err_set(err, SW_E_UNSUPPORTED, "the daemon at %s is not swarmd", cli->host);
+    for (size_t i = 0; i < destinations.n; i++)
+        if (add_machine(&a, destinations.v[i], err) < 0)
+            return sw_err_wrap(err, "%s", destinations.v[i]);
+    return 0;
+}

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * node_upgrade.c - "node upgrade": install a package on one node after the other.
+ *
+ * The first pass logs in to every node and changes nothing, so that a missing login or package
+ * stops the command before the swarm has mixed versions. The second pass upgrades. It chooses each
+ * node from a new list, because the leader may change and managers may fail in the meantime. */
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/names.h"
+#include "cli/cmd/swarm/setup.h"
+#include "cli/provision/destination.h"
+#include "cli/provision/package.h"
+#include "cli/provision/rollout.h"
+#include "common/base/fd.h"
+
+#define FDS_PER_NODE 3 /* the pipes of its ssh process */
+
+const struct option node_upgrade_options[] = {
+    SETUP_OPTIONS,
+    { "all", 0, OPT_BOOL, NULL, "Upgrade all nodes", NULL, NULL, false },
+    { "allow-downgrade", 0, OPT_BOOL, NULL, "Allow a package that is older than the installed one",
+      NULL, NULL, false },
+    { "ssh-user", 0, OPT_STRING, NULL, "Log in to every node as this user", NULL, NULL, false },
+    OPTION_END,
+};
+
+const char node_upgrade_more[] =
+    "Installs PACKAGE on one node after the other: workers, managers, the leader. It\n"
+    "stops at the first node that does not come back. Tasks keep running. Without\n"
+    "--all or NODE, it upgrades the current node. PACKAGE is a file or a directory;\n"
+    "packages for other architectures are taken from the same directory.\n"
+    "\n"
+    "It logs in by SSH to the destination in the node's label " DESTINATION_LABEL ", which\n"
+    "'node add' sets, or else to the node's address.";
+
+struct target {
+    struct machine *machine;
+    const char *package; /* borrowed from the setup */
+};
+
+struct upgrade {
+    struct cli *cli;
+    const struct args *args;
+    struct setup setup;
+    char *self;             /* the node ID of the daemon that the client uses */
+    struct strv pending;    /* node IDs */
+    struct target *targets; /* one for each pending node, in the same order */
+};
+
+static void upgrade_fini(struct upgrade *u)
+{
+    for (size_t i = 0; i < u->pending.n; i++)
+        machine_free(u->targets[i].machine);
+    sw_free(u->targets);
+    strv_fini(&u->pending);
+    sw_free(u->self);
+    setup_fini(&u->setup);
+}
+
+static const char *hostname(const json_t *node)
+{
+    return js_str(node, "Description.Hostname");
+}
+
+/* ---- first pass ------------------------------------------------------------------------------ */
+
+static bool is_up_to_date(const struct upgrade *u, const json_t *node)
+{
+    const char *platform = js_str(node, "Description.Platform.Architecture");
+    const char *arch = strcmp(platform, "x86_64") == 0    ? "amd64"
+                       : strcmp(platform, "aarch64") == 0 ? "arm64"
+                                                          : platform;
+    const char *path = package_choose(&u->setup.packages, arch, NULL);
+    struct package_name name;
+    struct sw_err ignored;
+
+    return path != NULL && package_name_parse(path, &name) &&
+           rollout_check_node(node, name.version, &ignored) == 0;
+}
+
+/* A manager rarely has an SSH key for itself. Return: NULL unless this computer is @node. */
+static struct machine *open_local(struct upgrade *u, const json_t *node)
+{
+    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+    struct sw_err ignored;
+    struct facts facts;
+
+    if (!text_prefix(u->cli->host, "unix://") || strcmp(js_str(node, "ID"), u->self) != 0 ||
+        machine_open(&m, NULL, hostname(node), &u->setup.login, &ignored) < 0 ||
+        machine_facts(m, &facts, &ignored) < 0 || strcmp(facts.node, u->self) != 0)
+        return NULL;
+    return sw_steal(m);
+}
+
+static int open_node(struct upgrade *u, const json_t *node, struct machine **out,
+                     struct facts *facts, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *context = destination_of_url(u->cli->host);
+    SW_CLEANUP(machine_free_ptr) struct machine *m = open_local(u, node);
+    SW_CLEANUP(sw_free_ptr) char *destination = NULL;
+    const char *id = js_str(node, "ID");
+
+    if (m == NULL && destination_of_node(node, args_str(u->args, "ssh-user"), context,
+                                         strcmp(id, u->self) == 0, &destination, err) < 0)
+        return err->code;
+    printf("%s: connecting to %s\n", hostname(node), m != NULL ? "this computer" : destination);
+    (void)fflush(stdout);
+    if (m == NULL && machine_open(&m, destination, hostname(node), &u->setup.login, err) < 0)
+        return err->code;
+    if (machine_become_root(m, err) < 0 || machine_facts(m, facts, err) < 0 ||
+        facts_check_identity(facts, id, hostname(node), err) < 0)
+        return err->code;
+    *out = sw_steal(m);
+    return 0;
+}
+
+static int prepare(struct upgrade *u, const json_t *node, struct sw_err *err)
+{
+    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+    struct package_name name = { 0 };
+    const char *path = NULL;
+    struct facts facts;
+
+    if (is_up_to_date(u, node)) {
+        printf("%s: already runs %s\n", hostname(node),
+               js_str(node, "Description.Engine.EngineVersion"));
+        return 0;
+    }
+    if (open_node(u, node, &m, &facts, err) < 0) {
+        fprintf(stderr,
+                "To change where the upgrade logs in, use --ssh-user, or run '%s node update "
+                "--label-add " DESTINATION_LABEL "=USER@HOST %s'.\n",
+                u->cli->program, js_str(node, "ID"));
+        return err->code;
+    }
+    if (facts.unpackaged)
+        return sw_err_set(err, SW_E_PRECONDITION, "swarmd was installed there without the package");
+    if (source_choose_named(&u->setup.packages, facts.arch, &path, err) < 0)
+        return err->code;
+    if (package_name_parse(path, &name) && strverscmp(name.version, facts.package) < 0 &&
+        !args_bool(u->args, "allow-downgrade"))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the package has version %s, which is older than the installed %s: use "
+                          "--allow-downgrade",
+                          name.version, facts.package);
+    u->targets = cli_grow(u->targets, (u->pending.n + 1) * sizeof(*u->targets));
+    u->targets[u->pending.n] = (struct target){ sw_steal(m), path };
+    strv_add(&u->pending, js_str(node, "ID"));
+    return 0;
+}
+
+/* Sorts the operands into packages and the IDs of nodes. A shell pattern may have named several
+ * packages. */
+static int read_operands(struct upgrade *u, struct strv *ids, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv names = { 0 };
+    const struct strv *operands = &u->args->pos;
+
+    for (size_t i = 0; i < operands->n; i++) {
+        if (i > 0 && !text_suffix(operands->v[i], ".deb"))
+            strv_add(&names, operands->v[i]);
+        else if (source_add_named(&u->setup.packages, operands->v[i], err) < 0)
+            return err->code;
+    }
+    if (args_bool(u->args, "all") && names.n > 0)
+        return sw_err_set(err, SW_E_INVALID, "--all cannot be used with the name of a node");
+    if (!args_bool(u->args, "all") && names.n == 0)
+        strv_add(&names, "self");
+    if (setup_limit_requests(u->cli, err) < 0 || names_self(u->cli, "self", &u->self, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < names.n; i++) {
+        json_auto_t *node = NULL;
+
+        if (cmd_get(u->cli, "/nodes/", strcmp(names.v[i], "self") == 0 ? u->self : names.v[i],
+                    &node, err) < 0)
+            return err->code;
+        if (!strv_has(ids, js_str(node, "ID")))
+            strv_add(ids, js_str(node, "ID"));
+    }
+    return 0;
+}
+
+static int prepare_all(struct upgrade *u, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv ids = { 0 };
+    json_auto_t *nodes = NULL;
+    const json_t *node;
+
+    if (read_operands(u, &ids, err) < 0 || cli_get(u->cli, "/nodes", &nodes, err) < 0)
+        return err->code;
+    for (size_t i = 0; args_bool(u->args, "all") && i < json_array_size(nodes); i++)
+        strv_add(&ids, js_str(json_array_get(nodes, i), "ID"));
+    sw_fd_allow((unsigned)(FDS_PER_NODE * ids.n + 64));
+    while ((node = rollout_next(nodes, &ids)) != NULL) {
+        if (prepare(u, node, err) < 0)
+            return sw_err_wrap(err, "no node was upgraded: %s", hostname(node));
+        strv_remove(&ids, sw_strs_index(&ids, js_str(node, "ID")));
+    }
+    return 0;
+}
+
+/* ---- second pass ----------------------------------------------------------------------------- */
+
+static int upgrade_node(struct upgrade *u, const json_t *nodes, const json_t *node,
+                        const struct target *t, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf package = SW_BUF_INIT;
+    struct facts facts;
+    const struct node_wait wait = { .machine = t->machine,
+                                    .id = js_str(node, "ID"),
+                                    .version = facts.version,
+                                    .timeout_ns = u->setup.timeout_ns };
+    int r = rollout_check_quorum(nodes, node, err);
+
+    if (r < 0)
+        return r;
+    if (r == ROLLOUT_PAUSES)
+        machine_say(t->machine,
+                    "with fewer than three managers, the swarm has no leader while this "
+                    "one restarts; tasks keep running");
+    machine_say(t->machine, "using %s", t->package);
+    if (source_read(t->package, &package, err) < 0 ||
+        machine_install(t->machine, &package, args_bool(u->args, "allow-downgrade"), err) < 0 ||
+        machine_facts(t->machine, &facts, err) < 0 || node_wait(u->cli, &wait, err) < 0)
+        return err->code;
+    printf("Node %s now runs %s.\n", hostname(node), facts.version);
+    return 0;
+}
+
+static int upgrade_next(struct upgrade *u, struct sw_err *err)
+{
+    json_auto_t *nodes = NULL;
+    const json_t *node;
+    size_t i;
+
+    if (node_wait_list(u->cli, u->setup.timeout_ns, &nodes, err) < 0)
+        return err->code;
+    node = rollout_next(nodes, &u->pending);
+    if (node == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "node %s has been removed", u->pending.v[0]);
+    i = sw_strs_index(&u->pending, js_str(node, "ID"));
+    if (upgrade_node(u, nodes, node, &u->targets[i], err) < 0)
+        return sw_err_wrap(err, "%s", hostname(node));
+    machine_free(u->targets[i].machine);
+    strv_remove(&u->pending, i);
+    memmove(&u->targets[i], &u->targets[i + 1], (u->pending.n - i) * sizeof(*u->targets));
+    return 0;
+}
+
+int node_upgrade_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(upgrade_fini) struct upgrade u = { .cli = cli, .args = args };
+    size_t total;
+
+    if (setup_init(&u.setup, args, err) < 0 || prepare_all(&u, err) < 0)
+        return err->code;
+    total = u.pending.n;
+    while (u.pending.n > 0)
+        if (upgrade_next(&u, err) < 0)
+            return sw_err_wrap(err, "the upgrade stopped after %zu of %zu nodes",
+                               total - u.pending.n, total);
+    return 0;
+}

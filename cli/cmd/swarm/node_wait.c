@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <unistd.h>
+
+#include "cli/cmd/swarm/setup.h"
+#include "cli/provision/rollout.h"
+#include "common/base/time.h"
+
+#define POLL_US     200000
+#define EMPTY_PINGS 3 /* a new node may not have received its list of peers yet */
+
+/* Return: false if the deadline has passed; otherwise true, after a short sleep. */
+static bool retry(int64_t deadline_ns)
+{
+    if (sw_mono_ns() >= deadline_ns)
+        return false;
+    (void)usleep(POLL_US);
+    return true;
+}
+
+static int timed_out(const struct node_wait *w, const char *what, struct sw_err *err)
+{
+    char duration[SW_DURATION_MAX];
+
+    sw_duration_format(w->timeout_ns, duration);
+    (void)sw_err_wrap(err, "%s after %s", what, duration);
+    err->code = SW_E_DEADLINE;
+    return err->code;
+}
+
+int node_wait_list(struct cli *cli, int64_t timeout_ns, json_t **out, struct sw_err *err)
+{
+    int64_t deadline_ns = sw_mono_ns() + timeout_ns;
+
+    while (cli_get(cli, "/nodes", out, err) < 0)
+        if (!retry(deadline_ns))
+            return err->code;
+    return 0;
+}
+
+static int check_node(struct cli *cli, const struct node_wait *w, bool *manager, struct sw_err *err)
+{
+    json_auto_t *node = NULL;
+
+    if (cmd_get(cli, "/nodes/", w->id, &node, err) < 0)
+        return err->code;
+    *manager = js_get(node, "ManagerStatus") != NULL;
+    return rollout_check_node(node, w->version, err);
+}
+
+/* @empty: counts the reports without a peer. Return: 0 once the result has been printed. */
+static int check_paths(struct cli *cli, const struct node_wait *w, unsigned *empty,
+                       struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *report = NULL;
+    json_auto_t *nodes = NULL;
+    struct client *c = NULL;
+    size_t reached = 0;
+    int r;
+
+    url_path(&url, "/nodes/", w->id, "/ping");
+    if (cli_client(cli, &c, err) < 0 || cli_get(cli, "/nodes", &nodes, err) < 0)
+        return err->code;
+    r = client_call(c, "POST", sw_buf_str(&url), NULL, &report, err);
+    if (r == SW_E_UNSUPPORTED || (r == SW_E_NOT_FOUND && rollout_find(nodes, w->id) != NULL)) {
+        machine_say(w->machine, "the data path was not checked, because the leader or the node "
+                                "runs a version without 'node ping'");
+        return 0;
+    }
+    if (r < 0 || rollout_check_paths(report, nodes, w->all_paths, &reached, err) < 0)
+        return err->code;
+    if (js_len(report, "Paths") == 0 && json_array_size(nodes) > 1 && ++*empty < EMPTY_PINGS)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "the node has not received its peers");
+    if (reached > 0)
+        machine_say(w->machine, "the data path reaches %zu other node%s", reached,
+                    reached == 1 ? "" : "s");
+    else
+        machine_say(w->machine, "the data path is running and has no peer to probe");
+    return 0;
+}
+
+int node_wait(struct cli *cli, const struct node_wait *w, struct sw_err *err)
+{
+    int64_t deadline_ns = sw_mono_ns() + w->timeout_ns;
+    bool manager = false;
+    unsigned empty = 0;
+
+    machine_say(w->machine, "waiting until the node is Ready");
+    while (check_node(cli, w, &manager, err) < 0)
+        if (!retry(deadline_ns))
+            return timed_out(w, "the node is not working", err);
+    /* After an upgrade, the leader may still be hearing from the previous manager process. */
+    if (manager && machine_step(w->machine, MACHINE_WORDS("wait-manager"), NULL, NULL, err) < 0)
+        return err->code;
+    while (check_paths(cli, w, &empty, err) < 0)
+        if (!retry(deadline_ns))
+            return timed_out(w, "the data path does not work", err);
+    while (check_node(cli, w, &manager, err) < 0)
+        if (!retry(deadline_ns))
+            return timed_out(w, "the node is not working", err);
+    return 0;
+}

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/swarm/setup.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/provision/destination.h"
+#include "cli/provision/package.h"
+#include "cli/provision/password.h"
+#include "common/base/time.h"
+#include "common/crypto/secret.h"
+
+#define DEFAULT_TIMEOUT_NS (120 * SW_NS_PER_S)
+#define LABEL_TIMEOUT_NS   (30 * SW_NS_PER_S)
+#define LABEL_RETRY_US     200000
+#define REQUEST_TIMEOUT_MS 60000
+#define LOGIN_TIMEOUT_MS   300000 /* the user may have to answer ssh's prompts */
+
+int setup_init(struct setup *s, const struct args *args, struct sw_err *err)
+{
+    const struct strv *packages = args_list(args, "package");
+
+    s->timeout_ns = args_set(args, "timeout") ? args_ns(args, "timeout") : DEFAULT_TIMEOUT_NS;
+    if (s->timeout_ns <= 0 || s->timeout_ns > 86400 * SW_NS_PER_S)
+        return sw_err_set(err, SW_E_INVALID, "--timeout must be positive and at most 24h");
+    for (size_t i = 0; i < packages->n; i++)
+        if (source_add_named(&s->packages, packages->v[i], err) < 0)
+            return err->code;
+    s->login.accept_host_key = args_bool(args, "accept-host-key");
+    s->login.password_is_given = args_set(args, "sudo-password-file");
+    if (s->login.password_is_given)
+        return password_read(args_str(args, "sudo-password-file"), &s->login.password, err);
+    return 0;
+}
+
+void setup_fini(struct setup *s)
+{
+    sw_secret_buf_fini(&s->login.password);
+    strv_fini(&s->packages);
+}
+
+int setup_limit_requests(struct cli *cli, struct sw_err *err)
+{
+    struct client *c = NULL;
+
+    if (cli_client(cli, &c, err) < 0)
+        return err->code;
+    client_set_timeout(c, LOGIN_TIMEOUT_MS);
+    if (client_negotiate(c, err) < 0)
+        return err->code;
+    client_set_timeout(c, REQUEST_TIMEOUT_MS);
+    return 0;
+}
+
+int setup_connect(struct setup *s, const char *destination, struct machine **out,
+                  struct facts *facts, struct sw_err *err)
+{
+    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+
+    printf("%s: connecting\n", destination);
+    (void)fflush(stdout);
+    if (machine_open(&m, destination, destination, &s->login, err) < 0 ||
+        machine_become_root(m, err) < 0 || machine_facts(m, facts, err) < 0)
+        return err->code;
+    machine_say(m, "%s, Linux %s, %s", facts->system, facts->kernel, facts->arch);
+    *out = sw_steal(m);
+    return 0;
+}
+
+static int check_machine(struct machine *m, const struct facts *facts,
+                         const struct setup_plan *plan, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv words = { 0 };
+
+    machine_say(m, "checking the system, the kernel and the ports");
+    strv_add(&words, "check");
+    strv_add(&words, plan->manager_address);
+    for (size_t i = 0; i < plan->ports.n; i++)
+        strv_add(&words, plan->ports.v[i]);
+    if (machine_step(m, (const char *const *)words.v, NULL, NULL, err) < 0)
+        return err->code;
+    if (facts->docker)
+        machine_say(m,
+                    "Docker is installed and is left as it is; 'swarm adopt' moves its workloads");
+    return 0;
+}
+
+int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
+                  const struct setup_plan *plan, struct sw_err *err)
+{
+    const struct source_query query = { m, facts->arch, plan->version, plan->manager_login,
+                                        &s->login };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf package = SW_BUF_INIT;
+    struct package_name name = { 0 };
+    const char *path = NULL;
+
+    if (check_machine(m, facts, plan, err) < 0)
+        return err->code;
+    if (s->packages.n > 0 && facts->unpackaged)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "swarmd was installed there without the package: remove it, or leave "
+                          "out --package to use it");
+    if (s->packages.n > 0 && source_choose_named(&s->packages, facts->arch, &path, err) < 0)
+        return err->code;
+    if (path != NULL && package_name_parse(path, &name) &&
+        strcmp(name.version, facts->package) != 0) {
+        machine_say(m, "using %s", path);
+        if (source_read(path, &package, err) < 0)
+            return err->code;
+    } else if (*facts->package != '\0' || facts->unpackaged) {
+        machine_say(m, "swarmd %s is already installed",
+                    facts->unpackaged ? "(without the package)" : facts->package);
+        return machine_step(m, MACHINE_WORDS("start"), NULL, NULL, err);
+    } else if (source_find(&query, &package, err) < 0) {
+        return err->code;
+    }
+    return machine_install(m, &package, false, err);
+}
+
+static int label_once(struct cli *cli, const char *id, const char *destination,
+                      const struct strv *labels, bool promote, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *node = NULL;
+    json_auto_t *spec = NULL;
+
+    if (cmd_get(cli, "/nodes/", id, &node, err) < 0)
+        return err->code;
+    spec = json_deep_copy(js_obj(node, "Spec"));
+    js_put(js_obj(spec, "Labels"), DESTINATION_LABEL, destination);
+    for (size_t i = 0; i < labels->n; i++)
+        js_map_set(js_obj(spec, "Labels"), labels->v[i]);
+    if (promote)
+        js_set_str(spec, "Role", "manager");
+    if (json_equal(spec, js_get(node, "Spec")))
+        return 0;
+    url_path(&url, "/nodes/", id, "/update");
+    sw_buf_printf(&url, "?version=%lld", (long long)js_int(node, "Version.Index"));
+    return cmd_post(cli, sw_buf_str(&url), spec, err);
+}
+
+int setup_label_node(struct cli *cli, const char *id, const char *destination,
+                     const struct strv *labels, bool promote, struct sw_err *err)
+{
+    int64_t deadline_ns = sw_mono_ns() + LABEL_TIMEOUT_NS;
+
+    /* A node that has just joined changes its own record, and a new manager may cause an election. */
+    while (label_once(cli, id, destination, labels, promote, err) < 0) {
+        if (err->code == SW_E_INVALID || sw_mono_ns() >= deadline_ns)
+            return sw_err_wrap(err, "the node has joined, but could not be updated");
+        (void)usleep(LABEL_RETRY_US);
+    }
+    return 0;
+}

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * setup.h - the commands that install swarmd over SSH: "init HOST", "node add" and "node upgrade".
+ *
+ * Their errors begin with the machine's name. Each can be repeated after a failure, because it
+ * decides what to do from the machine's state and keeps none of its own. */
+#ifndef SWARM_CLI_CMD_SWARM_SETUP_H
+#define SWARM_CLI_CMD_SWARM_SETUP_H
+
+#include "cli/cmd/common.h"
+#include "cli/provision/source.h"
+
+/* clang-format off */
+#define SETUP_OPTIONS \
+    { "accept-host-key", 0, OPT_BOOL, NULL, "Trust and record the SSH key of a host that is not yet known", NULL, NULL, false }, \
+    { "sudo-password-file", 0, OPT_STRING, "file", "Read the password for sudo from a file (\"-\" for STDIN)", NULL, NULL, false }, \
+    { "timeout", 0, OPT_DURATION, NULL, "How long to wait for a node to become Ready (ns|us|ms|s|m|h)", "2m0s", NULL, false }
+#define SETUP_OPTION_PACKAGE \
+    { "package", 0, OPT_LIST, "path", "Package to install, or a directory with one for each architecture", NULL, NULL, false }
+/* clang-format on */
+
+struct setup { /* initialize with {0} */
+    struct login login;
+    struct strv packages; /* the files that the user has named */
+    int64_t timeout_ns;
+};
+
+/** setup_init() - read the options above. Return: 0; SW_E_INVALID; -errno. */
+int setup_init(struct setup *s, const struct args *args, struct sw_err *err);
+void setup_fini(struct setup *s); /* usable with SW_CLEANUP() */
+
+/** setup_connect() - log in to @destination as root, and show what kind of machine it is.
+ * @out: returned; release with machine_free()
+ * Return: as machine_open(), machine_become_root() and machine_facts(). */
+int setup_connect(struct setup *s, const char *destination, struct machine **out,
+                  struct facts *facts, struct sw_err *err);
+
+struct setup_plan {
+    const char *version;         /* to install if the user has named no package */
+    const char *manager_login;   /* the SSH destination of a manager; may be NULL */
+    const char *manager_address; /* must accept connections from the machine; "" for none */
+    struct strv ports;           /* that must be free, such as "7946/tcp" */
+};
+
+/** setup_install() - check a machine that is in no swarm, install swarmd unless it is there and no
+ * package was named, and start it. Return: as source_find() and machine_step(). */
+int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
+                  const struct setup_plan *plan, struct sw_err *err);
+
+/** setup_label_node() - record @destination on the node @id, and set @labels ("key=value").
+ * @promote: also make it a manager
+ * Return: 0; the API's error. */
+int setup_label_node(struct cli *cli, const char *id, const char *destination,
+                     const struct strv *labels, bool promote, struct sw_err *err);
+
+/** setup_limit_requests() - connect to the daemon, and give every later request a timeout.
+ * Return: as client_negotiate(). */
+int setup_limit_requests(struct cli *cli, struct sw_err *err);
+
+/* node_wait.c. Both retry after API errors, because a manager may be restarting. */
+
+struct node_wait {
+    struct machine *machine;
+    const char *id;
+    const char *version; /* that the node must report; NULL for any */
+    bool all_paths;      /* see rollout_check_paths() */
+    int64_t timeout_ns;
+};
+
+/** node_wait() - wait until the node is Ready, its manager answers if it has one, and its data path
+ * works. Return: 0; SW_E_DEADLINE with the last reason why not. */
+int node_wait(struct cli *cli, const struct node_wait *w, struct sw_err *err);
+
+/** node_wait_list() - GET /nodes. @out: returned, release with json_decref().
+ * Return: 0; the API's last error. */
+int node_wait_list(struct cli *cli, int64_t timeout_ns, json_t **out, struct sw_err *err);
+
+/* The commands; see struct command. */
+
+/** init_remote_run() - "init HOST". @forwarded: the options for "swarm init" on the machine. */
+int init_remote_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
+                    struct sw_err *err);
+int node_add_run(struct cli *cli, const struct args *args, struct sw_err *err);
+int node_upgrade_run(struct cli *cli, const struct args *args, struct sw_err *err);
+extern const struct option node_add_options[];
+extern const struct option node_upgrade_options[];
+extern const char init_remote_more[];
+extern const char node_add_more[];
+extern const char node_upgrade_more[];
+
+#endif

@@ -1,0 +1,193 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Failures of "node add", deploy/install and "node upgrade". They take two minutes, so tests/run leaves them out:
+
+    /usr/bin/python3 -m pytest tests/integration/slow_ssh_install.py
+
+node1 to node3 form the swarm of the manual's first page. node4 and node5 join it later, and node6 is the laptop."""
+import contextlib
+import hashlib
+import os
+import pathlib
+import pty
+import re
+import select
+import shlex
+import signal
+import subprocess
+
+import pytest
+
+from conftest import wait_for
+from empty_machines import ARCH, PASSWORD, built_version, make_package
+from own_names import TOP
+from steps import step
+from test_ssh_install import lab, machines, nodes, test_the_five_commands_of_the_first_page  # noqa: F401 (fixtures)
+
+MACHINES = 6
+OTHER_ARCH = "arm64" if ARCH == "amd64" else "amd64"
+
+
+def later_version(n):
+    return str(int(built_version()[0]) + n) + built_version()[1:]
+
+
+def versions(lab):
+    return {name: n["Description"]["Engine"]["EngineVersion"] for name, n in nodes(lab).items()}
+
+
+def containers(lab):
+    return {t["ID"]: t["Status"]["ContainerStatus"]["PID"] for t in lab.wait_running("steady", 2)}
+
+
+@contextlib.contextmanager
+def background(machines, node, script):
+    """Runs a script until the end of the block. Yields once it has printed a line."""
+    with subprocess.Popen(machines.command(node, script), env=machines.lab.env, stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True) as process:
+        try:
+            assert select.select([process.stdout], [], [], 30)[0] and process.stdout.readline()
+            yield
+        finally:
+            os.killpg(process.pid, signal.SIGTERM)
+            process.communicate(timeout=30)
+
+
+class Terminal:
+    """A command of the laptop that has a controlling terminal."""
+
+    def __init__(self, machines, script):
+        self.fd, child = pty.openpty()
+        self.text = ""
+        self.process = subprocess.Popen(["setsid", "--ctty", *machines.command(machines.laptop, script)],
+                                        env=machines.lab.env, stdin=child, stdout=child, stderr=child)
+        os.close(child)
+
+    def expect(self, text, answer=None):
+        start = len(self.text)
+        while text not in self.text[start:]:
+            assert select.select([self.fd], [], [], 120)[0], self.text
+            try:
+                self.text += os.read(self.fd, 1).decode(errors="replace")
+            except OSError:
+                pytest.fail(f"the command ended without printing {text!r}:\n{self.text}")
+        if answer is not None:
+            os.write(self.fd, answer.encode() + b"\n")
+
+    def close(self):
+        self.process.wait(timeout=60)
+        os.close(self.fd)
+        return self.process.returncode
+
+
+@step(test_the_five_commands_of_the_first_page)
+def test_a_machine_that_cannot_be_added_is_left_unchanged(lab, machines):
+    def refusal(options):
+        return machines.client(f"swarm node add {options}", status=1).splitlines()[-1]
+
+    machines.trust(5)
+    assert "Host key verification failed. (log in once" in refusal(f"root@{lab.ip(4)}")
+    assert "Permission denied" in refusal(f"nobody-here@{lab.ip(5)}")
+    assert "Connection refused" in refusal(f"root@{lab.ip(5)}:23")
+    assert "use --sudo-password-file" in refusal(f"bob@{lab.ip(5)}")
+    machines.client("echo wrong >wrong")
+    assert "bob cannot become root" in refusal(f"--sudo-password-file wrong bob@{lab.ip(5)}")
+    machines.client(f"touch swarmd_1_{OTHER_ARCH}.deb")
+    assert f"needs a package for {ARCH}" in refusal(f"--package swarmd_1_{OTHER_ARCH}.deb root@{lab.ip(5)}")
+    with background(machines, 5, "exec socat -d -d TCP-LISTEN:7946 /dev/null"):
+        wait_for("the listener", lambda: machines.sh(5, "ss -Hltn sport = :7946"))
+        assert refusal(f"root@{lab.ip(5)}") == f"root@{lab.ip(5)}: port 7946/tcp is in use by socat"
+    machines.sh(5, f"ip route add unreachable {lab.ip(lab.leader())}")
+    assert "cannot connect to the manager at" in refusal(f"root@{lab.ip(5)}")
+    machines.sh(5, "ip route flush type unreachable; test ! -e /usr/bin/swarmd; test ! -e /var/cache/swarm")
+
+
+@step(test_a_machine_that_cannot_be_added_is_left_unchanged)
+def test_add_asks_for_the_host_key_and_the_password_and_waits_for_apt(lab, machines):
+    """No package is named, and the manager has kept none, so it is rebuilt from the manager's files."""
+    machines.sh(1, "rm /var/cache/swarm/*.deb; echo 'log-level = info' >>/etc/swarm/swarmd.conf")
+    machines.client(f"printf 'Host four\\nHostName {lab.ip(4)}\\nPort 2222\\nUser bob\\nRemoteCommand top\\n' >.ssh/config")
+    label = "it's $(touch /tmp/x) `a` \"b\""
+    hold = "import fcntl, time; f = open('/var/lib/dpkg/lock-frontend', 'w'); fcntl.lockf(f, fcntl.LOCK_EX); print(); time.sleep(170)"
+    with background(machines, 4, f"exec python3 -uc {shlex.quote(hold)}"):
+        terminal = Terminal(machines, f"swarm node add --label note={shlex.quote(label)} --availability pause four")
+        terminal.expect("(yes/no/[fingerprint])? ", "yes")
+        terminal.expect("four: sudo password for bob: ", "wrong")
+        terminal.expect("four: sudo password for bob: ", PASSWORD)
+        terminal.expect(f"that is installed on ann@{lab.ip(1)}")
+        terminal.expect("(python3), which holds apt's lock")
+    terminal.expect("the data path reaches 3 other nodes")
+    terminal.expect("is a worker of the swarm.")
+    assert terminal.close() == 0 and PASSWORD not in terminal.text
+    assert nodes(lab)["node4"]["Spec"] == {"Labels": {"note": label, "swarm.ssh": "four"}, "Role": "worker",
+                                           "Availability": "pause"}
+    assert machines.sh(4, "cat /etc/swarm/swarmd.conf") == pathlib.Path(TOP, "deploy/systemd/swarmd.conf").read_text()
+
+
+@step(test_add_asks_for_the_host_key_and_the_password_and_waits_for_apt)
+def test_the_script_installs_and_joins_and_can_be_repeated(lab, machines):
+    (deb,) = (machines.share / "current").iterdir()
+    package = f"/mnt/share/current/swarmd_{built_version()}_{{arch}}.deb"
+    assert "--sha256 does not name" in machines.sh(5, f"/mnt/share/install --sha256 00 {package}", status=1)
+    machines.sh(5, f"/mnt/share/install --init {package}")
+    assert "is a manager of another swarm" in machines.client(f"swarm node add root@{lab.ip(5)}", status=1)
+    (machines.share / "token").write_text(lab.api("GET", "/swarm")["JoinTokens"]["Worker"])
+    join = (f"/mnt/share/install --join {lab.ip(1)} --token-file - --sha256 {hashlib.sha256(deb.read_bytes()).hexdigest()} "
+            f"http://{lab.ip(6)}:8000/{deb.name} </mnt/share/token")
+    assert "member of another swarm" in machines.sh(5, join, status=1)
+    machines.sh(5, "swarm leave --force")
+    with background(machines, 6, "cd /mnt/share/current; exec python3 -um http.server 8000"):
+        assert machines.sh(5, join).endswith("this machine has joined the swarm\n")
+    assert machines.sh(5, join) == "this machine is already a member of the swarm\n"
+    wait_for("node5", lambda: nodes(lab).get("node5", {}).get("Status", {}).get("State") == "ready")
+
+
+@step(test_the_script_installs_and_joins_and_can_be_repeated)
+def test_add_reports_a_closed_data_port_and_completes_when_repeated(lab, machines):
+    """Both machines are traced meanwhile: no secret may be an argument or an environment variable of any program."""
+    machines.sh(5, "swarm leave")
+    lab.api("DELETE", f"/nodes/{nodes(lab)['node5']['ID']}?force=1")
+    machines.sh(5, "nft 'table inet closed { chain in { type filter hook input priority -400; udp dport 4789 drop; }; }'")
+    (machines.share / "password").write_text(PASSWORD + "\n")
+    add = f"swarm node add --sudo-password-file /mnt/share/password bob@{lab.ip(5)}"
+    trace = "strace -f -v -s 100000 -e trace=execve -o"
+    with background(machines, 5, f"exec {trace} /mnt/share/remote.trace -p $(cat /run/sshd.pid)"):
+        output = machines.client(f"{trace} /mnt/share/local.trace {add} --timeout 1s", status=1)
+    # On a busy machine, the first attempt may give up before the node is Ready.
+    wait_for("the cause", lambda: "4789/udp" in output or "4789/udp" in machines.client(f"{add} --timeout 1s", status=1))
+    local, remote = ((machines.share / f"{side}.trace").read_text() for side in ("local", "remote"))
+    assert '"ssh"' in local and '"join", "--token-file=-"' in remote
+    assert not re.search("SWMTKN|ecret", local + remote)
+    machines.sh(5, "nft delete table inet closed")
+    assert "already a member" in machines.client(add)
+
+
+@step(test_add_reports_a_closed_data_port_and_completes_when_repeated)
+def test_upgrade_stops_at_a_node_that_does_not_come_back(lab, machines):
+    for name in ("node4", "node5"):
+        lab.api("DELETE", f"/nodes/{nodes(lab)[name]['ID']}?force=1")
+    make_package(machines.share / "broken", later_version(1), broken=True)
+    machines.client(f"swarm node update --label-add swarm.ssh=root@{lab.ip(5)} node3")
+    assert machines.client("swarm node upgrade --all /mnt/share/broken", status=1).endswith(
+        "no node was upgraded: node3: the login leads to the machine node5, which is not this node\n")
+    machines.client("swarm node update --label-rm swarm.ssh node3")
+    output = machines.client("swarm node upgrade /mnt/share/broken node2 node3", status=1)
+    lab.broken = re.search(r"stopped after 0 of 2 nodes: (node[23]): swarmd does not start", output)[1]
+    assert output.count("installing the package") == 1
+
+
+@step(test_upgrade_stops_at_a_node_that_does_not_come_back)
+def test_upgrade_repairs_that_node_first_and_restarts_no_task(lab, machines):
+    """node3 has no recorded destination, so its address is used. A node upgrades itself without SSH."""
+    version = later_version(2)
+    package = f"/mnt/share/next/{make_package(machines.share / 'next', version).name}"
+    lab.create("steady", "nginx", command=None, replicas=2, Placement={"Constraints": [f"node.hostname!={lab.broken}"]})
+    before = containers(lab)
+    output = machines.client(f"swarm node upgrade --all {package}")
+    assert re.search(r"^Node (\S+) now runs", output, re.M)[1] == lab.broken, output
+    assert f"node3: connecting to ann@{lab.ip(3)}\n" in output
+    assert versions(lab) == {f"node{i}": version for i in (1, 2, 3)}
+    assert machines.client(f"swarm node upgrade --all {package}").count("already runs") == 3
+    assert "use --allow-downgrade" in machines.sh(3, "swarm node upgrade /mnt/share/current", status=1)
+    assert "connecting to this computer" in machines.sh(3, "swarm node upgrade --allow-downgrade /mnt/share/current")
+    assert versions(lab)["node3"] == built_version()
+    assert containers(lab) == before

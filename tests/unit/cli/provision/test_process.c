@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "cli/client/ssh.h"
+#include "cli/provision/process.h"
+
+static struct sw_err err;
+
+static void on_line(void *arg, const char *line)
+{
+    sw_buf_printf(arg, "[%s]", line);
+}
+
+static int shell(const char *script, const struct sw_buf *input, struct sw_buf *output,
+                 unsigned timeout_s)
+{
+    const struct process_io io = { .input = input,
+                                   .output = output,
+                                   .on_error_line = on_line,
+                                   .arg = output,
+                                   .timeout_s = timeout_s };
+    SW_CLEANUP(process_fini) struct process p = PROCESS_INIT;
+    SW_CLEANUP(strv_fini) struct strv argv = { 0 };
+
+    strv_add(&argv, "sh");
+    strv_add(&argv, "-c");
+    strv_add(&argv, script);
+    assert_int_equal(process_start(&p, &argv, false, &err), 0);
+    return process_wait(&p, &io, &err);
+}
+
+static void input_larger_than_a_pipe_is_exchanged_or_dropped(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf input = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+
+    (void)state;
+    for (int i = 0; i < 100000; i++)
+        sw_buf_printf(&input, "%d\n", i);
+    assert_int_equal(shell("cat", &input, &output, 60), 0);
+    assert_string_equal(sw_buf_str(&output), sw_buf_str(&input));
+    assert_int_equal(shell("exit 3", &input, &output, 60), 3);
+}
+
+static void error_output_arrives_as_lines(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+
+    (void)state;
+    assert_int_equal(shell("printf 'a\\r\\n\\nb' >&2; kill -9 $$", NULL, &output, 60), 128 + 9);
+    assert_string_equal(sw_buf_str(&output), "[a][][b]");
+}
+
+static void child_that_does_not_finish_hits_the_deadline(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+
+    (void)state;
+    assert_int_equal(shell("exec cat", NULL, &output, 1), SW_E_DEADLINE);
+}
+
+static void quoted_text_reaches_a_shell_unchanged(void **state)
+{
+    static const char text[] = "it's $HOME `a` $(b) \"c\" \\ *\n; d";
+    SW_CLEANUP(sw_buf_fini) struct sw_buf script = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+
+    (void)state;
+    sw_buf_puts(&script, "printf %s ");
+    ssh_quote(&script, text);
+    assert_int_equal(shell(sw_buf_str(&script), NULL, &output, 60), 0);
+    assert_string_equal(sw_buf_str(&output), text);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(input_larger_than_a_pipe_is_exchanged_or_dropped),
+        cmocka_unit_test(error_output_arrives_as_lines),
+        cmocka_unit_test(child_that_does_not_finish_hits_the_deadline),
+        cmocka_unit_test(quoted_text_reaches_a_shell_unchanged),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
