@@ -41,7 +41,8 @@ static bool must_wait(struct sw_rpc_conn *c, size_t cost)
 
     if (!sw_list_empty(&c->deferred.link))
         return true;
-    if (in == NULL || (c->state == CONN_UP && c->peer.kind == SW_RPC_MANAGER))
+    if (in == NULL ||
+        (c->state == CONN_UP ? c->peer.kind == SW_RPC_MANAGER : c->deferred.preferred))
         return false;
     if (in->spent < BUDGET && sw_list_empty(&in->waiting)) {
         in->spent += cost;

@@ -10,7 +10,8 @@
  * A connection that has waited for a second gets a ping each second, so that its peer does not take
  * the busy server for dead.
  *
- * Managers are exempt once they are authenticated: Raft must not wait behind the workers. */
+ * Managers are exempt once they are authenticated: Raft must not wait behind the workers. Until
+ * then, connections from preferred addresses are exempt (sw_rpc_server_prefer()). */
 #ifndef SWARM_COMMON_RPC_INTAKE_H
 #define SWARM_COMMON_RPC_INTAKE_H
 
@@ -41,6 +42,7 @@ struct deferred_input {    /* of a connection */
     struct sw_buf bytes;
     int close_status; /* why the transport ended after @bytes; 0 while it is open */
     bool paused;      /* the transport does not read */
+    bool preferred;   /* the handshake is not deferred */
 };
 
 /** rpc_intake_init() - Return: 0, -ENOMEM. Call rpc_intake_fini() after closing all connections. */

@@ -6,6 +6,9 @@
  * patience and is dropped: thousands of nodes that come back at once all get in, and a flood of
  * silent peers costs an honest one a moment and not the service.
  *
+ * The kernel's queue cannot be reordered. A server that prefers some addresses therefore accepts all
+ * connections at once and keeps those without a handshake slot in a queue of its own, unread.
+ *
  * Before any cryptography, a new connection is charged to the rate limit of its address and closed
  * if that is exceeded. If the owner knows its members' addresses, others cannot fill the queue. */
 #include <assert.h>
@@ -27,6 +30,7 @@
 #define UNIX_PREFIX      "unix:"
 #define BACKLOG          4096
 #define ACCEPTS_PER_TURN 32u
+#define PREFERRED_SLOTS  32u /* handshake slots beyond the limit, for preferred addresses */
 #define SILENT_MS        250
 #define SLOW_MS          1500
 #define DELAYED_MS       200
@@ -39,6 +43,12 @@
 struct budgets {
     struct limiter tokens;
     struct limiter conns;
+};
+
+struct queued { /* an accepted connection that waits for a handshake slot */
+    struct sw_list link;
+    struct transport *transport;
+    char address[SW_RPC_ADDRESS_MAX];
 };
 
 struct sw_rpc_server {
@@ -64,12 +74,15 @@ struct sw_rpc_server {
     size_t n_methods;
     int (*verify)(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
     bool (*knows)(const char *host, void *arg);
+    bool (*prefers)(const char *host, void *arg);
     void (*on_up)(struct sw_rpc_conn *conn, void *arg);
     void (*on_down)(struct sw_rpc_conn *conn, const struct sw_err *err, void *arg);
     void *arg;
     struct sw_rpc_limits limits; /* filled from a connection's defaults when used */
     struct sw_list half_open;
     unsigned n_half_open;
+    struct sw_list queue; /* struct queued, oldest first; @pause runs while it is not empty */
+    unsigned n_queued;
     struct sw_list conns;
     unsigned n_conns;        /* all */
     struct budgets *budgets; /* TCP */
@@ -208,17 +221,29 @@ static bool make_room(struct sw_rpc_server *s)
     return !s->waits;
 }
 
-static bool may_try(struct sw_rpc_server *s, const char *address)
+/* Return: the answer of the owner's callback @test for the host of @address. */
+static bool test_host(const struct sw_rpc_server *s, bool (*test)(const char *host, void *arg),
+                      const char *address)
 {
     struct sw_hostport hp;
     struct sw_err err;
 
+    return sw_hostport_parse(address, 1, &hp, &err) == 0 && test(hp.host, s->arg);
+}
+
+static bool is_preferred(const struct sw_rpc_server *s, const char *address)
+{
+    return s->prefers != NULL && s->n_half_open < handshake_slots(s) + PREFERRED_SLOTS &&
+           test_host(s, s->prefers, address);
+}
+
+static bool may_try(struct sw_rpc_server *s, const char *address)
+{
     if (rpc_limiter_blocked(&s->budgets->conns, address, uv_now(s->loop)) > 0)
         return false;
     rpc_limiter_fail(&s->budgets->conns, address, uv_now(s->loop));
     return s->knows == NULL || s->n_half_open < handshake_slots(s) - handshake_slots(s) / 4 ||
-           (sw_hostport_parse(address, 1, &hp, &err) == 0 && s->knows(hp.host, s->arg)) ||
-           drop_oldest(s) == 0;
+           test_host(s, s->knows, address) || is_preferred(s, address) || drop_oldest(s) == 0;
 }
 
 static struct sw_rpc_conn *new_conn(struct sw_rpc_server *s, struct sw_err *err)
@@ -258,6 +283,7 @@ static int accept_tcp(struct sw_rpc_server *s, struct transport *t, const char *
                                            .allow_outdated = s->allow_outdated,
                                            .now_ns = s->limits.now_ns != NULL ? s->limits.now_ns()
                                                                               : sw_now_ns() };
+    bool preferred = is_preferred(s, address);
     struct sw_rpc_conn *c = new_conn(s, err);
     int r;
 
@@ -268,6 +294,7 @@ static int accept_tcp(struct sw_rpc_server *s, struct transport *t, const char *
     (void)snprintf(c->peer.address, sizeof(c->peer.address), "%s", address);
     c->own_not_after_ns = s->identity->cert.not_after_ns;
     c->deferred.intake = &s->intake;
+    c->deferred.preferred = preferred;
     c->delayed = was_delayed(s, t);
     rpc_conn_attach(c, t);
     r = rpc_handshake_new(&c->hs, &opt, err);
@@ -280,9 +307,14 @@ static int accept_tcp(struct sw_rpc_server *s, struct transport *t, const char *
     return r;
 }
 
+static unsigned conns_max(const struct sw_rpc_server *s)
+{
+    return s->limits.conns != 0 ? s->limits.conns : 20000;
+}
+
 static bool is_full(struct sw_rpc_server *s)
 {
-    unsigned max = s->limits.conns != 0 ? s->limits.conns : 20000;
+    unsigned max = conns_max(s);
 
     if (s->n_conns < max)
         return false;
@@ -293,12 +325,72 @@ static bool is_full(struct sw_rpc_server *s)
     return true;
 }
 
+/* @t: owned. */
+static void start_handshake(struct sw_rpc_server *s, struct transport *t, const char *address)
+{
+    struct sw_err err;
+
+    if (is_full(s) || !may_try(s, address)) {
+        t->ops->close(t, false);
+        log_debug("connection refused address=%s reason=\"too many\"", address);
+        return;
+    }
+    if (accept_tcp(s, t, address, &err) < 0)
+        log_warn("connection lost address=%s reason=\"%s\"", address, err.msg);
+}
+
+static bool may_queue(const struct sw_rpc_server *s)
+{
+    return s->prefers != NULL && s->n_conns + s->n_queued < conns_max(s);
+}
+
+/* @t: owned. */
+static void enqueue(struct sw_rpc_server *s, struct transport *t, const char *address)
+{
+    struct queued *q = sw_malloc(sizeof(*q));
+
+    if (q == NULL) {
+        t->ops->close(t, false);
+        log_warn("connection lost address=%s reason=\"out of memory\"", address);
+        return;
+    }
+    q->transport = t;
+    (void)snprintf(q->address, sizeof(q->address), "%s", address);
+    sw_list_push_back(&s->queue, &q->link);
+    s->n_queued++;
+}
+
+/* Return: the oldest entry; release with sw_free(). */
+static struct queued *dequeue(struct sw_rpc_server *s)
+{
+    struct queued *q = sw_list_entry(s->queue.next, struct queued, link);
+
+    sw_list_del(&q->link);
+    s->n_queued--;
+    return q;
+}
+
+static void start_queued(struct sw_rpc_server *s)
+{
+    for (unsigned n = 0; s->n_queued > 0 && make_room(s); n++) {
+        struct queued *q = dequeue(s);
+
+        start_handshake(s, q->transport, q->address);
+        sw_free(q);
+        if (n == ACCEPTS_PER_TURN && !s->freed) {
+            sw_timer_start(&s->pause, 0);
+            return;
+        }
+    }
+}
+
 static void on_connection(uv_stream_t *stream, int status)
 {
     struct sw_rpc_server *s = stream->data;
     char address[SW_RPC_ADDRESS_MAX];
     struct transport *t;
     struct sw_err err;
+    bool has_slot;
 
     if (status < 0) {
         log_warn("accept failed port=%u reason=\"%s\"", s->port, uv_strerror(status));
@@ -308,7 +400,8 @@ static void on_connection(uv_stream_t *stream, int status)
         sw_timer_start(&s->pause, 0); /* libuv would go on until the kernel's queue is empty */
         return;
     }
-    if (!make_room(s))
+    has_slot = s->n_queued == 0 && make_room(s);
+    if (!has_slot && !may_queue(s))
         return; /* libuv holds it, and looks for no other until it is taken */
     if (rpc_transport_tcp_accept(&t, stream, address, sizeof(address), &err) < 0) {
         if (err.code == UV_EAGAIN)
@@ -317,13 +410,10 @@ static void on_connection(uv_stream_t *stream, int status)
         sw_timer_start(&s->pause, NO_FD_PAUSE_MS); /* libuv waits until this one is taken */
         return;
     }
-    if (is_full(s) || !may_try(s, address)) {
-        t->ops->close(t, false);
-        log_debug("connection refused address=%s reason=\"too many\"", address);
-        return;
-    }
-    if (accept_tcp(s, t, address, &err) < 0)
-        log_warn("connection lost address=%s reason=\"%s\"", address, err.msg);
+    if (has_slot || is_preferred(s, address))
+        start_handshake(s, t, address);
+    else
+        enqueue(s, t, address);
 }
 
 static int accept_unix(struct sw_rpc_server *s, int fd, struct sw_err *err)
@@ -398,9 +488,12 @@ static void on_pause_over(void *arg)
 {
     struct sw_rpc_server *s = arg;
 
-    if (s->is_unix)
+    if (s->is_unix) {
         (void)uv_poll_start(&s->uv.poll, UV_READABLE, on_listen_poll);
-    else
+        return;
+    }
+    start_queued(s);
+    if (!s->freed)
         on_connection(&s->uv.stream, 0);
 }
 
@@ -530,6 +623,7 @@ static struct sw_rpc_server *server_new(const struct sw_rpc_listen *o, bool is_u
     s->on_down = o->on_down;
     s->arg = o->arg;
     sw_list_init(&s->half_open);
+    sw_list_init(&s->queue);
     sw_list_init(&s->conns);
     return s;
 }
@@ -573,6 +667,12 @@ void sw_rpc_server_free(struct sw_rpc_server *s)
     if (s == NULL)
         return;
     s->freed = true;
+    while (s->n_queued > 0) {
+        struct queued *q = dequeue(s);
+
+        q->transport->ops->close(q->transport, false);
+        sw_free(q);
+    }
     close_all(&s->half_open);
     close_all(&s->conns);
     sw_timer_fini(&s->pause);
@@ -590,6 +690,11 @@ uint16_t sw_rpc_server_port(const struct sw_rpc_server *s)
 void sw_rpc_server_share_turns(struct sw_rpc_server *s, struct sw_turn_queue *turns)
 {
     sw_turn_share(&s->intake.turn, turns);
+}
+
+void sw_rpc_server_prefer(struct sw_rpc_server *s, bool (*prefers)(const char *host, void *arg))
+{
+    s->prefers = prefers;
 }
 
 bool sw_rpc_server_is_behind(const struct sw_rpc_server *s)

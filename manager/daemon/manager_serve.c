@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/io/hostport.h"
 #include "common/log/log.h"
 #include "common/rpc/server_turns.h"
 #include "manager/api/forward.h"
@@ -177,6 +178,26 @@ static bool knows(const char *host, void *arg)
 
     return view_has_node_at(m->view, host) || view_cluster(m->view) == NULL ||
            strcmp(host, "127.0.0.1") == 0;
+}
+
+/* After an election, the followers must not wait behind thousands of reconnecting nodes. */
+static bool is_manager_host(const char *host, void *arg)
+{
+    const struct manager *m = arg;
+
+    sw_list_each(l, view_managers(m->view))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_node, of_managers)->n;
+        struct sw_hostport advertised;
+        struct sw_err err;
+
+        if (n->status != NULL && strcmp(n->status->addr, host) == 0)
+            return true;
+        if (n->manager != NULL && sw_hostport_parse(n->manager->addr, 0, &advertised, &err) == 0 &&
+            strcmp(advertised.host, host) == 0)
+            return true;
+    }
+    return false;
 }
 
 enum { METHODS = 16 };
@@ -389,6 +410,7 @@ int manager_serve(struct manager *m, struct sw_err *err)
         return r;
     }
     sw_rpc_server_share_turns(m->server, m->turns);
+    sw_rpc_server_prefer(m->server, is_manager_host);
     on_visualizer(m);
     return 0;
 }

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "common/rpc/server_turns.h"
 #include "tests/unit/common/rpc/world.h"
 
 /* Connects from 127.0.0.@host and sends nothing. */
@@ -79,12 +80,49 @@ static void handshake_slots_are_reserved_for_members(void **state)
     assert_int_equal(kept(f, fds, 100), 6);
 }
 
+static void preferred_address_does_not_wait_for_a_handshake_slot(void **state)
+{
+    const struct sw_rpc_limits limits = { .half_open = 2, .handshake_ms = 60000 };
+    struct fixture *f = *state;
+    int fds[200]; /* getting rid of them, two at a time, takes longer than dial_up() waits */
+
+    f->server = world_listen(&f->w, &(struct sw_rpc_listen){ .limits = &limits }, NULL, f->address);
+    sw_rpc_server_prefer(f->server, knows);
+    for (uint32_t i = 0; i < 200; i++)
+        fds[i] = silent(f, 2 + i);
+    assert_in_range(kept(f, fds, 200), 100, 200);
+}
+
+static bool prefers_none(const char *host, void *arg)
+{
+    (void)host;
+    (void)arg;
+    return false;
+}
+
+static void queued_connections_all_get_a_handshake_slot(void **state)
+{
+    const struct sw_rpc_limits limits = { .half_open = 2, .per_second = 1000 };
+    struct sw_rpc_conn *conns[40];
+    struct fixture *f = *state;
+
+    f->server = world_listen(&f->w, &(struct sw_rpc_listen){ .limits = &limits }, NULL, f->address);
+    sw_rpc_server_prefer(f->server, prefers_none);
+    for (size_t i = 0; i < 40; i++)
+        conns[i] = world_dial(&f->w, &(struct sw_rpc_dial){ 0 }, &f->at_dialer, f->address);
+    run_until(&f->w, &f->at_dialer.ups, 40);
+    for (size_t i = 0; i < 40; i++)
+        sw_rpc_conn_close(conns[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(connections_are_rate_limited_per_address),
         T(the_connections_of_members_are_not_counted),
         T(handshake_slots_are_reserved_for_members),
+        T(preferred_address_does_not_wait_for_a_handshake_slot),
+        T(queued_connections_all_get_a_handshake_slot),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
