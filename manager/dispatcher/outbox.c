@@ -77,6 +77,7 @@ void outbox_mark_task(struct session *s, uint64_t task)
 
 void outbox_wake_paced(struct session *s)
 {
+    s->d->push.marked = true;
     if (!s->d->push.large || !s->up) {
         outbox_wake(s);
     } else if (sw_list_empty(&s->out.paced_link)) {

@@ -31,6 +31,8 @@
 #define PACED_NS          SW_NS_PER_MS
 #define PACED_BURST       2
 #define PACED_INTERVAL_NS (10 * SW_NS_PER_MS)
+/* After this time without a changed task, waiting would not make the messages any larger. */
+#define PACED_QUIET_NS (100 * SW_NS_PER_MS)
 
 /* ---- marking --------------------------------------------------------------------------------- */
 
@@ -250,6 +252,11 @@ static int64_t wake_paced(struct dispatcher *d, int64_t now_ns)
     struct push *p = &d->push;
     struct sw_list *l;
 
+    if (p->marked)
+        p->marked_ns = now_ns;
+    p->marked = false;
+    while (now_ns - p->marked_ns >= PACED_QUIET_NS && (l = sw_list_pop_front(&p->paced)) != NULL)
+        outbox_wake(sw_list_entry(l, struct session, out.paced_link));
     p->paced_ns = SW_MAX(p->paced_ns, now_ns - (int64_t)d->by_node.len * PACED_BURST * PACED_NS);
     while (p->paced_ns + PACED_NS <= now_ns && (l = sw_list_pop_front(&p->paced)) != NULL) {
         p->paced_ns += PACED_NS;

@@ -25,6 +25,8 @@ struct push { /* part of the dispatcher */
     struct sw_list queue;    /* outbox.link */
     struct sw_list paced;    /* outbox.paced_link: sessions with changed tasks, not yet woken */
     int64_t paced_ns;        /* monotonic time up to which their rate limit is used up */
+    int64_t marked_ns;       /* monotonic time at which a task was last marked, roughly */
+    bool marked;             /* one was since @marked_ns was set */
     struct catalog *catalog; /* NULL on a follower, or without memory */
     struct sw_list closed;   /* catalogs that are being freed */
     struct spec_cache specs;

@@ -226,6 +226,23 @@ static void task_messages_of_a_large_cluster_are_paced(void **state)
     assert_int_equal(c->d->push.visits, 60);
 }
 
+static void pacing_ends_when_no_more_tasks_change(void **state)
+{
+    (void)state;
+    c = cluster_new(1, 250, LARGE);
+    (void)run_service(build_service("web", 250));
+    cluster_reset_counts(c);
+    c->d->push.paced_ns = sw_mono_ns(); /* the burst is used up */
+    sw_list_each(l, view_list(c->m.view, VIEW_TASK))
+    {
+        push_task(c->d, sw_list_entry(l, struct view_object, link)->msg);
+    }
+    test_clock_pass(80);
+    assert_in_range(c->d->push.visits, 60, 80);
+    test_clock_pass(50);
+    assert_true(sw_list_empty(&c->d->push.paced));
+}
+
 /* ---- sizes ----------------------------------------------------------------------------------- */
 
 static void specification_is_sent_once(void **state)
@@ -521,6 +538,7 @@ int main(void)
         T(node_knows_all_ingress_members_before_its_first_published_task),
         T(one_turn_visits_a_bounded_number_of_sessions),
         T(task_messages_of_a_large_cluster_are_paced),
+        T(pacing_ends_when_no_more_tasks_change),
         T(specification_is_sent_once),
         T(assignment_above_the_message_limit_arrives_in_pieces),
         T(stalled_node_costs_bounded_memory_and_delays_nobody),
