@@ -76,15 +76,14 @@ class SmallReads(threading.Thread):
         super().__init__(daemon=True)
         self.lab = lab
         self.stopped = threading.Event()
-        self.latencies: list[float] = []
-        self.failures: list[Exception] = []
+        self.results: dict[int, list[float | None]] = {i: [] for i in MANAGERS}  # seconds; None: the read failed
 
     def read(self, node: int, due: float) -> None:
         try:
             self.lab.api("GET", "/services/small", node=node, timeout=10)
-            self.latencies.append(time.monotonic() - due)
-        except REQUEST_ERRORS as e:
-            self.failures.append(e)
+            self.results[node].append(time.monotonic() - due)
+        except REQUEST_ERRORS:
+            self.results[node].append(None)
 
     def run(self) -> None:
         due = time.monotonic()
@@ -166,8 +165,10 @@ class Run:
             yield
             return
         os.makedirs(PROFILES, exist_ok=True)
-        perf = subprocess.Popen(["perf", "record", "-q", "-g", "-k", "mono", "-F", "999", "-o",
-                                 f"{PROFILES}/{self.name}.{phase}", "-p", ",".join(map(str, self.pids.values()))])
+        pids = [*self.pids.values(), *([] if phase == "join" else [self.agents.process.pid])]
+        # The optimized build has no frame pointers.
+        perf = subprocess.Popen(["perf", "record", "-q", "--call-graph", "dwarf", "-k", "mono", "-F", "299", "-o",
+                                 f"{PROFILES}/{self.name}.{phase}", "-p", ",".join(map(str, pids))])
         try:
             yield
         finally:
@@ -187,6 +188,7 @@ class Run:
         cpu = {pid: cpu_seconds(pid) for pid in self.pids.values()}
         slow = {pid: turns.read(pid, reset=True)[0].above(20) for pid in self.pids.values()}
         reads = SmallReads(self.lab)
+        pids = dict(self.pids)
         try:
             with self.profile(name):
                 reads.start()
@@ -196,10 +198,11 @@ class Run:
             self.emit(f"{name}.elections", self.logged("raft leadership gained") - elections, "count")
             self.emit(f"{name}.nodes_declared_down", self.logged("node down node=") - down, "count")
             self.emit(f"{name}.netd_restarts", self.logged("swarm-netd ended") - netd, "count")
-            if reads.latencies:
-                self.emit(f"{name}.small_read_p99", sorted(reads.latencies)[len(reads.latencies) * 99 // 100] * 1000,
-                          "ms")
-            self.emit(f"{name}.small_reads_failed", len(reads.failures), "count")
+            # A manager that was killed answers nothing until it has loaded its state again.
+            results = [r for i in MANAGERS if self.pids.get(i) == pids[i] for r in reads.results[i]]
+            if latencies := sorted(r for r in results if r is not None):
+                self.emit(f"{name}.small_read_p99", latencies[len(latencies) * 99 // 100] * 1000, "ms")
+            self.emit(f"{name}.small_reads_failed", results.count(None), "count")
             followers = (f"follower{n}" for n in (1, 2))
             for i, pid in self.pids.items():
                 who = f"{name}.{'leader' if i == self.leader else next(followers) if pid in cpu else 'restarted'}"
