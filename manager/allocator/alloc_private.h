@@ -142,6 +142,8 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
 /** alloc_service_error() - store @why as the service's allocation error; "" clears it. */
 void alloc_service_error(struct alloc_step *s, const struct view_service *vs, const char *why);
 void alloc_task(struct alloc_step *s, const struct view_task *vt);
+/** alloc_draft() - alloc_task() for a draft (txn.h), if the stored service has all its resources. */
+void alloc_draft(struct alloc_step *s, const struct view_task *draft);
 void alloc_node(struct alloc_step *s, const struct view_node *vn);
 void alloc_standalone_endpoints(struct alloc_step *s, const struct view_node *vn);
 /** alloc_look_at_idle() - make nodes dirty whose idle addresses are due or wanted by others. */

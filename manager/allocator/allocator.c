@@ -272,14 +272,19 @@ static void do_nodes(struct alloc_step *s)
 
 static void do_tasks(struct alloc_step *s)
 {
+    size_t budget = ALLOC_TASKS_PER_STEP;
+    const struct view_task *draft;
     uint64_t key;
 
-    for (size_t n = ALLOC_TASKS_PER_STEP; n > 0 && keys_pop(&s->a->dirty_tasks, &key); n--) {
+    for (; budget > 0 && keys_pop(&s->a->dirty_tasks, &key); budget--) {
         const struct view_task *vt = view_task(s->view, key);
 
         if (vt != NULL && !txn_is_deleted(s->txn, key))
             alloc_task(s, vt);
     }
+    /* A draft that stays NEW becomes dirty when it is created. */
+    for (size_t i = 0; i < budget && (draft = txn_draft_at(s->txn, i)) != NULL; i++)
+        alloc_draft(s, draft);
 }
 
 static bool has_work(const struct allocator *a)

@@ -191,3 +191,11 @@ void alloc_task(struct alloc_step *s, const struct view_task *vt)
     t->n_networks = got.n;
     txn_mark(s->txn);
 }
+
+/* A change of the service may end up in another transaction than the task, and be refused. */
+void alloc_draft(struct alloc_step *s, const struct view_task *draft)
+{
+    if (draft->service != NULL && service_is_allocated(s, draft->service) &&
+        txn_peek(s->txn, draft->service->o->key) == NULL)
+        alloc_task(s, draft);
+}

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/leader/driver.h"
 
+#include <assert.h>
 #include <errno.h>
+#include <string.h>
 #include <uv.h>
 
 #include "common/base/alloc.h"
@@ -19,6 +21,11 @@
 #define RETRY_MS 50 /* after a proposal that was refused at once: leadership is in doubt */
 #define VAIN_MAX 4  /* rounds in a row that may be refused before the next one waits, too */
 
+struct id_source { /* random bytes for new objects, without a system call for each */
+    uint8_t bytes[32 * SW_ID_BYTES];
+    size_t left;
+};
+
 struct driver {
     uv_timer_t timer;
     struct sw_turn round;
@@ -34,6 +41,7 @@ struct driver {
     bool applied;   /* one of them was */
     unsigned vain;  /* rounds in a row of which nothing was: no race is lost that often */
     struct driver_clock clock;
+    struct id_source ids;
     bool freed;
 };
 
@@ -138,9 +146,23 @@ int64_t driver_clock_read(struct driver_clock *c, int64_t wall_ns, int64_t mono_
     return c->now_ns;
 }
 
+static void fill_id(void *arg, void *out, size_t n)
+{
+    struct id_source *ids = arg;
+
+    assert(n <= sizeof(ids->bytes));
+    if (ids->left < n) {
+        proposer_random()->fill(proposer_random()->arg, ids->bytes, sizeof(ids->bytes));
+        ids->left = sizeof(ids->bytes);
+    }
+    ids->left -= n;
+    memcpy(out, ids->bytes + ids->left, n);
+}
+
 static void run(void *arg)
 {
     struct driver *d = arg;
+    const struct txn_random ids = { fill_id, &d->ids };
     int64_t now = driver_clock_read(&d->clock, sw_now_ns(), sw_mono_ns());
     struct txn *x;
     struct sw_err err;
@@ -148,12 +170,14 @@ static void run(void *arg)
 
     if (!d->leading || d->pending > 0)
         return;
-    x = txn_new(proposer_keys(d->proposer), now, proposer_random());
+    x = txn_new(proposer_keys(d->proposer), now, &ids);
     if (x == NULL) {
         wake(d, RETRY_MS);
         return;
     }
     next = orchestrator_step(d->orchestrator, d->view, now, x);
+    if (!proposer_may_change_services(d->proposer))
+        txn_make_drafts(x, d->view);
     next = earlier(next, allocator_step(d->allocator, d->view, now, x));
     next = earlier(next, scheduler_step(d->scheduler, d->view, now, x));
     next = earlier(next, epoch_step(d->view, now, proposer_random(), x));

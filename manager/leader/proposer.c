@@ -20,6 +20,7 @@ struct proposer {
     void *fatal_arg;
     struct sw_err last;              /* why the store refused the entry applied last */
     uint64_t next_key;               /* keys below may be in transactions under way */
+    size_t service_batches;          /* undecided ones with @changes_services */
     struct store_snapshot *snapshot; /* the one being taken, or NULL */
     struct consensus_piece piece;
 };
@@ -28,6 +29,7 @@ struct proposer {
 struct batch {
     struct proposer *p;
     size_t pending;
+    bool changes_services;
     bool sealed; /* all entries were handed over */
     uint64_t index;
     struct sw_err err; /* first failure */
@@ -190,10 +192,25 @@ void proposer_claim(struct proposer *p, uint64_t next_key)
         p->next_key = next_key;
 }
 
+bool proposer_may_change_services(const struct proposer *p)
+{
+    return p->service_batches > 0;
+}
+
+static void note_service_changes(struct batch *b, const Swarm__V1__Transaction *txn)
+{
+    for (size_t i = 0; !b->changes_services && i < txn->n_changes; i++) {
+        b->changes_services = txn->changes[i]->object_case == SWARM__V1__CHANGE__OBJECT_SERVICE ||
+                              txn->changes[i]->action == SWARM__V1__CHANGE__ACTION__DELETE;
+        b->p->service_batches += b->changes_services;
+    }
+}
+
 static void batch_finish(struct batch *b)
 {
     if (b->pending > 0 || !b->sealed)
         return;
+    b->p->service_batches -= b->changes_services;
     b->done(b->arg, b->index, &b->err);
     sw_free(b);
 }
@@ -241,9 +258,11 @@ static int submit(struct batch *b, const Swarm__V1__Transaction *txn, struct sw_
         r = sw_err_set(err, -ENOMEM, "encode a transaction");
     else
         r = consensus_propose(p->consensus, bytes.data, bytes.len, on_done, b, err);
-    if (r == 0)
-        b->pending++;
-    return r;
+    if (r < 0)
+        return r;
+    b->pending++;
+    note_service_changes(b, txn);
+    return 0;
 }
 
 static struct batch *batch_new(struct proposer *p, proposer_done *done, void *arg)

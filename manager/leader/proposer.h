@@ -41,6 +41,9 @@ const struct txn_random *proposer_random(void);
  */
 uint64_t proposer_keys(const struct proposer *p);
 void proposer_claim(struct proposer *p, uint64_t next_key);
+/** proposer_may_change_services() - true while an undecided proposal writes a service or deletes
+ * any object. Otherwise the next proposal will find the services as the view has them now. */
+bool proposer_may_change_services(const struct proposer *p);
 
 /**
  * proposer_done - @err code 0: committed and applied at @index; else refused by the store, or not

@@ -173,7 +173,8 @@ static void keep_waiting(struct attempt *a, const struct view_task *vt, uint64_t
     struct spec *p = a->spec;
 
     /* What the allocator made PENDING in this round comes back with the note of that change. */
-    if (status_state(vt->t) != SWARM__V1__TASK_STATE__TASK_PENDING)
+    if (status_state(vt->t) != SWARM__V1__TASK_STATE__TASK_PENDING ||
+        txn_draft(a->txn, vt->o->key) != NULL)
         return;
     if (keys_push(&p->waiting, vt->o->key) < 0)
         a->s->stale = true;
@@ -326,6 +327,11 @@ static bool next_task(struct spec *p, uint64_t *key)
     return true;
 }
 
+static const struct view_task *find_task(const struct attempt *a, uint64_t key)
+{
+    return key < view_next_key(a->f.view) ? view_task(a->f.view, key) : txn_draft(a->txn, key);
+}
+
 /* Tasks with a node are only checked, one by one. The others are placed as a group. */
 size_t attempt_run(struct attempt *a, size_t budget)
 {
@@ -341,7 +347,7 @@ size_t attempt_run(struct attempt *a, size_t budget)
     todo = sw_calloc(budget + 1, sizeof(*todo));
     a->s->stale |= todo == NULL;
     for (; todo != NULL && looked < budget && next_task(p, &key); looked++) {
-        const struct view_task *vt = view_task(a->f.view, key);
+        const struct view_task *vt = find_task(a, key);
         const Swarm__V1__Task *t = vt != NULL ? current(a, vt) : NULL;
 
         if (t == NULL || txn_is_deleted(a->txn, key) || !is_ready_to_place(t))

@@ -102,14 +102,12 @@ static bool constraints_fit(const struct filter_run *f, const Swarm__V1__Node *n
 static bool networks_supported(const struct filter_run *f, const Swarm__V1__Node *n)
 {
     const Swarm__V1__TaskSpec *t = f->spec->task;
-    bool is_new = level_of_node(n) >= SW_LEVEL_NETWORK;
 
-    if (is_new && n->description->ipv6)
-        return true;
     for (size_t i = 0; i < t->n_networks; i++) {
         const Swarm__V1__Network *net = view_network(f->view, t->networks[i]->network);
 
-        if (net != NULL && network_needs_new_nodes(net->spec) && (!is_new || net->spec->ipv6))
+        if (net != NULL && network_needs_new_nodes(net->spec) &&
+            (level_of_node(n) < SW_LEVEL_NETWORK || (net->spec->ipv6 && !n->description->ipv6)))
             return false;
     }
     return true;

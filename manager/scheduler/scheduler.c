@@ -357,6 +357,18 @@ static int64_t unblock(struct scheduler *s, int64_t now_ns)
     return wake;
 }
 
+/* A task with a local volume waits for the next step, which sees this one's records of volumes. */
+static void enqueue_drafts(struct scheduler *s, const struct txn *txn)
+{
+    const struct view_task *draft;
+
+    for (size_t i = 0; (draft = txn_draft_at(txn, i)) != NULL; i++) {
+        if (status_state(draft->t) == SWARM__V1__TASK_STATE__TASK_PENDING &&
+            !local_volume_any(view_task_spec(draft, NULL)))
+            enqueue(s, draft->t);
+    }
+}
+
 /* Everything of the last step is decided by now: what was not applied counts no more. */
 static void settle(struct scheduler *s)
 {
@@ -430,6 +442,7 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     settle(s);
     if (volume_nodes_step(&s->volume_nodes, v, txn) < 0)
         s->stale = true;
+    enqueue_drafts(s, txn);
     wake = unblock(s, now_ns);
     place_all(s, &a);
     if (s->stale || !sw_list_empty(&s->dirty) || volume_nodes_has_work(&s->volume_nodes))

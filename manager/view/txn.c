@@ -3,9 +3,11 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/view/view_private.h"
 #include "proto/pb.h"
 
 struct item {
@@ -16,8 +18,10 @@ struct item {
 struct txn {
     struct item *items;
     size_t len, cap;
-    size_t taken;        /* items before this were handed out */
-    struct sw_map edits; /* key -> index + 1 of the change that holds its new message */
+    size_t taken;                /* items before this were handed out */
+    struct sw_map edits;         /* key -> index + 1 of the change that holds its new message */
+    struct object_task **drafts; /* in order of keys */
+    size_t n_drafts;
     uint64_t next_key;
     uint64_t now_ns;
     const struct txn_random *rnd;
@@ -44,6 +48,9 @@ void txn_free(struct txn *x)
     for (size_t i = 0; i < x->len; i++)
         pb_free(x->items[i].change);
     sw_free(x->items);
+    for (size_t i = 0; i < x->n_drafts; i++)
+        sw_free(x->drafts[i]);
+    sw_free(x->drafts);
     sw_map_fini(&x->edits);
     sw_free(x);
 }
@@ -283,6 +290,57 @@ void txn_delete(struct txn *x, enum view_kind kind, const void *stored_msg)
     c->action = SWARM__V1__CHANGE__ACTION__DELETE;
     c->key = meta->key;
     c->expect_version = meta->version;
+}
+
+static bool may_be_draft(const Swarm__V1__Change *c)
+{
+    return c != NULL && c->action == SWARM__V1__CHANGE__ACTION__CREATE &&
+           c->object_case == SWARM__V1__CHANGE__OBJECT_TASK && c->task->node == 0 &&
+           c->task->replaces == 0 && !c->task->by_update &&
+           c->task->desired != SWARM__V1__TASK_STATE__TASK_READY;
+}
+
+void txn_make_drafts(struct txn *x, const struct view *v)
+{
+    assert(x->drafts == NULL);
+    x->drafts = sw_calloc(x->len, sizeof(struct object_task *));
+    for (size_t i = 0; x->drafts != NULL && !x->failed && i < x->len; i++) {
+        const Swarm__V1__Change *c = x->items[i].change;
+        struct object_task *d = may_be_draft(c) ? sw_calloc(1, sizeof(*d) + 1) : NULL;
+
+        if (d == NULL)
+            continue;
+        d->o.kind = VIEW_TASK;
+        d->o.key = c->task->meta->key;
+        d->o.msg = c->task;
+        d->task.o = &d->o;
+        d->task.t = c->task;
+        d->task.service = view_service(v, c->task->service);
+        x->drafts[x->n_drafts++] = d;
+    }
+}
+
+const struct view_task *txn_draft_at(const struct txn *x, size_t i)
+{
+    return i < x->n_drafts ? &x->drafts[i]->task : NULL;
+}
+
+static int compare_key_with_draft(const void *key, const void *element)
+{
+    uint64_t a = *(const uint64_t *)key;
+    uint64_t b = (*(struct object_task *const *)element)->o.key;
+
+    return (a > b) - (a < b);
+}
+
+const struct view_task *txn_draft(const struct txn *x, uint64_t key)
+{
+    struct object_task *const *d;
+
+    if (x->n_drafts == 0)
+        return NULL;
+    d = bsearch(&key, x->drafts, x->n_drafts, sizeof(struct object_task *), compare_key_with_draft);
+    return d != NULL ? &(*d)->task : NULL;
 }
 
 /* Where the next transaction ends: behind the last mark within the limits, or, when one group is

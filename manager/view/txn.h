@@ -70,6 +70,24 @@ void txn_task_status(struct txn *x, uint64_t task, Swarm__V1__TaskStatus *status
 void txn_delete(struct txn *x, enum view_kind kind, const void *stored_msg);
 
 /**
+ * txn_make_drafts() - let the later loops of this round work on the tasks created so far
+ * @v: borrowed, must not change while the drafts are in use
+ *
+ * A draft is a view_task for a task that exists only in this collection. If the allocator and the
+ * scheduler complete it, the task is written once instead of twice. Only tasks that have no node and
+ * replace no other become drafts: the placement of the others depends on changes of this round.
+ *
+ * The creation of a task is unconditional, so the caller must know that no change of a service is
+ * ahead of this collection in the log. Call it at most once. Without memory there are no drafts.
+ */
+void txn_make_drafts(struct txn *x, const struct view *v);
+/** txn_draft_at() - draft number @i, in order of keys; NULL after the last one. Borrowed until the
+ * task is deleted or taken. Its object has no id and is in no list. txn_edit_task() accepts it. */
+const struct view_task *txn_draft_at(const struct txn *x, size_t i);
+/** txn_draft() - likewise by key; NULL if that is not a draft. */
+const struct view_task *txn_draft(const struct txn *x, uint64_t key);
+
+/**
  * txn_take() - the next transaction, cut at a mark
  * @out: returned, pb_free()
  *

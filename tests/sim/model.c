@@ -195,6 +195,8 @@ static struct txn *step(struct model *m, struct allocator *a, struct scheduler *
     *wake = 0;
     if (m->orchestrator_first)
         earlier(wake, orchestrator_step(o, m->view, m->now_ns, x));
+    if (m->orchestrator_first && m->drafts)
+        txn_make_drafts(x, m->view);
     earlier(wake, allocator_step(a, m->view, m->now_ns, x));
     earlier(wake, scheduler_step(s, m->view, m->now_ns, x));
     if (!m->orchestrator_first)

@@ -42,6 +42,8 @@ struct model {
     bool trace;
     bool silent;             /* model_is_quiet() does not print what it finds */
     bool orchestrator_first; /* order of the steps in a round; both must do */
+    bool
+        drafts; /* with @orchestrator_first: txn_make_drafts(); @interfere must not write services */
 };
 
 void model_init(struct model *m, uint64_t seed); /* with a cluster object and the ingress network */

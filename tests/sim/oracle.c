@@ -437,6 +437,8 @@ void oracle_change(struct oracle *o, const struct view_change *c)
         if (c->before == NULL) {
             record_made(o, vt->t);
             oracle_parallelism(o, vt);
+            if (status_state(vt->t) == TASK_STATE(ASSIGNED))
+                check_assignment(o, vt);
         }
         if (c->before == NULL && vt->service != NULL)
             check_restart(o, vt);

@@ -107,14 +107,13 @@ static bool interfere(void *arg, struct model *m)
 {
     struct world *w = arg;
 
-    (void)m;
     if (w->ending || w->calm)
         return true;
     if (!w->one_leader && world_chance(w, 1) && world_chance(w, 40)) {
         w->leader_lost = true;
         return false;
     }
-    if (world_chance(w, w->crowded ? 20 : 3)) {
+    if (!m->drafts && world_chance(w, w->crowded ? 20 : 3)) {
         w->disturbed = true;
         action_write_random(w);
     }
@@ -132,6 +131,7 @@ static void do_round(struct world *w)
 {
     size_t n;
 
+    w->m.drafts = w->m.orchestrator_first && world_chance(w, 50);
     w->round_at_ns = 0;
     w->rounds++;
     w->in_round = true;

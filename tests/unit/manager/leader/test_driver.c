@@ -28,6 +28,12 @@ static struct {
     unsigned refuse; /* so many from now on */
 } t;
 
+bool proposer_may_change_services(const struct proposer *p)
+{
+    (void)p;
+    return false;
+}
+
 uint64_t proposer_keys(const struct proposer *p)
 {
     (void)p;

@@ -1,4 +1,5 @@
 swarm_test(test_constraint SOURCES test_constraint.c USES manager_scheduler)
+swarm_test(test_drafts SOURCES test_drafts.c USES sim_model)
 swarm_test(test_place SOURCES test_place.c USES sim_model)
 swarm_test(test_scheduler SOURCES test_scheduler.c USES sim_model)
 swarm_test(test_volume_affinity SOURCES test_volume_affinity.c USES sim_model)
