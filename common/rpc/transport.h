@@ -23,7 +23,7 @@ struct transport_cb {
     void (*on_open)(void *arg, int status); /* dialed TCP only: 0 or negative errno */
     void (*on_fd)(void *arg, int fd);       /* owned; before the bytes it came with */
     void (*on_bytes)(void *arg, uint8_t *bytes, size_t n); /* may be changed in place */
-    void (*on_drained)(void *arg);                         /* a write was handed to the kernel */
+    void (*on_drained)(void *arg);                         /* `queued` has become smaller */
     void (*on_closed)(void *arg, int status);              /* UV_EOF or an error, once */
 };
 

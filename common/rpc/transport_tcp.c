@@ -19,7 +19,8 @@
 #include "common/io/timer.h"
 #include "common/rpc/rpc.h"
 
-#define UNSENT_BYTES (128 * 1024) /* kept in the kernel: more would only queue ahead of urgency */
+#define AT_ONCE_BYTES 4096u
+#define UNSENT_BYTES  (128 * 1024) /* kept in the kernel: more would only queue ahead of urgency */
 
 struct tcp {
     struct transport base;
@@ -140,15 +141,34 @@ static void on_written(uv_write_t *uv, int status)
         t->base.cb->on_drained(t->base.arg);
 }
 
+/* uv_write() costs an epoll_ctl() even if the kernel takes everything at once. Large writes still
+ * use it, because counting them as queued until a later turn limits what one turn sends.
+ * Return: the bytes that were written. An error is left for uv_write() to find. */
+static size_t write_at_once(struct tcp *t, uint8_t *bytes, size_t n)
+{
+    uv_buf_t buf = uv_buf_init((char *)bytes, (unsigned)n);
+    int r = n <= AT_ONCE_BYTES && t->base.queued == 0 ? uv_try_write((uv_stream_t *)&t->uv, &buf, 1)
+                                                      : 0;
+
+    return r > 0 ? (size_t)r : 0;
+}
+
 static int tcp_write(struct transport *base, uint8_t *bytes, size_t n, const int *fds, size_t n_fds)
 {
     struct tcp *t = tcp_of(base);
-    struct tcp_write *w = sw_calloc(1, sizeof(*w));
+    size_t written = write_at_once(t, bytes, n);
+    struct tcp_write *w;
     uv_buf_t buf;
     int r;
 
     (void)fds;
     (void)n_fds;
+    if (written == n) {
+        sw_free(bytes);
+        return 0;
+    }
+    n -= written;
+    w = sw_calloc(1, sizeof(*w));
     if (w == NULL) {
         sw_free(bytes);
         return -ENOMEM;
@@ -157,7 +177,7 @@ static int tcp_write(struct transport *base, uint8_t *bytes, size_t n, const int
     w->tcp = t;
     w->bytes = bytes;
     w->n = n;
-    buf = uv_buf_init((char *)bytes, (unsigned)n);
+    buf = uv_buf_init((char *)bytes + written, (unsigned)n);
     r = uv_write(&w->uv, (uv_stream_t *)&t->uv, &buf, 1, on_written);
     if (r < 0) {
         sw_free(bytes);
