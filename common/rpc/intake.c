@@ -10,7 +10,7 @@
 #define BUDGET         2000u
 #define READ_COST      30u /* mostly the system call that sends the answer */
 #define BYTES_PER_COST 16u
-#define HANDSHAKE_COST 200u /* each of the server's two steps */
+#define HANDSHAKE_COST 300u /* each of the server's two steps */
 #define CLOSE_COST     40u
 /* A long queue gets up to BUDGETS_MAX budgets per turn. Otherwise, while other work makes turns
  * long, heartbeats would arrive faster than they are served. */

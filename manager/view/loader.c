@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/loader.h"
 
-#define TASKS_PER_RUN 2000
-#define OTHER_COST    8 /* in tasks; a cache parses or copies parts of services and nodes */
+#define TASKS_PER_RUN 1000 /* three loops load in the same turn */
+#define OTHER_COST    8    /* in tasks; a cache parses or copies parts of services and nodes */
 
 void view_loader_start(struct view_loader *l, const enum view_kind *kinds, size_t n_kinds)
 {
