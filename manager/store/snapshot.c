@@ -16,6 +16,7 @@
 #include "manager/store/store_private.h"
 
 #define STEP_BYTES ((size_t)1 << 20)
+#define GROUP_ROWS 32 /* in one INSERT; starting a statement costs about as much as adding a row */
 
 /* In a batch, followed by the id, the task without its status, and the status. */
 struct record {
@@ -43,7 +44,8 @@ struct store_snapshot {
     bool last_batch;
     struct memfile base;
     sqlite3 *db;
-    sqlite3_stmt *insert;
+    sqlite3_stmt *insert_one;
+    sqlite3_stmt *insert_group;
     uint8_t *data;
     size_t len;
 };
@@ -156,6 +158,18 @@ int store_snapshot_step(struct store_snapshot *snap, struct sw_err *err)
 
 /* ---- the worker's part; these functions return SQLite result codes --------------------------- */
 
+/* OR FAIL needs no statement journal. A failure discards the whole snapshot anyway. */
+static int prepare_insert(sqlite3 *db, size_t rows, sqlite3_stmt **out)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf sql = SW_BUF_INIT;
+
+    sw_buf_puts(&sql, "INSERT OR FAIL INTO tasks VALUES");
+    for (size_t i = 0; i < rows; i++)
+        sw_buf_printf(&sql, "%s(?, ?, ?, ?, '', ?, ?)", i > 0 ? "," : "");
+    return sw_buf_failed(&sql) ? SQLITE_NOMEM
+                               : sqlite3_prepare_v2(db, sw_buf_str(&sql), -1, out, NULL);
+}
+
 static int open_database(struct store_snapshot *snap)
 {
     sqlite3_int64 limit = (sqlite3_int64)STORE_SNAPSHOT_MAX_MIB << 20;
@@ -180,35 +194,58 @@ static int open_database(struct store_snapshot *snap)
         rc = sqlite3_exec(snap->db, "PRAGMA journal_mode = OFF; PRAGMA temp_store = FILE; BEGIN",
                           NULL, NULL, NULL);
     if (rc == SQLITE_OK)
-        rc = sqlite3_prepare_v2(snap->db, "INSERT INTO tasks VALUES(?1, ?2, ?3, ?4, '', ?5, ?6)",
-                                -1, &snap->insert, NULL);
+        rc = prepare_insert(snap->db, 1, &snap->insert_one);
+    if (rc == SQLITE_OK)
+        rc = prepare_insert(snap->db, GROUP_ROWS, &snap->insert_group);
     return rc;
+}
+
+/* Binds the record at @p to row number @row of @s. Return: its size in bytes. */
+static size_t bind_record(sqlite3_stmt *s, int row, const uint8_t *p)
+{
+    const uint8_t *id = p + sizeof(struct record);
+    int first = 1 + 6 * row;
+    struct record r;
+
+    memcpy(&r, p, sizeof(r));
+    (void)sqlite3_bind_int64(s, first, (sqlite3_int64)r.key);
+    (void)sqlite3_bind_blob64(s, first + 1, id, r.id_len, SQLITE_STATIC);
+    (void)sqlite3_bind_int64(s, first + 2, (sqlite3_int64)r.version);
+    (void)sqlite3_bind_int64(s, first + 3, (sqlite3_int64)r.updated_ns);
+    (void)sqlite3_bind_blob64(s, first + 4, id + r.id_len, r.task_len, SQLITE_STATIC);
+    (void)sqlite3_bind_blob64(s, first + 5, r.has_status ? id + r.id_len + r.task_len : NULL,
+                              r.status_len, SQLITE_STATIC);
+    return sizeof(r) + r.id_len + r.task_len + r.status_len;
+}
+
+/* Inserts the records from the offset *@at, @rows at a time, until fewer than that are left. */
+static int insert_rows(const struct sw_buf *batch, size_t *at, sqlite3_stmt *s, int rows)
+{
+    for (;;) {
+        size_t next = *at;
+        int rc;
+
+        for (int row = 0; row < rows; row++) {
+            if (next == batch->len)
+                return SQLITE_OK;
+            next += bind_record(s, row, batch->data + next);
+        }
+        rc = rows_step(s);
+        if (rc != SQLITE_DONE)
+            return rc;
+        *at = next;
+    }
 }
 
 static int insert_batch(struct store_snapshot *snap)
 {
-    sqlite3_stmt *s = snap->insert;
+    size_t at = 0;
+    int rc = insert_rows(&snap->batch, &at, snap->insert_group, GROUP_ROWS);
 
-    for (size_t at = 0; at < snap->batch.len;) {
-        const uint8_t *id = snap->batch.data + at + sizeof(struct record);
-        struct record r;
-        int rc;
-
-        memcpy(&r, snap->batch.data + at, sizeof(r));
-        (void)sqlite3_bind_int64(s, 1, (sqlite3_int64)r.key);
-        (void)sqlite3_bind_blob64(s, 2, id, r.id_len, SQLITE_STATIC);
-        (void)sqlite3_bind_int64(s, 3, (sqlite3_int64)r.version);
-        (void)sqlite3_bind_int64(s, 4, (sqlite3_int64)r.updated_ns);
-        (void)sqlite3_bind_blob64(s, 5, id + r.id_len, r.task_len, SQLITE_STATIC);
-        (void)sqlite3_bind_blob64(s, 6, r.has_status ? id + r.id_len + r.task_len : NULL,
-                                  r.status_len, SQLITE_STATIC);
-        rc = rows_step(s);
-        if (rc != SQLITE_DONE)
-            return rc;
-        at += sizeof(r) + r.id_len + r.task_len + r.status_len;
-    }
+    if (rc == SQLITE_OK)
+        rc = insert_rows(&snap->batch, &at, snap->insert_one, 1);
     sw_buf_clear(&snap->batch);
-    return SQLITE_OK;
+    return rc;
 }
 
 static int finish(struct store_snapshot *snap)
@@ -264,7 +301,8 @@ void store_snapshot_free(struct store_snapshot *snap)
     sw_buf_fini(&snap->collected);
     sw_buf_fini(&snap->batch);
     memfile_fini(&snap->base);
-    (void)sqlite3_finalize(snap->insert);
+    (void)sqlite3_finalize(snap->insert_one);
+    (void)sqlite3_finalize(snap->insert_group);
     (void)sqlite3_close(snap->db);
     sw_free(snap);
 }
