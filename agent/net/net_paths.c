@@ -76,6 +76,8 @@ int net_get_paths(struct net *net, Swarm__V1__PathsRequest *m, net_paths_done *d
 
 /* ---- problems -------------------------------------------------------------------------------- */
 
+/* The problem prevents no tasks: where the port is closed everywhere, all nodes report it, and their
+ * tasks still work locally. */
 static void report_unreachable(const Swarm__V1__NetdPathSummary *s, unsigned port)
 {
     bool all_one_way = s->one_way == s->unreachable;
@@ -85,12 +87,12 @@ static void report_unreachable(const Swarm__V1__NetdPathSummary *s, unsigned por
     if (s->unreachable <= s->reachable || (all_one_way && s->unreachable == 1))
         problem_clear(KIND_PATH, 0);
     else if (all_one_way)
-        problem_set(KIND_PATH, 0, PROBLEM_WARNING,
+        problem_set(KIND_PATH, 0, PROBLEM_AVOID_OVERLAYS,
                     "overlay packets from this node do not reach %u of %u other nodes, such as %s: "
                     "check that it may send to port %u/udp, and that the port is open on them",
                     s->unreachable, peers, s->unreachable_addr, port);
     else
-        problem_set(KIND_PATH, 0, PROBLEM_WARNING,
+        problem_set(KIND_PATH, 0, PROBLEM_AVOID_OVERLAYS,
                     "no overlay packets arrive from %u of %u other nodes, such as %s: check that "
                     "port %u/udp is open on this node and in any firewall between them",
                     s->unreachable - s->one_way, peers, s->unreachable_addr, port);

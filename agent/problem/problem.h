@@ -18,6 +18,8 @@
 #define PROBLEM_OVERLAYS ((unsigned)SWARM__V1__NODE_PROBLEM__PREVENTS__OVERLAYS)
 #define PROBLEM_INGRESS  ((unsigned)SWARM__V1__NODE_PROBLEM__PREVENTS__INGRESS)
 #define PROBLEM_NETWORK  ((unsigned)SWARM__V1__NODE_PROBLEM__PREVENTS__NETWORK)
+/* Prevents none, but makes the node the last choice for tasks on overlay networks. */
+#define PROBLEM_AVOID_OVERLAYS ((unsigned)SWARM__V1__NODE_PROBLEM__PREVENTS__AVOID_OVERLAYS)
 
 #define PROBLEM_MAX        16  /* reported at one time; at most half of them concern a network */
 #define PROBLEM_HOLD_S     5   /* a cleared problem is still reported for this long */

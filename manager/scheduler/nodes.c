@@ -115,7 +115,6 @@ int nodes_put(struct nodes *t, const Swarm__V1__Node *n)
     t->rare[i].prevents = 0;
     for (size_t k = 0; node_problem_at(n, k) != NULL; k++)
         t->rare[i].prevents |= node_problem_at(n, k)->prevents;
-    t->rare[i].cut_off = node_is_cut_off(n);
     t->ready[i] = is_ready(n);
     t->total_cpu[i] = r != NULL ? r->nano_cpus : 0;
     t->total_mem[i] = r != NULL ? r->memory_bytes : 0;

@@ -26,7 +26,6 @@ struct node_rare {
     uint64_t key;
     const Swarm__V1__Node *msg; /* borrowed from the view; NULL: the node is gone */
     uint32_t prevents;          /* of all its problems, which take two cache misses to reach */
-    bool cut_off;               /* see node_is_cut_off() */
     struct node_claim *claims;
     size_t n_claims;
     struct host_port *ports; /* host-mode ports in use; one entry a user */

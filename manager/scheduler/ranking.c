@@ -51,7 +51,7 @@ bool ranking_evaluate(const struct ranking_input *in, uint32_t node, struct cand
     ++*in->evaluated;
     if (f->nodes->rare[node].msg == NULL || filter_refusal(f, node) != FILTERS)
         return false;
-    if (f->nodes->rare[node].cut_off &&
+    if ((f->nodes->rare[node].prevents & SWARM__V1__NODE_PROBLEM__PREVENTS__AVOID_OVERLAYS) != 0 &&
         task_needs_data_path(f->view, f->spec->task, f->spec->ingress))
         failures = UINT32_MAX; /* the last choice */
     *out = (struct candidate){

@@ -17,14 +17,14 @@ const Swarm__V1__NodeProblem *node_problem_at(const Swarm__V1__Node *n, size_t i
     return n->status != NULL && i < n->status->n_problems ? n->status->problems[i] : NULL;
 }
 
-static bool is_data_path(const Swarm__V1__NodeProblem *p)
+bool node_problem_prevents_tasks(const Swarm__V1__NodeProblem *p)
 {
-    return strcmp(p->kind, "data-path") == 0;
+    return (p->prevents & ~(uint32_t)SWARM__V1__NODE_PROBLEM__PREVENTS__AVOID_OVERLAYS) != 0;
 }
 
 static bool is_warning(const Swarm__V1__NodeProblem *p)
 {
-    return p->prevents == 0 && !is_data_path(p);
+    return p->prevents == 0;
 }
 
 const Swarm__V1__NodeProblem *node_problem_worst(const Swarm__V1__Node *n)
@@ -32,7 +32,7 @@ const Swarm__V1__NodeProblem *node_problem_worst(const Swarm__V1__Node *n)
     const Swarm__V1__NodeProblem *p;
 
     for (size_t i = 0; (p = node_problem_at(n, i)) != NULL; i++) {
-        if (p->prevents != 0)
+        if (node_problem_prevents_tasks(p))
             return p;
     }
     return node_problem_at(n, 0);
@@ -92,17 +92,6 @@ const Swarm__V1__NodeProblem *node_problem_for(const struct view *v, const Swarm
             return p;
     }
     return NULL;
-}
-
-bool node_is_cut_off(const Swarm__V1__Node *n)
-{
-    const Swarm__V1__NodeProblem *p;
-
-    for (size_t i = 0; (p = node_problem_at(n, i)) != NULL; i++) {
-        if (is_data_path(p))
-            return true;
-    }
-    return false;
 }
 
 bool task_needs_data_path(const struct view *v, const Swarm__V1__TaskSpec *task, bool ingress)

@@ -27,9 +27,9 @@ void node_problem_kinds(const Swarm__V1__Node *n, bool warnings, struct sw_buf *
  * from @n. @ingress: the task publishes a port through the routing mesh. Borrowed; NULL if none. */
 const Swarm__V1__NodeProblem *node_problem_for(const struct view *v, const Swarm__V1__Node *n,
                                                const Swarm__V1__TaskSpec *task, bool ingress);
-/** node_is_cut_off() - true if @n reports the problem "data-path". It prevents no tasks, because all
- * nodes report it where the port is closed everywhere, and their tasks still work locally. */
-bool node_is_cut_off(const Swarm__V1__Node *n);
+/** node_problem_prevents_tasks() - false for a warning, and for a problem that only makes its node
+ * the last choice (AVOID_OVERLAYS). */
+bool node_problem_prevents_tasks(const Swarm__V1__NodeProblem *p);
 /** task_needs_data_path() - true if a task with the specification @task uses an overlay network.
  * @ingress: it publishes a port through the routing mesh. */
 bool task_needs_data_path(const struct view *v, const Swarm__V1__TaskSpec *task, bool ingress);

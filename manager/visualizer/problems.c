@@ -173,8 +173,8 @@ static void add_node(struct problems *p, const struct view_node *n)
 
     p->steps += PROBLEM_STEPS;
     if (!is_down(n->n)) {
-        text_put(add(p->of_nodes, worst->prevents != 0 ? "impaired" : "warning", n->o->key, name,
-                     state_ms(worst->since_ns)),
+        text_put(add(p->of_nodes, node_problem_prevents_tasks(worst) ? "impaired" : "warning",
+                     n->o->key, name, state_ms(worst->since_ns)),
                  "error", worst->message, STATE_ERROR_MAX);
         return;
     }

@@ -10,6 +10,7 @@
 #include "agent/net/net_paths.h"
 #include "agent/net/net_priv.h"
 #include "agent/problem/problem.h"
+#include "proto/pb.h"
 
 static struct net net = { .data_port = 4789 };
 
@@ -22,6 +23,20 @@ static bool reports(uint32_t reachable, uint32_t unreachable, uint32_t one_way)
     s.one_way = one_way;
     net_paths_changed(&net, &s);
     return problem_is_set("data-path", 0);
+}
+
+static void a_closed_port_makes_the_node_the_last_choice_for_overlays(void **state)
+{
+    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+
+    (void)state;
+    problem_reset();
+    assert_true(reports(0, 4, 0));
+    assert_true(problem_publish(1, 1));
+    assert_int_equal(problem_describe(d), 0);
+    assert_int_equal(d->n_problems, 1);
+    assert_int_equal(d->problems[0]->prevents, PROBLEM_AVOID_OVERLAYS);
+    pb_free(d);
 }
 
 static void a_closed_port_is_reported_by_its_node_only(void **state)
@@ -64,6 +79,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_closed_port_is_reported_by_its_node_only),
+        cmocka_unit_test(a_closed_port_makes_the_node_the_last_choice_for_overlays),
         cmocka_unit_test(a_node_that_cannot_send_reports_it),
         cmocka_unit_test(of_two_groups_the_smaller_one_reports),
         cmocka_unit_test(the_problems_end_with_swarm_netd),

@@ -235,11 +235,11 @@ static void node_without_a_data_path_is_the_last_choice_for_overlay_tasks(void *
     uint64_t second = model_node(&m, "n2", 8000000000ll, 8ll << 30);
 
     (void)state;
-    report(node, "data-path", 0, 0);
+    report(node, "data-path", PREVENTS(AVOID_OVERLAYS), 0);
     assert_int_equal(node_of_new_task("a", lan), second);
     assert_int_equal(node_of_new_task("b", lan), second);
     assert_int_equal(node_of_new_task("plain", 0), node);
-    report(second, "data-path", 0, 0);
+    report(second, "data-path", PREVENTS(AVOID_OVERLAYS), 0);
     assert_int_equal(node_of_new_task("c", lan), node);
     report(node, NULL, 0, 0);
     assert_int_equal(node_of_new_task("d", lan), node);
