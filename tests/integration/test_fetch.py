@@ -88,6 +88,11 @@ def test_a_task_says_whose_image_it_waits_for(lab, tmp_path):
     assert not lab.tasks("cut")[0]["Status"].get("Err")
     lab.run("exec", 2, "--", "nft", "delete table ip closed")
 
+    # The leader stores a worker's image list when its session starts, and otherwise only every 10 s.
+    sessions = lab.log(3).count("session with the leader is up")
+    lab.run("kill", 3, "swarmd")
+    lab.run("start", 3)
+    wait_for("a new session", lambda: lab.log(3).count("session with the leader is up") > sessions)
     lab.run("kill", 3, "all")
     wait_for("its loss", lambda: [n for n in lab.nodes() if n["Status"]["State"] == "down"])
     lab.update("down", lambda s: s["Mode"]["Replicated"].update(Replicas=1))
