@@ -6,53 +6,90 @@ Both hosts, both containers and the wire share the processors, so trust the rati
 up at once, each round measures them one after the other, and a ratio is the median over the rounds
 of own/peer. "wire" mode: packets cross the underlay one by one at its MTU.
 
+The *_cpu metrics are the CPU time of the whole machine (both ends, iperf3 and the underlay) for each
+byte or datagram received, so they need an otherwise idle machine. idle_cpu is that of one swarm-netd.
+
     overlay.py [--build DIR] [--rounds N] [--seconds S] [--wireguard] [--realtime] [--only NAME]
 Prints one JSON line for each metric and peer: {"bench","metric","value","unit","peer",...}.
 """
 import argparse
+import glob
 import json
 import os
 import re
 import statistics
 import sys
+import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from overlay_lab import ROOT, Lab, addr_of, ns_argv, sh  # noqa: E402
 
 
-def iperf(lab, seconds, *argv):
+IDLE_SECONDS = 3
+
+Sample = dict[str, tuple[float, str]]  # the suffix of a metric's name: its value and unit
+
+
+def machine_cpu_seconds() -> float:
+    with open("/proc/stat") as f:
+        user, nice, system, _idle, _iowait, irq, softirq = map(int, f.readline().split()[1:8])
+    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
+
+
+def process_cpu_seconds(pid: int) -> float:
+    total_ns = 0
+    for path in glob.glob(f"/proc/{pid}/task/*/schedstat"):
+        with open(path) as f:
+            total_ns += int(f.read().split()[0])
+    return total_ns / 1e9
+
+
+def iperf(lab: Lab, seconds: int, *argv: str) -> tuple[dict, float]:
+    """Returns iperf3's summary and the seconds of CPU time that the machine used meanwhile."""
     server = lab.spawn(lab.c(2), "timeout", str(seconds + 10), "iperf3", "-s", "-1", "-p", "5201")
     lab.wait(lambda: "5201" in sh(*ns_argv(lab.c(2), "ss", "-Hltn", "sport", "=", ":5201")).stdout)
+    before = machine_cpu_seconds()
     r = sh(*ns_argv(lab.c(1), "iperf3", "-J", "-c", addr_of(2), "-p", "5201", "-t", str(seconds),
-                    *argv), check=False, timeout=seconds + 20)
+                    *argv), timeout=seconds + 20)
+    cpu = machine_cpu_seconds() - before
     server.wait(15)
-    try:
-        return json.loads(r.stdout)["end"]
-    except (ValueError, KeyError):
-        return None
+    return json.loads(r.stdout)["end"], cpu
 
 
-def tcp(lab, streams, seconds):
-    end = iperf(lab, seconds, "-P", str(streams), "-C", "cubic", "-O", "1")
-    return end["sum_received"]["bits_per_second"] / 1e9 if end else 0.0
+def tcp(lab: Lab, streams: int, seconds: int) -> Sample:
+    end, cpu = iperf(lab, seconds, "-P", str(streams), "-C", "cubic")
+    received = end["sum_received"]
+    return {"": (received["bits_per_second"] / 1e9, "Gbit/s"), "_cpu": (cpu * 1e9 / received["bytes"], "ns/byte")}
 
 
-def udp(lab, seconds):
-    end = iperf(lab, seconds, "-u", "-b", "0", "-l", "64")
-    s = end["sum"] if end else {"packets": 0, "lost_packets": 0, "seconds": 1}
-    return (s["packets"] - s["lost_packets"]) / s["seconds"] / 1000
+def udp(lab: Lab, seconds: int) -> Sample:
+    end, cpu = iperf(lab, seconds, "-u", "-b", "0", "-l", "64")
+    total = end["sum"]
+    received = total["packets"] - total["lost_packets"]
+    return {"": (received / total["seconds"] / 1000, "kpps"), "_cpu": (cpu * 1e6 / received, "us/datagram"),
+            "_lost": (total["lost_percent"], "%")}
 
 
-def rtt(lab):
-    r = sh(*ns_argv(lab.c(1), "ping", "-q", "-i", "0.002", "-c", "600", addr_of(2)), timeout=30)
-    return float(re.search(r"= [\d.]+/([\d.]+)/", r.stdout).group(1)) * 1000
+def rtt(lab: Lab, interval: str, count: int) -> Sample:
+    """With an interval of 0, each request follows the previous reply at once."""
+    r = sh(*ns_argv(lab.c(1), "ping", "-q", "-i", interval, "-c", str(count), addr_of(2)), timeout=30)
+    return {"": (float(re.search(r"= [\d.]+/([\d.]+)/", r.stdout).group(1)) * 1000, "us")}
+
+
+def idle_cpu(lab: Lab) -> float:
+    """The percentage of one CPU that swarm-netd uses without traffic."""
+    pid = lab.netds[1].process.pid
+    before = process_cpu_seconds(pid)
+    time.sleep(IDLE_SECONDS)
+    return (process_cpu_seconds(pid) - before) / IDLE_SECONDS * 100
 
 
 METRICS = {
-    "tcp_1_stream": (lambda lab, s: tcp(lab, 1, s), "Gbit/s"),
-    "tcp_4_streams": (lambda lab, s: tcp(lab, 4, s), "Gbit/s"),
-    "udp_64_received": (udp, "kpps"),
-    "rtt": (lambda lab, s: rtt(lab), "us"),
+    "tcp_1_stream": lambda lab, seconds: tcp(lab, 1, seconds),
+    "tcp_4_streams": lambda lab, seconds: tcp(lab, 4, seconds),
+    "udp_64_received": udp,
+    "rtt": lambda lab, _: rtt(lab, "0.002", 600),
+    "rtt_back_to_back": lambda lab, _: rtt(lab, "0", 3000),
 }
 
 
@@ -93,25 +130,28 @@ def main():
     names = ["vxlan", "netd"] + (["wireguard"] if args.wireguard else [])
     labs = {}
     samples = {}
+    units = {}
     try:
         for name in names:
             labs[name] = setup(name, args)
         for turn in range(args.rounds):
             order = names if turn % 2 == 0 else names[::-1]  # whoever goes first is disturbed more
-            for metric, (measure, _unit) in METRICS.items():
+            for metric, measure in METRICS.items():
                 if args.only and metric not in args.only:
                     continue
                 for name in order:
-                    value = measure(labs[name], args.seconds)
-                    samples.setdefault((metric, name), []).append(value)
-                    if args.verbose:
-                        print("# %s %s %.2f" % (metric, name, value), file=sys.stderr)
+                    for suffix, (value, unit) in measure(labs[name], args.seconds).items():
+                        samples.setdefault((metric + suffix, name), []).append(value)
+                        units[metric + suffix] = unit
+                        if args.verbose:
+                            print("# %s %s %.2f" % (metric + suffix, name, value), file=sys.stderr)
+        idle = idle_cpu(labs["netd"])
         if args.verbose:
             print(labs["netd"].netds[1].drops(), labs["netd"].netds[2].drops(), file=sys.stderr)
     finally:
         for lab in labs.values():
             lab.close()
-    for metric, (_measure, unit) in METRICS.items():
+    for metric, unit in units.items():
         own = samples.get((metric, "netd"))
         for peer in names:
             other = samples.get((metric, peer))
@@ -125,6 +165,7 @@ def main():
                 "peer_value": round(statistics.median(other), 3),
                 "ratio": round(statistics.median(ratios), 3) if ratios else None,
                 "rounds": len(own)}), flush=True)
+    print(json.dumps({"bench": "overlay", "metric": "idle_cpu", "value": round(idle, 3), "unit": "%"}))
 
 
 if __name__ == "__main__":
