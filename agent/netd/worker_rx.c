@@ -46,8 +46,8 @@ static void write_tap(void *ctx, int slot, const uint8_t *p, size_t n)
 {
     struct netd_receiver *r = ctx;
     const struct vtep_merge *m = &r->rx.merge;
-    unsigned queue =
-        vtep_steer(&r->w->ws->steer, p + VTEP_VNET_LEN, &m->f, r->w->ws->n, r->rx.now_ns);
+    unsigned queue = vtep_steer(&r->w->ws->steer, p + VTEP_VNET_LEN, &m->f, r->w->index,
+                                r->w->ws->n, r->rx.now_ns);
 
     if (m->f.proto != VTEP_L4_TCP)
         r->w->datagrams += m->segs;

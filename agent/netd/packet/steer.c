@@ -11,6 +11,9 @@
 #define STAMP_MASK 0x7fffffu
 #define IDLE_UNITS 12u /* 3.2 s: the kernel has forgotten the queue, too (TUN_FLOW_EXPIRE) */
 
+#define TCP_SYN 0x02u
+#define TCP_ACK 0x10u
+
 static uint64_t mix(uint64_t h, uint64_t word)
 {
     h = (h ^ word) * 0x9e3779b97f4a7c15u;
@@ -43,15 +46,25 @@ static bool is_idle(uint32_t entry, uint32_t now)
 }
 
 unsigned vtep_steer(struct vtep_steer *s, const uint8_t *frame, const struct vtep_frame *f,
-                    unsigned queues, int64_t now_ns)
+                    unsigned worker, unsigned queues, int64_t now_ns)
 {
     _Atomic uint32_t *entry = &s->flows[entry_of(frame, f)];
     uint32_t now = (uint32_t)(now_ns >> UNIT_BITS) & STAMP_MASK;
     uint32_t old = atomic_load_explicit(entry, memory_order_relaxed);
     uint32_t queue = old & 0xff;
 
-    if (is_idle(old, now))
-        queue = atomic_fetch_add_explicit(&s->turn, 1, memory_order_relaxed) % queues;
+    if (is_idle(old, now)) {
+        unsigned flags = f->proto == VTEP_L4_TCP ? frame[f->l4 + 13] & (TCP_SYN | TCP_ACK) : 0;
+
+        /* The peer's kernel sends the SYN-ACK before it records the queue of the SYN. Only the next
+         * segment shows which worker the peer chose. */
+        if (flags == (TCP_SYN | TCP_ACK))
+            return worker;
+        if (flags == TCP_SYN)
+            queue = atomic_fetch_add_explicit(&s->turn, 1, memory_order_relaxed) % queues;
+        else
+            queue = worker;
+    }
     if (old != (USED | now << 8 | queue))
         atomic_store_explicit(entry, USED | now << 8 | queue, memory_order_relaxed);
     return queue;

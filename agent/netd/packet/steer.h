@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  * steer.h - which of a TAP's queues a flow's frames are written to. Pure but for its memory.
  *
- * The kernel sends a flow's answers out through the queue that it came in by, so this choice gives
- * each flow its worker. Flows take turns: by a hash four connections would often meet at one worker
- * while the other has nothing to do. A flow keeps its queue until it has been silent for a while,
- * for its frames would overtake those that still wait in another. Thread-safe; flows that share an
- * entry share a queue. */
+ * The kernel sends a flow's replies through the queue that its frames were written to, so this
+ * choice selects the worker for the opposite direction. Normally that is the worker that received
+ * the frame: one thread then handles both directions and wakes no other. Only the node that accepts
+ * a TCP connection chooses round-robin, because a hash often puts several connections on one worker
+ * while another is idle. The other node follows, since worker i sends to worker i.
+ *
+ * A flow keeps its queue until it has been idle for a while, so that its frames are not reordered.
+ * Thread-safe; flows that share an entry share a queue. */
 #ifndef SWARM_AGENT_NETD_PACKET_STEER_H
 #define SWARM_AGENT_NETD_PACKET_STEER_H
 
@@ -20,9 +23,15 @@ struct vtep_steer { /* begins as zeros */
     _Atomic uint32_t flows[VTEP_STEER_FLOWS]; /* when last seen, queue */
 };
 
-/** vtep_steer() - Return: queue for this frame, 0 to @queues - 1. @queues: always the same number,
- * at most 256. @now_ns: monotonic. */
+/**
+ * vtep_steer() - choose the queue for a received frame
+ * @worker: that received it, below @queues
+ * @queues: always the same number, at most 256
+ * @now_ns: monotonic
+ *
+ * Return: 0 to @queues - 1.
+ */
 unsigned vtep_steer(struct vtep_steer *s, const uint8_t *frame, const struct vtep_frame *f,
-                    unsigned queues, int64_t now_ns);
+                    unsigned worker, unsigned queues, int64_t now_ns);
 
 #endif
