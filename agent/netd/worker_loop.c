@@ -18,8 +18,6 @@
 #define HOLD_MS    5 /* between checks for a new table while frames are held */
 #define SPIN_NS    (50 * SW_NS_PER_US)
 
-#define DATAGRAMS_MAX 128u
-
 uint8_t *netd_worker_map(size_t n)
 {
     void *p = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -95,17 +93,6 @@ static void handle(struct netd_worker *w, const struct vtep_table *t, uint32_t w
     }
 }
 
-/* Who sends datagrams does not wait for their receiver. Where that shares our processor, it must
- * get it before its socket's buffer is full, some 270 datagrams by default; a time slice of ours
- * would bring several times as many. The thread is offline. */
-static void let_receivers_run(struct netd_worker *w)
-{
-    if (w->datagrams < DATAGRAMS_MAX)
-        return;
-    w->datagrams = 0;
-    (void)sched_yield();
-}
-
 void *netd_worker_main(void *arg)
 {
     struct netd_worker *w = arg;
@@ -121,7 +108,6 @@ void *netd_worker_main(void *arg)
             handle(w, t, ev[i].data.u32);
         netd_sender_flush(w);
         go_offline(w);
-        let_receivers_run(w);
     }
     return NULL;
 }

@@ -52,7 +52,6 @@ struct netd_worker {
     bool started;
     int epoll, wake;
     unsigned bulk;                  /* turns of the loop until the last transfer counts as over */
-    unsigned datagrams;             /* not TCP, delivered since the thread last gave way */
     _Atomic int udp_in, udp_out;    /* -1: none */
     const struct vtep_table *table; /* while it is online */
     pthread_mutex_t fragmenting;    /* held while one of its sockets allows IP fragmentation */

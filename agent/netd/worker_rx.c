@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
+#include <sched.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -14,6 +15,10 @@
 #define BATCH    8u /* datagrams of up to 64 KB a call */
 #define DATAGRAM 65536u
 #define ROOM     ((size_t)BATCH * DATAGRAM + VTEP_MERGE_BUF)
+
+/* The worker yields the CPU after it has delivered this many datagrams within this time. */
+#define BURST_DATAGRAMS 48u
+#define BURST_NS        (10 * SW_NS_PER_MS)
 
 union source {
     struct sockaddr_in in;
@@ -29,6 +34,8 @@ struct netd_receiver {
     struct netd_worker *w;
     const struct vtep_table *table;
     uint64_t released; /* the generation of the table that the held frames were last checked with */
+    int64_t burst_start_ns;
+    unsigned burst_datagrams;
     struct vtep_rx rx;
     uint8_t *room;
     struct rarely_used *rare;
@@ -42,6 +49,23 @@ struct netd_receiver {
     } control[BATCH];
 };
 
+/* UDP has no flow control, and a socket's default buffer holds about 270 small datagrams. One batch
+ * from the underlay can contain thousands. A receiver that waits for this CPU must therefore run
+ * during the batch, or most of it is dropped at its socket. Staying online meanwhile only delays
+ * the freeing of old tables. */
+static void yield_after_burst(struct netd_receiver *r, unsigned datagrams)
+{
+    if (r->rx.now_ns - r->burst_start_ns > BURST_NS) {
+        r->burst_start_ns = r->rx.now_ns;
+        r->burst_datagrams = 0;
+    }
+    r->burst_datagrams += datagrams;
+    if (r->burst_datagrams < BURST_DATAGRAMS)
+        return;
+    r->burst_datagrams = 0;
+    (void)sched_yield();
+}
+
 static void write_tap(void *ctx, int slot, const uint8_t *p, size_t n)
 {
     struct netd_receiver *r = ctx;
@@ -49,10 +73,10 @@ static void write_tap(void *ctx, int slot, const uint8_t *p, size_t n)
     unsigned queue = vtep_steer(&r->w->ws->steer, p + VTEP_VNET_LEN, &m->f, r->w->index,
                                 r->w->ws->n, r->rx.now_ns);
 
-    if (m->f.proto != VTEP_L4_TCP)
-        r->w->datagrams += m->segs;
     if (write(r->table->slots[slot].taps[queue], p, n) < 0)
         vtep_count(&r->w->drops.n[VTEP_TAP_FULL], 1);
+    else if (m->f.proto != VTEP_L4_TCP)
+        yield_after_burst(r, m->segs);
 }
 
 static struct path_addr addr_of(const union source *s)
