@@ -33,7 +33,8 @@ struct listener {
     uv_poll_t poll;
     uv_timer_t timer;
     bool is_unix;
-    char *path; /* of the socket file, to unlink */
+    int quiesced_fd; /* the listening socket once libmicrohttpd has given it back; else -1 */
+    char *path;      /* of the socket file, to unlink */
     struct sw_list conns;
     bool kicked;
     unsigned open_handles;

@@ -154,6 +154,7 @@ static struct listener *listener_new(struct http_server *s, const char *path, st
         return NULL;
     }
     l->server = s;
+    l->quiesced_fd = -1;
     sw_list_init(&l->conns);
     if (path != NULL) {
         l->path = sw_strdup(path);
@@ -370,6 +371,7 @@ static bool listener_stop(struct listener *l)
     l->daemon = NULL;
     if (l->path != NULL)
         unlink(l->path);
+    sw_close_ptr(&l->quiesced_fd);
     uv_close((uv_handle_t *)&l->poll, on_listener_closed);
     uv_close((uv_handle_t *)&l->timer, on_listener_closed);
     return true;
@@ -399,6 +401,13 @@ void http_server_close(struct http_server *s, void (*done)(void *arg), void *arg
     s->closing = true;
     s->done = done;
     s->done_arg = arg;
+    /* Leave new connections in the listen queue: another process may take the socket over. */
+    sw_list_each(i, &s->listeners)
+    {
+        struct listener *l = sw_list_entry(i, struct listener, link);
+
+        l->quiesced_fd = MHD_quiesce_daemon(l->daemon);
+    }
     uv_timer_init(s->loop, &s->close_timer);
     s->close_timer.data = s;
     s->close_timer_open = true;
