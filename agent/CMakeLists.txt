@@ -1,6 +1,6 @@
 set(quick netd unpack)
 # In dependency order.
-foreach(dir problem event tls task dockerd dockerfile sandbox logger unpack image registry volume net netd shim session container build
+foreach(dir problem event tls socket task dockerd dockerfile sandbox logger unpack image registry volume net netd shim session container build
             buildkit worker member api preflight)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
@@ -10,16 +10,17 @@ foreach(dir problem event tls task dockerd dockerfile sandbox logger unpack imag
 endforeach()
 
 swarm_program(swarmd
-    SOURCES main.c agent.c health.c stop_all.c listeners.c daemon_json.c options.c image_source.c
+    SOURCES main.c agent.c health.c stop_all.c listeners.c socket_mounts.c daemon_json.c options.c image_source.c
     USES agent_preflight agent_api agent_buildkit agent_build agent_member agent_worker agent_container agent_session agent_registry
          agent_image agent_net agent_dockerd
-         agent_volume agent_netd_client agent_event agent_problem agent_tls agent_sandbox
+         agent_volume agent_netd_client agent_event agent_problem agent_tls agent_socket agent_sandbox
          agent_task swarm_conf swarm_rules swarm_http swarm_rpc swarm_crypto swarm_io swarm_log swarm_proto swarm_base
          PkgConfig::JANSSON PkgConfig::UV)
+add_dependencies(swarmd swarm-socket)
 swarm_printed(swarmd.8 man/man8 swarmd --help=man)
 swarm_printed(swarmd.conf.5 man/man5 swarmd --help=conf)
 # The helpers' man pages are aliases of swarmd(8), which describes them.
-foreach(page swarm-shim.8 swarm-unpack.8 swarm-logger.8 swarm-registry.8 swarm-tls.8)
+foreach(page swarm-shim.8 swarm-unpack.8 swarm-logger.8 swarm-registry.8 swarm-tls.8 swarm-socket.8)
     file(WRITE ${CMAKE_BINARY_DIR}/printed/${page} ".so man8/swarmd.8\n")
     install(FILES ${CMAKE_BINARY_DIR}/printed/${page} DESTINATION share/man/man8)
 endforeach()

@@ -26,6 +26,8 @@
 #include "agent/sandbox/container.h"
 #include "agent/session/content.h"
 #include "agent/session/session.h"
+#include "agent/socket/holder.h"
+#include "agent/socket_mounts.h"
 #include "agent/volume/volume.h"
 #include "agent/worker/worker.h"
 #include "common/base/alloc.h"
@@ -33,6 +35,7 @@
 #include "common/base/version.h"
 #include "common/http/server.h"
 #include "common/io/file.h"
+#include "common/io/thread_job.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -68,6 +71,8 @@ struct agent {
     struct agent_api api;
     struct http_server *http;
     struct listeners *listeners;
+    struct socket_holder *sockets;
+    struct sw_thread_job *socket_repair;
 };
 
 /* ---- callbacks between the modules; @arg is the agent ---- */
@@ -194,7 +199,7 @@ static void describe_again(void *arg)
         member_describe(a->member);
 }
 
-/* swarm-netd and swarm-manager outlive swarmd, so they must leave the cgroup of its unit. */
+/* A helper that outlives swarmd must leave the cgroup of its unit. */
 static void on_program_started(void *arg, int pid)
 {
     const struct agent *a = arg;
@@ -206,6 +211,7 @@ static void on_worker_started(void *arg)
 {
     struct agent *a = arg;
 
+    socket_mounts_repair(&a->socket_repair, a->loop, a->ctr_table, a->sockets);
     standalone_table_ready(a->standalone_table);
     member_start(a->member);
     sw_timer_start(&a->tidy, TIDY_MS);
@@ -220,6 +226,18 @@ static void on_tidy(void *arg)
 static void on_end(void *arg);
 
 /* ---- start ---- */
+
+static int take_over_sockets(struct agent *a, struct sw_err *err)
+{
+    const struct socket_holder_options o = { .loop = a->loop,
+                                             .libexec_dir = a->o.libexec_dir,
+                                             .state_dir = a->o.state_dir,
+                                             .run_dir = a->o.run_dir,
+                                             .on_started = on_program_started,
+                                             .arg = a };
+
+    return socket_holder_new(&a->sockets, &o, err);
+}
 
 static int build_events(struct agent *a, struct sw_err *err)
 {
@@ -471,8 +489,13 @@ static int build_api(struct agent *a, struct sw_err *err)
     if (r == 0)
         r = http_server_new(&a->http, a->loop, a->api.router, &server, err);
     if (r == 0)
-        r = agent_api_listen(a->http, path, a->o.socket_group, err);
-    return r < 0 ? r : listeners_open(&a->listeners, a->loop, a->http, &a->o, path, err);
+        r = agent_api_listen(a->http, a->sockets, path, a->o.socket_group, err);
+    if (r == 0)
+        r = listeners_open(&a->listeners, &(struct listeners_with){ a->loop, a->http, a->sockets },
+                           &a->o, path, err);
+    if (r == 0)
+        socket_holder_start(a->sockets);
+    return r;
 }
 
 int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o,
@@ -498,6 +521,8 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
         r = sw_dir_make(o->state_dir, 0711, err);
     if (r == 0)
         r = sw_dir_make(o->run_dir, 0711, err);
+    if (r == 0)
+        r = take_over_sockets(a, err);
     if (r == 0)
         r = build_events(a, err);
     if (r == 0)
@@ -533,6 +558,8 @@ static void on_end(void *arg)
 {
     struct agent *a = arg;
 
+    sw_thread_job_cancel(a->socket_repair);
+    socket_holder_free(a->sockets);
     health_free(a->health);
     a->health = NULL;
     member_stop(a->member);

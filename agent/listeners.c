@@ -21,6 +21,7 @@
 struct listeners {
     uv_loop_t *loop;
     struct http_server *http;
+    struct socket_holder *holder;
     const struct agent_options *o;
     int sockets[TLS_SOCKETS_MAX]; /* owned until they are passed to the supervisor */
     size_t n_sockets;
@@ -71,7 +72,7 @@ static int open_host(struct listeners *h, const char *text, const char *socket, 
     if (a.path != NULL)
         return is_same_file(a.path, socket)
                    ? 0
-                   : agent_api_listen(h->http, a.path, h->o->socket_group, err);
+                   : agent_api_listen(h->http, h->holder, a.path, h->o->socket_group, err);
     if (h->o->tlsverify && h->n_sockets == TLS_SOCKETS_MAX)
         return sw_err_set(err, SW_E_INVALID, "host: more than %d addresses", TLS_SOCKETS_MAX);
     fd = listen_tcp(text, &a.at, err);
@@ -115,7 +116,7 @@ static int start_tls(struct listeners *h, struct sw_err *err)
     return tls_supervisor_start(&h->tls_supervisor, &o, h->sockets, n, err);
 }
 
-int listeners_open(struct listeners **out, uv_loop_t *loop, struct http_server *http,
+int listeners_open(struct listeners **out, const struct listeners_with *with,
                    const struct agent_options *o, const char *socket, struct sw_err *err)
 {
     struct listeners *h;
@@ -126,8 +127,9 @@ int listeners_open(struct listeners **out, uv_loop_t *loop, struct http_server *
     h = sw_calloc(1, sizeof(*h));
     if (h == NULL)
         return sw_err_set(err, -ENOMEM, "listen");
-    h->loop = loop;
-    h->http = http;
+    h->loop = with->loop;
+    h->http = with->http;
+    h->holder = with->holder;
     h->o = o;
     for (size_t i = 0; r == 0 && i < o->hosts.n; i++)
         r = open_host(h, o->hosts.items[i], socket, err);

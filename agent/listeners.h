@@ -6,12 +6,17 @@
 #include "agent/agent.h"
 
 struct listeners; /* opaque */
-struct http_server;
+
+struct listeners_with { /* all borrowed; they must outlive the listeners */
+    uv_loop_t *loop;
+    struct http_server *http;     /* already listens on the main API socket */
+    struct socket_holder *holder; /* opens the unix:// addresses */
+};
 
 /**
  * listeners_open() - listen on all --host addresses
  * @out:    returned, unless there is nothing to listen on; release with listeners_close()
- * @http:   borrowed, must outlive @out; already listens on @socket
+ * @with:   copied
  * @o:      borrowed
  * @socket: path of the main API socket, which is skipped if --host names it too
  *
@@ -19,7 +24,7 @@ struct http_server;
  *
  * Return: 0; SW_E_INVALID for a bad address or TLS file; -errno.
  */
-int listeners_open(struct listeners **out, uv_loop_t *loop, struct http_server *http,
+int listeners_open(struct listeners **out, const struct listeners_with *with,
                    const struct agent_options *o, const char *socket, struct sw_err *err);
 void listeners_renew(struct listeners *h); /* reload the TLS files; NULL is legal */
 void listeners_close(struct listeners *h);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * main.c - swarmd: parse options, look at the machine, build the agent, run the loop. */
 #include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
 #include <signal.h>
@@ -39,15 +40,16 @@
 static int lock_state(const char *dir, int wait_ms, struct sw_err *err)
 {
     char path[PATH_MAX];
-    FILE *f;
+    int fd;
 
     if (sw_dir_make(dir, 0711, err) < 0)
         return err->code;
     (void)snprintf(path, sizeof(path), "%s/lock", dir);
-    f = fopen(path, "we");
-    if (f == NULL)
+    /* Opening it for writing would end swarm-socket (agent/socket/README.md). */
+    fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
         return sw_err_errno(err, errno, "open %s", path);
-    while (flock(fileno(f), LOCK_EX | LOCK_NB) < 0 && (wait_ms -= LOCK_POLL_MS) >= 0)
+    while (flock(fd, LOCK_EX | LOCK_NB) < 0 && (wait_ms -= LOCK_POLL_MS) >= 0)
         (void)usleep(LOCK_POLL_MS * 1000);
     if (wait_ms < 0)
         return sw_err_set(err, SW_E_CONFLICT,

@@ -9,6 +9,7 @@
 
 #include "agent/net/kernel/kern.h"
 #include "agent/sandbox/stop_all.h"
+#include "agent/socket/holder.h"
 #include "common/base/alloc.h"
 #include "common/base/process.h"
 #include "common/io/unixsock.h"
@@ -64,6 +65,7 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
 
     if (bundles == NULL || manager == NULL || netd == NULL)
         return sw_err_set(err, -ENOMEM, "stop all");
+    socket_holder_stop(o->run_dir); /* first, so that no container waits for the API */
     r = container_stop_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
     end_listener(manager, "swarm-manager");
     end_listener(netd, "swarm-netd");

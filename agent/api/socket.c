@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * socket.c - creates the API's Unix socket and sets its group. */
+ * socket.c - opens the API's Unix socket and sets its group. */
 #include <errno.h>
 #include <grp.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/api/api.h"
+#include "agent/socket/holder.h"
 #include "common/http/server.h"
 #include "common/log/log.h"
 
@@ -51,10 +53,15 @@ static int find_group(const char *name, gid_t *out, struct sw_err *err)
     return 0;
 }
 
-int agent_api_listen(struct http_server *s, const char *path, const char *group, struct sw_err *err)
+int agent_api_listen(struct http_server *s, struct socket_holder *holder, const char *path,
+                     const char *group, struct sw_err *err)
 {
     gid_t gid;
-    int r = find_group(group, &gid, err);
+    int fd;
 
-    return r < 0 ? r : http_server_listen_unix(s, path, 0660, gid, err);
+    if (find_group(group, &gid, err) < 0)
+        return err->code;
+    /* A socket that is taken over may still have the group of an earlier configuration. */
+    fd = socket_holder_listen(holder, path, gid != (gid_t)-1 ? gid : getegid(), err);
+    return fd < 0 ? fd : http_server_listen_fd(s, fd, err);
 }

@@ -109,8 +109,8 @@ struct ctr *ctr_table_find(const struct ctr_table *table, const char *id);
 /** ctr_table_find_by_name() - the container called @name, or NULL. It may belong to any owner and
  * may not have been created yet. */
 struct ctr *ctr_table_find_by_name(const struct ctr_table *table, const char *name);
-/** ctr_table_each() - visit the containers whose ContainerConfig.owner is @owner. @visit must not
- * request operations. */
+/** ctr_table_each() - visit the containers whose ContainerConfig.owner is @owner, or all if that is
+ * NULL. @visit must not request operations. */
 void ctr_table_each(const struct ctr_table *table, const char *owner,
                     void (*visit)(void *arg, struct ctr *ctr), void *arg);
 

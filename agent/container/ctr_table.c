@@ -136,7 +136,7 @@ void ctr_table_each(const struct ctr_table *table, const char *owner,
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (strcmp(ctr_spec(ctr)->owner, owner) == 0)
+        if (owner == NULL || strcmp(ctr_spec(ctr)->owner, owner) == 0)
             visit(arg, ctr);
     }
 }

@@ -63,6 +63,37 @@ def test_traefik_routes_to_services_and_containers(lab, tmp_path):
     assert " ERR " not in log.read_text()
 
 
+def test_traefik_with_the_socket_file_mounted_follows_updates_after_swarmd_restarts(lab):
+    def serve(text):
+        return ["sh", "-c", f"mkdir /www; echo {text} >/www/index.html; exec httpd -f -p 80 -h /www"]
+
+    def page():
+        return lab.client("curl", "-s", "--max-time", "3", "-H", "Host: site.test", f"http://{lab.ip(1)}:8501/").stdout
+
+    lab.create("site", networks=["front"],
+               ContainerSpec={"Image": "busybox:1", "Command": serve("first"), "StopSignal": "SIGKILL"})
+    lab.update("site", lambda spec: spec.update(Labels=labels("site")))
+    try:
+        lab.docker("run", "-d", "--name", "proxy", "--network", "front", "-p", "8501:80",
+                   "-v", f"{tool('traefik')}:/traefik:ro", "-v", f"{lab.sock(1)}:/var/run/docker.sock:ro",
+                   *(f"-v{path}:{path}:ro" for path in ("/lib", "/lib64") if os.path.exists(path)),  # it needs libc
+                   "busybox:1", "/traefik", "--entrypoints.web.address=:80", "--global.checknewversion=false",
+                   "--global.sendanonymoususage=false", "--providers.providersthrottleduration=50ms",
+                   "--providers.swarm.exposedbydefault=false", "--providers.swarm.network=front",
+                   "--providers.swarm.refreshseconds=1")
+        wait_for("the first version", lambda: page() == "first\n")
+        for signal in ("TERM", "KILL"):
+            lab.run("kill", 1, "swarmd", signal)
+            wait_for("swarmd to exit", lambda: lab.pid("swarmd", 1) is None)
+            lab.run("start", 1)
+            wait_for("the update to be accepted", lambda: lab.update(
+                "site", lambda spec: spec["TaskTemplate"]["ContainerSpec"].update(Command=serve(signal))) is not None)
+            wait_for(f"the version after SIG{signal}", lambda: page() == signal + "\n", 60)
+    finally:
+        lab.docker("rm", "-f", "proxy", check=False)
+        lab.docker("service", "rm", "site", check=False)
+
+
 def test_fields_read_by_the_swarm_provider(lab):
     """The calls of pkg/provider/docker/pswarm.go, checked without running Traefik."""
     assert lab.api("GET", "/version")["ApiVersion"] >= "1.24"

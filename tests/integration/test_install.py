@@ -13,7 +13,7 @@ import pytest
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.dirname(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")).rstrip("/"))
 PROGRAMS = ["swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack",
-            "swarm-logger", "swarm-registry", "swarm-tls"]
+            "swarm-logger", "swarm-registry", "swarm-tls", "swarm-socket"]
 GROUPS = ["builder", "compose", "config", "container", "context", "image", "network", "node", "secret", "service",
           "stack", "system", "volume"]
 MANUAL = ["visualizer.png", *(f"{page}.md" for page in (

@@ -155,7 +155,7 @@ def test_a_clock_two_years_off(lab, years, role, tmp_path):
     lab.run("kill", 2, "swarmd", "TERM")
     lab.env.update(LD_PRELOAD=lib, SWARM_TEST_SKEW_S=str(years * YEAR))
     try:
-        wait_for("swarmd is gone", lambda: not answers(lab, 2), 10)
+        wait_for("swarmd is gone", lambda: lab.pid("swarmd", 2) is None, 10)
         lab.run("start", 2)
         e = refused(lambda: join(lab, 2, token(lab, role)))
         assert "clock" in e.message
@@ -164,17 +164,9 @@ def test_a_clock_two_years_off(lab, years, role, tmp_path):
         lab.env.pop("LD_PRELOAD")
         lab.env.pop("SWARM_TEST_SKEW_S")
         lab.run("kill", 2, "swarmd", "TERM", check=False)
-        wait_for("swarmd is gone", lambda: not answers(lab, 2), 10)
+        wait_for("swarmd is gone", lambda: lab.pid("swarmd", 2) is None, 10)
         lab.run("start", 2)
     a_correct_join_works(lab, role=role)
-
-
-def answers(lab, node):
-    try:
-        lab.api("GET", "/_ping", node=node, timeout=2)
-    except (OSError, ApiError):
-        return False
-    return True
 
 
 @pytest.mark.parametrize("role,port,kind", [("Manager", 2377, "tcp"), ("Worker", 7946, "tcp"),
@@ -229,7 +221,7 @@ def test_a_stop_in_the_middle_of_a_join(lab):
     wait_for("the join is under way", lambda: state(lab, 2) == "pending", 15)
     lab.run("kill", 2, "swarmd", "TERM")
     t.join(20)
-    wait_for("swarmd is gone", lambda: not answers(lab, 2), 10)
+    wait_for("swarmd is gone", lambda: lab.pid("swarmd", 2) is None, 10)
     lab.run("start", 2)
     nothing_is_left(lab)
     a_correct_join_works(lab)

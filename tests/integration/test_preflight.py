@@ -161,7 +161,7 @@ def test_another_swarmd_on_the_same_state(machine, tmp_path):
 
 
 @pytest.mark.parametrize("program", ["swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack",
-                                     "swarm-logger", "swarm-registry", "swarm-tls"])
+                                     "swarm-logger", "swarm-registry", "swarm-tls", "swarm-socket"])
 def test_help_version_and_mistakes_of_each_program(program):
     def run(*args):
         return subprocess.run([os.path.join(BIN, program), *args], capture_output=True, text=True,

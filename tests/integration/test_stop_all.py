@@ -12,7 +12,7 @@ from conftest import LAB, make_lab, wait_for
 
 BIN = os.path.realpath(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(LAB), "../../build/bin")))
 PROGRAMS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack",
-            "swarm-logger", "swarm-registry", "swarm")
+            "swarm-logger", "swarm-registry", "swarm-socket", "swarm")
 # Logs each start to a file and exits with 0 on its stop signal, so its restart policy alone would not restart it.
 SERVICE = ("sh", "-c", "trap 'echo bye; exit 0' USR1; echo began >>/notes; while :; do sleep 0.1; done")
 SMALL_DISK = """set -e
@@ -87,6 +87,8 @@ def test_tasks_resume_after_stop_all(lab, noted):
     wait_for("swarmd's end", lambda: lab.pid("swarmd", 1) is None)
     stop_all(lab)
     assert lab.manager_pid(1) is None and lab.pid("swarm-netd", 1) is None
+    assert not os.path.exists(lab.sock(1))
+    wait_for("swarm-socket to exit", lambda: lab.pid("swarm-socket", 1) is None)
     assert "swarm" not in lab.run("exec", 1, "--", "nft", "list", "tables")
     assert ": sw" not in lab.run("exec", 1, "--", "ip", "-o", "link")
     lab.run("start", 1)

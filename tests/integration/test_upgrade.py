@@ -212,7 +212,7 @@ def test_no_task_is_lost_in_an_upgrade(cluster, commit):
     wait_for("answers", lambda: answers(lab))
     if commit != earlier.FIRST:
         lab.docker("run", "-d", "--name", "standalone", "-h", "standalone", "--network", "inner", "-p", "8087:80",
-                   "busybox:1", "sh", "-c", "echo started; exec httpd -f -h /etc")
+                   "-v", f"{lab.sock(1)}:/docker.sock", "busybox:1", "sh", "-c", "echo started; exec httpd -f -h /etc")
     before, times = identity(lab), started(lab)
     assert len(before) == 4 and len(times) == (4 if commit == earlier.FIRST else 5)
     lab.docker("tag", "busybox:1", "early:1")
@@ -236,6 +236,8 @@ def test_no_task_is_lost_in_an_upgrade(cluster, commit):
     assert started(lab) == times
     wait_for("both nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 2)
     if commit != earlier.FIRST:
+        pid = lab.api("GET", "/containers/standalone/json")["State"]["Pid"]
+        wait_for("the new API socket", lambda: os.path.samefile(f"/proc/{pid}/root/docker.sock", lab.sock(1)))
         check_standalone_container(lab)
     root = lab.docker("swarm", "ca").stdout
     lab.docker("swarm", "ca", "--rotate")

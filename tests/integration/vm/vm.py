@@ -140,7 +140,7 @@ def guest_root(tmp, linux, programs, tests, script):
     for nss in glob.glob("/lib/x86_64-linux-gnu/libnss_files.so.2"):
         put(root, nss)
     for prog in ("swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack",
-                 "swarm-logger", "swarm-registry"):
+                 "swarm-logger", "swarm-registry", "swarm-socket"):
         put(root, f"{programs}/{prog}", f"/swarm/bin/{prog}", strip=True)
     for path in tests:
         put(root, path, "/swarm/tests/" + os.path.basename(path), strip=True)

@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The API socket stays usable, also in containers that mount its file, when swarmd restarts or is killed."""
+import contextlib
+import os
+import signal
+import socket
+
+import pytest
+
+from conftest import Lab, UnixHTTP, wait_for
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = Lab("socket")
+    lab.env["SWARM_SOCKET_WAIT"] = "600"
+    lab.extra = lab.sock(1).replace("swarm.sock", "extra.sock")
+    lab.env["SWARMD_HOST"] = "unix://" + lab.extra
+    try:
+        lab.up(1, join=False)
+        lab.images("busybox")
+        lab.docker("run", "-d", "--name", "client", "--read-only", "-v", f"{lab.sock(1)}:/docker.sock:ro",
+                   "-v", f"{lab.extra}:/extra.sock", "busybox:1", "sleep", "100000")
+        lab.client_pid = lab.api("GET", "/containers/client/json")["State"]["Pid"]
+        lab.mounted = [f"/proc/{lab.client_pid}/root/{name}.sock" for name in ("docker", "extra")]
+        yield lab
+    finally:
+        lab.down()
+
+
+def send_ping(path):
+    c = UnixHTTP(path, 30)
+    c.request("GET", "/_ping")
+    return c
+
+
+def response(c):
+    with contextlib.closing(c):
+        r = c.getresponse()
+        return r.status, r.read()
+
+
+def answers(paths):
+    return all(response(send_ping(path)) == (200, b"OK") for path in paths)
+
+
+def holder(lab):
+    """The pid of swarm-socket, once it has finished starting and its predecessor has exited."""
+    def find():
+        pid = lab.pid("swarm-socket", 1)
+        with open(f"/proc/{pid}/status") as f:
+            status = f.read()
+        return f"PPid:\t{lab.pid('swarmd', 1)}\n" in status and "Uid:\t65534" in status and pid
+    return wait_for("swarm-socket", find)
+
+
+def stop_swarmd(lab, how="TERM"):
+    lab.run("kill", 1, "swarmd", how)
+    wait_for("swarmd to exit", lambda: lab.pid("swarmd", 1) is None)
+
+
+@pytest.mark.parametrize("how", ["TERM", "KILL"])
+def test_requests_wait_for_the_next_swarmd(lab, how):
+    previous = holder(lab)
+    stop_swarmd(lab, how)
+    waiting = [send_ping(path) for path in (lab.sock(1), *lab.mounted)]
+    lab.run("start", 1)
+    assert [response(c) for c in waiting] == [(200, b"OK")] * 3
+    assert holder(lab) != previous
+
+
+def test_killed_swarm_socket_is_replaced(lab):
+    killed = holder(lab)
+    os.kill(killed, signal.SIGKILL)
+    wait_for("another swarm-socket", lambda: holder(lab) != killed)
+    stop_swarmd(lab)
+    waiting = send_ping(lab.mounted[0])
+    lab.run("start", 1)
+    assert response(waiting) == (200, b"OK")
+
+
+def test_requests_fail_when_swarmd_stays_down_and_the_socket_is_kept(lab):
+    stop_swarmd(lab)
+    lab.env["SWARM_SOCKET_WAIT"] = "1"
+    lab.run("start", 1)
+    lab.env["SWARM_SOCKET_WAIT"] = "600"
+    inode = os.stat(lab.sock(1)).st_ino
+    stop_swarmd(lab)
+    lab.env["SWARMD_SOCKET_GROUP"] = "no-such-group"  # fails after it has received the sockets
+    assert "there is no group" in lab.run("start", 1, check=False)
+    del lab.env["SWARMD_SOCKET_GROUP"]
+    assert response(send_ping(lab.mounted[0])) == (503, b'{"message":"swarmd is not running"}\n')
+    assert "swarmd is not running" in lab.docker("ps", check=False).stderr
+    lab.run("start", 1)
+    assert os.stat(lab.sock(1)).st_ino == inode and answers(lab.mounted)
+
+
+def test_new_socket_is_mounted_after_a_version_without_swarm_socket(lab):
+    holder(lab)
+    stop_swarmd(lab)
+    # This is how such a version begins. It does not start if anything listens on its socket.
+    with open(f"/var/lib/swarm-lab/{lab.name}/1/lock", "w"), socket.socket(socket.AF_UNIX) as s:
+        with pytest.raises(ConnectionRefusedError):
+            s.connect(lab.sock(1))
+    lab.run("start", 1)
+    wait_for("the API in the container", lambda: answers(lab.mounted))
+    with open(f"/proc/{lab.client_pid}/mountinfo") as f:
+        mounts = [line.split()[4:6] for line in f if line.split()[4].endswith(".sock")]
+    assert sorted((path, flags[:2]) for path, flags in mounts) == [("/docker.sock", "ro"), ("/extra.sock", "rw")]
