@@ -2,6 +2,7 @@
  * cgroup_v2.c - limits and numbers of the unified hierarchy (kernel: admin-guide/cgroup-v2). */
 #include <errno.h>
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -100,6 +101,16 @@ static int limit_memory(const struct cgroup *cg, const struct container_resource
     return r < 0 && r != -ENOENT ? sw_err_errno(err, -r, "limit swap") : 0;
 }
 
+/* On logarithmic scales, the parabola through the minimums (2, 1), the defaults (1024, 100) and the
+ * maximums (262144, 10000) of cpu.shares and cpu.weight. runc and crun use the same curve. */
+static int64_t weight_of_shares(uint64_t shares)
+{
+    double x = log2((double)SW_MIN(SW_MAX(shares, 2), 262144));
+
+    /* A rounding error must not add one to an exact result. */
+    return (int64_t)ceil(pow(10, (x - 1) * (x + 126) / 612) - 1e-6);
+}
+
 static int limit_cpu(const struct cgroup *cg, const struct container_resources *l,
                      struct sw_err *err)
 {
@@ -107,12 +118,8 @@ static int limit_cpu(const struct cgroup *cg, const struct container_resources *
     int64_t quota;
     int r = 0;
 
-    if (l->cpu_shares != 0) {
-        uint64_t shares = SW_MIN(SW_MAX(l->cpu_shares, 2), 262144);
-
-        /* the mapping all OCI runtimes use: 2 .. 262144 -> 1 .. 10000 */
-        r = set(cg, "cpu.weight", (int64_t)(1 + (shares - 2) * 9999 / 262142), err);
-    }
+    if (l->cpu_shares != 0)
+        r = set(cg, "cpu.weight", weight_of_shares(l->cpu_shares), err);
     if (r < 0 || !cgroup_cpu_quota(l, &quota, &period))
         return r;
     r = quota < 0

@@ -173,7 +173,7 @@ static void v2_limits_have_the_kernels_form(void **state)
     expect(f, "swarm/" ID, "memory.low", "1048576");
     expect(f, "swarm/" ID, "memory.swap.max", "67108864"); /* as much again */
     expect(f, "swarm/" ID, "cpu.max", "50000 100000");
-    expect(f, "swarm/" ID, "cpu.weight", "39");
+    expect(f, "swarm/" ID, "cpu.weight", "100");
     expect(f, "swarm/" ID, "pids.max", "50");
     expect(f, "swarm/" ID, "cpuset.cpus", "0-1");
     r = (struct container_resources){ .memory_bytes = -1, .nano_cpus = -1, .pids = -1 };
@@ -187,6 +187,23 @@ static void v2_limits_have_the_kernels_form(void **state)
     expect(f, "swarm/" ID, "memory.swap.max", "0");
     r = (struct container_resources){ .memory_bytes = 8 << 20, .memory_swap_bytes = 4 << 20 };
     assert_int_equal(cgroup_limit(&f->cg, &r, &f->err), SW_E_INVALID);
+}
+
+static void v2_cpu_shares_map_to_weights(void **state)
+{
+    static const struct {
+        uint64_t shares;
+        const char *weight;
+    } cases[] = { { 1, "1" },      { 2, "1" },          { 512, "59" },       { 1024, "100" },
+                  { 2048, "174" }, { 262144, "10000" }, { 1000000, "10000" } };
+    struct fake *f = *state;
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const struct container_resources r = { .cpu_shares = cases[i].shares };
+
+        assert_int_equal(cgroup_limit(&f->cg, &r, &f->err), 0);
+        expect(f, "swarm/" ID, "cpu.weight", cases[i].weight);
+    }
 }
 
 static void a_thousandth_of_a_cpu_is_within_the_kernels_range(void **state)
@@ -493,6 +510,7 @@ int main(void)
                                         fake_setup, fake_teardown),
         cmocka_unit_test(helper_process_moves_to_the_programs_cgroup),
         cmocka_unit_test_setup_teardown(v2_limits_have_the_kernels_form, fake_setup, fake_teardown),
+        cmocka_unit_test_setup_teardown(v2_cpu_shares_map_to_weights, fake_setup, fake_teardown),
         cmocka_unit_test(a_thousandth_of_a_cpu_is_within_the_kernels_range),
         cmocka_unit_test_setup_teardown(v2_numbers_are_read, fake_setup, fake_teardown),
         cmocka_unit_test_setup_teardown(pid_that_has_left_the_cgroup_is_not_killed, fake_setup,
