@@ -225,6 +225,25 @@ static int mount_cgroup1(int sys, const struct cgroup *cg, unsigned rdonly, stru
     return r;
 }
 
+/* In the initial cgroup namespace, a new mount of cgroup2 sets the options of the whole hierarchy,
+ * such as nsdelegate. A bind mount leaves them alone. */
+static int bind_host_cgroup2(int sys, const struct cgroup *cg, unsigned attrs, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int target = plain_dir(sys, "fs/cgroup", err);
+    SW_CLEANUP(sw_close_ptr) int source = -1;
+    SW_CLEANUP(sw_close_ptr) int clone = -1;
+    int r;
+
+    if (target < 0)
+        return err->code;
+    source = open(cg->root, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    clone = source < 0 ? -errno : mounts_clone(source, false);
+    r = clone < 0 ? clone : mounts_set_attr(clone, false, attrs, MS_PRIVATE);
+    if (r == 0)
+        r = mounts_attach(clone, target);
+    return r < 0 ? sw_err_errno(err, -r, "mount '%s'", cg->root) : 0;
+}
+
 static int mount_sys(const Swarm__V1__ShimSpec *spec, const struct cgroup *cg, struct mounts *m,
                      struct sw_err *err)
 {
@@ -240,6 +259,8 @@ static int mount_sys(const Swarm__V1__ShimSpec *spec, const struct cgroup *cg, s
         return 0;
     if (cg->version == 1)
         return mount_cgroup1(sys, cg, rdonly, err);
+    if (spec->cgroup_ns != SWARM__V1__SHIM_SPEC__NS__PRIVATE)
+        return bind_host_cgroup2(sys, cg, SAFE | rdonly, err);
     return mount_only(sys, "fs/cgroup", "cgroup2", cg2, SAFE | rdonly, err);
 }
 

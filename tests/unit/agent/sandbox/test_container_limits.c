@@ -154,7 +154,9 @@ static void numbers_and_processes_are_read(void **state)
 /* Without limits, as the controllers of this machine may be bound to version 1. */
 static int setup_v2(void **state)
 {
-    *state = box_new_in("/sys/fs/cgroup/unified");
+    const bool hybrid = access("/sys/fs/cgroup/cgroup.controllers", F_OK) < 0;
+
+    *state = box_new_in(hybrid ? "/sys/fs/cgroup/unified" : "/sys/fs/cgroup");
     return 0;
 }
 
@@ -190,6 +192,22 @@ static void it_runs_in_a_version_2_hierarchy(void **state)
     assert_int_equal(b->exit.code, 137);
 }
 
+/* The machine case "cgroup_v2" checks that the mount options of the host do not change. */
+static void host_cgroup_namespace_gets_a_read_only_bind_mount(void **state)
+{
+    struct box *b = box_needed(state);
+    struct container_spec spec;
+    const char *argv[4];
+
+    box_sh(
+        b, &spec, argv,
+        "cd /sys/fs/cgroup; grep -qx $$ .$(sed -n 's/^0:://p' /proc/self/cgroup)/cgroup.procs && "
+        "awk '$2 == \"/sys/fs/cgroup\" { print $3, substr($4, 1, 22) }' /proc/self/mounts");
+    spec.cgroup_ns = CONTAINER_NS_HOST;
+    assert_int_equal(box_run(b, &spec), 0);
+    assert_string_equal(box_out(b), "cgroup2 ro,nosuid,nodev,noexec");
+}
+
 static void four_mebibytes_of_memory_are_enough_to_start(void **state)
 {
     struct box *b = box_needed(state);
@@ -210,6 +228,8 @@ int main(void)
         BOX_CASE(pending_pause_is_answered_when_the_container_stops),
         BOX_CASE(numbers_and_processes_are_read),
         cmocka_unit_test_setup_teardown(it_runs_in_a_version_2_hierarchy, setup_v2, box_teardown),
+        cmocka_unit_test_setup_teardown(host_cgroup_namespace_gets_a_read_only_bind_mount, setup_v2,
+                                        box_teardown),
         BOX_CASE(four_mebibytes_of_memory_are_enough_to_start),
     };
 
