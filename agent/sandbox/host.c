@@ -253,12 +253,19 @@ static void read_boot_id(struct container_host *h)
     (void)fclose(f);
 }
 
-static void warn_missing_controllers(const struct cgroup *parent)
+static void enable_controllers(const struct cgroup *parent)
 {
+    const char *suffix = strrchr(parent->parent, '.');
     char off[64];
 
-    if (cgroup_make_parent(parent) == 0 && cgroup_v2_enable(parent, off, sizeof(off))[0] != '\0')
+    if (cgroup_make_parent(parent) < 0)
+        return;
+    if (cgroup_v2_enable(parent, off, sizeof(off))[0] != '\0')
         log_warn("cgroup controllers off for containers: %s; their limits cannot be enforced", off);
+    if (suffix != NULL && strcmp(suffix, ".service") == 0 && cgroup_v2_pin_controllers(parent) < 0)
+        log_warn("cannot create the cgroup %s/" CGROUP_PIN ": \"systemctl set-property\" would "
+                 "remove the limits of containers",
+                 parent->parent);
 }
 
 static int init_dir(struct container_host *h, const char *dir, struct sw_err *err)
@@ -294,7 +301,7 @@ static int host_init(struct container_host *h, const struct container_host_optio
     h->cgroup_version = cg.version;
     read_boot_id(h);
     if (cg.version == 2)
-        warn_missing_controllers(&cg);
+        enable_controllers(&cg);
     if (o->shim_path == NULL)
         r = default_shim(path, sizeof(path), err);
     if (r < 0)

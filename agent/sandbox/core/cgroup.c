@@ -474,12 +474,14 @@ int cgroup_remove(const struct cgroup *cg)
 {
     int one;
     char path[CGROUP_PATH_MAX];
-    struct cgroup shelter = *cg;
+    struct cgroup child = *cg;
     int r = 0;
 
     if (cg->id[0] == '\0') {
-        (void)snprintf(shelter.id, sizeof(shelter.id), CGROUP_SHELTER);
-        (void)cgroup_remove(&shelter);
+        (void)snprintf(child.id, sizeof(child.id), CGROUP_SHELTER);
+        (void)cgroup_remove(&child);
+        (void)snprintf(child.id, sizeof(child.id), CGROUP_PIN);
+        (void)cgroup_remove(&child);
     }
     for (unsigned i = 0; i < CGROUP_CONTROLLERS; i++) {
         if (cg->version == 2 ? i != CGROUP_UNIFIED : !cgroup_has(cg, (enum cgroup_controller)i))

@@ -82,6 +82,18 @@ int cgroup_create(const struct cgroup *cg, const struct container_resources *lim
 int cgroup_shelter(const struct cgroup *cg, pid_t pid);
 #define CGROUP_SHELTER "programs" /* ID of that group, a sibling of the containers' */
 
+/**
+ * cgroup_v2_pin_controllers() - keep the controllers enabled for the children of @parent
+ *
+ * systemd forgets the cgroup of a unit without a main process. When it sets the cgroup up again, as
+ * for "systemctl set-property", it disables the controllers, which deletes the children's limits.
+ * The kernel refuses that while a child has them enabled too, so this creates such a child.
+ *
+ * Return: 0 or -errno.
+ */
+int cgroup_v2_pin_controllers(const struct cgroup *parent);
+#define CGROUP_PIN "pin-controllers" /* ID of that child, which never has a process */
+
 /** cgroup_limit() - change limits; 0 and NULL leave as it is, -1 takes away. */
 int cgroup_limit(const struct cgroup *cg, const struct container_resources *limits,
                  struct sw_err *err);

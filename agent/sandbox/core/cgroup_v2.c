@@ -5,6 +5,7 @@
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "agent/sandbox/container.h"
 #include "agent/sandbox/core/cgroup.h"
@@ -65,6 +66,20 @@ const char *cgroup_v2_enable(const struct cgroup *cg, char *out, size_t room)
         if ((off & SW_BIT(i)) != 0 && n < room)
             n += (size_t)snprintf(out + n, room - n, "%s%s", n > 0 ? ", " : "", wanted[i]);
     return out;
+}
+
+int cgroup_v2_pin_controllers(const struct cgroup *parent)
+{
+    struct cgroup pin = *parent;
+    char path[CGROUP_PATH_MAX];
+
+    (void)snprintf(pin.id, sizeof(pin.id), CGROUP_PIN);
+    if (cgroup_dir(&pin, CGROUP_UNIFIED, path) < 0)
+        return -ENAMETOOLONG;
+    if (mkdir(path, 0755) < 0 && errno != EEXIST)
+        return -errno;
+    (void)enable_in(&pin);
+    return 0;
 }
 
 /* "max" for -1. A limit whose controller is off is an error only because it was asked for. */

@@ -206,6 +206,19 @@ static void v2_cpu_shares_map_to_weights(void **state)
     }
 }
 
+static void v2_pin_is_a_child_with_the_controllers_enabled(void **state)
+{
+    struct fake *f = *state;
+    struct cgroup parent = f->cg;
+
+    parent.id[0] = '\0';
+    assert_int_equal(cgroup_v2_pin_controllers(&parent), 0);
+    put(f->root, "swarm/" CGROUP_PIN "/cgroup.controllers", "memory\n");
+    put(f->root, "swarm/" CGROUP_PIN "/cgroup.subtree_control", "");
+    assert_int_equal(cgroup_v2_pin_controllers(&parent), 0);
+    expect(f, "swarm/" CGROUP_PIN, "cgroup.subtree_control", "+memory");
+}
+
 static void a_thousandth_of_a_cpu_is_within_the_kernels_range(void **state)
 {
     const struct container_resources tiny = { .nano_cpus = 1000000 };
@@ -511,6 +524,8 @@ int main(void)
         cmocka_unit_test(helper_process_moves_to_the_programs_cgroup),
         cmocka_unit_test_setup_teardown(v2_limits_have_the_kernels_form, fake_setup, fake_teardown),
         cmocka_unit_test_setup_teardown(v2_cpu_shares_map_to_weights, fake_setup, fake_teardown),
+        cmocka_unit_test_setup_teardown(v2_pin_is_a_child_with_the_controllers_enabled, fake_setup,
+                                        fake_teardown),
         cmocka_unit_test(a_thousandth_of_a_cpu_is_within_the_kernels_range),
         cmocka_unit_test_setup_teardown(v2_numbers_are_read, fake_setup, fake_teardown),
         cmocka_unit_test_setup_teardown(pid_that_has_left_the_cgroup_is_not_killed, fake_setup,
