@@ -156,6 +156,10 @@ int health_new(struct health **out, const struct health_options *o, struct sw_er
         sw_free(h);
         return err->code;
     }
+    if (!container_host_has(o->host, CONTAINER_HAS_MEMORY))
+        problem_set("memory-cgroup", 0, PROBLEM_WARNING,
+                    "memory limits are not enforced, because the kernel has no memory "
+                    "cgroup: " CONTAINER_MEMORY_REMEDY);
     check(h);
     (void)problem_publish(sw_mono_ns(), sw_now_ns());
     sw_timer_start(&h->timer, TICK_MS);

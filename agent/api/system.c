@@ -105,13 +105,15 @@ static void set(json_t *o, const char *key, json_t *value)
     json_object_set_new(o, key, value);
 }
 
-static void info_limits(json_t *info)
+static void info_limits(const struct agent_api *a, json_t *info)
 {
-    static const char *const yes[] = { "MemoryLimit",      "SwapLimit",      "CpuCfsPeriod",
-                                       "CpuCfsQuota",      "CPUShares",      "CPUSet",
-                                       "PidsLimit",        "IPv4Forwarding", "BridgeNfIptables",
-                                       "BridgeNfIp6tables" };
+    static const char *const yes[] = { "CpuCfsPeriod",     "CpuCfsQuota",      "CPUShares",
+                                       "CPUSet",           "PidsLimit",        "IPv4Forwarding",
+                                       "BridgeNfIptables", "BridgeNfIp6tables" };
+    const bool memory = container_host_has(a->host, CONTAINER_HAS_MEMORY);
 
+    set(info, "MemoryLimit", json_boolean(memory));
+    set(info, "SwapLimit", json_boolean(memory));
     for (size_t i = 0; i < SW_ARRAY_LEN(yes); i++)
         set(info, yes[i], json_true());
     set(info, "OomKillDisable", json_false());
@@ -224,6 +226,19 @@ static json_t *prefixed(const char *prefix, const char *const *texts, size_t n)
     return list;
 }
 
+static json_t *info_warnings(const struct agent_api *a)
+{
+    json_t *list = prefixed("WARNING: ", a->warnings, a->n_warnings);
+
+    if (!container_host_has(a->host, CONTAINER_HAS_MEMORY))
+        (void)json_array_append_new(
+            list, json_string("WARNING: No memory limit support: " CONTAINER_MEMORY_REMEDY));
+    if (json_array_size(list) > 0)
+        return list;
+    json_decref(list);
+    return json_null();
+}
+
 static json_t *make_info(const struct agent_api *a)
 {
     json_t *info = json_object();
@@ -245,7 +260,7 @@ static json_t *make_info(const struct agent_api *a)
     set(info, "Plugins",
         json_pack("{s:[s], s:[s,s,s,s], s:n, s:o}", "Volume", "local", "Network", "bridge", "host",
                   "null", "overlay", "Authorization", "Log", log_drivers()));
-    info_limits(info);
+    info_limits(a, info);
     set(info, "NEventsListener", json_integer((json_int_t)event_readers(a->events)));
     set(info, "SystemTime", json_string(now));
     set(info, "LoggingDriver", json_string(ctr_table_log_driver(a->ctr_table)));
@@ -273,8 +288,7 @@ static json_t *make_info(const struct agent_api *a)
     set(info, "RuncCommit", json_pack("{s:s, s:s}", "ID", "", "Expected", ""));
     set(info, "InitCommit", json_pack("{s:s, s:s}", "ID", "", "Expected", ""));
     set(info, "SecurityOptions", security_options(a->host));
-    set(info, "Warnings",
-        a->n_warnings > 0 ? prefixed("WARNING: ", a->warnings, a->n_warnings) : json_null());
+    set(info, "Warnings", info_warnings(a));
     return info;
 }
 

@@ -180,8 +180,14 @@ static void judge_cgroups(const struct preflight_facts *f, struct preflight_repo
     for (size_t i = 0; f->cgroup_error == 0 && f->cgroup_missing[i] != NULL; i++) {
         size_t n = strlen(names);
 
-        (void)snprintf(names + n, sizeof(names) - n, "%s%s", n > 0 ? ", " : "",
-                       f->cgroup_missing[i]);
+        if (strcmp(f->cgroup_missing[i], "memory") == 0)
+            add(r, false,
+                "the memory cgroup is missing, so containers run without their memory limits: add "
+                "cgroup_enable=memory to the kernel command line (/boot/firmware/cmdline.txt on "
+                "Raspberry Pi OS) and reboot; in a container, delegate the controller to it");
+        else
+            (void)snprintf(names + n, sizeof(names) - n, "%s%s", n > 0 ? ", " : "",
+                           f->cgroup_missing[i]);
     }
     if (names[0] != '\0' && f->cgroup_version == 2)
         add(r, false,

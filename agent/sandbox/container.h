@@ -281,7 +281,9 @@ enum container_feature {
     CONTAINER_HAS_BLOCK_WEIGHT_DEVICE,
     CONTAINER_HAS_SWAPPINESS,
     CONTAINER_HAS_OOM_KILL_DISABLE,
+    CONTAINER_HAS_MEMORY, /* without it, memory limits and reservations have no effect */
 };
+#define CONTAINER_MEMORY_REMEDY "add cgroup_enable=memory to the kernel command line and reboot"
 /** container_host_has() - whether the kernel supports an optional member of container_resources. */
 bool container_host_has(const struct container_host *host, enum container_feature feature);
 

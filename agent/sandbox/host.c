@@ -380,13 +380,18 @@ bool container_host_has(const struct container_host *h, enum container_feature f
         [CONTAINER_HAS_SWAPPINESS] = { CGROUP_MEMORY, { "memory.swappiness" }, { NULL } },
         [CONTAINER_HAS_OOM_KILL_DISABLE] = { CGROUP_MEMORY, { "memory.oom_control" }, { NULL } },
     };
-    const char *const *names = h->cgroup_version == 2 ? files[feature].v2 : files[feature].v1;
+    const char *const *names;
     struct cgroup cg;
     struct sw_err err;
     char text[16];
 
-    if (host_cgroup(h, "", &cg, &err) < 0 || cgroup_make_parent(&cg) < 0)
+    if (host_cgroup(h, "", &cg, &err) < 0)
         return false;
+    if (feature == CONTAINER_HAS_MEMORY)
+        return cgroup_has_memory(&cg);
+    if (cgroup_make_parent(&cg) < 0)
+        return false;
+    names = h->cgroup_version == 2 ? files[feature].v2 : files[feature].v1;
     for (int i = 0; i < 2 && names[i] != NULL; i++)
         if (cgroup_read(&cg, files[feature].in, names[i], text, sizeof(text)) >= 0)
             return true;

@@ -47,6 +47,15 @@ static void discard(json_t *host, const struct container_host *machine, json_t *
         const char *member;
         const char *warning;
     } limits[] = {
+        { CONTAINER_HAS_MEMORY, "Memory",
+          "Your kernel does not support memory limit capabilities or the cgroup is not mounted. "
+          "Limitation discarded. To enable it, " CONTAINER_MEMORY_REMEDY "." },
+        { CONTAINER_HAS_MEMORY, "MemorySwap",
+          "Your kernel does not support swap limit capabilities or the cgroup is not mounted. "
+          "Limitation discarded." },
+        { CONTAINER_HAS_MEMORY, "MemoryReservation",
+          "Your kernel does not support memory soft limit capabilities or the cgroup is not "
+          "mounted. Limitation discarded. To enable it, " CONTAINER_MEMORY_REMEDY "." },
         { CONTAINER_HAS_BLOCK_WEIGHT, "BlkioWeight",
           "Your kernel does not support Block I/O weight or the cgroup is not mounted. Weight "
           "discarded." },

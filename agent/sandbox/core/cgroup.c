@@ -326,6 +326,11 @@ int cgroup_shelter(const struct cgroup *cg, pid_t pid)
     return r;
 }
 
+bool cgroup_has_memory(const struct cgroup *cg)
+{
+    return cg->version == 2 ? cgroup_v2_offers(cg, "memory") : cgroup_has(cg, CGROUP_MEMORY);
+}
+
 int cgroup_limit(const struct cgroup *cg, const struct container_resources *limits,
                  struct sw_err *err)
 {

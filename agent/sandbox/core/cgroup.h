@@ -94,7 +94,12 @@ int cgroup_shelter(const struct cgroup *cg, pid_t pid);
 int cgroup_v2_pin_controllers(const struct cgroup *parent);
 #define CGROUP_PIN "pin-controllers" /* ID of that child, which never has a process */
 
-/** cgroup_limit() - change limits; 0 and NULL leave as it is, -1 takes away. */
+/** cgroup_has_memory() - whether the machine has the memory controller. Raspberry Pi OS turns it off
+ * on the kernel command line. */
+bool cgroup_has_memory(const struct cgroup *cg);
+
+/** cgroup_limit() - change limits; 0 and NULL leave as it is, -1 takes away. Memory settings are
+ * skipped on a machine without that controller, as in Docker. */
 int cgroup_limit(const struct cgroup *cg, const struct container_resources *limits,
                  struct sw_err *err);
 
@@ -159,6 +164,8 @@ int cgroup_make_parent(const struct cgroup *parent);
 /** cgroup_v2_enable() - enable as many controllers as possible for the children of @cg's parent.
  * @out is filled with those that could not be enabled, such as "cpu, io", or "". Return: @out. */
 const char *cgroup_v2_enable(const struct cgroup *cg, char *out, size_t room);
+/** cgroup_v2_offers() - whether the root of the hierarchy has @controller; true if that is unknown. */
+bool cgroup_v2_offers(const struct cgroup *cg, const char *controller);
 void cgroup_v1_stats(const struct cgroup *cg, struct container_stats *out);
 void cgroup_v2_stats(const struct cgroup *cg, struct container_stats *out);
 /** cgroup_cpu_quota() - quota and period of a number of CPUs, within the kernel's limits. */

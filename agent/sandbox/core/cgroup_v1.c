@@ -109,7 +109,7 @@ static int limit_block(const struct cgroup *cg, const struct container_resources
 int cgroup_v1_limit(const struct cgroup *cg, const struct container_resources *l,
                     struct sw_err *err)
 {
-    int r = limit_memory(cg, l, err);
+    int r = cgroup_has_memory(cg) ? limit_memory(cg, l, err) : 0;
 
     if (r == 0)
         r = limit_cpu(cg, l, err);

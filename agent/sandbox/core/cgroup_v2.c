@@ -68,6 +68,16 @@ const char *cgroup_v2_enable(const struct cgroup *cg, char *out, size_t room)
     return out;
 }
 
+bool cgroup_v2_offers(const struct cgroup *cg, const char *controller)
+{
+    struct cgroup root = *cg;
+    char have[256];
+
+    root.parent[0] = root.id[0] = '\0';
+    return cgroup_read(&root, CGROUP_UNIFIED, "cgroup.controllers", have, sizeof(have)) < 0 ||
+           has_word(have, controller);
+}
+
 int cgroup_v2_pin_controllers(const struct cgroup *parent)
 {
     struct cgroup pin = *parent;
@@ -180,7 +190,7 @@ static int limit_block(const struct cgroup *cg, const struct container_resources
 int cgroup_v2_limit(const struct cgroup *cg, const struct container_resources *l,
                     struct sw_err *err)
 {
-    int r = limit_memory(cg, l, err);
+    int r = cgroup_has_memory(cg) ? limit_memory(cg, l, err) : 0;
 
     if (r == 0)
         r = limit_cpu(cg, l, err);

@@ -197,6 +197,14 @@ FAKE(int, container_host_cgroup_version, const struct container_host *host)
     return 2;
 }
 
+static bool has_memory_cgroup = true;
+
+FAKE(bool, container_host_has, const struct container_host *host, enum container_feature feature)
+{
+    (void)host;
+    return feature == CONTAINER_HAS_MEMORY && has_memory_cgroup;
+}
+
 FAKE(bool, container_host_has_apparmor, const struct container_host *host)
 {
     (void)host;
@@ -419,6 +427,11 @@ static void info_merges_three_sources(void **state)
     assert_non_null(
         strstr(text(f), "[\"name=apparmor\",\"name=seccomp,profile=default\",\"name=userns\"]"));
     assert_non_null(strstr(text(f), "\"Warnings\":[\"WARNING: no swap\"]"));
+    has_memory_cgroup = false;
+    assert_int_equal(get(f, "/info"), 200);
+    has_memory_cgroup = true;
+    assert_non_null(strstr(text(f), "\"MemoryLimit\":false"));
+    assert_non_null(strstr(text(f), "No memory limit support: add cgroup_enable=memory"));
     f->in_swarm = true;
     start_manager(f);
     assert_int_equal(get(f, "/info"), 200);

@@ -164,12 +164,17 @@ static void control_groups_and_their_controllers(void **state)
 {
     (void)state;
     facts.cgroup_missing[0] = "memory";
+    expect_one(false,
+               "the memory cgroup is missing, so containers run without their memory limits: add "
+               "cgroup_enable=memory to the kernel command line (/boot/firmware/cmdline.txt on "
+               "Raspberry Pi OS) and reboot; in a container, delegate the controller to it");
+    facts.cgroup_missing[0] = "cpu";
     facts.cgroup_missing[1] = "pids";
     expect_one(false,
-               "cgroup controllers are missing: memory, pids; limits on them can't be kept. "
+               "cgroup controllers are missing: cpu, pids; limits on them can't be kept. "
                "Put Delegate=yes into the unit, or add them to cgroup.subtree_control above");
     facts.cgroup_version = 1;
-    expect_one(false, "cgroup controllers are missing: memory, pids; limits on them can't be kept. "
+    expect_one(false, "cgroup controllers are missing: cpu, pids; limits on them can't be kept. "
                       "Mount them, and see that the kernel's command line does not switch them off "
                       "(cgroup_disable=)");
     facts.cgroup_error = EROFS;

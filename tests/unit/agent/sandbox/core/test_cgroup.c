@@ -219,6 +219,22 @@ static void v2_pin_is_a_child_with_the_controllers_enabled(void **state)
     expect(f, "swarm/" CGROUP_PIN, "cgroup.subtree_control", "+memory");
 }
 
+static void v2_without_the_memory_controller_applies_the_other_limits(void **state)
+{
+    struct fake *f = *state;
+    const struct container_resources r = { .memory_bytes = 64 << 20,
+                                           .memory_low_bytes = 1 << 20,
+                                           .pids = 50 };
+
+    assert_true(cgroup_has_memory(&f->cg));
+    put(f->root, "cgroup.controllers", "cpuset cpu io pids\n");
+    assert_false(cgroup_has_memory(&f->cg));
+    assert_int_equal(cgroup_limit(&f->cg, &r, &f->err), 0);
+    expect(f, "swarm/" ID, "memory.max", "");
+    expect(f, "swarm/" ID, "memory.low", "");
+    expect(f, "swarm/" ID, "pids.max", "50");
+}
+
 static void a_thousandth_of_a_cpu_is_within_the_kernels_range(void **state)
 {
     const struct container_resources tiny = { .nano_cpus = 1000000 };
@@ -526,6 +542,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(v2_cpu_shares_map_to_weights, fake_setup, fake_teardown),
         cmocka_unit_test_setup_teardown(v2_pin_is_a_child_with_the_controllers_enabled, fake_setup,
                                         fake_teardown),
+        cmocka_unit_test_setup_teardown(v2_without_the_memory_controller_applies_the_other_limits,
+                                        fake_setup, fake_teardown),
         cmocka_unit_test(a_thousandth_of_a_cpu_is_within_the_kernels_range),
         cmocka_unit_test_setup_teardown(v2_numbers_are_read, fake_setup, fake_teardown),
         cmocka_unit_test_setup_teardown(pid_that_has_left_the_cgroup_is_not_killed, fake_setup,
