@@ -78,6 +78,21 @@ static bool is_own(const char *host, char name[IF_NAMESIZE])
     return sw_ip_parse(host, &ip) && interfaces_find(ip, name);
 }
 
+/* Every node has the same address on its default bridge, so no other node could reach this one. */
+static int refuse_own_bridge(const char *address, const char *option, struct sw_err *err)
+{
+    char name[IF_NAMESIZE];
+    char host[256];
+
+    address_host(address, host, sizeof(host));
+    if (!is_own(host, name) || !interfaces_is_own_bridge(name))
+        return 0;
+    return sw_err_set(err, SW_E_INVALID,
+                      "%s is the address of %s, this node's gateway for containers, which other "
+                      "nodes cannot reach: specify another with %s",
+                      host, name, option);
+}
+
 static int parse_port(const char *s, uint16_t *port, struct sw_err *err)
 {
     char *end;
@@ -284,6 +299,9 @@ int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err 
     } else {
         address_host(n->advertise_addr, host, sizeof(host));
     }
+    if (refuse_own_bridge(n->advertise_addr, "--advertise-addr", err) < 0 ||
+        refuse_own_bridge(host, "--data-path-addr", err) < 0)
+        return err->code;
     if (pb_set_string(&n->data_addr, host) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     avoid_dockerd_ports(n, port != 0);
@@ -354,6 +372,8 @@ int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
         return sw_err_wrap(err, "this node's address %s is no more", old);
     if (strcmp(addr, n->advertise_addr) == 0)
         return 0;
+    if (refuse_own_bridge(addr, "--advertise-addr", err) < 0)
+        return err->code;
     log_info("this node has moved from=%s to=%s", n->advertise_addr, addr);
     address_host(addr, new, sizeof(new));
     for (size_t i = 0; i < n->n_managers; i++) { /* itself, maybe the only one */

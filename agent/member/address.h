@@ -51,7 +51,8 @@ uint16_t address_peer_port(const Swarm__V1__NodeFile *n);
 /** address_fill_listen(), address_fill_data() - copy ListenAddr, or DataPathAddr and DataPathPort,
  * from an init or join request to @n. address_fill_data() needs the advertise address in @n.
  *
- * Return: 0; < 0 if a value is invalid or a port is in use. */
+ * Return: 0; < 0 if a value is invalid, an address belongs to a container network of this node, or
+ * a port is in use. */
 int address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err);
 int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err);
 /** address_update() - update the advertise address in @n after the node has moved. The new address

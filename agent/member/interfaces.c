@@ -7,8 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/net/net.h"
 #include "common/base/macro.h"
 #include "common/io/hostport.h"
+
+bool interfaces_is_own_bridge(const char *link)
+{
+    return strcmp(link, NET_BRIDGE_NAME) == 0 || strcmp(link, "swgw") == 0 ||
+           strncmp(link, "swn", 3) == 0;
+}
 
 /* Is @link a container bridge or gateway of swarmd or of a dockerd on the same machine? dockerd
  * names its bridges "br-" followed by a short ID. */

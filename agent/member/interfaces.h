@@ -26,5 +26,7 @@ struct interface_addrs {
 void interfaces_addrs(const char *name, uint8_t len, struct interface_addrs *out);
 /** interfaces_find() - whether an interface has @ip, and if so its @name. */
 bool interfaces_find(struct sw_ip ip, char name[IF_NAMESIZE]);
+/** interfaces_is_own_bridge() - whether swarmd created @link as the gateway of a container network. */
+bool interfaces_is_own_bridge(const char *link);
 
 #endif

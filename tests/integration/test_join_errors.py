@@ -239,3 +239,15 @@ def test_a_cluster_with_impossible_periods(lab, spec, message):
     assert refusal.status == 400 and message in refusal.message
     nothing_is_left(lab, 3)
     a_correct_join_works(lab, 3)
+
+
+@pytest.mark.parametrize("route", ["init", "join"])
+@pytest.mark.parametrize("field, option", [("AdvertiseAddr", "--advertise-addr"), ("DataPathAddr", "--data-path-addr")])
+def test_address_of_the_default_bridge_is_refused(lab, route, field, option):
+    line = wait_for("swarm0", lambda: lab.run("exec", 2, "--", "ip", "-o", "-4", "address", "show", "label", "swarm0"))
+    address = line.split()[3].split("/")[0]
+    body = {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": lab.ip(2), "RemoteAddrs": [lab.ip(1)],
+            "JoinToken": lab.api("GET", "/swarm")["JoinTokens"]["Worker"], field: address}
+    with pytest.raises(ApiError, match=f"400: {address} is the address of swarm0, .* specify another with {option}"):
+        lab.api("POST", "/swarm/" + route, body, node=2)
+    assert state(lab, 2) == "inactive"
