@@ -509,17 +509,17 @@ static bool meets(struct cluster *cl, void *arg)
  * busy, but the patience that there used to be is never shorter. */
 static void a_leader_does_not_wait_for_a_joiner_to_dial(void **state)
 {
+    static struct first tries[3]; /* an addition may complete as late as the teardown */
     struct fixture *f = *state;
     bool soon = false;
 
     open_member(f, 3, true);
     assert_int_equal(cluster_leader(&f->cl, 5000), 3);
     for (unsigned i = 0; i < 3 && !soon; i++) {
-        struct first x = { .leader = 3, .joiner = i };
-
+        tries[i] = (struct first){ .leader = 3, .joiner = i };
         open_member(f, i, false);
-        soon = cluster_until(&f->cl, meets, &x, 900);
-        assert_true(cluster_until(&f->cl, meets, &x, 10000));
+        soon = cluster_until(&f->cl, meets, &tries[i], 900);
+        assert_true(cluster_until(&f->cl, meets, &tries[i], 10000));
     }
     assert_true(soon);
 }
