@@ -6,7 +6,8 @@
  * has no option for this, but it makes the call through syscall(2), so this program defines that
  * function and passes everything else on to libc's.
  *
- * libraft closes a segment only when no write is in flight, and does not use the context again. */
+ * libraft closes a segment only when no write is in flight, and does not use the context again.
+ * All this holds for libraft 0.15 and 0.22. */
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdarg.h>

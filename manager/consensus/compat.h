@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compat.h - what differs between libraft 0.15 (Debian 12) and cowsql's raft 0.22.
+ * compat.h - the operations that differ between libraft 0.15 and 0.22.
  *
- * 0.15 defines no version macro, cowsql's does. All access to fields of struct raft that are not
- * the same in both goes through the functions here. Built and tested against 0.15. */
+ * libraft_0_15/ and libraft_0_22/ each implement this interface, and the build selects one. Both
+ * reach the disk and the network through c->io and the state machine through c->fsm. Results are
+ * libraft's codes. @i is a position in c->raft.configuration. */
 #ifndef SWARM_MANAGER_CONSENSUS_COMPAT_H
 #define SWARM_MANAGER_CONSENSUS_COMPAT_H
 
@@ -11,141 +12,78 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#ifdef RAFT_VERSION_NUMBER
+#ifdef RAFT_VERSION_NUMBER /* 0.15 does not define it */
+#define CONS_LIBRAFT_0_15             0
 #define RAFT_IO_APPEND_ENTRIES        RAFT_APPEND_ENTRIES
 #define RAFT_IO_APPEND_ENTRIES_RESULT RAFT_APPEND_ENTRIES_RESULT
 #define RAFT_IO_REQUEST_VOTE          RAFT_REQUEST_VOTE
 #define RAFT_IO_REQUEST_VOTE_RESULT   RAFT_REQUEST_VOTE_RESULT
 #define RAFT_IO_INSTALL_SNAPSHOT      RAFT_INSTALL_SNAPSHOT
 #define RAFT_IO_TIMEOUT_NOW           RAFT_TIMEOUT_NOW
-#define CONS_APPLY_MAX                1 /* raft_apply() takes one entry */
-#define CONS_CAN_PAUSE_APPLY          false
+#define raft_tribool_true             true
+#define raft_tribool_false            false
+typedef uv_work_t cons_compat_work;
 #else
-#define CONS_APPLY_MAX       1024
-#define CONS_CAN_PAUSE_APPLY true /* see backlog.c */
+#define CONS_LIBRAFT_0_15 1
+typedef struct raft_io_async_work cons_compat_work;
 #endif
 
-/* Is the peer at @i of the configuration being probed? Then the leader repeats itself at every
- * heartbeat and need not be sent more than the first piece. Unknown counts as no. */
-static inline bool cons_compat_is_probing(const struct raft *r, unsigned i)
-{
-#ifdef RAFT_VERSION_NUMBER
-    (void)r;
-    (void)i;
-    return false;
-#else
-    return r->state == RAFT_LEADER && r->leader_state.progress != NULL &&
-           r->leader_state.progress[i].state == 0; /* PROGRESS__PROBE */
-#endif
-}
+struct consensus;
+struct cons_job;
 
-/* The peer at @i answered a probe: the next one need not wait for a heartbeat to be due. */
-static inline void cons_compat_probe_again(struct raft *r, unsigned i)
-{
-#ifdef RAFT_VERSION_NUMBER
-    (void)r;
-    (void)i;
-#else
-    if (cons_compat_is_probing(r, i))
-        r->leader_state.progress[i].last_send = 0;
-#endif
-}
+/* ---- life cycle ------------------------------------------------------------------------------ */
 
-/* The peer at @i has rejected an append, and its log ends at @last_index. After a failed send,
- * libraft assumes an empty log unless the peer has acknowledged something in this term. It would send
- * a snapshot to every member that was down during the election. */
-static inline void cons_compat_probe_from(struct raft *r, unsigned i, uint64_t last_index)
-{
-#ifdef RAFT_VERSION_NUMBER
-    (void)r;
-    (void)i;
-    (void)last_index;
-#else
-    uint64_t own = raft_last_index(r);
+/** cons_compat_uv_init() - raft_uv_init() for c->own_disk; release it with raft_uv_close(). */
+int cons_compat_uv_init(struct consensus *c);
+/** cons_compat_init() - raft_init(). After success, cons_compat_close() must follow. */
+int cons_compat_init(struct consensus *c);
+/** cons_compat_start() - raft_start(). */
+int cons_compat_start(struct consensus *c);
+/** cons_compat_close() - raft_close(). @closed runs when the disk is closed and no job is left. */
+void cons_compat_close(struct consensus *c, raft_close_cb closed);
+/** cons_compat_queue_job() - see cons_job_start(). Return: false if memory ran out. */
+bool cons_compat_queue_job(struct consensus *c, struct cons_job *job);
 
-    if (cons_compat_is_probing(r, i) && r->leader_state.progress[i].next_index == 1)
-        r->leader_state.progress[i].next_index = (last_index < own ? last_index : own) + 1;
-#endif
-}
+/* ---- requests: like the functions of libraft 0.15 with the same names -------------------------
+ *
+ * @req is borrowed until @cb has run, which happens only if the call returns 0. The memory of @bufs
+ * is from raft_malloc(), and is owned by the callee after success. */
 
-/* Does the leader wait for the peer at @i to install a snapshot? Unknown counts as yes. */
-static inline bool cons_compat_awaits_snapshot(const struct raft *r, unsigned i)
-{
-#ifdef RAFT_VERSION_NUMBER
-    (void)r;
-    (void)i;
-    return true;
-#else
-    return r->state == RAFT_LEADER && r->leader_state.progress != NULL &&
-           r->leader_state.progress[i].state == 2; /* PROGRESS__SNAPSHOT */
-#endif
-}
+int cons_compat_apply(struct consensus *c, struct raft_apply *req, const struct raft_buffer bufs[],
+                      unsigned n, raft_apply_cb cb);
+int cons_compat_barrier(struct consensus *c, struct raft_barrier *req, raft_barrier_cb cb);
+int cons_compat_add(struct consensus *c, struct raft_change *req, raft_id id, const char *address,
+                    raft_change_cb cb);
+int cons_compat_assign(struct consensus *c, struct raft_change *req, raft_id id, int role,
+                       raft_change_cb cb);
+int cons_compat_remove(struct consensus *c, struct raft_change *req, raft_id id, raft_change_cb cb);
+int cons_compat_transfer(struct consensus *c, struct raft_transfer *req, raft_id id,
+                         raft_transfer_cb cb);
 
-/* What is known to be stored by the peer at @i; 0 when unknown. */
-static inline uint64_t cons_compat_match_index(const struct raft *r, unsigned i)
-{
-#ifdef RAFT_VERSION_NUMBER
-    (void)r;
-    (void)i;
-    return 0;
-#else
-    if (r->state != RAFT_LEADER || r->leader_state.progress == NULL)
-        return 0;
-    return r->leader_state.progress[i].match_index;
-#endif
-}
+/* ---- applying (backlog.c) -------------------------------------------------------------------- */
 
-/* Make the leader apply entries up to @commit_index, by passing @recv an acknowledgement from the
- * leader itself. The state "snapshot in progress" keeps libraft from replying to it. */
-static inline void cons_compat_apply_as_leader(struct raft *r, raft_io_recv_cb recv,
-                                               uint64_t commit_index)
-{
-#ifdef RAFT_VERSION_NUMBER
-    (void)r;
-    (void)recv;
-    (void)commit_index;
-#else
-    struct raft_message m = { .type = RAFT_IO_APPEND_ENTRIES_RESULT,
-                              .server_id = r->id,
-                              .server_address = r->address };
-    struct raft_progress saved;
-    unsigned i = 0;
+/** cons_compat_commit_index() - the committed part of the log that is stored here and is not held
+ * back for a later turn. cons_apply_committed() includes the rest. */
+uint64_t cons_compat_commit_index(const struct consensus *c);
+/** cons_compat_configuration_index() - the index of the last configuration that was applied. */
+uint64_t cons_compat_configuration_index(const struct consensus *c);
+/** cons_compat_limit_apply() - end the current run of applies after the entry at @index. */
+void cons_compat_limit_apply(struct consensus *c, uint64_t index);
+/** cons_compat_continue_apply() - start another run. It may do nothing while there is no leader. */
+void cons_compat_continue_apply(struct consensus *c);
 
-    while (i < r->configuration.n && r->configuration.servers[i].id != r->id)
-        i++;
-    if (i == r->configuration.n)
-        return;
-    saved = r->leader_state.progress[i];
-    r->leader_state.progress[i].state = 2; /* PROGRESS__SNAPSHOT */
-    r->leader_state.progress[i].snapshot_index = (raft_index)-1;
-    r->leader_state.progress[i].match_index = 0;
-    m.append_entries_result.term = r->current_term;
-    m.append_entries_result.last_log_index = r->last_stored;
-    r->commit_index = commit_index;
-    recv(r->io, &m);
-    if (r->state == RAFT_LEADER)
-        r->leader_state.progress[i] = saved;
-#endif
-}
+/* ---- the leader's knowledge of a follower; false or 0 on other members ----------------------- */
 
-static inline void cons_compat_transport(struct raft_uv_transport *t)
-{
-#ifdef RAFT_VERSION_NUMBER
-    t->version = 1;
-#else
-    (void)t;
-#endif
-}
-
-/* The disk half's own struct may gain capacity that the copy handed to the core must show. */
-static inline void cons_compat_mirror(struct raft_io *to, const struct raft_io *from)
-{
-#ifdef RAFT_VERSION_NUMBER
-    to->capacity = from->capacity;
-#else
-    (void)to;
-    (void)from;
-#endif
-}
+/** cons_compat_match_index() - the last entry that the follower is known to have stored. */
+uint64_t cons_compat_match_index(const struct consensus *c, unsigned i);
+/** cons_compat_is_probing() - true if the append that is being sent will be repeated at every
+ * heartbeat until the follower answers. */
+bool cons_compat_is_probing(const struct consensus *c, unsigned i);
+/** cons_compat_awaits_snapshot() - true if the leader waits for it to install a snapshot. */
+bool cons_compat_awaits_snapshot(const struct consensus *c, unsigned i);
+/** cons_compat_on_rejection() - call it before libraft receives the follower's rejection @a, which
+ * it may change. */
+void cons_compat_on_rejection(struct consensus *c, unsigned i,
+                              struct raft_append_entries_result *a);
 
 #endif

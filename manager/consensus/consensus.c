@@ -90,7 +90,6 @@ void cons_tick(struct consensus *c)
 {
     if (!cons_is_usable(c))
         return;
-    cons_compat_mirror(&c->io, c->disk);
     if (c->has_dir && c->ticks++ % DISK_CHECK_TICKS == 0)
         check_disk_space(c);
     prepare_connections(c);
@@ -123,6 +122,7 @@ static void free_all(struct consensus *c)
     cons_log_fini(&c->log);
     cons_dir_close(&c->dir);
     sw_buf_fini(&c->plain);
+    sw_free(c->driver);
     sw_free((void *)(uintptr_t)c->o.dir);
     sw_free((void *)(uintptr_t)c->o.address);
     sw_free(c);
@@ -182,7 +182,7 @@ static void close_step(struct consensus *c)
         return;
     c->raft_closing = true;
     if (c->raft_ready)
-        raft_close(&c->raft, on_raft_closed);
+        cons_compat_close(c, on_raft_closed);
     else
         close_rest(c);
 }
@@ -298,8 +298,7 @@ static int init_disk(struct consensus *c, struct sw_err *err)
     t->listen = null_listen;
     t->connect = null_connect;
     t->close = null_close;
-    cons_compat_transport(t);
-    code = raft_uv_init(&c->own_disk, c->o.loop, c->dir.log, t);
+    code = cons_compat_uv_init(c);
     if (code != 0)
         return cons_dir_explain(code, c->own_disk.errmsg, c->dir.path, err);
     raft_uv_set_auto_recovery(&c->own_disk, false);
@@ -315,7 +314,7 @@ static int init_raft(struct consensus *c, struct sw_err *err)
     cons_heap_install();
     cons_io_init(c);
     cons_fsm_init(c);
-    code = raft_init(&c->raft, &c->io, &c->fsm, c->o.member, c->o.address);
+    code = cons_compat_init(c);
     if (code != 0) {
         const char *why = c->disk->errmsg[0] != '\0' ? c->disk->errmsg : raft_errmsg(&c->raft);
 
@@ -359,7 +358,7 @@ static int copy_strings(struct consensus *c, struct sw_err *err)
     return 0;
 }
 
-static int prepare(struct consensus *c, struct raft_io *disk, struct sw_err *err)
+static int prepare(struct consensus *c, const struct cons_disk *disk, struct sw_err *err)
 {
     int r = copy_strings(c, err);
 
@@ -373,7 +372,8 @@ static int prepare(struct consensus *c, struct raft_io *disk, struct sw_err *err
     if (cons_apply_init(c, err) < 0)
         return err->code;
     if (disk != NULL) {
-        c->disk = disk;
+        c->disk = disk->io;
+        c->queue_job = disk->queue_job;
     } else {
         r = cons_dir_open(&c->dir, c->o.dir, c->o.member, err);
         if (r < 0)
@@ -390,8 +390,8 @@ static int prepare(struct consensus *c, struct raft_io *disk, struct sw_err *err
     return init_raft(c, err);
 }
 
-int cons_create(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
-                struct sw_err *err)
+int cons_create(struct consensus **out, const struct consensus_options *o,
+                const struct cons_disk *disk, struct sw_err *err)
 {
     struct consensus *c;
     int r = check_options(o, disk != NULL, err);
@@ -437,7 +437,7 @@ static int start_raft(struct consensus *c, struct sw_err *err)
         *err = c->snap.err;
         return sw_err_wrap(err, "restore a raft snapshot");
     }
-    code = raft_start(&c->raft);
+    code = cons_compat_start(c);
     cons_apply_settle(c);
     cons_snap_unload(c);
     if (c->failed) {
@@ -467,8 +467,8 @@ static void finish_start(struct consensus *c)
     l.done(l.done_arg, r < 0 ? &err : NULL);
 }
 
-int cons_open(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
-              struct sw_err *err)
+int cons_open(struct consensus **out, const struct consensus_options *o,
+              const struct cons_disk *disk, struct sw_err *err)
 {
     struct consensus *c = NULL;
 
@@ -480,8 +480,9 @@ int cons_open(struct consensus **out, const struct consensus_options *o, struct 
     return 0;
 }
 
-int cons_start(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
-               void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
+int cons_start(struct consensus **out, const struct consensus_options *o,
+               const struct cons_disk *disk, void (*done)(void *arg, const struct sw_err *err),
+               void *arg, struct sw_err *err)
 {
     struct consensus *c = NULL;
     int r = cons_create(&c, o, disk, err);

@@ -128,11 +128,18 @@ struct cons_failure { /* failure.c; times are loop times */
     uint64_t lost_ms;
 };
 
+struct cons_disk { /* a test's replacement for libraft's disk half and worker threads */
+    struct raft_io *io;
+    void (*queue_job)(struct raft_io *io, struct cons_job *job); /* closing @io completes it */
+};
+
 struct consensus {
     struct consensus_options o; /* strings owned */
     struct raft raft;
-    struct raft_io io;    /* what libraft sees */
-    struct raft_io *disk; /* the disk half */
+    struct cons_driver *driver;                                  /* owned; only with libraft 0.22 */
+    struct raft_io io;                                           /* what libraft sees */
+    struct raft_io *disk;                                        /* the disk half */
+    void (*queue_job)(struct raft_io *io, struct cons_job *job); /* see cons_disk; may be NULL */
     struct raft_io own_disk;
     struct raft_uv_transport null_transport;
     struct raft_fsm fsm;
@@ -189,16 +196,17 @@ struct consensus {
 };
 
 /* consensus.c */
-/** cons_open() - consensus_open() upon a given disk half. @disk: borrowed until closed; NULL: uv.
- */
-int cons_open(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
-              struct sw_err *err);
+/** cons_open() - consensus_open() upon a given disk half. @disk: NULL for libraft's own; its io is
+ * borrowed until closed. */
+int cons_open(struct consensus **out, const struct consensus_options *o,
+              const struct cons_disk *disk, struct sw_err *err);
 /** cons_start() - the same for consensus_start(). */
-int cons_start(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
-               void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err);
+int cons_start(struct consensus **out, const struct consensus_options *o,
+               const struct cons_disk *disk, void (*done)(void *arg, const struct sw_err *err),
+               void *arg, struct sw_err *err);
 /** cons_create() - everything but the start. @out is also set on failure, for cons_give_up(). */
-int cons_create(struct consensus **out, const struct consensus_options *o, struct raft_io *disk,
-                struct sw_err *err);
+int cons_create(struct consensus **out, const struct consensus_options *o,
+                const struct cons_disk *disk, struct sw_err *err);
 /** cons_give_up() - what was created is of no use; frees itself when the loop runs. NULL is legal.
  */
 void cons_give_up(struct consensus *c);
@@ -214,6 +222,10 @@ void cons_react(struct consensus *c);
 
 /* io.c */
 void cons_io_init(struct consensus *c);
+/** cons_disk_failed() - G5: the write @what has failed with libraft's @code. */
+void cons_disk_failed(struct consensus *c, int code, const char *what);
+/** cons_restore_configuration() - G6: give libraft the last configuration of the history. */
+void cons_restore_configuration(struct consensus *c);
 
 /* fsm.c */
 #define CONS_AD_ENTRY    0x31797274ull /* first word of the associated data */

@@ -116,7 +116,7 @@ static void update_timeout(struct consensus *c)
         r->follower_state.randomized_election_timeout += timeout - r->election_timeout;
     if (r->state == RAFT_CANDIDATE)
         r->candidate_state.randomized_election_timeout += timeout - r->election_timeout;
-    raft_set_election_timeout(r, timeout);
+    r->election_timeout = timeout; /* the setter of libraft 0.22 would draw a new value */
     f->delay_ms *= DECAY;
     f->disk_ms *= DECAY;
 }

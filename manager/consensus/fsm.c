@@ -80,9 +80,7 @@ static int apply_entry(struct consensus *c, const struct raft_buffer *buf, struc
             return sw_err_wrap(err, "raft entry %" PRIu64, e.index);
         plain = c->plain.data;
     }
-    do
-        r = c->o.fsm.apply(c->o.fsm.arg, e.index, plain, len);
-    while (r == CONSENSUS_APPLY_AGAIN && !CONS_CAN_PAUSE_APPLY);
+    r = c->o.fsm.apply(c->o.fsm.arg, e.index, plain, len);
     if (c->plain.cap > PLAIN_KEPT)
         sw_buf_fini(&c->plain);
     if (r == CONSENSUS_APPLY_AGAIN) {

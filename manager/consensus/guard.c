@@ -103,7 +103,7 @@ static bool g12_drops(struct consensus *c, const struct raft_append_entries *a)
 
 bool cons_guard_hold(struct consensus *c, struct raft_message *m)
 {
-    switch (m->type) {
+    switch ((int)m->type) {
     case RAFT_IO_APPEND_ENTRIES:
         if (!g12_drops(c, &m->append_entries))
             return false;
@@ -200,7 +200,7 @@ bool cons_guard_filter_send(struct consensus *c, struct raft_message *m)
 
 void cons_guard_skip_committed(struct consensus *c, struct raft_append_entries *a)
 {
-    uint64_t commit = c->raft.commit_index;
+    uint64_t commit = cons_compat_commit_index(c);
     unsigned skip;
 
     if (!cons_guard_on(c, 10) || a->prev_log_index >= commit || a->term < c->raft.current_term)

@@ -22,19 +22,16 @@ void cons_in_fini(struct consensus *c)
 void cons_in_tick(struct consensus *c)
 {
     if (c->in.data != NULL &&
-        (c->in.term < c->raft.current_term || c->in.last_index <= c->raft.commit_index))
+        (c->in.term < c->raft.current_term || c->in.last_index <= cons_compat_commit_index(c)))
         cons_in_fini(c);
 }
 
-/* It lacks entries: what it gets next follows at once, once an answer. */
-static void on_rejected(struct consensus *c, uint64_t member, uint64_t last_index)
+static void on_rejected(struct consensus *c, struct raft_message *m)
 {
-    unsigned i = cons_conf_find(&c->raft.configuration, member);
+    unsigned i = cons_conf_find(&c->raft.configuration, m->server_id);
 
-    if (i == c->raft.configuration.n)
-        return;
-    cons_compat_probe_from(&c->raft, i, last_index);
-    cons_compat_probe_again(&c->raft, i);
+    if (i < c->raft.configuration.n)
+        cons_compat_on_rejection(c, i, &m->append_entries_result);
 }
 
 void cons_in_recv(struct consensus *c, struct raft_message *m)
@@ -54,7 +51,7 @@ void cons_in_recv(struct consensus *c, struct raft_message *m)
         cons_guard_forget_leader(c);
     }
     if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT && m->append_entries_result.rejected != 0)
-        on_rejected(c, m->server_id, m->append_entries_result.last_log_index);
+        on_rejected(c, m);
     m->server_address = cons_out_address(c, m->server_id);
     c->guard.receiving = m->server_id;
     c->recv(&c->io, m); /* owns entries, snapshot and configuration from here on */
@@ -69,7 +66,7 @@ static int check_message(struct consensus *c, const struct raft_message *m, stru
     const struct raft_request_vote_result *v = &m->request_vote_result;
     uint64_t term = c->raft.current_term;
 
-    switch (m->type) {
+    switch ((int)m->type) {
     case RAFT_IO_APPEND_ENTRIES:
         if (raft_state(&c->raft) == RAFT_LEADER && m->append_entries.term == term) {
             cons_fatal(c, SW_E_CORRUPT, "member %llu leads the same term %" PRIu64, m->server_id,
@@ -130,7 +127,7 @@ static int deliver_message(struct consensus *c, uint64_t from, struct cons_frame
 /* Committed up to there, hence the same as the snapshot's, by whatever way it came. */
 static bool is_installed(const struct consensus *c)
 {
-    return c->raft.commit_index >= c->in.last_index && !c->guard.installing;
+    return cons_compat_commit_index(c) >= c->in.last_index && !c->guard.installing;
 }
 
 /* Handed on, but libraft was busy or the message was dropped. */

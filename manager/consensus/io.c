@@ -40,7 +40,7 @@ static struct consensus *self(struct raft_io *io)
 }
 
 /* G5. libraft would truncate its memory and go on. */
-static void disk_failed(struct consensus *c, int code, const char *what)
+void cons_disk_failed(struct consensus *c, int code, const char *what)
 {
     if (!cons_guard_on(c, 5) || code == RAFT_CANCELED)
         return;
@@ -57,7 +57,7 @@ static int checked(struct consensus *c, int code, const char *what)
 {
     if (code != 0) {
         (void)snprintf(c->io.errmsg, sizeof(c->io.errmsg), "%s", c->disk->errmsg);
-        disk_failed(c, code, what);
+        cons_disk_failed(c, code, what);
     }
     return code;
 }
@@ -250,7 +250,7 @@ static void on_written(struct raft_io_append *req, int status)
     if (c->closing)
         cons_kick(c); /* G12 */
     if (status != 0)
-        disk_failed(c, status, "write the raft log");
+        cons_disk_failed(c, status, "write the raft log");
     else if (c->has_dir && w->cuts == c->log.cuts)
         cons_dir_mark(&c->dir, w->last_index, w->last_term);
     c->guard.stale_ack = w->term != c->raft.current_term;
@@ -303,7 +303,7 @@ static int io_append(struct raft_io *io, struct raft_io_append *req,
 }
 
 /* G6: libraft keeps one configuration; the one it must return to is in the history. */
-static void restore_configuration(struct consensus *c)
+void cons_restore_configuration(struct consensus *c)
 {
     const struct cons_conf *last = cons_history_last(&c->history);
     struct raft_configuration copy;
@@ -329,7 +329,7 @@ static int io_truncate(struct raft_io *io, raft_index index)
     cons_log_truncate(&c->log, index);
     c->guard.cut = true;
     if (cons_history_truncate(&c->history, index) && cons_guard_on(c, 6))
-        restore_configuration(c);
+        cons_restore_configuration(c);
     return checked(c, c->disk->truncate(c->disk, index), "truncate the raft log");
 }
 
@@ -358,7 +358,7 @@ static void on_put(struct raft_io_snapshot_put *req, int status)
         cons_snap_written(p->c, p->trailing == 0 ? p->snapshot->bufs : NULL, finish_put, p);
         return;
     }
-    disk_failed(p->c, status, "write a raft snapshot");
+    cons_disk_failed(p->c, status, "write a raft snapshot");
     finish_put(p, status);
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * job.h - run a function on a worker thread of the disk half, which waits for it when it closes. */
+ * job.h - run a function on a worker thread. Closing the member waits for it. */
 #ifndef SWARM_MANAGER_CONSENSUS_JOB_H
 #define SWARM_MANAGER_CONSENSUS_JOB_H
 
@@ -11,9 +11,7 @@ struct cons_job;
 typedef void cons_job_fn(struct cons_job *job);
 
 struct cons_job {
-#ifndef RAFT_VERSION_NUMBER
-    struct raft_io_async_work req;
-#endif
+    cons_compat_work req;
     cons_job_fn *work;
     cons_job_fn *done;
     bool ran; /* false in done() if the disk half closed first */

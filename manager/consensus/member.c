@@ -43,7 +43,8 @@ static int may_change(const struct consensus *c, struct sw_err *err)
         return sw_err_set(err, SW_E_UNAVAILABLE, "raft is stopped");
     if (!c->ready || c->transfer.active)
         return sw_err_set(err, SW_E_NO_LEADER, "this manager is not the leader");
-    if (c->change.kind != CONS_CHANGE_NONE || (last != NULL && last->index > c->raft.commit_index))
+    if (c->change.kind != CONS_CHANGE_NONE ||
+        (last != NULL && last->index > cons_compat_commit_index(c)))
         return sw_err_set(err, SW_E_CONFLICT, "another membership change is under way");
     return 0;
 }
@@ -62,7 +63,7 @@ static void begin(struct consensus *c, enum cons_change_kind kind, uint64_t memb
 static void finish(struct consensus *c, int status)
 {
     consensus_done_cb *done = c->change.done;
-    uint64_t index = status == 0 ? c->raft.configuration_index : 0;
+    uint64_t index = status == 0 ? cons_compat_configuration_index(c) : 0;
 
     c->promote_after = status == 0 ? 0 : cons_now(c) + PROMOTE_RETRY_MS;
     c->change.kind = CONS_CHANGE_NONE;
@@ -211,7 +212,7 @@ static void on_change(struct raft_change *req, int status)
 
 static bool is_near(const struct consensus *c, unsigned i)
 {
-    return cons_compat_match_index(&c->raft, i) + c->o.inflight_entries >= c->raft.commit_index;
+    return cons_compat_match_index(c, i) + c->o.inflight_entries >= cons_compat_commit_index(c);
 }
 
 static int promote(struct consensus *c)
@@ -220,7 +221,7 @@ static int promote(struct consensus *c)
     bool near = i < conf(c)->n && is_near(c, i);
 
     raft_set_max_catch_up_round_duration(&c->raft, near ? ROUND_NEAR_MS : ROUND_FAR_MS);
-    return raft_assign(&c->raft, &c->change.req, c->change.member, RAFT_VOTER, on_change);
+    return cons_compat_assign(c, &c->change.req, c->change.member, RAFT_VOTER, on_change);
 }
 
 /* The configuration has addresses as of when members were added, each once. */
@@ -232,7 +233,7 @@ static int add(struct consensus *c, struct cons_change *ch)
             break;
         }
     }
-    return raft_add(&c->raft, &ch->req, ch->member, ch->address, on_change);
+    return cons_compat_add(c, &ch->req, ch->member, ch->address, on_change);
 }
 
 static int submit(struct consensus *c)
@@ -244,11 +245,11 @@ static int submit(struct consensus *c)
     case CONS_CHANGE_ADD:
         return add(c, ch);
     case CONS_CHANGE_STANDBY:
-        return raft_assign(&c->raft, &ch->req, ch->member, RAFT_STANDBY, on_change);
+        return cons_compat_assign(c, &ch->req, ch->member, RAFT_STANDBY, on_change);
     case CONS_CHANGE_PROMOTE:
         return promote(c);
     case CONS_CHANGE_REMOVE:
-        return raft_remove(&c->raft, &ch->req, ch->member, on_change);
+        return cons_compat_remove(c, &ch->req, ch->member, on_change);
     case CONS_CHANGE_NONE:
     default:
         return 0;
@@ -298,7 +299,7 @@ void cons_member_transfer(struct consensus *c)
     memset(&t->req, 0, sizeof(t->req));
     t->req.data = c;
     t->submitted = true;
-    code = raft_transfer(&c->raft, &t->req, t->member, on_transferred);
+    code = cons_compat_transfer(c, &t->req, t->member, on_transferred);
     if (code != 0)
         finish_transfer(c, cons_error(code));
 }
@@ -396,7 +397,7 @@ static uint64_t successor(struct consensus *c)
     for (unsigned i = 0; i < conf(c)->n; i++) {
         const struct raft_server *s = &conf(c)->servers[i];
         const struct cons_peer *p = s->id != c->o.member ? cons_out_find(c, s->id) : NULL;
-        uint64_t match = cons_compat_match_index(&c->raft, i);
+        uint64_t match = cons_compat_match_index(c, i);
 
         if (p == NULL || p->disk_low || s->role != RAFT_VOTER || !is_reachable(c, s->id) ||
             (best != 0 && match <= most))

@@ -115,7 +115,7 @@ static int encode_small(const struct raft_message *m, const char *address, bool 
     Swarm__V1__RaftVoteResult vr = SWARM__V1__RAFT_VOTE_RESULT__INIT;
     Swarm__V1__RaftTimeoutNow tn = SWARM__V1__RAFT_TIMEOUT_NOW__INIT;
 
-    switch (m->type) {
+    switch ((int)m->type) {
     case RAFT_IO_APPEND_ENTRIES_RESULT:
         ar.term = m->append_entries_result.term;
         ar.rejected = m->append_entries_result.rejected;

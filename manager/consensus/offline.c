@@ -27,12 +27,12 @@ static int explain(struct consensus *c, int code, struct sw_err *err)
 
 static int bootstrap(struct consensus *c, struct raft_snapshot *first, struct sw_err *err)
 {
-    return explain(c, raft_bootstrap(&c->raft, &first->configuration), err);
+    return explain(c, c->io.bootstrap(&c->io, &first->configuration), err);
 }
 
 static int recover(struct consensus *c, struct raft_snapshot *first, struct sw_err *err)
 {
-    return explain(c, raft_recover(&c->raft, &first->configuration), err);
+    return explain(c, c->io.recover(&c->io, &first->configuration), err);
 }
 
 static void on_put(struct raft_io_snapshot_put *req, int status)

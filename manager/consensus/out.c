@@ -247,7 +247,7 @@ static void shorten_probe(struct consensus *c, struct raft_append_entries *a, ui
 {
     unsigned i = cons_conf_find(&c->raft.configuration, member);
 
-    if (a->n_entries > 0 && i < c->raft.configuration.n && cons_compat_is_probing(&c->raft, i))
+    if (a->n_entries > 0 && i < c->raft.configuration.n && cons_compat_is_probing(c, i))
         a->n_entries = cons_piece_entries(a, 0, CONS_PIECE_BYTES);
 }
 

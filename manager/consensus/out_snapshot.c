@@ -207,7 +207,7 @@ static bool is_expected(const struct consensus *c, uint64_t member)
     const struct raft_configuration *conf = &c->raft.configuration;
     unsigned i = cons_conf_find(conf, member);
 
-    return i < conf->n && cons_compat_awaits_snapshot(&c->raft, i);
+    return i < conf->n && cons_compat_awaits_snapshot(c, i);
 }
 
 void cons_snap_out_tick(struct consensus *c, struct cons_peer *peer)

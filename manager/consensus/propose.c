@@ -18,9 +18,11 @@
 #include "manager/consensus/core.h"
 #include "manager/consensus/entry.h"
 
+#define BATCH_ENTRIES_MAX 1024
+
 struct batch {
     struct raft_apply req;
-    struct raft_buffer bufs[CONS_APPLY_MAX];
+    struct raft_buffer bufs[BATCH_ENTRIES_MAX];
     unsigned n;
     size_t bytes;
 };
@@ -133,7 +135,7 @@ static bool has_room(const struct consensus *c, const struct batch *b,
 {
     if (b->n == 0)
         return true;
-    return b->n < CONS_APPLY_MAX && b->n < c->o.inflight_entries &&
+    return b->n < BATCH_ENTRIES_MAX && b->n < c->o.inflight_entries &&
            b->bytes + p->len <= c->o.inflight_bytes;
 }
 
@@ -202,7 +204,7 @@ static bool submit_batch(struct consensus *c)
         return false;
     }
     b->req.data = b;
-    code = raft_apply(&c->raft, &b->req, b->bufs, b->n, on_batch);
+    code = cons_compat_apply(c, &b->req, b->bufs, b->n, on_batch);
     if (code != 0) {
         give_back(b, &taken, code);
         return false;
@@ -270,7 +272,7 @@ static void submit_barrier(struct consensus *c)
         sw_list_push_back(&c->prop.barrier_now, l);
     c->prop.barrier.data = c;
     c->prop.barrier_busy = true;
-    code = raft_barrier(&c->raft, &c->prop.barrier, on_barrier);
+    code = cons_compat_barrier(c, &c->prop.barrier, on_barrier);
     if (code != 0) {
         c->prop.barrier_busy = false;
         finish_barrier(c, cons_error(code));

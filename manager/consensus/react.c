@@ -26,14 +26,14 @@ static void became_leader(struct consensus *c)
     c->leading = true;
     c->lead_term = c->raft.current_term;
     c->lead_barrier_ok = false;
-    if (last != NULL && last->index > c->raft.commit_index)
+    if (last != NULL && last->index > cons_compat_commit_index(c))
         c->raft.configuration_uncommitted_index = last->index;
     if (!cons_guard_on(c, 1)) {
         c->lead_barrier_ok = true;
         return;
     }
     c->lead_barrier.data = c;
-    if (raft_barrier(&c->raft, &c->lead_barrier, lead_barrier_done) != 0) {
+    if (cons_compat_barrier(c, &c->lead_barrier, lead_barrier_done) != 0) {
         cons_fatal(c, -ENOMEM, "raft barrier of term %" PRIu64, c->lead_term);
         return;
     }
@@ -79,7 +79,7 @@ static void react_members(struct consensus *c)
 
     if (cons_guard_on(c, 6) && raft_state(&c->raft) != RAFT_LEADER)
         c->raft.configuration_uncommitted_index = 0; /* conf.c rolls back, libraft must not */
-    if (!cons_history_commit(&c->history, c->raft.commit_index) && !c->members_changed) {
+    if (!cons_history_commit(&c->history, cons_compat_commit_index(c)) && !c->members_changed) {
         cons_member_committed(c);
         return;
     }

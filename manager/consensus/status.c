@@ -24,7 +24,7 @@ static bool votes(const struct consensus *c)
     const struct cons_conf *first = c->history.n > 0 ? &c->history.items[0] : NULL;
     unsigned i;
 
-    if (first == NULL || first->index > c->raft.commit_index)
+    if (first == NULL || first->index > cons_compat_commit_index(c))
         return false;
     i = cons_conf_find(&first->c, c->o.member);
     return i < first->c.n && first->c.servers[i].role == RAFT_VOTER;
@@ -97,7 +97,7 @@ size_t consensus_members(const struct consensus *c, struct consensus_member *out
         if (!leads)
             continue;
         m->reachable = m->self;
-        m->match_index = m->self ? c->raft.last_stored : cons_compat_match_index(&c->raft, i);
+        m->match_index = m->self ? c->raft.last_stored : cons_compat_match_index(c, i);
         sw_list_each(l, &c->out.peers)
         {
             const struct cons_peer *p = sw_list_entry(l, struct cons_peer, link);

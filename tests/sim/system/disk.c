@@ -43,7 +43,9 @@ struct request {
         raft_io_append_cb append_cb;
         raft_io_snapshot_put_cb put_cb;
         raft_io_snapshot_get_cb get_cb;
+#if CONS_LIBRAFT_0_15
         raft_io_async_work_cb work_cb;
+#endif
     };
     unsigned entries;
 };
@@ -227,6 +229,7 @@ static int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *req,
     return start_step(d);
 }
 
+#if CONS_LIBRAFT_0_15 /* with 0.22, jobs use uv_queue_work() */
 static void on_work(void *arg)
 {
     struct request *r = arg;
@@ -245,6 +248,7 @@ static int io_async_work(struct raft_io *io, struct raft_io_async_work *req,
     (void)sim_post(sim.current, sim_spread(SIM_US(100), SIM_MS(200)), on_work, r);
     return 0;
 }
+#endif
 
 /* ---- synchronous calls ----------------------------------------------------------------------- */
 
@@ -371,8 +375,10 @@ int raft_uv_init(struct raft_io *io, struct uv_loop_s *loop, const char *dir,
                             .snapshot_put = io_snapshot_put,
                             .snapshot_get = io_snapshot_get,
                             .time = io_time,
-                            .random = io_random,
-                            .async_work = io_async_work };
+                            .random = io_random };
+#if CONS_LIBRAFT_0_15
+    io->async_work = io_async_work;
+#endif
     return 0;
 }
 
@@ -386,6 +392,20 @@ void raft_uv_set_auto_recovery(struct raft_io *io, bool on)
     (void)io;
     (void)on;
 }
+
+#if !CONS_LIBRAFT_0_15
+void raft_uv_set_tracer(struct raft_io *io, struct raft_tracer *tracer)
+{
+    (void)io;
+    (void)tracer;
+}
+
+void raft_uv_set_disk_retry(struct raft_io *io, unsigned ms)
+{
+    (void)io;
+    (void)ms;
+}
+#endif
 
 int raft_uv_set_snapshot_compression(struct raft_io *io, bool on)
 {

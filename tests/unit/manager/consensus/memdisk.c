@@ -19,11 +19,10 @@ struct op {
     struct raft_io_append *append;
     struct raft_io_snapshot_put *put;
     struct raft_io_snapshot_get *get;
-    struct raft_io_async_work *work;
+    struct cons_job *job;
     raft_io_append_cb append_cb;
     raft_io_snapshot_put_cb put_cb;
     raft_io_snapshot_get_cb get_cb;
-    raft_io_async_work_cb work_cb;
 };
 
 static struct memdisk *self(struct raft_io *io)
@@ -203,13 +202,9 @@ static int mem_get(struct raft_io *io, struct raft_io_snapshot_get *req, raft_io
     return 0;
 }
 
-static int mem_work(struct raft_io *io, struct raft_io_async_work *req, raft_io_async_work_cb cb)
+void memdisk_queue_job(struct raft_io *io, struct cons_job *job)
 {
-    struct op *o = push(self(io), OP_WORK);
-
-    o->work = req;
-    o->work_cb = cb;
-    return 0;
+    push(self(io), OP_WORK)->job = job;
 }
 
 static raft_time mem_time(struct raft_io *io)
@@ -311,7 +306,9 @@ bool memdisk_step(struct memdisk *d)
         o->get_cb(o->get, snapshot_of(&d->snap), 0);
         break;
     case OP_WORK:
-        o->work_cb(o->work, o->work->work(o->work));
+        o->job->work(o->job);
+        o->job->ran = true;
+        o->job->done(o->job);
         break;
     }
     free(o);
@@ -337,7 +334,7 @@ static void mem_close(struct raft_io *io, raft_io_close_cb cb)
         } else if (o->kind == OP_GET) {
             o->get_cb(o->get, NULL, RAFT_CANCELED);
         } else if (o->kind == OP_WORK) {
-            o->work_cb(o->work, RAFT_CANCELED);
+            o->job->done(o->job);
         }
         free(o);
     }
@@ -374,7 +371,6 @@ void memdisk_init(struct memdisk *d, const struct raft_configuration *conf)
     d->io.truncate = mem_truncate;
     d->io.snapshot_put = mem_put;
     d->io.snapshot_get = mem_get;
-    d->io.async_work = mem_work;
     d->io.time = mem_time;
     d->io.random = mem_random;
 }

@@ -9,6 +9,7 @@
 
 #include "common/base/list.h"
 #include "manager/consensus/compat.h"
+#include "manager/consensus/job.h"
 
 struct mem_entry {
     uint64_t term;
@@ -45,6 +46,8 @@ struct memdisk {
 /** memdisk_init() - empty, or with a first entry that makes @conf's members. */
 void memdisk_init(struct memdisk *d, const struct raft_configuration *conf);
 void memdisk_fini(struct memdisk *d);
+/** memdisk_queue_job() - for struct cons_disk: @job runs as one of the operations. */
+void memdisk_queue_job(struct raft_io *io, struct cons_job *job);
 /** memdisk_step() - complete the oldest operation. Return: false when there is none. */
 bool memdisk_step(struct memdisk *d);
 /** memdisk_last() - index of the last stored entry. */

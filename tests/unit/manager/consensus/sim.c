@@ -156,6 +156,7 @@ void sim_open(struct sim *s, unsigned i)
 {
     struct consensus_options o = CONSENSUS_OPTIONS_INIT;
     struct sim_node *n = &s->node[i];
+    const struct cons_disk disk = { &n->disk.io, memdisk_queue_job };
     struct sw_err err;
 
     machine_fini(&n->m);
@@ -177,8 +178,8 @@ void sim_open(struct sim *s, unsigned i)
     if (s->tweak != NULL)
         s->tweak(&o);
     n->started = !s->loads_on_worker;
-    if ((n->started ? cons_open(&n->c, &o, &n->disk.io, &err)
-                    : cons_start(&n->c, &o, &n->disk.io, on_started, n, &err)) != 0)
+    if ((n->started ? cons_open(&n->c, &o, &disk, &err)
+                    : cons_start(&n->c, &o, &disk, on_started, n, &err)) != 0)
         fail_msg("open %u: %s", i, err.msg);
     sim_turn(s);
 }

@@ -161,11 +161,12 @@ static void follower_never_applies_more_than_the_leader(void **state)
         for (unsigned i = 0; i < s.n; i++)
             (void)memdisk_step(&s.node[i].disk);
         (void)sim_deliver(&s);
-        s.node[0].c->raft.leader_state.progress[1].last_send = 0; /* a heartbeat is always due */
+        raft_set_heartbeat_timeout(&s.node[0].c->raft, 0); /* a heartbeat is always due */
         s.node[0].disk.tick(&s.node[0].disk.io);
         assert_true(s.node[1].m.count <= s.node[0].m.count);
     }
     assert_int_equal(second, 0);
+    raft_set_heartbeat_timeout(&s.node[0].c->raft, SIM_TICK);
     sim_pass(&s, SIM_TICK);
     assert_int_equal(s.node[1].m.count, 2);
     sim_fini(&s);

@@ -120,6 +120,26 @@ static void half_a_snapshot_is_let_go_when_its_leader_is_gone(void **state)
     sim_fini(&s);
 }
 
+/* libraft 0.22 would send that follower the entry only with the next heartbeat. */
+static void follower_that_missed_a_heartbeat_gets_entries_at_once(void **state)
+{
+    struct sim s;
+
+    (void)state;
+    sim_init(&s, 3, 0);
+    sim_open_all(&s);
+    sim_elect(&s, 0);
+    sim_pass(&s, 5 * SIM_TICK);
+    sim_isolate(&s, 2, true);
+    sim_pass(&s, 2 * SIM_TICK);
+    sim_isolate(&s, 2, false);
+    sim_pass(&s, 2 * SIM_TICK);
+    assert_int_equal(sim_propose(&s, 0, "entry", NULL), 0);
+    sim_settle(&s);
+    assert_int_equal(memdisk_last(&s.node[2].disk), memdisk_last(&s.node[0].disk));
+    sim_fini(&s);
+}
+
 static void by_hand(struct consensus_options *o)
 {
     o->no_auto_promote = true;
@@ -258,6 +278,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_snapshot_is_not_begun_again_and_again),
         cmocka_unit_test(half_a_snapshot_is_let_go_when_its_leader_is_gone),
+        cmocka_unit_test(follower_that_missed_a_heartbeat_gets_entries_at_once),
         cmocka_unit_test(a_member_that_dies_while_promoted_does_not_block_the_others_for_long),
         cmocka_unit_test(member_that_missed_only_the_election_gets_no_snapshot),
         cmocka_unit_test(start_restores_the_snapshot_that_a_worker_has_decoded),

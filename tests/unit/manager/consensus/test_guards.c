@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * test_guards.c - each guard of guard.h: the fault it guards against shows when it is off, and does
- * not when it is on. */
+ * not when it is on. Where libraft 0.22 has fixed the fault, it must not show with the guard off. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -101,7 +101,7 @@ static bool figure8_loses(unsigned disable)
 static void an_entry_of_an_old_term_is_not_committed_by_counting(void **state)
 {
     (void)state;
-    assert_true(figure8_loses(OFF(1)));
+    assert_int_equal(figure8_loses(OFF(1)), CONS_LIBRAFT_0_15);
     assert_false(figure8_loses(0));
 }
 
@@ -146,7 +146,10 @@ static uint64_t committed_under_load(unsigned disable)
 static void an_endless_load_does_not_keep_entries_from_being_committed(void **state)
 {
     (void)state;
-    assert_int_equal(committed_under_load(OFF(2)), 0);
+    if (CONS_LIBRAFT_0_15)
+        assert_int_equal(committed_under_load(OFF(2)), 0);
+    else
+        assert_true(committed_under_load(OFF(2)) >= 45);
     assert_true(committed_under_load(0) >= 45);
 }
 
@@ -208,14 +211,14 @@ static bool false_ack_commits(unsigned disable, bool stored)
 static void a_late_write_of_an_old_term_is_not_acknowledged(void **state)
 {
     (void)state;
-    assert_true(false_ack_commits(OFF(3), false));
+    assert_int_equal(false_ack_commits(OFF(3), false), CONS_LIBRAFT_0_15);
     assert_false(false_ack_commits(0, false));
 }
 
 static void leftovers_of_an_old_term_are_not_acknowledged(void **state)
 {
     (void)state;
-    assert_true(false_ack_commits(OFF(3), true));
+    assert_int_equal(false_ack_commits(OFF(3), true), CONS_LIBRAFT_0_15);
     assert_false(false_ack_commits(0, true));
 }
 
@@ -270,6 +273,7 @@ static void no_vote_is_asked_or_given_upon_entries_that_are_not_stored(void **st
 
     (void)state;
     assert_true(v.boasted || v.voted);
+    assert_true(CONS_LIBRAFT_0_15 || !v.boasted);
     v = votes_with_unstored_entries(0);
     assert_false(v.boasted);
     assert_false(v.voted);
@@ -412,7 +416,7 @@ static void a_change_that_was_not_committed_is_forgotten(void **state)
 static void libraft_alone_keeps_it_after_a_restart(void **state)
 {
     (void)state;
-    assert_int_equal(members_after_rollback(OFF(6), false, true), 4);
+    assert_int_equal(members_after_rollback(OFF(6), false, true), CONS_LIBRAFT_0_15 ? 4 : 3);
     assert_int_equal(members_after_rollback(0, false, true), 3);
 }
 
@@ -431,7 +435,44 @@ static void libraft_alone_dies_when_the_configuration_before_is_compacted(void *
         _exit(0);
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
-    assert_true(WIFSIGNALED(status) || WEXITSTATUS(status) != 0);
+    assert_int_equal(WIFSIGNALED(status) || WEXITSTATUS(status) != 0, CONS_LIBRAFT_0_15);
+}
+
+/* Member 2 receives a command and a change in one append, and the next leader has only the command.
+ * Returns how many members it then knows. */
+static unsigned members_after_partial_rollback(unsigned disable)
+{
+    struct sw_err err;
+    struct sim s;
+    unsigned n;
+
+    begin(&s, 5, disable);
+    sim_isolate(&s, 0, true);
+    s.cut[0][1] = false;
+    assert_int_equal(sim_propose(&s, 0, "command.", NULL), 0);
+    sim_settle(&s);
+    s.cut[0][1] = true;
+    assert_int_equal(
+        consensus_member_add(s.node[0].c, 9, "10.0.0.9:2377", in_log_change, NULL, &err), 0);
+    sim_settle(&s);
+    s.cut[0][2] = s.cut[2][0] = false;
+    sim_pass(&s, 4 * SIM_TICK);
+    assert_int_equal(s.node[2].c->raft.configuration.n, 6);
+    sim_crash(&s, 0);
+    sim_elect(&s, 1);
+    sim_pass(&s, 10 * SIM_TICK);
+    assert_true(sim_has_applied(&s, 2, "command."));
+    n = s.node[2].c->raft.configuration.n;
+    sim_fini(&s);
+    return n;
+}
+
+/* libraft 0.22 takes the index of the append's first entry for that of the change. */
+static void change_that_followed_a_command_in_one_append_is_rolled_back(void **state)
+{
+    (void)state;
+    assert_int_equal(members_after_partial_rollback(OFF(6)), CONS_LIBRAFT_0_15 ? 5 : 6);
+    assert_int_equal(members_after_partial_rollback(0), 5);
 }
 
 /* ---- G8 -------------------------------------------------------------------------------------- */
@@ -583,6 +624,7 @@ int main(void)
         cmocka_unit_test(a_change_that_was_not_committed_is_forgotten),
         cmocka_unit_test(libraft_alone_keeps_it_after_a_restart),
         cmocka_unit_test(libraft_alone_dies_when_the_configuration_before_is_compacted),
+        cmocka_unit_test(change_that_followed_a_command_in_one_append_is_rolled_back),
         cmocka_unit_test(the_longer_log_wins_over_the_later_term),
         cmocka_unit_test(a_late_append_does_not_spoil_a_compacted_log),
     };

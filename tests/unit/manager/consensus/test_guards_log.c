@@ -1,13 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_guards_log.c - the guards that need a real log on a real disk: G7, G8 and G12. */
+ * test_guards_log.c - the guards that need a real log on a real disk: G5, G7, G8 and G12. */
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,6 +23,101 @@
 #include "manager/consensus/core.h"
 
 #define OFF(n) SW_BIT(n)
+
+static void ignore_result(void *arg, int status, uint64_t index, int result)
+{
+    (void)arg;
+    (void)status;
+    (void)index;
+    (void)result;
+}
+
+/* ---- G5 -------------------------------------------------------------------------------------- */
+
+#define MIB ((size_t)1 << 20)
+
+static char large_entry[3 * MIB / 2]; /* five fill a segment up to 7.5 MiB */
+
+static bool has_failed(struct cluster *cl, void *arg)
+{
+    (void)arg;
+    return cl->n[0].fatal;
+}
+
+static void propose_large(struct consensus *c, unsigned n)
+{
+    struct sw_err err;
+
+    for (unsigned i = 0; i < n; i++)
+        (void)consensus_propose(c, large_entry, sizeof(large_entry), ignore_result, NULL, &err);
+}
+
+static void write_entry(struct consensus *c)
+{
+    propose_large(c, 1);
+}
+
+static void write_segments(struct consensus *c)
+{
+    propose_large(c, 25);
+}
+
+static void write_snapshot(struct consensus *c)
+{
+    struct sw_err err;
+
+    (void)consensus_snapshot_now(c, ignore_result, NULL, &err);
+}
+
+static void no_snapshots(struct consensus_options *o)
+{
+    o->snapshot_bytes = 1024 * MIB;
+}
+
+/* Calls @write on a member with 9 MiB of state, while no file may grow beyond @limit_bytes. */
+static void assert_write_is_fatal(void (*write)(struct consensus *c), size_t limit_bytes,
+                                  const char *message)
+{
+    struct rlimit usual;
+    struct cluster cl;
+    bool failed;
+
+    cluster_init(&cl);
+    cl.tweak = no_snapshots;
+    cl.n[0].m.keep = true;
+    cluster_grow(&cl, 1);
+    for (unsigned i = 0; i < 6; i++)
+        assert_int_equal(cluster_propose(&cl, 0, large_entry, sizeof(large_entry), NULL), 0);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &usual), 0);
+    (void)signal(SIGXFSZ, SIG_IGN);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){ limit_bytes, usual.rlim_max }), 0);
+    write(cl.n[0].c);
+    failed = cluster_until(&cl, has_failed, NULL, 30000);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &usual), 0);
+    assert_true(failed);
+    assert_int_equal(cl.n[0].fatal_err.code, -EIO);
+    assert_non_null(strstr(cl.n[0].fatal_err.msg, message));
+    cluster_fini(&cl);
+}
+
+/* libraft 0.22 does not report these three failures, but retries them without end. */
+static void failed_append_is_fatal(void **state)
+{
+    (void)state;
+    assert_write_is_fatal(write_entry, 2 * MIB, "write the raft log");
+}
+
+static void failed_creation_of_a_segment_is_fatal(void **state)
+{
+    (void)state;
+    assert_write_is_fatal(write_segments, 8 * MIB - 4096, "write the raft log");
+}
+
+static void failed_snapshot_write_is_fatal(void **state)
+{
+    (void)state;
+    assert_write_is_fatal(write_snapshot, 8 * MIB, "write a raft snapshot");
+}
 
 /* ---- G7 -------------------------------------------------------------------------------------- */
 
@@ -86,9 +186,24 @@ static void odd_lengths(struct consensus_options *o)
     o->disable_guards = g8_disable;
 }
 
+/* Overwrites a part of the entries in the first open segment, as a torn write would. */
+static void damage_open_segment(const char *dir)
+{
+    char pattern[256];
+    glob_t found;
+    int fd;
+
+    (void)snprintf(pattern, sizeof(pattern), "%s/log/open-*", dir);
+    assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+    fd = open(found.gl_pathv[0], O_WRONLY | O_CLOEXEC);
+    assert_int_equal(pwrite(fd, (char[256]){ 0 }, 256, 1024), 256);
+    close(fd);
+    globfree(&found);
+}
+
 /* A real log: 40 entries of 13 bytes, the process killed, then opened again with @disable2.
  * Returns how many are applied; or the error of opening. */
-static int entries_after_kill(unsigned disable, unsigned disable2)
+static int entries_after_kill(unsigned disable, bool damaged, unsigned disable2)
 {
     struct cluster cl;
     struct sw_err err;
@@ -111,6 +226,8 @@ static int entries_after_kill(unsigned disable, unsigned disable2)
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_true(WIFSIGNALED(status));
+    if (damaged)
+        damage_open_segment(cl.n[0].dir);
     g8_disable = disable2;
     r = cluster_open(&cl, 0, false, &err);
     if (r == 0) {
@@ -124,14 +241,16 @@ static int entries_after_kill(unsigned disable, unsigned disable2)
 static void entries_of_odd_length_survive_a_restart(void **state)
 {
     (void)state;
-    assert_true(entries_after_kill(OFF(8), OFF(8)) < 40); /* silently lost */
-    assert_int_equal(entries_after_kill(0, 0), 40);
+    if (CONS_LIBRAFT_0_15) /* 0.22 refuses to write them */
+        assert_true(entries_after_kill(OFF(8), false, OFF(8)) < 40); /* silently lost */
+    assert_int_equal(entries_after_kill(0, false, 0), 40);
 }
 
 static void a_lost_tail_is_noticed_at_start(void **state)
 {
     (void)state;
-    assert_int_equal(entries_after_kill(OFF(8), 0), SW_E_CORRUPT);
+    assert_in_range(entries_after_kill(0, true, OFF(8)), 0, 39);
+    assert_int_equal(entries_after_kill(0, true, 0), SW_E_CORRUPT);
 }
 
 /* ---- G12 ------------------------------------------------------------------------------------- */
@@ -144,14 +263,6 @@ static void stall(uv_work_t *work)
 {
     (void)work;
     uv_sem_wait(&disk_goes_on);
-}
-
-static void ignore_result(void *arg, int status, uint64_t index, int result)
-{
-    (void)arg;
-    (void)status;
-    (void)index;
-    (void)result;
 }
 
 static bool another_leads(struct cluster *cl, void *arg)
@@ -213,11 +324,13 @@ static bool survives_closing_during_truncation(unsigned off)
     return good;
 }
 
-/* Without the guard, a libuv worker thread uses freed memory. Run with SWARM_NO_G12=1 to see it. */
+/* Without the guard, libraft 0.15 uses freed memory. Run with SWARM_NO_G12=1 to see it. */
 static void closing_waits_for_a_truncation(void **state)
 {
     (void)state;
     assert_true(survives_closing_during_truncation(getenv("SWARM_NO_G12") != NULL ? OFF(12) : 0));
+    if (!CONS_LIBRAFT_0_15)
+        assert_true(survives_closing_during_truncation(OFF(12)));
 }
 
 int main(void)
@@ -228,6 +341,9 @@ int main(void)
         cmocka_unit_test(entries_of_odd_length_survive_a_restart),
         cmocka_unit_test(a_lost_tail_is_noticed_at_start),
         cmocka_unit_test(closing_waits_for_a_truncation),
+        cmocka_unit_test(failed_append_is_fatal),
+        cmocka_unit_test(failed_creation_of_a_segment_is_fatal),
+        cmocka_unit_test(failed_snapshot_write_is_fatal),
     };
 
     sw_log_init("test_guards_log", getenv("V") != NULL ? SW_LOG_DEBUG : SW_LOG_ERROR);
