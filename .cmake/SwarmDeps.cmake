@@ -24,4 +24,4 @@ if(BUILD_TESTING)
     pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
     pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns) # a second opinion on DNS messages
 endif()
-find_program(PROTOC_C protoc-c REQUIRED)
+find_program(PROTOC_C protoc REQUIRED) # with the plugin protoc-gen-c

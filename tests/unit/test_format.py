@@ -40,6 +40,9 @@ def main():
     if not shutil.which(command[0]):
         print(command[0], "is not installed")
         return 77
+    if sys.argv[1] == "c" and "version 14." not in subprocess.getoutput("clang-format --version"):
+        print("the tree is formatted with clang-format 14, and other versions break lines differently")
+        return 77
     parts = [paths[i:i + 40] for i in range(0, len(paths), 40)]
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         done = list(pool.map(lambda p: subprocess.run(command + p, capture_output=True, text=True), parts))
