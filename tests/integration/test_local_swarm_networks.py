@@ -2,7 +2,7 @@
 """Bridge and macvlan networks with the scope swarm, and config-only networks."""
 import pytest
 
-from conftest import make_lab, wait_for
+from conftest import ApiError, make_lab, wait_for
 
 RANGES = {1: "192.168.150.96", 2: "192.168.150.104"}
 
@@ -56,6 +56,9 @@ def test_tasks_on_a_macvlan_network_get_the_settings_of_their_node(lab):
         wait_for("the task answers", lambda node=node: answers(lab, RANGES[node]))
         assert networks(lab, node) == [("lan", "macvlan", "swarm"), ("lan-config", "null", "local")]
         assert lab.api("GET", "/networks/lan", node=node)["ConfigFrom"] == {"Network": "lan-config"}
+        assert lab.api("GET", "/networks/lan?scope=swarm", node=node)["Scope"] == "swarm"
+        with pytest.raises(ApiError, match="404"):
+            lab.api("GET", "/networks/lan?scope=local", node=node)
     assert "is in use by service" in refusal(lab, "network", "rm", "lan")
     assert "is in use" in refusal(lab, "network", "rm", "lan-config", node=2)
     assert "not manually attachable" in refusal(lab, "run", "--rm", "--network", "lan", "web:1", "true", node=2)

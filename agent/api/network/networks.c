@@ -316,6 +316,20 @@ static void managers_network(struct http_request *req, struct agent_api *a)
     http_reply_err(req, &err);
 }
 
+/* This node's instance of a network with the scope "swarm" has that scope too. If the request names
+ * it, a manager answers from the store instead. */
+static const Swarm__V1__NetworkTable *find_in_scope(const struct agent_api *a, const char *name,
+                                                    const char *scope)
+{
+    const Swarm__V1__NetworkTable *t = network_local_named(a, name);
+
+    if (t == NULL || scope == NULL || *scope == '\0')
+        return t;
+    if (t->local->swarm_scope)
+        return strcmp(scope, "swarm") == 0 && !api_has_manager(a) ? t : NULL;
+    return strcmp(scope, "local") == 0 ? t : NULL;
+}
+
 static void on_inspect(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
@@ -323,7 +337,7 @@ static void on_inspect(struct http_request *req, void *arg)
     const char *scope = http_query(req, "scope");
     bool here = scope == NULL || *scope == '\0' || strcmp(scope, "local") == 0;
     const struct sw_predefined *l = here ? sw_predefined_find(name) : NULL;
-    const Swarm__V1__NetworkTable *made = here ? network_local_named(a, name) : NULL;
+    const Swarm__V1__NetworkTable *made = find_in_scope(a, name, scope);
     bool managed = api_has_manager(a);
     json_t *n;
 

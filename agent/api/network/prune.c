@@ -16,6 +16,7 @@
 #include "common/log/log.h"
 
 #define LIST_TIMEOUT_MS   10000
+#define DELETE_TIMEOUT_MS 60000 /* longer than the manager's own deadline for a write */
 #define NETWORK_BYTES_MAX ((size_t)16 << 20) /* of one network in the manager's list */
 
 struct prune {
@@ -103,7 +104,10 @@ static void on_end(struct http_call *c, const struct sw_err *err, void *arg)
     if (err == NULL && p->status >= 200 && p->status < 300)
         add_deleted(p);
     p->at++;
-    next_of_swarm(p);
+    if (err != NULL || p->status == 503) /* without a leader, each removal would wait and fail */
+        finish(p);
+    else
+        next_of_swarm(p);
 }
 
 /* Return: false if no removal was started. */
@@ -111,7 +115,9 @@ static bool remove_from_swarm(struct prune *p, const json_t *n)
 {
     static const struct http_call_ops ops = { on_head, on_body, NULL, on_end };
     SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("/networks/%s", text_of(n, "Id"));
-    struct http_call_options o = { .method = "DELETE", .target = target };
+    struct http_call_options o = { .method = "DELETE",
+                                   .target = target,
+                                   .head_timeout_ms = DELETE_TIMEOUT_MS };
     struct sw_err err;
 
     if (target == NULL || !api_manager(p->a, &o.to, &err))
