@@ -2,6 +2,7 @@
  * main.c - swarmd: parse options, look at the machine, build the agent, run the loop. */
 #include <errno.h>
 #include <fcntl.h>
+#include <jansson.h>
 #include <libgen.h>
 #include <limits.h>
 #include <signal.h>
@@ -23,6 +24,7 @@
 #include "common/base/loaded.h"
 #include "common/base/macro.h"
 #include "common/base/private.h"
+#include "common/base/text.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
 #include "common/crypto/secret.h"
@@ -59,18 +61,24 @@ static int lock_state(const char *dir, int wait_ms, struct sw_err *err)
     return 0; /* held until the process ends */
 }
 
-/* All that is wrong, not the first alone. Return: false when starting is no use. */
-static bool machine_will_do(const struct agent_options *o)
+static void run_preflight(const struct agent_options *o, struct preflight_report *out)
 {
     const struct preflight_options po = { .state_dir = o->state_dir,
                                           .run_dir = o->run_dir,
                                           .libexec_dir = o->libexec_dir,
                                           .manager_user = o->manager_user };
     struct preflight_facts facts;
-    struct preflight_report report;
 
     preflight_probe(&facts, &po, sw_version);
-    preflight_judge(&facts, &report);
+    preflight_judge(&facts, out);
+}
+
+/* All that is wrong, not the first alone. Return: false when starting is no use. */
+static bool machine_will_do(const struct agent_options *o)
+{
+    struct preflight_report report;
+
+    run_preflight(o, &report);
     for (size_t i = 0; i < report.n; i++) {
         if (report.items[i].fatal)
             log_error("can't start: %s", report.items[i].text);
@@ -94,6 +102,39 @@ static bool load_options(struct options *o)
         log_warn("%s", o->a.warnings[i]);
     sw_log_init("swarmd", (enum sw_log_level)o->log_level);
     return true;
+}
+
+static void add_item(json_t *items, const char *kind, const char *subject, bool fatal,
+                     const char *text)
+{
+    char message[PREFLIGHT_TEXT_MAX];
+
+    (void)snprintf(message, sizeof(message), "%s", text);
+    sw_text_repair(message);
+    (void)json_array_append_new(items, json_pack("{s:s,s:s,s:b,s:s}", "Kind", kind, "Subject",
+                                                 subject, "Fatal", fatal, "Message", message));
+}
+
+/* --check: print the results of the startup checks. Return: the exit status. */
+static int check(struct options *o)
+{
+    json_auto_t *items = json_array();
+    struct preflight_report report;
+    struct sw_err err;
+    bool valid = options_settle(o, &err) == 0;
+
+    if (valid)
+        daemon_json_apply(o);
+    else
+        add_item(items, "configuration", "", true, err.msg);
+    for (size_t i = 0; i < o->a.n_warnings; i++)
+        add_item(items, "configuration", "", false, o->a.warnings[i]);
+    run_preflight(&o->a, &report);
+    for (const struct preflight_item *i = report.items; i < report.items + report.n; i++)
+        add_item(items, i->kind, i->subject, i->fatal, i->text);
+    if (json_dumpf(items, stdout, JSON_INDENT(2)) < 0 || puts("") < 0)
+        return 1;
+    return valid && !report.fatal ? 0 : 1;
 }
 
 static void on_signal(uv_signal_t *h, int signum)
@@ -156,6 +197,8 @@ int main(int argc, char **argv)
     sw_fd_allow(FILES);
     if (o.stop_all)
         return stop_all(&o.a);
+    if (o.check)
+        return check(&o);
     if (!load_options(&o) || !machine_will_do(&o.a))
         return 1;
     if (start(&o.a, &loop, &a, &err) < 0) {

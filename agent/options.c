@@ -242,6 +242,11 @@ static const struct sw_opt rows[] = {
       .help =
           "When swarmd enables IP forwarding, do not restrict it to container traffic; needed if "
           "dockerd, libvirt or a VPN starts after swarmd" },
+    { .name = "check",
+      .type = SW_OPT_FLAG,
+      .at = offsetof(struct options, check),
+      .help = "Do not start the daemon; run its startup checks and print the problems as JSON. The "
+              "exit status is 1 if one of them would prevent the start. Used by swarm doctor" },
     { .name = "stop-all",
       .type = SW_OPT_FLAG,
       .at = offsetof(struct options, stop_all),

@@ -18,6 +18,7 @@ struct options {
     int64_t log_level;
     bool ip_forward_no_drop;
     bool stop_all;
+    bool check;
     uint64_t said; /* bit mask of the options that were given explicitly */
 };
 

@@ -41,7 +41,8 @@ static const struct cap_name caps[] = {
     { "CAP_AUDIT_WRITE", CAP_AUDIT_WRITE, false },
 };
 
-__attribute__((format(printf, 3, 4))) static void add(struct preflight_report *r, bool fatal,
+__attribute__((format(printf, 5, 6))) static void add(struct preflight_report *r, const char *kind,
+                                                      const char *subject, bool fatal,
                                                       const char *fmt, ...)
 {
     struct preflight_item *item;
@@ -50,6 +51,8 @@ __attribute__((format(printf, 3, 4))) static void add(struct preflight_report *r
     if (r->n == PREFLIGHT_MAX)
         return;
     item = &r->items[r->n++];
+    item->kind = kind;
+    item->subject = subject;
     item->fatal = fatal;
     r->fatal = r->fatal || fatal;
     va_start(ap, fmt);
@@ -70,12 +73,12 @@ static void judge_rights(const struct preflight_facts *f, struct preflight_repor
                                caps[i].name);
         }
         if (names[0] != '\0' && fatal != 0)
-            add(r, true,
+            add(r, "capabilities", "", true,
                 "%s taken from root here: swarmd makes namespaces, mounts and networks; start it "
                 "outside of a container, or in one with all privileges",
                 names);
         else if (names[0] != '\0')
-            add(r, false,
+            add(r, "capabilities", "", false,
                 "%s taken from root here: containers can't be given them; allow them in the unit's "
                 "CapabilityBoundingSet= or the surrounding container",
                 names);
@@ -100,23 +103,24 @@ static void judge_folders(const struct preflight_facts *f, struct preflight_repo
 
     for (size_t i = 0; i < SW_ARRAY_LEN(folders); i++)
         if (is_full(folders[i].error)) /* not fatal: the daemon is needed to free space */
-            add(r, false,
+            add(r, "disk-space", "", false,
                 "no space is left in %s (%s): containers keep running, but nothing can be saved; "
                 "remove "
                 "what is not needed (docker image prune) or choose another disk with %s",
                 folders[i].path, strerror(folders[i].error), folders[i].option);
         else if (folders[i].error != 0)
-            add(r, true, "can't write to %s: %s; make it writable or choose another by %s",
-                folders[i].path, strerror(folders[i].error), folders[i].option);
+            add(r, "directory", "", true,
+                "can't write to %s: %s; make it writable or choose another by %s", folders[i].path,
+                strerror(folders[i].error), folders[i].option);
     if (f->state_error != 0)
         return;
     if (f->free_bytes < LOW_BYTES)
-        add(r, false,
+        add(r, "disk-space", "", false,
             "only %llu MB are free in %s: images and the log of the cluster need room; remove what "
             "is not needed (docker image prune) or choose another disk by --state-dir",
             (unsigned long long)(f->free_bytes >> 20), f->options->state_dir);
     if (f->free_files < LOW_FILES)
-        add(r, false,
+        add(r, "disk-inodes", "", false,
             "only %llu files can still be made in %s (inodes are used up); remove what is not "
             "needed or choose another disk by --state-dir",
             (unsigned long long)f->free_files, f->options->state_dir);
@@ -136,15 +140,16 @@ static void judge_namespaces(const struct preflight_facts *f, struct preflight_r
 
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++) {
         if (f->namespaces[i] == EINVAL)
-            add(r, true, "the kernel has no %s namespaces: use one with CONFIG_%s=y", kinds[i].name,
+            add(r, "kernel-feature", "", true,
+                "the kernel has no %s namespaces: use one with CONFIG_%s=y", kinds[i].name,
                 kinds[i].option);
         else if (f->namespaces[i] == ENOSPC)
-            add(r, true,
+            add(r, "namespace-limit", kinds[i].limit, true,
                 "no more %s namespaces may be made: raise it by sysctl "
                 "user.max_%s_namespaces=10000",
                 kinds[i].name, kinds[i].limit);
         else if (f->namespaces[i] != 0)
-            add(r, true,
+            add(r, "capabilities", "", true,
                 "can't make a %s namespace: %s; start swarmd outside of a container, or in one "
                 "with "
                 "all privileges and without a system call filter",
@@ -155,11 +160,11 @@ static void judge_namespaces(const struct preflight_facts *f, struct preflight_r
 static void judge_overlayfs(const struct preflight_facts *f, struct preflight_report *r)
 {
     if (f->overlay_error == ENODEV)
-        add(r, true,
+        add(r, "module", "overlay", true,
             "the kernel has no overlayfs: load it by \"modprobe overlay\", or use a kernel with "
             "CONFIG_OVERLAY_FS");
     else if (f->overlay_error != 0 && !is_full(f->overlay_error))
-        add(r, true,
+        add(r, "overlayfs", "", true,
             "overlayfs does not work in %s: %s; put the state directory on ext4, xfs (ftype=1) or "
             "btrfs by --state-dir",
             f->options->state_dir, strerror(f->overlay_error));
@@ -170,18 +175,18 @@ static void judge_cgroups(const struct preflight_facts *f, struct preflight_repo
     char names[128] = "";
 
     if (f->cgroup_error == EROFS || f->cgroup_error == EACCES)
-        add(r, true,
+        add(r, "cgroup-read-only", "", true,
             "/sys/fs/cgroup is read-only: mount it for writing, or start swarmd outside of a "
             "container");
     else if (f->cgroup_error != 0)
-        add(r, true,
+        add(r, "cgroup-mount", "", true,
             "no control groups in /sys/fs/cgroup: mount them by \"mount -t cgroup2 none "
             "/sys/fs/cgroup\"");
     for (size_t i = 0; f->cgroup_error == 0 && f->cgroup_missing[i] != NULL; i++) {
         size_t n = strlen(names);
 
         if (strcmp(f->cgroup_missing[i], "memory") == 0)
-            add(r, false,
+            add(r, "memory-cgroup", "", false,
                 "the memory cgroup is missing, so containers run without their memory limits: add "
                 "cgroup_enable=memory to the kernel command line (/boot/firmware/cmdline.txt on "
                 "Raspberry Pi OS) and reboot; in a container, delegate the controller to it");
@@ -190,12 +195,12 @@ static void judge_cgroups(const struct preflight_facts *f, struct preflight_repo
                            f->cgroup_missing[i]);
     }
     if (names[0] != '\0' && f->cgroup_version == 2)
-        add(r, false,
+        add(r, "cgroup-controllers", "", false,
             "cgroup controllers are missing: %s; limits on them can't be kept. Put "
             "Delegate=yes into the unit, or add them to cgroup.subtree_control above",
             names);
     else if (names[0] != '\0')
-        add(r, false,
+        add(r, "cgroup-controllers", "", false,
             "cgroup controllers are missing: %s; limits on them can't be kept. Mount them, and "
             "see that the kernel's command line does not switch them off (cgroup_disable=)",
             names);
@@ -205,46 +210,54 @@ static void judge_network(const struct preflight_facts *f, struct preflight_repo
 {
     const struct {
         int error;
+        const char *module;
         const char *what;
         const char *without; /* NULL: swarmd can't start without it */
         const char *help;
     } parts[] = {
-        { f->veth_error, "veth links", NULL, "\"modprobe veth\" or a kernel with CONFIG_VETH" },
-        { f->bridge_error, "bridges", NULL, "\"modprobe bridge\" or a kernel with CONFIG_BRIDGE" },
-        { f->vxlan_error, "VXLAN links", NULL, "\"modprobe vxlan\" or a kernel with CONFIG_VXLAN" },
-        { f->tun_error, "/dev/net/tun", NULL,
+        { f->veth_error, "veth", "veth links", NULL,
+          "\"modprobe veth\" or a kernel with CONFIG_VETH" },
+        { f->bridge_error, "bridge", "bridges", NULL,
+          "\"modprobe bridge\" or a kernel with CONFIG_BRIDGE" },
+        { f->vxlan_error, "vxlan", "VXLAN links", NULL,
+          "\"modprobe vxlan\" or a kernel with CONFIG_VXLAN" },
+        { f->tun_error, "tun", "/dev/net/tun", NULL,
           "\"modprobe tun\", or \"mknod /dev/net/tun c 10 200\", or a kernel with CONFIG_TUN" },
-        { f->nft_error, "nftables", NULL,
+        { f->nft_error, "nf_tables", "nftables", NULL,
           "\"modprobe nf_tables\" or a kernel with CONFIG_NF_TABLES" },
-        { f->seccomp_error, "seccomp filters",
+        { f->seccomp_error, "", "seccomp filters",
           "containers can't be started with the default filter",
           "a kernel with CONFIG_SECCOMP_FILTER" },
     };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(parts); i++)
         if (parts[i].error != 0)
-            add(r, parts[i].without == NULL, "%s can't be used: %s%s%s. What helps: %s",
-                parts[i].what, strerror(parts[i].error), parts[i].without != NULL ? "; so " : "",
+            add(r, parts[i].module[0] != '\0' ? "module" : "kernel-feature", parts[i].module,
+                parts[i].without == NULL, "%s can't be used: %s%s%s. What helps: %s", parts[i].what,
+                strerror(parts[i].error), parts[i].without != NULL ? "; so " : "",
                 parts[i].without != NULL ? parts[i].without : "", parts[i].help);
 }
 
 static void judge_ports(const struct preflight_facts *f, struct preflight_report *r)
 {
     static const struct {
+        const char *number;
         const char *name;
         const char *purpose;
         const char *help;
     } ports[PREFLIGHT_PORTS] = {
-        [PORT_MANAGERS] = { "2377/tcp", "managers", "or choose another by \"init --listen-addr\"" },
-        [PORT_NODES] = { "7946/tcp", "traffic between nodes",
+        [PORT_MANAGERS] = { "2377", "2377/tcp", "managers",
+                            "or choose another by \"init --listen-addr\"" },
+        [PORT_NODES] = { "7946", "7946/tcp", "traffic between nodes",
                          "and stop it, or choose another address with \"init --listen-addr\"" },
-        [PORT_OVERLAY] = { "4789/udp", "overlay networks",
+        [PORT_OVERLAY] = { "4789", "4789/udp", "overlay networks",
                            "or choose another by \"init --data-path-port\"" },
     };
 
     for (size_t i = 0; i < PREFLIGHT_PORTS; i++)
         if (f->port_used[i])
-            add(r, false, "port %s, for %s, is in use: see which process has it by \"ss -lnp\", %s",
+            add(r, "port-in-use", ports[i].number, false,
+                "port %s, for %s, is in use: see which process has it by \"ss -lnp\", %s",
                 ports[i].name, ports[i].purpose, ports[i].help);
 }
 
@@ -256,23 +269,24 @@ static void judge_programs(const struct preflight_facts *f, struct preflight_rep
         const struct preflight_program *p = &f->programs[i];
 
         if (p->error == ENOENT)
-            add(r, true,
+            add(r, "program", "", true,
                 "%s is not in %s: install it beside swarmd, or say where it is by --libexec-dir",
                 p->name, dir);
         else if (p->error != 0)
-            add(r, true, "%s/%s can't be started: %s; install it again", dir, p->name,
-                strerror(p->error));
+            add(r, "program", "", true, "%s/%s can't be started: %s; install it again", dir,
+                p->name, strerror(p->error));
         else if (!p->same && strstr(p->answer, "shared librar") != NULL)
-            add(r, true, "%s; install the package of that library (\"ldd %s/%s\" shows all)",
-                p->answer, dir, p->name);
+            add(r, "program", "", true,
+                "%s; install the package of that library (\"ldd %s/%s\" shows all)", p->answer, dir,
+                p->name);
         else if (!p->same && strncmp(p->answer, p->name, strlen(p->name)) == 0 &&
                  p->answer[strlen(p->name)] == ' ')
-            add(r, false,
+            add(r, "program-version", "", false,
                 "%s/%s is of another version (%s) than swarmd (%s): install all programs of one "
                 "version, then restart swarmd",
                 dir, p->name, p->answer + strlen(p->name) + 1, f->version);
         else if (!p->same)
-            add(r, true, "%s/%s does not run: %s; install it again", dir, p->name,
+            add(r, "program", "", true, "%s/%s does not run: %s; install it again", dir, p->name,
                 p->answer[0] != '\0' ? p->answer : "it ended without a word");
     }
 }
@@ -281,13 +295,13 @@ void preflight_judge(const struct preflight_facts *f, struct preflight_report *o
 {
     *out = (struct preflight_report){ 0 };
     if (!f->root) {
-        add(out, true,
+        add(out, "not-root", "", true,
             "swarmd makes namespaces, mounts and networks and must run as root: use sudo or the "
             "systemd unit");
         return; /* all else would only follow from this */
     }
     if (f->kernel_old)
-        add(out, true,
+        add(out, "kernel-feature", "", true,
             "Linux %s is too old: containers need 5.12 or later (on Debian 11, use the kernel from "
             "bullseye-backports)",
             f->kernel);
@@ -302,12 +316,12 @@ void preflight_judge(const struct preflight_facts *f, struct preflight_report *o
     judge_programs(f, out);
     judge_ports(f, out);
     if (f->manager_user_absent)
-        add(out, false,
+        add(out, "manager-user", f->options->manager_user, false,
             "user \"%s\" does not exist: this node can't be a manager; create it by \"useradd "
             "--system %s\", or give --manager-user",
             f->options->manager_user, f->options->manager_user);
     if (f->now_ns / SW_NS_PER_S < OLDEST_CLOCK)
-        add(out, false,
+        add(out, "clock", "", false,
             "the clock is wrong (before 2024): certificates will be refused; set it, for example "
             "by \"timedatectl set-ntp true\"");
 }

@@ -57,6 +57,8 @@ struct preflight_facts {
 };
 
 struct preflight_item {
+    const char *kind;    /* a fixed name such as "module", by which "swarm doctor" picks the fix */
+    const char *subject; /* the module, port, user or namespace type; "" if none. Borrowed. */
     bool fatal;
     char text[PREFLIGHT_TEXT_MAX]; /* what is missing, and what to do */
 };

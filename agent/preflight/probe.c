@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
@@ -253,12 +254,14 @@ static void try_all(struct preflight_facts *f)
 /* The child writes into shared memory. */
 static void probe_in_child(struct preflight_facts *f)
 {
+    SW_CLEANUP(sw_close_ptr) int lock = open(f->options->state_dir, O_RDONLY | O_CLOEXEC);
     struct preflight_facts *shared =
         mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     pid_t pid;
 
     if (shared == MAP_FAILED)
         return;
+    (void)flock(lock, LOCK_EX); /* concurrent runs of "swarmd --check" use the same TRIAL folder */
     *shared = *f;
     pid = fork();
     if (pid == 0) {
