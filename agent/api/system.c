@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * system.c - _ping, version, info. */
+ * system.c - _ping, version, info, diagnose. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/sysinfo.h>
@@ -9,6 +9,7 @@
 #include "agent/api/api_priv.h"
 #include "agent/container/ctr.h"
 #include "agent/event/event.h"
+#include "agent/member/diagnose.h"
 #include "agent/member/member.h"
 #include "agent/sandbox/isolation.h"
 #include "common/base/alloc.h"
@@ -332,9 +333,35 @@ static void on_info(struct http_request *req, void *arg)
     http_reply_json(req, 200, info);
 }
 
+/* ---- diagnose -------------------------------------------------------------------------------- */
+
+static void on_diagnosed(void *req, json_t *facts)
+{
+    http_reply_json(req, 200, json_incref(facts));
+}
+
+static void on_diagnose_client_gone(struct http_request *req, void *diagnosis)
+{
+    diagnosis_cancel(diagnosis);
+    http_abort(req);
+}
+
+static void on_diagnose(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    struct diagnosis *d;
+    struct sw_err err;
+
+    if (member_diagnose(a->member, &d, on_diagnosed, req, &err) < 0)
+        http_reply_err(req, &err);
+    else
+        http_on_close(req, on_diagnose_client_gone, d);
+}
+
 static const struct http_route routes[] = {
     { "GET", "/_ping", on_ping, HTTP_BODY_WHOLE, 0 },
     { "GET", "/version", on_version, HTTP_BODY_WHOLE, 0 },
     { "GET", "/info", on_info, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/diagnose", on_diagnose, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_system = { routes, SW_ARRAY_LEN(routes) };

@@ -247,7 +247,14 @@ int member_active_new_session(struct member *m, struct sw_err *err)
         .on_call = ping_on_call,
         .arg = m,
     };
-    image_peer_methods(m->with.images, m->session_methods + 2); /* for requests that it relays */
+    m->session_methods[2] = (struct sw_rpc_method){
+        .method = SWARM__V1__METHOD__METHOD_DIAGNOSE,
+        .name = "node.diagnose",
+        .allow = SW_RPC_MANAGER,
+        .on_call = diagnose_on_call,
+        .arg = m,
+    };
+    image_peer_methods(m->with.images, m->session_methods + 3); /* for requests that it relays */
     return session_new(&m->session, &o, err);
 }
 

@@ -81,7 +81,7 @@ struct member {
     struct sw_timer rejoin; /* retries a failed start of the manager */
 
     struct session *session;
-    struct sw_rpc_method session_methods[IMAGE_PEER_METHODS + 2];
+    struct sw_rpc_method session_methods[IMAGE_PEER_METHODS + 3];
     bool networks_complete; /* the next complete session message lists every network */
     struct image_fetcher *fetcher;
     struct sw_rpc_server *peers; /* server on the peer port, 7946 by default */
@@ -116,6 +116,11 @@ void moved_unwatch(struct member *m); /* legal without a watch */
 
 /** ping_on_call() - the handler of METHOD_PING_PEERS; @arg is the member. */
 void ping_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
+
+/* ---- diagnose.c ---- */
+
+/** diagnose_on_call() - the handler of METHOD_DIAGNOSE; @arg is the member. */
+void diagnose_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 
 /* ---- request.c: the request in progress ---- */
 

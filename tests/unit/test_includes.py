@@ -40,7 +40,7 @@ AGENT_LAYERS = [
     ["agent/api"],
     ["agent/buildkit"],
     ["agent/build", "agent/member"],
-    ["agent/worker"],
+    ["agent/worker", "agent/diagnose"],
     ["agent/container"],
     ["agent/registry"],
     ["agent/image", "agent/volume", "agent/net"],
@@ -51,7 +51,7 @@ AGENT_LAYERS = [
 PURE = ["manager/orchestrator", "manager/scheduler", "manager/allocator", "manager/view",
         "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/stackfile", "cli/composefile",
         "agent/netd/path", "cli/base", "cli/yaml", "cli/schema", "cli/spec", "agent/net/model", "agent/container/spec",
-        "common/rules", "common/json", "agent/dockerd"]
+        "common/rules", "common/json", "agent/dockerd", "cli/doctor"]
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"
                       r"fcntl\.h|sys/stat\.h")

@@ -12,12 +12,14 @@
  *
  * Native nftables tables of other software are never changed. A chain that drops forwarded traffic
  * is only reported in the log. */
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -26,6 +28,7 @@
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/nft.h"
+#include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
@@ -150,13 +153,41 @@ static bool firewall_iptables(const char *program, bool add)
 
 /* ---- other software's nftables tables -------------------------------------------------------- */
 
-/* Whether the chain that starts at @at in the output of "nft list chains" uses the forward hook. */
-static bool foreign_forwards(const char *at)
+/* The hook of the chain that starts at @at in the output of "nft list chains"; NULL if it is none of
+ * the three that filter. */
+static const char *foreign_hook(const char *at)
 {
+    static const char *const hooks[] = { "input", "output", "forward" };
     const char *end = strchr(at, '}');
-    const char *hook = strstr(at, " hook forward ");
+    const char *hook = strstr(at, " hook ");
 
-    return hook != NULL && end != NULL && hook < end;
+    for (size_t i = 0; hook != NULL && end != NULL && hook < end && i < SW_ARRAY_LEN(hooks); i++)
+        if (strncmp(hook + strlen(" hook "), hooks[i], strlen(hooks[i])) == 0)
+            return hooks[i];
+    return NULL;
+}
+
+/* Advance @at to the next such chain. @c keeps the current table between calls. Return: false at
+ * the end of the listing. */
+static bool foreign_next(const char **at, struct firewall_chain *c)
+{
+    while (**at != '\0') {
+        const char *line = *at;
+        size_t len = strcspn(line, "\n");
+
+        *at += len + (line[len] == '\n');
+        if (len == 0 || sscanf(line, "table %15s %127s {", c->family, c->table) == 2)
+            continue;
+        if (sscanf(line, " chain %127s {", c->name) == 1 && (c->hook = foreign_hook(line)) != NULL)
+            return true;
+    }
+    return false;
+}
+
+static bool is_own_table(const char *table)
+{
+    return strcmp(table, "swarm") == 0 || strcmp(table, "swarm_vxlan") == 0 ||
+           strcmp(table, "swarm_local") == 0 || strcmp(table, "swarm_pass") == 0;
 }
 
 /* Whether a chain needs no check: no container traffic passes its family, it belongs to swarmd, or it
@@ -170,8 +201,7 @@ static bool foreign_is_exempt(const struct kern *k, const char *family, const ch
         return true;
     if (strcmp(table, "filter") == 0 && strcmp(chain, "FORWARD") == 0)
         return iptables[ip6 ? RULES_IP6 : RULES_IP4];
-    return strcmp(table, "swarm") == 0 || strcmp(table, "swarm_vxlan") == 0 ||
-           strcmp(table, "swarm_local") == 0;
+    return is_own_table(table);
 }
 
 /* A base chain may jump to other chains, so the whole table is searched for swarmd's interface
@@ -194,18 +224,13 @@ static bool foreign_drops(struct kern *k, const char *family, const char *table,
 static void foreign_find(struct kern *k, const char *listing, const bool iptables[RULES_FAMILIES],
                          struct sw_buf *out)
 {
-    char family[16] = "";
-    char table[128] = "";
-    char chain[128];
+    struct firewall_chain c = { 0 };
 
-    for (const char *line = listing; line != NULL && *line != '\0'; line = strchr(line, '\n')) {
-        line += *line == '\n';
-        if (sscanf(line, "table %15s %127s {", family, table) == 2)
-            continue;
-        if (sscanf(line, " chain %127s {", chain) == 1 && foreign_forwards(line) &&
-            !foreign_is_exempt(k, family, table, chain, iptables) &&
-            foreign_drops(k, family, table, chain))
-            sw_buf_printf(out, "%s%s %s %s", out->len > 0 ? ", " : "", family, table, chain);
+    while (foreign_next(&listing, &c)) {
+        if (strcmp(c.hook, "forward") == 0 &&
+            !foreign_is_exempt(k, c.family, c.table, c.name, iptables) &&
+            foreign_drops(k, c.family, c.table, c.name))
+            sw_buf_printf(out, "%s%s %s %s", out->len > 0 ? ", " : "", c.family, c.table, c.name);
     }
 }
 
@@ -277,4 +302,89 @@ void kern_firewall(struct kern *k, bool add)
         firewall_foreign(k, passes);
         overlay_bypass_br_netfilter(k);
     }
+}
+
+/* ---- "swarm doctor" -------------------------------------------------------------------------- */
+
+static void inspect_add(struct firewall_report *r, const struct firewall_chain *c)
+{
+    if (r->n < FIREWALL_CHAINS_MAX)
+        r->chains[r->n++] = *c;
+}
+
+/* Return: whether iptables can read the filter table of @family. */
+static bool inspect_iptables(const struct kern *k, size_t family, struct firewall_report *out)
+{
+    static const char *const chains[][2] = { { "input", "INPUT" },
+                                             { "output", "OUTPUT" },
+                                             { "forward", "FORWARD" } };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const char *program = firewall_program(family);
+    struct firewall_step steps[FIREWALL_STEPS_MAX];
+    struct firewall_chain c = { .table = "filter" };
+    bool lacks_our_rules;
+
+    if (program == NULL || firewall_list(program, &text) != 0 || sw_buf_failed(&text))
+        return false;
+    lacks_our_rules = k->bridge != 0 && (family == RULES_IP4 || k->has_ip6_table) &&
+                      firewall_plan(sw_buf_str(&text), true, steps) > 0;
+    (void)snprintf(c.family, sizeof(c.family), "%s", family == RULES_IP6 ? "ip6" : "ip");
+    for (size_t i = 0; i < SW_ARRAY_LEN(chains); i++) {
+        bool forward = strcmp(chains[i][0], "forward") == 0;
+
+        c.hook = chains[i][0];
+        c.tool = !forward && firewall_iptables_is_ufw(sw_buf_str(&text)) ? "ufw" : "iptables";
+        (void)snprintf(c.name, sizeof(c.name), "%s", chains[i][1]);
+        if ((!forward || lacks_our_rules) && firewall_iptables_may_drop(sw_buf_str(&text), c.name))
+            inspect_add(out, &c);
+    }
+    return true;
+}
+
+static bool inspect_chain(struct kern *k, const struct firewall_chain *c,
+                          const bool iptables[RULES_FAMILIES])
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf q = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    static const bool none[RULES_FAMILIES] = { false };
+    bool ip6 = strcmp(c->family, "ip6") == 0;
+    bool inet = strcmp(c->family, "inet") == 0;
+
+    if (is_own_table(c->table) || !(ip6 || inet || strcmp(c->family, "ip") == 0))
+        return false;
+    /* inspect_iptables() has seen the chains that iptables-nft creates, whose names are upper case. */
+    if (!inet && iptables[ip6 ? RULES_IP6 : RULES_IP4] && strcmp(c->table, "filter") == 0 &&
+        isupper((unsigned char)c->name[0]) && strcasecmp(c->name, c->hook) == 0)
+        return false;
+    if (strcmp(c->hook, "forward") == 0)
+        return !foreign_is_exempt(k, c->family, c->table, c->name, none) &&
+               foreign_drops(k, c->family, c->table, c->name);
+    sw_buf_printf(&q, "list chain %s %s %s\n", c->family, c->table, c->name);
+    return nft_list(k->nft, &q, &text) == 0 && firewall_may_drop(sw_buf_str(&text));
+}
+
+int kern_firewall_inspect(struct kern *k, struct firewall_report *out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf q = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf all = SW_BUF_INIT;
+    struct firewall_chain c = { 0 };
+    bool iptables[RULES_FAMILIES];
+    long forwarding = 1;
+    int r;
+
+    (void)ns_sysctl_get("net/ipv4/ip_forward", &forwarding);
+    out->forwarding_off =
+        forwarding == 0 && k->bridge != 0 && !(k->forwarding.pending & FORWARDING_IP4);
+    out->n = 0;
+    for (size_t family = 0; family < RULES_FAMILIES; family++)
+        iptables[family] = inspect_iptables(k, family, out);
+    sw_buf_puts(&q, "list chains\n");
+    r = nft_list(k->nft, &q, &all);
+    for (const char *at = sw_buf_str(&all); r == 0 && foreign_next(&at, &c);) {
+        c.tool = strcmp(c.table, "firewalld") == 0 ? "firewalld" : "nft";
+        if (inspect_chain(k, &c, iptables))
+            inspect_add(out, &c);
+    }
+    nft_forget(k->nft);
+    return r < 0 ? sw_err_set(err, r, "cannot list the nftables chains") : 0;
 }

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  * firewall.h - parses listings of the host's firewall and plans the iptables commands that let
- * container traffic through it. Does no I/O; firewall.c runs the commands. */
+ * container traffic through it. Only kern_firewall_inspect() does I/O; firewall.c runs the commands. */
 #ifndef SWARM_AGENT_NET_KERNEL_FIREWALL_H
 #define SWARM_AGENT_NET_KERNEL_FIREWALL_H
 
 #include <stdbool.h>
 #include <stddef.h>
+
+#include "common/base/err.h"
 
 #define FIREWALL_USER_CHAIN "DOCKER-USER"
 #define FIREWALL_STEPS_MAX  8
@@ -40,5 +42,37 @@ bool firewall_drops(const char *chain);
 /** firewall_names_our_links() - whether the listing of a table or chain names swarmd's interfaces,
  * in which case the administrator is assumed to have allowed for them. */
 bool firewall_names_our_links(const char *listing);
+/** firewall_may_drop() - whether an nftables chain drops or rejects any packets, or passes them to
+ * another chain that might. */
+bool firewall_may_drop(const char *chain);
+/** firewall_iptables_may_drop() - the same for the built-in @chain in the output of "iptables -S". */
+bool firewall_iptables_may_drop(const char *listing, const char *chain);
+/** firewall_iptables_is_ufw() - whether the output of "iptables -S" shows an enabled ufw. */
+bool firewall_iptables_is_ufw(const char *listing);
+
+#define FIREWALL_CHAINS_MAX 24
+
+/* A base chain of other software. */
+struct firewall_chain {
+    const char *hook; /* static: "input", "output" or "forward" */
+    const char *tool; /* static: "nft", "iptables", "ufw" or "firewalld" */
+    char family[16];  /* "ip", "ip6" or "inet" */
+    char table[128];
+    char name[128];
+};
+
+struct firewall_report {
+    /* The input and output chains that may drop packets, and the forward chains that drop container
+     * traffic. Any beyond the limit are left out. */
+    struct firewall_chain chains[FIREWALL_CHAINS_MAX];
+    size_t n;
+    bool forwarding_off; /* net.ipv4.ip_forward was disabled after swarmd had enabled it */
+};
+
+struct kern;
+
+/** kern_firewall_inspect() - describe the host's firewall without changing it. It blocks, so call it
+ * from a job. Return: 0; < 0 if the nftables chains cannot be listed. */
+int kern_firewall_inspect(struct kern *k, struct firewall_report *out, struct sw_err *err);
 
 #endif

@@ -180,3 +180,43 @@ bool firewall_names_our_links(const char *listing)
     return strstr(listing, "\"" KERN_LEG_NAME "\"") != NULL ||
            strstr(listing, "\"" KERN_EGRESS_PREFIX "*\"") != NULL;
 }
+
+bool firewall_may_drop(const char *chain)
+{
+    static const char *const verdicts[] = { "drop", "reject", "jump", "goto", "vmap" };
+
+    for (const char *word = chain; *word != '\0';) {
+        size_t len = strcspn(word, " \t\n;,");
+
+        for (size_t i = 0; i < SW_ARRAY_LEN(verdicts); i++)
+            if (line_is(word, len, verdicts[i]))
+                return true;
+        word += len + (word[len] != '\0');
+    }
+    return false;
+}
+
+bool firewall_iptables_may_drop(const char *listing, const char *chain)
+{
+    char policy[64];
+    char rule[64];
+
+    (void)snprintf(policy, sizeof(policy), "-P %s DROP", chain);
+    (void)snprintf(rule, sizeof(rule), "-A %s ", chain);
+    for (const char *line = listing; *line != '\0';) {
+        size_t len = strcspn(line, "\n");
+
+        if (line_is(line, len, policy) ||
+            (line_begins(line, len, rule) && memmem(line, len, " -j ACCEPT", 10) == NULL))
+            return true;
+        line += len + (line[len] == '\n');
+    }
+    return false;
+}
+
+/* "ufw disable" leaves its chains in place, but empty. */
+bool firewall_iptables_is_ufw(const char *listing)
+{
+    return strstr(listing, "\n-A ufw-before-input ") != NULL ||
+           strstr(listing, "\n-A ufw6-before-input ") != NULL;
+}

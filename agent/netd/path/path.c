@@ -268,6 +268,7 @@ void path_ping(struct path *p, const struct path_env *env)
     p->ping.sent = p->ping.received = 0;
     p->ping.rtt_sum_us = 0;
     p->ping.nonce = env->random(env->ctx) | 1;
+    p->mtu.raise_ms = 0; /* the user may have just repaired a path with a small MTU */
     path_start(p, env);
 }
 

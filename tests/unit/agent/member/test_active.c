@@ -197,6 +197,11 @@ void ping_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, voi
     (void)arg;
 }
 
+void diagnose_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    ping_on_call(s, bytes, len, arg);
+}
+
 const char *session_leader_address(const struct session *s)
 {
     (void)s;

@@ -104,6 +104,21 @@ static void chain_drops_by_policy_or_by_an_unconditional_rule(void **state)
     assert_true(firewall_names_our_links(CHAIN("drop", "\t\toifname \"swe*\" accept\n")));
 }
 
+static void chain_may_drop_if_it_has_any_other_verdict_than_accept(void **state)
+{
+    (void)state;
+    assert_true(firewall_may_drop(CHAIN("drop", "")));
+    assert_true(firewall_may_drop(CHAIN("accept", "\t\ttcp dport 2377 drop\n")));
+    assert_true(firewall_may_drop(CHAIN("accept", "\t\tjump zones\n")));
+    assert_false(firewall_may_drop(CHAIN("accept", "\t\tip saddr @dropbox accept\n")));
+    assert_true(firewall_iptables_may_drop("-P INPUT DROP\n", "INPUT"));
+    assert_true(firewall_iptables_may_drop("-P INPUT ACCEPT\n-A INPUT -j REJECT\n", "INPUT"));
+    assert_false(
+        firewall_iptables_may_drop("-P FORWARD DROP\n-A INPUT -i lo -j ACCEPT\n", "INPUT"));
+    assert_true(firewall_iptables_is_ufw("-P INPUT DROP\n-A ufw-before-input -i lo -j ACCEPT\n"));
+    assert_false(firewall_iptables_is_ufw("-N ufw-before-input\n-A INPUT -j ufw-before-input\n"));
+}
+
 static struct table *mesh(struct build *b)
 {
     struct table *t = NULL;
@@ -203,6 +218,7 @@ int main(void)
         cmocka_unit_test(administrator_rules_are_never_removed),
         cmocka_unit_test(link_with_a_custom_name_is_accepted_too),
         cmocka_unit_test(chain_drops_by_policy_or_by_an_unconditional_rule),
+        cmocka_unit_test(chain_may_drop_if_it_has_any_other_verdict_than_accept),
         cmocka_unit_test(host_routes_skip_defaults_duplicates_and_own_links),
         cmocka_unit_test(many_host_routes_are_merged_and_isolated_ones_stay_exact),
         cmocka_unit_test(udp_ports_are_flushed_when_their_service_changes),

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * machine.h - repeats the startup checks of swarmd (agent/preflight) in a child process. */
+#ifndef SWARM_AGENT_DIAGNOSE_MACHINE_H
+#define SWARM_AGENT_DIAGNOSE_MACHINE_H
+
+#include <jansson.h>
+
+#include "common/io/thread_job.h"
+
+/** machine_start() - run this program with its own arguments and --check. @out, @done and the
+ * result are those of sw_thread_job_start().
+ *
+ * syscalls: posix_spawn, memfd_create, pidfd_open, poll, waitpid */
+int machine_start(struct sw_thread_job **out, struct uv_loop_s *loop,
+                  void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
+                  struct sw_err *err);
+/** machine_json() - the part "Machine", from the @data of a job that succeeded. Release with
+ * json_decref(); NULL if out of memory. */
+json_t *machine_json(const void *data);
+
+#endif

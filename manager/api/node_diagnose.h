@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * node_diagnose.h - POST /nodes/diagnose: collects the facts of several nodes for "swarm doctor".
+ *
+ * The request is {"Nodes": [{"ID", "Peers": [ID...]}]}. The leader asks all these nodes at once, over
+ * their sessions, and tells each to connect to the managers and to its peers. It takes their
+ * addresses from the store, so a client cannot make a node connect to anything else.
+ *
+ * The response is {"Nodes": [...]}, in the same order. An element has "ID", and either "Facts" and
+ * "Clock", or "Error" and a "Reason": "disconnected", "unsupported" or "failed". */
+#ifndef SWARM_MANAGER_API_NODE_DIAGNOSE_H
+#define SWARM_MANAGER_API_NODE_DIAGNOSE_H
+
+#include "common/http/http.h"
+
+http_handler api_on_node_diagnose; /* its arg is the struct api */
+
+#endif
