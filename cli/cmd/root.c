@@ -10,6 +10,7 @@
 #include "cli/cmd/image/image.h"
 #include "cli/cmd/image/login.h"
 #include "cli/cmd/system/adopt.h"
+#include "cli/cmd/system/doctor.h"
 #include "cli/cmd/system/system.h"
 #include "common/base/macro.h"
 
@@ -66,6 +67,13 @@ static const struct command own[] = {
       .max = 1,
       .run = complete_run_script,
       .hidden = true },
+    { .name = "doctor",
+      .usage = "[OPTIONS] [NODE...]",
+      .summary = "Check this node or the whole swarm, and show how to fix what is wrong",
+      .options = doctor_options,
+      .max = CMD_ANY,
+      .run = doctor_run,
+      .more = doctor_more },
     { .name = "events",
       .usage = "[OPTIONS]",
       .summary = "Get real time events from the server",

@@ -24,7 +24,7 @@ PROMPT = re.compile(r"(node[123]#|client\$|#) (.*)")
 PLACEHOLDER = re.compile(r"<([a-z]+)>")
 # These commands change nothing, so they are repeated until the cluster has reached the state that the page shows.
 QUERY = re.compile(r"(deploy/lab/lab client -- )?curl "
-                   r"|swarm (\w+ )?(ls|ps|services|inspect|info|logs|events|exec|unlock-key --quiet)\b")
+                   r"|swarm (\w+ )?(ls|ps|services|inspect|info|logs|events|exec|unlock-key --quiet)\b|swarm doctor")
 QUERY_SECONDS = 40
 COMMAND_SECONDS = 60
 
@@ -162,7 +162,7 @@ class Reader:
     def run(self, step):
         command = PLACEHOLDER.sub(lambda name: self.values[name[1]], step.text)
         exports = self.exports.setdefault(step.host, [])
-        should_fail = any(line.startswith("Error") for line in step.lines)
+        should_fail = any(line.startswith(("Error", "ERROR")) for line in step.lines)
         deadline = time.monotonic() + (QUERY_SECONDS if QUERY.match(command) else 0)
         while True:
             status, output = self.shell(step.host, "\n".join([*exports, command]))

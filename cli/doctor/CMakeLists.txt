@@ -1,0 +1,1 @@
+swarm_library(cli_doctor USES cli_base)

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * cluster.c - the checks that compare nodes: quorum, nodes that are down, clocks and versions. */
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/doctor/judge.h"
+
+#define CLOCK_WARNING_S 2.0
+#define CLOCK_ERROR_S   3600.0 /* certificates are backdated by this much */
+
+/* ---- quorum ---- */
+
+/* Return: false if the facts are those of one node only. */
+static bool judge_scope(struct judge *j)
+{
+    static const struct finding no_leader = {
+        SEVERITY_ERROR, "quorum", "The swarm has no leader",
+        .advice = "More than half of the managers must be running, unlocked and connected. Only if "
+                  "the others are lost for good, run \"swarm init --force-new-cluster\" on one.",
+        .inspect = "swarm doctor --local"
+    };
+    static const struct finding others = {
+        SEVERITY_UNCHECKED, "nodes", "The other nodes, the clocks and the versions",
+        .advice = "Only a manager that is connected to a leader can check them.",
+        .inspect = "swarm doctor"
+    };
+
+    if (js_bool(j->facts, "NoLeader"))
+        report_add(j, &no_leader, NULL, "%s sees no leader among the %lld managers",
+                   node_name(json_array_get(j->nodes, 0)),
+                   (long long)js_int(j->facts, "Info.Swarm.Managers"));
+    if (js_get(j->facts, "ClusterError") != NULL)
+        report_add(j, &others, NULL, "%s", js_str(j->facts, "ClusterError"));
+    return js_get(json_array_get(j->nodes, 0), "Status") != NULL;
+}
+
+static void judge_quorum(struct judge *j)
+{
+    static const struct finding unreachable = { SEVERITY_ERROR, "quorum",
+                                                "A manager does not take part in Raft",
+                                                .inspect = SHOW_LOG };
+    static const struct finding trouble = { SEVERITY_WARNING, "quorum",
+                                            "A manager reports a problem", .inspect = SHOW_LOG };
+    static const struct finding at_risk = {
+        SEVERITY_WARNING, "quorum", "The swarm loses its quorum if one more manager fails",
+        .advice = "Bring the other managers back, or demote them and promote other nodes.",
+        .inspect = "swarm node ls --filter role=manager"
+    };
+    struct finding two = { SEVERITY_WARNING, "quorum",
+                           "With two managers, the failure of either one loses the quorum",
+                           .advice = "Use one manager or three.", .on_manager = true };
+    SW_CLEANUP(sw_free_ptr) char *command = NULL;
+    const json_t *worker = NULL, *follower = NULL;
+    size_t managers = 0, reachable = 0;
+    json_t *node;
+    size_t i;
+
+    json_array_foreach(j->nodes, i, node)
+    {
+        const json_t *m = js_get(node, "ManagerStatus");
+
+        if (m == NULL && !node_is_down(node))
+            worker = node;
+        if (m == NULL)
+            continue;
+        managers++;
+        follower = js_bool(m, "Leader") ? follower : node;
+        reachable += !is_equal(m, "Reachability", "unreachable");
+        if (is_equal(m, "Reachability", "unreachable") && !node_is_down(node))
+            report_add(j, &unreachable, node, "%s", js_str(m, "Message"));
+        else if (!is_equal(m, "Message", ""))
+            report_add(j, &trouble, node, "%s", js_str(m, "Message"));
+    }
+    if (reachable < managers && reachable <= managers / 2 + 1)
+        report_add(j, &at_risk, NULL, "%zu of %zu managers are reachable", reachable, managers);
+    node = (json_t *)(uintptr_t)(worker != NULL ? worker : follower);
+    if (managers == 2 && is_word(js_str(node, "ID"))) {
+        command = cli_printf("swarm node %s %s", worker != NULL ? "promote" : "demote",
+                             js_str(node, "ID"));
+        two.fix = command;
+        report_add(j, &two, NULL, "the command %s %s", worker != NULL ? "promotes" : "demotes",
+                   node_name(node));
+    }
+}
+
+static void judge_keys(struct judge *j)
+{
+    static const struct finding rotation = { SEVERITY_WARNING, "certificates",
+                                             "A rotation of the root CA is not finished",
+                                             .advice =
+                                                 "It ends when every node has a new certificate. "
+                                                 "Start or remove the nodes that are down.",
+                                             .inspect = "swarm node ls" };
+    static const struct finding warning = { SEVERITY_WARNING, "certificates",
+                                            "The managers report a warning",
+                                            .inspect = "swarm info" };
+    json_t *text;
+    size_t i;
+
+    if (js_bool(j->facts, "Info.Swarm.Cluster.RootRotationInProgress"))
+        report_add(j, &rotation, NULL, "%s", "");
+    json_array_foreach(js_get(j->facts, "Info.Swarm.Warnings"), i, text)
+        report_add(j, &warning, NULL, "%s", js_text(text));
+}
+
+/* ---- nodes that are down ---- */
+
+/* No node that is cut off in this way can report it, so it is inferred. */
+static void suspect_leader(struct judge *j, const json_t *down)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *detail = cli_printf("probably; %s is running but not connected", node_name(down));
+    json_t *node;
+    size_t i;
+
+    json_array_foreach(j->nodes, i, node)
+    {
+        if (js_bool(node, "ManagerStatus.Leader") && firewall_filters(node, "input") &&
+            !ports_saw(j, node, true, "open"))
+            ports_report_closed(j, node, addr_port(js_str(node, "ManagerStatus.Addr")), "tcp",
+                                INBOUND, detail);
+    }
+}
+
+static void judge_down(struct judge *j, const json_t *node, bool *suspected)
+{
+    static const struct finding running = { SEVERITY_ERROR, "nodes",
+                                            "A node is down, although its swarmd is running",
+                                            .advice =
+                                                "It cannot reach the managers, or they refuse it.",
+                                            .inspect = "swarm doctor --local" };
+    static const struct finding stopped = { SEVERITY_ERROR, "nodes",
+                                            "A node is down, because its swarmd is not running",
+                                            .fix = "systemctl start swarmd" };
+    static const struct finding locked = {
+        SEVERITY_ERROR, "nodes",
+        "A manager is down, because it is locked or its swarmd is not running",
+        .fix = "systemctl start swarmd && swarm unlock"
+    };
+    static const struct finding silent = {
+        SEVERITY_ERROR, "nodes", "A node is down",
+        .advice = "Start the machine and check its network. If it is gone for good, remove it with "
+                  "\"swarm node rm\", after \"swarm node demote\" if it is a manager.",
+        .fix = "systemctl start swarmd"
+    };
+    bool autolock = js_bool(j->facts, "Info.Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers");
+    const struct finding *f = &silent;
+
+    if (ports_saw(j, node, false, "open"))
+        f = &running;
+    else if (ports_saw(j, node, false, "refused"))
+        f = autolock && js_get(node, "ManagerStatus") != NULL ? &locked : &stopped;
+    report_add(j, f, node, "%s", js_str(node, "Status.Addr"));
+    if (f == &running && !*suspected) {
+        suspect_leader(j, node);
+        *suspected = true;
+    }
+}
+
+/* ---- clocks ---- */
+
+static int by_value(const void *a, const void *b)
+{
+    double x = *(const double *)a, y = *(const double *)b;
+
+    return (x > y) - (x < y);
+}
+
+/* The median, so that a leader with a wrong clock does not make all others look wrong. Of two
+ * middle values, the one nearer to the leader's clock is used. */
+static double usual_offset(const json_t *nodes)
+{
+    SW_CLEANUP(sw_free_ptr)
+    double *offsets = cli_alloc((json_array_size(nodes) + 1) * sizeof(double));
+    size_t n = 0;
+    json_t *node;
+    size_t i;
+
+    json_array_foreach(nodes, i, node)
+    {
+        if (js_get(node, "Clock") != NULL)
+            offsets[n++] = js_num(node, "Clock.Offset");
+    }
+    if (n == 0)
+        return 0;
+    qsort(offsets, n, sizeof(*offsets), by_value);
+    return fabs(offsets[(n - 1) / 2]) < fabs(offsets[n / 2]) ? offsets[(n - 1) / 2]
+                                                             : offsets[n / 2];
+}
+
+static void judge_clock(struct judge *j, const json_t *node, double usual)
+{
+    double offset = js_num(node, "Clock.Offset") - usual;
+    double at_least = fabs(offset) - js_num(node, "Clock.Uncertainty");
+    const struct finding f = { at_least >= CLOCK_ERROR_S ? SEVERITY_ERROR : SEVERITY_WARNING,
+                               "clocks", "The clock differs from those of the other nodes",
+                               .advice = "From an hour on, new certificates are refused.",
+                               .fix = "timedatectl set-ntp true" };
+
+    if (js_get(node, "Clock") != NULL && at_least > CLOCK_WARNING_S)
+        report_add(j, &f, node, "%.0f s %s", fabs(offset), offset > 0 ? "ahead" : "behind");
+}
+
+/* ---- versions ---- */
+
+static const char *version_of(const json_t *node)
+{
+    return js_str(node, "Description.Engine.EngineVersion");
+}
+
+static const char *newest_version(const json_t *nodes)
+{
+    const char *newest = "";
+    json_t *node;
+    size_t i;
+
+    json_array_foreach(nodes, i, node)
+    {
+        if (strverscmp(version_of(node), newest) > 0)
+            newest = version_of(node);
+    }
+    return newest;
+}
+
+void judge_cluster(struct judge *j)
+{
+    static const struct finding older = { SEVERITY_WARNING,
+                                          "versions",
+                                          "Nodes run an older version than others",
+                                          .advice =
+                                              "PACKAGE is the .deb file of the newest version.",
+                                          .fix = "swarm node upgrade --all PACKAGE",
+                                          .on_manager = true };
+    const char *newest = newest_version(j->nodes);
+    double usual = usual_offset(j->nodes);
+    bool suspected = false;
+    json_t *node;
+    size_t i;
+
+    if (!judge_scope(j))
+        return;
+    json_array_foreach(j->nodes, i, node)
+    {
+        if (node_is_down(node))
+            judge_down(j, node, &suspected);
+        judge_clock(j, node, usual);
+        if (version_of(node)[0] != '\0' && strcmp(version_of(node), newest) != 0)
+            report_add(j, &older, node, "%s, and the newest is %s", version_of(node), newest);
+    }
+    judge_quorum(j);
+    judge_keys(j);
+}

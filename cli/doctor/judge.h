@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * judge.h - what the checks in this folder share. A "node" is an element of the facts' "Nodes". */
+#ifndef SWARM_CLI_DOCTOR_JUDGE_H
+#define SWARM_CLI_DOCTOR_JUDGE_H
+
+#include "cli/base/js.h"
+
+#define SHOW_LOG "journalctl -u swarmd -n 50"
+#define KEEP_RULES                                                                                 \
+    "Rules added with nft or iptables are lost at a reboot; add them to your firewall's "          \
+    "configuration too."
+
+struct judge {
+    const json_t *facts;
+    const json_t *nodes;
+    json_t *by_id; /* node ID -> node */
+    json_t *
+        inbound; /* node ID -> {"Manager" or "Peer": {result: true}}: how connections to it ended */
+    json_t *found; /* findings, by what makes two of them equal */
+};
+
+enum severity { SEVERITY_ERROR, SEVERITY_WARNING, SEVERITY_UNCHECKED, SEVERITIES };
+
+/* The strings are borrowed. Text from a node may appear in them only if is_word() accepts it. */
+struct finding {
+    enum severity severity;
+    const char *check; /* the topic, such as "firewall" */
+    const char *summary;
+    const char *advice;  /* NULL: none */
+    const char *fix;     /* a shell command that removes the cause; NULL if none is known */
+    const char *inspect; /* used without @fix: a shell command that shows more */
+    bool on_manager;     /* the command is run once on a manager, instead of on each node */
+};
+
+/* ---- report.c ---- */
+
+/** report_add() - record @f for @node, or for the whole swarm if that is NULL. Equal findings are
+ * merged. Nothing is recorded for a node that was not selected. @format gives the node's detail, and
+ * may contain any text. */
+void report_add(struct judge *j, const struct finding *f, const json_t *node, const char *format,
+                ...) __attribute__((format(printf, 4, 5)));
+/** report_finish() - Return: the report; release with json_decref(). */
+json_t *report_finish(const struct judge *j);
+/** is_word() - true if @s has no special meaning for a shell, for nft, or as an option. */
+bool is_word(const char *s);
+/** is_equal() - true if the member @path of @object is the string @value. */
+bool is_equal(const json_t *object, const char *path, const char *value);
+const char *node_name(const json_t *node); /* borrowed */
+/** node_is_down() - true if the leader has no session with @node. */
+bool node_is_down(const json_t *node);
+
+/* ---- firewall.c ---- */
+
+/** firewall_filters() - true if @node has a chain at @hook ("input", "output") that may drop the
+ * traffic between nodes. */
+bool firewall_filters(const json_t *node, const char *hook);
+/** firewall_open() - append to @commands those that accept the destination port @port of @protocol
+ * ("tcp", "udp") in these chains. */
+void firewall_open(struct strv *commands, const json_t *node, const char *hook, unsigned port,
+                   const char *protocol);
+/** judge_forwarding() - check that @node forwards the traffic of containers. */
+void judge_forwarding(struct judge *j, const json_t *node);
+
+/* ---- the other checks, one per file ---- */
+
+void judge_machine(struct judge *j, const json_t *node);  /* the startup checks of swarmd */
+void judge_problems(struct judge *j, const json_t *node); /* node problems */
+void judge_ports(struct judge *j);                        /* TCP ports; fills j->inbound */
+void judge_overlay(struct judge *j);                      /* the UDP port and the MTU */
+void judge_cluster(struct judge *j); /* quorum, nodes that are down, clocks, versions */
+
+/** ports_report_closed() - report that @port of @node is closed in @directions (INBOUND, OUTBOUND), with
+ * the commands for its firewall. @detail may contain any text. */
+void ports_report_closed(struct judge *j, const json_t *node, unsigned port, const char *protocol,
+                         unsigned directions, const char *detail);
+#define INBOUND  1u
+#define OUTBOUND 2u
+/** ports_saw() - true if a connection to the manager port (@manager) or peer port of @node ended with
+ * @result. */
+bool ports_saw(const struct judge *j, const json_t *node, bool manager, const char *result);
+/** addr_port() - the port of "host:port"; 0 if there is none. */
+unsigned addr_port(const char *addr);
+/** node_at() - a node of which only the address @addr is known. Release with json_decref(). */
+json_t *node_at(const char *addr);
+
+#endif

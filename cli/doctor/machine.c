@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * machine.c - the fixes for what swarmd finds by itself: its startup checks and node problems.
+ *
+ * The node supplies only the kind, a subject and a message. It never supplies a command. */
+#include <string.h>
+
+#include "cli/doctor/judge.h"
+#include "common/base/macro.h"
+
+#define PRUNE "swarm image prune --all"
+#define PRUNE_ADVICE                                                                               \
+    "The command asks before it deletes unused images. \"swarm system df\" shows what else uses "  \
+    "space."
+
+/* Both a startup check and a node problem report this. */
+#define MEMORY_CGROUP                                                                              \
+    {                                                                                              \
+        SEVERITY_WARNING, "cgroups",                                                               \
+            "The memory controller is disabled, so memory limits have no effect",                  \
+            .advice = "The command is for Raspberry Pi OS; reboot afterwards. Elsewhere, remove "  \
+                      "cgroup_disable=memory from the kernel command line.",                       \
+            .fix = "sed -i '1s/$/ cgroup_enable=memory/' /boot/firmware/cmdline.txt"               \
+    }
+
+struct remedy {
+    const char *kind;
+    struct finding finding; /* the startup checks decide the severity of their own */
+    const char *after;      /* if set, the subject and then this text are appended to the command */
+};
+
+static const struct remedy of_startup[] = {
+    { "not-root", .finding = { .check = "kernel",
+                               .summary = "swarmd does not run as root",
+                               .fix = "systemctl restart swarmd" } },
+    { "capabilities", .finding = { .check = "kernel",
+                                   .summary = "swarmd lacks privileges",
+                                   .inspect = "systemctl cat swarmd" } },
+    { "kernel-feature",
+      .finding = { .check = "kernel",
+                   .summary = "The kernel is too old or lacks a feature",
+                   .advice =
+                       "Install a kernel of your distribution, version 5.12 or later, and reboot.",
+                   .inspect = "uname -r" } },
+    { "module",
+      .finding = { .check = "kernel", .summary = "A kernel module is missing", .fix = "modprobe " },
+      .after = "" },
+    { "namespace-limit",
+      .finding = { .check = "kernel",
+                   .summary = "No more namespaces can be created",
+                   .fix = "sysctl -w user.max_" },
+      .after = "_namespaces=100000" },
+    { "cgroup-mount", .finding = { .check = "cgroups",
+                                   .summary = "No cgroup file system is mounted",
+                                   .fix = "mount -t cgroup2 none /sys/fs/cgroup" } },
+    { "cgroup-read-only", .finding = { .check = "cgroups",
+                                       .summary = "The cgroup file system is read-only",
+                                       .fix = "mount -o remount,rw /sys/fs/cgroup" } },
+    { "cgroup-controllers",
+      .finding = { .check = "cgroups",
+                   .summary = "cgroup controllers are missing",
+                   .advice = "The kernel command line or the unit of swarmd disables them.",
+                   .inspect = "cat /proc/cmdline /proc/cgroups" } },
+    { "memory-cgroup", .finding = MEMORY_CGROUP },
+    { "disk-space", .finding = { .check = "disk",
+                                 .summary = "The disk is nearly full",
+                                 .advice = PRUNE_ADVICE,
+                                 .fix = PRUNE } },
+    { "disk-inodes", .finding = { .check = "disk",
+                                  .summary = "The disk has few free inodes",
+                                  .advice = PRUNE_ADVICE,
+                                  .fix = PRUNE } },
+    { "directory", .finding = { .check = "disk",
+                                .summary = "swarmd cannot write to its directory",
+                                .inspect = "findmnt --options ro" } },
+    { "overlayfs", .finding = { .check = "disk",
+                                .summary = "overlayfs does not work in the state directory",
+                                .inspect = "df -T" } },
+    { "port-in-use",
+      .finding = { .check = "ports",
+                   .summary = "Another program uses a port that a swarm needs",
+                   .inspect = "ss -lntup sport = :" },
+      .after = "" },
+    { "program", .finding = { .check = "versions",
+                              .summary = "A program of the package is missing or damaged",
+                              .advice = "Install the package again.",
+                              .inspect = "dpkg --verify swarmd" } },
+    { "program-version",
+      .finding = { .check = "versions",
+                   .summary = "The running swarmd and the installed programs differ in version",
+                   .fix = "systemctl restart swarmd" } },
+    { "manager-user",
+      .finding = { .check = "daemon",
+                   .summary = "The user of swarm-manager does not exist",
+                   .fix = "useradd --system " },
+      .after = "" },
+    { "clock", .finding = { .check = "clocks",
+                            .summary = "The clock is not set",
+                            .fix = "timedatectl set-ntp true" } },
+    { "configuration",
+      .finding = { .check = "daemon",
+                   .summary = "A setting of swarmd is invalid or ignored",
+                   .inspect = "cat /etc/swarm/swarmd.conf /etc/docker/daemon.json" } },
+};
+
+static const struct remedy of_problems[] = {
+    { "disk-full", .finding = { SEVERITY_ERROR, "disk", "The disk is full", .advice = PRUNE_ADVICE,
+                                .fix = PRUNE } },
+    { "disk-unwritable",
+      .finding = { SEVERITY_ERROR, "disk", "swarmd cannot write to its directory",
+                   .inspect = "findmnt --options ro" } },
+    { "database", .finding = { SEVERITY_ERROR, "disk", "The node's database cannot be written",
+                               .inspect = "df -h" } },
+    { "runtime", .finding = { SEVERITY_ERROR, "daemon", "Containers cannot be started",
+                              .inspect = SHOW_LOG } },
+    { "policy", .finding = { SEVERITY_ERROR, "daemon", "The node policy is invalid",
+                             .fix = "editor /etc/swarm/policy.conf" } },
+    { "open-files",
+      .finding = { SEVERITY_ERROR, "daemon", "swarmd has run out of file descriptors",
+                   .advice = "If it happens again, raise the limit that the message names.",
+                   .fix = "systemctl restart swarmd" } },
+    { "netd-down",
+      .finding = { SEVERITY_ERROR, "daemon", "swarm-netd is not running", .inspect = SHOW_LOG } },
+    { "network-table",
+      .finding = { SEVERITY_ERROR, "nodes", "A network does not work", .inspect = SHOW_LOG } },
+    { "netd-table",
+      .finding = { SEVERITY_ERROR, "nodes", "A network does not work", .inspect = SHOW_LOG } },
+    { "network-setup",
+      .finding = { SEVERITY_ERROR, "nodes", "A network does not work", .inspect = SHOW_LOG } },
+    { "published-ports", .finding = { SEVERITY_ERROR, "nodes", "The routing mesh does not work",
+                                      .inspect = SHOW_LOG } },
+    { "unencrypted-nat",
+      .finding = { SEVERITY_WARNING, "ports", "An unencrypted overlay cannot cross NAT",
+                   .inspect = "swarm network ls --filter driver=overlay" } },
+    { "port-conflict", .finding = { SEVERITY_WARNING, "ports",
+                                    "A service publishes a port that is in use on the node",
+                                    .inspect = "swarm ps" } },
+    { "neighbor-limit", .finding = { SEVERITY_WARNING, "kernel", "The neighbor table is too small",
+                                     .inspect = "sysctl -a -r 'neigh.default.gc_thresh'" } },
+    { "conntrack-limit",
+      .finding = { SEVERITY_WARNING, "kernel", "The conntrack table is too small",
+                   .inspect = "sysctl net.netfilter.nf_conntrack_max" } },
+    { "subnet-conflict",
+      .finding = { SEVERITY_WARNING, "nodes", "The ingress network overlaps a network of the node",
+                   .inspect = "ip route" } },
+    { "memory-cgroup", .finding = MEMORY_CGROUP },
+    { "image-list", .finding = { SEVERITY_WARNING, "disk", "The node has too many images",
+                                 .advice = PRUNE_ADVICE, .fix = PRUNE } },
+    { "volume-list", .finding = { SEVERITY_WARNING, "disk", "The node has too many volumes",
+                                  .inspect = "swarm volume ls --filter dangling=true" } },
+    { "no-address", .finding = { SEVERITY_WARNING, "nodes", "A network has no address for the node",
+                                 .advice = "Enlarge the network, or replace it with a larger one.",
+                                 .inspect = "swarm network inspect ingress", .on_manager = true } },
+    { "old-version",
+      .finding = { SEVERITY_ERROR, "versions", "The node is too old for a feature that is in use",
+                   .fix = "swarm node upgrade --all PACKAGE", .on_manager = true } },
+};
+
+static const struct remedy *find_remedy(const struct remedy *table, size_t n, const json_t *item)
+{
+    static const struct remedy unknown = { "", .finding = { SEVERITY_WARNING, "nodes",
+                                                            "The node reports a problem",
+                                                            .inspect = SHOW_LOG } };
+
+    for (size_t i = 0; i < n; i++)
+        if (is_equal(item, "Kind", table[i].kind))
+            return &table[i];
+    return &unknown;
+}
+
+static void judge_item(struct judge *j, const json_t *node, const json_t *item)
+{
+    const struct remedy *r = find_remedy(of_startup, SW_ARRAY_LEN(of_startup), item);
+    const char *subject = js_str(item, "Subject");
+    SW_CLEANUP(sw_free_ptr) char *command = NULL;
+    struct finding f = r->finding;
+
+    f.severity = js_bool(item, "Fatal") ? SEVERITY_ERROR : SEVERITY_WARNING;
+    if (r->after != NULL && is_word(subject)) {
+        const char **which = f.fix != NULL ? &f.fix : &f.inspect;
+
+        command = cli_printf("%s%s%s", *which, subject, r->after);
+        *which = command;
+    } else if (r->after != NULL) {
+        f.fix = NULL;
+        f.inspect = "swarmd --check";
+    }
+    report_add(j, &f, node, "%s", js_str(item, "Message"));
+}
+
+void judge_machine(struct judge *j, const json_t *node)
+{
+    json_t *item;
+    size_t i;
+
+    json_array_foreach(js_get(node, "Facts.Machine.Items"), i, item) judge_item(j, node, item);
+}
+
+static void judge_problem(struct judge *j, const json_t *node, const json_t *problem)
+{
+    if (strncmp(js_str(problem, "Kind"), "data-path", strlen("data-path")) == 0)
+        return; /* see overlay.c */
+    report_add(j, &find_remedy(of_problems, SW_ARRAY_LEN(of_problems), problem)->finding, node,
+               "%s", js_str(problem, "Message"));
+}
+
+/* The node's own list is more recent than the leader's, but lacks the kinds that the leader sets. */
+void judge_problems(struct judge *j, const json_t *node)
+{
+    const json_t *own = js_get(node, "Facts.Problems");
+    json_t *p;
+    size_t i;
+
+    json_array_foreach(own, i, p) judge_problem(j, node, p);
+    json_array_foreach(js_get(node, "Status.Problems"), i, p)
+    {
+        if (own == NULL || is_equal(p, "Kind", "no-address") ||
+            is_equal(p, "Kind", "old-version") || is_equal(p, "Kind", "more-problems"))
+            judge_problem(j, node, p);
+    }
+}

@@ -1,0 +1,126 @@
+# SPDX-License-Identifier: Apache-2.0
+"""swarm doctor finds real faults, and the commands that it prints remove them. A run takes seconds, so each test
+causes several faults at once."""
+import json
+import os
+import shutil
+import subprocess
+
+import pytest
+
+from clocks import Clocks
+from conftest import ApiError, make_lab, wait_for
+from earlier import TODAYS
+from test_disk_full import SMALL_DISK
+
+SWARM = os.path.join(TODAYS, "swarm")
+
+
+@pytest.fixture(scope="module")
+def lab():
+    """Nodes 1 to 3 are managers. Node 4 is a worker with a small disk and its own clock."""
+    lab = make_lab("doctor", 4, managers=3, images=())
+    lab.clocks = Clocks(lab)
+    try:
+        lab.run("kill", 4, "all")
+        lab.run("exec", 4, "--", "sh", "-c", SMALL_DISK, "sh", f"/var/lib/swarm-lab/{lab.name}/4", lab.name, "280m")
+        lab.clocks.start(4, 0)
+        yield lab
+    finally:
+        lab.down()
+        shutil.rmtree(lab.clocks.dir)
+
+
+def doctor(lab, *args, node=1):
+    return subprocess.run([SWARM, "-H", "unix://" + lab.sock(node), "doctor", *args], text=True, capture_output=True,
+                          timeout=90, stdin=subprocess.DEVNULL)
+
+
+def listed(entries):
+    return sorted((e["Check"], *sorted(n["Hostname"] for n in e["Nodes"])) for e in entries)
+
+
+def wait_report(lab, findings, unchecked=(), args=(), node=1):
+    """Waits until the report has exactly these entries, each given as (check, node...)."""
+    def check():
+        r = doctor(lab, "--format", "json", *args, node=node)
+        report = json.loads(r.stdout)
+        if (listed(report["Findings"]), listed(report["Unchecked"])) != (sorted(findings), sorted(unchecked)):
+            raise ApiError(r.returncode, [(e["Summary"], e["Nodes"]) for e in report["Findings"] + report["Unchecked"]])
+        assert r.returncode == (1 if findings else 2 if unchecked else 0)
+        return report
+    return wait_for("the report", check, 45)
+
+
+def shell(lab, node, script):
+    lab.run("exec", node, "--", "env", f"PATH={TODAYS}:{os.environ['PATH']}", f"SWARM_HOST=unix://{lab.sock(node)}",
+            "sh", "-ec", script)
+
+
+def set_switch_mtu(lab, node, mtu):
+    subprocess.run(f"ip -n swl-{lab.name}-sw link set p{node} mtu {mtu}".split(), check=True, timeout=10)
+
+
+def test_printed_commands_fix_the_faults(lab):
+    wait_report(lab, [])
+    follower = next(i for i in (1, 2, 3) if i != lab.leader())
+    other = next(i for i in (1, 2, 3) if i != follower)
+    shell(lab, follower, "iptables -A INPUT -p tcp --syn --dport 2377 -j DROP")
+    shell(lab, other, "nft 'add table inet fw; add chain inet fw pass { type filter hook forward priority 0; "
+                      "policy drop; }'")
+    shell(lab, 4, "nft 'add table inet fw; add chain inet fw in { type filter hook input priority 0; }; "
+                  "add rule inet fw in udp dport 4789 drop'; sysctl -w net.ipv4.ip_forward=0")
+    shell(lab, 4, f"cd /var/lib/swarm-lab/{lab.name}/4; truncate -s 30M big; tar -c big | swarm import - big:1; rm big")
+    for i in (1, 2, 3, 4):  # otherwise the sessions stall, and each run waits for its deadline
+        shell(lab, i, "sysctl -w net.ipv4.tcp_mtu_probing=1 net.ipv4.tcp_retries1=1")
+    set_switch_mtu(lab, other, 1400)
+    lab.clocks.set(4, 30)
+    report = wait_report(lab, [("ports", f"node{follower}"), ("firewall", f"node{other}"), ("mtu", f"node{other}"),
+                               ("ports", "node4"), ("firewall", "node4"), ("disk", "node4"), ("clocks", "node4")])
+
+    for finding in report["Findings"]:
+        assert finding["Fixes"] and finding["RunOn"] == "node", finding
+        if finding["Check"] == "clocks":  # the command would set the clock of the machine
+            assert (finding["Command"], finding["Nodes"][0]["Detail"]) == ("timedatectl set-ntp true", "30 s ahead")
+            lab.clocks.set(4, 0)
+        else:
+            shell(lab, finding["Nodes"][0]["Hostname"][-1], "echo y | { " + finding["Command"] + "; }")
+    wait_report(lab, [])
+    set_switch_mtu(lab, other, 1500)
+    shell(lab, other, "ip link set eth0 mtu 1500")
+
+
+def test_stopped_managers_are_named_with_and_without_a_quorum(lab):
+    stopped = []
+    try:
+        lab.run("kill", 3, "all")
+        stopped.append(3)
+        report = wait_report(lab, [("nodes", "node3"), ("quorum",)], [("nodes", "node3")], args=["node3"])
+        assert report["Findings"][0]["Command"] == "systemctl start swarmd"
+        r = doctor(lab, node=3)
+        assert r.returncode == 1 and "ERROR [daemon] swarmd is not running" in r.stdout and "NOT CHECKED" in r.stdout
+
+        lab.run("kill", 2, "all")
+        stopped.append(2)
+        wait_report(lab, [("quorum",), ("quorum", f"{lab.ip(2)}:2377", f"{lab.ip(3)}:2377")], args=["--local"])
+    finally:
+        for i in stopped:
+            lab.run("start", i)
+    wait_report(lab, [], [("nodes",)], node=4)  # a worker cannot check the others
+
+
+def test_startup_checks_run_without_a_daemon(tmp_path):
+    """The default socket is absent in a private /run."""
+    script = 'mount -t tmpfs none /run; mount -t tmpfs -o size=8m none "$SWARMD_STATE_DIR"; exec "$0" doctor'
+    env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "SWARMD_STATE_DIR": str(tmp_path)}
+    r = subprocess.run(["unshare", "--mount", "--net", "sh", "-ec", script, SWARM], env=env, text=True, timeout=60,
+                       capture_output=True, stdin=subprocess.DEVNULL)
+    assert r.returncode == 1, r.stderr
+    assert "ERROR [daemon] swarmd is not running" in r.stdout and "WARNING [disk] The disk is nearly full" in r.stdout
+
+
+@pytest.mark.parametrize("body", [{}, {"Nodes": [{"ID": 1}]}, {"Nodes": [{"ID": "a"}] * 65},
+                                  {"Nodes": [{"ID": "a", "Peers": ["b"] * 5}]}])
+def test_invalid_request_is_refused(lab, body):
+    with pytest.raises(ApiError, match="400: Nodes"):
+        lab.api("POST", "/nodes/diagnose", body)

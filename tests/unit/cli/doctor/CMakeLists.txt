@@ -1,0 +1,1 @@
+swarm_test(test_cli_doctor SOURCES test_doctor.c USES cli_doctor)
