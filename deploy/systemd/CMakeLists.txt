@@ -13,6 +13,8 @@ foreach(unit ${units})
         file(INSTALL \"${CMAKE_CURRENT_BINARY_DIR}/units/\${name}\"
             DESTINATION \"\${CMAKE_INSTALL_PREFIX}/lib/systemd/system\")")
 endforeach()
+install(FILES docker.service.conf DESTINATION lib/systemd/system/docker.service.d RENAME swarmd.conf)
+install(FILES needrestart.conf DESTINATION /etc/needrestart/conf.d RENAME swarmd.conf)
 install(FILES swarm.sysusers DESTINATION lib/sysusers.d RENAME swarm.conf)
 install(FILES swarm.tmpfiles DESTINATION lib/tmpfiles.d RENAME swarm.conf)
 install(FILES swarmd.conf DESTINATION /etc/swarm)

@@ -22,6 +22,7 @@ MANUAL = ["visualizer.png", *(f"{page}.md" for page in (
 FILES = {
     "lib/systemd/system/swarm-node.service": 0o644,
     "lib/systemd/system/swarmd.service": 0o644,
+    "lib/systemd/system/docker.service.d/swarmd.conf": 0o644,
     "lib/sysusers.d/swarm.conf": 0o644,
     "lib/tmpfiles.d/swarm.conf": 0o644,
     "share/doc/swarmd/README.md": 0o644,
@@ -72,7 +73,7 @@ def test_install_into_a_folder(tmp_path):
     prefix = re.search(r"CMAKE_INSTALL_PREFIX:PATH=(.*)", prefix).group(1).strip("/")
     run("cmake", "--install", BUILD, env=dict(os.environ, DESTDIR=str(tmp_path)))
     expected = {f"{prefix}/{p}": mode for p, mode in FILES.items()}
-    expected["etc/swarm/swarmd.conf"] = 0o644
+    expected["etc/swarm/swarmd.conf"] = expected["etc/needrestart/conf.d/swarmd.conf"] = 0o644
     assert contents(tmp_path) == expected
     unit = (tmp_path / prefix / "lib/systemd/system/swarmd.service").read_text()
     assert f"ExecStart=/{prefix}/bin/swarmd\n" in unit
@@ -168,7 +169,7 @@ def test_the_package_holds_what_is_installed(deb):
                  *(f"docs/{page}" for page in MANUAL)):
         assert f"usr/share/doc/swarmd/{name}" in found
     assert_links_work(x / "usr/share/doc/swarmd")
-    assert (x / "DEBIAN/conffiles").read_text() == "/etc/swarm/swarmd.conf\n"
+    assert (x / "DEBIAN/conffiles").read_text() == "/etc/needrestart/conf.d/swarmd.conf\n/etc/swarm/swarmd.conf\n"
     unit = (x / "usr/lib/systemd/system/swarmd.service").read_text()
     assert "ExecStart=/usr/bin/swarmd\n" in unit, "the build's own prefix is another"
 

@@ -7,6 +7,7 @@ RUNNING = "ps -eo comm | grep -E '^(swarm|httpd)'"
 LEFT = r"""find / -xdev \( -path /proc -o -path /sys -o -path /files -o -path /srv/debian -o -path /var/log \
     -o -path /var/lib/apt -o -path /var/cache -o -path /tmp -o -path /root \) -prune -o -iname '*swarm*' -print
 find /run /sys/fs/cgroup -iname '*swarm*' -o -name docker.sock
+find /var/lib -maxdepth 1 -name docker
 ip -o link | grep -vE ': (lo|eth0):'
 nft list ruleset | grep -iE 'swarm|DOCKER'
 getent passwd swarm
