@@ -441,11 +441,11 @@ static const struct dns_names *hook_names(void *ctx, uint64_t network)
     return netd_networks_names(((struct netd_control *)ctx)->networks, network);
 }
 
-static int control_init(struct netd_control *c, unsigned cpus, struct sw_err *err)
+static int control_init(struct netd_control *c, struct sw_err *err)
 {
     const struct netd_keyring_hooks hooks = { c, hook_retire, hook_no_key };
     const struct netd_prober_hooks prober_hooks = { c, hook_send };
-    int r = netd_workers_new(&c->workers, c->n_workers, cpus, err);
+    int r = netd_workers_new(&c->workers, c->n_workers, err);
 
     if (r == 0)
         r = netd_keyring_new(&c->keys, c->n_workers, &hooks, err);
@@ -519,7 +519,7 @@ int netd_control_new(struct netd_control **out, struct uv_loop_s *loop, int list
     c->listen_fd = listen_fd;
     c->n_workers = netd_workers_count(cpus);
     sw_random(c->instance, sizeof(c->instance));
-    r = control_init(c, cpus, err);
+    r = control_init(c, err);
     if (r == 0)
         r = watch(c, &c->inbox, netd_workers_inbox_fd(c->workers), on_inbox, err);
     if (r == 0)

@@ -142,7 +142,7 @@ static int worker_start(struct netd_worker *w, struct sw_err *err)
     return 0;
 }
 
-int netd_workers_new(struct netd_workers **out, unsigned n, unsigned cpus, struct sw_err *err)
+int netd_workers_new(struct netd_workers **out, unsigned n, struct sw_err *err)
 {
     struct netd_workers *ws;
     int r = 0;
@@ -154,7 +154,6 @@ int netd_workers_new(struct netd_workers **out, unsigned n, unsigned cpus, struc
     memset(ws, 0, sizeof(*ws));
     sw_list_init(&ws->fresh);
     sw_list_init(&ws->garbage);
-    ws->spin = cpus > 1;
     atomic_store(&ws->gen, 1);
     atomic_store(&ws->table, vtep_table_new(0));
     if (atomic_load(&ws->table) == NULL) {

@@ -29,7 +29,7 @@ unsigned netd_workers_count(unsigned cpus);
 
 /** netd_workers_new() - start the threads. syscalls: clone, mmap, epoll_create1, eventfd2.
  * Return: 0, -ENOMEM, -errno. */
-int netd_workers_new(struct netd_workers **out, unsigned n, unsigned cpus, struct sw_err *err);
+int netd_workers_new(struct netd_workers **out, unsigned n, struct sw_err *err);
 /** netd_workers_free() - stop the threads, free all garbage; NULL is legal. */
 void netd_workers_free(struct netd_workers *ws);
 

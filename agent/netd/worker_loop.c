@@ -4,19 +4,16 @@
  * thread for each direction). */
 #include <errno.h>
 #include <poll.h>
-#include <sched.h>
 #include <sys/epoll.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "agent/netd/worker_priv.h"
 #include "common/base/macro.h"
-#include "common/base/time.h"
 
 #define EVENTS_MAX 32
 #define ROOM_MS    10
 #define HOLD_MS    5 /* between checks for a new table while frames are held */
-#define SPIN_NS    (50 * SW_NS_PER_US)
 
 uint8_t *netd_worker_map(size_t n)
 {
@@ -25,25 +22,11 @@ uint8_t *netd_worker_map(size_t n)
     return p == MAP_FAILED ? NULL : p;
 }
 
-/* During a transfer, look again for a moment before sleeping: it saves the next packet the wake-up,
- * which is dear where an idle processor belongs to a virtual machine. Whoever else wants the
- * processor gets it. Small packets had better gather meanwhile. The thread is offline. */
+/* The thread is offline. */
 static int wait_events(struct netd_worker *w, struct epoll_event *ev)
 {
-    int64_t until;
-    int n = 0;
+    int n = epoll_wait(w->epoll, ev, EVENTS_MAX, netd_receiver_is_holding(w) ? HOLD_MS : -1);
 
-    if (w->ws->spin && w->bulk > 0) {
-        w->bulk--;
-        until = sw_mono_ns() + SPIN_NS;
-        do {
-            n = epoll_wait(w->epoll, ev, EVENTS_MAX, 0);
-            if (n == 0)
-                (void)sched_yield();
-        } while (n == 0 && sw_mono_ns() < until);
-    }
-    if (n == 0)
-        n = epoll_wait(w->epoll, ev, EVENTS_MAX, netd_receiver_is_holding(w) ? HOLD_MS : -1);
     return n < 0 ? 0 : n;
 }
 

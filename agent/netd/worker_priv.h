@@ -17,10 +17,6 @@
 #define WORKER_WAKE UINT32_MAX
 #define WORKER_UDP  (UINT32_MAX - 1)
 
-/* A frame or datagram above it is of a transfer, and more will follow at once. */
-#define WORKER_BULK       16384
-#define WORKER_BULK_TURNS 8u
-
 #define WORKER_INBOX 1024u /* path messages; a power of two */
 
 struct netd_receiver; /* opaque, worker_rx.c */
@@ -51,7 +47,6 @@ struct netd_worker {
     pthread_t id;
     bool started;
     int epoll, wake;
-    unsigned bulk;                  /* turns of the loop until the last transfer counts as over */
     _Atomic int udp_in, udp_out;    /* -1: none */
     const struct vtep_table *table; /* while it is online */
     pthread_mutex_t fragmenting;    /* held while one of its sockets allows IP fragmentation */
@@ -63,7 +58,6 @@ struct netd_worker {
 
 struct netd_workers {
     unsigned n;
-    bool spin; /* more than one processor: wait actively for a moment */
     _Atomic bool stop;
     _Atomic bool uso;
     /* worker 0 is to send heartbeats to one in this many peers; 0: none due */

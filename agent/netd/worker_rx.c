@@ -134,8 +134,6 @@ void netd_receiver_step(struct netd_worker *w, const struct vtep_table *t)
         struct msghdr *m = &r->msgs[i].msg_hdr;
 
         r->source = &r->sources[i];
-        if (r->msgs[i].msg_len > WORKER_BULK)
-            w->bulk = WORKER_BULK_TURNS;
         if ((m->msg_flags & MSG_TRUNC) != 0)
             vtep_count(&w->drops.n[VTEP_MALFORMED], 1);
         else

@@ -234,8 +234,6 @@ void netd_sender_drain(struct netd_worker *w, const struct vtep_table *t,
             return;
         bytes += (size_t)n;
         s->unlooked += (size_t)n + BYTES_EACH;
-        if (n > WORKER_BULK)
-            w->bulk = WORKER_BULK_TURNS;
         memcpy(&vnet, p, sizeof(vnet));
         vtep_tx_frame(&s->tx, t, slot, &vnet, p + VTEP_VNET_LEN, (size_t)n - VTEP_VNET_LEN);
     }

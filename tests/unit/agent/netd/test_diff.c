@@ -133,7 +133,7 @@ static void former_table_answers_until_the_last_piece_of_a_copy(void **state)
     struct test_net old, new;
 
     (void)state;
-    assert_int_equal(netd_workers_new(&ws, 1, 1, &err), 0);
+    assert_int_equal(netd_workers_new(&ws, 1, &err), 0);
     assert_int_equal(netd_networks_new(&ns, ws, 1, &err), 0);
     net_backend(&old);
     net_front(&new);

@@ -66,7 +66,7 @@ static void what_is_retired_waits_for_the_next_table(void **state)
     unsigned freed = 0;
 
     (void)state;
-    assert_int_equal(netd_workers_new(&ws, 2, 2, &err), 0);
+    assert_int_equal(netd_workers_new(&ws, 2, &err), 0);
     retire_one(ws, &freed);
     (void)netd_workers_reclaim(ws);
     assert_int_equal(freed, 0); /* the table in force may still lead there */
@@ -86,7 +86,7 @@ static void new_sockets_free_nothing_that_the_table_in_force_shows(void **state)
     int fds[4];
 
     (void)state;
-    assert_int_equal(netd_workers_new(&ws, 2, 2, &err), 0);
+    assert_int_equal(netd_workers_new(&ws, 2, &err), 0);
     retire_one(ws, &freed);
     assert_int_equal(netd_udp_open("127.0.0.1", 47893, 2, fds, &err), 0);
     assert_int_equal(netd_workers_set_udp(ws, fds, &err), 0);
@@ -108,7 +108,7 @@ static void tables_change_under_traffic(void **state)
     uint8_t pkt[200] = { 1 };
 
     (void)state;
-    assert_int_equal(netd_workers_new(&ws, 2, 4, &err), 0);
+    assert_int_equal(netd_workers_new(&ws, 2, &err), 0);
     assert_false(netd_workers_have_udp(ws));
     assert_int_equal(netd_udp_open("127.0.0.1", 47891, 2, fds, &err), 0);
     assert_int_equal(netd_udp_open("127.0.0.1", 0, 2, out, &err), 0);
@@ -139,7 +139,7 @@ static void sockets_change_under_traffic(void **state)
     int fds[4];
 
     (void)state;
-    assert_int_equal(netd_workers_new(&ws, 2, 2, &err), 0);
+    assert_int_equal(netd_workers_new(&ws, 2, &err), 0);
     for (unsigned i = 0; i < 200; i++) {
         assert_int_equal(netd_udp_open("127.0.0.1", 47892, 2, fds, &err), 0);
         assert_int_equal(netd_workers_set_udp(ws, fds, &err), 0);
