@@ -29,7 +29,7 @@ function(swarm_program name)
     target_compile_options(${name} PRIVATE -Wconversion)
     target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
     target_link_libraries(${name} PRIVATE ${A_USES} swarm_version)
-    set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+    set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin SWARM_PROGRAM ON)
     install(TARGETS ${name} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endfunction()
 
@@ -45,7 +45,8 @@ function(swarm_printed file folder program)
     set(path ${CMAKE_BINARY_DIR}/printed/${file})
     file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/printed)
     add_custom_command(OUTPUT ${path} VERBATIM DEPENDS ${program}
-                       COMMAND sh -c "out=$0; \"$@\" >\"$out\"" ${path} $<TARGET_FILE:${program}> ${ARGN})
+                       COMMAND sh -c "out=$0; \"$@\" >\"$out\"" ${path} ${CMAKE_CROSSCOMPILING_EMULATOR}
+                               $<TARGET_FILE:${program}> ${ARGN})
     add_custom_target(printed_${file} ALL DEPENDS ${path})
     install(FILES ${path} DESTINATION share/${folder})
 endfunction()

@@ -1,6 +1,6 @@
 # The only folder that includes <sodium.h> and <nettle/..>.
 swarm_library(swarm_crypto USES swarm_io swarm_log swarm_base swarm_proto PkgConfig::SODIUM PkgConfig::NETTLE)
-if(IPSEC_MB_LIBRARY AND IPSEC_MB_INCLUDE AND CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
+if(TARGET IPSec::MB)
     target_compile_definitions(swarm_crypto PRIVATE SWARM_HAVE_IPSEC_MB)
-    target_link_libraries(swarm_crypto PRIVATE ${IPSEC_MB_LIBRARY})
+    target_link_libraries(swarm_crypto PRIVATE IPSec::MB)
 endif()

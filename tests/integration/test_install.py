@@ -176,11 +176,34 @@ def test_the_package_holds_what_is_installed(deb):
 
 def test_the_package_needs_what_programs_are_linked_with(deb):
     depends = field(deb[0], "Depends")
-    for library in ("libc6", "libuv1", "libraft2", "libsodium23", "libprotobuf-c1", "libsqlite3-0", "libseccomp2",
+    for library in ("libc6", "liblz4-1", "libsodium23", "libprotobuf-c1", "libsqlite3-0", "libseccomp2",
                     "libmicrohttpd12", "libnghttp2-14", "libcurl4", "libssl3", "libjansson4", "libfyaml0",
                     "libarchive13", "libnl-3-200", "libnftables1"):
         assert re.search(rf"(^|, ){re.escape(library)}(t64)?( |,|$)", depends), (library, depends)
     assert "-dev" not in depends
+
+
+def test_package_needs_no_library_that_differs_between_releases(deb):
+    assert not re.search("libraft|libipsec|libuv", field(deb[0], "Depends"))
+    assert {"glibc", "libuv1", "protobuf-c", "raft"} <= set(field(deb[0], "Built-Using").split())
+
+
+def test_copyright_file_lists_every_linked_library(deb):
+    docs = deb[1] / "usr/share/doc/swarmd"
+    listed_static, listed_shared = (set(re.findall(r"^  (lib\S+) +\S", part, re.M))
+                                    for part in (docs / "copyright").read_text().split("These are shared libraries"))
+    shared, static = set(), set()
+    for program in PROGRAMS:
+        shared.update(re.findall(r"NEEDED.*\[(lib.*)\.so", run("readelf", "-d", str(deb[1] / "usr/bin" / program))))
+        command = run("ninja", "-C", BUILD, "-t", "commands", "-s", f"bin/{program}")
+        static.update(re.findall(r" (?:/usr/\S*/|-l:)(lib\S+?)(?:_a)?\.a\b", command))
+        if "-static" in command:
+            static.add("libc")
+    if field(deb[0], "Architecture") != "amd64":
+        listed_static.remove("libIPSec_MB")
+    assert listed_shared == shared
+    assert listed_static == static
+    assert len(list((docs / "libraries").iterdir())) == len(static)
 
 
 def test_programs_contain_no_source_or_build_paths(deb):
