@@ -28,7 +28,8 @@ mkdir upper work root
 mount -t overlay -o lowerdir=/,upperdir=upper,workdir=work none root
 cd root
 for d in proc sys dev; do mount --rbind /$d $d; done
-for d in run tmp root home usr/local var/lib/dpkg var/lib/apt var/cache var/log etc/apt etc/ssh etc/swarm etc/sudoers.d; do
+for d in run tmp root home usr/local var/lib/dpkg var/lib/apt var/cache var/log \\
+    etc/apt etc/ssh etc/swarm etc/sudoers.d; do
     mkdir -p $d
     mount -t tmpfs -o mode=755 none $d
 done
@@ -60,8 +61,12 @@ for user in sshd ann bob; do
 done
 sed -i 's/^root:[^:]*:/root:*:/' /etc/shadow
 echo {shlex.quote("bob:" + PASSWORD)} | chpasswd --crypt-method SHA512
-printf 'ann ALL=(ALL) NOPASSWD: ALL\\nbob ALL=(ALL) ALL\\nDefaults passwd_tries=1\\n' >/etc/sudoers
-printf 'auth required pam_unix.so nodelay\\naccount required pam_permit.so\\nsession required pam_permit.so\\n' >/etc/pam.d/sudo
+printf 'ann ALL=(ALL) NOPASSWD: ALL\\nbob ALL=(ALL) ALL\\nDefaults passwd_tries=1\\n' >>/etc/sudoers
+cat >/etc/pam.d/sudo <<END
+auth required pam_unix.so nodelay
+account required pam_permit.so
+session required pam_permit.so
+END
 cp /mnt/share/key /mnt/share/key.pub /etc/ssh/
 cp /mnt/share/key /root/.ssh/id_ed25519
 cat >/etc/ssh/sshd_config <<END
@@ -89,6 +94,9 @@ chmod +x /usr/bin/systemctl
 POSTINST = """#!/bin/sh
 getent group swarm-users >/dev/null || groupadd --system swarm-users
 systemctl restart swarmd || true
+"""
+BROKEN_SWARMD = """#!/bin/sh
+case "$*" in *--version) echo swarmd {} ;; *) exit 1 ;; esac
 """
 
 
@@ -124,7 +132,7 @@ def make_package(folder, version, broken=False):
         programs = ["swarm", "swarmd", *(p.name for p in BIN.glob("swarm-*"))]
         files = {f"usr/bin/{p}": (BIN / p).read_bytes().replace(own, version.encode()) for p in programs}
         if broken:
-            files["usr/bin/swarmd"] = f'#!/bin/sh\ncase "$*" in *--version) echo swarmd {version} ;; *) exit 1 ;; esac\n'.encode()
+            files["usr/bin/swarmd"] = BROKEN_SWARMD.format(version).encode()
         files["etc/swarm/swarmd.conf"] = pathlib.Path(TOP, "deploy/systemd/swarmd.conf").read_bytes()
         files["DEBIAN/conffiles"] = b"/etc/swarm/swarmd.conf\n"
         files["DEBIAN/postinst"] = POSTINST.encode()

@@ -17,14 +17,21 @@ import subprocess
 
 import pytest
 
+import test_ssh_install
 from conftest import wait_for
 from empty_machines import ARCH, PASSWORD, built_version, make_package
 from own_names import TOP
 from steps import step
-from test_ssh_install import lab, machines, nodes, test_the_five_commands_of_the_first_page  # noqa: F401 (fixtures)
+from test_ssh_install import nodes, test_the_five_commands_of_the_first_page
 
+lab, machines = test_ssh_install.lab, test_ssh_install.machines  # fixtures
 MACHINES = 6
 OTHER_ARCH = "arm64" if ARCH == "amd64" else "amd64"
+HOLD_APT_LOCK = """import fcntl, time
+lock = open("/var/lib/dpkg/lock-frontend", "w")
+fcntl.lockf(lock, fcntl.LOCK_EX)
+print()
+time.sleep(300)"""
 
 
 def later_version(n):
@@ -80,6 +87,12 @@ class Terminal:
 
 
 @step(test_the_five_commands_of_the_first_page)
+def test_init_can_be_repeated(lab, machines):
+    assert "already a manager" in machines.client(f"swarm context use default; swarm init ann@{lab.ip(1)}")
+    assert machines.client("swarm context show; swarm context ls --quiet") == f"{lab.ip(1)}\n{lab.ip(1)}\ndefault\n"
+
+
+@step(test_the_five_commands_of_the_first_page)
 def test_a_machine_that_cannot_be_added_is_left_unchanged(lab, machines):
     def refusal(options):
         return machines.client(f"swarm node add {options}", status=1).splitlines()[-1]
@@ -96,24 +109,32 @@ def test_a_machine_that_cannot_be_added_is_left_unchanged(lab, machines):
     with background(machines, 5, "exec socat -d -d TCP-LISTEN:7946 /dev/null"):
         wait_for("the listener", lambda: machines.sh(5, "ss -Hltn sport = :7946"))
         assert refusal(f"root@{lab.ip(5)}") == f"root@{lab.ip(5)}: port 7946/tcp is in use by socat"
+    machines.sh(5, "mv /etc/os-release /tmp; printf 'ID=ubuntu\\nVERSION_ID=22.04\\n' >/etc/os-release")
+    assert "is too old" in refusal(f"root@{lab.ip(5)}")
+    machines.sh(5, "mv /tmp/os-release /etc")
     machines.sh(5, f"ip route add unreachable {lab.ip(lab.leader())}")
     assert "cannot connect to the manager at" in refusal(f"root@{lab.ip(5)}")
     machines.sh(5, "ip route flush type unreachable; test ! -e /usr/bin/swarmd; test ! -e /var/cache/swarm")
 
 
 @step(test_a_machine_that_cannot_be_added_is_left_unchanged)
-def test_add_asks_for_the_host_key_and_the_password_and_waits_for_apt(lab, machines):
+def test_add_prompts_waits_for_apt_and_can_be_interrupted(lab, machines):
     """No package is named, and the manager has kept none, so it is rebuilt from the manager's files."""
     machines.sh(1, "rm /var/cache/swarm/*.deb; echo 'log-level = info' >>/etc/swarm/swarmd.conf")
-    machines.client(f"printf 'Host four\\nHostName {lab.ip(4)}\\nPort 2222\\nUser bob\\nRemoteCommand top\\n' >.ssh/config")
+    config = f"Host four\nHostName {lab.ip(4)}\nPort 2222\nUser bob\nRemoteCommand top"
+    machines.client(f"echo '{config}' >.ssh/config")
     label = "it's $(touch /tmp/x) `a` \"b\""
-    hold = "import fcntl, time; f = open('/var/lib/dpkg/lock-frontend', 'w'); fcntl.lockf(f, fcntl.LOCK_EX); print(); time.sleep(170)"
-    with background(machines, 4, f"exec python3 -uc {shlex.quote(hold)}"):
-        terminal = Terminal(machines, f"swarm node add --label note={shlex.quote(label)} --availability pause four")
+    add = f"exec swarm node add --label note={shlex.quote(label)} --availability pause four"
+    with background(machines, 4, f"exec python3 -uc {shlex.quote(HOLD_APT_LOCK)}"):
+        terminal = Terminal(machines, add)
         terminal.expect("(yes/no/[fingerprint])? ", "yes")
         terminal.expect("four: sudo password for bob: ", "wrong")
         terminal.expect("four: sudo password for bob: ", PASSWORD)
         terminal.expect(f"that is installed on ann@{lab.ip(1)}")
+        terminal.expect("(python3), which holds apt's lock", "\x03")
+        assert terminal.close() != 0
+        terminal = Terminal(machines, add)
+        terminal.expect("four: sudo password for bob: ", PASSWORD)
         terminal.expect("(python3), which holds apt's lock")
     terminal.expect("the data path reaches 3 other nodes")
     terminal.expect("is a worker of the swarm.")
@@ -123,7 +144,7 @@ def test_add_asks_for_the_host_key_and_the_password_and_waits_for_apt(lab, machi
     assert machines.sh(4, "cat /etc/swarm/swarmd.conf") == pathlib.Path(TOP, "deploy/systemd/swarmd.conf").read_text()
 
 
-@step(test_add_asks_for_the_host_key_and_the_password_and_waits_for_apt)
+@step(test_add_prompts_waits_for_apt_and_can_be_interrupted)
 def test_the_script_installs_and_joins_and_can_be_repeated(lab, machines):
     (deb,) = (machines.share / "current").iterdir()
     package = f"/mnt/share/current/swarmd_{built_version()}_{{arch}}.deb"
@@ -131,7 +152,8 @@ def test_the_script_installs_and_joins_and_can_be_repeated(lab, machines):
     machines.sh(5, f"/mnt/share/install --init {package}")
     assert "is a manager of another swarm" in machines.client(f"swarm node add root@{lab.ip(5)}", status=1)
     (machines.share / "token").write_text(lab.api("GET", "/swarm")["JoinTokens"]["Worker"])
-    join = (f"/mnt/share/install --join {lab.ip(1)} --token-file - --sha256 {hashlib.sha256(deb.read_bytes()).hexdigest()} "
+    checksum = hashlib.sha256(deb.read_bytes()).hexdigest()
+    join = (f"/mnt/share/install --join {lab.ip(1)} --token-file - --sha256 {checksum} "
             f"http://{lab.ip(6)}:8000/{deb.name} </mnt/share/token")
     assert "member of another swarm" in machines.sh(5, join, status=1)
     machines.sh(5, "swarm leave --force")
@@ -146,18 +168,19 @@ def test_add_reports_a_closed_data_port_and_completes_when_repeated(lab, machine
     """Both machines are traced meanwhile: no secret may be an argument or an environment variable of any program."""
     machines.sh(5, "swarm leave")
     lab.api("DELETE", f"/nodes/{nodes(lab)['node5']['ID']}?force=1")
-    machines.sh(5, "nft 'table inet closed { chain in { type filter hook input priority -400; udp dport 4789 drop; }; }'")
+    machines.sh(5, "nft 'table inet t { chain c { type filter hook input priority -400; udp dport 4789 drop; }; }'")
     (machines.share / "password").write_text(PASSWORD + "\n")
     add = f"swarm node add --sudo-password-file /mnt/share/password bob@{lab.ip(5)}"
     trace = "strace -f -v -s 100000 -e trace=execve -o"
     with background(machines, 5, f"exec {trace} /mnt/share/remote.trace -p $(cat /run/sshd.pid)"):
         output = machines.client(f"{trace} /mnt/share/local.trace {add} --timeout 1s", status=1)
     # On a busy machine, the first attempt may give up before the node is Ready.
-    wait_for("the cause", lambda: "4789/udp" in output or "4789/udp" in machines.client(f"{add} --timeout 1s", status=1))
+    if "4789/udp" not in output:
+        wait_for("the cause", lambda: "4789/udp" in machines.client(f"{add} --timeout 1s", status=1))
     local, remote = ((machines.share / f"{side}.trace").read_text() for side in ("local", "remote"))
     assert '"ssh"' in local and '"join", "--token-file=-"' in remote
     assert not re.search("SWMTKN|ecret", local + remote)
-    machines.sh(5, "nft delete table inet closed")
+    machines.sh(5, "nft delete table inet t")
     assert "already a member" in machines.client(add)
 
 
@@ -191,3 +214,12 @@ def test_upgrade_repairs_that_node_first_and_restarts_no_task(lab, machines):
     assert "connecting to this computer" in machines.sh(3, "swarm node upgrade --allow-downgrade /mnt/share/current")
     assert versions(lab)["node3"] == built_version()
     assert containers(lab) == before
+
+
+@step(test_upgrade_repairs_that_node_first_and_restarts_no_task)
+def test_upgrade_does_not_restart_a_manager_that_the_quorum_needs(lab, machines):
+    lab.run("kill", 3, "all")
+    wait_for("node3's absence", lambda: nodes(lab)["node3"]["ManagerStatus"]["Reachability"] == "unreachable")
+    output = machines.client("swarm node upgrade --allow-downgrade /mnt/share/current node2", status=1)
+    assert output.endswith("only 2 of 3 managers are reachable: repair or demote node3 first\n")
+    assert "installing" not in output
