@@ -120,7 +120,7 @@ static int prepare(struct upgrade *u, const json_t *node, struct sw_err *err)
     SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
     struct package_name name = { 0 };
     const char *path = NULL;
-    struct facts facts;
+    struct facts facts = { 0 };
 
     if (is_up_to_date(u, node)) {
         printf("%s: already runs %s\n", hostname(node),
