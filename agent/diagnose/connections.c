@@ -37,12 +37,11 @@ static void connections_free(void *data)
 static int begin_connect(const char *addr, int *error)
 {
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
-    SW_CLEANUP(sw_close_ptr) int fd = -1;
     struct addrinfo *found;
     struct sw_hostport to;
     struct sw_err ignored;
     char port[8];
-    int pending;
+    int fd;
 
     *error = UNRESOLVED;
     if (sw_hostport_parse(addr, 0, &to, &ignored) < 0)
@@ -53,12 +52,12 @@ static int begin_connect(const char *addr, int *error)
     fd = socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     *error = fd < 0 || connect(fd, found->ai_addr, found->ai_addrlen) < 0 ? errno : 0;
     freeaddrinfo(found);
-    if (*error != EINPROGRESS)
+    if (*error != EINPROGRESS) {
+        sw_close_ptr(&fd);
         return -1;
+    }
     *error = ETIMEDOUT;
-    pending = fd;
-    fd = -1;
-    return pending;
+    return fd;
 }
 
 static int connect_all(void *data, struct sw_err *err)

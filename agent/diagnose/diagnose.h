@@ -2,7 +2,7 @@
  * diagnose.h - collects the facts about this node that "swarm doctor" evaluates.
  *
  * A diagnosis changes nothing and draws no conclusions. It always produces a result: a part that
- * cannot be collected in time has only the member "Error". Loop thread only. */
+ * cannot be collected in time has the member "Error". Loop thread only. */
 #ifndef SWARM_AGENT_DIAGNOSE_DIAGNOSE_H
 #define SWARM_AGENT_DIAGNOSE_DIAGNOSE_H
 

@@ -134,5 +134,6 @@ json_t *machine_json(const void *data)
     if (m->output[0] != '\0')
         return json_pack("{s:s}", "Error", "the output of swarmd --check is not JSON");
     /* swarmd exits before the checks if swarmd.conf has become invalid since the start. */
-    return json_pack("{s:o}", "Error", diagnosis_text(m->errors));
+    return json_pack("{s:s,s:[{s:s,s:b,s:o}]}", "Error", "swarmd --check failed", "Items", "Kind",
+                     "configuration", "Fatal", 1, "Message", diagnosis_text(m->errors));
 }

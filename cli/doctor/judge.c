@@ -84,9 +84,10 @@ static void judge_membership(struct judge *j, const json_t *node)
     static const struct finding locked = { SEVERITY_ERROR, "quorum", "The manager is locked",
                                            .advice = "The command asks for the unlock key.",
                                            .fix = "swarm unlock" };
-    static const struct finding manager = { SEVERITY_ERROR, "quorum",
-                                            "The node's swarm-manager cannot run",
-                                            .inspect = SHOW_LOG };
+    static const struct finding manager = {
+        SEVERITY_ERROR, "quorum", "The node's swarm-manager is not running or does not answer",
+        .inspect = SHOW_LOG
+    };
     static const struct finding disconnected = {
         SEVERITY_ERROR, "nodes", "The node is not connected to a leader",
         .advice = "If the managers are reachable, run \"swarm doctor\" on one of them.",
@@ -103,6 +104,9 @@ static void judge_membership(struct judge *j, const json_t *node)
         report_add(j, &locked, node, "%s", "");
     else if (!is_equal(swarm, "ManagerError", ""))
         report_add(j, &manager, node, "%s", js_str(swarm, "ManagerError"));
+    else if (js_bool(swarm, "Manager") && js_get(node, "Status") == NULL &&
+             !js_bool(j->facts, "Info.Swarm.ControlAvailable"))
+        report_add(j, &manager, node, "%s", js_str(j->facts, "Info.Swarm.Error"));
     else if (js_bool(swarm, "Connected") && error[0] != '\0')
         report_add(j, &trouble, node, "%s", error);
     else if (!js_bool(swarm, "Connected") && !js_bool(j->facts, "NoLeader"))
@@ -129,7 +133,7 @@ static void judge_missing_parts(struct judge *j, const json_t *node)
         const struct finding f = { SEVERITY_UNCHECKED, parts[i].check, parts[i].summary,
                                    .inspect = SHOW_LOG };
 
-        if (!json_is_array(js_get(part, parts[i].needed)) &&
+        if ((!json_is_array(js_get(part, parts[i].needed)) || js_get(part, "Error") != NULL) &&
             (!parts[i].in_swarm || js_get(node, "Facts.Swarm") != NULL))
             report_add(j, &f, node, "%s", js_str(part, "Error"));
     }

@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """swarm doctor finds real faults, and the commands that it prints remove them. A run takes seconds, so each test
 causes several faults at once."""
+import http.server
 import json
 import os
 import shutil
+import socketserver
 import subprocess
+import threading
 
 import pytest
 
@@ -117,6 +120,33 @@ def test_startup_checks_run_without_a_daemon(tmp_path):
                        capture_output=True, stdin=subprocess.DEVNULL)
     assert r.returncode == 1, r.stderr
     assert "ERROR [daemon] swarmd is not running" in r.stdout and "WARNING [disk] The disk is nearly full" in r.stdout
+
+
+def test_large_swarm_is_asked_in_batches(tmp_path):
+    """A mock manager has 500 nodes of an earlier version."""
+    nodes = [{"ID": f"id{i}", "Description": {"Hostname": f"node{i}"}, "Status": {"State": "ready"}}
+             for i in range(500)]
+    batches = []
+
+    class Manager(http.server.BaseHTTPRequestHandler):
+        def answer(self):
+            value = nodes if self.path.endswith("/nodes") else {"Swarm": {"ControlAvailable": True}}
+            if self.command == "POST":
+                batches.append(json.loads(self.rfile.read(int(self.headers["Content-Length"])))["Nodes"])
+                value = {"Nodes": [{"ID": n["ID"], "Reason": "unsupported"} for n in batches[-1]]}
+            self.send_response_only(200)
+            self.end_headers()
+            if self.command != "HEAD":
+                self.wfile.write(json.dumps(value).encode())
+
+        do_HEAD = do_GET = do_POST = answer
+
+    with socketserver.UnixStreamServer(str(tmp_path / "s"), Manager) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        r = subprocess.run([SWARM, "-H", f"unix://{tmp_path}/s", "doctor"], text=True, capture_output=True, timeout=60)
+        server.shutdown()
+    assert [len(b) for b in batches] == [64] * 7 + [52]
+    assert r.returncode == 2 and r.stdout.count("NOT CHECKED") == 1 and "node7 and 492 more" in r.stdout, r.stdout
 
 
 @pytest.mark.parametrize("body", [{}, {"Nodes": [{"ID": 1}]}, {"Nodes": [{"ID": "a"}] * 65},

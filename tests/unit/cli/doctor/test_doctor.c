@@ -400,6 +400,17 @@ static void part_that_failed_is_not_called_healthy(void **state)
     assert_int_equal(doctor_status(report), DOCTOR_INCOMPLETE);
 }
 
+static void own_manager_that_is_locked_or_silent_is_found_without_a_leader(void **state)
+{
+    (void)state;
+    make_swarm(1, 0);
+    js_del(node(1), "Status");
+    set(1, "Facts.Swarm.Manager", "true");
+    expect("Findings", "error quorum node1: journalctl -u swarmd -n 50");
+    set(1, "Facts.Swarm.Locked", "true");
+    expect("Findings", "error quorum node1: swarm unlock");
+}
+
 static void startup_checks_are_shown_without_a_daemon(void **state)
 {
     (void)state;
@@ -472,6 +483,7 @@ int main(void)
         TEST(two_managers_are_a_warning),
         TEST(old_node_is_unchecked_but_its_problems_are_shown),
         TEST(part_that_failed_is_not_called_healthy),
+        TEST(own_manager_that_is_locked_or_silent_is_found_without_a_leader),
         TEST(startup_checks_are_shown_without_a_daemon),
         TEST(text_from_a_node_never_reaches_a_command_or_controls_the_terminal),
         TEST(equal_findings_of_many_nodes_are_printed_once),
