@@ -227,6 +227,11 @@ def test_without_a_key_nothing_leaves_the_node(lab):
     assert lab.ping(1, 3) == 3
 
 
+# The rate of an interval counts the client's writes. With send buffers of megabytes, a slow machine has intervals
+# without any, although data flows.
+SMALL_BUFFERS = ("-w", "128K")
+
+
 def start_iperf(lab, seconds, *more):
     server = lab.spawn(lab.c(2), "timeout", str(seconds + 20), "iperf3", "-s", "-1", "-p", "5201")
     lab.wait(lambda: "5201" in sh(*ns_argv(lab.c(2), "ss", "-Hltn", "sport", "=", ":5201")).stdout)
@@ -294,7 +299,7 @@ def test_reduced_path_mtu_causes_fragmentation_and_a_log_message(pair, where):
 
 
 def test_keys_change_under_traffic_without_losing_a_connection(pair):
-    client, _ = start_iperf(pair, 6)
+    client, _ = start_iperf(pair, 6, *SMALL_BUFFERS)
     time.sleep(1)
     for epoch in (2, 3, 4):
         for n in pair.netds.values():
@@ -310,7 +315,7 @@ def test_keys_change_under_traffic_without_losing_a_connection(pair):
 
 
 def test_a_restart_of_one_end_is_survived_by_connections(pair):
-    client, _ = start_iperf(pair, 8)
+    client, _ = start_iperf(pair, 8, *SMALL_BUFFERS)
     time.sleep(1.5)
     n = pair.netds[2]
     n.sock.close()
