@@ -238,7 +238,7 @@ bool net_has_table(const struct net *net, uint64_t key);
 void net_table_drop(struct net *net, struct net_table *t);
 /** net_table_release() - a container that was attached as @a is gone. */
 void net_table_release(struct net *net, const struct net_attach *a);
-/** net_table_sweep() - remove the unlisted networks that no task uses; from the wait timer. */
+/** net_table_sweep() - remove the unlisted networks that no task uses or whose VNI was reused. */
 void net_table_sweep(struct net *net);
 /** net_table_drop_copies() - forget the unfinished first copies of all networks. */
 void net_table_drop_copies(struct net *net);

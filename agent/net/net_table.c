@@ -109,16 +109,6 @@ static void check_ports(struct net *net, struct net_table *t, const Swarm__V1__N
         net_ports_check_diff(net, d);
 }
 
-/* A node cannot have two networks with one VNI. */
-static void remove_unlisted_with_vni(struct net *net, uint32_t vni)
-{
-    const struct net_table *t;
-
-    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
-        if (t->unlisted && t->msg->vni == vni)
-            net_remove_network(net, t->key);
-}
-
 int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d,
                            struct sw_err *err)
 {
@@ -140,7 +130,7 @@ int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d
     if (t != NULL)
         t->msg = replica_settings(t->replica);
     else
-        remove_unlisted_with_vni(net, net_table_of(net, d->key)->vni);
+        net_table_sweep(net); /* an unlisted network may have its VNI */
     check_ports(net, t, d);
     net_save_soon(net);
     net_flush_soon(net);
@@ -218,6 +208,17 @@ static bool has_tasks(const struct net *net, uint64_t key)
     return false;
 }
 
+/* A node cannot have two networks with one VNI. */
+static bool vni_is_listed(const struct net *net, uint32_t vni)
+{
+    const struct net_table *t;
+
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
+        if (!t->unlisted && t->msg->vni == vni)
+            return true;
+    return false;
+}
+
 void net_table_release(struct net *net, const struct net_attach *a)
 {
     for (size_t i = 0; i < a->n_attachments; i++) {
@@ -233,7 +234,8 @@ void net_table_sweep(struct net *net)
     const struct net_table *t;
 
     for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
-        if (t->unlisted && (t->msg->ingress || !has_tasks(net, t->key)))
+        if (t->unlisted &&
+            (t->msg->ingress || !has_tasks(net, t->key) || vni_is_listed(net, t->msg->vni)))
             net_remove_network(net, t->key);
 }
 
