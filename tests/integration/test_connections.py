@@ -179,6 +179,8 @@ def test_tasks_keep_their_network_during_the_grace_period_after_stack_rm(lab, le
     a, b = (lab.wait_running(name, 1)[0] for name in ("last_a", "last_b"))
     inside = Netns(pid_of(a))
     vip, = wait_for("the VIP", lambda: ask(pid_of(a), "b")[1])
+    # A new leader continues after the highest VNI in use. If it reused the stack's VNI, the old network would end.
+    lab.docker("network", "create", "-d", "overlay", "highest-vni")
     try:
         with wait_for("a connection", lambda: connect(inside, vip, 7)) as established:
             lab.docker("stack", "rm", "last")
@@ -199,6 +201,7 @@ def test_tasks_keep_their_network_during_the_grace_period_after_stack_rm(lab, le
         for task in (a, b):
             os.kill(pid_of(task), signal.SIGKILL)
         lab.docker("stack", "rm", "last")
+        lab.docker("network", "rm", "highest-vni")
     for node in (1, 2):
         wait_for("the removal of the network", lambda: bridges(lab, node) <= before[node])
 
