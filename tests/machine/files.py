@@ -7,19 +7,34 @@ import os
 import shutil
 import subprocess
 import tarfile
+import tempfile
 from typing import Optional
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 
-def build_package(programs: Optional[str], folder: str) -> str:
-    """Builds the package. programs is an existing build directory; if it is None, the programs are built first."""
-    command = [f"{TOP}/deploy/package", "--out", folder]
-    if programs:
-        command += ["--build", programs]
-    made = subprocess.run(command, check=True, timeout=2400, stdin=subprocess.DEVNULL, text=True,
-                          stdout=subprocess.PIPE)
-    return made.stdout.split()[-1]
+def run(*command: str) -> str:
+    return subprocess.run(command, check=True, timeout=2400, stdin=subprocess.DEVNULL, text=True,
+                          stdout=subprocess.PIPE).stdout
+
+
+class Packages:
+    """The packages under test. One that was not given is built when a case first needs it."""
+
+    def __init__(self, given: list[str], programs: Optional[str], folder: str) -> None:
+        """given: packages of any architecture. programs: a build directory to make the amd64 package from."""
+        self.by_arch = {architecture(deb): os.path.abspath(deb) for deb in given}
+        self.programs, self.folder = programs, folder
+
+    def current(self, arch: str) -> str:
+        if arch not in self.by_arch:
+            build = ["--build", self.programs] if self.programs and arch == "amd64" else []
+            self.by_arch[arch] = run(f"{TOP}/deploy/package", "--arch", arch, "--out", self.folder, *build).split()[-1]
+        return self.by_arch[arch]
+
+
+def architecture(deb: str) -> str:
+    return run("dpkg-deb", "-f", deb, "Architecture").strip()
 
 
 def next_version(deb: str, to: str, folder: str) -> None:
@@ -30,11 +45,11 @@ def next_version(deb: str, to: str, folder: str) -> None:
         lines = [line.rstrip("\n") + "+next\n" if line.startswith("Version:") else line for line in f]
     with open(f"{root}/DEBIAN/control", "w") as f:
         f.writelines(lines)
-    subprocess.run(["dpkg-deb", "--root-owner-group", "-Zgzip", "-b", root, to], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(["dpkg-deb", "--root-owner-group", "-Znone", "-b", root, to], check=True, stdout=subprocess.DEVNULL)
     shutil.rmtree(root)
 
 
-def image(path: str, name: str) -> None:
+def image(path: str, name: str, busybox: str, arch: str) -> None:
     """Writes an image in the "docker save" format, with busybox and a page for its httpd."""
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w") as tar:
@@ -42,7 +57,7 @@ def image(path: str, name: str) -> None:
             entry = tarfile.TarInfo(folder)
             entry.type, entry.mode = tarfile.DIRTYPE, 0o755
             tar.addfile(entry)
-        tar.add(shutil.which("busybox") or "/bin/busybox", "bin/busybox")
+        tar.add(busybox, "bin/busybox")
         for applet in subprocess.run(["busybox", "--list"], check=True, capture_output=True, text=True).stdout.split():
             if applet != "busybox":
                 entry = tarfile.TarInfo("bin/" + applet)
@@ -53,7 +68,7 @@ def image(path: str, name: str) -> None:
             entry.size = len(text)
             tar.addfile(entry, io.BytesIO(text.encode()))
     digest = hashlib.sha256(layer.getvalue()).hexdigest()
-    config = json.dumps({"architecture": "amd64", "os": "linux",
+    config = json.dumps({"architecture": arch, "os": "linux",
                          "rootfs": {"type": "layers", "diff_ids": ["sha256:" + digest]},
                          "config": {"Env": ["PATH=/bin"], "Cmd": ["httpd", "-f", "-h", "/www"]}}).encode()
     manifest = json.dumps([{"Config": "config.json", "RepoTags": [name], "Layers": ["layer.tar"]}]).encode()
@@ -64,13 +79,15 @@ def image(path: str, name: str) -> None:
             tar.addfile(entry, io.BytesIO(data))
 
 
-def disk(deb: str, to: str, folder: str) -> None:
-    """Creates the disk that every VM mounts at /files."""
-    tree = f"{folder}/files"
-    os.makedirs(tree)
-    shutil.copy(deb, f"{tree}/swarmd.deb")
+def disk(deb: str, busybox: str, more: dict[str, str], folder: str) -> str:
+    """Creates a disk for /files in folder and returns its path. busybox must be for the package's architecture."""
+    tree = tempfile.mkdtemp(prefix="files-", dir=folder)
+    os.chmod(tree, 0o755)
+    for name, path in {"swarmd.deb": deb, **more}.items():
+        os.makedirs(os.path.dirname(f"{tree}/{name}"), exist_ok=True)
+        shutil.copy(path, f"{tree}/{name}")
     next_version(deb, f"{tree}/next.deb", folder)
-    image(f"{tree}/web.tar", "web:1")
-    subprocess.run(["mke2fs", "-q", "-F", "-t", "ext4", "-O", "^has_journal", "-d", tree, to, "64M"], check=True,
-                   stdout=subprocess.DEVNULL)
+    image(f"{tree}/web.tar", "web:1", busybox, architecture(deb))
+    run("mke2fs", "-q", "-F", "-t", "ext4", "-O", "^has_journal", "-d", tree, f"{tree}.img", "256M")
     shutil.rmtree(tree)
+    return f"{tree}.img"

@@ -11,14 +11,17 @@ import socket
 import subprocess
 import time
 import urllib.request
+from dataclasses import dataclass
 from typing import Optional
+
+from systems import System
 
 PORTS = (8080, 8081, 8082)
 BOOT_SECONDS = 300
 SMBD = "/usr/sbin/smbd"
 # no_timer_check: when the host is busy, the guest kernel would conclude that the timer is broken.
-KERNEL = ("console=ttyS0 quiet panic=-1 no_timer_check mitigations=off random.trust_cpu=on net.ifnames=0 audit=0 "
-          "modprobe.blacklist=kvm_amd")
+# norandmaps: QEMU caches translated code by address, and would translate the libraries again for every process.
+KERNEL = "quiet panic=-1 no_timer_check norandmaps mitigations=off random.trust_cpu=on net.ifnames=0 audit=0"
 
 
 class Failed(Exception):
@@ -38,11 +41,18 @@ def free_ports(count: int) -> list[int]:
     return ports
 
 
+@dataclass(frozen=True)
+class Template:
+    """What the VMs of one system share."""
+    system: System
+    base: str  # the directory with the base disk, vmlinuz and ramdisk
+    files: str  # the disk that is mounted at /files
+
+
 class Machine:
-    def __init__(self, name: str, base: str, disk: str, files: str, folder: str, lan: Optional[int] = None) -> None:
-        """base: directory with vmlinuz and ramdisk. disk: this VM's disk. files: the disk mounted at /files.
-        lan: 1 or 2, this VM's end of a point-to-point link between two VMs."""
-        self.name, self.base, self.disk, self.files, self.folder, self.lan = name, base, disk, files, folder, lan
+    def __init__(self, name: str, template: Template, disk: str, folder: str, lan: Optional[int] = None) -> None:
+        """disk: this VM's disk. lan: 1 or 2, this VM's end of a point-to-point link between two VMs."""
+        self.name, self.template, self.disk, self.folder, self.lan = name, template, disk, folder, lan
         self.console = f"{folder}/{name}.console"
         self.share = f"{folder}/{name}.share"  # //10.0.2.4/qemu in the guest, if the host has Samba
         self.ports: dict[int, int] = {}
@@ -60,15 +70,16 @@ class Machine:
         if os.path.exists(SMBD):
             os.makedirs(self.share, exist_ok=True)
             forwards += ",smb=" + self.share
-        args = ["setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64",
-                "-machine", "q35", "-accel", "tcg,thread=multi", "-cpu", "max",
-                "-smp", os.environ.get("SWARM_MACHINE_CPUS", "2"), "-m", "1024",
+        system, base = self.template.system, self.template.base
+        # With several virtual CPUs on a busy host, each spends much of its time waiting for the others.
+        args = ["setpriv", "--pdeathsig", "KILL", *system.qemu, "-accel", "tcg,thread=multi",
+                "-smp", os.environ.get("SWARM_MACHINE_CPUS", "1"), "-m", "1024",
                 "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
-                "-kernel", f"{self.base}/vmlinuz", "-initrd", f"{self.base}/ramdisk",
-                "-append", KERNEL,
+                "-kernel", f"{base}/vmlinuz", "-initrd", f"{base}/ramdisk",
+                "-append", f"console={system.console} {KERNEL}",
                 "-drive", f"file={self.disk},format=qcow2,if=none,id=disk,cache=unsafe,discard=unmap",
                 "-device", "virtio-blk-pci,drive=disk",
-                "-drive", f"file={self.files},format=raw,if=none,id=files,readonly=on",
+                "-drive", f"file={self.template.files},format=raw,if=none,id=files,readonly=on",
                 "-device", "virtio-blk-pci,drive=files",
                 "-device", "virtio-rng-pci",
                 "-serial", "file:" + self.console,
@@ -189,7 +200,18 @@ class Machine:
                 return out
             if time.monotonic() > end:
                 raise Failed(f"{self.name}: not within {seconds:.0f} s: {command}\n{out[-3000:]}")
-            time.sleep(0.2)
+            time.sleep(0.5)
+
+    def connect_lan(self) -> str:
+        """Configures this VM's end of the link to the other VM, and a host name. Returns its address."""
+        address = f"192.168.77.{self.lan}"
+        self.sh(f"""cat >/etc/network/interfaces.d/eth1 <<'END'
+auto eth1
+iface eth1 inet static
+    address {address}/24
+END
+ifup eth1 && echo machine{self.lan} >/etc/hostname && hostname -F /etc/hostname""")
+        return address
 
     # Requests from the host
 

@@ -1,75 +1,43 @@
 # SPDX-License-Identifier: Apache-2.0
 """Creates the VMs for the test cases and destroys them afterwards."""
 import contextlib
-import fcntl
-import hashlib
 import os
-import re
 import shutil
 import subprocess
 from typing import Iterator, Optional
 
 import files
-from machine import Failed, Machine
+import systems
+from machine import Failed, Machine, Template
+from systems import System
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "swarm-machine")
 ADDRESS = "10.0.2.15"
-FOR_CASES = ["nfs-kernel-server", "socat"]  # added to the local apt archive for the cases that install them
-
-
-def needed_by(deb: str) -> list[str]:
-    """Returns the dependencies and recommendations of a package."""
-    lines = subprocess.run(["dpkg-deb", "-f", deb, "Depends", "Recommends"], check=True, capture_output=True, text=True)
-    names = re.findall(r"(?:^|,|:)\s*([a-z0-9][a-z0-9.+-]+)", lines.stdout, re.M)
-    return sorted(set(names))
-
-
-def recipe(packages: list[str]) -> str:
-    """Returns the cache key of the base disk: a hash of the package list and of the scripts that build it."""
-    digest = hashlib.sha256(" ".join(packages).encode())
-    for name in ("image", "archive", "guest/init", "guest/shell", "guest/test-shell.service"):
-        with open(f"{HERE}/{name}", "rb") as f:
-            digest.update(f.read())
-    return digest.hexdigest()[:16]
-
-
-def base(deb: str) -> str:
-    """Returns the directory with the base disk, kernel and ramdisk. Builds them if they are not cached."""
-    packages = needed_by(deb) + FOR_CASES
-    folder = f"{CACHE}/{recipe(packages)}"
-    os.makedirs(CACHE, exist_ok=True)
-    with open(f"{CACHE}/lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # another run may be building it
-        if not os.path.exists(folder):
-            for old in os.listdir(CACHE):  # outdated disks and leftovers of interrupted runs
-                if old != "lock":
-                    shutil.rmtree(f"{CACHE}/{old}", ignore_errors=True)
-            print("making the base disk, once", flush=True)
-            os.mkdir(folder + ".part")
-            # The mount namespace ensures that no mounts outlive the script, so the directory is safe to delete.
-            subprocess.run(["unshare", "--mount", f"{HERE}/image", folder + ".part", "swarm", *packages], check=True,
-                           timeout=3000, stdin=subprocess.DEVNULL)
-            os.rename(folder + ".part", folder)
-    return folder
 
 
 class Machines:
-    def __init__(self, deb: str, folder: str) -> None:
-        self.folder, self.base = folder, base(deb)
-        self.files = f"{folder}/files.img"
-        files.disk(deb, self.files, folder)
+    def __init__(self, packages: files.Packages, system: System, folder: str) -> None:
+        """system: what a VM runs unless the case asks for another."""
+        self.packages, self.folder = packages, folder
+        self.default = self.template(system)
         self.all: list[Machine] = []
         self.installed: Optional[str] = None
         self.shared: Optional[Machine] = None
 
-    def new(self, below: Optional[str] = None, lan: Optional[int] = None) -> Machine:
+    def template(self, system: System, more: Optional[dict[str, str]] = None) -> Template:
+        """Prepares the disks for VMs of a system. more: further files for /files, as paths by their names there."""
+        deb = self.packages.current(system.arch)
+        base = systems.base(system, deb)
+        return Template(system, base, files.disk(deb, f"{base}/busybox", more or {}, self.folder))
+
+    def new(self, below: Optional[str] = None, lan: Optional[int] = None,
+            template: Optional[Template] = None) -> Machine:
         """Boots a VM from the base disk, or from the disk "below" if given."""
+        template = template or self.default
         name = f"machine{len(self.all) + 1}"
         disk = f"{self.folder}/{name}.disk"
-        under, kind = (below, "qcow2") if below else (f"{self.base}/disk", "raw")
+        under, kind = (below, "qcow2") if below else (f"{template.base}/disk", "raw")
         subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", "-b", under, "-F", kind, disk], check=True)
-        machine = Machine(name, self.base, disk, self.files, self.folder, lan)
+        machine = Machine(name, template, disk, self.folder, lan)
         self.all.append(machine)
         machine.boot()
         return machine
@@ -125,7 +93,7 @@ class Machines:
         for machine in self.all:
             if machine.shell:
                 with contextlib.suppress(Failed, OSError):
-                    out = machine.run("journalctl -b --no-pager -n 40 -u swarmd; docker service ls", 30)[1]
+                    out = machine.run("journalctl -b --no-pager -n 40 -u swarmd; swarm service ls", 30)[1]
                     said += f"\n--- {machine.name}:\n{out}"
         return said
 

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Boots Debian virtual machines, installs the package in them and runs the test cases.
 
-usage: run [--quick] [--build DIR | --deb FILE] [--junit FILE] [--shell] [CASE...]
+usage: run [OPTION...] [CASE...]
 
-  --quick       run a subset that takes a few minutes
-  --build DIR   package the programs in this build directory
-  --deb FILE    use this package
-  --junit FILE  write a report
-  --shell       open a shell in a new VM with the package installed, instead of running cases"""
+  --quick             run a subset that takes a few minutes
+  --system NAME       debian12 (default) or debian13
+  --build DIR         package the programs in this build directory
+  --deb FILE          use this package; may be given once for each architecture
+  --junit FILE        write a report
+  --shell             open a shell in a new VM with the package installed, instead of running cases"""
 import argparse
 import importlib.util
 import os
@@ -23,10 +24,12 @@ from types import ModuleType
 from typing import Callable
 
 import files
+import systems
 from machine import Failed
 from machines import Machines
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+SYSTEMS = {system.name: system for system in (systems.DEBIAN_12, systems.DEBIAN_13)}
 TOOLS = {"qemu-system-x86_64": "qemu-system-x86", "qemu-img": "qemu-utils", "mmdebstrap": "mmdebstrap",
          "mke2fs": "e2fsprogs", "cpio": "cpio", "modprobe": "kmod", "dpkg-scanpackages": "dpkg-dev",
          "busybox": "busybox-static"}
@@ -84,8 +87,10 @@ def main() -> int:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     for flag in ("--quick", "--shell"):
         parser.add_argument(flag, action="store_true", help=argparse.SUPPRESS)
-    for value in ("--build", "--deb", "--junit"):
+    for value in ("--build", "--junit"):
         parser.add_argument(value, help=argparse.SUPPRESS)
+    parser.add_argument("--deb", action="append", default=[], help=argparse.SUPPRESS)
+    parser.add_argument("--system", choices=SYSTEMS, default="debian12", help=argparse.SUPPRESS)
     parser.add_argument("case", nargs="*", help=argparse.SUPPRESS)
     options = parser.parse_args()
     suite = ET.Element("testsuite", name="machine")
@@ -105,8 +110,8 @@ def main() -> int:
         if missing:
             raise Failed("not installed: " + " ".join(missing))
         cases = [(name, load(name)) for name in options.case or names()]
-        deb = os.path.abspath(options.deb) if options.deb else files.build_package(options.build, folder)
-        machines = Machines(deb, folder)
+        packages = files.Packages(options.deb, options.build, folder)
+        machines = Machines(packages, SYSTEMS[options.system], folder)
         if options.shell:
             shell(machines)
             return 0

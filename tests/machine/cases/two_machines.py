@@ -3,20 +3,11 @@
 each machine reaches both tasks."""
 
 
-def cable(m, end):
-    m.sh(f"""cat >/etc/network/interfaces.d/eth1 <<'END'
-auto eth1
-iface eth1 inet static
-    address 192.168.77.{end}/24
-END
-ifup eth1 && hostnamectl hostname machine{end}""")
-
-
 def case(machines):
     one = machines.with_package(lan=1)
     two = machines.with_package(lan=2)
-    cable(one, 1)
-    cable(two, 2)
+    one.connect_lan()
+    two.connect_lan()
     one.sh("systemctl restart swarmd")
     two.sh("systemctl restart swarmd")
     said = one.sh("swarm init --advertise-addr 192.168.77.1")

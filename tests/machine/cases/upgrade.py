@@ -6,7 +6,9 @@ from machine import same
 QUICK = True
 # Only the shims may still run an old executable.
 OLD = "ls -l /proc/[0-9]*/exe 2>/dev/null | grep 'swarm.*(deleted)' | grep -v swarm-shim"
-ASK = "while [ ! -e /tmp/stop ]; do curl -sS --max-time 20 http://10.0.2.15:8081/ || echo lost; done >/tmp/asked 2>&1"
+# Under emulation, curl takes so long to start that it would use half of the VM's CPU.
+ASK = ("while [ ! -e /tmp/stop ]; do timeout 20 busybox wget -qO- http://10.0.2.15:8081/ || echo lost; sleep 0.2; done"
+       " >/tmp/asked 2>&1")
 
 
 def case(machines):

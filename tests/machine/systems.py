@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The operating systems that a VM can run, and the cache of their base disks."""
+import fcntl
+import glob
+import hashlib
+import os
+import shutil
+import subprocess
+from dataclasses import dataclass
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "swarm-machine")
+
+
+@dataclass(frozen=True)
+class System:
+    name: str
+    codename: str
+    arch: str
+    qemu: tuple[str, ...]  # the program and the options that select the hardware
+    console: str
+    installed: tuple[str, ...] = ()  # besides the dependencies of our package
+    available: tuple[str, ...] = ()  # in the VM's local apt archive
+    docker: str = ""  # the Debian package from which the Docker CLI is taken
+
+
+# Westmere has AES-NI, but neither AVX nor 5-level paging, which are slow to emulate.
+PC = ("qemu-system-x86_64", "-machine", "q35", "-cpu", "Westmere,+rdrand")
+TOOLS = ("curl", "openssh-server", "ufw")
+FOR_CASES = ("nfs-kernel-server", "socat", "swarm")
+FOR_EARLIER_PACKAGE = ("libcap-ng0", "libipsec-mb1", "libraft2", "libuv1")
+
+DEBIAN_12 = System("debian12", "bookworm", "amd64", PC, "ttyS0", TOOLS, FOR_CASES + FOR_EARLIER_PACKAGE, "docker.io")
+DEBIAN_13 = System("debian13", "trixie", "amd64", PC, "ttyS0", TOOLS, FOR_CASES, "docker-cli")
+ARM64 = System("arm64", "trixie", "arm64", ("qemu-system-aarch64", "-machine", "virt", "-cpu", "cortex-a72"), "ttyAMA0")
+
+
+def needed_by(deb: str, *fields: str) -> list[str]:
+    """Returns the names of the packages in the given fields of a package; of alternatives, the first."""
+    wanted = ",".join(f"${{{field}}}" for field in fields)
+    text = subprocess.run(["dpkg-deb", "--show", f"--showformat={wanted}", deb], check=True, capture_output=True,
+                          text=True).stdout
+    return sorted({entry.split()[0] for entry in text.split(",") if entry.strip()})
+
+
+def cache_key(arguments: list[str]) -> str:
+    """Returns a hash of the scripts that build a base disk and of their arguments."""
+    digest = hashlib.sha256("\n".join(arguments).encode())
+    for name in ("image", "archive", "guest/init", "guest/shell", "guest/test-shell.service"):
+        with open(f"{HERE}/{name}", "rb") as f:
+            digest.update(f.read())
+    return digest.hexdigest()[:16]
+
+
+def base(system: System, deb: str) -> str:
+    """Returns the directory with the base disk, kernel and ramdisk. Builds them if they are not cached.
+
+    What the package needs is installed on the base disk, because that would take minutes in an emulated VM. The arm64
+    disk is itself built under emulation, so it does without the recommended packages."""
+    needed = needed_by(deb, "Depends") if system is ARM64 else needed_by(deb, "Depends", "Recommends")
+    arguments = [system.codename, system.arch, " ".join([*needed, *system.installed]), system.docker, *system.available]
+    folder = f"{CACHE}/{system.name}-{cache_key(arguments)}"
+    os.makedirs(CACHE, exist_ok=True)
+    with open(f"{CACHE}/{system.name}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # another run may be building it
+        if not os.path.exists(folder):
+            for old in glob.glob(f"{CACHE}/{system.name}-*"):  # outdated disks and leftovers of interrupted runs
+                shutil.rmtree(old, ignore_errors=True)
+            print(f"making the base disk for {system.name}, once", flush=True)
+            os.mkdir(folder + ".part")
+            # The mount namespace ensures that no mounts outlive the script, so the directory is safe to delete.
+            subprocess.run(["unshare", "--mount", f"{HERE}/image", folder + ".part", *arguments], check=True,
+                           timeout=3000, stdin=subprocess.DEVNULL)
+            os.rename(folder + ".part", folder)
+    return folder
