@@ -159,6 +159,8 @@ class Cluster:
                            ("other_node", range(TASK_NODE + 1, self.nodes + 1))):
             cpu = mean(lambda s: sum(seconds for (node, _), seconds in s.cpu.items() if node in nodes))
             costs[f"{name}.{who}.cpu"] = (cpu * 1000 / len(nodes), "ms")
+            swarmd = mean(lambda s: sum(s.cpu[node, "swarmd"] for node in nodes))
+            costs[f"{name}.{who}.swarmd_cpu"] = (swarmd * 1000 / len(nodes), "ms")
             costs[f"{name}.{who}.bytes"] = (mean(lambda s: sum(s.traffic[node] for node in nodes)) / len(nodes), "B")
         return costs
 
