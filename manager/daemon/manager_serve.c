@@ -180,11 +180,14 @@ static bool knows(const char *host, void *arg)
            strcmp(host, "127.0.0.1") == 0;
 }
 
-/* After an election, the followers must not wait behind thousands of reconnecting nodes. */
+/* After an election, the managers must not wait behind thousands of reconnecting nodes. The leader's
+ * own swarmd connects over loopback. */
 static bool is_manager_host(const char *host, void *arg)
 {
     const struct manager *m = arg;
 
+    if (strcmp(host, "127.0.0.1") == 0)
+        return true;
     sw_list_each(l, view_managers(m->view))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_node, of_managers)->n;

@@ -55,7 +55,11 @@ void outbox_wake(struct session *s)
 {
     if (!s->up || s->out.full || !sw_list_empty(&s->out.link))
         return;
-    sw_list_push_back(&s->d->push.queue, &s->out.link);
+    /* A manager's swarmd needs its session to resolve the image of a new or updated service. */
+    if (s->out.sequence == 0 && s->peer.kind == SW_RPC_MANAGER)
+        sw_list_push_front(&s->d->push.queue, &s->out.link);
+    else
+        sw_list_push_back(&s->d->push.queue, &s->out.link);
     push_arm(s->d);
 }
 

@@ -206,6 +206,22 @@ static void one_turn_visits_a_bounded_number_of_sessions(void **state)
     assert_int_equal(c->d->push.visits, 250);
 }
 
+static void first_message_to_a_manager_is_sent_ahead_of_the_queue(void **state)
+{
+    struct session *fresh, *established;
+
+    (void)state;
+    c = cluster_new(1, 5, LARGE);
+    fresh = cluster_session(c, &c->n[3]);
+    established = cluster_session(c, &c->n[4]);
+    fresh->peer.kind = established->peer.kind = SW_RPC_MANAGER;
+    fresh->out.sequence = 0;
+    for (unsigned i = 0; i < 5; i++)
+        outbox_wake(cluster_session(c, &c->n[i]));
+    assert_ptr_equal(c->d->push.queue.next, &fresh->out.link);
+    assert_ptr_equal(c->d->push.queue.prev, &established->out.link);
+}
+
 static void task_messages_of_a_large_cluster_are_paced(void **state)
 {
     (void)state;
@@ -537,6 +553,7 @@ int main(void)
         T(tables_follow_the_cluster_across_the_size_limit_in_both_directions),
         T(node_knows_all_ingress_members_before_its_first_published_task),
         T(one_turn_visits_a_bounded_number_of_sessions),
+        T(first_message_to_a_manager_is_sent_ahead_of_the_queue),
         T(task_messages_of_a_large_cluster_are_paced),
         T(pacing_ends_when_no_more_tasks_change),
         T(specification_is_sent_once),
