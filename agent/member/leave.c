@@ -85,7 +85,7 @@ static void leave(struct member *m, const json_t *force, member_answer *answer, 
 {
     struct sw_err err = { 0 };
 
-    if (member_request_defer(m, leave, force, answer, arg))
+    if (member_active_belongs(m) && member_request_defer(m, leave, force, answer, arg))
         return;
     /* A member that cannot resume, for example because its port is in use, may still leave. */
     if (!member_active_belongs(m))

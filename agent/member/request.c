@@ -113,7 +113,7 @@ bool member_request_defer(struct member *m, member_handler *handler, const json_
     struct member_request *o = &m->member_request;
     struct sw_err err;
 
-    if (m->worker_ready || !member_active_belongs(m) || o->answer != NULL)
+    if (m->worker_ready || o->answer != NULL)
         return false;
     if (member_request_take(m, answer, arg, &err) < 0) {
         answer(arg, NULL, &err);

@@ -105,6 +105,7 @@ static void timeout_error_says_that_the_operation_may_still_complete(void **stat
     node.manager = true;
     m->node = &node;
     m->state = MEMBER_IN;
+    m->worker_ready = true;
     force_new_cluster_start(m, NULL, answered, &answer);
     assert_int_equal(answer.code, 0);
     assert_int_equal(manager.mode, SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW);
