@@ -33,6 +33,12 @@ void interfaces_addrs(const char *name, uint8_t len, struct interface_addrs *out
     *out = f.eth0;
 }
 
+bool interfaces_is_own_bridge(const char *link)
+{
+    (void)link;
+    return false;
+}
+
 bool interfaces_find(struct sw_ip ip, char name[IF_NAMESIZE])
 {
     (void)snprintf(name, IF_NAMESIZE, "eth0");
