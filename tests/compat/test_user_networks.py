@@ -98,13 +98,13 @@ def test_networks_and_containers_survive_a_swarmd_restart(lab):
     start(lab, "one", "--network", "kept")
     assert wait_for("an answer", lambda: lab.get(1, 8081))
     ip = address(lab, "web", "kept")
-    before = lab.docker("network", "inspect", "kept").stdout
+    before = lab.api("GET", "/networks/kept")  # parsed, because the order of the containers is arbitrary
     pid = json.loads(lab.docker("inspect", "one").stdout)[0]["State"]["Pid"]
     lab.run("kill", 1, "swarmd")
     assert lab.get(1, 8081) and lab.inside(pid, "ping", "-c", "1", "web").returncode == 0
     lab.run("start", 1)
     wait_for("the containers", lambda: address(lab, "web", "kept") == ip)
-    wait_for("all as it was", lambda: lab.docker("network", "inspect", "kept").stdout == before)
+    wait_for("all as it was", lambda: lab.api("GET", "/networks/kept") == before)
     assert reaches(lab, "one", "web") and lab.get(1, 8081)
     start(lab, "new", "--network", "kept")
     assert reaches(lab, "new", "web") and asks(lab, "one", "new") == address(lab, "new", "kept") != ip

@@ -87,7 +87,7 @@ def test_published_ports_survive_a_firewall_reload(lab, web):
 def test_dead_node_gets_no_connections_even_without_quorum(lab, web):
     own = [t for t in lab.running("web") if lab.number_of(t["NodeID"]) == 1]
     assert len(own) == 1
-    named = f"node={lab.api('GET', '/nodes/node2')['ID']} addr={lab.ip(2)}"
+    named = f"node={lab.api('GET', '/nodes/node2')['ID']} addr={lan(2)}"
     lab.run("kill", 2, "all")
     wait_for("the silence is noticed", lambda: "does not answer: new connections go elsewhere " + named in lab.log(1))
     wait_for("ten answers in a row", lambda: all(lab.get(1, PORT, seconds=1) for _ in range(10)))
