@@ -357,7 +357,7 @@ static void data_path_sockets_are_opened_once_their_port_is_free(void **state)
     (void)settle();
     assert_int_equal(f.net->netd.udp_port, 4789);
     close(other);
-    while (f.net->netd.sockets_failing && sw_mono_ns() < deadline_ns)
+    while (f.net->netd.udp_port != 4795 && sw_mono_ns() < deadline_ns)
         (void)uv_run(&f.loop, UV_RUN_ONCE);
     assert_int_equal(f.net->netd.udp_port, 4795);
     id.data_port = 4789;
