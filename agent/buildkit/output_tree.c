@@ -160,10 +160,13 @@ void output_tree_ask(struct output_tree *t, uint32_t id)
 static void put_entry(struct output_tree *t, struct sw_buf *out)
 {
     const size_t begun = packet_begin(out);
-    const struct files_entry *e = &t->list.v[t->sent];
 
-    if (t->sent++ < t->list.n)
+    if (t->sent < t->list.n) {
+        const struct files_entry *e = &t->list.v[t->sent];
+
         field_put(out, 2, t->list.bytes.data + e->at, e->len);
+    }
+    t->sent++;
     packet_end(out, begun);
 }
 
