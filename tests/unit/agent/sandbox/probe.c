@@ -23,7 +23,7 @@ static int say(const char *what, long r)
 static int eat_memory(size_t mib)
 {
     for (size_t i = 0; i < mib; i++) {
-        char *p = malloc(1 << 20);
+        char *volatile p = malloc(1 << 20); /* otherwise clang removes the allocation */
 
         if (p == NULL)
             return 1;
