@@ -71,7 +71,7 @@ static int remount_one(const Swarm__V1__ShimMount *m, int mount_ns, const struct
     r = mounts_set_attr(clone, false, m->read_only ? MOUNT_ATTR_RDONLY : 0, MS_PRIVATE);
     if (r == 0)
         r = -pthread_create(&thread, NULL, replace_run, &job);
-    if (r < 0)
+    if (r != 0)
         return r;
     (void)pthread_join(thread, NULL);
     return job.result;
