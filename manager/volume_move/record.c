@@ -17,7 +17,8 @@ static const unsigned next_stages[] = {
     [MOVE_STAGE(COPYING)] = TO(STOPPING) | TO(ABORTING),
     [MOVE_STAGE(STOPPING)] = TO(FINISHING) | TO(ABORTING),
     [MOVE_STAGE(FINISHING)] = TO(COMMITTED) | TO(ABORTING),
-    [MOVE_STAGE(COMMITTED)] = TO(CLEANING) | TO(ABORTING), /* only if the target was removed */
+    /* ABORTING only if the target was removed, and COMPLETE only after a restore */
+    [MOVE_STAGE(COMMITTED)] = TO(CLEANING) | TO(ABORTING) | TO(COMPLETE),
     [MOVE_STAGE(CLEANING)] = TO(COMPLETE),
     [MOVE_STAGE(COMPLETE)] = 0,
     [MOVE_STAGE(ABORTING)] = TO(DISCARDING),
@@ -138,8 +139,7 @@ Swarm__V1__VolumeMove *record_set_stage(const struct view *v, const Swarm__V1__V
         copy->stage_ns = (uint64_t)now_ns;
         if (stage == MOVE_STAGE(STOPPING))
             copy->stopped_ns = (uint64_t)now_ns;
-        if (copy->stopped_ns != 0 &&
-            (stage == MOVE_STAGE(CLEANING) || stage == MOVE_STAGE(DISCARDING)))
+        if (copy->stopped_ns != 0 && copy->resumed_ns == 0 && !moving_volume_holds_tasks(copy))
             copy->resumed_ns = (uint64_t)now_ns;
         return copy;
     }

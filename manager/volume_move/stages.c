@@ -170,6 +170,26 @@ static void on_finishing(const struct move *m)
 
 /* ---- after the commit or the abort ----------------------------------------------------------- */
 
+/* By the nodes' own lists of volumes. */
+static bool only_target_has_volumes(const struct move *m)
+{
+    const Swarm__V1__VolumeMove *move = m->record;
+
+    for (size_t i = 0; i < move->n_volumes; i++) {
+        if (local_volume_on(m->source, move->volumes[i]) != NULL ||
+            local_volume_on(m->target, move->volumes[i]) == NULL)
+            return false;
+    }
+    return true;
+}
+
+/* The store may have been restored from a backup that was taken in the stage COMMITTED. If the nodes
+ * have ended the move since, the target refuses INSTALL, because it already has these volumes. */
+static bool has_already_ended(const struct move *m)
+{
+    return m->reports->target.error[0] != '\0' && only_target_has_volumes(m);
+}
+
 /* No task has run on a target that is removed in this stage, so the source's copy is current. */
 static void on_committed(const struct move *m)
 {
@@ -179,6 +199,8 @@ static void on_committed(const struct move *m)
     if (m->target != NULL) {
         if (m->reports->target.reached == MOVE_STEP(INSTALL))
             (void)enter(m, MOVE_STAGE(CLEANING));
+        else if (has_already_ended(m))
+            (void)enter(m, MOVE_STAGE(COMPLETE)); /* without CLEANING, which deletes volumes */
         return;
     }
     (void)sw_err_set(&why, SW_E_UNAVAILABLE, "node %s was removed", move->target_hostname);
@@ -207,11 +229,8 @@ static bool is_settled(const struct move *m, const struct view_node *home)
 {
     const Swarm__V1__VolumeMove *move = m->record;
 
-    for (size_t i = 0; move->stage == MOVE_STAGE(CLEANING) && i < move->n_volumes; i++) {
-        if (local_volume_on(m->source, move->volumes[i]) != NULL ||
-            local_volume_on(m->target, move->volumes[i]) == NULL)
-            return false;
-    }
+    if (move->stage == MOVE_STAGE(CLEANING) && !only_target_has_volumes(m))
+        return false;
     for (size_t i = 0; i < move->n_services; i++) {
         const struct view_object *o = view_by_name(m->s->view, VIEW_SERVICE, move->services[i]);
 

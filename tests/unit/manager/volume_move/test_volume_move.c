@@ -338,6 +338,26 @@ static void error_and_deadlines_abort(void **state)
     assert_string_equal(world_last_move(&w)->error, "there was no progress for 30 minutes");
 }
 
+/* The store has the stage COMMITTED, but the nodes have ended the move and forgotten it. */
+static void restored_move_ends_if_only_the_target_has_the_volume(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    w.nodes[1].copies[0] = (struct copy){ .exists = true, .writes = w.writes[0] };
+    w.nodes[0].error = "the source node has no volume named a";
+    w.nodes[1].error = "the target node already has a volume named a";
+    wait_s(60);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED)); /* both have one */
+    w.nodes[0].copies[0] = (struct copy){ 0 };
+    until_stage(MOVE_STAGE(COMPLETE));
+    assert_int_not_equal(world_last_move(&w)->resumed_ns, 0);
+    ticks(5);
+    assert_runs_on(db, 1);
+    assert_only_copy_on(0, 1);
+}
+
 static void report_of_a_third_node_is_ignored(void **state)
 {
     Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
@@ -692,6 +712,7 @@ int main(void)
         TEST(reservations_of_all_users_must_fit_together),
         TEST(cancel_works_until_the_commit),
         TEST(error_and_deadlines_abort),
+        TEST(restored_move_ends_if_only_the_target_has_the_volume),
         TEST(report_of_a_third_node_is_ignored),
         TEST(removing_the_target_before_it_has_installed_returns_the_task),
         TEST(source_keeps_its_old_copy_if_the_target_was_removed),
