@@ -50,25 +50,28 @@ static bool has_failed_on(const struct move_plan *p, const struct view_node *tar
 }
 
 struct attempts {
-    int64_t next_ns;  /* no new one before this time; INT64_MAX: never */
-    bool was_refused; /* the last one found no target */
+    int64_t next_ns;   /* no new one before this time; INT64_MAX: never */
+    bool was_refused;  /* the last one found no target */
+    uint32_t failures; /* without the refusals */
 };
 
 static struct attempts find_attempts(const struct move_plan *p)
 {
     const Swarm__V1__VolumeMove *move;
     struct attempts a = { 0 };
-    unsigned failures = 0;
 
     for (size_t i = 0; (move = moving_volume_at(p->view, i)) != NULL; i++) {
         if (!is_failed_attempt(p, move))
             continue;
         a.was_refused = move->target == 0;
+        if (a.was_refused)
+            continue;
+        a.failures = move->earlier_failures + 1;
         if (move->canceled)
             a.next_ns = INT64_MAX;
-        else if (!a.was_refused)
-            a.next_ns = (int64_t)move->stage_ns + (RETRY_NS << SW_MIN(failures, DOUBLINGS_MAX));
-        failures += !a.was_refused;
+        else
+            a.next_ns = (int64_t)move->stage_ns +
+                        (RETRY_NS << SW_MIN(move->earlier_failures, DOUBLINGS_MAX));
     }
     return a;
 }
@@ -149,6 +152,7 @@ static bool try_volume(struct move_step *s, const struct view_node *source, char
         return true;
     move->for_drain = true;
     move->drain_version = source->n->spec_base;
+    move->earlier_failures = earlier.failures;
     if (r < 0) {
         move->stage = MOVE_STAGE(ABORTED);
         if (pb_set_string(&move->error, err.msg) < 0)

@@ -50,20 +50,48 @@ static void *fail(struct txn *x)
     return NULL;
 }
 
-static void drop_old(Swarm__V1__Cluster *c)
+/* True if move number @i is the last attempt for its volumes in a drain that goes on, and has failed.
+ * drain.c computes the time of the next attempt from it. */
+static bool delays_drain(const struct view *v, const Swarm__V1__Cluster *c, size_t i)
 {
-    size_t ended = 0;
+    const Swarm__V1__VolumeMove *move = c->volume_moves[i];
+    const struct view_node *source = view_node(v, move->source);
+
+    if (!move->for_drain || move->stage != MOVE_STAGE(ABORTED) || move->target == 0 ||
+        source == NULL || source->n->spec_base != move->drain_version)
+        return false;
+    while (++i < c->n_volume_moves) {
+        const Swarm__V1__VolumeMove *later = c->volume_moves[i];
+
+        if (later->for_drain && later->source == move->source && later->target != 0 &&
+            moving_volume_among(later, move->volumes, move->n_volumes) != NULL)
+            return false;
+    }
+    return true;
+}
+
+static void drop_old(const struct view *v, Swarm__V1__Cluster *c)
+{
+    size_t ended = 0;  /* from the present record to the end of the list */
+    size_t failed = 0; /* likewise, of those that delay a drain */
     size_t kept = 0;
 
-    for (size_t i = 0; i < c->n_volume_moves; i++)
-        ended += !moving_volume_is_active(c->volume_moves[i]);
     for (size_t i = 0; i < c->n_volume_moves; i++) {
-        if (ended > VOLUME_MOVES_KEPT && !moving_volume_is_active(c->volume_moves[i])) {
-            pb_free(c->volume_moves[i]);
-            ended--;
-        } else {
-            c->volume_moves[kept++] = c->volume_moves[i];
-        }
+        ended += !moving_volume_is_active(c->volume_moves[i]);
+        failed += delays_drain(v, c, i);
+    }
+    for (size_t i = 0; i < c->n_volume_moves; i++) {
+        Swarm__V1__VolumeMove *move = c->volume_moves[i];
+        const bool is_active = moving_volume_is_active(move);
+        const bool delays = delays_drain(v, c, i);
+
+        if (is_active || ended <= VOLUME_MOVES_KEPT ||
+            (delays && (move->canceled || failed <= VOLUME_MOVES_FAILED_KEPT)))
+            c->volume_moves[kept++] = move;
+        else
+            pb_free(move);
+        ended -= !is_active;
+        failed -= delays;
     }
     c->n_volume_moves = kept;
 }
@@ -117,7 +145,7 @@ Swarm__V1__VolumeMove *record_add(const struct move_plan *p, const struct view_n
     if (c->n_volume_moves > 0)
         move->id = SW_MAX(move->id, c->volume_moves[c->n_volume_moves - 1]->id + 1);
     move->started_ns = move->stage_ns = (uint64_t)now_ns;
-    drop_old(c);
+    drop_old(p->view, c);
     if (pb_add(&c->n_volume_moves, &c->volume_moves, move) < 0)
         return fail(x);
     return sw_steal(move);

@@ -8,7 +8,8 @@
 #include "manager/volume_move/plan.h"
 
 /** record_add() - append a move of the volumes of @p to @target, which may be NULL, in its first
- * stage. The oldest moves that have ended are dropped. Return: the record in @x, borrowed. */
+ * stage. The oldest moves that have ended are dropped, except those that a drain still needs.
+ * Return: the record in @x, borrowed. */
 Swarm__V1__VolumeMove *record_add(const struct move_plan *p, const struct view_node *target,
                                   int64_t now_ns, struct txn *x);
 

@@ -18,6 +18,8 @@
 #define VOLUME_MOVES_KEPT       16 /* that have ended */
 #define VOLUME_MOVE_VOLUMES_MAX 32
 #define VOLUME_MOVE_TEXT_MAX    512 /* bytes of an error or a reason, with the terminator */
+/* The last failed move of this many groups of volumes is kept for as long as their drain lasts. */
+#define VOLUME_MOVES_FAILED_KEPT 128
 /* The default limit of the pause, to which the longest stop grace period is added. */
 #define VOLUME_MOVE_PAUSE_NS (300 * SW_NS_PER_S)
 /* A move is aborted if its target reports no progress for this long while the tasks run. */

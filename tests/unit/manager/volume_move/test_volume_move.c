@@ -475,15 +475,14 @@ static void drain_waits_for_a_target_and_tries_another_after_a_failure(void **st
     assert_runs_on(db, 2);
 }
 
-static void drain_without_a_target_stops_writing_refusals(void **state)
-{
-    uint64_t last;
+#define MANY_VOLUMES (VOLUME_MOVES_KEPT + 4)
 
-    (void)state;
+/* The model nodes do not know these volumes, so a test that uses them must not call ticks(). */
+static void drain_many_volumes_without_a_target(void)
+{
     set_availability(1, AVAILABILITY(PAUSE));
     set_availability(2, AVAILABILITY(PAUSE));
-    /* The model nodes do not know these volumes, so they take no steps in this test. */
-    for (char name[] = "a"; name[0] < 'a' + VOLUME_MOVES_KEPT + 4; name[0]++) {
+    for (char name[] = "a"; name[0] < 'a' + MANY_VOLUMES; name[0]++) {
         Swarm__V1__Service *s = build_service(name, 1);
         uint64_t key;
 
@@ -493,11 +492,57 @@ static void drain_without_a_target_stops_writing_refusals(void **state)
         model_report(&w.m, task_of(key)->meta->key, TASK_STATE(RUNNING));
     }
     set_availability(0, AVAILABILITY(DRAIN));
+}
+
+static void drain_without_a_target_stops_writing_refusals(void **state)
+{
+    uint64_t last;
+
+    (void)state;
+    drain_many_volumes_without_a_target();
     for (unsigned i = 0; i < 30; i++)
         model_advance(&w.m, MODEL_S(1));
     last = world_last_move(&w)->id;
     model_advance(&w.m, MODEL_S(5));
     assert_int_equal(world_last_move(&w)->id, last);
+}
+
+static void report_step(unsigned node, Swarm__V1__VolumeMoveOrder__Step reached, char *error)
+{
+    Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
+
+    report.id = world_last_move(&w)->id;
+    report.reached = reached;
+    report.error = error;
+    (void)volume_moves_report(w.moves, w.m.view, w.nodes[node].key, &report);
+    model_settle(&w.m);
+}
+
+static void backoff_and_cancel_are_kept_when_many_moves_of_a_drain_fail(void **state)
+{
+    unsigned attempts[MANY_VOLUMES] = { 0 };
+
+    (void)state;
+    drain_many_volumes_without_a_target();
+    set_availability(1, AVAILABILITY(ACTIVE));
+    for (unsigned seconds = 0; seconds < 600; seconds++) {
+        const Swarm__V1__VolumeMove *move;
+
+        model_advance(&w.m, MODEL_S(1));
+        move = world_last_move(&w);
+        if (move == NULL || move->stage != MOVE_STAGE(COPYING))
+            continue;
+        attempts[move->volumes[0][0] - 'a']++;
+        if (move->volumes[0][0] == 'a')
+            assert_int_equal(world_cancel(&w), 0);
+        report_step(1, MOVE_STEP(NONE), (char[]){ "input/output error" });
+        report_step(0, MOVE_STEP(RELEASE), (char[]){ "" });
+        report_step(1, MOVE_STEP(DISCARD), (char[]){ "" });
+    }
+    assert_int_equal(attempts[0], 1);
+    for (unsigned v = 1; v < MANY_VOLUMES; v++)
+        assert_int_equal(attempts[v], 4); /* at once, and after 1, 3 and 7 minutes */
+    assert_in_range(view_cluster(w.m.view)->n_volume_moves, MANY_VOLUMES, MANY_VOLUMES + 1);
 }
 
 static void canceled_drain_move_is_not_repeated(void **state)
@@ -720,6 +765,7 @@ int main(void)
         TEST(drain_moves_the_volume_while_all_its_users_run),
         TEST(drain_waits_for_a_target_and_tries_another_after_a_failure),
         TEST(drain_without_a_target_stops_writing_refusals),
+        TEST(backoff_and_cancel_are_kept_when_many_moves_of_a_drain_fail),
         TEST(canceled_drain_move_is_not_repeated),
         TEST(drain_without_the_label_names_the_volume_that_stays),
         TEST(task_that_waits_for_a_drained_node_follows_a_later_move),
