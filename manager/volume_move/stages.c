@@ -15,6 +15,8 @@
 
 /* How long a move waits for its tasks to run again. */
 #define RESUME_NS (30 * SW_NS_PER_S)
+/* A report of progress causes no step, and gets its time from the next one. */
+#define PROGRESS_CHECK_NS (10 * SW_NS_PER_S)
 
 struct move {
     struct move_step *s;
@@ -113,6 +115,7 @@ static int check_deadline(const struct move *m, struct sw_err *err)
         return sw_err_set(err, SW_E_DEADLINE, "the pause reached its limit of %g s",
                           (double)move->pause_limit_ns / 1e9);
     }
+    move_step_wake(m->s, m->s->now_ns + PROGRESS_CHECK_NS);
     if (m->reports->progress_ns == 0)
         m->reports->progress_ns = m->s->now_ns;
     if (!has_passed(m, m->reports->progress_ns, VOLUME_MOVE_STALL_NS))

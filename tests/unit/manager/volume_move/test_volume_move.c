@@ -338,6 +338,28 @@ static void error_and_deadlines_abort(void **state)
     assert_string_equal(world_last_move(&w)->error, "there was no progress for 30 minutes");
 }
 
+static void stall_is_measured_from_the_last_progress(void **state)
+{
+    Swarm__V1__VolumeMoveReport report = SWARM__V1__VOLUME_MOVE_REPORT__INIT;
+    int64_t reported_ns;
+
+    (void)state;
+    (void)database(NULL);
+    w.nodes[1].slow = true;
+    move_until(0, 1, MOVE_STAGE(COPYING));
+    wait_s(100);
+    report.id = world_last_move(&w)->id;
+    report.copied_bytes = 4096;
+    assert_false(volume_moves_report(w.moves, w.m.view, w.nodes[1].key, &report));
+    /* Progress causes no step, so the next one is the one that the loop has asked for. */
+    reported_ns = w.m.now_ns;
+    w.m.now_ns = w.m.wake_ns;
+    model_advance(&w.m, reported_ns + MODEL_S(1799) - w.m.now_ns);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COPYING));
+    model_advance(&w.m, MODEL_S(61));
+    assert_string_equal(world_last_move(&w)->error, "there was no progress for 30 minutes");
+}
+
 /* The store has the stage COMMITTED, but the nodes have ended the move and forgotten it. */
 static void restored_move_ends_if_only_the_target_has_the_volume(void **state)
 {
@@ -757,6 +779,7 @@ int main(void)
         TEST(reservations_of_all_users_must_fit_together),
         TEST(cancel_works_until_the_commit),
         TEST(error_and_deadlines_abort),
+        TEST(stall_is_measured_from_the_last_progress),
         TEST(restored_move_ends_if_only_the_target_has_the_volume),
         TEST(report_of_a_third_node_is_ignored),
         TEST(removing_the_target_before_it_has_installed_returns_the_task),
