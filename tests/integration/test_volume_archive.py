@@ -10,6 +10,7 @@ import hashlib
 import io
 import os
 import pathlib
+import socket
 import stat
 import struct
 import subprocess
@@ -319,6 +320,22 @@ def test_users_are_paused_until_the_last_export_ends(lab, database):
         first.kill()
         wait_for("it is resumed", lambda: not is_frozen(database))
     assert [t["ID"] for t in lab.tasks("db")] == [database["ID"]]
+
+
+def test_commit_keeps_the_container_paused_after_the_export_ends(lab, database):
+    def failed_exports():
+        return lab.log(WORKER).count("export failed volume=db")
+
+    container, earlier = container_id(database), failed_exports()
+    lab.docker("exec", container, "truncate", "-s", "8G", "/large", node=WORKER)  # the commit does not get to its end
+    with stalled_export(lab, "--pause", "node3/db") as export, socket.socket(socket.AF_UNIX) as commit:
+        commit.connect(lab.sock(WORKER))
+        commit.sendall(f"POST /commit?container={container} HTTP/1.1\r\nHost: a\r\n\r\n".encode())
+        lab.api("GET", f"/containers/{container}/json", node=WORKER)
+        export.kill()
+        wait_for("the export ends", lambda: failed_exports() > earlier)
+        assert is_frozen(database)
+    wait_for("it is resumed", lambda: not is_frozen(database))
 
 
 def test_pause_of_a_user_is_kept_and_an_unpause_fails_the_export(lab, database):

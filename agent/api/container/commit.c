@@ -11,6 +11,7 @@
 #include "agent/api/api_priv.h"
 #include "agent/container/commit.h"
 #include "agent/event/event.h"
+#include "agent/sandbox/pause_hold.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/http/docker.h"
@@ -23,6 +24,8 @@ struct commit {
     char id[CONTAINER_ID_CHARS + 1];
     char *upper;
     bool pausing, paused; /* by this commit */
+    bool holds;           /* it shares the pause @hold_token, which something else began */
+    uint64_t hold_token;
     struct commit *commit;
 };
 
@@ -38,10 +41,12 @@ static void thaw(void *arg)
     struct container_ref c = { 0 };
     struct sw_err ignored;
 
-    if (t->paused && api_container_find(t->n, t->id, &c, &ignored) == 0 && c.container != NULL &&
-        container_pause(c.container, false, NULL, NULL, &ignored) == 0)
+    if ((t->paused || t->holds) && api_container_find(t->n, t->id, &c, &ignored) == 0 &&
+        c.container != NULL &&
+        (t->holds ? pause_hold_release(c.container, t->hold_token)
+                  : container_pause(c.container, false, NULL, NULL, &ignored) == 0))
         ctr_emit_event(ctr_table_find(t->n->ctr_table, t->id), "unpause", NULL, 0);
-    t->paused = false;
+    t->paused = t->holds = false;
 }
 
 /* Cancels whatever is still in progress. */
@@ -284,9 +289,12 @@ static void on_commit(struct http_request *req, void *arg)
         return;
     }
     http_on_close(req, on_gone, t);
-    t->pausing = http_query_bool(req, "pause", true) && c.container != NULL &&
-                 !container_is_paused(c.container) &&
-                 container_pause(c.container, true, on_paused, t, &err) == 0;
+    if (http_query_bool(req, "pause", true) && c.container != NULL) {
+        if (container_is_paused(c.container)) /* perhaps by a volume export, which may end first */
+            t->holds = pause_hold_take(c.container, &t->hold_token, &err) == 0;
+        else
+            t->pausing = container_pause(c.container, true, on_paused, t, &err) == 0;
+    }
     if (t->pausing)
         ctr_emit_event(ctr_table_find(t->n->ctr_table, t->id), "pause", NULL, 0);
     else
