@@ -13,6 +13,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +29,9 @@
 #include "common/base/macro.h"
 #include "common/base/map.h"
 
-#define OUTPUT_BYTES 65536u /* written at once */
+#define OUTPUT_BYTES  65536u /* written at once */
+#define LEASE_WAIT_MS 10000  /* for each file */
+#define LEASE_POLL_MS 10
 
 struct linked_file { /* one with several names, of which the first has been written */
     char inode[40];  /* "DEVICE:NUMBER" */
@@ -191,13 +194,30 @@ static int write_extent(struct writer *w, int fd, struct pax_extent x)
     return 0;
 }
 
+/* If a process has a write lease on the file, open(2) fails with EWOULDBLOCK and the kernel asks that
+ * process to release it (fcntl(2)). A blocking open would hang if a FIFO has replaced the file. */
+static int open_file(const char *path)
+{
+    for (unsigned waited_ms = 0;; waited_ms += LEASE_POLL_MS) {
+        const int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+
+        if (fd >= 0 || errno != EWOULDBLOCK || waited_ms >= LEASE_WAIT_MS)
+            return fd;
+        (void)poll(NULL, 0, LEASE_POLL_MS);
+    }
+}
+
 static int write_file(struct writer *w)
 {
-    SW_CLEANUP(sw_close_ptr) int fd = open(w->path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    SW_CLEANUP(sw_close_ptr) int fd = open_file(w->path);
     struct stat st;
     struct pax_entry e = { .st = &st };
     int r;
 
+    if (fd < 0 && errno == EWOULDBLOCK)
+        return job_fail("%.300s: a process holds a write lease on the file and has not released it "
+                        "in %d s; a paused container cannot release a lease",
+                        w->path, LEASE_WAIT_MS / 1000);
     if (fd < 0 || fstat(fd, &st) < 0)
         return has_vanished() ? 0 : fail_file(w, "open");
     if (!S_ISREG(st.st_mode))

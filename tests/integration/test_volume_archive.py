@@ -5,11 +5,13 @@ node1 leads, node2 is a follower and node3 a worker, so a request to node2 takes
 import bz2
 import contextlib
 import errno
+import fcntl
 import gzip
 import hashlib
 import io
 import os
 import pathlib
+import signal
 import socket
 import stat
 import struct
@@ -291,6 +293,21 @@ def test_failed_export_keeps_the_earlier_file(lab, tmp_path):
     (tmp_path / "deep.tar").write_text("earlier")
     assert "incomplete" in refusal(lab, "export", "-o", tmp_path / "deep.tar", "node3/deep")
     assert [(f.name, f.read_text()) for f in tmp_path.iterdir()] == [("deep.tar", "earlier")]
+
+
+def test_export_waits_for_the_release_of_a_write_lease(lab):
+    with open(create(lab, "leased", f=b"old") / "f", "r+b", buffering=0) as f:
+        def release(*_):  # as Samba does when an oplock is broken
+            f.write(b"new")
+            fcntl.fcntl(f, fcntl.F_SETLEASE, fcntl.F_UNLCK)
+
+        before = signal.signal(signal.SIGIO, release)
+        try:
+            fcntl.fcntl(f, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            data = succeeds(lab, "export", "node3/leased")
+        finally:
+            signal.signal(signal.SIGIO, before)
+    assert tarfile.open(fileobj=io.BytesIO(data)).extractfile("./f").read() == b"new"
 
 
 @pytest.fixture(scope="module")
