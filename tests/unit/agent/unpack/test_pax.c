@@ -73,7 +73,7 @@ static void large_sparse_file_has_its_size_in_base_256(void **state)
                                        "25 GNU.sparse.name=./a/f\n"
                                        "35 GNU.sparse.realsize=20000000000\n");
     assert_memory_equal(out.data + 2 * PAX_BLOCK + SIZE_FIELD, "\x80\0\0\0\0\0\0\2\0\0\2\0", 12);
-    assert_string_equal(out.data + 3 * PAX_BLOCK, "2\n4096\n8589934592\n20000000000\n0\n");
+    assert_string_equal((char *)out.data + 3 * PAX_BLOCK, "2\n4096\n8589934592\n20000000000\n0\n");
 }
 
 static void header_that_could_not_be_imported_is_refused(void **state)
