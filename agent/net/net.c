@@ -85,6 +85,8 @@ static int net_timers(struct net *net, struct sw_err *err)
     if (r == 0)
         r = sw_timer_init(&net->resolv, net->loop, net_resolv_fire, net, err);
     if (r == 0)
+        r = sw_timer_init(&net->delete_links, net->loop, net_cont_delete_links_fire, net, err);
+    if (r == 0)
         r = net_reset_init(net, err);
     return r;
 }
@@ -113,6 +115,7 @@ static void net_destroy(struct net *net)
     sw_timer_fini(&net->save);
     sw_timer_fini(&net->guard);
     sw_timer_fini(&net->resolv);
+    sw_timer_fini(&net->delete_links);
     net_reset_forget(net);
     sw_timer_fini(&net->reset.timer);
     net_netd_free(net);
@@ -239,6 +242,7 @@ void net_free(struct net *net, void (*done)(void *arg), void *arg)
     sw_timer_stop(&net->wait);
     sw_timer_stop(&net->save);
     sw_timer_stop(&net->resolv);
+    sw_timer_stop(&net->delete_links);
     sw_timer_stop(&net->reset.timer);
     net_watch_close(net);
     net_cont_close_all(net);

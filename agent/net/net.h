@@ -384,7 +384,7 @@ int net_attach(struct net *net, const struct net_attach *a, net_attach_cb cb, vo
                struct sw_err *err);
 
 /**
- * net_detach() - take everything of a container away; unknown ids are fine
+ * net_detach() - disconnect a container; its links are deleted within a second. Unknown ids are fine
  * @done: called once on the loop, even when there was nothing to do; may be NULL
  */
 void net_detach(struct net *net, const char *container_id, void (*done)(void *arg), void *arg);

@@ -23,6 +23,7 @@
 #include "common/log/log.h"
 
 #define CONT_WAIT_STEP_MS 100
+#define DELETE_LINKS_MS   1000
 
 static const struct sw_state cont_states[] = {
     [CONT_WAITING] = { "waiting", SW_BIT(CONT_ATTACHING) | SW_BIT(CONT_LEAVING) },
@@ -86,6 +87,13 @@ struct attach_job {
     struct net_result *result;
 };
 
+/* The links are deleted at once, because the attach may be repeated in the same namespace. */
+static void attach_undo(struct attach_job *a)
+{
+    kern_detach(a->job.net->kern, &a->c->a.container_id, 1);
+    kern_delete_links(a->job.net->kern);
+}
+
 static void attach_run(struct net_job *j)
 {
     struct attach_job *a = (struct attach_job *)j;
@@ -100,7 +108,7 @@ static void attach_run(struct net_job *j)
     if (a->result == NULL) {
         j->result = sw_err_set(&j->err, -ENOMEM, "attach");
         if (!a->c->adopt)
-            kern_detach(j->net->kern, &a->c->a.container_id, 1);
+            attach_undo(a);
         return;
     }
     /* An adopted container's sockets are in netd, unless that says otherwise. */
@@ -108,7 +116,7 @@ static void attach_run(struct net_job *j)
         return;
     j->result = kern_resolver(j->net->kern, a->c->a.container_id, a->dns, &j->err);
     if (j->result < 0)
-        kern_detach(j->net->kern, &a->c->a.container_id, 1);
+        attach_undo(a);
 }
 
 static void cont_attached(struct net_cont *c, struct attach_job *a)
@@ -406,6 +414,29 @@ const Swarm__V1__NetworkTable *net_table_of(const struct net *net, uint64_t key)
 
 /* --------------------------------------------------------------------------------------- detach */
 
+static void delete_links_run(struct net_job *j)
+{
+    kern_delete_links(j->net->kern);
+}
+
+static void delete_links_done(struct net_job *j)
+{
+    sw_free(j);
+}
+
+/* Deleting a link blocks all other jobs for 10 to 40 ms, so a detach only sets its links down. By the
+ * time that this timer fires, the kernel has usually deleted them along with their namespace. */
+void net_cont_delete_links_fire(void *arg)
+{
+    struct net *net = arg;
+    struct net_job *j = sw_calloc(1, sizeof(*j));
+
+    if (j != NULL)
+        net_job_submit(net, j, delete_links_run, delete_links_done);
+    else
+        sw_timer_start(&net->delete_links, DELETE_LINKS_MS);
+}
+
 /* Detaches that come while another job runs go together in one. */
 struct detach_one {
     struct net_cont *c; /* NULL: nothing of that name */
@@ -442,6 +473,8 @@ static void detach_done(struct net_job *j)
 {
     struct detach_job *d = (struct detach_job *)j;
 
+    if (!j->net->closing && !sw_timer_is_running(&j->net->delete_links))
+        sw_timer_start(&j->net->delete_links, DELETE_LINKS_MS);
     for (size_t i = 0; i < d->n; i++) {
         if (d->all[i].c != NULL)
             net_cont_free(d->all[i].c);

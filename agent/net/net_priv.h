@@ -183,14 +183,15 @@ struct net {
     struct sw_list jobs;
     struct net_job *running;
     uv_work_t work;
-    struct sw_timer flush;  /* changes that came together go together */
-    struct sw_timer repair; /* something could not be put into the kernel */
-    struct sw_timer wait;   /* while containers wait for tables */
-    struct sw_timer save;   /* tables to disk, rarely */
-    struct sw_timer guard;  /* look after the host's firewall */
-    struct sw_timer resolv; /* while containers use the node's name servers */
-    uint64_t guard_ms;      /* loop time of the last firewall check */
-    uv_poll_t *watch;       /* netlink notifications of nftables changes; NULL: none */
+    struct sw_timer flush;        /* changes that came together go together */
+    struct sw_timer repair;       /* something could not be put into the kernel */
+    struct sw_timer wait;         /* while containers wait for tables */
+    struct sw_timer save;         /* tables to disk, rarely */
+    struct sw_timer guard;        /* look after the host's firewall */
+    struct sw_timer resolv;       /* while containers use the node's name servers */
+    uint64_t guard_ms;            /* loop time of the last firewall check */
+    uv_poll_t *watch;             /* netlink notifications of nftables changes; NULL: none */
+    struct sw_timer delete_links; /* detached containers may have left links */
     struct sw_backoff repair_pause;
     bool guard_soon; /* the guard timer was moved forward */
     bool flushing;   /* a flush job is under way */
@@ -297,6 +298,8 @@ int net_cont_add(struct net *net, const struct net_attach *a, bool adopt, net_at
                  void *arg, struct sw_err *err);
 void net_cont_poll(struct net *net); /* tables arrived, time passed */
 void net_cont_wait_fire(void *arg);  /* the wait timer */
+/** net_cont_delete_links_fire() - the callback of the timer delete_links. */
+void net_cont_delete_links_fire(void *arg);
 /** net_cont_fail_on() - fail the containers that wait for network @key, because of @err. */
 void net_cont_fail_on(struct net *net, uint64_t key, const struct sw_err *err);
 void net_cont_close_all(struct net *net);

@@ -116,7 +116,7 @@ static int cont_veth(struct nlk *nl, const struct link_veth *v, bool adopt, int 
     struct link_info l;
     int r = link_get(nl, v->name, &l, err);
 
-    if (r == 0 && (!adopt || l.master != v->master)) {
+    if (r == 0 && (!adopt || l.master != v->master || link_is_doomed(&l))) {
         link_del(nl, l.index);
         r = nlk_commit(nl, err);
         if (r == 0)
@@ -342,7 +342,7 @@ int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, str
     if (r < 0) {
         cont_remove(k, c, !s->adopt);
         if (!s->adopt)
-            attach_del_doomed(k);
+            kern_delete_links(k);
         return r == SW_E_CONFLICT || r == SW_E_UNSUPPORTED /* these have Docker's exact message */
                    ? r
                    : sw_err_wrap(err, "network of container %.12s", s->a->container_id);
@@ -371,18 +371,22 @@ static void cont_unpublish(struct kern *k, const struct kern_cont *c)
     flush_host_ports(k, c, true);
 }
 
-void attach_del_doomed(struct kern *k)
+static void commit_removal(struct kern *k)
 {
     struct sw_err err;
 
-    link_del_doomed(&k->node);
     if (nlk_commit(&k->node, &err) < 0)
         log_warn("links of containers not removed error=%s", err.msg);
-    if (k->overlay < 0)
-        return;
-    link_del_doomed(&k->over);
-    if (nlk_commit(&k->over, &err) < 0)
+    if (k->overlay >= 0 && nlk_commit(&k->over, &err) < 0)
         log_warn("links of containers not removed error=%s", err.msg);
+}
+
+void kern_delete_links(struct kern *k)
+{
+    link_del_doomed(&k->node);
+    if (k->overlay >= 0)
+        link_del_doomed(&k->over);
+    commit_removal(k);
 }
 
 /* Everything but the links themselves, which are doomed. @links: false leaves what is in the kernel
@@ -410,9 +414,8 @@ static void cont_remove(struct kern *k, struct kern_cont *c, bool links)
     kern_cont_free(c);
 }
 
-/* Whether the kernel can be left to delete the container's links when its namespace is destroyed,
- * which happens in the background. An explicit deletion waits 10 to 40 ms for an RCU grace period
- * and delays the next attach, which would about double the time of a build step. */
+/* Whether the container's links need no work at all, because its namespace is about to be destroyed
+ * and nothing else refers to them. This is the case for a build step. */
 static bool links_die_with_namespace(const struct kern_cont *c)
 {
     return c->single_use && c->n_ports == 0 && c->result.n_ports == 0;
@@ -420,8 +423,6 @@ static bool links_die_with_namespace(const struct kern_cont *c)
 
 void kern_detach(struct kern *k, const char *const *ids, size_t n)
 {
-    bool any = false;
-
     for (size_t i = 0; i < n; i++) {
         struct kern_cont *c = kern_cont_find(k, ids[i]);
         const bool links = c != NULL && !links_die_with_namespace(c);
@@ -430,10 +431,8 @@ void kern_detach(struct kern *k, const char *const *ids, size_t n)
             reset_container(k, c, NULL);
         if (c != NULL)
             cont_remove(k, c, links);
-        any = any || links;
     }
-    if (any)
-        attach_del_doomed(k);
+    commit_removal(k);
 }
 
 /* Drop the containers' references to what kern_purge() is about to remove. Their other interfaces

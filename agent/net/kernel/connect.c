@@ -124,7 +124,7 @@ static void undo(struct change *h)
     doom_removed(h, c->ports, c->n_ports, h->old, h->n_old);
     if (h->old_egress == 0 && c->egress_addr != 0)
         doom_egress(h);
-    attach_del_doomed(h->k);
+    kern_delete_links(h->k);
     release(h->k, c->ports, c->n_ports);
     c->ports = h->old;
     c->n_ports = h->n_old;
@@ -149,7 +149,7 @@ static void leave(struct change *h)
         c->egress_addr = 0;
         c->egress_name[0] = '\0';
     }
-    attach_del_doomed(h->k);
+    kern_delete_links(h->k);
 }
 
 static int join(struct change *h, struct sw_err *err)

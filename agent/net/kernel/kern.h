@@ -287,8 +287,13 @@ int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **o
                 struct sw_err *err);
 /** kern_let_route() - see net_let_route(). Return: 0 or negative. */
 int kern_let_route(struct kern *k, const char *id, struct sw_err *err);
-/** kern_detach() - many at once cost hardly more than one; unknown ids are fine. */
+/** kern_detach() - release the ports and addresses of containers and set their veth pairs down.
+ * Unknown ids are ignored. The pairs exist until their namespace is destroyed or
+ * kern_delete_links() is called. */
 void kern_detach(struct kern *k, const char *const *ids, size_t n);
+/** kern_delete_links() - delete the veth pairs that kern_detach() has left. Blocks for 10 to 40 ms if
+ * there are any. Failures are logged. */
+void kern_delete_links(struct kern *k);
 struct kern_cont *kern_cont_find(const struct kern *k, const char *id);
 
 /** kern_resolver() - open the sockets of a container's resolver and install the DNAT rules for

@@ -325,7 +325,6 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
                   struct sw_err *err);
 /** attach_texts() - generate the container's resolv.conf and hosts file. Return: 0 or -ENOMEM. */
 int attach_texts(struct kern_cont *c, const struct net_attach *a, struct sw_err *err);
-void attach_del_doomed(struct kern *k);
 void kern_cont_free(struct kern_cont *c);
 /* call before a purge removes the networks */
 void kern_cont_forget(struct kern *k, bool egress_too);

@@ -304,13 +304,20 @@ void link_del(struct nlk *k, int index)
 
 void link_doom(struct nlk *k, const char *name)
 {
-    struct nl_msg *m = link_change(0, 0);
+    struct ifinfomsg down = { .ifi_family = AF_UNSPEC, .ifi_change = IFF_UP };
+    struct nl_msg *m = nlk_msg(RTM_SETLINK, 0, &down, sizeof(down));
 
     if (m != NULL) {
         nla_put_string(m, IFLA_IFNAME, name);
         nla_put_u32(m, IFLA_GROUP, LINK_GROUP_DOOMED);
+        nla_put_u32(m, IFLA_MASTER, 0);
     }
     nlk_queue(k, m, ENODEV, "delete link");
+}
+
+bool link_is_doomed(const struct link_info *l)
+{
+    return l->group == LINK_GROUP_DOOMED;
 }
 
 void link_del_doomed(struct nlk *k)

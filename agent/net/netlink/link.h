@@ -86,8 +86,12 @@ void link_add_bridge(struct nlk *k, const char *name, const uint8_t mac[6], uint
 void link_add_veth(struct nlk *k, const struct link_veth *v);
 void link_add_vxlan(struct nlk *k, const struct link_vxlan *v);
 void link_del(struct nlk *k, int index);
-/* Deleting a link waits for every reader in the kernel, some 10 ms; a group of them waits once. */
-void link_doom(struct nlk *k, const char *name); /* into the group; absent is fine */
+/** link_doom() - set a link down, take it out of its bridge and mark it for link_del_doomed(). This
+ * removes its routes, neighbors and FDB entries. A missing link is not an error. */
+void link_doom(struct nlk *k, const char *name);
+bool link_is_doomed(const struct link_info *l);
+/** link_del_doomed() - delete all marked links. If there are any, the commit waits 10 to 40 ms for
+ * RCU grace periods, however many there are. */
 void link_del_doomed(struct nlk *k);
 void link_up(struct nlk *k, int index);
 void link_rename(struct nlk *k, int index, const char *name); /* the link must be down */

@@ -416,6 +416,9 @@ static void an_attach_waits_for_its_table_and_detach_removes_everything(void **s
     a = wish(f, 0);
     assert_int_equal(node_try_attach(&f->n[0], &a), SW_E_CONFLICT);
     node_detach(&f->n[0], "c0");
+    assert_int_not_equal(lab_run(f->c[0], "ip link show | grep -q 'eth.*LOWER_UP'"), 0);
+    for (int i = 0; i < 100 && lab_run(f->c[0], "ip link show | grep -q 'eth[01]'") == 0; i++)
+        (void)usleep(50000); /* the namespace is still open, so the timer has to delete them */
     assert_int_not_equal(lab_run(f->c[0], "ip link show eth0 >/dev/null 2>&1"), 0);
     assert_int_not_equal(lab_run(f->c[0], "ip link show eth1 >/dev/null 2>&1"), 0);
     node_detach(&f->n[0], "c0"); /* twice is fine */

@@ -49,6 +49,55 @@ static void containers_of_two_nodes_talk_over_plain_vxlan(void **state)
     close(l);
 }
 
+static void address_is_reusable_before_the_detached_links_are_deleted(void **state)
+{
+    struct fixture *f = *state;
+    const int node = f->lab.nodes[1].ns;
+    struct kern *k = f->lab.nodes[1].k;
+    char route[96];
+    int l;
+
+    plain_network(f);
+    (void)snprintf(route, sizeof(route), "ip route show %s | grep -q .",
+                   sw_ip4_text(kern_cont_find(k, "c1")->egress_addr).s);
+    assert_int_equal(lab_run(node, "%s", route), 0);
+    kern_detach(lab_in(&f->lab, 1), &(const char *){ "c1" }, 1);
+    lab_out(&f->lab);
+    assert_int_not_equal(lab_run(node, "%s", route), 0);
+    assert_int_not_equal(
+        lab_run(k->overlay, "bridge fdb show | grep -q '^02:42:0a:00:01:06 dev swv'"), 0);
+    assert_int_equal(lab_run(f->c[1], "test $(ip link show | grep -c 'eth.*NO-CARRIER') = 2"), 0);
+
+    attach(f, 3, 1, IP(10, 0, 1, 6), 0);
+    l = lab_listen(f->c[3], 0, 80);
+    assert_true(lab_reaches(f->c[0], IP(10, 0, 1, 6), 80, l, NULL));
+    kern_delete_links(lab_in(&f->lab, 1));
+    lab_out(&f->lab);
+    assert_int_not_equal(lab_run(f->c[1], "ip link show | grep -q 'eth[01]'"), 0);
+    assert_true(lab_reaches(f->c[0], IP(10, 0, 1, 6), 80, l, NULL));
+    assert_true(lab_reaches(f->c[2], IP(10, 0, 1, 6), 80, l, NULL));
+    close(l);
+}
+
+/* Its new links have the same names as the old ones. */
+static void restarted_container_replaces_its_detached_links(void **state)
+{
+    struct fixture *f = *state;
+    int l;
+
+    plain_network(f);
+    kern_detach(lab_in(&f->lab, 1), &(const char *){ "c1" }, 1);
+    lab_out(&f->lab);
+    f->c[1] = lab_ns(&f->lab);
+    attach(f, 1, 1, IP(10, 0, 1, 6), 0);
+    kern_delete_links(lab_in(&f->lab, 1));
+    lab_out(&f->lab);
+    assert_int_equal(lab_run(f->c[1], "test $(ip link show | grep -c 'eth.*LOWER_UP') = 2"), 0);
+    l = lab_listen(f->c[1], 0, 80);
+    assert_true(lab_reaches(f->c[0], IP(10, 0, 1, 6), 80, l, NULL));
+    close(l);
+}
+
 /* Return: why the first node refuses a container on a dual-stack network. */
 static const char *dual_stack_refusal(struct fixture *f)
 {
@@ -578,6 +627,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(this_kernel_has_what_is_needed),
         T(containers_of_two_nodes_talk_over_plain_vxlan),
+        T(address_is_reusable_before_the_detached_links_are_deleted),
+        T(restarted_container_replaces_its_detached_links),
         T(kernel_without_ipv6_refuses_only_dual_stack_networks),
         T(unencrypted_dual_stack_network_needs_room_for_the_minimum_mtu),
         T(a_vip_reaches_every_backend_in_turn),
