@@ -88,15 +88,19 @@ int sw_file_write(const char *path, const void *bytes, size_t n, mode_t mode, st
 int sw_fd_read(int fd, size_t max, struct sw_buf *out)
 {
     struct stat st;
+    size_t step = (size_t)64 * 1024;
     size_t got = 0;
 
     if (fstat(fd, &st) < 0)
         return -errno;
     if (S_ISDIR(st.st_mode))
         return -EISDIR;
+    /* A buffer for a whole step is so large that malloc() would map and unmap it. */
+    if (S_ISREG(st.st_mode) && st.st_size > 0 && st.st_size < (off_t)step)
+        step = (size_t)st.st_size + 1;
     for (;;) {
         /* One byte more than allowed tells a file that grew or has no size (proc). */
-        size_t want = SW_MIN(max - got + 1, (size_t)64 * 1024);
+        size_t want = SW_MIN(max - got + 1, step);
         uint8_t *at = sw_buf_reserve(out, want);
         ssize_t r;
 

@@ -71,6 +71,7 @@ static void a_written_file_is_read_back_with_its_mode(void **state)
     sw_buf_puts(&f->buf, "before:");
     assert_int_equal(sw_file_read(f->path, 6, &f->buf, &f->err), 0);
     assert_string_equal(sw_buf_str(&f->buf), "before:second");
+    assert_true(f->buf.cap < 4096); /* the buffer's size follows the file's */
 }
 
 static void reading_is_bounded(void **state)
