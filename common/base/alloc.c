@@ -83,15 +83,18 @@ void *sw_memdup(const void *p, size_t n)
 
 char *sw_asprintf(const char *fmt, ...)
 {
+    char text[256]; /* most results fit, and are then formatted only once */
     va_list ap;
     char *s;
     int n;
 
     va_start(ap, fmt);
-    n = vsnprintf(NULL, 0, fmt, ap);
+    n = vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
     if (n < 0)
         return NULL;
+    if ((size_t)n < sizeof(text))
+        return sw_memdup(text, (size_t)n + 1);
     s = sw_malloc((size_t)n + 1);
     if (s == NULL)
         return NULL;

@@ -82,15 +82,20 @@ void sw_buf_putc(struct sw_buf *b, char c)
 
 void sw_buf_printf(struct sw_buf *b, const char *fmt, ...)
 {
+    char text[256]; /* most results fit, and are then formatted only once */
     va_list ap;
     uint8_t *at;
     int n;
 
     va_start(ap, fmt);
-    n = vsnprintf(NULL, 0, fmt, ap);
+    n = vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
     if (n < 0) {
         b->failed = true;
+        return;
+    }
+    if ((size_t)n < sizeof(text)) {
+        sw_buf_add(b, text, (size_t)n);
         return;
     }
     at = sw_buf_reserve(b, (size_t)n);

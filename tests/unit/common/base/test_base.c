@@ -331,6 +331,21 @@ static void strings_are_copied_and_formatted(void **state)
     sw_free(stolen);
 }
 
+static void formatted_text_is_complete_at_every_length(void **state)
+{
+    (void)state;
+    for (int len = 1; len < 600; len++) {
+        SW_CLEANUP(sw_free_ptr) char *s = sw_asprintf("%*s", len, "x");
+        SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+
+        sw_buf_printf(&b, "%*s", len, "x");
+        assert_int_equal(strspn(s, " "), len - 1);
+        assert_string_equal(s + len - 1, "x");
+        assert_int_equal(b.len, len);
+        assert_string_equal(sw_buf_str(&b), s);
+    }
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -351,6 +366,7 @@ int main(void)
         T(a_list_keeps_order_and_forgives_double_removal),
         T(the_allocator_refuses_what_overflows),
         T(strings_are_copied_and_formatted),
+        T(formatted_text_is_complete_at_every_length),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
