@@ -11,8 +11,13 @@ static int append(const char *text, size_t len, void *arg)
     return sw_buf_failed(arg) ? -1 : 0;
 }
 
+static bool needs_escape(unsigned char c)
+{
+    return c < ' ' || c == '"' || c == '\\';
+}
+
 /* RFC 8259 section 7. jansson has checked that @s is UTF-8. */
-static void put_string(struct sw_buf *out, const char *s, size_t len)
+static void put_escaped(struct sw_buf *out, const char *s, size_t len)
 {
     static const char special[] = "\"\\\b\f\n\r\t";
     static const char letters[] = "\"\\bfnrt";
@@ -23,7 +28,7 @@ static void put_string(struct sw_buf *out, const char *s, size_t len)
         const unsigned char c = (unsigned char)s[i];
         const char *at;
 
-        if (c >= ' ' && c != '"' && c != '\\')
+        if (!needs_escape(c))
             continue;
         sw_buf_add(out, s + from, i - from);
         from = i + 1;
@@ -35,6 +40,24 @@ static void put_string(struct sw_buf *out, const char *s, size_t len)
     }
     sw_buf_add(out, s + from, len - from);
     sw_buf_putc(out, '"');
+}
+
+/* Few strings need an escape sequence, so the copy is made on the assumption that there is none. */
+static void put_string(struct sw_buf *out, const char *s, size_t len)
+{
+    uint8_t *at = sw_buf_reserve(out, len + 2);
+
+    if (at == NULL)
+        return;
+    for (size_t i = 0; i < len; i++) {
+        if (needs_escape((unsigned char)s[i])) {
+            put_escaped(out, s, len);
+            return;
+        }
+        at[i + 1] = (uint8_t)s[i];
+    }
+    at[0] = at[len + 1] = '"';
+    sw_buf_commit(out, len + 2);
 }
 
 /* The output is that of JSON_COMPACT. jansson's own encoder takes several times as long for a list,
