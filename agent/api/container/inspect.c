@@ -279,6 +279,7 @@ json_t *api_container_list(const struct agent_api *n, bool all)
     struct listing l = { .out = json_array(), .all = all };
 
     inspect_ctx_init(&l.inspect_ctx, n);
+    l.inspect_ctx.summary = true;
     container_view_each(n, list_one, &l);
     image_config_free(l.inspect_ctx.image);
     return l.out;

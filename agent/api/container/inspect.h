@@ -11,6 +11,7 @@
 struct inspect_ctx { /* lives for one request; caches the image, which tasks of a service share */
     const struct agent_api *n;
     struct image_config *image;
+    bool summary; /* see spec_input.summary */
 };
 
 void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api *n);

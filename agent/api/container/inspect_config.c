@@ -44,7 +44,8 @@ struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view
                              .container_id = t->container_id,
                              .bundle = t->bundle,
                              .volumes_dir = volumes,
-                             .images = m->n->images };
+                             .images = m->n->images,
+                             .summary = m->summary };
     struct spec *s = NULL;
     struct sw_err ignored;
 

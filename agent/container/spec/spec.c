@@ -228,16 +228,20 @@ Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__ContainerConfig
     return SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY;
 }
 
-int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *err)
+static int build_summary(struct spec *s, const struct spec_input *in, struct sw_err *err)
 {
-    struct spec *s = sw_calloc(1, sizeof(*s));
+    int r = build_argv(s, in, err);
+
+    if (r < 0)
+        return r;
+    s->c.argv = spec_list(&s->argv);
+    return spec_mounts(s, in, err);
+}
+
+static int build_all(struct spec *s, const struct spec_input *in, struct sw_err *err)
+{
     int r;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    container_spec_init(&s->c);
-    s->c.id = in->container_id;
-    s->c.bundle = in->bundle;
     for (size_t i = 0; i < in->image->n_lower; i++)
         spec_push(s, &s->lower, in->image->lower[i]);
     if (in->image->no_layers != NULL)
@@ -264,6 +268,20 @@ int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *er
         spec_host_options(s, in);
     if (r == 0 && in->defaults != NULL)
         spec_defaults(s, in);
+    return r;
+}
+
+int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *err)
+{
+    struct spec *s = sw_calloc(1, sizeof(*s));
+    int r;
+
+    if (s == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    container_spec_init(&s->c);
+    s->c.id = in->container_id;
+    s->c.bundle = in->bundle;
+    r = in->summary ? build_summary(s, in, err) : build_all(s, in, err);
     if (r == 0 && s->failed)
         r = sw_err_set(err, -ENOMEM, "out of memory");
     if (r < 0) {
