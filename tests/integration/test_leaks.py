@@ -126,6 +126,8 @@ def test_container_churn_leaks_nothing(lab):
         return now if not more(what_there_is(lab), now) else None
 
     go(WARM)
+    # The node's own link-local address gets its route only after duplicate address detection.
+    wait_for("eth0", lambda: not lines(lab, "ip", "addr", "show", "dev", "eth0", "tentative"))
     before = wait_for("rest", at_rest)
     # The heap also grows in single steps, for example at the database's first checkpoint. A leak shows in every
     # round.
