@@ -88,19 +88,21 @@ int sw_file_write(const char *path, const void *bytes, size_t n, mode_t mode, st
 int sw_fd_read(int fd, size_t max, struct sw_buf *out)
 {
     struct stat st;
-    size_t step = (size_t)64 * 1024;
+    const size_t step = (size_t)64 * 1024;
+    size_t small = 0; /* the size of a small file, plus one byte for the read that finds its end */
     size_t got = 0;
 
     if (fstat(fd, &st) < 0)
         return -errno;
     if (S_ISDIR(st.st_mode))
         return -EISDIR;
-    /* A buffer for a whole step is so large that malloc() would map and unmap it. */
+    /* A buffer for a whole step is so large that malloc() would map and unmap it. The buffer must not
+     * grow after the first read either, because realloc() would leave a copy of a key in freed memory. */
     if (S_ISREG(st.st_mode) && st.st_size > 0 && st.st_size < (off_t)step)
-        step = (size_t)st.st_size + 1;
+        small = (size_t)st.st_size + 1;
     for (;;) {
         /* One byte more than allowed tells a file that grew or has no size (proc). */
-        size_t want = SW_MIN(max - got + 1, step);
+        size_t want = SW_MIN(max - got + 1, got < small ? small - got : step);
         uint8_t *at = sw_buf_reserve(out, want);
         ssize_t r;
 

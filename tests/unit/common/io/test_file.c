@@ -74,6 +74,18 @@ static void a_written_file_is_read_back_with_its_mode(void **state)
     assert_true(f->buf.cap < 4096); /* the buffer's size follows the file's */
 }
 
+/* Callers wipe the buffer after reading a key, and cannot wipe a block that realloc() has freed. */
+static void small_file_is_read_with_one_allocation(void **state)
+{
+    static const char key[300];
+    struct fixture *f = *state;
+
+    assert_int_equal(sw_file_write(f->path, key, sizeof(key), 0600, &f->err), 0);
+    test_heap_fail_nth(&f->heap, 2);
+    assert_int_equal(sw_file_read(f->path, 4096, &f->buf, &f->err), 0);
+    assert_int_equal(f->buf.len, sizeof(key));
+}
+
 static void reading_is_bounded(void **state)
 {
     struct fixture *f = *state;
@@ -287,6 +299,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(a_written_file_is_read_back_with_its_mode),
+        T(small_file_is_read_with_one_allocation),
         T(reading_is_bounded),
         T(a_write_that_fails_leaves_the_old_file),
         T(what_a_crash_left_behind_is_replaced),
