@@ -116,7 +116,7 @@ static int cont_veth(struct nlk *nl, const struct link_veth *v, bool adopt, int 
     struct link_info l;
     int r = link_get(nl, v->name, &l, err);
 
-    if (r == 0 && (!adopt || l.master != v->master || link_is_doomed(&l))) {
+    if (r == 0 && (!adopt || l.master != v->master)) {
         link_del(nl, l.index);
         r = nlk_commit(nl, err);
         if (r == 0)
@@ -309,6 +309,14 @@ static int cont_node_rules(struct kern *k, struct sw_err *err)
     return r == 0 ? failclosed_update(k, err) : r;
 }
 
+/* Whether links from before a detach may still exist. They would occupy the interface names if the
+ * namespace is reused, and adoption would take them for working ones. */
+static bool may_have_detached_links(const struct kern *k, const struct kern_spec *s)
+{
+    return s->adopt || sw_strs_failed(&k->detached) ||
+           sw_strs_has(&k->detached, s->a->container_id);
+}
+
 int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, struct sw_err *err)
 {
     struct kern_cont *c = NULL;
@@ -323,6 +331,8 @@ int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, str
     }
     c->ns = s->ns;
     s->ns = -1;
+    if (may_have_detached_links(k, s))
+        kern_delete_links(k);
     if (r == 0)
         r = port_modes_choose(c, s->a, err);
     if (r == 0)
@@ -387,6 +397,7 @@ void kern_delete_links(struct kern *k)
     if (k->overlay >= 0)
         link_del_doomed(&k->over);
     commit_removal(k);
+    sw_strs_fini(&k->detached);
 }
 
 /* Everything but the links themselves, which are doomed. @links: false leaves what is in the kernel
@@ -429,6 +440,8 @@ void kern_detach(struct kern *k, const char *const *ids, size_t n)
 
         if (links && (c->n_ports > 0 || c->egress_addr != 0))
             reset_container(k, c, NULL);
+        if (links)
+            sw_strs_add(&k->detached, c->id);
         if (c != NULL)
             cont_remove(k, c, links);
     }

@@ -112,6 +112,7 @@ void kern_free(struct kern *k)
     for (it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;)
         kern_net_free(k, n);
     sw_map_fini(&k->conts);
+    sw_strs_fini(&k->detached);
     sw_map_fini(&k->nets);
     nft_close(k->nft);
     kern_overlay_close(k);

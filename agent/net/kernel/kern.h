@@ -23,6 +23,7 @@
 #include "agent/netd/netd_client.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
+#include "common/base/strs.h"
 
 struct nft_ctx;
 
@@ -205,6 +206,7 @@ struct kern {
     struct sw_map unreachable; /* the set of keys of nodes that have been silent for some time */
     struct sw_list resets;     /* reset.c: addresses whose connections are being probed */
     int probe_socket;          /* a packet socket in the overlay namespace; -1: not open yet */
+    struct sw_strs detached;   /* ids of the containers detached since kern_delete_links() */
     uint64_t nft_runs;
     uint64_t failures;
 };
@@ -288,8 +290,8 @@ int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **o
 /** kern_let_route() - see net_let_route(). Return: 0 or negative. */
 int kern_let_route(struct kern *k, const char *id, struct sw_err *err);
 /** kern_detach() - release the ports and addresses of containers and set their veth pairs down.
- * Unknown ids are ignored. The pairs exist until their namespace is destroyed or
- * kern_delete_links() is called. */
+ * Unknown ids are ignored. The pairs exist until their namespace is destroyed, the container is
+ * attached again or kern_delete_links() is called. */
 void kern_detach(struct kern *k, const char *const *ids, size_t n);
 /** kern_delete_links() - delete the veth pairs that kern_detach() has left. Blocks for 10 to 40 ms if
  * there are any. Failures are logged. */

@@ -315,11 +315,6 @@ void link_doom(struct nlk *k, const char *name)
     nlk_queue(k, m, ENODEV, "delete link");
 }
 
-bool link_is_doomed(const struct link_info *l)
-{
-    return l->group == LINK_GROUP_DOOMED;
-}
-
 void link_del_doomed(struct nlk *k)
 {
     struct ifinfomsg ifi = { .ifi_family = AF_UNSPEC };

@@ -89,7 +89,6 @@ void link_del(struct nlk *k, int index);
 /** link_doom() - set a link down, take it out of its bridge and mark it for link_del_doomed(). This
  * removes its routes, neighbors and FDB entries. A missing link is not an error. */
 void link_doom(struct nlk *k, const char *name);
-bool link_is_doomed(const struct link_info *l);
 /** link_del_doomed() - delete all marked links. If there are any, the commit waits 10 to 40 ms for
  * RCU grace periods, however many there are. */
 void link_del_doomed(struct nlk *k);

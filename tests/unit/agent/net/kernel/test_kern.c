@@ -98,6 +98,18 @@ static void restarted_container_replaces_its_detached_links(void **state)
     close(l);
 }
 
+/* A start that fails after the attach keeps the sandbox, and its networks may change before the next. */
+static void namespace_can_be_attached_to_other_networks_right_after_a_detach(void **state)
+{
+    struct fixture *f = *state;
+
+    plain_network(f);
+    kern_detach(lab_in(&f->lab, 1), &(const char *){ "c1" }, 1);
+    lab_out(&f->lab);
+    attach(f, 1, 1, 0, 0);
+    assert_int_equal(lab_run(f->c[1], "test $(ip link show | grep -c ': eth') = 1"), 0);
+}
+
 /* Return: why the first node refuses a container on a dual-stack network. */
 static const char *dual_stack_refusal(struct fixture *f)
 {
@@ -629,6 +641,7 @@ int main(void)
         T(containers_of_two_nodes_talk_over_plain_vxlan),
         T(address_is_reusable_before_the_detached_links_are_deleted),
         T(restarted_container_replaces_its_detached_links),
+        T(namespace_can_be_attached_to_other_networks_right_after_a_detach),
         T(kernel_without_ipv6_refuses_only_dual_stack_networks),
         T(unencrypted_dual_stack_network_needs_room_for_the_minimum_mtu),
         T(a_vip_reaches_every_backend_in_turn),
