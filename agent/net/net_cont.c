@@ -374,6 +374,7 @@ int net_cont_add(struct net *net, const struct net_attach *a, bool adopt, net_at
     c->cb = cb;
     c->cb_arg = arg;
     net_netd_wanted(net);
+    (void)net_standalone_resolve(net, &c->a); /* so that a previous address is requested again */
     net_standalone_changed(net, &c->a);
     net_cont_poll(net);
     return 0;

@@ -9,7 +9,10 @@
  *    task. If the managers refuse it or do not answer in time, the attach fails.
  *
  * Every description lists all such endpoints, so a node that was disconnected has no changes to
- * replay. */
+ * replay.
+ *
+ * A container that is restarted or reconnected may find its previous address in the table while the
+ * managers are releasing it. The description therefore requests the address that was found. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -73,7 +76,7 @@ static int add_standalone(Swarm__V1__NodeDescription *d, const struct net_attach
     if (r == 0)
         r = add_alias(g, id);
     if (r == 0) {
-        g->addr = at->requested_addr;
+        g->addr = at->addr;
         r = pb_set_string(&g->addr6, sw_ip_text(at->addr6).s);
     }
     if (r < 0 || pb_add(&d->n_standalone_endpoints, &d->standalone_endpoints, g) < 0) {
@@ -159,7 +162,7 @@ static bool resolve_attachment(const struct net *net, const char *id, struct net
         if (t->msg->local != NULL || !matches_name_or_id(t->msg, at->name, best))
             continue;
         e = replica_endpoint(t->replica, id);
-        if (e == NULL || e->task != 0)
+        if (e == NULL || e->task != 0 || (at->requested_addr != 0 && e->addr != at->requested_addr))
             continue;
         at->network = t->key;
         at->addr = e->addr;

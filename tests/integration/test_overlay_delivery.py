@@ -139,3 +139,17 @@ networks:
             own = ask(pid, query.format(name + "_db"))[1]
             assert len(own) == 1 and ask(pid, query.format("db"))[1] == own
     lab.docker("stack", "rm", "blue", "red")
+
+
+def test_name_resolves_to_the_address_in_use_after_a_restart(lab, start):
+    """The restart may find the old address in the table while the managers are releasing it."""
+    client = start(2, "sealed", 120)
+    cid = lab.docker("run", "-d", "--network", "sealed", "busybox:1", "sleep", "1000").stdout.strip()
+    try:
+        for i in range(15):
+            lab.api("POST", f"/containers/{cid}/restart?t=0")
+            lab.api("POST", f"/containers/{cid}/rename?name=restart{i}")  # older tables do not have this name
+            addr = lab.api("GET", f"/containers/{cid}/json")["NetworkSettings"]["Networks"]["sealed"]["IPAddress"]
+            wait_for(addr, lambda i=i, addr=addr: ask(client, f"restart{i}")[1] == [addr], timeout=10)
+    finally:
+        lab.docker("rm", "-f", cid)
