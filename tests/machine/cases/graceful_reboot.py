@@ -29,5 +29,7 @@ def case(machines):
     m.boot()
     m.until("docker service ls | grep 1/1", 90)
     same(containers(m), before, "containers after a reboot")
-    same(m.sh(f"cat /var/lib/swarm/containers/{before}/upper/notes"), "began\nbegan", "the container's file")
+    notes = f"/var/lib/swarm/containers/{before}/upper/notes"
+    m.until(f"sed -n 2p {notes} | grep began")  # the container is running before its shell has written
+    same(m.sh(f"cat {notes}"), "began\nbegan", "the container's file")
     same(m.sh("docker service logs --raw noted"), "bye", "the container's log")
