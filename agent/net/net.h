@@ -443,6 +443,8 @@ struct net_stats {
     uint64_t failures; /* jobs that ended in an error, each of them logged */
     char bridge_subnet[20];
 };
+/** net_stats() - copy the counters to @out; on the loop, cannot fail. The totals count from
+ * net_new(), and those of netlink and nftables include only jobs that have ended. */
 void net_stats(const struct net *net, struct net_stats *out);
 
 /* Counters of one container's interface, seen from inside the container. */

@@ -14,6 +14,7 @@ struct inspect_ctx { /* lives for one request; caches the image, which tasks of 
     bool summary; /* see spec_input.summary */
 };
 
+/** inspect_ctx_init() - start without a cached image; cannot fail. @n is borrowed while @m is used. */
 void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api *n);
 /** inspect_ctx_from() - rebuild the specification that the container was started with. Afterwards
  * m->image is its image; release the last one with image_config_free(). Return: release with

@@ -49,7 +49,8 @@ void link_settle(struct nlk *k, const char *name);
 int link_list(struct nlk *k, void (*each)(void *arg, const struct link_info *l), void *arg,
               struct sw_err *err);
 
-void link_mac_of(uint32_t addr, uint8_t mac[6]); /* 02:42 and the four bytes */
+/** link_mac_of() - write 02:42 and the four bytes of the IPv4 address @addr (host order) to @mac. */
+void link_mac_of(uint32_t addr, uint8_t mac[6]);
 
 struct link_veth {
     const char *name;
@@ -81,6 +82,8 @@ struct link_macvlan {
     int ns;             /* descriptor of the target namespace; -1: the socket's */
 };
 
+/** link_add_macvlan() - queue the creation of a macvlan or ipvlan device. @v is copied, but @v->ns
+ * must stay open until nlk_commit(), which reports any error. */
 void link_add_macvlan(struct nlk *k, const struct link_macvlan *v);
 void link_add_bridge(struct nlk *k, const char *name, const uint8_t mac[6], uint32_t mtu);
 void link_add_veth(struct nlk *k, const struct link_veth *v);
@@ -143,6 +146,8 @@ struct link_entries {
 int link_entries_list(struct nlk *k, int bridge, int uplink, const struct link_entries *e,
                       struct sw_err *err);
 
+/** link_addr_add() - queue adding the IPv4 address @addr (host order) with a prefix of @prefix_len
+ * bits. nlk_commit() reports any error; an address that exists already is not one. */
 void link_addr_add(struct nlk *k, int index, uint32_t addr, uint8_t prefix_len);
 /** link_addr6_add(), link_route6_add() - add an IPv6 address, or the IPv6 default route. */
 void link_addr6_add(struct nlk *k, int index, const struct sw_ip *ip, uint8_t prefix_len);
