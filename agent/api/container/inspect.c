@@ -281,7 +281,7 @@ json_t *api_container_list(const struct agent_api *n, bool all)
     inspect_ctx_init(&l.inspect_ctx, n);
     l.inspect_ctx.summary = true;
     container_view_each(n, list_one, &l);
-    image_config_free(l.inspect_ctx.image);
+    inspect_ctx_fini(&l.inspect_ctx);
     return l.out;
 }
 
@@ -433,7 +433,7 @@ static void inspect_one(struct search *s, const struct container_view *t)
         (void)json_object_clear(
             json_object_get(json_object_get(s->json, "NetworkSettings"), "Ports"));
     spec_free(spec);
-    image_config_free(m.image);
+    inspect_ctx_fini(&m);
 }
 
 int api_container_inspect(const struct agent_api *n, const char *name, json_t **out,

@@ -7,18 +7,21 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/container/spec/spec.h"
+#include "common/base/map.h"
 
-struct inspect_ctx { /* lives for one request; caches the image, which tasks of a service share */
+struct inspect_ctx { /* lives for one request, and reads each image's configuration once */
     const struct agent_api *n;
-    struct image_config *image;
-    bool summary; /* see spec_input.summary */
+    struct sw_map images;             /* image ID -> struct image_config, owned */
+    const struct image_config *image; /* of the current container; NULL if it is gone */
+    bool summary;                     /* see spec_input.summary */
 };
 
-/** inspect_ctx_init() - start without a cached image; cannot fail. @n is borrowed while @m is used. */
+/** inspect_ctx_init() - cannot fail. @n is borrowed until inspect_ctx_fini(). */
 void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api *n);
-/** inspect_ctx_from() - rebuild the specification that the container was started with. Afterwards
- * m->image is its image; release the last one with image_config_free(). Return: release with
- * spec_free(); NULL if the image is gone. */
+/** inspect_ctx_fini() - free the images. Specifications from @m must have been freed. */
+void inspect_ctx_fini(struct inspect_ctx *m);
+/** inspect_ctx_from() - rebuild the specification that the container was started with, and set
+ * m->image. Return: release with spec_free(); NULL if the image is gone or memory runs out. */
 struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view *t);
 
 /** inspect_args() - Return: the specification as the user gave it, borrowed; NULL if unknown. */

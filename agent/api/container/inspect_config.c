@@ -34,6 +34,30 @@ json_t *inspect_labels(const struct image_config *image, const struct container_
 void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api *n)
 {
     *m = (struct inspect_ctx){ .n = n };
+    sw_map_init(&m->images);
+}
+
+void inspect_ctx_fini(struct inspect_ctx *m)
+{
+    struct image_config *image;
+    size_t it = 0;
+
+    while ((image = sw_map_next(&m->images, &it)) != NULL)
+        image_config_free(image);
+    sw_map_fini(&m->images);
+}
+
+static const struct image_config *cached_image(struct inspect_ctx *m, const char *id)
+{
+    struct image_config *image = sw_strmap_get(&m->images, id);
+    struct sw_err ignored;
+
+    if (image != NULL || image_resolve(m->n->images, id, &image, &ignored) < 0)
+        return image;
+    if (sw_strmap_put(&m->images, image->id, image) == 0)
+        return image;
+    image_config_free(image);
+    return NULL;
 }
 
 struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view *t)
@@ -49,12 +73,9 @@ struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view
     struct spec *s = NULL;
     struct sw_err ignored;
 
-    if (m->image == NULL || strcmp(m->image->id, t->image_id) != 0) {
-        image_config_free(m->image);
-        m->image = NULL;
-        if (image_resolve(m->n->images, t->image_id, &m->image, &ignored) < 0)
-            return NULL;
-    }
+    m->image = cached_image(m, t->image_id);
+    if (m->image == NULL)
+        return NULL;
     in.image = m->image;
     return volumes != NULL && spec_build(&s, &in, &ignored) == 0 ? s : NULL;
 }

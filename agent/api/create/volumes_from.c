@@ -96,7 +96,7 @@ static void visit(void *arg, const struct container_view *b)
         t->result =
             inherit_mount(t, &c->mounts[i], i < requested->n_mounts ? requested->mounts[i] : NULL);
     spec_free(s);
-    image_config_free(m.image);
+    inspect_ctx_fini(&m);
 }
 
 /* "name[:mode]" */
