@@ -119,7 +119,9 @@ void api_image_tagged(const struct agent_api *a, const char *name, bool written)
 
 /* ---- view.c ---- */
 
-struct container_view { /* a container as clients see it; borrowed for the call */
+/* A container as clients see it. The struct and @bundle are borrowed for the call; the other
+ * pointers are valid until the container or its task changes. */
+struct container_view {
     const Swarm__V1__ContainerConfig *spec;
     bool standalone; /* false: it belongs to a task */
     const char *name, *container_id, *image_id, *bundle;
@@ -151,11 +153,20 @@ void container_view_each(const struct agent_api *n,
 bool container_view_standalone(const struct agent_api *n, const char *id,
                                void (*visit)(void *arg, const struct container_view *b), void *arg);
 
-/* ---- inspect.c: containers as docker ps and docker inspect show them ---- */
+/* ---- list.c ---- */
 
-/** api_container_list() - Return: a new array as in GET /containers/json, newest first. Stopped
- * containers are included only with @all; no other filter is applied. */
+/* @summary is as in GET /containers/json; borrowed, but it may be modified or referenced. The
+ * function must not change any container. Return: false to stop. */
+typedef bool api_summary_visit(void *arg, json_t *summary);
+/** api_container_each() - visit the containers, newest first. Stopped containers are included only
+ * with @all; no other filter is applied. Return: 0; -ENOMEM, before the first visit. */
+int api_container_each(const struct agent_api *a, bool all, api_summary_visit *visit, void *arg,
+                       struct sw_err *err);
+/** api_container_list() - Return: a new array of the same summaries; NULL if out of memory. */
 json_t *api_container_list(const struct agent_api *a, bool all);
+
+/* ---- inspect.c ---- */
+
 /** api_container_inspect() - @name: ID, unique ID prefix or name. Return: 0 and a new object;
  * SW_E_NOT_FOUND; SW_E_INVALID for an ambiguous prefix. */
 int api_container_inspect(const struct agent_api *a, const char *name, json_t **out,

@@ -204,6 +204,11 @@ static void on_usage(struct http_request *req, void *arg)
     u->types = types;
     if ((types & (CONTAINERS | IMAGES)) != 0) {
         u->containers = api_container_list(a, true);
+        if (u->containers == NULL) {
+            (void)sw_err_set(&err, SW_E_INTERNAL, "out of memory");
+            refuse(u, &err);
+            return;
+        }
         u->images = api_images_usage(a, req);
     }
     u->answer = json_pack("{s:I, s:O?, s:n, s:n, s:o}", "LayersSize",

@@ -168,30 +168,19 @@ static bool port_matches(const struct docker_filters *f, const char *key, const 
     return n == 0;
 }
 
-/* Finds the index in @all (newest first) of the container that the filter @key names. Return: 0,
- * with @absent in @out if the filter is not given; SW_E_NOT_FOUND. */
-static int index_of(const struct docker_filters *f, const char *key, const json_t *all,
-                    size_t absent, size_t *out, struct sw_err *err)
+/* Gets the ID of the container that the filter @key names, or "" if the filter is not given.
+ * Errors: see api_container_find(). */
+static int find_boundary(const struct agent_api *a, const struct docker_filters *f, const char *key,
+                         char id[CONTAINER_ID_CHARS + 1], struct sw_err *err)
 {
     size_t n;
     const char *const *v = docker_filters_get(f, key, &n);
-    const json_t *c;
-    size_t i;
+    struct container_ref found = { .id = "" };
 
-    *out = absent;
-    if (n == 0)
-        return 0;
-    json_array_foreach(all, i, c)
-    {
-        const char *name = json_string_value(json_array_get(json_object_get(c, "Names"), 0));
-
-        if (strncmp(str(c, "Id"), v[0], strlen(v[0])) == 0 ||
-            (name != NULL && strcmp(name + 1, v[0]) == 0)) {
-            *out = i;
-            return 0;
-        }
-    }
-    return sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", v[0]);
+    if (n > 0 && api_container_find(a, v[0], &found, err) < 0)
+        return err->code;
+    memcpy(id, found.id, sizeof(found.id));
+    return 0;
 }
 
 static bool matches(const struct agent_api *a, const struct docker_filters *f, const json_t *c)
@@ -289,56 +278,84 @@ static bool is_up(const json_t *c)
            strcmp(state, "restarting") == 0;
 }
 
-/* @all: newest first. */
-static int select_from(const struct agent_api *a, const struct query *q, const json_t *all,
-                       json_t *out, struct sw_err *err)
-{
-    size_t newest = SIZE_MAX; /* the result starts after this index */
-    size_t oldest = SIZE_MAX; /* the result ends before this index */
-    const json_t *c;
-    size_t i;
-    int r = index_of(q->f, "since", all, json_array_size(all), &oldest, err);
+/* Each selected container is encoded at once, so that the next one reuses the memory of its JSON
+ * tree. The trees are kept only if sizes have to be added later. */
+struct selection {
+    const struct agent_api *a;
+    const struct http_request *req;
+    struct query q;
+    char before[CONTAINER_ID_CHARS + 1]; /* the result starts after it; "" once it has started */
+    char since[CONTAINER_ID_CHARS + 1];  /* the result ends before it */
+    int64_t count;
+    json_t *trees; /* NULL without size=1 */
+    struct sw_buf text;
+};
 
-    if (r == 0)
-        r = index_of(q->f, "before", all, SIZE_MAX, &newest, err);
-    if (r < 0)
-        return r;
-    json_array_foreach(all, i, c)
-    {
-        if (i >= oldest || (newest != SIZE_MAX && i <= newest) || !matches(a, q->f, c) ||
-            (!q->all && !is_up(c)))
-            continue;
-        if (q->limit <= 0 || json_array_size(out) < (size_t)q->limit)
-            json_array_append(out, (json_t *)(uintptr_t)c);
+static void selection_fini(struct selection *s)
+{
+    docker_filters_free(s->q.f);
+    json_decref(s->trees);
+    sw_buf_fini(&s->text);
+}
+
+static void selection_add(struct selection *s, json_t *c)
+{
+    if (http_api_version(s->req) < 146)
+        (void)json_object_del(json_object_get(c, "HostConfig"), "Annotations");
+    inspect_networks_for_version(s->req, c);
+    if (s->trees != NULL) {
+        (void)json_array_append(s->trees, c);
+    } else {
+        sw_buf_putc(&s->text, s->count == 0 ? '[' : ',');
+        http_json_append(&s->text, json_incref(c));
     }
-    return 0;
+    s->count++;
+}
+
+static bool select_one(void *arg, json_t *c)
+{
+    struct selection *s = arg;
+    const char *id = str(c, "Id");
+
+    if (strcmp(id, s->since) == 0)
+        return false;
+    if (s->before[0] != '\0') {
+        if (strcmp(id, s->before) == 0)
+            s->before[0] = '\0';
+        return true;
+    }
+    if ((s->q.all || is_up(c)) && matches(s->a, s->q.f, c))
+        selection_add(s, c);
+    return s->q.limit <= 0 || s->count < s->q.limit;
+}
+
+static void reply_text(struct http_request *req, struct selection *s)
+{
+    size_t len;
+
+    sw_buf_puts(&s->text, s->count == 0 ? "[]\n" : "]\n");
+    len = s->text.len;
+    if (sw_buf_failed(&s->text))
+        http_reply_error(req, 500, "list containers: out of memory");
+    else
+        http_reply_owned(req, 200, "application/json", sw_buf_steal(&s->text), len);
 }
 
 static void on_list(struct http_request *req, void *arg)
 {
-    const struct agent_api *a = arg;
-    struct query q = { .f = NULL };
+    SW_CLEANUP(selection_fini) struct selection s = { .a = arg, .req = req };
     struct sw_err err = { 0 };
-    json_t *out = json_array();
-    json_t *all = NULL;
-    int r = query_read(&q, req, &err);
 
-    if (r == 0) {
-        all = api_container_list(a, q.all || q.relative);
-        r = select_from(a, &q, all, out, &err);
-    }
-    docker_filters_free(q.f);
-    json_decref(all);
-    for (size_t i = 0; http_api_version(req) < 146 && i < json_array_size(out); i++)
-        (void)json_object_del(json_object_get(json_array_get(out, i), "HostConfig"), "Annotations");
-    if (r == 0) {
-        for (size_t i = 0; i < json_array_size(out); i++)
-            inspect_networks_for_version(req, json_array_get(out, i));
-        api_reply_sized(req, a, out);
-        return;
-    }
-    json_decref(out);
-    http_reply_err(req, &err);
+    if (http_query_bool(req, "size", false))
+        s.trees = json_array();
+    if (query_read(&s.q, req, &err) < 0 || find_boundary(s.a, s.q.f, "since", s.since, &err) < 0 ||
+        find_boundary(s.a, s.q.f, "before", s.before, &err) < 0 ||
+        api_container_each(s.a, s.q.all || s.q.relative, select_one, &s, &err) < 0)
+        http_reply_err(req, &err);
+    else if (s.trees != NULL)
+        api_reply_sized(req, s.a, json_incref(s.trees));
+    else
+        reply_text(req, &s);
 }
 
 static void on_inspect(struct http_request *req, void *arg)

@@ -164,12 +164,6 @@ static json_t *listed_ports(const struct inspect_ctx *m, const struct container_
 
 /* ---- list ------------------------------------------------------------------------------------ */
 
-struct listing {
-    struct inspect_ctx inspect_ctx;
-    json_t *out;
-    bool all;
-};
-
 static json_t *command_text(const struct container_spec *c)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
@@ -213,21 +207,6 @@ static void add_health(json_t *o, const struct container_view *t, bool log)
     (void)json_object_set_new(o, "Health", h);
 }
 
-static json_int_t created_at(const json_t *o)
-{
-    return json_integer_value(json_object_get(o, "Created"));
-}
-
-/* Keeps the list sorted, newest first. */
-static void insert(json_t *list, json_t *o)
-{
-    size_t i = 0;
-
-    while (i < json_array_size(list) && created_at(json_array_get(list, i)) > created_at(o))
-        i++;
-    (void)json_array_insert_new(list, i, o);
-}
-
 static void add_annotations(json_t *summary, const Swarm__V1__StandaloneOptions *o)
 {
     json_t *host;
@@ -243,46 +222,28 @@ static void add_annotations(json_t *summary, const Swarm__V1__StandaloneOptions 
     json_decref(host);
 }
 
-static void list_one(void *arg, const struct container_view *t)
+json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t)
 {
     const Swarm__V1__ContainerSpec *w = inspect_args(t);
-    const struct container_spec *c = NULL;
-    struct listing *l = arg;
-    struct spec *s;
+    struct spec *s = inspect_ctx_from(m, t);
+    const struct container_spec *c = s != NULL ? spec_container(s) : NULL;
     json_t *o;
     char name[300];
     char status[96];
 
-    if (!l->all && !t->running && !t->restarting)
-        return;
-    s = inspect_ctx_from(&l->inspect_ctx, t);
-    if (s != NULL)
-        c = spec_container(s);
     (void)snprintf(name, sizeof(name), "/%s", t->name);
     status_text(t, status);
-    o = json_pack(
-        "{s:s,s:[s],s:s,s:s,s:o,s:I,s:o,s:o,s:s,s:s,s:{s:s},s:{s:o},s:o}", "Id", t->container_id,
-        "Names", name, "Image", w != NULL ? w->image : "", "ImageID", t->image_id, "Command",
-        command_text(c), "Created", (json_int_t)(t->created_ns / SW_NS_PER_S), "Ports",
-        listed_ports(&l->inspect_ctx, t), "Labels", inspect_labels(l->inspect_ctx.image, t),
-        "State", t->state, "Status", status, "HostConfig", "NetworkMode", inspect_network_mode(t),
-        "NetworkSettings", "Networks", inspect_networks(l->inspect_ctx.n, t), "Mounts",
-        inspect_mounts(t, c));
+    o = json_pack("{s:s,s:[s],s:s,s:s,s:o,s:I,s:o,s:o,s:s,s:s,s:{s:s},s:{s:o},s:o}", "Id",
+                  t->container_id, "Names", name, "Image", w != NULL ? w->image : "", "ImageID",
+                  t->image_id, "Command", command_text(c), "Created",
+                  (json_int_t)(t->created_ns / SW_NS_PER_S), "Ports", listed_ports(m, t), "Labels",
+                  inspect_labels(m->image, t), "State", t->state, "Status", status, "HostConfig",
+                  "NetworkMode", inspect_network_mode(t), "NetworkSettings", "Networks",
+                  inspect_networks(m->n, t), "Mounts", inspect_mounts(t, c));
     add_health(o, t, false);
     add_annotations(o, t->spec->options);
-    insert(l->out, o);
     spec_free(s);
-}
-
-json_t *api_container_list(const struct agent_api *n, bool all)
-{
-    struct listing l = { .out = json_array(), .all = all };
-
-    inspect_ctx_init(&l.inspect_ctx, n);
-    l.inspect_ctx.summary = true;
-    container_view_each(n, list_one, &l);
-    inspect_ctx_fini(&l.inspect_ctx);
-    return l.out;
+    return o;
 }
 
 /* ---- lookup and inspect ---- */

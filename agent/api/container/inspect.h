@@ -24,6 +24,9 @@ void inspect_ctx_fini(struct inspect_ctx *m);
  * m->image. Return: release with spec_free(); NULL if the image is gone or memory runs out. */
 struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view *t);
 
+/** inspect_summary() - Return: a new object, as in GET /containers/json. */
+json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t);
+
 /** inspect_args() - Return: the specification as the user gave it, borrowed; NULL if unknown. */
 const Swarm__V1__ContainerSpec *inspect_args(const struct container_view *t);
 json_t *inspect_labels(const struct image_config *image, const struct container_view *t);

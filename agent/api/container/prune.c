@@ -152,6 +152,8 @@ static int measure(struct prune *p, struct sw_err *err)
     json_t *c;
     size_t i;
 
+    if (all == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
     p->candidates = json_array();
     json_array_foreach(all, i, c)
     {

@@ -71,11 +71,12 @@ static bool is_running(const json_t *container)
     return strcmp(state, "running") == 0 || strcmp(state, "paused") == 0;
 }
 
-/* Return: a new object that maps the name of a volume to its containers, the running ones first. */
+/* Return: a new object that maps the name of a volume to its containers, the running ones first;
+ * NULL if out of memory. */
 static json_t *index_users(const struct agent_api *a)
 {
     json_auto_t *containers = api_container_list(a, true);
-    json_t *users = json_object();
+    json_t *users = containers != NULL ? json_object() : NULL;
     json_t *c, *m;
     size_t i, k;
 
@@ -142,6 +143,8 @@ static int add_volumes(struct listing *l, const struct agent_api *a, const json_
     size_t elements = 0;
     size_t i;
 
+    if (users == NULL)
+        return -ENOMEM;
     for (i = 0; i < n && bytes < REPLY_MAX_BYTES && elements < REPLY_MAX_ELEMENTS; i++) {
         const json_t *v = json_array_get(volumes, i);
 

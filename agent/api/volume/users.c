@@ -26,12 +26,14 @@ static void visit_id(void *arg, const char *id)
 }
 
 /* The name of an anonymous volume is derived from its container, and is in no specification. */
-static void each_anonymous_user(struct walk *w, const char *name)
+static int each_anonymous_user(struct walk *w, const char *name, struct sw_err *err)
 {
     json_auto_t *containers = api_container_list(w->a, true);
     const json_t *c, *m;
     size_t i, k;
 
+    if (containers == NULL)
+        return sw_err_set(err, -ENOMEM, "find the users of volume %s: out of memory", name);
     json_array_foreach(containers, i, c)
     {
         json_array_foreach(docker_json_get(c, "Mounts"), k, m)
@@ -42,6 +44,7 @@ static void each_anonymous_user(struct walk *w, const char *name)
                 visit_id(w, docker_json_str(c, "Id"));
         }
     }
+    return 0;
 }
 
 int volume_each_user(const struct agent_api *a, const char *name, volume_user_visit *visit,
@@ -50,8 +53,8 @@ int volume_each_user(const struct agent_api *a, const char *name, volume_user_vi
     struct walk w = { a, visit, arg };
 
     if (volume_find(a->volumes, name) == NULL)
-        each_anonymous_user(&w, name);
-    else if (!ctr_table_volume_users(a->ctr_table, name, visit_id, &w))
+        return each_anonymous_user(&w, name, err);
+    if (!ctr_table_volume_users(a->ctr_table, name, visit_id, &w))
         return sw_err_set(err, SW_E_CONFLICT,
                           "volume %s may be in use by a container whose record is unreadable",
                           name);

@@ -9,7 +9,7 @@ target_link_options(test_agent_api PRIVATE
     -Wl,--wrap=image_locate,--wrap=image_locate_digest,--wrap=image_names_given
     -Wl,--wrap=api_overlay_list,--wrap=api_overlay_add_members)
 swarm_test(test_agent_containers SOURCES container/test_agent_containers.c ../../manager/api/answer.c USES agent_api)
-target_link_options(test_agent_containers PRIVATE -Wl,--wrap=api_container_list,--wrap=container_view_each,--wrap=container_view_standalone)
+target_link_options(test_agent_containers PRIVATE -Wl,--wrap=inspect_summary,--wrap=container_view_each,--wrap=container_view_standalone)
 swarm_test(test_agent_events SOURCES test_events.c USES agent_api agent_event)
 swarm_test(test_agent_exec SOURCES container/test_agent_exec.c ../../manager/api/answer.c USES agent_api)
 target_link_options(test_agent_exec PRIVATE -Wl,--wrap=api_container_find)
