@@ -191,8 +191,8 @@ void member_main(const char *dir, uint32_t id, bool bootstrap, int fd)
     o.address = address;
     o.election_ms = 300;
     o.heartbeat_ms = 30;
-    o.snapshot_entries = 1500;
-    o.trailing_entries = 300;
+    o.snapshot_entries = SNAPSHOT_ENTRIES;
+    o.trailing_entries = TRAILING_ENTRIES;
     o.reserve_bytes = 0;
     o.fsm = (struct consensus_fsm){ .apply = ids_apply,
                                     .snapshot = ids_snapshot,

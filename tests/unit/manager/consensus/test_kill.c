@@ -171,6 +171,16 @@ static void run_for(struct fixture *f, int ms)
         turn(f, 5);
 }
 
+static void write_until(struct fixture *f, uint64_t n_acked)
+{
+    const int64_t end = now_ms() + 120000;
+
+    while (f->n_acked < n_acked) {
+        assert_true(now_ms() < end);
+        turn(f, 5);
+    }
+}
+
 static int wait_leader(struct fixture *f, int ms)
 {
     int64_t begin = now_ms();
@@ -359,19 +369,22 @@ static void a_member_that_was_down_catches_up(void **state)
 {
     struct fixture *f = *state;
 
+    f->quiet = true; /* so that the position of the first snapshot is known */
     grow(f);
-    run_for(f, 200);
-    kill_member(f, 2); /* a short absence: from the log */
-    for (uint64_t until = f->n_acked + 100; f->n_acked < until;)
-        turn(f, 5);
-    f->quiet = true;
+    f->quiet = false;
+    /* A short absence, during which the others take a snapshot. The quorum does not need the third
+     * member, so without the wait it could already lack more than the trailing entries. */
+    write_until(f, SNAPSHOT_ENTRIES - TRAILING_ENTRIES / 3);
+    wait_equal(f, 10000);
+    kill_member(f, 2);
+    write_until(f, SNAPSHOT_ENTRIES + TRAILING_ENTRIES / 3);
     start(f, 2, false);
     wait_equal(f, 10000);
+    assert_int_equal(f->state[0].snapshots, 1);
     assert_int_equal(f->state[2].restores, 0);
     /* A long one: the log was compacted, a snapshot is needed. */
     kill_member(f, 2);
-    for (uint64_t until = f->n_acked + 6000; f->n_acked < until;)
-        turn(f, 5);
+    write_until(f, f->n_acked + (uint64_t)4 * SNAPSHOT_ENTRIES);
     start(f, 2, false);
     wait_equal(f, 20000);
     assert_true(f->state[2].restores >= 1);
