@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/cdi/discover.h"
 #include "agent/container/ctr.h"
 #include "agent/event/event.h"
 #include "agent/member/diagnose.h"
@@ -233,31 +234,27 @@ static json_t *info_warnings(const struct agent_api *a)
     return json_null();
 }
 
-/* An invalid CDI file is reported among the warnings. */
-static void info_devices(const struct agent_api *a, const struct http_request *req, json_t *info)
+static void add_cdi_warning(json_t *info, const char *text)
 {
-    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
-    const struct sw_strs *warnings;
-    struct cdi_registry *cdi = NULL;
-    struct sw_err ignored;
-
-    set(info, "CDISpecDirs", prefixed("", a->cdi_dirs.paths, a->cdi_dirs.n));
-    if (cdi_load(&cdi, &a->cdi_dirs, &ignored) < 0)
-        return;
-    if (http_api_version(req) >= 150)
-        cdi_names(cdi, &names);
-    if (names.n > 0)
-        set(info, "DiscoveredDevices", json_array());
-    for (size_t i = 0; i < names.n; i++)
-        (void)json_array_append_new(json_object_get(info, "DiscoveredDevices"),
-                                    json_pack("{s:s,s:s}", "Source", "cdi", "ID", names.v[i]));
-    warnings = cdi_warnings(cdi);
-    if (warnings->n > 0 && !json_is_array(json_object_get(info, "Warnings")))
+    if (!json_is_array(json_object_get(info, "Warnings")))
         set(info, "Warnings", json_array());
-    for (size_t i = 0; i < warnings->n; i++)
-        (void)json_array_append_new(json_object_get(info, "Warnings"),
-                                    json_sprintf("WARNING: CDI: %s", warnings->v[i]));
-    cdi_free(cdi);
+    (void)json_array_append_new(json_object_get(info, "Warnings"),
+                                json_sprintf("WARNING: CDI: %s", text));
+}
+
+/* An invalid CDI file is reported among the warnings. */
+static void info_devices(const struct http_request *req, const struct cdi_discovery *d,
+                         json_t *info)
+{
+    const size_t n = http_api_version(req) >= 150 ? d->names.n : 0;
+
+    if (n > 0)
+        set(info, "DiscoveredDevices", json_array());
+    for (size_t i = 0; i < n; i++)
+        (void)json_array_append_new(json_object_get(info, "DiscoveredDevices"),
+                                    json_pack("{s:s,s:s}", "Source", "cdi", "ID", d->names.v[i]));
+    for (size_t i = 0; i < d->warnings.n; i++)
+        add_cdi_warning(info, d->warnings.v[i]);
 }
 
 static void info_for_version(const struct http_request *req, json_t *info)
@@ -331,10 +328,14 @@ static json_t *make_info(const struct agent_api *a)
     set(info, "InitCommit", json_pack("{s:s, s:s}", "ID", "", "Expected", ""));
     set(info, "SecurityOptions", security_options(a->host));
     set(info, "Warnings", info_warnings(a));
+    set(info, "CDISpecDirs", prefixed("", a->cdi_dirs.paths, a->cdi_dirs.n));
     return info;
 }
 
+/* A request waits for the CDI devices, and then for the manager if the node has one. */
 struct info_wait {
+    const struct agent_api *a;
+    struct sw_thread_job *discovering;
     struct http_request *req;
     json_t *info;
 };
@@ -356,24 +357,49 @@ static void on_manager_info(int status, const char *body, size_t len, const stru
     sw_free(w);
 }
 
+static void on_devices(void *arg, void *discovery, const struct sw_err *failure)
+{
+    struct info_wait *w = arg;
+    struct sw_err err = { 0 };
+    struct http_daemon manager;
+
+    http_on_close(w->req, NULL, NULL);
+    w->info = make_info(w->a);
+    if (failure != NULL)
+        add_cdi_warning(w->info, failure->msg);
+    else
+        info_devices(w->req, discovery, w->info);
+    info_for_version(w->req, w->info);
+    if (api_manager(w->a, &manager, &err) &&
+        http_fetch(w->a->loop, &manager, "/info", FETCH_MAX, on_manager_info, w, &err) == 0)
+        return;
+    http_reply_json(w->req, 200, w->info);
+    sw_free(w);
+}
+
+static void on_info_client_gone(struct http_request *req, void *arg)
+{
+    struct info_wait *w = arg;
+
+    sw_thread_job_cancel(w->discovering);
+    sw_free(w);
+    http_abort(req);
+}
+
 static void on_info(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
+    struct info_wait *w = sw_malloc(sizeof(*w));
     struct sw_err err = { 0 };
-    json_t *info = make_info(a);
-    struct http_daemon manager;
-    struct info_wait *w = api_manager(a, &manager, &err) ? sw_malloc(sizeof(*w)) : NULL;
 
-    info_devices(a, req, info);
-    info_for_version(req, info);
-    if (w != NULL) {
-        w->req = req;
-        w->info = info;
-        if (http_fetch(a->loop, &manager, "/info", FETCH_MAX, on_manager_info, w, &err) == 0)
-            return;
-        sw_free(w);
+    if (w == NULL) {
+        http_reply_error(req, 500, "out of memory");
+        return;
     }
-    http_reply_json(req, 200, info);
+    *w = (struct info_wait){ .a = a, .req = req };
+    http_on_close(req, on_info_client_gone, w);
+    if (cdi_discover(&w->discovering, a->loop, &a->cdi_dirs, on_devices, w, &err) < 0)
+        on_devices(w, NULL, &err);
 }
 
 /* ---- diagnose -------------------------------------------------------------------------------- */

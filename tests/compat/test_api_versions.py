@@ -2,10 +2,12 @@
 """What Engine API 1.45 to 1.51 added to containers, services and info, what older versions get instead, and cases at
 the edges of the container routes."""
 import base64
+import fcntl
 import io
 import json
 import os
 import shutil
+import signal
 import sys
 import tarfile
 import urllib.parse
@@ -104,6 +106,23 @@ def test_info_follows_the_version(lab):
     assert ["Expected" in i["RuncCommit"] for i in (old, new, plain)] == [True, False, True]
     assert [d["ID"] for d in new["DiscoveredDevices"]] == ["nvidia.com/gpu=" + n for n in ("0", "all", "broken")]
     assert any("invalid.json: invalid JSON" in w for w in new["Warnings"])
+
+
+def test_cdi_file_that_cannot_be_opened_in_time_does_not_block_the_daemon(lab):
+    waiting, leaving = UnixHTTP(lab.sock(1), 30), UnixHTTP(lab.sock(1), 30)
+    with open(lab.api("GET", "/info")["CDISpecDirs"][0] + "/nvidia.yaml") as f:
+        # A write lease makes open(2) wait in other processes. The signal to its holder is one that is ignored.
+        fcntl.fcntl(f, fcntl.F_SETSIG, signal.SIGURG)
+        fcntl.fcntl(f, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        leaving.request("GET", "/info")
+        wait_for("swarmd to open the file", lambda: fcntl.fcntl(f, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
+        leaving.close()
+        waiting.request("GET", "/info")
+        assert raw(lab, "GET", "/_ping")[2] == b"OK"
+        info = json.load(waiting.getresponse())
+        waiting.close()
+    assert any("read the CDI files: timed out after 5 s" in w for w in info["Warnings"])
+    assert len(lab.api("GET", V + "/info")["DiscoveredDevices"]) == 3
 
 
 def test_older_version_refuses_new_mounts_and_lists_no_annotations(lab):
