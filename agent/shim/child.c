@@ -117,6 +117,28 @@ void child_reset_signals(void)
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
+int child_set_oom_score(const Swarm__V1__ShimSpec *spec, struct sw_err *err)
+{
+    char text[16] = "";
+    int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC);
+    ssize_t n;
+    int r = 0;
+
+    if (fd < 0)
+        return sw_err_errno(err, errno, "open oom_score_adj");
+    n = read(fd, text, sizeof(text) - 1);
+    if (spec->oom_score_adj_set)
+        (void)snprintf(text, sizeof(text), "%d", spec->oom_score_adj);
+    else if (n > 0 && text[0] == '-') /* the agent protects itself, not its containers */
+        (void)snprintf(text, sizeof(text), "0");
+    else
+        text[0] = '\0';
+    if (text[0] != '\0' && pwrite(fd, text, strlen(text), 0) < 0)
+        r = sw_err_errno(err, errno, "set oom_score_adj to %s", text);
+    (void)close(fd);
+    return r;
+}
+
 void child_stdio(const int fds[3], int terminal, int *sync)
 {
     int moved[4];
@@ -162,28 +184,6 @@ int child_terminal(int pts, unsigned rows, unsigned cols, int *slave, struct sw_
 }
 
 /* ---- steps of the first process ---- */
-
-static int write_oom_score(const Swarm__V1__ShimSpec *spec, struct sw_err *err)
-{
-    char text[16] = "";
-    int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC);
-    ssize_t n;
-    int r = 0;
-
-    if (fd < 0)
-        return sw_err_errno(err, errno, "open oom_score_adj");
-    n = read(fd, text, sizeof(text) - 1);
-    if (spec->oom_score_adj_set)
-        (void)snprintf(text, sizeof(text), "%d", spec->oom_score_adj);
-    else if (n > 0 && text[0] == '-') /* the agent protects itself, not its containers */
-        (void)snprintf(text, sizeof(text), "0");
-    else
-        text[0] = '\0';
-    if (text[0] != '\0' && pwrite(fd, text, strlen(text), 0) < 0)
-        r = sw_err_errno(err, errno, "set oom_score_adj to %s", text);
-    (void)close(fd);
-    return r;
-}
 
 /* Done by the shim before the clone: pids of the host mean nothing to the child. */
 static int join(Swarm__V1__ShimSpec__Ns ns, int flag, pid_t pid, const char *what,
@@ -248,7 +248,7 @@ static int set_up(const struct child_args *a, int *terminal, int stdio[3], struc
         unshare(CLONE_NEWCGROUP) < 0)
         r = sw_err_errno(err, errno, "make cgroup namespace");
     if (r == 0)
-        r = write_oom_score(spec, err);
+        r = child_set_oom_score(spec, err);
     if (r == 0)
         r = process_apparmor(spec->apparmor, err);
     if (r == 0)

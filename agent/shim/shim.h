@@ -160,6 +160,9 @@ int child_terminal(int pts, unsigned rows, unsigned cols, int *slave, struct sw_
 /** child_stdio() - make the three descriptors 0, 1, 2 and the sync socket 3, close all others. */
 void child_stdio(const int fds[3], int terminal, int *sync);
 void child_reset_signals(void);
+/** child_set_oom_score() - give this process the container's oom_score_adj instead of the one
+ * inherited from swarmd. It needs the host's /proc and user namespace. Return: 0; -errno. */
+int child_set_oom_score(const Swarm__V1__ShimSpec *spec, struct sw_err *err);
 /** child_name() - what ps shows for a process of ours that lives on inside. */
 void child_name(const char *name);
 void child_name_init(int argc, char **argv);

@@ -149,6 +149,7 @@ def test_oom_score_adj_is_applied_and_shown(lab):
         assert f.read() == "500\n"
     container = t["Status"]["ContainerStatus"]["ContainerID"]
     assert lab.api("GET", f"/containers/{container}/json", node=n)["HostConfig"]["OomScoreAdj"] == 500
+    assert lab.docker("exec", container, "cat", "/proc/self/oom_score_adj", node=n).stdout == "500\n"
     remove(lab, "oom")
 
 

@@ -19,5 +19,8 @@ def case(machines):
     assert "<html" in m.sh("curl -sS http://127.0.0.1:8080/").lower()
     for program in ("swarmd", "swarm-manager"):  # the systemd unit allows them to lock their keys in memory
         m.sh(f"grep -E '^VmLck:[[:space:]]+[0-9]{{5,}} kB' /proc/$(pgrep -ox {program})/status")
+    # The unit protects swarmd from the OOM killer. No process of a container may inherit that.
+    assert m.sh("cat /proc/$(pgrep -ox swarmd)/oom_score_adj") == "-500"
+    assert m.sh("docker exec $(docker ps -lq) cat /proc/1/oom_score_adj /proc/self/oom_score_adj") == "0\n0"
     m.sh("docker stack rm first")
     m.sh("useradd -G swarm-users ann && su ann -c 'docker node ls'")
