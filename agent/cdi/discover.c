@@ -2,10 +2,36 @@
 #include "agent/cdi/discover.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 
 #define WHAT "read the CDI files"
+
+/* A thread that hangs in a file system outlives its request. Clients poll /info, so no further
+ * thread is started while none of those that are reading has returned for a whole timeout. */
+static atomic_uint readers;
+static _Atomic int64_t progress_ns; /* when one last returned, or the only one began */
+
+static bool readers_are_blocked(void)
+{
+    return atomic_load(&readers) > 0 &&
+           sw_mono_ns() - atomic_load(&progress_ns) > CDI_DISCOVER_TIMEOUT_MS * SW_NS_PER_MS;
+}
+
+static int load(struct cdi_registry **out, const struct cdi_dirs *dirs, struct sw_err *err)
+{
+    int r;
+
+    if (atomic_load(&readers) == 0)
+        atomic_store(&progress_ns, sw_mono_ns());
+    atomic_fetch_add(&readers, 1);
+    r = cdi_load(out, dirs, err);
+    atomic_store(&progress_ns, sw_mono_ns());
+    atomic_fetch_sub(&readers, 1);
+    return r;
+}
 
 static void discovery_free(void *data)
 {
@@ -24,7 +50,7 @@ static int discover(void *data, struct sw_err *err)
     struct cdi_registry *registry = NULL;
     const struct sw_strs *warnings;
 
-    if (cdi_load(&registry, &dirs, err) < 0)
+    if (load(&registry, &dirs, err) < 0)
         return err->code;
     cdi_names(registry, &d->names);
     warnings = cdi_warnings(registry);
@@ -56,8 +82,12 @@ int cdi_discover(struct sw_thread_job **out, struct uv_loop_s *loop, const struc
         return sw_err_set(err, -ENOMEM, WHAT ": out of memory");
     for (size_t i = 0; i < dirs->n; i++)
         sw_strs_add(&d->dirs, dirs->paths[i]);
-    r = sw_strs_failed(&d->dirs) ? sw_err_set(err, -ENOMEM, WHAT ": out of memory")
-                                 : sw_thread_job_start(out, loop, &job, err);
+    if (sw_strs_failed(&d->dirs))
+        r = sw_err_set(err, -ENOMEM, WHAT ": out of memory");
+    else if (readers_are_blocked())
+        r = sw_err_set(err, SW_E_UNAVAILABLE, WHAT ": a file system is not responding");
+    else
+        r = sw_thread_job_start(out, loop, &job, err);
     if (r < 0)
         discovery_free(d);
     return r;

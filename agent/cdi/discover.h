@@ -21,7 +21,7 @@ struct cdi_discovery {
  * @done: called once, on the loop. @discovery is a borrowed struct cdi_discovery if @err is NULL.
  *        The errors are SW_E_DEADLINE and -ENOMEM.
  *
- * Return: 0; -errno.
+ * Return: 0; SW_E_UNAVAILABLE while an earlier thread is still blocked after its timeout; -errno.
  */
 int cdi_discover(struct sw_thread_job **out, struct uv_loop_s *loop, const struct cdi_dirs *dirs,
                  void (*done)(void *arg, void *discovery, const struct sw_err *err), void *arg,

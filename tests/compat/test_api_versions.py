@@ -121,8 +121,11 @@ def test_cdi_file_that_cannot_be_opened_in_time_does_not_block_the_daemon(lab):
         assert raw(lab, "GET", "/_ping")[2] == b"OK"
         info = json.load(waiting.getresponse())
         waiting.close()
-    assert any("read the CDI files: timed out after 5 s" in w for w in info["Warnings"])
-    assert len(lab.api("GET", V + "/info")["DiscoveredDevices"]) == 3
+        assert any("CDI files" in w and "a file system is not responding" in w for w in info["Warnings"])
+        # Later requests start no further thread, so they do not time out.
+        immediate = "WARNING: CDI: read the CDI files: a file system is not responding"
+        wait_for("the warning without a timeout", lambda: immediate in lab.api("GET", "/info")["Warnings"], 15)
+    assert len(wait_for("the devices", lambda: lab.api("GET", V + "/info").get("DiscoveredDevices"))) == 3
 
 
 def test_older_version_refuses_new_mounts_and_lists_no_annotations(lab):
