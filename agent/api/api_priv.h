@@ -62,10 +62,10 @@ void api_reply_sized(struct http_request *req, const struct agent_api *a, json_t
 json_t *api_volume(const struct volume *v);
 /** api_anonymous_volumes_each() - visit the anonymous volumes until @visit returns false. @volume
  * is as in GET /volumes and @user is the ID of a container that mounts it; both are borrowed for
- * the call. */
-void api_anonymous_volumes_each(const struct agent_api *a,
-                                bool (*visit)(void *arg, const json_t *volume, const char *user),
-                                void *arg);
+ * the call. Return: 0; -ENOMEM, before the first visit. */
+int api_anonymous_volumes_each(const struct agent_api *a,
+                               bool (*visit)(void *arg, const json_t *volume, const char *user),
+                               void *arg, struct sw_err *err);
 
 struct api_event_source {
     struct uv_loop_s *loop;

@@ -2,6 +2,7 @@
  * anonymous.c - anonymous volumes. They are stored in their container's directory, not by
  * agent/volume, so they are found through the containers' mounts and listed with the named
  * volumes. */
+#include <errno.h>
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -37,18 +38,20 @@ static bool is_named(const struct agent_api *a, const json_t *mount)
            (strncmp(source, dir, strlen(dir)) == 0 && source[strlen(dir)] == '/');
 }
 
-void api_anonymous_volumes_each(const struct agent_api *a,
-                                bool (*visit)(void *arg, const json_t *volume, const char *user),
-                                void *arg)
+int api_anonymous_volumes_each(const struct agent_api *a,
+                               bool (*visit)(void *arg, const json_t *volume, const char *user),
+                               void *arg, struct sw_err *err)
 {
-    json_t *containers = api_container_list(a, true);
-    json_t *seen = json_object();
+    json_auto_t *containers = api_container_list(a, true);
+    json_auto_t *seen = json_object();
     const json_t *c;
     const json_t *m;
     bool more = true;
     size_t i;
     size_t k;
 
+    if (containers == NULL)
+        return sw_err_set(err, -ENOMEM, "list anonymous volumes: out of memory");
     json_array_foreach(containers, i, c)
     {
         json_array_foreach(docker_json_get(c, "Mounts"), k, m)
@@ -64,6 +67,5 @@ void api_anonymous_volumes_each(const struct agent_api *a,
             (void)json_object_set_new(seen, name, v);
         }
     }
-    json_decref(seen);
-    json_decref(containers);
+    return 0;
 }

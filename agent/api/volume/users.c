@@ -100,14 +100,19 @@ int volume_find_files(const struct agent_api *a, const char *name, char **path, 
         s.path = sw_strdup(v->path);
         s.has_options = v->record->n_options > 0;
     } else {
-        api_anonymous_volumes_each(a, find_anonymous, &s);
+        if (api_anonymous_volumes_each(a, find_anonymous, &s, err) < 0)
+            return err->code;
         if (!s.found)
             return sw_err_set(err, SW_E_NOT_FOUND, "no such volume on node %s: %s", a->hostname,
                               name);
         s.name = "";
     }
-    if (v == NULL || !v->recorded) /* the options are then those of a container's mount */
-        (void)volume_each_user(a, name, find_mount_options, &s, &ignored);
+    /* Without a record, the options are those of a container's mount. */
+    if ((v == NULL || !v->recorded) &&
+        volume_each_user(a, name, find_mount_options, &s, &ignored) == -ENOMEM) {
+        sw_free(s.path);
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    }
     if (s.has_options) {
         sw_free(s.path);
         return sw_err_set(err, SW_E_PRECONDITION,

@@ -133,9 +133,12 @@ int api_volume_list(const struct agent_api *a, const char *filters, json_t **out
             (asked == 0 || dangling == (volume_users(a->volumes, v->name, &known) == 0)))
             (void)json_array_append_new(list, api_volume(v));
     }
-    if (asked == 0 || !dangling)
-        api_anonymous_volumes_each(a, list_anonymous, &(struct listing){ f, list });
+    if ((asked == 0 || !dangling) &&
+        api_anonymous_volumes_each(a, list_anonymous, &(struct listing){ f, list }, err) < 0)
+        json_decref(sw_steal(list));
     docker_filters_free(f);
+    if (list == NULL)
+        return sw_err_set(err, -ENOMEM, "list volumes: out of memory");
     *out = list;
     return 0;
 }
@@ -157,10 +160,11 @@ static void on_inspect(struct http_request *req, void *arg)
     const char *name = http_arg(req, "name");
     const struct volume *v = volume_find(a->volumes, name);
     struct search s = { .name = name };
+    struct sw_err err = { 0 };
 
-    if (v == NULL)
-        api_anonymous_volumes_each(a, search_one, &s);
-    if (v == NULL && s.found == NULL)
+    if (v == NULL && api_anonymous_volumes_each(a, search_one, &s, &err) < 0)
+        http_reply_err(req, &err);
+    else if (v == NULL && s.found == NULL)
         http_reply_error(req, 404, "get %s: no such volume", name);
     else
         http_reply_json(req, 200, v != NULL ? api_volume(v) : s.found);
@@ -258,8 +262,11 @@ static void on_delete(struct http_request *req, void *arg)
     struct search s = { .name = http_arg(req, "name") };
     struct sw_err err = { 0 };
 
-    if (volume_find(a->volumes, s.name) == NULL)
-        api_anonymous_volumes_each(a, search_one, &s);
+    if (volume_find(a->volumes, s.name) == NULL &&
+        api_anonymous_volumes_each(a, search_one, &s, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
     json_decref(s.found);
     if (s.found != NULL)
         http_reply_error(req, 409, "remove %s: volume is in use - [%s]", s.name, s.user);

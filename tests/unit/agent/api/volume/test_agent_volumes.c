@@ -26,6 +26,7 @@ static struct {
     struct image_store *images;
     struct volumes *volumes;
     struct agent_api api;
+    bool list_fails;
 } t;
 
 static bool users(void *arg, const char *name, void (*seen)(void *seen_arg, const char *id),
@@ -42,6 +43,8 @@ json_t *__wrap_api_container_list(const struct agent_api *a, bool all)
 {
     (void)a;
     assert_true(all);
+    if (t.list_fails)
+        return NULL;
     return json_pack("[{s:s, s:s}]", "Id", "abc", "ImageID", "sha256:1");
 }
 
@@ -76,6 +79,7 @@ static int setup(void **state)
     struct sw_err err;
 
     (void)state;
+    t.list_fails = false;
     strcpy(t.dir, "/tmp/swarm-test-vol-XXXXXX");
     assert_non_null(mkdtemp(t.dir));
     assert_int_equal(uv_loop_init(&t.loop), 0);
@@ -292,13 +296,23 @@ static void disk_usage_is_reported_by_type(void **state)
     json_decref(v);
 }
 
+static void failed_container_list_is_not_taken_for_an_empty_one(void **state)
+{
+    (void)state;
+    t.list_fails = true;
+    json_decref(ask("GET", "/volumes", NULL, 500));
+    json_decref(ask("GET", "/volumes/anonymous", NULL, 500));
+    json_decref(ask("DELETE", "/volumes/anonymous?force=1", NULL, 500));
+    json_decref(ask("GET", "/system/df", NULL, 500));
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(volume_json_matches_dockers),    T(invalid_requests_get_dockers_errors),
         T(volumes_are_filtered),           T(prune_keeps_named_used_and_filtered_volumes),
-        T(disk_usage_is_reported_by_type),
+        T(disk_usage_is_reported_by_type), T(failed_container_list_is_not_taken_for_an_empty_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
