@@ -528,6 +528,30 @@ bool cluster_converged(struct cluster *cl, unsigned ms)
     return cluster_until(cl, same, NULL, ms);
 }
 
+static bool all_applied(struct cluster *cl, void *arg)
+{
+    struct consensus_status leader, s;
+    int which;
+
+    (void)arg;
+    if (!has_leader(cl, &which))
+        return false;
+    consensus_status(cl->n[which].c, &leader);
+    for (unsigned i = 0; i < CLUSTER_MAX; i++) {
+        if (cl->n[i].c == NULL)
+            continue;
+        consensus_status(cl->n[i].c, &s);
+        if (s.applied_index < leader.last_index)
+            return false;
+    }
+    return true;
+}
+
+bool cluster_caught_up(struct cluster *cl, unsigned ms)
+{
+    return cluster_until(cl, all_applied, NULL, ms);
+}
+
 static bool all_vote(struct cluster *cl, void *arg)
 {
     struct consensus_status s;
@@ -571,4 +595,5 @@ void cluster_grow(struct cluster *cl, unsigned n)
         assert(a.status == 0);
         assert(cluster_until(cl, all_vote, &want, 10000));
     }
+    assert(cluster_caught_up(cl, 10000)); /* the leader counts a voter before that is committed */
 }

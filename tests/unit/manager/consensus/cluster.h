@@ -79,6 +79,9 @@ void cluster_fini(struct cluster *cl);
 int cluster_open(struct cluster *cl, unsigned i, bool bootstrap, struct sw_err *err);
 /** cluster_close() - in order, waits. */
 void cluster_close(struct cluster *cl, unsigned i);
+/** cluster_caught_up() - wait until every open member has applied the leader's whole log, including
+ * membership changes. Return: false after @ms milliseconds. */
+bool cluster_caught_up(struct cluster *cl, unsigned ms);
 /** cluster_grow() - member 0 bootstrapped, the others added and promoted. Waits for it. */
 void cluster_grow(struct cluster *cl, unsigned n);
 /** cluster_until() - run the loop until @done(cl, arg). Return: false after @ms. */

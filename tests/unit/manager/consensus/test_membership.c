@@ -87,7 +87,9 @@ static void a_member_removed_while_it_was_down_is_told_later(void **state)
     cluster_close(&f->cl, 0); /* the ids survive a restart */
     assert_int_equal(cluster_open(&f->cl, 0, false, &f->err), 0);
     assert_true(cluster_leader(&f->cl, 10000) >= 0);
-    assert_true(cluster_converged(&f->cl, 5000));
+    cluster_close(&f->cl, 2);
+    assert_true(cluster_caught_up(&f->cl, 5000));
+    assert_true(consensus_is_removed(f->cl.n[0].c, 3));
     assert_true(consensus_is_removed(f->cl.n[1].c, 3));
 }
 

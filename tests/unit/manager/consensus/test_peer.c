@@ -259,6 +259,7 @@ static void grow(struct fixture *f, unsigned n)
         open_member(f, i, false);
         assert_true(cluster_until(&f->cl, is_voter, &t, 10000));
     }
+    assert_true(cluster_caught_up(&f->cl, 10000));
 }
 
 static void members_speak_over_authenticated_connections(void **state)
@@ -303,6 +304,7 @@ static void nothing_proposed_is_readable_on_disk(void **state)
     for (int i = 0; i < 450; i++)
         assert_int_equal(cluster_propose(&f->cl, 0, SECRET, strlen(SECRET), NULL), 0);
     assert_true(f->cl.n[0].m.snapshots >= 2);
+    close_member(f, 0); /* a running member renames and removes files */
     (void)snprintf(path, sizeof(path), "%s/log", f->cl.n[0].dir);
     d = opendir(path);
     while ((e = readdir(d)) != NULL) {
@@ -314,8 +316,7 @@ static void nothing_proposed_is_readable_on_disk(void **state)
     }
     closedir(d);
     assert_true(files >= 4);
-    close_member(f, 0); /* and it is all readable with the key */
-    f->cl.n[0].m.keep = true;
+    f->cl.n[0].m.keep = true; /* and it is all readable with the key */
     open_member(f, 0, false);
     assert_int_equal(cluster_leader(&f->cl, 5000), 0);
     assert_int_equal(f->cl.n[0].m.count, 450);
