@@ -81,6 +81,7 @@ static int env_build(const struct process_options *o, const char *home, struct e
 {
     char *host = sw_asprintf("HOSTNAME=%s", o->hostname);
     char *homevar = sw_asprintf("HOME=%s", home);
+    char **given_home;
     size_t kept = 0;
 
     e->vars = sw_calloc(o->env_len + o->env_more_len + 5, sizeof(*e->vars));
@@ -94,7 +95,8 @@ static int env_build(const struct process_options *o, const char *home, struct e
         env_put(e, o->env[i]);
     for (size_t i = 0; i < o->env_more_len; i++)
         env_put(e, o->env_more[i]);
-    if (env_find(e, "HOME") == NULL)
+    given_home = env_find(e, "HOME");
+    if (given_home == NULL || strcmp(*given_home, "HOME=") == 0) /* as runc */
         env_put(e, homevar);
     for (size_t i = 0; i < e->len; i++)
         if (e->vars[i] != NULL)

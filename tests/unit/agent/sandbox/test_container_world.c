@@ -19,7 +19,7 @@ static void environment_has_dockers_order_and_home(void **state)
 {
     struct box *b = box_needed(state);
     const char *const argv[] = { "env", NULL };
-    const char *const env[] = { "A=1", "PATH=/bin", "A=2", NULL };
+    const char *const env[] = { "A=1", "PATH=/bin", "A=2", "HOME=", NULL };
     struct container_spec spec;
 
     box_spec(b, &spec, argv);
