@@ -300,8 +300,9 @@ static json_t *make_info(const struct agent_api *a)
     set(info, "Driver", json_string("overlay2"));
     set(info, "DriverStatus", json_pack("[[s,s]]", "Supports d_type", "true"));
     set(info, "Plugins",
-        json_pack("{s:[s], s:[s,s,s,s], s:n, s:o}", "Volume", "local", "Network", "bridge", "host",
-                  "null", "overlay", "Authorization", "Log", log_drivers()));
+        json_pack("{s:[s], s:[s,s,s,s,s,s], s:n, s:o}", "Volume", "local", "Network", "bridge",
+                  "host", "ipvlan", "macvlan", "null", "overlay", "Authorization", "Log",
+                  log_drivers()));
     info_limits(a, info);
     set(info, "NEventsListener", json_integer((json_int_t)event_readers(a->events)));
     set(info, "SystemTime", json_string(now));

@@ -435,6 +435,7 @@ static void info_merges_three_sources(void **state)
     assert_non_null(
         strstr(text(f), "[\"name=apparmor\",\"name=seccomp,profile=default\",\"name=userns\"]"));
     assert_non_null(strstr(text(f), "\"Warnings\":[\"WARNING: no swap\"]"));
+    assert_non_null(strstr(text(f), "\"host\",\"ipvlan\",\"macvlan\",\"null\""));
     has_memory_cgroup = false;
     assert_int_equal(get(f, "/info"), 200);
     has_memory_cgroup = true;
