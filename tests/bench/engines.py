@@ -182,7 +182,7 @@ class Docker(Lab):
                 with contextlib.suppress(OSError):
                     os.kill(pid, 9)
         time.sleep(0.5)
-        subprocess.run(f"for f in $(find /sys/fs/cgroup -maxdepth 3 -type d -name {self.parent}); do "
+        subprocess.run(f"for f in $(find /sys/fs/cgroup -type d -name {self.parent} -prune); do "
                        "find $f -name cgroup.procs -exec cat {} + | xargs -r kill -9; sleep 0.2; "
                        "find $f -depth -type d -exec rmdir {} + ; done", shell=True,
                        stderr=subprocess.DEVNULL, timeout=60)
