@@ -60,8 +60,22 @@ static bool is_task_matches(const struct docker_filters *f, const json_t *labels
     return want == (json_object_get(labels, "com.docker.swarm.task.id") != NULL);
 }
 
+/* Whether the image @id is @ancestor or was built on it. The number of steps is bounded in case
+ * the stored parents form a cycle. */
+static bool descends_from(const struct agent_api *a, const char *id, const char *ancestor)
+{
+    const struct image *img;
+    struct sw_err ignored;
+
+    for (size_t left = image_count(a->images); strcmp(id, ancestor) != 0; id = img->parent) {
+        if (left-- == 0 || id[0] == '\0' || image_find(a->images, id, &img, &ignored) != 0)
+            return false;
+    }
+    return true;
+}
+
 /* A value is "web", "web:1", "web@sha256:..", an ID or an ID prefix. It matches the image that has
- * this name now, or had it when the container was created ("web:1@sha256:..."). */
+ * this name now and its descendants, or the name that the list shows ("web:1@sha256:..."). */
 static bool ancestor_matches(const struct agent_api *a, const struct docker_filters *f,
                              const json_t *c)
 {
@@ -75,11 +89,23 @@ static bool ancestor_matches(const struct agent_api *a, const struct docker_filt
         struct sw_err ignored;
 
         if (image_find(a->images, v[i], &img, &ignored) == 0 &&
-            strcmp(img->id, str(c, "ImageID")) == 0)
+            descends_from(a, str(c, "ImageID"), img->id))
             return true;
         if (strncmp(image, v[i], len) == 0 && (image[len] == '\0' || image[len] == '@'))
             return true;
     }
+    return n == 0;
+}
+
+/* An empty value, as from an unset shell variable, matches no ID. */
+static bool id_matches(const struct docker_filters *f, const char *key, const char *id)
+{
+    size_t n;
+    const char *const *v = docker_filters_get(f, key, &n);
+
+    for (size_t i = 0; i < n; i++)
+        if (v[i][0] != '\0' && strncmp(id, v[i], strlen(v[i])) == 0)
+            return true;
     return n == 0;
 }
 
@@ -94,7 +120,7 @@ static bool network_matches(const struct docker_filters *f, const json_t *c)
     json_object_foreach((json_t *)(uintptr_t)of, name, n)
     {
         if (docker_filters_match(f, "network", name) ||
-            docker_filters_match(f, "network", str(n, "NetworkID")))
+            id_matches(f, "network", str(n, "NetworkID")))
             return true;
     }
     return values == 0;
@@ -109,7 +135,9 @@ static bool volume_matches(const struct docker_filters *f, const json_t *c)
     docker_filters_get(f, "volume", &values);
     json_array_foreach(json_object_get(c, "Mounts"), i, m)
     {
-        if (docker_filters_match(f, "volume", str(m, "Name")) ||
+        const char *source = str(m, str(m, "Name")[0] != '\0' ? "Name" : "Source");
+
+        if ((source[0] != '\0' && docker_filters_match(f, "volume", source)) ||
             docker_filters_match(f, "volume", str(m, "Destination")))
             return true;
     }
@@ -134,20 +162,32 @@ static bool exited_matches(const struct docker_filters *f, const json_t *c)
                       docker_filters_match(f, "exited", code));
 }
 
+struct port_range {
+    unsigned first, last;
+    const char *protocol;
+};
+
 /* "80", "80/udp" or "8000-8080/tcp" */
-static bool port_fits(const char *want, int64_t port, const char *type)
+static bool port_range_parse(const char *text, struct port_range *out)
 {
-    unsigned first = 0;
-    unsigned last = 0;
     int used = 0;
 
-    if (sscanf(want, "%5u%n", &first, &used) != 1)
+    if (sscanf(text, "%5u%n", &out->first, &used) != 1)
         return false;
-    last = first;
-    want += used;
-    if (*want == '-' && sscanf(want, "-%5u%n", &last, &used) == 1)
-        want += used;
-    return port >= first && port <= last && strcmp(*want == '/' ? want + 1 : "tcp", type) == 0;
+    out->last = out->first;
+    text += used;
+    if (*text == '-' && sscanf(text, "-%5u%n", &out->last, &used) == 1)
+        text += used;
+    out->protocol = *text == '/' && text[1] != '\0' ? text + 1 : "tcp";
+    return (*text == '/' || *text == '\0') && out->first <= out->last && out->last <= UINT16_MAX;
+}
+
+static bool port_fits(const char *want, int64_t port, const char *type)
+{
+    struct port_range r;
+
+    return port_range_parse(want, &r) && port >= r.first && port <= r.last &&
+           strcmp(r.protocol, type) == 0;
 }
 
 /* @member: "PrivatePort" for exposed ports, "PublicPort" for those published on this node. */
@@ -165,7 +205,19 @@ static bool port_matches(const struct docker_filters *f, const char *key, const 
             if (port_fits(v[k], json_integer_value(json_object_get(p, member)), str(p, "Type")))
                 return true;
     }
-    return n == 0;
+    return false;
+}
+
+/* Unlike all other filters, these two are alternatives. Source: moby daemon/list.go. */
+static bool ports_match(const struct docker_filters *f, const json_t *c)
+{
+    size_t n_expose;
+    size_t n_publish;
+
+    docker_filters_get(f, "expose", &n_expose);
+    docker_filters_get(f, "publish", &n_publish);
+    return n_expose + n_publish == 0 || port_matches(f, "expose", "PrivatePort", c) ||
+           port_matches(f, "publish", "PublicPort", c);
 }
 
 /* Gets the ID of the container that the filter @key names, or "" if the filter is not given.
@@ -187,14 +239,13 @@ static bool matches(const struct agent_api *a, const struct docker_filters *f, c
 {
     const json_t *labels = json_object_get(c, "Labels");
 
-    return docker_filters_prefix(f, "id", str(c, "Id")) &&
+    return id_matches(f, "id", str(c, "Id")) &&
            docker_filters_match(f, "status", str(c, "State")) &&
            name_matches(f, json_object_get(c, "Names")) && ancestor_matches(a, f, c) &&
            is_task_matches(f, labels) && docker_filters_labels(f, "label", label_of, labels) &&
            docker_filters_match(f, "isolation", "default") && network_matches(f, c) &&
-           volume_matches(f, c) && exited_matches(f, c) &&
-           port_matches(f, "expose", "PrivatePort", c) &&
-           port_matches(f, "publish", "PublicPort", c) && health_matches(f, c);
+           volume_matches(f, c) && exited_matches(f, c) && ports_match(f, c) &&
+           health_matches(f, c);
 }
 
 struct query {
@@ -222,6 +273,21 @@ static int check_values(const struct docker_filters *f, const char *key, const c
     return 0;
 }
 
+static int check_ports(const struct docker_filters *f, const char *key, struct sw_err *err)
+{
+    size_t n;
+    const char *const *v = docker_filters_get(f, key, &n);
+    struct port_range range;
+
+    for (size_t i = 0; i < n; i++)
+        if (!port_range_parse(v[i], &range))
+            return sw_err_set(
+                err, SW_E_INVALID,
+                "invalid filter '%s=%s': expected a port or a range, such as 80 or 8000-8080/udp",
+                key, v[i]);
+    return 0;
+}
+
 static int check_filters(const struct docker_filters *f, struct sw_err *err)
 {
     static const char *const states[] = { "created", "restarting", "running", "removing",
@@ -237,7 +303,8 @@ static int check_filters(const struct docker_filters *f, struct sw_err *err)
         if (digits[0] == '\0' || digits[strspn(digits, "0123456789")] != '\0')
             return sw_err_set(err, SW_E_INVALID, "invalid filter 'exited=%s'", codes[i]);
     }
-    if (check_values(f, "status", states, err) < 0 || check_values(f, "health", healths, err) < 0)
+    if (check_values(f, "status", states, err) < 0 || check_values(f, "health", healths, err) < 0 ||
+        check_ports(f, "expose", err) < 0 || check_ports(f, "publish", err) < 0)
         return err->code;
     return docker_filters_bool(f, "is-task", false, &is_task, err);
 }

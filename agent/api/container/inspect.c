@@ -201,7 +201,10 @@ static void add_health(json_t *o, const struct container_view *t, bool log)
 
     if (t->health == NULL)
         return;
-    h = json_pack("{s:s,s:i}", "Status", t->health, "FailingStreak", (int)t->health_failures);
+    /* As in Docker, so that nobody takes a container that has exited for a working one. */
+    h = json_pack("{s:s,s:i}", "Status",
+                  !t->running && t->started_ns != 0 ? "unhealthy" : t->health, "FailingStreak",
+                  (int)t->health_failures);
     if (log)
         (void)json_object_set_new(h, "Log", probes_json(t));
     (void)json_object_set_new(o, "Health", h);
@@ -222,9 +225,23 @@ static void add_annotations(json_t *summary, const Swarm__V1__StandaloneOptions 
     json_decref(host);
 }
 
-json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t)
+/* As in Docker, the ID replaces a name that no longer refers to the container's image. The name of
+ * a task's image is resolved by the managers, and need not exist on this node. */
+static const char *listed_image(const struct inspect_ctx *m, const struct container_view *t)
 {
     const Swarm__V1__ContainerSpec *w = inspect_args(t);
+    const char *name = w != NULL ? w->image : "";
+    const struct image *now;
+    struct sw_err ignored;
+
+    if (!t->standalone || t->image_id[0] == '\0' ||
+        (image_find(m->n->images, name, &now, &ignored) == 0 && strcmp(now->id, t->image_id) == 0))
+        return name;
+    return t->image_id;
+}
+
+json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t)
+{
     struct spec *s = inspect_ctx_from(m, t);
     const struct container_spec *c = s != NULL ? spec_container(s) : NULL;
     json_t *o;
@@ -234,7 +251,7 @@ json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t)
     (void)snprintf(name, sizeof(name), "/%s", t->name);
     status_text(t, status);
     o = json_pack("{s:s,s:[s],s:s,s:s,s:o,s:I,s:o,s:o,s:s,s:s,s:{s:s},s:{s:o},s:o}", "Id",
-                  t->container_id, "Names", name, "Image", w != NULL ? w->image : "", "ImageID",
+                  t->container_id, "Names", name, "Image", listed_image(m, t), "ImageID",
                   t->image_id, "Command", command_text(c), "Created",
                   (json_int_t)(t->created_ns / SW_NS_PER_S), "Ports", listed_ports(m, t), "Labels",
                   inspect_labels(m->image, t), "State", t->state, "Status", status, "HostConfig",

@@ -120,6 +120,15 @@ static char *size_of(const json_t *c)
     return cli_take(&b);
 }
 
+static char *image_text(const json_t *c, bool full)
+{
+    const char *image = js_str(c, "Image");
+
+    if (strcmp(image, js_str(c, "ImageID")) == 0)
+        return cmd_id(image, full);
+    return full ? cli_strdup(image) : imageref_undigested(image);
+}
+
 json_t *container_row(const json_t *c, bool full)
 {
     int64_t created = js_int(c, "Created") * SW_NS_PER_S;
@@ -133,8 +142,7 @@ json_t *container_row(const json_t *c, bool full)
     SW_CLEANUP(sw_free_ptr)
     char *networks = joined(js_get(c, "NetworkSettings.Networks"), "", full);
     SW_CLEANUP(sw_free_ptr) char *size = size_of(c);
-    SW_CLEANUP(sw_free_ptr)
-    char *image = full ? cli_strdup(js_str(c, "Image")) : imageref_undigested(js_str(c, "Image"));
+    SW_CLEANUP(sw_free_ptr) char *image = image_text(c, full);
     SW_CLEANUP(sw_buf_fini) struct sw_buf at = SW_BUF_INIT;
     json_t *row = json_object();
 

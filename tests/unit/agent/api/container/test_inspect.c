@@ -49,6 +49,15 @@ int image_resolve(const struct image_store *s, const char *what, struct image_co
     return 0;
 }
 
+int __wrap_image_find(const struct image_store *s, const char *what, const struct image **out,
+                      struct sw_err *err);
+int __wrap_image_find(const struct image_store *s, const char *what, const struct image **out,
+                      struct sw_err *err)
+{
+    (void)s, (void)out;
+    return sw_err_set(err, SW_E_NOT_FOUND, "No such image: %s", what);
+}
+
 void image_config_free(struct image_config *c)
 {
     (void)c;
@@ -160,6 +169,20 @@ static void status_shows_the_state_and_its_duration(void **state)
         json_decref(list);
         list = api_container_list(&node, false);
         assert_int_equal(json_array_size(list), rows[i].running || rows[i].restarting);
+        json_decref(list);
+    }
+}
+
+static void only_a_task_keeps_an_image_name_that_the_node_lacks(void **state)
+{
+    (void)state;
+    for (int standalone = 0; standalone <= 1; standalone++) {
+        json_t *list;
+
+        t.ctr.standalone = standalone;
+        list = api_container_list(&node, true);
+        assert_string_equal(text(json_array_get(list, 0), "Image"),
+                            standalone ? "sha256:1" : "web:1");
         json_decref(list);
     }
 }
@@ -324,6 +347,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(status_shows_the_state_and_its_duration, setup),
+        cmocka_unit_test_setup(only_a_task_keeps_an_image_name_that_the_node_lacks, setup),
         cmocka_unit_test_setup(inspect_shows_times_and_exit_status, setup),
         cmocka_unit_test_setup(inspect_shows_addresses_and_ports, setup),
         cmocka_unit_test_setup(inspect_shows_the_requested_configuration, setup),
