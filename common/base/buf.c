@@ -77,7 +77,12 @@ void sw_buf_puts(struct sw_buf *b, const char *s)
 
 void sw_buf_putc(struct sw_buf *b, char c)
 {
-    sw_buf_add(b, &c, 1);
+    if (b->failed || b->len + 1 >= b->cap) {
+        sw_buf_add(b, &c, 1);
+        return;
+    }
+    b->data[b->len++] = (uint8_t)c;
+    b->data[b->len] = 0;
 }
 
 void sw_buf_printf(struct sw_buf *b, const char *fmt, ...)
