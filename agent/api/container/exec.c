@@ -81,9 +81,13 @@ void execs_free(struct execs *all)
     sw_free(all);
 }
 
+/* Newest first: clients ask for the instance that they have just created, or that has just ended. */
 static struct exec *find(const struct execs *all, const char *id)
 {
-    sw_list_each(l, &all->list) if (strcmp(exec_of(l)->id, id) == 0) return exec_of(l);
+    for (struct sw_list *l = all->list.prev; l != &all->list; l = l->prev) {
+        if (strcmp(exec_of(l)->id, id) == 0)
+            return exec_of(l);
+    }
     return NULL;
 }
 
