@@ -227,15 +227,13 @@ static void add_annotations(json_t *summary, const Swarm__V1__StandaloneOptions 
 
 /* As in Docker, the ID replaces a name that no longer refers to the container's image. The name of
  * a task's image is resolved by the managers, and need not exist on this node. */
-static const char *listed_image(const struct inspect_ctx *m, const struct container_view *t)
+static const char *listed_image(struct inspect_ctx *m, const struct container_view *t)
 {
     const Swarm__V1__ContainerSpec *w = inspect_args(t);
     const char *name = w != NULL ? w->image : "";
-    const struct image *now;
-    struct sw_err ignored;
 
     if (!t->standalone || t->image_id[0] == '\0' ||
-        (image_find(m->n->images, name, &now, &ignored) == 0 && strcmp(now->id, t->image_id) == 0))
+        strcmp(inspect_ctx_image_id(m, name), t->image_id) == 0)
         return name;
     return t->image_id;
 }

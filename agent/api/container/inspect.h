@@ -11,7 +11,8 @@
 
 struct inspect_ctx { /* lives for one request, and reads each image's configuration once */
     const struct agent_api *n;
-    struct sw_map images;             /* image ID -> struct image_config, owned */
+    struct sw_map images;    /* image ID -> struct image_config, owned */
+    struct sw_map image_ids; /* image name -> the ID that it has now, or ""; both borrowed */
     const struct image_config *image; /* of the current container; NULL if it is gone */
     bool summary;                     /* see spec_input.summary */
 };
@@ -23,6 +24,10 @@ void inspect_ctx_fini(struct inspect_ctx *m);
 /** inspect_ctx_from() - rebuild the specification that the container was started with, and set
  * m->image. Return: release with spec_free(); NULL if the image is gone or memory runs out. */
 struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view *t);
+
+/** inspect_ctx_image_id() - Return: the ID of the image that has the @name now, borrowed; "" if
+ * there is none. @name is borrowed until inspect_ctx_fini(). */
+const char *inspect_ctx_image_id(struct inspect_ctx *m, const char *name);
 
 /** inspect_summary() - Return: a new object, as in GET /containers/json. */
 json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t);

@@ -35,6 +35,7 @@ void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api *n)
 {
     *m = (struct inspect_ctx){ .n = n };
     sw_map_init(&m->images);
+    sw_map_init(&m->image_ids);
 }
 
 void inspect_ctx_fini(struct inspect_ctx *m)
@@ -45,6 +46,20 @@ void inspect_ctx_fini(struct inspect_ctx *m)
     while ((image = sw_map_next(&m->images, &it)) != NULL)
         image_config_free(image);
     sw_map_fini(&m->images);
+    sw_map_fini(&m->image_ids);
+}
+
+const char *inspect_ctx_image_id(struct inspect_ctx *m, const char *name)
+{
+    const char *id = sw_strmap_get(&m->image_ids, name);
+    const struct image *image;
+    struct sw_err ignored;
+
+    if (id == NULL) {
+        id = image_find(m->n->images, name, &image, &ignored) == 0 ? image->id : "";
+        (void)sw_strmap_put(&m->image_ids, name, (void *)(uintptr_t)id);
+    }
+    return id;
 }
 
 static const struct image_config *cached_image(struct inspect_ctx *m, const char *id)
