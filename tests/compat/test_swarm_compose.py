@@ -101,6 +101,18 @@ def test_a_project_from_up_to_down(compose, lab):
     assert not objects(lab) and "shop-web" not in lab.docker("images").stdout
 
 
+@pytest.mark.parametrize("which", ["local", "all"])
+def test_down_by_project_name_removes_the_image_by_its_name_after_a_rebuild(compose, lab, which):
+    compose.write({"compose.yaml": "services: {app: {build: .}}", "Dockerfile": 'FROM busybox:1\nCMD ["true"]'})
+    compose("up", "-d", "--build")
+    lab.docker("tag", "shop-app", "shop-app:previous")
+    compose.write({"Dockerfile": 'FROM busybox:1\nCMD ["false"]'})
+    compose("build")
+    compose("-p", "shop", "down", "--rmi", which)
+    assert lab.docker("images", "--format", "{{.Tag}}", "shop-app").stdout == "previous\n"
+    lab.docker("rmi", "shop-app:previous")
+
+
 @pytest.mark.parametrize("ours_first", [True, False])
 def test_swarm_and_docker_compose_manage_the_same_project(compose, lab, tmp_path, ours_first):
     theirs = [find_clients(tmp_path / "clients").compose]

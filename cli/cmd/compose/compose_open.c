@@ -7,6 +7,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/compose/compose.h"
+#include "cli/cmd/container/container.h"
 #include "cli/cmd/stack/stack.h"
 #include "cli/yaml/dotenv.h"
 #include "common/base/macro.h"
@@ -173,9 +174,9 @@ static int from_files(struct composing *x, const struct compose_world *w, struct
 
 /* Reconstructs a service from a container's labels. The depends_on label has the form
  * "db:service_healthy:false,...". */
-static json_t *service_of(const json_t *container)
+static json_t *service_of(const json_t *container, const char *image)
 {
-    json_t *service = json_pack("{s:s}", "image", js_str(container, "Image"));
+    json_t *service = json_pack("{s:s}", "image", image);
     SW_CLEANUP(strv_fini) struct strv needs = { 0 };
 
     text_split(compose_label(container, "depends_on"), ',', &needs);
@@ -191,7 +192,7 @@ static json_t *service_of(const json_t *container)
     return service;
 }
 
-static void from_labels(struct composing *x)
+static int from_labels(struct composing *x, struct sw_err *err)
 {
     const json_t *c;
     size_t i;
@@ -200,8 +201,23 @@ static void from_labels(struct composing *x)
     x->model = json_object();
     json_array_foreach(x->containers, i, c)
     {
-        json_object_set_new(js_obj(x->model, "services"), js_str(c, "Service"), service_of(c));
+        json_auto_t *inspected = NULL;
+        const char *image = js_str(c, "Image");
+
+        /* After a rebuild the list has the old image's ID, and "down --rmi" needs the name. */
+        if (strcmp(image, js_str(c, "ImageID")) == 0) {
+            const int r = container_get(x->cli, js_str(c, "Id"), &inspected, err);
+
+            if (r == SW_E_NOT_FOUND)
+                continue; /* removed since the list */
+            if (r < 0)
+                return r;
+            image = js_str(inspected, "Config.Image");
+        }
+        json_object_set_new(js_obj(x->model, "services"), js_str(c, "Service"),
+                            service_of(c, image));
     }
+    return 0;
 }
 
 static void read_named(struct composing *x, unsigned how)
@@ -254,8 +270,8 @@ static int open_project(struct composing *x, unsigned how, struct sw_err *err)
     if ((how & COMPOSE_OFFLINE) == 0 &&
         (cli_client(x->cli, &x->client, err) < 0 || compose_refresh(x, err) < 0))
         return err->code;
-    if (labels)
-        from_labels(x);
+    if (labels && from_labels(x, err) < 0)
+        return err->code;
     return choose(x, (how & COMPOSE_DEPS) != 0 && !args_bool(x->args, "no-deps"), err);
 }
 
