@@ -14,18 +14,20 @@
 #include "common/base/base64.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
+#include "common/base/strs.h"
 #include "common/http/docker.h"
 #include "common/io/timer.h"
 #include "proto/pb.h"
 
-#define HELD_MAX 64 /* lines; see building.held */
+#define HELD_MAX  64 /* lines; see building.held */
+#define ENDED_MAX 64 /* build IDs; see version2.ended */
 
 struct version2 {
     const struct solve_host *host;
     struct sw_list list;
     struct sw_list uploads;
     struct sw_list refusals; /* version2_refuse.h */
-    char *refused;           /* ID of the last rejected build, whose upload may still arrive */
+    struct sw_strs ended;    /* IDs of the builds that ended before their upload arrived */
 };
 
 /* A context from the client's standard input is sent in a separate POST /build request, which may
@@ -42,6 +44,7 @@ struct building {
     struct sw_list link;
     struct version2 *all;
     bool wants_context;
+    bool awaits_upload; /* the client announced an upload, and none has been paired yet */
     struct upload_request *upload;
     struct http_request *req;
     struct solve *solve;
@@ -72,10 +75,32 @@ static void upload_answer(struct upload_request *u)
     http_reply_empty(req, 200);
 }
 
+/* The client waits for the responses to both requests, so the upload of a build that has ended
+ * without reading it is answered now, or as soon as it arrives. */
+static void upload_discard(struct version2 *all, const char *id)
+{
+    sw_list_each(l, &all->uploads)
+    {
+        struct upload_request *u = sw_list_entry(l, struct upload_request, link);
+
+        if (u->to == NULL && strcmp(u->id, id) == 0) {
+            upload_answer(u);
+            return;
+        }
+    }
+    if (all->ended.n == ENDED_MAX)
+        sw_strs_remove(&all->ended, 0);
+    sw_strs_add(&all->ended, id);
+    if (sw_strs_failed(&all->ended)) /* these uploads then run into their timeout */
+        sw_strs_fini(&all->ended);
+}
+
 static void building_free(struct building *b)
 {
     if (b->upload != NULL)
         upload_answer(b->upload);
+    else if (b->awaits_upload)
+        upload_discard(b->all, b->id);
     sw_list_del(&b->link);
     json_decref(b->held);
     sw_free(b->id);
@@ -221,10 +246,11 @@ static void connect_uploads(struct version2 *all)
             struct building *b = sw_list_entry(k, struct building, link);
 
             if (u->to != NULL || !b->wants_context || b->has_context || b->upload != NULL ||
-                b->id == NULL || strcmp(b->id, u->id) != 0)
+                strcmp(b->id, u->id) != 0)
                 continue;
             u->to = b;
             b->upload = u;
+            b->awaits_upload = false;
             sw_timer_stop(&u->late);
             http_on_body(u->req, on_upload, u);
         }
@@ -247,24 +273,24 @@ static void on_context(void *arg)
         connect_uploads(b->all);
 }
 
-/* No build claimed the upload in time, because it was rejected or failed early. The upload still
- * needs a response, since the client waits for both requests. */
 static void on_upload_timeout(void *arg)
 {
-    upload_answer(arg);
+    struct upload_request *u = arg;
+    struct http_request *req = u->req;
+
+    upload_free(u);
+    http_reply_error(req, 404, "no build has asked for this build context");
 }
 
-static void drop_uploads(struct version2 *all, const char *id)
+/* Returns whether @id was in the list. */
+static bool ended_remove(struct version2 *all, const char *id)
 {
-    sw_free(all->refused);
-    all->refused = sw_strdup(id);
-    sw_list_each_safe(l, &all->uploads)
-    {
-        struct upload_request *u = sw_list_entry(l, struct upload_request, link);
+    const size_t i = sw_strs_index(&all->ended, id);
 
-        if (u->to == NULL && strcmp(u->id, id) == 0)
-            upload_answer(u);
-    }
+    if (i == all->ended.n)
+        return false;
+    sw_strs_remove(&all->ended, i);
+    return true;
 }
 
 static void take_upload(struct version2 *all, struct http_request *req, const char *id)
@@ -272,7 +298,7 @@ static void take_upload(struct version2 *all, struct http_request *req, const ch
     struct upload_request *u;
     struct sw_err err;
 
-    if (all->refused != NULL && strcmp(all->refused, id) == 0) {
+    if (ended_remove(all, id)) {
         http_reply_empty(req, 200);
         return;
     }
@@ -293,7 +319,7 @@ static void take_upload(struct version2 *all, struct http_request *req, const ch
     connect_uploads(all);
 }
 
-static void start_build(struct version2 *all, struct http_request *req)
+static void start_build(struct version2 *all, struct http_request *req, const char *id)
 {
     static const struct solve_events events = {
         .progress = on_progress, .context = on_context, .login = on_login, .done = on_done
@@ -301,31 +327,36 @@ static void start_build(struct version2 *all, struct http_request *req)
     SW_CLEANUP(pb_free_ptr)
     Buildkit__SolveRequest *m = pb_new(&buildkit__solve_request__descriptor);
     struct building *b = sw_calloc(1, sizeof(*b));
-    const char *id = http_query(req, "buildid");
+    const char *remote = http_query(req, "remote");
+    const bool has_upload = remote != NULL && strcmp(remote, "upload-request") == 0;
     struct sw_err err;
     int r = m != NULL && b != NULL ? version2_query(m, req, &err)
                                    : sw_err_set(&err, -ENOMEM, "parse the build options");
 
+    (void)ended_remove(all, id); /* a library may use an ID again */
     if (b != NULL)
         sw_list_push_back(&all->list, &b->link);
     if (r == 0) {
         b->all = all;
         b->req = req;
         b->quiet = http_query_bool(req, "q", false);
-        b->id = sw_strdup(id != NULL ? id : "");
+        b->id = sw_strdup(id);
         b->has_context = version2_has_context(req);
         b->held = json_array();
-        r = b->held != NULL ? solve_start(&b->solve, all->host, m, &events, b, &err)
-                            : sw_err_set(&err, -ENOMEM, "build an image");
+        r = b->id != NULL && b->held != NULL
+                ? solve_start(&b->solve, all->host, m, &events, b, &err)
+                : sw_err_set(&err, -ENOMEM, "build an image");
     }
     if (r < 0) {
         if (b != NULL)
             building_free(b);
-        drop_uploads(all, id != NULL ? id : "");
+        if (has_upload)
+            upload_discard(all, id);
         version2_refuse(&all->refusals, all->host->sessions, req, &err);
         return;
     }
     m = NULL;
+    b->awaits_upload = has_upload;
     http_on_close(req, on_gone, b);
     http_on_drain(req, on_drained, b);
     if (!b->has_context)
@@ -339,7 +370,7 @@ void version2_build(struct version2 *all, struct http_request *req)
     if (id != NULL && strncmp(id, UPLOAD, strlen(UPLOAD)) == 0)
         take_upload(all, req, id + strlen(UPLOAD));
     else
-        start_build(all, req);
+        start_build(all, req, id != NULL ? id : "");
 }
 
 /* ---- cancellation and lifecycle -------------------------------------------------------------- */
@@ -356,7 +387,7 @@ void version2_cancel(struct version2 *all, struct http_request *req)
     {
         struct building *b = sw_list_entry(l, struct building, link);
 
-        if (b->id == NULL || strcmp(b->id, id) != 0)
+        if (strcmp(b->id, id) != 0)
             continue;
         solve_cancel(b->solve);
         start_response(b);
@@ -399,6 +430,6 @@ void version2_free(struct version2 *all)
         on_upload_gone(u->req, u);
     }
     version2_refuse_end(&all->refusals);
-    sw_free(all->refused);
+    sw_strs_fini(&all->ended);
     sw_free(all);
 }

@@ -203,6 +203,27 @@ def test_session_without_an_id_is_accepted(lab):
         connection.close()
 
 
+def test_uploads_of_builds_that_have_failed_do_not_run_into_their_timeout(lab):
+    def post(query, body=None):
+        connection = UnixHTTP(lab.sock(1), 60)
+        connection.request("POST", "/build?version=2&" + query, body)
+        return connection
+
+    def response(connection):
+        try:
+            r = connection.getresponse()
+            return r.status, r.read().decode()
+        finally:
+            connection.close()
+
+    uploads = [post("buildid=upload-request:early", b"context")]
+    for name in ("early", "late", "later"):
+        _, text = response(post(f"remote=upload-request&platform=windows/amd64&buildid={name}"))
+        assert "windows/amd64 is not supported" in text
+    uploads += [post(f"buildid=upload-request:{name}", b"context") for name in ("late", "later", "unknown")]
+    assert [response(upload)[0] for upload in uploads] == [200, 200, 200, 404]
+
+
 def test_large_context_in_the_body_of_a_buildkit_request(lab):
     files = {"Dockerfile": "FROM busybox:1\nCOPY large /\n", "large": "x" * (8 << 20)}
     assert sh(lab, build(lab, files, version=2), "wc -c < /large").strip() == str(8 << 20)
