@@ -237,7 +237,7 @@ static void on_closed(void *arg)
 
 void control_http(struct control *c, struct http_request *req)
 {
-    static const struct upgrade_events events = { on_call, on_closed };
+    static const struct upgrade_events events = { .call = on_call, .closed = on_closed };
     struct conn *conn = sw_calloc(1, sizeof(*conn));
 
     if (conn == NULL) {

@@ -33,7 +33,9 @@ struct sessions {
 
 struct session {
     struct sw_list link;
+    struct sessions *all;
     unsigned refs; /* the open connection holds one */
+    bool serving;  /* see sessions_wait() */
     char *id;
     char *shared_key;
     struct sw_strs methods;
@@ -43,8 +45,9 @@ struct session {
 
 struct session_wait {
     struct sw_list link;
+    struct sessions *all;
     char *id;
-    struct sw_timer timer;
+    struct sw_timer timer; /* the timeout; restarted with 0 ms when the session is ready */
     void (*done)(void *arg, struct session *s, const struct sw_err *err);
     void *arg;
 };
@@ -131,9 +134,11 @@ static void answer(struct session_wait *w, struct session *s, int code)
     done(arg, s, s != NULL ? NULL : &err);
 }
 
-static void on_timeout(void *arg)
+static void on_timer(void *arg)
 {
-    answer(arg, NULL, SW_E_DEADLINE);
+    struct session_wait *w = arg;
+
+    answer(w, find(w->all, w->id), SW_E_DEADLINE);
 }
 
 struct session_wait *
@@ -144,7 +149,7 @@ sessions_wait(struct sessions *all, const char *id,
     struct session_wait *w = NULL;
     struct sw_err err = { 0 };
 
-    if (s != NULL) {
+    if (s != NULL && s->serving) {
         s->refs++;
         done(arg, s, NULL);
         return NULL;
@@ -152,12 +157,12 @@ sessions_wait(struct sessions *all, const char *id,
     w = sw_calloc(1, sizeof(*w));
     if (w != NULL) {
         sw_list_init(&w->link);
+        w->all = all;
         w->id = sw_strdup(id);
         w->done = done;
         w->arg = arg;
     }
-    if (w == NULL || w->id == NULL ||
-        sw_timer_init(&w->timer, all->loop, on_timeout, w, &err) < 0) {
+    if (w == NULL || w->id == NULL || sw_timer_init(&w->timer, all->loop, on_timer, w, &err) < 0) {
         sessions_unwait(w);
         (void)sw_err_set(&err, -ENOMEM, "wait for session %s", id);
         done(arg, NULL, &err);
@@ -187,34 +192,31 @@ static struct session *session_new(const char *id, const char *shared_key)
     return s;
 }
 
-/* Registers @s and wakes the builds that wait for it. A callback may close the session or cancel
- * other waits, so the scan restarts after each one. */
 static void register_session(struct sessions *all, struct session *s)
 {
-    bool found = true;
-
     log_debug("build session opened id=%s", s->id);
-    s->refs++;
+    s->all = all;
     sw_list_push_back(&all->all, &s->link);
-    while (found && session_grpc(s) != NULL) {
-        found = false;
-        sw_list_each(l, &all->waits)
-        {
-            struct session_wait *w = sw_list_entry(l, struct session_wait, link);
+}
 
-            found = strcmp(w->id, s->id) == 0;
-            if (found) {
-                answer(w, s, 0);
-                break;
-            }
-        }
+/* The waits complete from their timers, because a callback may close the session. */
+static void on_serving(void *arg)
+{
+    struct session *s = arg;
+
+    s->serving = true;
+    sw_list_each(l, &s->all->waits)
+    {
+        struct session_wait *w = sw_list_entry(l, struct session_wait, link);
+
+        if (strcmp(w->id, s->id) == 0)
+            sw_timer_start(&w->timer, 0);
     }
-    session_unref(s);
 }
 
 void sessions_http(struct sessions *all, struct http_request *req)
 {
-    static const struct upgrade_events events = { NULL, on_closed };
+    static const struct upgrade_events events = { .closed = on_closed, .started = on_serving };
     const char *id = http_header(req, KEY_ID);
     size_t n = 0;
     const struct http_header *headers = http_headers(req, &n);
@@ -264,6 +266,7 @@ void sessions_tunnel(struct sessions *all, struct grpc_call *call)
         return;
     }
     register_session(all, s);
+    on_serving(s); /* a client opens a tunnel without waiting for a response */
 }
 
 /* ---- the session table ----------------------------------------------------------------------- */

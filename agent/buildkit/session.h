@@ -32,6 +32,11 @@ void sessions_tunnel(struct sessions *all, struct grpc_call *call);
 /** sessions_wait() - wait up to 5 s for the session @id. @done runs once, possibly before this
  * function returns. It receives a reference to be released with session_unref(), or NULL and @err
  * on timeout.
+ *
+ * The wait lasts until the client has begun to serve HTTP/2 on the session: Docker 20.10 hangs
+ * forever if its build ends before that (moby/buildkit session/session.go, Close()). A session that
+ * is connected but still silent at the timeout is returned, since a build may need no call on it.
+ *
  * Return: a handle for sessions_unwait(); NULL if @done has already run. */
 struct session_wait *
 sessions_wait(struct sessions *all, const char *id,

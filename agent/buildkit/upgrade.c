@@ -27,6 +27,7 @@ struct upgrade {
     const struct upgrade_events *events;
     void *arg;
     uv_loop_t *loop;
+    bool started;
     struct sw_timer pause;
     uint64_t small;        /* count of small reads */
     uint64_t small_before; /* that count at the start of millisecond @now_ms */
@@ -96,6 +97,10 @@ static void on_body(struct http_request *req, const void *data, size_t len, void
 {
     struct upgrade *u = arg;
 
+    if (!u->started && len > 0 && u->events->started != NULL) {
+        u->started = true;
+        u->events->started(u->arg);
+    }
     if (is_flood(u, len)) {
         http_body_pause(req);
         sw_timer_start(&u->pause, PAUSE_MS);

@@ -15,6 +15,8 @@ struct upgrade_events {
     void (*call)(void *arg, struct grpc_call *call);
     /** closed() - the last event: the peer has disconnected, and all calls have ended. */
     void (*closed)(void *arg);
+    /** started() - the peer has sent its first bytes. It must not end the connection. Optional. */
+    void (*started)(void *arg);
 };
 
 /**

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/buildkit/version2_refuse.h"
 
-#include "agent/buildkit/ask.h"
 #include "agent/buildkit/session.h"
 #include "common/base/alloc.h"
 #include "common/base/list.h"
@@ -12,8 +11,6 @@ struct refusal {
     struct http_request *req;
     struct sw_err err;
     struct session_wait *waiting;
-    struct session *session;
-    struct ask *ask;
 };
 
 static void refusal_end(struct refusal *f, bool gone)
@@ -23,8 +20,6 @@ static void refusal_end(struct refusal *f, bool gone)
 
     sw_list_del(&f->link);
     sessions_unwait(f->waiting);
-    ask_end(f->ask);
-    session_unref(f->session);
     sw_free(f);
     if (gone)
         http_abort(req);
@@ -38,26 +33,14 @@ static void on_refused_gone(struct http_request *req, void *arg)
     refusal_end(arg, true);
 }
 
-static void on_any_answer(void *arg, const void *p, size_t len, const struct sw_err *err)
-{
-    struct refusal *f = arg;
-
-    (void)p;
-    (void)len;
-    (void)err;
-    f->ask = NULL;
-    refusal_end(f, false);
-}
-
 static void on_refused_session(void *arg, struct session *session, const struct sw_err *err)
 {
     struct refusal *f = arg;
-    struct sw_err ignored;
 
+    (void)err;
     f->waiting = NULL;
-    f->session = session;
-    if (err != NULL || ask_agent(&f->ask, session, "default", on_any_answer, f, &ignored) < 0)
-        refusal_end(f, false);
+    session_unref(session);
+    refusal_end(f, false);
 }
 
 void version2_refuse(struct sw_list *all, struct sessions *sessions, struct http_request *req,

@@ -2,7 +2,7 @@
  * version2_refuse.h - report an error to a POST /build?version=2 client before its build has begun.
  *
  * These clients hang forever if they close their session before it has started serving. The error
- * is therefore delayed until the client has answered one call on the session, with any result. */
+ * is therefore delayed until sessions_wait() has completed. */
 #ifndef SWARM_AGENT_BUILDKIT_VERSION2_REFUSE_H
 #define SWARM_AGENT_BUILDKIT_VERSION2_REFUSE_H
 

@@ -1,12 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds by BuildKit clients: Debian's docker CLI (builder version 2), and current buildx and compose."""
+import contextlib
 import json
 import os
 import re
+import select
 import signal
+import socket
+import socketserver
 import subprocess
 import sys
 import tarfile
+import threading
+import time
 
 import pytest
 
@@ -229,6 +235,63 @@ def test_context_is_read_from_stdin(lab, way, context):
                                timeout=60, check=False, env=way.env)
             assert (r.returncode == 0) == fine and ("windows/amd64 is not supported" in r.stderr) != fine, r.stderr
     assert lab.docker("run", "--rm", "in:1", "cat", "/a.txt").stdout == "a\n"
+
+
+# ---- the three concurrent requests of docker 20.10: the session, the build and the upload of the context ----
+
+@contextlib.contextmanager
+def delaying_proxy(path, target, pattern):
+    """Forwards a Unix socket. Data that matches the pattern, in either direction, arrives half a second late."""
+    delayed = []
+
+    class Forward(socketserver.BaseRequestHandler):
+        def handle(self):
+            with socket.socket(socket.AF_UNIX) as daemon, contextlib.suppress(ConnectionError):
+                daemon.connect(target)
+                other = {self.request: daemon, daemon: self.request}
+                while readable := select.select(list(other), [], [], 60)[0]:
+                    for end in readable:
+                        if not (data := end.recv(1 << 16)):
+                            return
+                        if re.match(pattern, data):
+                            delayed.append(data)
+                            time.sleep(0.5)
+                        other[end].sendall(data)
+
+    with socketserver.ThreadingUnixStreamServer(str(path), Forward) as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
+        try:
+            yield "unix://" + str(path)
+        finally:
+            server.shutdown()
+    assert delayed
+
+
+LATE = {
+    "session": rb"POST /session",
+    "session response": rb"HTTP/1.1 101",
+    "build": rb"POST \S*remote=upload-request",
+    "upload": rb"POST \S*buildid=upload-request",
+}
+
+
+@pytest.mark.parametrize("late", LATE)
+@pytest.mark.parametrize("args,error", [
+    ([], None),
+    (["--platform", "windows/amd64"], "windows/amd64 is not supported"),
+    (["--output", "type=unknown"], "unknown"),
+], ids=["built", "failed", "refused"])
+def test_client_exits_whichever_request_is_late(lab, context, tmp_path_factory, late, args, error):
+    way, scratch = Version2(lab), tmp_path_factory.mktemp("late")
+    (context / "Dockerfile").write_text("FROM busybox:1\nCOPY kept/a.txt /\n")
+    (context / "large").write_bytes(bytes(4 << 20))  # more than the socket buffers hold
+    with tarfile.open(scratch / "context.tar", "w", format=tarfile.GNU_FORMAT) as tar:
+        tar.add(context, ".")
+    with open(scratch / "context.tar", "rb") as file, delaying_proxy(scratch / "s", lab.sock(1), LATE[late]) as host:
+        r = subprocess.run([way.program, "build", *args, "-"], stdin=file, capture_output=True, text=True,
+                           timeout=30, check=False, env=dict(way.env, DOCKER_HOST=host))
+    assert r.returncode == (0 if error is None else 1), r.stderr
+    assert error is None or error in r.stderr.splitlines()[-1]
 
 
 # ---- features of current clients only ----

@@ -386,6 +386,7 @@ static void http_session_serves_calls(void **state)
     post(f, "abc");
     assert_int_equal(f->status, 101);
     assert_string_equal(f->upgrade, "h2c");
+    run(f);
     assert_int_equal(early.done, 1);
     assert_null(sessions_wait(f->all, "abc", on_done, &late));
     assert_ptr_equal(late.s, early.s);
@@ -400,6 +401,36 @@ static void http_session_serves_calls(void **state)
     session_unref(early.s);
 }
 
+static void wait_lasts_until_the_client_serves(void **state)
+{
+    struct fixture *f = *state;
+    struct waiter w = { 0 };
+
+    begin(f);
+    post(f, "abc");
+    (void)uv_run(&f->loop, UV_RUN_NOWAIT);
+    assert_true(pass(&f->answer, f->client.g));
+    assert_non_null(sessions_wait(f->all, "abc", on_done, &w));
+    assert_int_equal(f->waited_ms, 5000);
+    from_client(f);
+    assert_int_equal(f->waited_ms, 0);
+    run(f);
+    assert_non_null(w.s);
+    session_unref(w.s);
+}
+
+static void silent_session_is_returned_at_the_timeout(void **state)
+{
+    struct fixture *f = *state;
+    struct waiter w = { 0 };
+
+    post(f, "abc");
+    assert_non_null(sessions_wait(f->all, "abc", on_done, &w));
+    run(f);
+    assert_non_null(w.s);
+    session_unref(w.s);
+}
+
 static void client_disconnect_ends_its_calls(void **state)
 {
     struct fixture *f = *state;
@@ -409,6 +440,7 @@ static void client_disconnect_ends_its_calls(void **state)
 
     begin(f);
     post(f, "abc");
+    run(f);
     (void)sessions_wait(f->all, "abc", on_done, &w);
     call(w.s, &a);
     http_exchange_gone(f->req);
@@ -504,6 +536,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(http_session_serves_calls, setup, teardown),
+        cmocka_unit_test_setup_teardown(wait_lasts_until_the_client_serves, setup, teardown),
+        cmocka_unit_test_setup_teardown(silent_session_is_returned_at_the_timeout, setup, teardown),
         cmocka_unit_test_setup_teardown(client_disconnect_ends_its_calls, setup, teardown),
         cmocka_unit_test_setup_teardown(canceled_wait_does_not_call_back, setup, teardown),
         cmocka_unit_test_setup_teardown(duplicate_session_id_is_rejected, setup, teardown),
