@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -105,10 +106,23 @@ static bool parse_date(const char **s, struct tm *tm)
     return tm->tm_mday >= 1 && tm->tm_mday <= days[tm->tm_mon] + (leap && tm->tm_mon == 1 ? 1 : 0);
 }
 
-static bool parse_time(const char **s, struct tm *tm, int64_t *frac)
+/* An optional ".123", as nanoseconds. */
+static bool parse_fraction(const char **s, int64_t *frac)
 {
     int64_t scale = SW_NS_PER_S / 10;
 
+    *frac = 0;
+    if (**s != '.')
+        return true;
+    if (!isdigit((unsigned char)(*s)[1]))
+        return false;
+    for ((*s)++; isdigit((unsigned char)**s); (*s)++, scale /= 10)
+        *frac += (**s - '0') * scale;
+    return true;
+}
+
+static bool parse_time(const char **s, struct tm *tm, int64_t *frac)
+{
     tm->tm_hour = number(s, 2);
     if (tm->tm_hour < 0 || tm->tm_hour > 23 || !expect(s, ':'))
         return false;
@@ -118,14 +132,7 @@ static bool parse_time(const char **s, struct tm *tm, int64_t *frac)
     tm->tm_sec = number(s, 2);
     if (tm->tm_sec < 0 || tm->tm_sec > 60) /* 60: a leap second */
         return false;
-    *frac = 0;
-    if (**s != '.')
-        return true;
-    if (!isdigit((unsigned char)(*s)[1]))
-        return false;
-    for ((*s)++; isdigit((unsigned char)**s); (*s)++, scale /= 10)
-        *frac += (**s - '0') * scale;
-    return true;
+    return parse_fraction(s, frac);
 }
 
 /* Seconds east of Greenwich. */
@@ -173,6 +180,61 @@ bool sw_rfc3339_parse(const char *s, int64_t *ns)
     tm.tm_year -= 1900;
     *ns = ((int64_t)timegm(&tm) - off) * SW_NS_PER_S + frac;
     return true;
+}
+
+static bool to_ns(int64_t seconds, int64_t frac, int64_t *ns)
+{
+    if (seconds <= INT64_MIN / SW_NS_PER_S || seconds >= INT64_MAX / SW_NS_PER_S)
+        return false;
+    *ns = seconds * SW_NS_PER_S + frac;
+    return true;
+}
+
+static bool parse_unix_time(const char *s, int64_t *ns)
+{
+    char *end;
+    const long long seconds = strtoll(s, &end, 10);
+    const char *rest = end;
+    int64_t frac;
+
+    return rest != s && *s != '-' && seconds >= 0 && parse_fraction(&rest, &frac) &&
+           *rest == '\0' && to_ns(seconds, frac, ns);
+}
+
+/* The strptime(3) @format, then an optional fraction if it has seconds, then an optional zone. */
+static bool parse_calendar_time(const char *s, const char *format, int64_t *ns)
+{
+    struct tm tm = { .tm_isdst = -1 };
+    struct tm day;
+    int64_t frac = 0;
+    int off;
+
+    s = strptime(s, format, &tm);
+    if (s == NULL || (strstr(format, "%S") != NULL && !parse_fraction(&s, &frac)))
+        return false;
+    day = (struct tm){ .tm_year = tm.tm_year, .tm_mon = tm.tm_mon, .tm_mday = tm.tm_mday };
+    (void)timegm(&day);
+    if (day.tm_mday != tm.tm_mday) /* strptime() accepts February 30 */
+        return false;
+    if (*s == '\0')
+        return to_ns(mktime(&tm), frac, ns);
+    return parse_zone(&s, &off) && *s == '\0' && to_ns(timegm(&tm) - off, frac, ns);
+}
+
+bool sw_timestamp_parse(const char *s, int64_t now_ns, int64_t *ns)
+{
+    static const char *const formats[] = { "%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H",
+                                           "%Y-%m-%d" };
+    int64_t age_ns;
+
+    if (parse_unix_time(s, ns) || sw_rfc3339_parse(s, ns))
+        return true;
+    if (sw_duration_parse(s, &age_ns))
+        return !__builtin_sub_overflow(now_ns, age_ns, ns);
+    for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++)
+        if (parse_calendar_time(s, formats[i], ns))
+            return true;
+    return false;
 }
 
 static const struct unit {

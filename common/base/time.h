@@ -25,6 +25,18 @@ void sw_rfc3339_fixed(int64_t ns, char out[SW_RFC3339_MAX]);
 /** sw_rfc3339_parse() - any zone offset. Return: false when @s is no RFC 3339 time. */
 bool sw_rfc3339_parse(const char *s, int64_t *ns);
 
+/**
+ * sw_timestamp_parse() - a point in time as users give it to --since, --until and "until" filters
+ * @s:  Unix seconds ("1700000000.5", "0"), a duration before @now_ns ("10m"), or a date with an
+ *      optional time and zone ("2026-11-24", "2026-11-24T10:30+01:00"). The default zone is the
+ *      local one, so pure folders do not call this function.
+ * @ns: nanoseconds since 1970
+ *
+ * Return: false if @s has none of these forms or does not fit into @ns.
+ * Source: moby api/types/time/timestamp.go.
+ */
+bool sw_timestamp_parse(const char *s, int64_t now_ns, int64_t *ns);
+
 /** sw_duration_parse() - Go's form: "1h2m3.5s", "100ms", "0". Return: false when malformed. */
 bool sw_duration_parse(const char *s, int64_t *ns);
 #define SW_DURATION_MAX 48

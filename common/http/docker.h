@@ -84,9 +84,8 @@ bool docker_filters_labels(const struct docker_filters *f, const char *key,
 int docker_filters_bool(const struct docker_filters *f, const char *key, bool absent, bool *out,
                         struct sw_err *err);
 
-/** docker_filters_until() - parse the "until" filter: a duration before now, an RFC 3339 time or
- * Unix seconds. @out is set to nanoseconds since the epoch, or to INT64_MAX if the filter is
- * absent.
+/** docker_filters_until() - parse the "until" filter with sw_timestamp_parse(). @out is set to the
+ * earliest of its values in nanoseconds since the epoch, or to INT64_MAX if the filter is absent.
  * Return: 0; SW_E_INVALID "invalid filter 'until=x'". */
 int docker_filters_until(const struct docker_filters *f, int64_t *out, struct sw_err *err);
 

@@ -213,21 +213,19 @@ int docker_filters_until(const struct docker_filters *f, int64_t *out, struct sw
 {
     size_t n;
     const char *const *v = docker_filters_get(f, "until", &n);
-    int64_t ns;
-    char *end;
+    int64_t earliest = INT64_MAX;
 
-    *out = INT64_MAX;
-    if (n == 0)
-        return 0;
-    if (sw_duration_parse(v[0], &ns)) {
-        *out = sw_now_ns() - ns;
-        return 0;
+    for (size_t i = 0; i < n; i++) {
+        int64_t ns;
+
+        if (!sw_timestamp_parse(v[i], sw_now_ns(), &ns))
+            return sw_err_set(err, SW_E_INVALID,
+                              "invalid filter 'until=%.80s': expected a duration, a date or Unix "
+                              "seconds, such as 24h or 2026-01-31T12:00:00",
+                              v[i]);
+        if (ns < earliest)
+            earliest = ns;
     }
-    if (sw_rfc3339_parse(v[0], out))
-        return 0;
-    ns = strtoll(v[0], &end, 10);
-    if (end == v[0] || *end != '\0' || ns > INT64_MAX / SW_NS_PER_S || ns < 0)
-        return sw_err_set(err, SW_E_INVALID, "invalid filter 'until=%.80s'", v[0]);
-    *out = ns * SW_NS_PER_S;
+    *out = earliest;
     return 0;
 }

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The filters and columns of docker ps. Each test also runs against Debian's dockerd, which confirms the values."""
+"""The columns of docker ps, and the filters of ps and prune.
+
+Each test also runs against Debian's dockerd, which confirms the values.
+"""
 import os
 import sys
 
@@ -120,3 +123,20 @@ def test_stopped_container_is_unhealthy(engine):
     wait_for("the list", lambda: listed(engine, "health=unhealthy") == ["probed"])
     engine.docker("start", "probed")
     wait_for("a probe", lambda: listed(engine, "health=healthy") == ["probed"])
+
+
+@pytest.mark.parametrize("past,future", [
+    ("2017-01-04T00:00:00", "2217-01-04T00:00:00.5"), ("2017-01-04", "2217-01-04+01:00"), ("0", "7000000000.5"),
+])
+def test_prune_until_accepts_dates_and_unix_times(engine, past, future):
+    create(engine, "stopped", *FOREVER)
+    engine.docker("container", "prune", "-f", "--filter", "until=" + past)
+    assert listed(engine) == ["stopped"]
+    engine.docker("container", "prune", "-f", "--filter", "until=" + future)
+    assert listed(engine) == []
+
+
+def test_prune_keeps_what_is_newer_than_any_until(engine):
+    create(engine, "stopped", *FOREVER)
+    engine.docker("container", "prune", "-f", "--filter", "until=0s", "--filter", "until=24h", check=False)
+    assert listed(engine) == ["stopped"]

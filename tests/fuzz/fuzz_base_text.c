@@ -40,6 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (!sw_duration_parse(text, &back) || back != ns)
             abort();
     }
+    (void)sw_timestamp_parse(s, 1700000000 * SW_NS_PER_S, &ns);
     if (sw_rfc3339_parse(s, &ns)) {
         sw_rfc3339(ns, text);
         if (!sw_rfc3339_parse(text, &back) || back != ns)

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -197,6 +198,65 @@ static void fixed_timestamps_keep_trailing_zeros(void **state)
     assert_string_equal(text, "2023-11-14T22:13:20.001234500Z");
 }
 
+#define NOW_NS (1700000000 * SW_NS_PER_S) /* 2023-11-14T22:13:20Z */
+
+static void timestamps_have_all_forms_of_docker(void **state)
+{
+    static const struct {
+        const char *text;
+        int64_t ms;
+    } cases[] = {
+        { "0", 0 },
+        { "0s", 1700000000000 },
+        { "10m", 1699999400000 },
+        { "1600000000.25", 1600000000250 },
+        { "2023-11-14T22:13:20Z", 1700000000000 },
+        { "2023-11-14T23:13:20", 1700000000000 },
+        { "2023-11-14T23:13:20.5", 1700000000500 },
+        { "2023-11-14T23:13", 1699999980000 },
+        { "2023-11-14T17:13-05:00", 1699999980000 },
+        { "2023-11-14T23", 1699999200000 },
+        { "2023-11-14T22Z", 1699999200000 },
+        { "2023-11-14", 1699916400000 },
+        { "2023-11-14Z", 1699920000000 },
+        { "2023-11-14-02:00", 1699927200000 },
+        { "2023-7-1", 1688162400000 }, /* summer time */
+    };
+    int64_t ns;
+
+    (void)state;
+    assert_int_equal(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        if (!sw_timestamp_parse(cases[i].text, NOW_NS, &ns) || ns != cases[i].ms * SW_NS_PER_MS)
+            fail_msg("%s", cases[i].text);
+}
+
+static void invalid_timestamps_are_refused(void **state)
+{
+    static const char *const bad[] = { "",
+                                       "yesterday",
+                                       "-5",
+                                       "-0.5",
+                                       "1.",
+                                       "1.x",
+                                       "99999999999999999999",
+                                       "-2500000h",
+                                       "2023-11",
+                                       "2023-02-30",
+                                       "23-11-14",
+                                       "9999-01-01",
+                                       "2023-11-14.5",
+                                       "2023-11-14T25",
+                                       "2023-11-14 10:00",
+                                       "2023-11-14Zx" };
+    int64_t ns;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+        if (sw_timestamp_parse(bad[i], NOW_NS, &ns))
+            fail_msg("%s", bad[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +267,8 @@ int main(void)
         cmocka_unit_test(durations_have_gos_form),
         cmocka_unit_test(other_spellings_of_durations_are_read),
         cmocka_unit_test(what_is_no_duration_is_refused),
+        cmocka_unit_test(timestamps_have_all_forms_of_docker),
+        cmocka_unit_test(invalid_timestamps_are_refused),
         cmocka_unit_test(clocks_run_forward),
     };
 
