@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/api/container/list_filter.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/api_priv.h"
+#include "common/base/alloc.h"
+#include "common/base/pattern.h"
+
+static const char *str(const json_t *o, const char *key)
+{
+    const char *s = json_string_value(json_object_get(o, key));
+
+    return s == NULL ? "" : s;
+}
+
+static const char *label_of(const void *labels, const char *name)
+{
+    return json_string_value(json_object_get(labels, name));
+}
+
+/* A name filter is an expression, tried with and without the slash. */
+static bool name_matches(const struct docker_filters *f, const json_t *names)
+{
+    size_t n;
+    const char *const *v = docker_filters_get(f, "name", &n);
+    bool found = n == 0;
+
+    for (size_t i = 0; i < n && !found; i++) {
+        regex_t re;
+        const json_t *name;
+        size_t k;
+
+        if (!sw_pattern_compile(&re, v[i]))
+            continue;
+        json_array_foreach(names, k, name)
+        {
+            const char *s = json_string_value(name);
+
+            if (s != NULL && (regexec(&re, s, 0, NULL, 0) == 0 ||
+                              (*s == '/' && regexec(&re, s + 1, 0, NULL, 0) == 0)))
+                found = true;
+        }
+        regfree(&re);
+    }
+    return found;
+}
+
+static bool is_task_matches(const struct docker_filters *f, const json_t *labels)
+{
+    struct sw_err ignored;
+    bool want = true;
+    size_t n;
+
+    docker_filters_get(f, "is-task", &n);
+    if (n == 0 || docker_filters_bool(f, "is-task", true, &want, &ignored) < 0)
+        return true;
+    return want == (json_object_get(labels, "com.docker.swarm.task.id") != NULL);
+}
+
+/* Whether the image @id is @ancestor or was built on it. The number of steps is bounded in case
+ * the stored parents form a cycle. */
+static bool descends_from(const struct agent_api *a, const char *id, const char *ancestor)
+{
+    const struct image *img;
+    struct sw_err ignored;
+
+    for (size_t left = image_count(a->images); strcmp(id, ancestor) != 0; id = img->parent) {
+        if (left-- == 0 || id[0] == '\0' || image_find(a->images, id, &img, &ignored) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* A value is "web", "web:1", "web@sha256:..", an ID or an ID prefix. It matches the image that has
+ * this name now and its descendants, or the name that the list shows ("web:1@sha256:..."). */
+static bool ancestor_matches(const struct agent_api *a, const struct docker_filters *f,
+                             const json_t *c)
+{
+    const char *image = str(c, "Image");
+    size_t n;
+    const char *const *v = docker_filters_get(f, "ancestor", &n);
+
+    for (size_t i = 0; i < n; i++) {
+        size_t len = strlen(v[i]);
+        const struct image *img;
+        struct sw_err ignored;
+
+        if (image_find(a->images, v[i], &img, &ignored) == 0 &&
+            descends_from(a, str(c, "ImageID"), img->id))
+            return true;
+        if (strncmp(image, v[i], len) == 0 && (image[len] == '\0' || image[len] == '@'))
+            return true;
+    }
+    return n == 0;
+}
+
+/* An empty value, as from an unset shell variable, matches no ID. */
+static bool id_matches(const struct docker_filters *f, const char *key, const char *id)
+{
+    size_t n;
+    const char *const *v = docker_filters_get(f, key, &n);
+
+    for (size_t i = 0; i < n; i++)
+        if (v[i][0] != '\0' && strncmp(id, v[i], strlen(v[i])) == 0)
+            return true;
+    return n == 0;
+}
+
+static bool network_matches(const struct docker_filters *f, const json_t *c)
+{
+    const json_t *of = json_object_get(json_object_get(c, "NetworkSettings"), "Networks");
+    const char *name;
+    const json_t *n;
+    size_t values;
+
+    docker_filters_get(f, "network", &values);
+    json_object_foreach((json_t *)(uintptr_t)of, name, n)
+    {
+        if (docker_filters_match(f, "network", name) ||
+            id_matches(f, "network", str(n, "NetworkID")))
+            return true;
+    }
+    return values == 0;
+}
+
+static bool volume_matches(const struct docker_filters *f, const json_t *c)
+{
+    const json_t *m;
+    size_t values;
+    size_t i;
+
+    docker_filters_get(f, "volume", &values);
+    json_array_foreach(json_object_get(c, "Mounts"), i, m)
+    {
+        const char *source = str(m, str(m, "Name")[0] != '\0' ? "Name" : "Source");
+
+        if ((source[0] != '\0' && docker_filters_match(f, "volume", source)) ||
+            docker_filters_match(f, "volume", str(m, "Destination")))
+            return true;
+    }
+    return values == 0;
+}
+
+static bool health_matches(const struct docker_filters *f, const json_t *c)
+{
+    const json_t *h = json_object_get(c, "Health");
+
+    return docker_filters_match(f, "health", h == NULL ? "none" : str(h, "Status"));
+}
+
+/* "Exited (3) 5 minutes ago" */
+static bool exited_matches(const struct docker_filters *f, const json_t *c)
+{
+    char code[16] = "";
+    size_t n;
+
+    docker_filters_get(f, "exited", &n);
+    return n == 0 || (sscanf(str(c, "Status"), "Exited (%15[0-9])", code) == 1 &&
+                      docker_filters_match(f, "exited", code));
+}
+
+struct port_range {
+    unsigned first, last;
+    const char *protocol;
+};
+
+/* "80", "80/udp" or "8000-8080/tcp" */
+static bool port_range_parse(const char *text, struct port_range *out)
+{
+    int used = 0;
+
+    if (sscanf(text, "%5u%n", &out->first, &used) != 1)
+        return false;
+    out->last = out->first;
+    text += used;
+    if (*text == '-' && sscanf(text, "-%5u%n", &out->last, &used) == 1)
+        text += used;
+    out->protocol = *text == '/' && text[1] != '\0' ? text + 1 : "tcp";
+    return (*text == '/' || *text == '\0') && out->first <= out->last && out->last <= UINT16_MAX;
+}
+
+static bool port_fits(const char *want, int64_t port, const char *type)
+{
+    struct port_range r;
+
+    return port_range_parse(want, &r) && port >= r.first && port <= r.last &&
+           strcmp(r.protocol, type) == 0;
+}
+
+/* @member: "PrivatePort" for exposed ports, "PublicPort" for those published on this node. */
+static bool port_matches(const struct docker_filters *f, const char *key, const char *member,
+                         const json_t *c)
+{
+    size_t n;
+    const char *const *v = docker_filters_get(f, key, &n);
+    const json_t *p;
+    size_t i;
+
+    json_array_foreach(json_object_get(c, "Ports"), i, p)
+    {
+        for (size_t k = 0; k < n; k++)
+            if (port_fits(v[k], json_integer_value(json_object_get(p, member)), str(p, "Type")))
+                return true;
+    }
+    return false;
+}
+
+/* Unlike all other filters, these two are alternatives. Source: moby daemon/list.go. */
+static bool ports_match(const struct docker_filters *f, const json_t *c)
+{
+    size_t n_expose;
+    size_t n_publish;
+
+    docker_filters_get(f, "expose", &n_expose);
+    docker_filters_get(f, "publish", &n_publish);
+    return n_expose + n_publish == 0 || port_matches(f, "expose", "PrivatePort", c) ||
+           port_matches(f, "publish", "PublicPort", c);
+}
+
+bool list_filter_matches(const struct agent_api *a, const struct docker_filters *f, const json_t *c)
+{
+    const json_t *labels = json_object_get(c, "Labels");
+
+    return id_matches(f, "id", str(c, "Id")) &&
+           docker_filters_match(f, "status", str(c, "State")) &&
+           name_matches(f, json_object_get(c, "Names")) && ancestor_matches(a, f, c) &&
+           is_task_matches(f, labels) && docker_filters_labels(f, "label", label_of, labels) &&
+           docker_filters_match(f, "isolation", "default") && network_matches(f, c) &&
+           volume_matches(f, c) && exited_matches(f, c) && ports_match(f, c) &&
+           health_matches(f, c);
+}
+
+/* @known: NULL-terminated. */
+static int check_values(const struct docker_filters *f, const char *key, const char *const *known,
+                        struct sw_err *err)
+{
+    size_t n;
+    const char *const *v = docker_filters_get(f, key, &n);
+
+    for (size_t i = 0; i < n; i++) {
+        size_t k = 0;
+
+        while (known[k] != NULL && strcmp(known[k], v[i]) != 0)
+            k++;
+        if (known[k] == NULL)
+            return sw_err_set(err, SW_E_INVALID, "invalid filter '%s=%s'", key, v[i]);
+    }
+    return 0;
+}
+
+static int check_ports(const struct docker_filters *f, const char *key, struct sw_err *err)
+{
+    size_t n;
+    const char *const *v = docker_filters_get(f, key, &n);
+    struct port_range range;
+
+    for (size_t i = 0; i < n; i++)
+        if (!port_range_parse(v[i], &range))
+            return sw_err_set(
+                err, SW_E_INVALID,
+                "invalid filter '%s=%s': expected a port or a range, such as 80 or 8000-8080/udp",
+                key, v[i]);
+    return 0;
+}
+
+int list_filter_check(const struct docker_filters *f, struct sw_err *err)
+{
+    static const char *const states[] = { "created", "restarting", "running", "removing",
+                                          "paused",  "exited",     "dead",    NULL };
+    static const char *const healths[] = { "starting", "healthy", "unhealthy", "none", NULL };
+    size_t n;
+    const char *const *codes = docker_filters_get(f, "exited", &n);
+    bool is_task;
+
+    for (size_t i = 0; i < n; i++) {
+        const char *digits = codes[i] + (codes[i][0] == '-');
+
+        if (digits[0] == '\0' || digits[strspn(digits, "0123456789")] != '\0')
+            return sw_err_set(err, SW_E_INVALID, "invalid filter 'exited=%s'", codes[i]);
+    }
+    if (check_values(f, "status", states, err) < 0 || check_values(f, "health", healths, err) < 0 ||
+        check_ports(f, "expose", err) < 0 || check_ports(f, "publish", err) < 0)
+        return err->code;
+    return docker_filters_bool(f, "is-task", false, &is_task, err);
+}
