@@ -97,6 +97,12 @@ def test_volume_matches_the_source_of_a_bind_mount(engine):
     assert listed(engine, "volume=") == []
 
 
+def test_each_of_many_names_is_applied(engine):
+    for name in ("n00", "n31", "n32", "n39", "n40"):
+        create(engine, name, *FOREVER)
+    assert listed(engine, "name=(", *(f"name=^n{i:02}$" for i in range(40))) == ["n39", "n32", "n31", "n00"]
+
+
 def test_empty_id_matches_nothing(engine):
     create(engine, "kept", *FOREVER)
     assert listed(engine, "id=") == []

@@ -49,8 +49,6 @@ static int query_read(struct query *q, const struct http_request *req, struct sw
     int r = docker_filters_of(&q->f, req, allowed, err);
 
     if (r == 0)
-        r = list_filter_check(q->f, err);
-    if (r == 0)
         r = http_query_int(req, "limit", -1, &q->limit, err);
     if (r < 0)
         return r;
@@ -78,6 +76,7 @@ struct selection {
     const struct agent_api *a;
     const struct http_request *req;
     struct query q;
+    struct list_filter *filter;
     char before[CONTAINER_ID_CHARS + 1]; /* the result starts after it; "" once it has started */
     char since[CONTAINER_ID_CHARS + 1];  /* the result ends before it */
     int64_t count;
@@ -87,6 +86,7 @@ struct selection {
 
 static void selection_fini(struct selection *s)
 {
+    list_filter_free(s->filter);
     docker_filters_free(s->q.f);
     json_decref(s->trees);
     sw_buf_fini(&s->text);
@@ -118,7 +118,7 @@ static bool select_one(void *arg, json_t *c)
             s->before[0] = '\0';
         return true;
     }
-    if ((s->q.all || is_up(c)) && list_filter_matches(s->a, s->q.f, c))
+    if ((s->q.all || is_up(c)) && list_filter_matches(s->filter, c))
         selection_add(s, c);
     return s->q.limit <= 0 || s->count < s->q.limit;
 }
@@ -142,7 +142,9 @@ static void on_list(struct http_request *req, void *arg)
 
     if (http_query_bool(req, "size", false))
         s.trees = json_array();
-    if (query_read(&s.q, req, &err) < 0 || find_boundary(s.a, s.q.f, "since", s.since, &err) < 0 ||
+    if (query_read(&s.q, req, &err) < 0 ||
+        list_filter_new(&s.filter, s.q.f, s.a->images, &err) < 0 ||
+        find_boundary(s.a, s.q.f, "since", s.since, &err) < 0 ||
         find_boundary(s.a, s.q.f, "before", s.before, &err) < 0 ||
         api_container_each(s.a, s.q.all || s.q.relative, select_one, &s, &err) < 0)
         http_reply_err(req, &err);

@@ -5,9 +5,24 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/api/api_priv.h"
+#include "agent/image/image.h"
 #include "common/base/alloc.h"
+#include "common/base/map.h"
 #include "common/base/pattern.h"
+#include "common/http/docker.h"
+
+/* A compiled expression takes memory that grows as it is used, so only this many are kept. Further
+ * ones are compiled for each container. */
+#define NAMES_KEPT 32
+
+struct list_filter {
+    const struct docker_filters *f;
+    regex_t names[NAMES_KEPT]; /* the valid ones among the first NAMES_KEPT values of "name" */
+    size_t n_names;
+    /* Image ID -> struct image, both borrowed. Empty without an "ancestor" filter. */
+    struct sw_map images;
+    struct sw_map ancestors; /* those that the filter names */
+};
 
 static const char *str(const json_t *o, const char *key)
 {
@@ -22,27 +37,36 @@ static const char *label_of(const void *labels, const char *name)
 }
 
 /* A name filter is an expression, tried with and without the slash. */
-static bool name_matches(const struct docker_filters *f, const json_t *names)
+static bool any_name_matches(const regex_t *re, const json_t *names)
+{
+    const json_t *name;
+    size_t i;
+
+    json_array_foreach(names, i, name)
+    {
+        const char *s = json_string_value(name);
+
+        if (s != NULL &&
+            (regexec(re, s, 0, NULL, 0) == 0 || (*s == '/' && regexec(re, s + 1, 0, NULL, 0) == 0)))
+            return true;
+    }
+    return false;
+}
+
+static bool name_matches(const struct list_filter *l, const json_t *names)
 {
     size_t n;
-    const char *const *v = docker_filters_get(f, "name", &n);
+    const char *const *v = docker_filters_get(l->f, "name", &n);
     bool found = n == 0;
 
-    for (size_t i = 0; i < n && !found; i++) {
+    for (size_t i = 0; i < l->n_names && !found; i++)
+        found = any_name_matches(&l->names[i], names);
+    for (size_t i = NAMES_KEPT; i < n && !found; i++) {
         regex_t re;
-        const json_t *name;
-        size_t k;
 
         if (!sw_pattern_compile(&re, v[i]))
             continue;
-        json_array_foreach(names, k, name)
-        {
-            const char *s = json_string_value(name);
-
-            if (s != NULL && (regexec(&re, s, 0, NULL, 0) == 0 ||
-                              (*s == '/' && regexec(&re, s + 1, 0, NULL, 0) == 0)))
-                found = true;
-        }
+        found = any_name_matches(&re, names);
         regfree(&re);
     }
     return found;
@@ -60,41 +84,35 @@ static bool is_task_matches(const struct docker_filters *f, const json_t *labels
     return want == (json_object_get(labels, "com.docker.swarm.task.id") != NULL);
 }
 
-/* Whether the image @id is @ancestor or was built on it. The number of steps is bounded in case
- * the stored parents form a cycle. */
-static bool descends_from(const struct agent_api *a, const char *id, const char *ancestor)
+/* Whether the image @id is one of the ancestors or was built on one. The number of steps is
+ * bounded in case the stored parents form a cycle. */
+static bool is_descendant(const struct list_filter *l, const char *id)
 {
-    const struct image *img;
-    struct sw_err ignored;
+    const struct image *img = sw_strmap_get(&l->images, id);
 
-    for (size_t left = image_count(a->images); strcmp(id, ancestor) != 0; id = img->parent) {
-        if (left-- == 0 || id[0] == '\0' || image_find(a->images, id, &img, &ignored) != 0)
-            return false;
+    for (size_t left = l->images.len; img != NULL && left > 0; left--) {
+        if (sw_strmap_get(&l->ancestors, img->id) != NULL)
+            return true;
+        img = sw_strmap_get(&l->images, img->parent);
     }
-    return true;
+    return false;
 }
 
 /* A value is "web", "web:1", "web@sha256:..", an ID or an ID prefix. It matches the image that has
  * this name now and its descendants, or the name that the list shows ("web:1@sha256:..."). */
-static bool ancestor_matches(const struct agent_api *a, const struct docker_filters *f,
-                             const json_t *c)
+static bool ancestor_matches(const struct list_filter *l, const json_t *c)
 {
     const char *image = str(c, "Image");
     size_t n;
-    const char *const *v = docker_filters_get(f, "ancestor", &n);
+    const char *const *v = docker_filters_get(l->f, "ancestor", &n);
 
     for (size_t i = 0; i < n; i++) {
         size_t len = strlen(v[i]);
-        const struct image *img;
-        struct sw_err ignored;
 
-        if (image_find(a->images, v[i], &img, &ignored) == 0 &&
-            descends_from(a, str(c, "ImageID"), img->id))
-            return true;
         if (strncmp(image, v[i], len) == 0 && (image[len] == '\0' || image[len] == '@'))
             return true;
     }
-    return n == 0;
+    return n == 0 || is_descendant(l, str(c, "ImageID"));
 }
 
 /* An empty value, as from an unset shell variable, matches no ID. */
@@ -220,13 +238,14 @@ static bool ports_match(const struct docker_filters *f, const json_t *c)
            port_matches(f, "publish", "PublicPort", c);
 }
 
-bool list_filter_matches(const struct agent_api *a, const struct docker_filters *f, const json_t *c)
+bool list_filter_matches(const struct list_filter *l, const json_t *c)
 {
+    const struct docker_filters *f = l->f;
     const json_t *labels = json_object_get(c, "Labels");
 
     return id_matches(f, "id", str(c, "Id")) &&
            docker_filters_match(f, "status", str(c, "State")) &&
-           name_matches(f, json_object_get(c, "Names")) && ancestor_matches(a, f, c) &&
+           name_matches(l, json_object_get(c, "Names")) && ancestor_matches(l, c) &&
            is_task_matches(f, labels) && docker_filters_labels(f, "label", label_of, labels) &&
            docker_filters_match(f, "isolation", "default") && network_matches(f, c) &&
            volume_matches(f, c) && exited_matches(f, c) && ports_match(f, c) &&
@@ -266,7 +285,7 @@ static int check_ports(const struct docker_filters *f, const char *key, struct s
     return 0;
 }
 
-int list_filter_check(const struct docker_filters *f, struct sw_err *err)
+static int check_filters(const struct docker_filters *f, struct sw_err *err)
 {
     static const char *const states[] = { "created", "restarting", "running", "removing",
                                           "paused",  "exited",     "dead",    NULL };
@@ -285,4 +304,62 @@ int list_filter_check(const struct docker_filters *f, struct sw_err *err)
         check_ports(f, "expose", err) < 0 || check_ports(f, "publish", err) < 0)
         return err->code;
     return docker_filters_bool(f, "is-task", false, &is_task, err);
+}
+
+static int add_image(struct sw_map *m, const struct image *img)
+{
+    return sw_strmap_put(m, img->id, (void *)(uintptr_t)img);
+}
+
+static int resolve_ancestors(struct list_filter *l, const struct image_store *images)
+{
+    size_t n;
+    const char *const *v = docker_filters_get(l->f, "ancestor", &n);
+    const struct image *img;
+    struct sw_err ignored;
+
+    for (size_t i = 0; i < n; i++)
+        if (image_find(images, v[i], &img, &ignored) == 0 && add_image(&l->ancestors, img) < 0)
+            return -ENOMEM;
+    for (size_t i = 0; l->ancestors.len > 0 && i < image_count(images); i++)
+        if (add_image(&l->images, image_at(images, i)) < 0)
+            return -ENOMEM;
+    return 0;
+}
+
+int list_filter_new(struct list_filter **out, const struct docker_filters *f,
+                    const struct image_store *images, struct sw_err *err)
+{
+    size_t n;
+    const char *const *names = docker_filters_get(f, "name", &n);
+    struct list_filter *l;
+
+    if (check_filters(f, err) < 0)
+        return err->code;
+    l = sw_calloc(1, sizeof(*l));
+    if (l == NULL)
+        return sw_err_set(err, -ENOMEM, "list containers: out of memory");
+    l->f = f;
+    sw_map_init(&l->images);
+    sw_map_init(&l->ancestors);
+    for (size_t i = 0; i < n && i < NAMES_KEPT; i++)
+        if (sw_pattern_compile(&l->names[l->n_names], names[i]))
+            l->n_names++;
+    if (resolve_ancestors(l, images) < 0) {
+        list_filter_free(l);
+        return sw_err_set(err, -ENOMEM, "list containers: out of memory");
+    }
+    *out = l;
+    return 0;
+}
+
+void list_filter_free(struct list_filter *l)
+{
+    if (l == NULL)
+        return;
+    for (size_t i = 0; i < l->n_names; i++)
+        regfree(&l->names[i]);
+    sw_map_fini(&l->images);
+    sw_map_fini(&l->ancestors);
+    sw_free(l);
 }

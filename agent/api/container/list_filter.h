@@ -8,13 +8,23 @@
 
 #include "common/base/err.h"
 
-struct agent_api;
+struct list_filter; /* opaque */
 struct docker_filters;
+struct image_store;
 
-/** list_filter_check() - Return: 0; SW_E_INVALID for an invalid value. */
-int list_filter_check(const struct docker_filters *f, struct sw_err *err);
-/** list_filter_matches() - whether the summary @c passes all filters. */
-bool list_filter_matches(const struct agent_api *a, const struct docker_filters *f,
-                         const json_t *c);
+/**
+ * list_filter_new() - validate the filters, compile the names and resolve the ancestors
+ * @out:    returned; release with list_filter_free() before control returns to the loop
+ * @f:      borrowed until then
+ * @images: borrowed until then
+ *
+ * Return: 0; SW_E_INVALID for an invalid value; -ENOMEM.
+ */
+int list_filter_new(struct list_filter **out, const struct docker_filters *f,
+                    const struct image_store *images, struct sw_err *err);
+/** list_filter_free() - @l may be NULL. */
+void list_filter_free(struct list_filter *l);
+/** list_filter_matches() - whether the container passes all filters. @c is its summary, borrowed. */
+bool list_filter_matches(const struct list_filter *l, const json_t *c);
 
 #endif
