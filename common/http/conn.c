@@ -71,8 +71,17 @@ static void watch_close(struct conn *c)
     uv_close((uv_handle_t *)&c->watch, on_watch_closed);
 }
 
-/* A Unix client that only half-closed may still wait for a short answer; a stream to it, and any
- * TCP client that sent its FIN, counts as gone (Go's server does the same). */
+/* A client that has only half-closed, as nc does, may still wait for a response that is not a
+ * stream. Over TCP it looks like one that has left. Leaving must cancel a change and free a slot of
+ * the metrics or the visualizer, so only GET requests of the Engine API continue there. */
+static bool survives_half_close(const struct conn *c)
+{
+    if (c->started)
+        return false;
+    return c->l->is_unix || (c->req != NULL && http_exchange_is_engine(c->req) &&
+                             strcmp(http_method(c->req), "GET") == 0);
+}
+
 static void on_watch(uv_poll_t *w, int status, int events)
 {
     struct conn *c = w->data;
@@ -85,7 +94,7 @@ static void on_watch(uv_poll_t *w, int status, int events)
         return;
     p.fd = conn_fd(c);
     poll(&p, 1, 0);
-    if (c->l->is_unix && !c->started && (p.revents & (POLLHUP | POLLERR)) == 0)
+    if (survives_half_close(c) && (p.revents & (POLLHUP | POLLERR)) == 0)
         return;
     conn_gone(c);
 }

@@ -85,5 +85,7 @@ void http_exchange_body_end(struct http_request *req);
 void http_exchange_drained(struct http_request *req);
 /** http_exchange_gone() - the client left. Runs on_close, which may finish the request. */
 void http_exchange_gone(struct http_request *req);
+/** http_exchange_is_engine() - whether the request's router has the option "engine". */
+bool http_exchange_is_engine(const struct http_request *req);
 
 #endif

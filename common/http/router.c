@@ -290,3 +290,8 @@ void router_headers(const struct http_router *r, struct http_request *req)
     if (r->server != NULL)
         http_set_header(req, "Server", r->server);
 }
+
+bool http_exchange_is_engine(const struct http_request *req)
+{
+    return req->router->engine;
+}

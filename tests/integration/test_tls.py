@@ -263,6 +263,15 @@ def test_loopback_needs_no_certificates(machine, tmp_path):  # noqa: F811
     assert "OK" in out and "tcp://127.0.0.1:2375 gives root access to every local program" in out
 
 
+def test_tcp_client_that_half_closes_gets_the_response_to_a_get(machine, tmp_path):  # noqa: F811
+    (tmp_path / "request").write_text("GET /info HTTP/1.0\r\n\r\n")
+    wait = "for i in $(seq 150); do curl -s http://127.0.0.1:2375/_ping && break; sleep 0.1; done"
+    ask = f"for i in $(seq 20); do busybox nc 127.0.0.1 2375 <{tmp_path}/request; done | grep -c ServerVersion"
+    out = machine(f'({wait}; echo " $({ask}) responses") &', until="responses",
+                  options=f"--host tcp://127.0.0.1:2375 --host unix://{tmp_path}/r/swarm.sock")
+    assert " 20 responses" in out
+
+
 def test_ssh_failure_is_reported(docker, certs, monkeypatch):
     (certs / "broken").mkdir(exist_ok=True)
     (certs / "broken/ssh").write_text("#!/bin/sh\nhead -c 1 >/dev/null\n"
