@@ -159,7 +159,7 @@ bool container_view_standalone(const struct agent_api *n, const char *id,
  * function must not change any container. Return: false to stop. */
 typedef bool api_summary_visit(void *arg, json_t *summary);
 /** api_container_each() - visit the containers, newest first. Stopped containers are included only
- * with @all; no other filter is applied. Return: 0; -ENOMEM, before the first visit. */
+ * with @all; no other filter is applied. Return: 0; -ENOMEM, possibly after some visits. */
 int api_container_each(const struct agent_api *a, bool all, api_summary_visit *visit, void *arg,
                        struct sw_err *err);
 /** api_container_list() - Return: a new array of the same summaries; NULL if out of memory. */

@@ -3,6 +3,7 @@
 #include "agent/container/ctr_priv.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -156,9 +157,17 @@ int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec)
 
 /* ---- getters --------------------------------------------------------------------------------- */
 
+void ctr_bundle_path(const struct ctr *ctr, char *out, size_t size_bytes)
+{
+    (void)snprintf(out, size_bytes, "%s/containers/%s", ctr->table->data_dir, ctr->id);
+}
+
 char *ctr_bundle(const struct ctr *ctr)
 {
-    return sw_asprintf("%s/containers/%s", ctr->table->data_dir, ctr->id);
+    char path[PATH_MAX];
+
+    ctr_bundle_path(ctr, path, sizeof(path));
+    return sw_strdup(path);
 }
 
 int64_t ctr_created_at(const char *bundle)

@@ -366,6 +366,8 @@ const char *ctr_exit_reason(const struct container_exit *exit);
 /** ctr_bundle() - the path of the container's directory. Release with sw_free(); NULL if there is
  * no memory. */
 char *ctr_bundle(const struct ctr *ctr);
+/** ctr_bundle_path() - write that path to @out, which cannot fail. PATH_MAX bytes are enough. */
+void ctr_bundle_path(const struct ctr *ctr, char *out, size_t size_bytes);
 /** ctr_log_open() - container_log_open() for this container's bundle. */
 int ctr_log_open(const struct ctr *ctr, struct container_log **out,
                  const struct container_log_options *o, struct sw_err *err);

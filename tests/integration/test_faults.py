@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """What was acknowledged is on the disk, and what was refused did not happen. A small, seeded sample of faults.py."""
+import json
 import random
 
 import pytest
 
-from faults import Trials, faulty_node
+from conftest import ApiError
+from faults import CONNECTION_ERRORS, CONTAINER, Trials, clear, faulty_node
 from faulty_node import Fault
 
 
@@ -25,3 +27,28 @@ def test_answer_and_state_agree_after_faults_and_a_power_cut(node, name):
 @pytest.mark.parametrize("name, outcome", [("tag", "refused"), ("stop", "done"), ("rmi", "done")])
 def test_full_disk_refuses_a_tag_but_allows_freeing_space(node, name, outcome):
     assert Trials(node, name).fail(Fault.FULL_DISK, 1) == outcome
+
+
+@pytest.mark.parametrize("path", ['/containers/json?all=1&filters={"ancestor":["busybox:1"]}', "/containers/app/json"])
+def test_description_of_a_container_is_complete_or_refused_when_an_allocation_fails(node, path):
+    """Prune decides by these labels, and the mounts tell whether an anonymous volume is in use."""
+    clear(node)
+    node.api("POST", "/containers/create?name=app", CONTAINER)
+    node.wait_until_idle()
+    node.arm(Fault.ALLOCATION, 0)
+    complete = node.api("GET", path)
+    refusals = 0
+    for nth in range(1, node.disarm()[0] + 1):
+        node.arm(Fault.ALLOCATION, nth)
+        try:
+            body = node.api("GET", path, timeout=5)  # bytes if the header Content-Type could not be stored
+            assert (json.loads(body) if isinstance(body, bytes) else body) == complete, node.last_fault()
+        except ApiError as e:
+            assert e.status == 500, node.last_fault()
+            refusals += 1
+        except CONNECTION_ERRORS:  # swarmd has closed the connection, or aborted
+            node.disarm()
+            node.cut_power()
+            complete = node.api("GET", path)
+        node.disarm()
+    assert refusals > 0

@@ -164,7 +164,7 @@ static json_t *listed_ports(const struct inspect_ctx *m, const struct container_
 
 /* ---- list ------------------------------------------------------------------------------------ */
 
-static json_t *command_text(const struct container_spec *c)
+static json_t *command_text(struct inspect_ctx *m, const struct container_spec *c)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
 
@@ -174,6 +174,7 @@ static json_t *command_text(const struct container_spec *c)
                       : strchr(c->argv[i], ' ') != NULL ? " '%s'"
                                                         : " %s",
                       c->argv[i]);
+    m->no_memory |= sw_buf_failed(&b);
     return json_string(sw_buf_str(&b));
 }
 
@@ -250,7 +251,7 @@ json_t *inspect_summary(struct inspect_ctx *m, const struct container_view *t)
     status_text(t, status);
     o = json_pack("{s:s,s:[s],s:s,s:s,s:o,s:I,s:o,s:o,s:s,s:s,s:{s:s},s:{s:o},s:o}", "Id",
                   t->container_id, "Names", name, "Image", listed_image(m, t), "ImageID",
-                  t->image_id, "Command", command_text(c), "Created",
+                  t->image_id, "Command", command_text(m, c), "Created",
                   (json_int_t)(t->created_ns / SW_NS_PER_S), "Ports", listed_ports(m, t), "Labels",
                   inspect_labels(m->image, t), "State", t->state, "Status", status, "HostConfig",
                   "NetworkMode", inspect_network_mode(t), "NetworkSettings", "Networks",
@@ -325,9 +326,7 @@ static json_t *state_json(const struct container_view *t)
 
 static void set_path(json_t *o, const char *key, const struct container_view *t, const char *file)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", t->bundle, file);
-
-    (void)json_object_set_new(o, key, json_string(path != NULL ? path : ""));
+    (void)json_object_set_new(o, key, json_sprintf("%s/%s", t->bundle, file));
 }
 
 /* As in Docker, only json-file has a path. A container that was last started by an earlier release
@@ -408,6 +407,8 @@ static void inspect_one(struct search *s, const struct container_view *t)
     if (!has_ports(&m, t))
         (void)json_object_clear(
             json_object_get(json_object_get(s->json, "NetworkSettings"), "Ports"));
+    if (m.no_memory)
+        json_decref(sw_steal(s->json));
     spec_free(spec);
     inspect_ctx_fini(&m);
 }
@@ -418,6 +419,8 @@ int api_container_inspect(const struct agent_api *n, const char *name, json_t **
     struct search s = { .n = n, .visit = inspect_one };
     int r = search(&s, name, err);
 
+    if (r == 0 && s.json == NULL)
+        return sw_err_set(err, -ENOMEM, "inspect the container: out of memory");
     if (r == 0)
         *out = s.json;
     else

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * inspect_config.c - "Config" and "HostConfig" of docker inspect. Values that the specification
  * leaves to the image are computed again as they were for the start. */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -66,11 +67,16 @@ static const struct image_config *cached_image(struct inspect_ctx *m, const char
 {
     struct image_config *image = sw_strmap_get(&m->images, id);
     struct sw_err ignored;
+    int r;
 
-    if (image != NULL || image_resolve(m->n->images, id, &image, &ignored) < 0)
+    if (image != NULL)
         return image;
-    if (sw_strmap_put(&m->images, image->id, image) == 0)
+    r = image_resolve(m->n->images, id, &image, &ignored);
+    if (r == 0)
+        r = sw_strmap_put(&m->images, image->id, image);
+    if (r == 0)
         return image;
+    m->no_memory |= r == -ENOMEM;
     image_config_free(image);
     return NULL;
 }
@@ -92,7 +98,9 @@ struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view
     if (m->image == NULL)
         return NULL;
     in.image = m->image;
-    return volumes != NULL && spec_build(&s, &in, &ignored) == 0 ? s : NULL;
+    if (volumes == NULL || spec_build(&s, &in, &ignored) == -ENOMEM)
+        m->no_memory = true;
+    return s;
 }
 
 json_t *inspect_strings(const char *const *v)
@@ -352,11 +360,10 @@ static void show_links(json_t *in)
         const char *link = json_string_value(json_array_get(links, i));
         const char *to = link != NULL ? link + (link[0] == '/') : "";
         int len = (int)strcspn(to, ":");
-        SW_CLEANUP(sw_free_ptr)
-        char *text = sw_asprintf("/%.*s:%s/%s", len, to, own, to[len] == ':' ? to + len + 1 : to);
 
-        if (text != NULL)
-            (void)json_array_set_new(links, i, json_string(text));
+        (void)json_array_set_new(
+            links, i,
+            json_sprintf("/%.*s:%s/%s", len, to, own, to[len] == ':' ? to + len + 1 : to));
     }
 }
 

@@ -70,11 +70,11 @@ int api_container_each(const struct agent_api *a, bool all, api_summary_visit *v
     for (size_t i = 0; i < n; i++) {
         json_auto_t *summary = inspect_summary(&ctx, &entries[i].view);
 
-        if (summary != NULL && !visit(arg, summary))
+        if (ctx.no_memory || (summary != NULL && !visit(arg, summary)))
             break;
     }
     inspect_ctx_fini(&ctx);
-    return 0;
+    return ctx.no_memory ? sw_err_set(err, -ENOMEM, "list containers: out of memory") : 0;
 }
 
 static bool append(void *list, json_t *summary)

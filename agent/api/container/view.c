@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * view.c - presents the containers of tasks and standalone containers alike, as struct
  * container_view. */
+#include <limits.h>
+
 #include "agent/api/api_priv.h"
 #include "agent/container/standalone.h"
-#include "common/base/alloc.h"
 
 struct visit {
     void (*fn)(void *arg, const struct container_view *b);
@@ -61,13 +62,14 @@ static const char *state_of(const struct ctr_info *i, bool paused)
 static void standalone_one(void *arg, const struct standalone *p)
 {
     const struct visit *v = arg;
-    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(standalone_ctr(p));
+    char bundle[PATH_MAX];
     struct ctr_info i;
     struct container_view b;
 
     ctr_get_info(standalone_ctr(p), &i);
-    if (i.id[0] == '\0' || bundle == NULL)
+    if (i.id[0] == '\0')
         return;
+    ctr_bundle_path(standalone_ctr(p), bundle, sizeof(bundle));
     b = (struct container_view){
         .spec = i.spec,
         .standalone = true,

@@ -282,7 +282,7 @@ int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *er
     s->c.id = in->container_id;
     s->c.bundle = in->bundle;
     r = in->summary ? build_summary(s, in, err) : build_all(s, in, err);
-    if (r == 0 && s->failed)
+    if (s->failed) /* any other error may be a consequence, such as "no command specified" */
         r = sw_err_set(err, -ENOMEM, "out of memory");
     if (r < 0) {
         spec_free(s);
