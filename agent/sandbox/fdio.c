@@ -32,6 +32,7 @@ struct fdio {
     uint64_t sent;              /* the position of tx.data[0] in the stream */
     struct sw_list attachments; /* in order of position */
     bool reads, paused, ended, shut, dead;
+    bool poll_closed; /* the struct is released once this and @dead are both set */
 };
 
 static void on_poll(uv_poll_t *handle, int status, int events);
@@ -98,12 +99,31 @@ static void close_fds(struct fdio *io)
     sw_list_each_safe(l, &io->attachments) attachment_free(attachment_at(io, l));
 }
 
+static void release_if_unused(struct fdio *io)
+{
+    if (!io->dead || !io->poll_closed)
+        return;
+    sw_buf_fini(&io->tx);
+    sw_free(io);
+}
+
 static void on_closed(uv_handle_t *handle)
 {
     struct fdio *io = handle->data;
 
-    sw_buf_fini(&io->tx);
-    sw_free(io);
+    io->poll_closed = true;
+    release_if_unused(io);
+}
+
+/* The handle must be closed first. uv_close() removes the descriptor's number from the epoll set,
+ * even for a stopped handle, and after close() that number may belong to another connection. */
+static void close_descriptor(struct fdio *io)
+{
+    if (io->fd < 0)
+        return;
+    uv_close((uv_handle_t *)&io->poll, on_closed);
+    (void)close(io->fd);
+    io->fd = -1;
 }
 
 void fdio_free(struct fdio *io)
@@ -111,11 +131,9 @@ void fdio_free(struct fdio *io)
     if (io == NULL || io->dead)
         return;
     io->dead = true;
-    uv_close((uv_handle_t *)&io->poll, on_closed);
+    close_descriptor(io);
     close_fds(io);
-    if (io->fd >= 0)
-        (void)close(io->fd);
-    io->fd = -1;
+    release_if_unused(io);
 }
 
 static void finish(struct fdio *io, int status)
@@ -137,9 +155,7 @@ static void do_shut(struct fdio *io)
     if (io->reads)
         return; /* a terminal has no half that could be closed */
     io->ended = true;
-    (void)uv_poll_stop(&io->poll);
-    (void)close(io->fd);
-    io->fd = -1;
+    close_descriptor(io);
 }
 
 /* Sends the bytes up to the next attachment, with the descriptors that belong to the first byte. */

@@ -404,14 +404,13 @@ static bool listener_stop(struct listener *l)
     }
     if (raw_left)
         return false;
-    uv_poll_stop(&l->poll);
+    uv_close((uv_handle_t *)&l->poll, on_listener_closed); /* before its descriptor is closed */
     uv_timer_stop(&l->timer);
     MHD_stop_daemon(l->daemon);
     l->daemon = NULL;
     if (l->path != NULL)
         unlink(l->path);
     sw_close_ptr(&l->quiesced_fd);
-    uv_close((uv_handle_t *)&l->poll, on_listener_closed);
     uv_close((uv_handle_t *)&l->timer, on_listener_closed);
     return true;
 }
