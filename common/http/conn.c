@@ -68,6 +68,7 @@ static void watch_close(struct conn *c)
     if (!c->watch_open)
         return;
     c->watch_open = false;
+    sw_timer_fini(&c->half_closed);
     uv_close((uv_handle_t *)&c->watch, on_watch_closed);
 }
 
@@ -82,6 +83,28 @@ static bool survives_half_close(const struct conn *c)
                              strcmp(http_method(c->req), "GET") == 0);
 }
 
+static void on_half_close_timeout(void *arg)
+{
+    struct conn *c = arg;
+
+    if (!c->started)
+        conn_gone(c);
+}
+
+/* Limits the wait over TCP, where nothing will tell us if the client has left. */
+static bool half_close_begin(struct conn *c)
+{
+    struct sw_err ignored;
+
+    if (c->l->is_unix)
+        return true;
+    sw_timer_fini(&c->half_closed);
+    if (sw_timer_init(&c->half_closed, c->server->loop, on_half_close_timeout, c, &ignored) < 0)
+        return false;
+    sw_timer_start(&c->half_closed, HTTP_HALF_CLOSE_MS);
+    return true;
+}
+
 static void on_watch(uv_poll_t *w, int status, int events)
 {
     struct conn *c = w->data;
@@ -94,7 +117,7 @@ static void on_watch(uv_poll_t *w, int status, int events)
         return;
     p.fd = conn_fd(c);
     poll(&p, 1, 0);
-    if (survives_half_close(c) && (p.revents & (POLLHUP | POLLERR)) == 0)
+    if (survives_half_close(c) && (p.revents & (POLLHUP | POLLERR)) == 0 && half_close_begin(c))
         return;
     conn_gone(c);
 }

@@ -32,6 +32,7 @@ struct http_router;  /* opaque, router.c */
 #define HTTP_BODY_MAX_DEFAULT ((size_t)4 << 20)   /* bytes of a body kept in memory */
 #define HTTP_STREAM_HIGH      ((size_t)256 << 10) /* a producer pauses above this many unsent bytes */
 #define HTTP_STALL_S          60                  /* for http_set_stall_timeout() */
+#define HTTP_HALF_CLOSE_MS    6000                /* see http_on_close() */
 
 struct http_header {
     const char *name;
@@ -88,6 +89,9 @@ bool http_wants_upgrade(const struct http_request *req);
 /**
  * http_on_close() - hear of a client that left before the request was finished
  * @fn: at most once, on the loop, never inside this call; may finish the request
+ *
+ * A TCP client that left cannot be told from one that half-closed. For a GET of the Engine API whose
+ * response has not begun, @fn therefore runs up to HTTP_HALF_CLOSE_MS late.
  */
 void http_on_close(struct http_request *req, void (*fn)(struct http_request *req, void *arg),
                    void *arg);

@@ -18,6 +18,7 @@
 #include "common/base/list.h"
 #include "common/http/exchange.h"
 #include "common/http/server.h"
+#include "common/io/timer.h"
 
 #if MHD_VERSION < 0x00097002
 #error "libmicrohttpd 0.9.71 or later is required"
@@ -86,7 +87,8 @@ struct conn {
     struct raw *raw; /* HIJACK: the socket, raw.c */
     struct MHD_UpgradeResponseHandle *upgrade;
 
-    uv_poll_t watch; /* for the client's departure while suspended */
+    uv_poll_t watch;             /* for the client's departure while suspended */
+    struct sw_timer half_closed; /* see half_close_begin() */
     bool watch_open;
 };
 

@@ -549,6 +549,50 @@ static void a_live_socket_is_not_taken_over(void **state)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
+static void unanswered_gone(struct http_request *req, void *arg)
+{
+    struct fixture *f = arg;
+
+    f->gone++;
+    http_abort(req);
+    uv_stop(&f->loop);
+}
+
+static void never(struct http_request *req, void *arg)
+{
+    http_on_close(req, unanswered_gone, arg);
+}
+
+static void unanswered_get_ends_after_its_tcp_client_has_left(void **state)
+{
+    static const struct http_route route = { "GET", "/never", never, HTTP_BODY_WHOLE, 0 };
+    const struct http_router_options opt = { .engine = true };
+    struct sockaddr_in a = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    const int fd = socket(AF_INET, SOCK_STREAM, 0);
+    struct fixture f = { 0 };
+    struct sw_err err;
+    uint16_t port = 0;
+
+    (void)state;
+    uv_loop_init(&f.loop);
+    assert_int_equal(http_router_new(&f.router, &opt, &err), 0);
+    assert_int_equal(http_router_add(f.router, &route, 1, &f, &err), 0);
+    assert_int_equal(http_server_new(&f.server, &f.loop, f.router, NULL, &err), 0);
+    assert_int_equal(http_server_listen_tcp(f.server, "127.0.0.1:0", &port, &err), 0);
+    a.sin_port = htons(port);
+    assert_int_equal(connect(fd, (struct sockaddr *)&a, sizeof(a)), 0);
+    say(fd, "GET /never HTTP/1.1\r\nHost: x\r\n\r\n");
+    close(fd);
+    alarm(60);
+    uv_run(&f.loop, UV_RUN_DEFAULT);
+    alarm(0);
+    assert_int_equal(f.gone, 1);
+    http_server_close(f.server, NULL, NULL);
+    uv_run(&f.loop, UV_RUN_DEFAULT);
+    http_router_free(f.router);
+    assert_int_equal(uv_loop_close(&f.loop), 0);
+}
+
 /* "docker stats" opens one connection per container and does not retry. */
 static void many_clients_can_connect_at_once(void **state)
 {
@@ -593,6 +637,7 @@ int main(void)
         cmocka_unit_test(a_server_closes_with_requests_open),
         cmocka_unit_test(waiting_for_a_daemon_ends_with_the_client),
         cmocka_unit_test(a_live_socket_is_not_taken_over),
+        cmocka_unit_test(unanswered_get_ends_after_its_tcp_client_has_left),
         cmocka_unit_test(many_clients_can_connect_at_once),
     };
 
