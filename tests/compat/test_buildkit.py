@@ -279,7 +279,7 @@ LATE = {
 @pytest.mark.parametrize("args,error", [
     ([], None),
     (["--platform", "windows/amd64"], "windows/amd64 is not supported"),
-    (["--output", "type=unknown"], "unknown"),
+    (["--output", "type=nosuch"], "nosuch"),
 ], ids=["built", "failed", "refused"])
 def test_client_exits_whichever_request_is_late(lab, context, tmp_path_factory, late, args, error):
     way, scratch = Version2(lab), tmp_path_factory.mktemp("late")

@@ -352,7 +352,7 @@ def test_a_second_connection_takes_the_place_of_the_first(pair):
     old = n.sock
     n.connect()
     old.settimeout(5)
-    assert old.recv(1) == b""
+    assert any(old.recv(65536) == b"" for _ in range(10))  # unread reports may come first
     old.close()
     assert pair.ping() == 3
 
