@@ -168,7 +168,7 @@ json_t *api_container_list(const struct agent_api *a, bool all);
 /* ---- inspect.c ---- */
 
 /** api_container_inspect() - @name: ID, unique ID prefix or name. Return: 0 and a new object;
- * SW_E_NOT_FOUND; SW_E_INVALID for an ambiguous prefix. */
+ * SW_E_NOT_FOUND; SW_E_INVALID for an ambiguous prefix; -ENOMEM. */
 int api_container_inspect(const struct agent_api *a, const char *name, json_t **out,
                           struct sw_err *err);
 struct container_ref { /* the result of api_container_find() */
@@ -176,6 +176,7 @@ struct container_ref { /* the result of api_container_find() */
     char name[300];
     char bundle[512];
     struct container *container; /* borrowed until the next loop iteration; NULL if not running */
+    int64_t created_ns;
     bool tty;
     bool standalone; /* false: it belongs to a task */
 };

@@ -437,7 +437,8 @@ def test_prune_stops_at_its_limits(lab, buildx):
               **({"t": "shared"} if name == "f" else {"outputs": [{"Type": "cacheonly"}]}))
     assert prune(min_free_space=1) == prune(filters='{"label":["a"]}') == "abcdef"
     assert prune(filters='{"inuse":["true"]}') == prune(filters='{"unused-for":["1h"]}') == "abcdef"
-    assert prune(max_used_space=9 << 19) == "bcdef"
+    assert prune(filters='{"unused-for":["0s","1h"]}') == prune(filters='{"until":["2017-01-04"]}') == "abcdef"
+    assert prune(max_used_space=9 << 19, filters='{"until":["0"]}') == "bcdef"
     assert prune(max_used_space=1, reserved_space=7 << 19) == "cdef"
     assert prune(min_free_space=1 << 60, keep_storage=5 << 19) == "def"
     buildx("prune", "-f", "--max-used-space", str(3 << 19))

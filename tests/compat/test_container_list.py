@@ -5,6 +5,7 @@ Each test also runs against Debian's dockerd, which confirms the values.
 """
 import os
 import sys
+import time
 
 import pytest
 
@@ -146,3 +147,11 @@ def test_prune_keeps_what_is_newer_than_any_until(engine):
     create(engine, "stopped", *FOREVER)
     engine.docker("container", "prune", "-f", "--filter", "until=0s", "--filter", "until=24h", check=False)
     assert listed(engine) == ["stopped"]
+
+
+def test_prune_until_is_exact_to_a_fraction_of_a_second(engine):
+    create(engine, "older", *FOREVER)
+    until = f"until={time.time():.6f}"
+    create(engine, "newer", *FOREVER)
+    engine.docker("container", "prune", "-f", "--filter", until)
+    assert listed(engine) == ["newer"]

@@ -436,6 +436,7 @@ static void find_one(struct search *s, const struct container_view *t)
     (void)snprintf(s->at->name, sizeof(s->at->name), "/%s", t->name);
     (void)snprintf(s->at->bundle, sizeof(s->at->bundle), "%s", t->bundle);
     s->at->container = t->running ? t->container : NULL;
+    s->at->created_ns = t->created_ns;
     s->at->tty = w != NULL && w->tty;
     s->at->standalone = t->standalone;
 }

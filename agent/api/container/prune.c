@@ -84,18 +84,30 @@ static const char *label_of(const void *labels, const char *name)
     return json_string_value(json_object_get(labels, name));
 }
 
+/* A summary has whole seconds, so the exact time is looked up within the second of the limit. */
+static bool is_old_enough(const struct prune *p, const json_t *c)
+{
+    const json_int_t created_s = json_integer_value(json_object_get(c, "Created"));
+    const char *id = json_string_value(json_object_get(c, "Id"));
+    struct container_ref ref;
+    struct sw_err ignored;
+
+    if (created_s != p->until_ns / SW_NS_PER_S)
+        return created_s < p->until_ns / SW_NS_PER_S;
+    return api_container_find(p->n, id, &ref, &ignored) == 0 && ref.created_ns < p->until_ns;
+}
+
 static bool is_wanted(const struct prune *p, const json_t *c)
 {
     const json_t *labels = json_object_get(c, "Labels");
     const char *state = json_string_value(json_object_get(c, "State"));
-    json_int_t created = json_integer_value(json_object_get(c, "Created"));
     size_t without = 0;
 
     (void)docker_filters_get(p->f, "label!", &without);
     return (strcmp(state, "exited") == 0 || strcmp(state, "created") == 0) &&
            docker_filters_labels(p->f, "label", label_of, labels) &&
            (without == 0 || !docker_filters_labels(p->f, "label!", label_of, labels)) &&
-           created * SW_NS_PER_S < p->until_ns;
+           is_old_enough(p, c);
 }
 
 static int remove_one(const struct agent_api *n, struct pruned *q, struct sw_err *err)

@@ -102,29 +102,41 @@ static bool spare(void *arg, const struct build_record *r)
     return (r->shared && !p->all) || r->used_ns >= p->until_ns || !matches(p->f, r);
 }
 
+/* "unused-for" is the earlier name of "until". Docker 20.10 takes only durations here, so unlike in
+ * other prunes, "0" means now. */
+static int read_until(struct pruning *p, struct sw_err *err)
+{
+    size_t n;
+    const bool is_old = docker_filters_get(p->f, "unused-for", &n) != NULL && n > 0;
+    const char *key = is_old ? "unused-for" : "until";
+    const char *const *v;
+
+    if (is_old && docker_filters_get(p->f, "until", &n) != NULL && n > 0)
+        return sw_err_set(err, SW_E_INVALID, "conflicting filters: \"until\" and \"unused-for\"");
+    v = docker_filters_get(p->f, key, &n);
+    p->until_ns = INT64_MAX;
+    for (size_t i = 0; i < n; i++) {
+        int64_t ns;
+
+        if (!sw_timestamp_parse(strcmp(v[i], "0") == 0 ? "0s" : v[i], sw_now_ns(), &ns))
+            return sw_err_set(err, SW_E_INVALID, "invalid filter '%s=%.80s'", key, v[i]);
+        p->until_ns = SW_MIN(p->until_ns, ns);
+    }
+    return 0;
+}
+
 static int read_filters(struct pruning *p, const struct http_request *req, struct sw_err *err)
 {
     static const char *const allowed[] = { "id",     "parent", "type",       "description",
                                            "inuse",  "shared", "private",    "label",
                                            "label!", "until",  "unused-for", NULL };
-    const char *const *age;
-    int64_t ns;
     size_t n;
 
-    if (docker_filters_of(&p->f, req, allowed, err) < 0 ||
-        docker_filters_until(p->f, &p->until_ns, err) < 0)
+    if (docker_filters_of(&p->f, req, allowed, err) < 0)
         return err->code;
     if (docker_filters_get(p->f, "parent", &n) != NULL)
         return sw_err_set(err, SW_E_UNSUPPORTED, "the filter parent is not supported by swarmd");
-    age = docker_filters_get(p->f, "unused-for", &n); /* the earlier name of "until" */
-    if (n == 0)
-        return 0;
-    if (p->until_ns != INT64_MAX)
-        return sw_err_set(err, SW_E_INVALID, "conflicting filters: \"until\" and \"unused-for\"");
-    if (!sw_duration_parse(age[0], &ns))
-        return sw_err_set(err, SW_E_INVALID, "invalid filter 'unused-for=%.80s'", age[0]);
-    p->until_ns = sw_now_ns() - ns;
-    return 0;
+    return read_until(p, err);
 }
 
 /* Leaves @out unchanged unless the parameter is positive. */
