@@ -2,6 +2,7 @@
 #include "agent/worker/worker.h"
 
 #include <errno.h>
+#include <limits.h>
 
 #include "agent/worker/resources.h"
 #include "agent/worker/unit.h"
@@ -291,11 +292,13 @@ void worker_each(struct worker *w, void (*visit)(void *arg, const struct worker_
     sw_list_each(l, &w->units)
     {
         const struct unit *u = sw_list_entry(l, struct unit, link);
-        SW_CLEANUP(sw_free_ptr) char *bundle = u->ctr != NULL ? ctr_bundle(u->ctr) : NULL;
-        struct worker_task t = { .bundle = bundle != NULL ? bundle : "" };
+        char bundle[PATH_MAX];
+        struct worker_task t = { .bundle = u->ctr != NULL ? bundle : "" };
 
         if (u->task == NULL)
             continue;
+        if (u->ctr != NULL)
+            ctr_bundle_path(u->ctr, bundle, sizeof(bundle));
         t.assigned = task_assigned(u->task);
         t.status = task_status(u->task);
         describe_container(u, &t);

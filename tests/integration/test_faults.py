@@ -2,6 +2,7 @@
 """What was acknowledged is on the disk, and what was refused did not happen. A small, seeded sample of faults.py."""
 import json
 import random
+import signal
 
 import pytest
 
@@ -40,15 +41,20 @@ def test_description_of_a_container_is_complete_or_refused_when_an_allocation_fa
     refusals = 0
     for nth in range(1, node.disarm()[0] + 1):
         node.arm(Fault.ALLOCATION, nth)
+        hung = False
         try:
-            body = node.api("GET", path, timeout=5)  # bytes if the header Content-Type could not be stored
+            body = node.api("GET", path, timeout=30)  # bytes if the header Content-Type could not be stored
             assert (json.loads(body) if isinstance(body, bytes) else body) == complete, node.last_fault()
         except ApiError as e:
             assert e.status == 500, node.last_fault()
             refusals += 1
-        except CONNECTION_ERRORS:  # swarmd has closed the connection, or aborted
-            node.disarm()
+        except CONNECTION_ERRORS as e:
+            hung = isinstance(e, TimeoutError)
+        node.disarm()
+        node.wait_until_idle()
+        if node.swarmd.poll() == -signal.SIGABRT:
             node.cut_power()
             complete = node.api("GET", path)
-        node.disarm()
+        else:
+            assert node.swarmd.poll() is None and not hung, node.last_fault()
     assert refusals > 0

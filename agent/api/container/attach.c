@@ -199,15 +199,15 @@ static void client_left(void *arg)
 /* ---- the request ---- */
 
 /* StdinOnce (docker run -i): the container's stdin is closed when the first client's input ends. */
-static bool stdin_is_once(const struct agent_api *n, const char *id)
+static int read_stdin_once(const struct agent_api *n, const char *id, bool *once,
+                           struct sw_err *err)
 {
-    struct sw_err ignored;
-    json_t *o = NULL;
-    bool once = api_container_inspect(n, id, &o, &ignored) == 0 &&
-                json_is_true(json_object_get(json_object_get(o, "Config"), "StdinOnce"));
+    json_auto_t *o = NULL;
 
-    json_decref(o);
-    return once;
+    if (api_container_inspect(n, id, &o, err) < 0)
+        return err->code;
+    *once = json_is_true(json_object_get(json_object_get(o, "Config"), "StdinOnce"));
+    return 0;
 }
 
 static int check(const struct agent_api *n, struct http_request *req, const char *name,
@@ -234,11 +234,14 @@ static void on_attach(struct http_request *req, void *arg)
     const struct agent_api *n = arg;
     struct attach *t = sw_calloc(1, sizeof(*t));
     struct console_options o = { 0 };
+    bool close_stdin = false;
     struct container_ref c = { 0 };
     struct sw_err err;
     int r =
         t == NULL ? sw_err_set(&err, -ENOMEM, "out of memory") : check(n, req, name, &c, &o, &err);
 
+    if (r == 0 && o.in && !c.tty)
+        r = read_stdin_once(n, c.id, &close_stdin, &err);
     if (r == 0 && http_query_bool(req, "logs", false)) {
         const struct container_log_options all = { .out = o.out, .err = o.err, .tail = -1 };
 
@@ -253,7 +256,7 @@ static void on_attach(struct http_request *req, void *arg)
     memcpy(t->id, c.id, sizeof(t->id));
     t->stream = http_query_bool(req, "stream", false);
     t->o = (struct container_attach_options){ .in = o.in, .out = o.out, .err = o.err };
-    t->o.close_stdin = o.in && !c.tty && stdin_is_once(n, c.id);
+    t->o.close_stdin = close_stdin;
     t->console = console_new(req, &o, &ops, t);
     if (t->console == NULL) {
         attach_free(t);

@@ -23,7 +23,7 @@ void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api *n);
 /** inspect_ctx_fini() - free the images. Specifications from @m must have been freed. */
 void inspect_ctx_fini(struct inspect_ctx *m);
 /** inspect_ctx_from() - rebuild the specification that the container was started with, and set
- * m->image. Return: release with spec_free(); NULL if the image is gone, or with m->no_memory set. */
+ * m->image. Return: release with spec_free(); NULL if the image is gone or unusable, or with m->no_memory set. */
 struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view *t);
 
 /** inspect_ctx_image_id() - Return: the ID of the image that has the @name now, borrowed; "" if

@@ -92,7 +92,9 @@ static void visit(void *arg, const struct container_view *b)
     t->result = c != NULL ? 0
                           : sw_err_set(t->err, SW_E_NOT_FOUND,
                                        "the image of container %s no longer exists", t->id);
-    for (size_t i = 0; t->result == 0 && i < c->mounts_len; i++)
+    if (m.no_memory)
+        t->result = sw_err_set(t->err, -ENOMEM, "read the mounts of %s: out of memory", t->id);
+    for (size_t i = 0; c != NULL && t->result == 0 && i < c->mounts_len; i++)
         t->result =
             inherit_mount(t, &c->mounts[i], i < requested->n_mounts ? requested->mounts[i] : NULL);
     spec_free(s);

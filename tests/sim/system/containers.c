@@ -450,9 +450,9 @@ const char *ctr_exit_reason(const struct container_exit *exit)
     return NULL;
 }
 
-char *ctr_bundle(const struct ctr *c)
+void ctr_bundle_path(const struct ctr *c, char *out, size_t size_bytes)
 {
-    return sw_strdup(c->id);
+    (void)snprintf(out, size_bytes, "%s", c->id);
 }
 
 int ctr_log_open(const struct ctr *c, struct container_log **out,
