@@ -8,7 +8,7 @@
 
 static void *alloc_cb(void *data, size_t size)
 {
-    void *p = sw_malloc(size);
+    void *p = sw_try_malloc(size);
 
     if (p == NULL && data != NULL)
         *(bool *)data = true;
@@ -62,16 +62,20 @@ int pb_pack(const void *msg, struct sw_buf *out)
 
 bool pb_equal(const void *a, const void *b)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf x = SW_BUF_INIT;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf y = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) uint8_t *both = NULL;
+    size_t n;
 
     if (a == b)
         return true;
     if (a == NULL || b == NULL)
         return false;
-    if (pb_pack(a, &x) < 0 || pb_pack(b, &y) < 0)
+    n = protobuf_c_message_get_packed_size(a);
+    if (n != protobuf_c_message_get_packed_size(b))
         return false;
-    return x.len == y.len && memcmp(x.data, y.data, x.len) == 0;
+    both = sw_malloc(2 * n);
+    (void)protobuf_c_message_pack(a, both);
+    (void)protobuf_c_message_pack(b, both + n);
+    return memcmp(both, both + n, n) == 0;
 }
 
 void pb_free(void *msg)
@@ -84,8 +88,7 @@ void *pb_new(const ProtobufCMessageDescriptor *desc)
 {
     ProtobufCMessage *m = sw_malloc(desc->sizeof_message);
 
-    if (m != NULL)
-        protobuf_c_message_init(desc, m);
+    protobuf_c_message_init(desc, m);
     return m;
 }
 
@@ -105,8 +108,6 @@ int pb_set_bytes(ProtobufCBinaryData *field, const void *p, size_t n)
 {
     uint8_t *copy = n != 0 ? sw_memdup(p, n) : NULL;
 
-    if (copy == NULL && n != 0)
-        return -ENOMEM;
     sw_free(field->data);
     field->data = copy;
     field->len = n;
@@ -120,8 +121,6 @@ int pb_add(size_t *n, void *array, void *item)
 
     memcpy(&old, array, sizeof(old));
     grown = sw_realloc(old, (*n + 1) * sizeof(*grown)); /* unpacked arrays have no spare room */
-    if (grown == NULL)
-        return -ENOMEM;
     memcpy(array, &grown, sizeof(grown));
     grown[(*n)++] = item;
     return 0;

@@ -3,7 +3,10 @@
  *
  * Messages from these functions, and messages built by hand whose strings and arrays come from
  * sw_malloc(), are freed with pb_free(). Strings are never NULL: proto3's default is the shared
- * protobuf_c_empty_string, which pb_free() and pb_set_string() recognise. */
+ * protobuf_c_empty_string, which pb_free() and pb_set_string() recognise.
+ *
+ * Decoding and encoding report a failed allocation. The functions that build or copy a message end
+ * the process instead (see alloc.h). */
 #ifndef SWARM_PROTO_PB_H
 #define SWARM_PROTO_PB_H
 
@@ -12,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
@@ -32,20 +36,20 @@ int pb_unpack_exact(const ProtobufCMessageDescriptor *desc, const void *data, si
                     struct sw_err *err);
 /** pb_pack() - append the encoding to @out. Return: 0 or -ENOMEM. */
 int pb_pack(const void *msg, struct sw_buf *out);
-/** pb_clone() - deep copy, release with pb_free(). Return: NULL when memory is gone. */
+/** pb_clone() - deep copy, release with pb_free(). */
 void *pb_clone(const void *msg);
 /** pb_equal() - same type and same encoding; NULL equals only NULL. */
 bool pb_equal(const void *a, const void *b);
 void pb_free(void *msg); /* NULL is fine */
-/** pb_new() - heap message with all defaults. Return: NULL when memory is gone. */
-void *pb_new(const ProtobufCMessageDescriptor *desc);
+/** pb_new() - heap message with all defaults. */
+void *pb_new(const ProtobufCMessageDescriptor *desc) SW_NEVER_NULL;
 
-/** pb_set_string() - replace a string field by a copy. Return: 0 or -ENOMEM (field unchanged). */
+/** pb_set_string() - replace a string field by a copy. Return: 0, unless @s is NULL. */
 int pb_set_string(char **field, const char *s);
-/** pb_set_bytes() - replace a bytes field by a copy. Return: 0 or -ENOMEM (field unchanged). */
+/** pb_set_bytes() - replace a bytes field by a copy. Return: always 0. */
 int pb_set_bytes(ProtobufCBinaryData *field, const void *p, size_t n);
-/** pb_add() - append @item (owned when it succeeds) to a repeated message or string field:
- * pb_add(&m->n_tasks, &m->tasks, task). Return: 0 or -ENOMEM. */
+/** pb_add() - append @item (owned) to a repeated message or string field:
+ * pb_add(&m->n_tasks, &m->tasks, task). Return: always 0. */
 int pb_add(size_t *n, void *array, void *item);
 
 static inline void pb_free_ptr(void *pp)

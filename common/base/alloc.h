@@ -1,30 +1,58 @@
 /* SPDX-License-Identifier: Apache-2.0
  * alloc.h - the allocator every module uses, and scope-bound cleanup.
  *
- * All heap memory goes through these functions so that tests can count it and make it fail
- * (tests/lib/test_heap.h). Memory from a library (libc's strdup, libuv, sqlite) goes back to that
- * library, never to sw_free(). */
+ * sw_malloc() and its relatives never return NULL: if they fail, the process ends with a message.
+ * The daemons are then restarted, and containers keep running. Use them for objects, strings and
+ * arrays that are no larger than what the process already holds.
+ *
+ * The sw_try_*() functions return NULL instead. Use them for a size that comes from a request, a
+ * peer or a file, for snapshots, and in code that the shim or the packet workers call, because
+ * those cannot be restarted without harm to containers.
+ *
+ * All heap memory goes through these functions so that tests can count it (tests/lib/test_heap.h).
+ * Memory from a library (libc's strdup, libuv, sqlite) goes back to that library, never to
+ * sw_free(). */
 #ifndef SWARM_COMMON_BASE_ALLOC_H
 #define SWARM_COMMON_BASE_ALLOC_H
 
 #include <stddef.h>
 
-/** sw_malloc() and the like - as in libc, through the hooks. Returned memory goes to sw_free();
- * NULL when there is none left. Any thread. */
-void *sw_malloc(size_t size);
-void *sw_calloc(size_t n, size_t size); /* NULL on overflow too */
-void *sw_realloc(void *p, size_t size);
+#define SW_NEVER_NULL __attribute__((returns_nonnull))
+
+/** sw_malloc() and the like - as in libc, but a failure or an overflow ends the process. Returned
+ * memory goes to sw_free(). Any thread. */
+void *sw_malloc(size_t size) SW_NEVER_NULL;
+void *sw_calloc(size_t n, size_t size) SW_NEVER_NULL;
+void *sw_realloc(void *p, size_t size) SW_NEVER_NULL;
+char *sw_strdup(const char *s);                          /* NULL only if @s is NULL */
+char *sw_strndup(const char *s, size_t n) SW_NEVER_NULL; /* at most @n bytes, always terminated */
+void *sw_memdup(const void *p, size_t n) SW_NEVER_NULL;
+char *sw_asprintf(const char *fmt, ...) __attribute__((format(printf, 1, 2))) SW_NEVER_NULL;
+
+/** sw_try_malloc() and the like - the same, but return NULL on a failure or an overflow. A failed
+ * sw_try_realloc() leaves @p valid. */
+void *sw_try_malloc(size_t size);
+void *sw_try_calloc(size_t n, size_t size);
+void *sw_try_realloc(void *p, size_t size);
+char *sw_try_strdup(const char *s);
+char *sw_try_strndup(const char *s, size_t n);
+void *sw_try_memdup(const void *p, size_t n);
+char *sw_try_asprintf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+
 /** sw_free() - NULL is fine. */
 void sw_free(void *p);
-char *sw_strdup(const char *s);            /* NULL when memory is gone or @s is NULL */
-char *sw_strndup(const char *s, size_t n); /* copies at most @n bytes, always terminated */
-void *sw_memdup(const void *p, size_t n);
-/** sw_asprintf() - formatted string from sw_malloc(). Return: NULL when memory is gone. */
-char *sw_asprintf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+
+/** sw_out_of_memory() - write "PROGRAM: out of memory" to standard error and exit with status 1,
+ * without running exit handlers. Any thread. */
+_Noreturn void sw_out_of_memory(void);
+/** sw_allocated() - return @p, the result of a small allocation by a library or by a function that
+ * can fail. If it is NULL, call sw_out_of_memory(). */
+void *sw_allocated(void *p) SW_NEVER_NULL;
 
 /** The hooks tests replace; NULL restores libc's. Not thread-safe: set before threads start. */
 struct sw_allocator {
-    void *(*realloc)(void *p, size_t size); /* p == NULL: malloc */
+    void *(*realloc)(void *p, size_t size);     /* p == NULL: malloc */
+    void *(*try_realloc)(void *p, size_t size); /* the same, for sw_try_*() */
     void (*free)(void *p);
 };
 /** sw_allocator_set() - @a is borrowed until it is replaced. */

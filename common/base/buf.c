@@ -42,7 +42,7 @@ uint8_t *sw_buf_reserve(struct sw_buf *b, size_t n)
     if (need > b->cap) {
         while (cap < need)
             cap = cap > SIZE_MAX / 2 ? need : cap * 2;
-        p = sw_realloc(b->data, cap);
+        p = sw_try_realloc(b->data, cap);
         if (p == NULL) {
             b->failed = true;
             return NULL;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * buf.h - a growing byte buffer.
  *
+ * A buffer grows with its input (a body, a file, a snapshot), so an append can fail.
  * Errors stick: after an allocation failed, every later append does nothing and sw_buf_failed()
  * says so, hence a long series of appends needs one check at its end. */
 #ifndef SWARM_COMMON_BASE_BUF_H

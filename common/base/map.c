@@ -120,21 +120,24 @@ static bool move_entries(struct sw_map *m, struct sw_map_old *old)
     return old->moved == old->cap;
 }
 
-static int grow(struct sw_map *m)
+typedef void *calloc_fn(size_t n, size_t size);
+
+static int grow(struct sw_map *m, calloc_fn *allocate)
 {
     size_t cap = m->cap == 0 ? 16 : (m->len * 2 >= m->cap ? m->cap * 2 : m->cap);
-    struct sw_map_slot *table = sw_calloc(cap, sizeof(*table));
+    struct sw_map_slot *table = allocate(cap, sizeof(*table));
     struct sw_map_old old = { m->table, m->cap, 0 };
 
     assert(m->old == NULL);
     if (table == NULL)
         return -ENOMEM;
     if (old.cap > MOVED_PER_INSERT) {
-        m->old = sw_memdup(&old, sizeof(old));
+        m->old = allocate(1, sizeof(old));
         if (m->old == NULL) {
             sw_free(table);
             return -ENOMEM;
         }
+        *m->old = old;
     }
     m->table = table;
     m->cap = cap;
@@ -146,7 +149,8 @@ static int grow(struct sw_map *m)
     return 0;
 }
 
-static int put(struct sw_map *m, uint64_t hash, const char *str, uint64_t num, void *value)
+static int put(struct sw_map *m, uint64_t hash, const char *str, uint64_t num, void *value,
+               calloc_fn *allocate)
 {
     struct sw_map_slot entry = { .hash = hash, .key.num = num, .value = value };
     struct sw_map_slot *s = find(m, hash, str, num);
@@ -157,7 +161,7 @@ static int put(struct sw_map *m, uint64_t hash, const char *str, uint64_t num, v
         *s = entry;
         return 0;
     }
-    if ((m->used + 1) * 4 > m->cap * 3 && grow(m) < 0)
+    if ((m->used + 1) * 4 > m->cap * 3 && grow(m, allocate) < 0)
         return -ENOMEM;
     if (m->old != NULL && move_entries(m, m->old))
         free_old(m);
@@ -187,7 +191,12 @@ void *sw_map_get(const struct sw_map *m, uint64_t key)
 
 int sw_map_put(struct sw_map *m, uint64_t key, void *value)
 {
-    return put(m, usable(sw_hash_u64(key)), NULL, key, value);
+    return put(m, usable(sw_hash_u64(key)), NULL, key, value, sw_try_calloc);
+}
+
+void sw_map_set(struct sw_map *m, uint64_t key, void *value)
+{
+    (void)put(m, usable(sw_hash_u64(key)), NULL, key, value, sw_calloc);
 }
 
 void *sw_map_del(struct sw_map *m, uint64_t key)
@@ -207,7 +216,12 @@ void *sw_strmap_get(const struct sw_map *m, const char *key)
 
 int sw_strmap_put(struct sw_map *m, const char *key, void *value)
 {
-    return put(m, hash_str(key), key, 0, value);
+    return put(m, hash_str(key), key, 0, value, sw_try_calloc);
+}
+
+void sw_strmap_set(struct sw_map *m, const char *key, void *value)
+{
+    (void)put(m, hash_str(key), key, 0, value, sw_calloc);
 }
 
 void *sw_strmap_del(struct sw_map *m, const char *key)

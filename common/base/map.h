@@ -45,6 +45,11 @@ void *sw_strmap_get(const struct sw_map *m, const char *key);
 int sw_strmap_put(struct sw_map *m, const char *key, void *value);
 void *sw_strmap_del(struct sw_map *m, const char *key);
 
+/** sw_map_set(), sw_strmap_set() - like sw_map_put() and sw_strmap_put(), but a failed allocation
+ * ends the process. Use these unless alloc.h requires the caller to survive one. */
+void sw_map_set(struct sw_map *m, uint64_t key, void *value);
+void sw_strmap_set(struct sw_map *m, const char *key, void *value);
+
 /** sw_map_next() - iterate: size_t it = 0; while ((v = sw_map_next(m, &it)) != NULL) ...
  * The entry just returned may be deleted while iterating, nothing may be inserted. */
 void *sw_map_next(const struct sw_map *m, size_t *it);

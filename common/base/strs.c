@@ -8,21 +8,13 @@
 
 void sw_strs_take(struct sw_strs *l, char *s)
 {
-    if (s == NULL)
+    if (s == NULL) {
         l->failed = true;
-    if (!l->failed && l->n + 1 >= l->cap) {
-        size_t cap = l->cap > 0 ? 2 * l->cap : 8;
-        char **v = sw_realloc(l->v, cap * sizeof(*v));
-
-        l->failed = v == NULL;
-        if (v != NULL) {
-            l->v = v;
-            l->cap = cap;
-        }
-    }
-    if (l->failed) {
-        sw_free(s);
         return;
+    }
+    if (l->n + 1 >= l->cap) {
+        l->cap = l->cap > 0 ? 2 * l->cap : 8;
+        l->v = sw_realloc(l->v, l->cap * sizeof(*l->v));
     }
     l->v[l->n++] = s;
     l->v[l->n] = NULL;

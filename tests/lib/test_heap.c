@@ -61,8 +61,6 @@ static void *heap_realloc(void *p, size_t size)
 {
     struct block *b;
 
-    if (fails_now())
-        return NULL;
     b = malloc(sizeof(*b) + size);
     if (b == NULL)
         return NULL;
@@ -79,9 +77,14 @@ static void *heap_realloc(void *p, size_t size)
     return b + 1;
 }
 
+static void *heap_try_realloc(void *p, size_t size)
+{
+    return fails_now() ? NULL : heap_realloc(p, size);
+}
+
 void test_heap_init(struct test_heap *h)
 {
-    static const struct sw_allocator hooks = { heap_realloc, heap_free };
+    static const struct sw_allocator hooks = { heap_realloc, heap_try_realloc, heap_free };
 
     memset(h, 0, sizeof(*h));
     current = h;

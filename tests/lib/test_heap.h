@@ -20,7 +20,7 @@ struct test_heap {
 };
 
 void test_heap_init(struct test_heap *h);
-/** test_heap_fail_nth() - fail the @nth allocation from now on, once; 0 = none. */
+/** test_heap_fail_nth() - fail the @nth call of sw_try_*() from now on, once; 0 = none. */
 void test_heap_fail_nth(struct test_heap *h, size_t nth);
 /** test_heap_check() - fail the test when anything allocated since init is still alive. */
 void test_heap_check(struct test_heap *h);

@@ -163,7 +163,7 @@ static void *watch_realloc(void *p, size_t n)
 
 static void no_secret_stays_in_memory_that_was_given_back(void **state)
 {
-    static const struct sw_allocator watch = { watch_realloc, watch_free };
+    static const struct sw_allocator watch = { watch_realloc, watch_realloc, watch_free };
     static uint8_t frame[4 + 1000000];
     struct fixture *f = *state;
     ssize_t n;

@@ -226,7 +226,7 @@ static void *realloc_failing_once(void *p, size_t size)
 
 static void on_request(struct http_request *req, void *arg)
 {
-    static const struct sw_allocator failing = { realloc_failing_once, free };
+    static const struct sw_allocator failing = { realloc, realloc_failing_once, free };
 
     allocations_left = 1;
     sw_allocator_set(&failing);
