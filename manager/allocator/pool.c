@@ -22,7 +22,7 @@ int pool_init(struct pool *p, struct subnet net, struct subnet range)
     uint32_t size = subnet_size(net);
 
     memset(p, 0, sizeof(*p));
-    p->bits = sw_calloc(size / 64 + 1, sizeof(*p->bits));
+    p->bits = sw_try_calloc(size / 64 + 1, sizeof(*p->bits));
     if (p->bits == NULL)
         return -ENOMEM;
     p->net = net;

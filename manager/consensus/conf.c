@@ -32,7 +32,7 @@ void cons_history_fini(struct cons_history *h)
 
 static int append(struct cons_history *h, uint64_t index, struct raft_configuration *owned)
 {
-    struct cons_conf *items = sw_realloc(h->items, (h->n + 1) * sizeof(*items));
+    struct cons_conf *items = sw_try_realloc(h->items, (h->n + 1) * sizeof(*items));
 
     if (items == NULL)
         return -ENOMEM;
@@ -147,7 +147,7 @@ int cons_history_add_removed(struct cons_history *h, uint64_t member)
         h->removed[h->n_removed - 1] = member;
         return 0;
     }
-    ids = sw_realloc(h->removed, (h->n_removed + 1) * sizeof(*ids));
+    ids = sw_try_realloc(h->removed, (h->n_removed + 1) * sizeof(*ids));
     if (ids == NULL)
         return -ENOMEM;
     h->removed = ids;

@@ -56,7 +56,7 @@ static size_t list_len(const struct sw_list *list)
 /* Without memory or with too many waiting the message is lost, as the network may lose it. */
 static void hold_in(struct sw_list *list, struct raft_message *m)
 {
-    struct cons_held *h = sw_calloc(1, sizeof(*h));
+    struct cons_held *h = sw_try_calloc(1, sizeof(*h));
 
     if (h == NULL || list_len(list) >= CONS_HELD_MAX) {
         cons_message_fini(m);

@@ -399,7 +399,7 @@ static int io_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io
                            const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb)
 {
     struct consensus *c = self(io);
-    struct put *p = sw_calloc(1, sizeof(*p));
+    struct put *p = sw_try_calloc(1, sizeof(*p));
     int r = p == NULL ? RAFT_NOMEM : 0;
 
     if (r == 0 && trailing == 0)

@@ -29,7 +29,7 @@ static struct cons_link *at(const struct cons_log *l, size_t i)
 static int grow(struct cons_log *l)
 {
     size_t cap = l->cap == 0 ? 64 : l->cap * 2;
-    struct cons_link *links = sw_calloc(cap, sizeof(*links));
+    struct cons_link *links = sw_try_calloc(cap, sizeof(*links));
 
     if (links == NULL)
         return -ENOMEM;

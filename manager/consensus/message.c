@@ -17,7 +17,7 @@
 static int pack(const Swarm__V1__RaftFrame *f, uint8_t **out, size_t *len)
 {
     size_t n = swarm__v1__raft_frame__get_packed_size(f);
-    uint8_t *b = sw_malloc(n == 0 ? 1 : n);
+    uint8_t *b = sw_try_malloc(n == 0 ? 1 : n);
 
     if (b == NULL)
         return -ENOMEM;
@@ -63,7 +63,7 @@ static int encode_append(const struct raft_append_entries *a, unsigned first, un
     int r;
 
     if (n > 0) {
-        list = sw_malloc(n * (sizeof(*list) + sizeof(*items)));
+        list = sw_try_malloc(n * (sizeof(*list) + sizeof(*items)));
         if (list == NULL)
             return -ENOMEM;
         items = (Swarm__V1__RaftEntry *)(void *)(list + n);

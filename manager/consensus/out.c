@@ -45,7 +45,7 @@ struct cons_peer *cons_out_peer(struct consensus *c, uint64_t member)
     struct cons_peer *p = cons_out_find(c, member);
 
     if (p == NULL) {
-        p = sw_calloc(1, sizeof(*p));
+        p = sw_try_calloc(1, sizeof(*p));
         if (p == NULL)
             return NULL;
         p->member = member;
@@ -109,7 +109,7 @@ static void wire_done(void *arg, int status)
 int cons_out_wire(struct consensus *c, struct cons_peer *peer, uint8_t *bytes, size_t len,
                   consensus_sent_cb *done, void *arg)
 {
-    struct wire *w = sw_calloc(1, sizeof(*w));
+    struct wire *w = sw_try_calloc(1, sizeof(*w));
 
     if (w == NULL || c->o.transport.send == NULL || c->out.stopped) {
         sw_free(w);
@@ -269,7 +269,7 @@ void cons_out_message(struct consensus *c, struct raft_io_send *req, const struc
         cons_snap_out_start(c, peer, req, m, cb);
         return;
     }
-    s = sw_calloc(1, sizeof(*s));
+    s = sw_try_calloc(1, sizeof(*s));
     if (s == NULL) { /* nobody can be told later: without memory for this the member cannot go on */
         cons_fatal(c, -ENOMEM, "send raft message");
         return;
@@ -295,7 +295,7 @@ void cons_out_message(struct consensus *c, struct raft_io_send *req, const struc
 
 void cons_out_drop(struct consensus *c, struct raft_io_send *req, raft_io_send_cb cb)
 {
-    struct cons_send *s = sw_calloc(1, sizeof(*s));
+    struct cons_send *s = sw_try_calloc(1, sizeof(*s));
 
     if (s == NULL) {
         cons_fatal(c, -ENOMEM, "send raft message");
@@ -310,7 +310,7 @@ void cons_out_drop(struct consensus *c, struct raft_io_send *req, raft_io_send_c
 void cons_out_bytes(struct consensus *c, uint64_t member, uint8_t *bytes, size_t len)
 {
     struct cons_peer *peer = cons_out_peer(c, member);
-    struct cons_send *s = sw_calloc(1, sizeof(*s));
+    struct cons_send *s = sw_try_calloc(1, sizeof(*s));
 
     if (peer == NULL || s == NULL) {
         sw_free(bytes);

@@ -134,7 +134,7 @@ void cons_snap_out_start(struct consensus *c, struct cons_peer *peer, struct raf
                          const struct raft_message *m, raft_io_send_cb cb)
 {
     const struct raft_install_snapshot *a = &m->install_snapshot;
-    struct cons_snap_out *s = sw_calloc(1, sizeof(*s));
+    struct cons_snap_out *s = sw_try_calloc(1, sizeof(*s));
 
     if (s == NULL || raft_configuration_encode(&a->conf, &s->conf) != 0) {
         sw_free(s);

@@ -73,7 +73,7 @@ int consensus_propose(struct consensus *c, const void *data, size_t len, consens
         return sw_err_set(err, SW_E_UNAVAILABLE, "too many changes are waiting");
     p = sw_calloc(1, sizeof(*p));
     if (p != NULL)
-        p->data = sw_memdup(data, len);
+        p->data = sw_try_memdup(data, len);
     if (p == NULL || p->data == NULL) {
         sw_free(p);
         return sw_err_set(err, -ENOMEM, "propose %zu bytes", len);

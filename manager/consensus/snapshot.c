@@ -144,7 +144,7 @@ int consensus_snapshot_now(struct consensus *c, consensus_done_cb *done, void *a
         return sw_err_set(err, SW_E_UNAVAILABLE, "raft is stopped");
     if (c->raft.last_applied == 0)
         return sw_err_set(err, SW_E_PRECONDITION, "nothing to snapshot yet");
-    w = sw_calloc(1, sizeof(*w));
+    w = sw_try_calloc(1, sizeof(*w));
     if (w == NULL)
         return sw_err_set(err, -ENOMEM, "ask for a raft snapshot");
     w->done = done;
@@ -230,7 +230,7 @@ static int write_header(struct consensus *c)
     uint8_t *p;
 
     c->snap.header_len = SNAP_HEADER + 8 * h->n_removed;
-    p = c->snap.header = sw_malloc(c->snap.header_len);
+    p = c->snap.header = sw_try_malloc(c->snap.header_len);
     if (p == NULL)
         return -ENOMEM;
     cons_put_u64(p, SNAP_MAGIC);
@@ -515,7 +515,7 @@ static int open_snapshot(struct consensus *c, const struct raft_buffer *buf, str
     if (r < 0)
         return r;
     /* The seal's open() may write as many bytes as its input has, so add room at the end. */
-    *plain = sw_malloc((size_t)h->plain + overhead(c) + 64);
+    *plain = sw_try_malloc((size_t)h->plain + overhead(c) + 64);
     if (*plain == NULL)
         return sw_err_set(err, -ENOMEM, "open raft snapshot of %" PRIu64 " bytes", h->plain);
     return open_parts(c, h, p + SNAP_HEADER + 8 * h->removed, p + buf->len, *plain, err);
@@ -564,7 +564,7 @@ static void unload_done(struct cons_job *job)
 
 static void unload(struct consensus *c, void *state)
 {
-    struct unload *u = sw_malloc(sizeof(*u));
+    struct unload *u = sw_try_malloc(sizeof(*u));
 
     if (u != NULL) {
         *u = (struct unload){ .unload = c->o.fsm.unload, .state = state };

@@ -35,7 +35,7 @@ static int seal(void *arg, const uint8_t *ad, size_t ad_len, const uint8_t *in, 
                 uint8_t *out, size_t *out_len, struct sw_err *err)
 {
     const struct sealer *s = arg;
-    uint8_t *plain = sw_malloc(len + PLACE_BYTES);
+    uint8_t *plain = sw_try_malloc(len + PLACE_BYTES);
 
     if (plain == NULL)
         return sw_err_set(err, -ENOMEM, "seal %zu bytes", len);
@@ -69,7 +69,7 @@ static int open_sealed(void *arg, const uint8_t *ad, size_t ad_len, const uint8_
 {
     const struct sealer *s = arg;
     uint8_t place[PLACE_BYTES];
-    uint8_t *plain = sw_malloc(len);
+    uint8_t *plain = sw_try_malloc(len);
     size_t n = 0;
     int r;
 

@@ -54,13 +54,13 @@ static bool append_block(struct memfile *f)
 
     if ((f->n_blocks & (f->n_blocks - 1)) == 0) { /* the table doubles at powers of two */
         size_t n = f->n_blocks > 0 ? 2 * f->n_blocks : 1;
-        struct memfile_block **blocks = sw_realloc(f->blocks, n * sizeof(struct memfile_block *));
+        struct memfile_block **blocks = sw_try_realloc(f->blocks, n * sizeof(struct memfile_block *));
 
         if (blocks == NULL)
             return false;
         f->blocks = blocks;
     }
-    b = sw_calloc(1, sizeof(*b));
+    b = sw_try_calloc(1, sizeof(*b));
     if (b == NULL)
         return false;
     atomic_init(&b->refs, 1);
@@ -79,7 +79,7 @@ static struct memfile_block *writable_block(struct memfile *f, size_t i)
     }
     if (atomic_load(&f->blocks[i]->refs) == 1)
         return f->blocks[i];
-    b = sw_malloc(sizeof(*b));
+    b = sw_try_malloc(sizeof(*b));
     if (b == NULL)
         return NULL;
     atomic_init(&b->refs, 1);
@@ -273,7 +273,7 @@ int memfile_copy(sqlite3 *db, struct memfile *out)
 
     (void)sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, (void *)&base);
     f = file_of(base);
-    out->blocks = sw_memdup(f->blocks, f->n_blocks * sizeof(struct memfile_block *));
+    out->blocks = sw_try_memdup(f->blocks, f->n_blocks * sizeof(struct memfile_block *));
     if (out->blocks == NULL)
         return -ENOMEM;
     out->n_blocks = f->n_blocks;

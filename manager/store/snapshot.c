@@ -102,7 +102,7 @@ int store_snapshot_begin(struct store_snapshot **out, struct store *s, struct sw
 
     if (store_is_applying(s))
         return sw_err_set(err, SW_E_UNAVAILABLE, "a log entry is partly applied");
-    snap = sw_calloc(1, sizeof(*snap));
+    snap = sw_try_calloc(1, sizeof(*snap));
     if (snap == NULL || memfile_copy(s->db, &snap->base) < 0) {
         sw_free(snap);
         return sw_err_set(err, -ENOMEM, "take a snapshot");

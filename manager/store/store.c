@@ -19,7 +19,7 @@ static int failed(struct store *s, struct sw_err *err, const char *what)
 
 int store_new(struct store **out, struct view *view, struct sw_err *err)
 {
-    struct store *s = sw_calloc(1, sizeof(*s));
+    struct store *s = sw_try_calloc(1, sizeof(*s));
     int r;
 
     if (s == NULL)

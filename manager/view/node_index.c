@@ -39,7 +39,7 @@ static int add_address(struct view *v, const char *host)
     size_t size = strlen(host) + 1;
 
     if (a == NULL) {
-        a = sw_calloc(1, sizeof(*a) + size);
+        a = sw_try_calloc(1, sizeof(*a) + size);
         if (a == NULL)
             return -ENOMEM;
         memcpy(a->host, host, size);

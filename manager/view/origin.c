@@ -89,7 +89,7 @@ int view_share_origin(struct view *v, Swarm__V1__Task *t)
         known->refs++;
         return 0;
     }
-    s = sw_malloc(sizeof(*s) + b.len);
+    s = sw_try_malloc(sizeof(*s) + b.len);
     if (s == NULL || sw_map_put(&v->origins, hash, s) < 0) {
         sw_free(s);
         return -ENOMEM;

@@ -84,7 +84,7 @@ static int row_of(const void *msg, struct row *r)
     end = r->bytes.data + r->bytes.len;
     for (const uint8_t *at = r->bytes.data; at < end; at += value_at(at, end).len)
         count++;
-    r->values = sw_calloc(count + 1, sizeof(*r->values));
+    r->values = sw_try_calloc(count + 1, sizeof(*r->values));
     if (r->values == NULL)
         return -ENOMEM;
     for (const uint8_t *at = r->bytes.data; at < end; at += r->values[r->n++].len)

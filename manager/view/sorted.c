@@ -87,7 +87,7 @@ void *sorted_get(const struct sorted *s, uint64_t key)
 
 static bool resize(struct sorted_block *b, uint32_t cap)
 {
-    struct sorted_entry *entries = sw_realloc(b->entries, cap * sizeof(*entries));
+    struct sorted_entry *entries = sw_try_realloc(b->entries, cap * sizeof(*entries));
 
     if (entries == NULL)
         return false;
@@ -103,7 +103,7 @@ static struct sorted_block *insert_block(struct sorted *s, size_t at, uint32_t c
 
     if ((s->n_blocks & (s->n_blocks - 1)) == 0) { /* the array doubles at powers of two */
         size_t n = s->n_blocks > 0 ? 2 * s->n_blocks : 1;
-        struct sorted_block *blocks = sw_realloc(s->blocks, n * sizeof(b));
+        struct sorted_block *blocks = sw_try_realloc(s->blocks, n * sizeof(b));
 
         if (blocks == NULL)
             return NULL;

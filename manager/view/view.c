@@ -14,7 +14,7 @@
 
 struct view *view_new(void)
 {
-    struct view *v = sw_calloc(1, sizeof(*v));
+    struct view *v = sw_try_calloc(1, sizeof(*v));
 
     if (v == NULL)
         return NULL;
@@ -416,7 +416,7 @@ static struct view_object *allocate(enum view_kind kind, size_t name_len)
 {
     if (kind == VIEW_SERVICE) {
         struct object_service *s =
-            sw_calloc(1, size_with_name(offsetof(struct object_service, o), name_len));
+            sw_try_calloc(1, size_with_name(offsetof(struct object_service, o), name_len));
 
         if (s == NULL)
             return NULL;
@@ -426,7 +426,7 @@ static struct view_object *allocate(enum view_kind kind, size_t name_len)
     }
     if (kind == VIEW_NODE) {
         struct object_node *n =
-            sw_calloc(1, size_with_name(offsetof(struct object_node, o), name_len));
+            sw_try_calloc(1, size_with_name(offsetof(struct object_node, o), name_len));
 
         if (n == NULL)
             return NULL;
@@ -436,7 +436,7 @@ static struct view_object *allocate(enum view_kind kind, size_t name_len)
     }
     if (kind == VIEW_TASK) {
         struct object_task *t =
-            sw_calloc(1, size_with_name(offsetof(struct object_task, o), name_len));
+            sw_try_calloc(1, size_with_name(offsetof(struct object_task, o), name_len));
 
         if (t == NULL)
             return NULL;
@@ -445,7 +445,7 @@ static struct view_object *allocate(enum view_kind kind, size_t name_len)
         sw_list_init(&t->task.of_node);
         return &t->o;
     }
-    return sw_calloc(1, size_with_name(0, name_len));
+    return sw_try_calloc(1, size_with_name(0, name_len));
 }
 
 static const char *name_of(enum view_kind kind, const void *msg)

@@ -206,7 +206,7 @@ void cons_driver_send(struct consensus *c, const struct raft_message *m,
         c->raft.leader_state.transferring = false;
         return;
     }
-    s = sw_malloc(sizeof(*s) + n * sizeof(*s->entries));
+    s = sw_try_malloc(sizeof(*s) + n * sizeof(*s->entries));
     if (s == NULL) {
         cons_fatal(c, -ENOMEM, "send raft message");
         return;

@@ -60,7 +60,7 @@ void cons_driver_take_snapshot(struct consensus *c)
     if (d->taking_snapshot || last == NULL ||
         r->last_applied - d->snapshot_index < r->legacy.snapshot_threshold)
         return;
-    p = sw_calloc(1, sizeof(*p));
+    p = sw_try_calloc(1, sizeof(*p));
     if (p == NULL)
         return;
     p->req.data = p;
@@ -100,7 +100,7 @@ static void on_installed(struct raft_io_snapshot_put *req, int status)
 void cons_driver_install_snapshot(struct consensus *c, struct raft_update *update)
 {
     struct raft_snapshot_metadata *m = &update->snapshot.metadata;
-    struct put *p = sw_calloc(1, sizeof(*p));
+    struct put *p = sw_try_calloc(1, sizeof(*p));
 
     cons_cache_reset(&c->driver->cache, m->index + 1);
     if (p == NULL) {

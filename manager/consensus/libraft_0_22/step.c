@@ -310,7 +310,7 @@ static int receive_append(struct consensus *c, struct raft_message *m)
 
     a->prev_log_term = term;
     if (a->n_entries > 0) {
-        a->entries = sw_memdup(a->entries, a->n_entries * sizeof(*a->entries));
+        a->entries = sw_try_memdup(a->entries, a->n_entries * sizeof(*a->entries));
         if (a->entries == NULL) {
             cons_message_fini(m); /* the leader will send it again */
             return 0;
