@@ -137,8 +137,6 @@ static struct channel *channel_new(struct alerts *a)
 {
     struct channel *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL)
-        return NULL;
     c->alerts = a;
     alert_notifier_init(&c->notifier);
     c->notifier.post = post;
@@ -179,15 +177,10 @@ static int propose(struct alerts *a, Swarm__V1__Alerts *next)
 {
     const struct view_object *o = view_object(a->o.view, view_cluster(a->o.view)->meta->key);
     struct txn *x = txn_new(proposer_keys(a->o.proposer), sw_now_ns(), proposer_random());
-    Swarm__V1__Cluster *copy = x != NULL ? txn_edit(x, o) : NULL;
+    Swarm__V1__Cluster *copy = txn_edit(x, o);
     struct sw_err err;
     int r;
 
-    if (copy == NULL) {
-        txn_free(x);
-        pb_free(next);
-        return -ENOMEM;
-    }
     pb_free(copy->alerts);
     copy->alerts = next;
     r = proposer_propose_all(a->o.proposer, x, on_decided, a, &err);
@@ -217,17 +210,15 @@ static int step_cluster(struct alerts *a, int64_t now_ms, int64_t *due_ms)
         a->findings = alert_findings_new(a->o.view, on_problems_changed, a);
     if (a->cluster == NULL)
         a->cluster = channel_new(a);
-    if (a->findings == NULL || a->cluster == NULL)
-        return -ENOMEM;
     r = alert_findings_update(a->findings, now_ms, &in, &search_ms);
     if (r == ALERT_FINDINGS_MORE)
         sw_turn_ask(&a->turn);
     if (search_ms != 0)
         alert_note_due(due_ms, SW_MAX(search_ms, now_ms + SEARCH_PAUSE_MS));
     if (r != 0 || a->proposing)
-        return SW_MIN(r, 0);
-    r = alert_notifier_step(&a->cluster->notifier, stored, &in, &next, due_ms);
-    return next != NULL ? propose(a, next) : r;
+        return 0;
+    alert_notifier_step(&a->cluster->notifier, stored, &in, &next, due_ms);
+    return next != NULL ? propose(a, next) : 0;
 }
 
 /* ---- lost quorum ----------------------------------------------------------------------------- */
@@ -254,7 +245,6 @@ static int step_quorum(struct alerts *a, int64_t now_ms, int64_t *due_ms)
     struct alert_input in = { .now_ms = now_ms, .found = &problem };
     Swarm__V1__Alerts *next = NULL;
     const struct view_node *self;
-    int r;
 
     /* Until the view has caught up, it may have webhooks that were removed long ago. */
     if (!a->had_leader || (own == NULL && a->leaderless_ms == 0 && a->quorum == NULL))
@@ -271,20 +261,16 @@ static int step_quorum(struct alerts *a, int64_t now_ms, int64_t *due_ms)
     if (a->quorum == NULL)
         a->quorum = channel_new(a);
     stored = alert_quorum_state(own, cluster_state(a));
-    if (a->quorum == NULL || stored == NULL)
-        return -ENOMEM;
     if (is_quorum_lost(a, stored, self->o->key, now_ms, due_ms)) {
         problem = alert_quorum_problem(self, a->leaderless_ms);
-        if (problem == NULL)
-            return -ENOMEM;
         in.n_found = 1;
     }
-    r = alert_notifier_step(&a->quorum->notifier, stored, &in, &next, due_ms);
+    alert_notifier_step(&a->quorum->notifier, stored, &in, &next, due_ms);
     if (next != NULL) {
         a->o.save_own_state(a->o.arg, next);
         alert_note_due(due_ms, now_ms);
     }
-    return r;
+    return 0;
 }
 
 /* ---- running --------------------------------------------------------------------------------- */
@@ -320,15 +306,12 @@ void alerts_set_leader(struct alerts *a, bool has_leader)
     alerts_changed(a);
 }
 
-int alerts_new(struct alerts **out, const struct alerts_options *o, struct sw_err *err)
+struct alerts *alerts_new(const struct alerts_options *o)
 {
     struct alerts *a = sw_calloc(1, sizeof(*a));
 
-    if (a == NULL)
-        return sw_err_set(err, -ENOMEM, "start alerts");
     a->o = *o;
-    *out = a;
-    return 0;
+    return a;
 }
 
 void alerts_stop(struct alerts *a)

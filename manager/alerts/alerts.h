@@ -34,8 +34,8 @@ struct alerts_options { /* all borrowed */
     void *arg;
 };
 
-/** alerts_new() - @out: returned, release with alerts_free(). Return: 0; -ENOMEM. */
-int alerts_new(struct alerts **out, const struct alerts_options *o, struct sw_err *err);
+/** alerts_new() - @o is copied. Release the result with alerts_free(). */
+struct alerts *alerts_new(const struct alerts_options *o);
 /** alerts_stop() - cancel all work, and start none from now on. */
 void alerts_stop(struct alerts *a);
 /** alerts_free() - call it after alerts_stop(), when the proposer has nothing pending. */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/alerts/post.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "common/base/alloc.h"
@@ -56,7 +55,7 @@ bool alert_post_start(struct alert_post *p, struct sw_rpc_conn *agent, const str
         alert_format(w, m, view_object(v, view_cluster(v)->meta->key)->id);
     const struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_WEBHOOK,
                                       .deadline_ms = DEADLINE_MS,
-                                      .msg = request != NULL ? &request->base : NULL,
+                                      .msg = &request->base,
                                       .done = on_reply,
                                       .arg = p,
                                       .handle = &p->call };
@@ -64,8 +63,6 @@ bool alert_post_start(struct alert_post *p, struct sw_rpc_conn *agent, const str
 
     if (agent == NULL)
         (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the manager has no connection to a swarmd");
-    else if (request == NULL)
-        (void)sw_err_set(&err, -ENOMEM, "out of memory");
     else if (sw_rpc_call(agent, &call, &err) == 0)
         return true;
     p->call = NULL;

@@ -93,11 +93,7 @@ int alloc_add_pools(struct net *n, const Swarm__V1__Network *network)
     if (n->pool.bits == NULL && add_pool(n, network, 0) < 0)
         return -ENOMEM;
     for (; n->n_more < network->n_more_subnets; n->n_more++) {
-        struct pool *grown = sw_realloc(n->more, (n->n_more + 1) * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        n->more = grown;
+        n->more = sw_realloc(n->more, (n->n_more + 1) * sizeof(*n->more));
         if (add_pool(n, network, n->n_more + 1) < 0)
             return -ENOMEM;
     }
@@ -150,8 +146,7 @@ void alloc_plan_growth(struct allocator *a)
     if (a->growth_tried || !is_ingress_full(a))
         return;
     a->growth_tried = true;
-    if (keys_push(&a->dirty_nets, a->ingress) < 0)
-        a->stale = true;
+    keys_push(&a->dirty_nets, a->ingress);
 }
 
 void alloc_grow(struct alloc_step *s, const struct view_object *o)
@@ -174,7 +169,6 @@ void alloc_grow(struct alloc_step *s, const struct view_object *o)
         txn_mark(s->txn);
         return;
     }
-    a->stale |= err.code == -ENOMEM;
     /* The waiting objects show "waiting for an additional subnet". Evaluate them again, so that
      * they show why none can be added. */
     if (a->growth_refusal.code == 0) {

@@ -66,8 +66,8 @@ static void redo(struct allocator *a, const struct view_object *o)
         k = &a->dirty_nets;
     else if (o->kind == VIEW_NODE)
         alloc_dirty_node(a, o->key);
-    if (k != NULL && keys_push(k, o->key) < 0)
-        a->stale = true;
+    if (k != NULL)
+        keys_push(k, o->key);
 }
 
 void allocator_retry(struct allocator *a, const struct view *v,
@@ -96,12 +96,6 @@ const void *alloc_current(const struct alloc_step *s, const struct view_object *
     const void *edited = txn_peek(s->txn, o->key);
 
     return edited != NULL ? edited : o->msg;
-}
-
-static void make_dirty(struct alloc_step *s, struct keys *k, uint64_t owner)
-{
-    if (keys_push(k, owner) < 0)
-        s->a->stale = true;
 }
 
 bool alloc_has_room(struct alloc_step *s, uint64_t network, uint64_t owner, struct sw_buf *why)
@@ -157,9 +151,9 @@ static void wake(struct alloc_step *s, uint64_t key)
     if (o == NULL)
         return;
     if (o->kind == VIEW_TASK)
-        make_dirty(s, &s->a->dirty_tasks, key);
+        keys_push(&s->a->dirty_tasks, key);
     else if (o->kind == VIEW_SERVICE)
-        make_dirty(s, &s->a->dirty_services, key);
+        keys_push(&s->a->dirty_services, key);
     else if (o->kind == VIEW_NODE)
         alloc_dirty_node(s->a, key);
 }
@@ -189,7 +183,7 @@ static void wake_waiting(struct alloc_step *s)
         a->networks_changed = false;
         while ((n = sw_map_next(&a->nets, &it)) != NULL) {
             if (n->pool.bits == NULL)
-                make_dirty(s, &a->dirty_nets, n->key);
+                keys_push(&a->dirty_nets, n->key);
         }
         a->waiting.due = a->waiting.keys.n;
     }
@@ -223,8 +217,7 @@ static void recheck(struct allocator *a)
         if (n->freed || n->waiting.keys.n == 0 || alloc_room(n) == 0)
             continue;
         n->freed = true;
-        if (keys_push(&a->freed_nets, n->key) < 0)
-            a->stale = true;
+        keys_push(&a->freed_nets, n->key);
     }
 }
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * cache.c - which addresses, ports and VNIs the view's objects hold. */
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -10,19 +9,13 @@
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
-static void push(struct allocator *a, struct keys *k, uint64_t key)
-{
-    if (keys_push(k, key) < 0)
-        a->stale = true;
-}
-
 bool alloc_wait(struct allocator *a, struct waiters *w, uint64_t owner)
 {
     uint64_t id = sw_hash_u64(w->id) ^ owner;
 
     if (sw_map_get(&a->waits, id) != NULL)
         return false;
-    push(a, &w->keys, owner);
+    keys_push(&w->keys, owner);
     if (sw_map_put(&a->waits, id, a) < 0)
         a->stale = true;
     return true;
@@ -43,13 +36,9 @@ void alloc_wait_for_service(struct allocator *a, uint64_t service, uint64_t task
 
     if (tasks == NULL) {
         tasks = sw_calloc(1, sizeof(*tasks));
-        if (tasks == NULL || sw_map_put(&a->service_waiters, service, tasks) < 0) {
-            sw_free(tasks);
-            a->stale = true;
-            return;
-        }
+        sw_map_set(&a->service_waiters, service, tasks);
     }
-    push(a, tasks, task);
+    keys_push(tasks, task);
 }
 
 void alloc_wake_tasks(struct allocator *a, uint64_t service)
@@ -60,7 +49,7 @@ void alloc_wake_tasks(struct allocator *a, uint64_t service)
     if (tasks == NULL)
         return;
     while (keys_pop(tasks, &key))
-        push(a, &a->dirty_tasks, key);
+        keys_push(&a->dirty_tasks, key);
     keys_fini(tasks);
     sw_free(tasks);
 }
@@ -110,14 +99,14 @@ void alloc_dirty_node(struct allocator *a, uint64_t key)
     if (n == NULL || n->dirty)
         return;
     n->dirty = true;
-    push(a, &a->dirty_nodes, key);
+    keys_push(&a->dirty_nodes, key);
 }
 
 static void wake_later(struct allocator *a, struct net *n)
 {
     if (!n->freed && n->waiting.keys.n > 0) {
         n->freed = true;
-        push(a, &a->freed_nets, n->key);
+        keys_push(&a->freed_nets, n->key);
     }
 }
 
@@ -151,7 +140,7 @@ static void use(struct allocator *a, uint64_t network, int delta)
         return;
     n->users += (uint32_t)delta;
     if (n->users == 0 && n->pending_delete)
-        push(a, &a->dirty_nets, network);
+        keys_push(&a->dirty_nets, network);
 }
 
 bool alloc_port_used(const struct allocator *a, unsigned protocol, unsigned port)
@@ -241,7 +230,7 @@ static void note_task(struct allocator *a, const Swarm__V1__Task *before,
     }
     if (after != NULL && status_state(after) == SWARM__V1__TASK_STATE__TASK_NEW &&
         status_wanted(after) && before == NULL)
-        push(a, &a->dirty_tasks, after->meta->key);
+        keys_push(&a->dirty_tasks, after->meta->key);
 }
 
 /* ---- services, nodes, networks -------------------------------------------------------------- */
@@ -400,7 +389,7 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
         wake_later(a, n);
     }
     if (after->subnet == 0 || after->vni == 0 || after->pending_delete)
-        push(a, &a->dirty_nets, after->meta->key);
+        keys_push(&a->dirty_nets, after->meta->key);
 }
 
 void alloc_cache_note(struct allocator *a, const struct view_change *c)
@@ -413,7 +402,7 @@ void alloc_cache_note(struct allocator *a, const struct view_change *c)
         hold_service(a, c->before, false);
         hold_service(a, c->after, true);
         if (c->after != NULL)
-            push(a, &a->dirty_services, c->key);
+            keys_push(&a->dirty_services, c->key);
         else
             alloc_wake_tasks(a, c->key);
         break;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/allocator/free_subnet.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
@@ -71,7 +70,7 @@ static void used_merge(struct used *u)
 
 /* Collects the subnets of all networks, and the nodes' routes whose prefix has at least @min_len
  * bits. This is done once for all candidates, because there may be thousands of each. */
-static int used_read(const struct view *v, const struct txn *x, uint32_t min_len, struct used *out)
+static void used_read(const struct view *v, const struct txn *x, uint32_t min_len, struct used *out)
 {
     sw_list_each(l, view_list(v, VIEW_NETWORK))
     {
@@ -92,9 +91,8 @@ static int used_read(const struct view *v, const struct txn *x, uint32_t min_len
         }
     }
     if (sw_buf_failed(&out->memory))
-        return -ENOMEM;
+        sw_out_of_memory();
     used_merge(out);
-    return 0;
 }
 
 /* Searches the gaps between the used ranges, from the bottom of @pool or from its top. */
@@ -152,8 +150,7 @@ int free_subnet_first(const struct view *v, const struct txn *x, struct subnet *
     for (size_t i = 0; i < SW_ARRAY_LEN(min_len); i++) {
         SW_CLEANUP(used_fini) struct used used = { .memory = SW_BUF_INIT };
 
-        if (used_read(v, x, min_len[i], &used) < 0)
-            return -ENOMEM;
+        used_read(v, x, min_len[i], &used);
         for (size_t k = 0; k < p.n; k++) {
             if (find_gap(&used, p.v[k], SW_MAX(p.subnet_len, p.v[k].len), false, out))
                 return 0;
@@ -174,8 +171,7 @@ int free_subnet_more(const struct view *v, const struct txn *x, uint32_t len, st
     for (size_t i = 0; i < SW_ARRAY_LEN(min_len); i++) {
         SW_CLEANUP(used_fini) struct used used = { .memory = SW_BUF_INIT };
 
-        if (used_read(v, x, min_len[i], &used) < 0)
-            return -ENOMEM;
+        used_read(v, x, min_len[i], &used);
         for (size_t k = 0; k < p.n; k++) {
             for (uint32_t bits = SW_MAX(len, SW_MIN(p.v[k].len + 2, longest)); bits <= longest;
                  bits++) {

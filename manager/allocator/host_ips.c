@@ -34,11 +34,7 @@ void alloc_host_ip_take(struct allocator *a, uint64_t service, const Swarm__V1__
     for (u = new.next; u != NULL; u = u->next)
         if (u->service == service && sw_ip_equal(u->ip, new.ip))
             return;
-    u = sw_memdup(&new, sizeof(new));
-    if (u == NULL || sw_map_put(&a->host_ips, id, u) < 0) {
-        sw_free(u);
-        a->stale = true;
-    }
+    sw_map_set(&a->host_ips, id, sw_memdup(&new, sizeof(new)));
 }
 
 static void free_users(struct user *u)
@@ -66,10 +62,8 @@ void alloc_host_ip_release(struct allocator *a, uint64_t service, unsigned proto
         sw_free(u);
         a->ports_freed = true;
     }
-    if (first != NULL && sw_map_put(&a->host_ips, id_of(protocol, port), first) < 0) {
-        free_users(first);
-        a->stale = true;
-    }
+    if (first != NULL)
+        sw_map_set(&a->host_ips, id_of(protocol, port), first);
 }
 
 bool alloc_host_ip_used(const struct allocator *a, uint64_t except, const Swarm__V1__PortConfig *p,

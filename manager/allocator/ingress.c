@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/allocator/ingress.h"
 
-#include <errno.h>
-
 #include "manager/allocator/free_subnet.h"
 #include "manager/view/level.h"
 #include "manager/view/subnets.h"
@@ -28,16 +26,14 @@ static int choose(const struct view *v, const struct txn *x, const Swarm__V1__Ne
                   struct subnet *out, struct sw_err *err)
 {
     uint32_t len = FIRST_LEN;
-    int r;
 
     while (len > SHORTEST_LEN && 1ull << (33 - len) <= 4 * size_of(n))
         len--;
-    r = free_subnet_more(v, x, len, out);
-    if (r == FREE_SUBNET_NONE)
+    if (free_subnet_more(v, x, len, out) == FREE_SUBNET_NONE)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the default address pool has no free subnet: name one with \"swarm "
                           "network enlarge --subnet\"");
-    return r < 0 ? sw_err_set(err, r, "choose a subnet") : 0;
+    return 0;
 }
 
 static int check_requested(const struct view *v, const char *text, struct subnet *out,
@@ -117,11 +113,8 @@ int ingress_enlarge(const struct view *v, struct txn *x, const struct view_objec
     if (plan(v, x, o, subnet, &net, err) < 0 || level_use(v, &feature, x, err) < 0)
         return err->code;
     edit = txn_edit(x, o);
-    added = edit != NULL ? pb_new(&swarm__v1__subnet__descriptor) : NULL;
-    if (added == NULL || pb_add(&edit->n_more_subnets, &edit->more_subnets, added) < 0) {
-        pb_free(added);
-        return sw_err_set(err, -ENOMEM, "enlarge the ingress network");
-    }
+    added = pb_new(&swarm__v1__subnet__descriptor);
+    pb_add(&edit->n_more_subnets, &edit->more_subnets, added);
     added->addr = net.base;
     added->len = net.len;
     return 0;

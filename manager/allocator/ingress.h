@@ -19,7 +19,7 @@
  *          as large as the network is
  *
  * Return: 0; SW_E_INVALID if @subnet is malformed or in use; SW_E_PRECONDITION if a node is too old
- * or a limit is reached; -ENOMEM. @x is unchanged after the first two.
+ * or a limit is reached. @x is unchanged after a failure.
  */
 int ingress_enlarge(const struct view *v, struct txn *x, const struct view_object *o,
                     const char *subnet, struct sw_err *err);

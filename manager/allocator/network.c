@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * network.c - subnet, gateway and VNI of a network. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,24 +66,21 @@ static bool choose_subnet(const struct alloc_step *s, const Swarm__V1__Network *
                           struct subnet *out, char *why, size_t why_len)
 {
     const Swarm__V1__IpamConfig *first = network_config4(n->spec, 0);
-    int r;
 
     if (!check_requested(s, n, why, why_len))
         return false;
     if (first != NULL && subnet_parse(first->subnet, out))
         return true;
-    r = free_subnet_first(s->view, s->txn, out);
-    if (r == 0)
+    if (free_subnet_first(s->view, s->txn, out) == 0)
         return true;
-    s->a->stale |= r == -ENOMEM;
     (void)snprintf(why, why_len,
                    "no free subnet in the default address pool; remove a network, or create "
                    "this one with --subnet");
     return false;
 }
 
-/* Fill more_subnets from the specification. Return: false, with none added, if out of memory. */
-static bool add_more_subnets(Swarm__V1__Network *n)
+/* Fill more_subnets from the specification. */
+static void add_more_subnets(Swarm__V1__Network *n)
 {
     const Swarm__V1__IpamConfig *config;
     struct subnet net;
@@ -93,16 +89,10 @@ static bool add_more_subnets(Swarm__V1__Network *n)
            subnet_parse(config->subnet, &net)) {
         Swarm__V1__Subnet *added = pb_new(&swarm__v1__subnet__descriptor);
 
-        if (added == NULL || pb_add(&n->n_more_subnets, &n->more_subnets, added) < 0) {
-            pb_free(added);
-            while (n->n_more_subnets > 0)
-                pb_free(n->more_subnets[--n->n_more_subnets]);
-            return false;
-        }
+        pb_add(&n->n_more_subnets, &n->more_subnets, added);
         added->addr = net.base;
         added->len = net.len;
     }
-    return true;
 }
 
 static uint32_t free_vni_from(const struct allocator *a, uint32_t first)
@@ -138,8 +128,8 @@ static void store_error(struct alloc_step *s, const struct view_object *o, const
     const Swarm__V1__Network *n = alloc_current(s, o);
     Swarm__V1__Network *edit = strcmp(n->allocation_error, why) != 0 ? txn_edit(s->txn, o) : NULL;
 
-    if (edit != NULL && pb_set_string(&edit->allocation_error, why) < 0)
-        s->a->stale = true;
+    if (edit != NULL)
+        pb_set_string(&edit->allocation_error, why);
     txn_mark(s->txn);
 }
 
@@ -170,10 +160,7 @@ void alloc_network(struct alloc_step *s, const struct view_object *o)
     edit = txn_edit(s->txn, o);
     if (edit == NULL)
         return;
-    if (!add_more_subnets(edit)) {
-        s->a->stale = true;
-        return;
-    }
+    add_more_subnets(edit);
     edit->subnet = subnet.base;
     edit->subnet_len = subnet.len;
     edit->gateway = network_gateway(edit, 0);

@@ -153,8 +153,7 @@ void alloc_node(struct alloc_step *s, const struct view_node *vn)
     Swarm__V1__NodeStatus *found = pb_new(&swarm__v1__node_status__descriptor);
     struct alloc_node *an = sw_map_get(&s->a->nodes, vn->o->key);
 
-    s->a->stale |= found == NULL;
-    if (an == NULL || found == NULL)
+    if (an == NULL)
         return;
     drop_unneeded(s, vn, an);
     drop_entries(s, vn, an);

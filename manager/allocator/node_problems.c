@@ -14,12 +14,9 @@ void alloc_found_problem(struct alloc_step *s, Swarm__V1__NodeStatus *found, con
     if (found->n_problems == NODE_PROBLEMS_MAX)
         return;
     p = pb_new(&swarm__v1__node_problem__descriptor);
-    if (p == NULL || pb_set_string(&p->kind, kind) < 0 || pb_set_string(&p->message, message) < 0 ||
-        pb_add(&found->n_problems, &found->problems, p) < 0) {
-        pb_free(p);
-        s->a->stale = true;
-        return;
-    }
+    pb_set_string(&p->kind, kind);
+    pb_set_string(&p->message, message);
+    pb_add(&found->n_problems, &found->problems, p);
     p->network = network;
     p->since_ns = (uint64_t)s->now_ns;
     /* A node uses its own address only on the ingress network. */
@@ -55,15 +52,11 @@ void alloc_store_problems(struct alloc_step *s, const struct view_node *vn,
         same =
             same && known != NULL && alloc_same_reason(known->message, found->problems[i]->message);
     }
-    edit = same ? NULL : txn_edit_node(s->txn, vn);
-    if (edit == NULL)
+    if (same)
         return;
+    edit = txn_edit_node(s->txn, vn);
     if (edit->status == NULL)
         edit->status = pb_new(&swarm__v1__node_status__descriptor);
-    if (edit->status == NULL) {
-        s->a->stale = true;
-        return;
-    }
     old = edit->status->problems;
     n_old = edit->status->n_problems;
     edit->status->problems = found->problems;

@@ -316,12 +316,9 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
 void alloc_service_error(struct alloc_step *s, const struct view_service *vs, const char *why)
 {
     const Swarm__V1__Service *cur = alloc_current(s, vs->o);
-    Swarm__V1__Service *edit;
 
     if (alloc_same_reason(cur->allocation_error, why))
         return;
-    edit = txn_edit_service(s->txn, vs);
-    if (edit != NULL && pb_set_string(&edit->allocation_error, why) < 0)
-        s->a->stale = true;
+    pb_set_string(&txn_edit_service(s->txn, vs)->allocation_error, why);
     txn_mark(s->txn);
 }

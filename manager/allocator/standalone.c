@@ -4,7 +4,6 @@
  * A node lists its requests in its description. The allocator answers each in
  * Node.standalone_endpoints, with an address or the reason for a refusal. An address is released
  * when its request disappears. */
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -46,9 +45,9 @@ static void drop_unwanted(struct alloc_step *s, const struct view_node *vn)
 
     for (size_t i = 0; i < cur->n_standalone_endpoints; i++)
         unwanted += !is_wanted(cur, cur->standalone_endpoints[i]);
-    edit = unwanted > 0 ? txn_edit_node(s->txn, vn) : NULL;
-    if (edit == NULL)
+    if (unwanted == 0)
         return;
+    edit = txn_edit_node(s->txn, vn);
     for (size_t i = 0; i < edit->n_standalone_endpoints; i++) {
         if (is_wanted(edit, edit->standalone_endpoints[i]))
             edit->standalone_endpoints[n++] = edit->standalone_endpoints[i];
@@ -157,16 +156,13 @@ static void admit(struct alloc_step *s, const struct view_node *vn, const standa
     if (addr == 0 && why.code == 0 && !local)
         return; /* it is queued on the network's waiting list */
     edit = txn_edit_node(s->txn, vn);
-    a = edit != NULL ? pb_new(&swarm__v1__standalone_endpoint_addr__descriptor) : NULL;
-    if (a == NULL || pb_set_string(&a->container_id, g->container_id) < 0 ||
-        pb_set_string(&a->asked, g->network) < 0 ||
-        pb_set_string(&a->why, addr == 0 ? why.msg : "") < 0 ||
-        (local && (a->local = pb_clone(n)) == NULL) ||
-        pb_add(&edit->n_standalone_endpoints, &edit->standalone_endpoints, a) < 0) {
-        pb_free(a);
-        s->a->stale = true;
-        return;
-    }
+    a = pb_new(&swarm__v1__standalone_endpoint_addr__descriptor);
+    pb_set_string(&a->container_id, g->container_id);
+    pb_set_string(&a->asked, g->network);
+    pb_set_string(&a->why, addr == 0 ? why.msg : "");
+    if (local)
+        a->local = pb_clone(n);
+    pb_add(&edit->n_standalone_endpoints, &edit->standalone_endpoints, a);
     a->network = addr != 0 ? n->meta->key : 0;
     a->addr = addr;
     txn_mark(s->txn);

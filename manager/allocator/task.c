@@ -69,8 +69,8 @@ static int attach(struct alloc_step *s, const struct view_task *vt, uint64_t net
     at->network = network;
     at->addr = addr;
     at->kind = kind_of(n);
-    if (at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__LOCAL && (at->local = pb_clone(n)) == NULL)
-        return -ENOMEM;
+    if (at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__LOCAL)
+        at->local = pb_clone(n);
     for (size_t i = 0; spec != NULL && i < spec->n_aliases; i++) {
         char *alias = sw_strdup(spec->aliases[i]);
 

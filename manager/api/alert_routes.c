@@ -141,10 +141,6 @@ static void test(struct http_request *req, void *arg)
         return;
     }
     t = sw_calloc(1, sizeof(*t));
-    if (t == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     m.event = SWARM__V1__ALERT_MESSAGE__EVENT__TEST;
     m.time_ms = sw_now_ns() / SW_NS_PER_MS;
     t->req = req;

@@ -31,15 +31,11 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
     sw_list_init(&a->zones);
     api_logs_init(a);
     a->task_json = task_json_new(a->view);
-    if (a->task_json == NULL) {
-        api_free(a);
-        return sw_err_set(err, -ENOMEM, "create the API");
-    }
+    a->events = api_events_new(a->view);
     if (api_waiting_new(&a->waiting, o->loop, API_WAIT_MS, err) < 0 ||
         api_barrier_new(&a->barrier, a, err) < 0 ||
         api_lists_new(&a->lists, o->loop, o->turns, o->list_stall_ms, err) < 0 ||
-        why_new(&a->why, o->loop, a->view, o->turns, err) < 0 ||
-        api_events_new(&a->events, a->view, err) < 0) {
+        why_new(&a->why, o->loop, a->view, o->turns, err) < 0) {
         api_free(a);
         return err->code;
     }

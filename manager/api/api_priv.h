@@ -126,7 +126,7 @@ void api_logs_fini(struct api *a);
 
 struct api_events; /* opaque */
 /** api_events_new() - start recording the changes of @v as events, until api_events_free(). */
-int api_events_new(struct api_events **out, struct view *v, struct sw_err *err);
+struct api_events *api_events_new(struct view *v);
 void api_events_stop(struct api_events *e); /* disconnects all subscribers */
 void api_events_free(struct api_events *e); /* NULL is legal */
 http_handler api_on_events;                 /* GET /events; its arg is the struct api */

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/barrier.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/io/turn.h"
 #include "manager/api/api_priv.h"
@@ -95,10 +93,6 @@ bool api_barrier_pass(struct api_barrier *b, struct http_request *req)
     if (b->confirmed == req || o->read_barrier == NULL)
         return true;
     h = sw_calloc(1, sizeof(*h));
-    if (h == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return false;
-    }
     r = o->read_barrier(o->arg, on_decided, h, &err);
     if (r != 0) {
         sw_free(h);
@@ -117,8 +111,6 @@ int api_barrier_new(struct api_barrier **out, struct api *a, struct sw_err *err)
 {
     struct api_barrier *b = sw_calloc(1, sizeof(*b));
 
-    if (b == NULL)
-        return sw_err_set(err, -ENOMEM, "create the API");
     if (sw_turn_init(&b->turn, a->o.loop, on_turn, b, err) < 0) {
         sw_free(b);
         return err->code;

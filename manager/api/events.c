@@ -5,7 +5,6 @@
  * events with the same indexes, whichever of them is the leader. The format is described in
  * agent/event/swarm.h. There is one line per transaction. The last API_EVENTS_KEPT lines are kept
  * for an agent that reconnects. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -83,20 +82,16 @@ static const char *lost_line(uint64_t index, char out[64])
 void api_on_events(struct http_request *req, void *arg)
 {
     struct api_events *e = ((struct api *)arg)->events;
-    struct subscriber *f = sw_calloc(1, sizeof(*f));
+    struct subscriber *f;
     struct sw_err err;
     char lost[64];
     int64_t after;
 
-    if (f == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     if (http_query_int(req, "after", 0, &after, &err) < 0) {
-        sw_free(f);
         http_reply_error(req, 400, "invalid value for \"after\"");
         return;
     }
+    f = sw_calloc(1, sizeof(*f));
     f->req = req;
     sw_list_push_back(&e->subscribers, &f->link);
     http_stream_start(req, 200, "application/json");
@@ -112,20 +107,12 @@ void api_on_events(struct http_request *req, void *arg)
 
 /* ---- recording events ------------------------------------------------------------------------ */
 
-/* Stores and sends one line; @o is owned. If memory runs out, subscribers get a "lost" line
- * instead. */
+/* Stores and sends one line; @o is owned. */
 static void add(struct api_events *e, uint64_t index, json_t *o)
 {
-    char *text = o != NULL ? json_dumps(o, JSON_COMPACT) : NULL;
-    char lost[64];
+    char *text = sw_allocated(json_dumps(o, JSON_COMPACT));
 
     json_decref(o);
-    if (text == NULL) {
-        e->gone = index;
-        sw_list_each_safe(l, &e->subscribers)
-            write_line(sw_list_entry(l, struct subscriber, link), lost_line(index, lost));
-        return;
-    }
     e->bytes += strlen(text);
     while (e->n == API_EVENTS_KEPT || (e->n > 0 && e->bytes > API_EVENTS_BYTES)) {
         e->bytes -= strlen(e->lines[0].text);
@@ -175,20 +162,17 @@ static void on_reset(void *arg, const struct view *v)
 
 /* ---- creation and destruction ---------------------------------------------------------------- */
 
-int api_events_new(struct api_events **out, struct view *v, struct sw_err *err)
+struct api_events *api_events_new(struct view *v)
 {
     struct api_events *e = sw_calloc(1, sizeof(*e));
 
-    if (e == NULL)
-        return sw_err_set(err, -ENOMEM, "create the API");
     e->view = v;
     sw_list_init(&e->subscribers);
     e->observer = (struct view_observer){
         .on_change = on_change, .on_commit = on_commit, .on_reset = on_reset, .arg = e
     };
     view_observe(v, &e->observer);
-    *out = e;
-    return 0;
+    return e;
 }
 
 void api_events_stop(struct api_events *e)

@@ -2,7 +2,6 @@
  * forward.c - the follower's half. The leader's is forward_serve.c. */
 #include "manager/api/forward.h"
 
-#include <errno.h>
 #include <string.h>
 #include <strings.h>
 
@@ -135,19 +134,17 @@ static const struct sw_rpc_stream_cb forward_cb = { on_message, on_end, NULL, on
 
 /* Copies one request header, if present. This is used for headers that carry data beyond the
  * body. */
-static int add_header(struct forward *f, Swarm__V1__ApiRequest *m, const char *name)
+static void add_header(struct forward *f, Swarm__V1__ApiRequest *m, const char *name)
 {
     const char *value = http_header(f->req, name);
-    Swarm__V1__Label *l = value != NULL ? pb_new(&swarm__v1__label__descriptor) : NULL;
+    Swarm__V1__Label *l;
 
     if (value == NULL)
-        return 0;
-    if (l == NULL || pb_set_string(&l->key, name) < 0 || pb_set_string(&l->value, value) < 0 ||
-        pb_add(&m->n_headers, &m->headers, l) < 0) {
-        pb_free(l);
-        return -ENOMEM;
-    }
-    return 0;
+        return;
+    l = pb_new(&swarm__v1__label__descriptor);
+    pb_set_string(&l->key, name);
+    pb_set_string(&l->value, value);
+    pb_add(&m->n_headers, &m->headers, l);
 }
 
 /* A leader of an earlier release would refuse an API version that is newer than its own. The prefix
@@ -165,12 +162,13 @@ static int send_request(struct forward *f, struct sw_err *err)
     size_t len;
     const char *body = http_body(f->req, &len);
 
-    if (m == NULL || pb_set_string(&m->method, http_method(f->req)) < 0 ||
-        pb_set_string(&m->target, without_version(http_target(f->req))) < 0 ||
-        pb_set_bytes(&m->body, body, len) < 0 || add_header(f, m, DOCKER_IMAGE_DIGEST_HEADER) < 0 ||
-        add_header(f, m, DOCKER_AUTH_HEADER) < 0 || add_header(f, m, "User-Agent") < 0 ||
-        add_header(f, m, DOCKER_AUTHOR_HEADER) < 0)
-        return sw_err_set(err, -ENOMEM, "pass a request to the leader");
+    pb_set_string(&m->method, http_method(f->req));
+    pb_set_string(&m->target, without_version(http_target(f->req)));
+    pb_set_bytes(&m->body, body, len);
+    add_header(f, m, DOCKER_IMAGE_DIGEST_HEADER);
+    add_header(f, m, DOCKER_AUTH_HEADER);
+    add_header(f, m, "User-Agent");
+    add_header(f, m, DOCKER_AUTHOR_HEADER);
     return sw_rpc_stream_send_msg(f->stream, &m->base, err);
 }
 

@@ -210,13 +210,14 @@ static void on_turn(void *arg)
 void *api_list_new(struct api *a, struct http_request *req, const struct api_list_ops *ops)
 {
     const char *filters = ops->filters != NULL ? http_query(req, "filters") : NULL;
-    struct api_list *l = a->lists != NULL ? sw_calloc(1, ops->size) : NULL;
+    struct api_list *l;
     struct sw_err err;
 
-    if (l == NULL) {
-        http_reply_error(req, 503, a->lists != NULL ? "out of memory" : "this manager is stopping");
+    if (a->lists == NULL) {
+        http_reply_error(req, 503, "this manager is stopping");
         return NULL;
     }
+    l = sw_calloc(1, ops->size);
     l->a = a;
     l->req = req;
     l->ops = ops;
@@ -270,8 +271,8 @@ static int compare_keys(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Sets @l->keys from the "id" filter. If that selects BY_ID_MAX objects or more, or if memory runs
- * out, all objects are examined instead. */
+/* Sets @l->keys from the "id" filter. If that selects BY_ID_MAX objects or more, all objects are
+ * examined instead. */
 static void use_id_index(struct api_list *l, enum view_kind kind)
 {
     struct view_object *found[BY_ID_MAX];
@@ -282,10 +283,9 @@ static void use_id_index(struct api_list *l, enum view_kind kind)
     for (size_t i = 0; i < n && n_found < BY_ID_MAX; i++)
         n_found += view_by_prefix(l->a->view, kind, ids[i], found + n_found, BY_ID_MAX - n_found);
     l->work += (n + n_found) * API_WORK_OBJECT;
-    if (n > 0 && n_found < BY_ID_MAX)
-        l->keys = sw_calloc(n_found + 1, sizeof(*l->keys));
-    if (l->keys == NULL)
+    if (n == 0 || n_found >= BY_ID_MAX)
         return;
+    l->keys = sw_calloc(n_found + 1, sizeof(*l->keys));
     for (size_t i = 0; i < n_found; i++)
         l->keys[l->n_keys++] = found[i]->key;
     qsort(l->keys, l->n_keys, sizeof(*l->keys), compare_keys);
@@ -352,8 +352,6 @@ int api_lists_new(struct api_lists **out, struct uv_loop_s *loop, struct sw_turn
 {
     struct api_lists *all = sw_calloc(1, sizeof(*all));
 
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "create the API");
     if (sw_turn_init(&all->turn, loop, on_turn, all, err) < 0) {
         sw_free(all);
         return err->code;

@@ -93,7 +93,7 @@ struct view_object *api_list_next(struct api_list *l, enum view_kind kind);
 struct view_object *api_list_advance(struct api_list *l, struct view_cursor *c);
 /** api_list_item() - begin an element, which the caller then writes to @l->out. */
 void api_list_item(struct api_list *l);
-/** api_list_dump() - write @value, which is owned. NULL fails the list for lack of memory. */
+/** api_list_dump() - write @value, which is owned. NULL fails the list. */
 void api_list_dump(struct api_list *l, json_t *value);
 /** api_list_dump_open() - like api_list_dump() for an object, without its closing brace. */
 void api_list_dump_open(struct api_list *l, json_t *object);

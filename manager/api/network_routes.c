@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -33,17 +32,15 @@ struct network_list {
 };
 
 /* A network is in use if a service or an unfinished task is attached to it. */
-static int note_use(struct network_list *l, const struct view_object *o)
+static void note_use(struct network_list *l, const struct view_object *o)
 {
     const Swarm__V1__Task *t = o->kind == VIEW_TASK ? o->msg : NULL;
     const Swarm__V1__TaskSpec *spec = t == NULL ? view_as_service(o)->s->spec->task : NULL;
-    int r = 0;
 
-    for (size_t i = 0; r == 0 && spec != NULL && i < spec->n_networks; i++)
-        r = sw_map_put(&l->used, spec->networks[i]->network, l);
-    for (size_t i = 0; r == 0 && t != NULL && !status_ended(t) && i < t->n_networks; i++)
-        r = sw_map_put(&l->used, t->networks[i]->network, l);
-    return r;
+    for (size_t i = 0; spec != NULL && i < spec->n_networks; i++)
+        sw_map_set(&l->used, spec->networks[i]->network, l);
+    for (size_t i = 0; t != NULL && !status_ended(t) && i < t->n_networks; i++)
+        sw_map_set(&l->used, t->networks[i]->network, l);
 }
 
 static bool matches(const struct network_list *l, const struct view_object *o)
@@ -73,14 +70,15 @@ static int list_step(struct api_list *list, struct sw_err *err)
     struct network_list *l = sw_container_of(list, struct network_list, list);
     const struct view_object *o;
 
+    (void)err;
     if (l->users.view != NULL) {
         o = api_list_advance(list, &l->users);
         if (o == NULL && l->users.kind == VIEW_SERVICE)
             view_cursor_open(&l->users, list->a->view, VIEW_TASK);
         else if (o == NULL)
             view_cursor_close(&l->users);
-        else if (note_use(l, o) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
+        else
+            note_use(l, o);
         return API_LIST_MORE;
     }
     o = api_list_next(list, VIEW_NETWORK);

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * secret_routes.c - secrets and configs: the same calls, but only a config shows its data. */
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -167,8 +166,7 @@ static int read_update(struct http_request *req, void *copy, struct control_data
 
     sw_wipe(f.data->data, f.data->len);
     f.data->len = 0;
-    if (pb_set_string(f.templating, "") < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_set_string(f.templating, "");
     if (http_body_json(req, false, &body, err) < 0 ||
         codec_read(codec_of(u->kind), spec, body, err) < 0)
         return err->code;
@@ -195,10 +193,6 @@ static void update(struct http_request *req, void *arg)
     if (o == NULL)
         return;
     copy = pb_clone(o->msg);
-    if (copy == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     if (read_query(req, &u, &err) < 0 || read_update(req, copy, &u, &err) < 0) {
         http_reply_err(req, &err);
         return;
@@ -220,9 +214,7 @@ static void compare(struct http_request *req, void *arg)
     if (o == NULL)
         return;
     copy = pb_clone(o->msg);
-    if (copy == NULL)
-        http_reply_error(req, 500, "out of memory");
-    else if (read_update(req, copy, &u, &err) < 0)
+    if (read_update(req, copy, &u, &err) < 0)
         http_reply_err(req, &err);
     else
         http_reply_json(req, 200, json_pack("{s:b}", "Changed", control_data_is_new(o, &u)));

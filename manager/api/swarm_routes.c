@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * swarm_routes.c - the swarm itself, and what this manager adds to the node's /info. */
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -95,8 +94,7 @@ static int read_update(const struct api *a, struct http_request *req,
     u->rotate_unlock_key = http_query_bool(req, "rotateManagerUnlockKey", false);
     u->rotate_data_keys = http_query_bool(req, "rotateDataKeys", false);
     next = cluster != NULL ? pb_clone(cluster->spec) : pb_new(&swarm__v1__cluster_spec__descriptor);
-    r = next != NULL ? codec_read(&codec_cluster_spec, next, body, err)
-                     : sw_err_set(err, -ENOMEM, "out of memory");
+    r = codec_read(&codec_cluster_spec, next, body, err);
     json_decref(body);
     if (r == 0)
         u->spec = sw_steal(next);

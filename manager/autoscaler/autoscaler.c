@@ -13,7 +13,6 @@
 #include "proto/pb.h"
 
 #define TASKS_PER_STEP    2000
-#define RETRY_NS          SW_NS_PER_S       /* after memory ran out */
 #define READING_GAP_MIN   (SW_NS_PER_S / 2) /* a shorter one gives a noisy CPU usage */
 #define SAMPLE_ROUNDS_MAX 2                 /* a sample is used in at most this many rounds */
 
@@ -60,10 +59,7 @@ static struct service *service_new(struct autoscaler *a, uint64_t key)
 {
     struct service *s = sw_calloc(1, sizeof(*s));
 
-    if (s == NULL || sw_map_put(&a->by_key, key, s) < 0) {
-        sw_free(s);
-        return NULL;
-    }
+    sw_map_set(&a->by_key, key, s);
     s->key = key;
     sw_map_init(&s->samples);
     sw_list_push_back(&a->services, &s->link);
@@ -75,8 +71,6 @@ struct autoscaler *autoscaler_new(void)
 {
     struct autoscaler *a = sw_calloc(1, sizeof(*a));
 
-    if (a == NULL)
-        return NULL;
     sw_list_init(&a->services);
     sw_map_init(&a->by_key);
     a->stale = true;
@@ -116,9 +110,6 @@ static void note_service(void *arg, const struct view_change *c)
         return;
     if (s == NULL)
         s = service_new(a, c->key);
-    a->stale |= s == NULL;
-    if (s == NULL)
-        return;
     s->policy = policy;
     s->window = (struct autoscale_window){ 0 };
     s->round += SAMPLE_ROUNDS_MAX; /* the samples were taken with another number of tasks */
@@ -176,7 +167,6 @@ void autoscaler_report(struct autoscaler *a, const struct view *v, uint64_t node
     }
 }
 
-/* Return: NULL without memory. */
 static struct sample *sample_of(struct service *s, uint64_t task)
 {
     struct sample *sample = sw_map_get(&s->samples, task);
@@ -184,8 +174,7 @@ static struct sample *sample_of(struct service *s, uint64_t task)
     if (sample != NULL)
         return sample;
     sample = sw_calloc(1, sizeof(*sample));
-    if (sample != NULL && sw_map_put(&s->samples, task, sample) < 0)
-        sw_free(sw_steal(sample));
+    sw_map_set(&s->samples, task, sample);
     return sample;
 }
 
@@ -241,21 +230,17 @@ static void describe(const struct sw_autoscale *policy, const struct autoscale_u
 static void set_count(const struct view_service *vs, uint64_t replicas, const char *message,
                       int64_t now_ns, struct txn *txn)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__AutoscaleStatus *status = pb_new(&swarm__v1__autoscale_status__descriptor);
     Swarm__V1__Service *edit;
 
-    if (status == NULL || pb_set_string(&status->message, message) < 0)
-        return;
+    pb_set_string(&status->message, message);
     txn_mark(txn);
     edit = txn_edit_service(txn, vs);
-    if (edit == NULL)
-        return;
     status->changed_ns = (uint64_t)now_ns;
     status->previous_replicas = edit->spec->replicated->replicas;
     status->replicas = edit->spec->replicated->replicas = replicas;
     pb_free(edit->autoscale_status);
-    edit->autoscale_status = sw_steal(status);
+    edit->autoscale_status = status;
     txn_mark(txn);
 }
 
@@ -292,7 +277,7 @@ static bool load(struct autoscaler *a, const struct view *v)
         a->stale = false;
         view_loader_start(&a->loader, kinds, SW_ARRAY_LEN(kinds));
     }
-    return view_loader_run(&a->loader, v, note_service, a) && !a->stale;
+    return view_loader_run(&a->loader, v, note_service, a);
 }
 
 int64_t autoscaler_step(struct autoscaler *a, const struct view *v, int64_t now_ns,
@@ -301,7 +286,7 @@ int64_t autoscaler_step(struct autoscaler *a, const struct view *v, int64_t now_
     size_t tasks = 0;
 
     if (!load(a, v))
-        return a->stale ? now_ns + RETRY_NS : now_ns;
+        return now_ns;
     if (sw_list_empty(&a->services))
         return 0;
     if (now_ns < a->due_ns)

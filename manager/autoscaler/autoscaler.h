@@ -20,7 +20,7 @@ struct autoscaler_source {
     void *arg;
 };
 
-/** autoscaler_new() - release with autoscaler_free(). Return: NULL without memory. */
+/** autoscaler_new() - release with autoscaler_free(). */
 struct autoscaler *autoscaler_new(void);
 void autoscaler_free(struct autoscaler *a);
 

@@ -58,11 +58,8 @@ static int add_epoch(Swarm__V1__Cluster *c, int64_t now_ns)
 /* What `docker swarm init` fills in: SwarmKit api/defaults. */
 Swarm__V1__ClusterSpec *bootstrap_spec(void)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ClusterSpec *s = pb_new(&swarm__v1__cluster_spec__descriptor);
 
-    if (s == NULL)
-        return NULL;
     s->task_history_limit = 5;
     s->snapshot_interval = 10000;
     s->log_entries_for_slow_followers = 500;
@@ -71,23 +68,16 @@ Swarm__V1__ClusterSpec *bootstrap_spec(void)
     s->heartbeat_period_ns = 5 * SW_NS_PER_S;
     s->node_cert_expiry_ns = SW_CERT_EXPIRY_NS;
     s->annotations = pb_new(&swarm__v1__annotations__descriptor);
-    if (s->annotations == NULL || pb_set_string(&s->annotations->name, "default") < 0)
-        return NULL;
-    return sw_steal(s);
+    pb_set_string(&s->annotations->name, "default");
+    return s;
 }
 
-static int add_more_pools(Swarm__V1__Cluster *c, const Swarm__V1__Bootstrap *b)
+static void add_more_pools(Swarm__V1__Cluster *c, const Swarm__V1__Bootstrap *b)
 {
     for (size_t i = 0; i < b->n_more_pools; i++) {
-        Swarm__V1__Subnet *pool = pb_clone(b->more_pools[i]);
-
-        if (pool == NULL || pb_add(&c->n_more_pools, &c->more_pools, pool) < 0) {
-            pb_free(pool);
-            return -ENOMEM;
-        }
+        pb_add(&c->n_more_pools, &c->more_pools, pb_clone(b->more_pools[i]));
         c->feature_level = SW_LEVEL_NETWORK; /* an earlier manager would ignore the pool */
     }
-    return 0;
 }
 
 static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_id *id,
@@ -106,8 +96,8 @@ static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struc
     c->subnet_len = b->subnet_len != 0 ? b->subnet_len : 24;
     c->data_path_port = b->data_path_port != 0 ? b->data_path_port : 4789;
     c->spec_base = 1;
-    if (c->meta == NULL || c->root_ca == NULL || fill_root(c->root_ca, b) < 0 || c->spec == NULL ||
-        add_epoch(c, now_ns) < 0 || add_more_pools(c, b) < 0) {
+    add_more_pools(c, b);
+    if (fill_root(c->root_ca, b) < 0 || add_epoch(c, now_ns) < 0) {
         pb_free(c);
         return -ENOMEM;
     }

@@ -18,8 +18,7 @@ int bootstrap_fill(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw
                    uint64_t raft_id, const char *advertise_addr, int64_t now_ns,
                    struct sw_err *err);
 
-/** bootstrap_spec() - the default swarm specification. Return: a message to release with pb_free();
- * NULL if out of memory. */
+/** bootstrap_spec() - the default swarm specification. Return: a message to release with pb_free(). */
 Swarm__V1__ClusterSpec *bootstrap_spec(void);
 
 #endif

@@ -104,9 +104,9 @@ static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
                                               : SWARM__V1__NODE_ROLE__WORKER;
     if (c == NULL || pb_set_bytes(&r->certificate, g->cert.bytes, g->cert.len) < 0 ||
         pb_set_bytes(&r->node_id, g->node_id.b, sizeof(g->node_id.b)) < 0 ||
-        pb_set_bytes(&r->cluster_id, c->meta->id.data, c->meta->id.len) < 0 ||
-        cert_status_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession) < 0)
+        pb_set_bytes(&r->cluster_id, c->meta->id.data, c->meta->id.len) < 0)
         return -ENOMEM;
+    cert_status_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession);
     r->data_path_port = c->data_path_port;
     r->feature_level = c->feature_level;
     return g->ca->o.managers(g->ca->o.arg, &r->n_managers, &r->managers);
@@ -378,30 +378,28 @@ void ca_on_join_forward(struct sw_rpc_stream *s, const uint8_t *bytes, size_t le
 /* Chooses between the request for new keys and the one for the current keys. A leader of an earlier
  * build would not notice that the node uses new keys, and would accept revoked ones. New keys are
  * therefore granted only if no such build is a manager, and granting them raises the feature level
- * so that none can become one.
- * Return: NULL if out of memory. */
+ * so that none can become one. */
 static const ProtobufCBinaryData *choose_request(const struct grant *g, struct txn *x)
 {
     static const struct level_feature new_keys = { "a new node key", SW_LEVEL_ROTATION, false };
     struct sw_err err;
-    int r;
 
-    if (g->renewal->fresh.len == 0)
-        return &g->renewal->request;
-    r = level_use(g->ca->o.view, &new_keys, x, &err);
-    return r == 0 ? &g->renewal->fresh : r == SW_E_PRECONDITION ? &g->renewal->request : NULL;
+    if (g->renewal->fresh.len > 0 && level_use(g->ca->o.view, &new_keys, x, &err) == 0)
+        return &g->renewal->fresh;
+    return &g->renewal->request;
 }
 
 static int renew_node(struct grant *g, struct txn *x, struct view_node *node, struct sw_err *err)
 {
-    const ProtobufCBinaryData *wish = x != NULL ? choose_request(g, x) : NULL;
-    Swarm__V1__Node *n = wish != NULL ? txn_edit_node(x, node) : NULL;
-    Swarm__V1__NodeCertificate *c = n != NULL ? n->certificate : NULL;
+    const ProtobufCBinaryData *wish = choose_request(g, x);
+    Swarm__V1__Node *n = txn_edit_node(x, node);
+    Swarm__V1__NodeCertificate *c = n->certificate;
     enum sw_role role;
     int r;
 
-    if (c == NULL || cert_status_note_use(g->ca->o.view, c, &g->peer) < 0)
-        return sw_err_set(err, -ENOMEM, "renew a certificate");
+    if (c == NULL)
+        return sw_err_set(err, SW_E_INTERNAL, "the node has no certificate to renew");
+    cert_status_note_use(g->ca->o.view, c, &g->peer);
     role = n->role == SWARM__V1__NODE_ROLE__MANAGER ? SW_ROLE_MANAGER : SW_ROLE_WORKER;
     r = issue(g->ca, g, wish, role, c->serial + 1, err);
     if (r < 0)
@@ -411,8 +409,7 @@ static int renew_node(struct grant *g, struct txn *x, struct view_node *node, st
     /* A revocation must outlast every certificate issued, even if the cluster's expiry period was
      * shortened. */
     c->not_after_ns = SW_MAX(c->not_after_ns, (uint64_t)g->cert.not_after_ns);
-    if (pb_set_bytes(&c->next_static_key, g->cert.static_key, SW_KEY_BYTES) < 0)
-        return sw_err_set(err, -ENOMEM, "renew a certificate");
+    pb_set_bytes(&c->next_static_key, g->cert.static_key, SW_KEY_BYTES);
     return 0;
 }
 
@@ -499,10 +496,7 @@ static int withdraw(struct ca *ca, struct grant *g, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION, "only a node that never took part may withdraw");
     log_info("node=%s could not finish joining: its record goes", n->o->id);
     x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
-    if (x == NULL || cert_status_revoke(ca->o.view, n->n, sw_now_ns(), x) < 0) {
-        txn_free(x);
-        return sw_err_set(err, -ENOMEM, "withdraw a node");
-    }
+    cert_status_revoke(ca->o.view, n->n, sw_now_ns(), x);
     txn_delete(x, VIEW_NODE, n->n);
     return proposer_propose_all(ca->o.proposer, x, on_withdrawn, g, err);
 }

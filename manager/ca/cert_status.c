@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/ca/cert_status.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/rpc/node_list.h"
@@ -72,22 +71,19 @@ int cert_status_verify(const struct view *v, const Swarm__V1__Node *n, struct sw
     return 0;
 }
 
-int cert_status_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
-                         const struct sw_rpc_peer *peer)
+void cert_status_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
+                          const struct sw_rpc_peer *peer)
 {
     const Swarm__V1__RootCa *ca = root_ca(v);
 
     c->serial = SW_MAX(c->serial, peer->serial);
     if (!sw_node_list_holds(peer, &c->static_key)) {
         c->ended_serial = c->serial;
-        if (pb_set_bytes(&c->static_key, peer->static_key, SW_KEY_BYTES) < 0 ||
-            pb_set_bytes(&c->next_static_key, NULL, 0) < 0)
-            return -ENOMEM;
+        pb_set_bytes(&c->static_key, peer->static_key, SW_KEY_BYTES);
+        pb_set_bytes(&c->next_static_key, NULL, 0);
     }
-    if (pb_set_bytes(&c->issuer_key, peer->issuer, SW_SHA256_BYTES) < 0)
-        return -ENOMEM;
+    pb_set_bytes(&c->issuer_key, peer->issuer, SW_SHA256_BYTES);
     c->rotate = c->rotate && ca != NULL && rotation_is_behind(ca, c);
-    return 0;
 }
 
 bool cert_status_must_renew(const struct view *v, const Swarm__V1__Node *n)
@@ -111,19 +107,8 @@ static void forget_expired(Swarm__V1__Cluster *c, int64_t now_ns)
     c->n_removed_nodes = kept;
 }
 
-/* Return: 0, -ENOMEM. */
-static int add_copy(size_t *n, void *array, const void *msg)
-{
-    void *copy = pb_clone(msg);
-
-    if (copy != NULL && pb_add(n, array, copy) == 0)
-        return 0;
-    pb_free(copy);
-    return -ENOMEM;
-}
-
-int cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns,
-                       struct txn *x)
+void cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns,
+                        struct txn *x)
 {
     Swarm__V1__RemovedNode gone = SWARM__V1__REMOVED_NODE__INIT;
     const Swarm__V1__Cluster *cluster = view_cluster(v);
@@ -131,60 +116,51 @@ int cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t n
 
     if (cluster == NULL || n->certificate == NULL ||
         (n->role != SWARM__V1__NODE_ROLE__MANAGER && n->certificate->min_serial == 0))
-        return 0;
+        return;
     c = txn_edit(x, view_object(v, cluster->meta->key));
-    if (c == NULL)
-        return -ENOMEM;
     forget_expired(c, now_ns);
     gone.node_id = n->meta->id;
     gone.until_ns = n->certificate->not_after_ns + REVOKED_GRACE_NS;
-    return add_copy(&c->n_removed_nodes, &c->removed_nodes, &gone);
+    pb_add(&c->n_removed_nodes, &c->removed_nodes, pb_clone(&gone));
 }
 
-static int add_bytes(size_t *n, ProtobufCBinaryData **list, const ProtobufCBinaryData *bytes)
+static void add_bytes(size_t *n, ProtobufCBinaryData **list, const ProtobufCBinaryData *bytes)
 {
     ProtobufCBinaryData *p = sw_realloc(*list, (*n + 1) * sizeof(*p));
 
-    if (p == NULL)
-        return -ENOMEM;
     *list = p;
     memset(&p[*n], 0, sizeof(*p));
-    return pb_set_bytes(&p[(*n)++], bytes->data, bytes->len);
+    pb_set_bytes(&p[(*n)++], bytes->data, bytes->len);
 }
 
 Swarm__V1__NodeList *cert_status_node_list(const struct view *v, bool managers)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeList *r = pb_new(&swarm__v1__node_list__descriptor);
+    Swarm__V1__NodeList *r = pb_new(&swarm__v1__node_list__descriptor);
     const Swarm__V1__Cluster *c = view_cluster(v);
 
-    if (r == NULL)
-        return NULL;
     sw_list_each(l, managers ? view_managers(v) : view_list(v, VIEW_NODE))
     {
         const Swarm__V1__Node *n = managers ? sw_list_entry(l, struct view_node, of_managers)->n
                                             : sw_list_entry(l, struct view_object, link)->msg;
         const Swarm__V1__NodeListEntry e = cert_status_entry(n);
 
-        if ((!managers || n->role == SWARM__V1__NODE_ROLE__MANAGER) &&
-            add_copy(&r->n_nodes, &r->nodes, &e) < 0)
-            return NULL;
+        if (!managers || n->role == SWARM__V1__NODE_ROLE__MANAGER)
+            pb_add(&r->n_nodes, &r->nodes, pb_clone(&e));
     }
-    for (size_t i = 0; c != NULL && i < c->n_removed_nodes; i++) {
-        if (add_bytes(&r->n_removed, &r->removed, &c->removed_nodes[i]->node_id) < 0)
-            return NULL;
-    }
-    return sw_steal(r);
+    for (size_t i = 0; c != NULL && i < c->n_removed_nodes; i++)
+        add_bytes(&r->n_removed, &r->removed, &c->removed_nodes[i]->node_id);
+    return r;
 }
 
-int cert_status_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
-                      ProtobufCBinaryData *succession)
+void cert_status_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
+                       ProtobufCBinaryData *succession)
 {
     const Swarm__V1__RootCa *ca = root_ca(v);
 
     if (ca == NULL)
-        return 0;
-    if (add_bytes(n, roots, &ca->root_record) < 0 ||
-        (ca->next_record.len > 0 && add_bytes(n, roots, &ca->next_record) < 0))
-        return -ENOMEM;
-    return pb_set_bytes(succession, ca->succession.data, ca->succession.len);
+        return;
+    add_bytes(n, roots, &ca->root_record);
+    if (ca->next_record.len > 0)
+        add_bytes(n, roots, &ca->next_record);
+    pb_set_bytes(succession, ca->succession.data, ca->succession.len);
 }

@@ -24,27 +24,25 @@ int cert_status_verify(const struct view *v, const Swarm__V1__Node *n, struct sw
                        struct sw_err *err);
 /** cert_status_note_use() - record in @c that @peer, which passed cert_status_verify(), has used
  * its certificate. @c->public_key is not changed here; it is written together with the overlay
- * keys that it signs.
- * Return: 0; -ENOMEM. */
-int cert_status_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
-                         const struct sw_rpc_peer *peer);
+ * keys that it signs. */
+void cert_status_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
+                          const struct sw_rpc_peer *peer);
 /** cert_status_must_renew() - true if @n must now get a certificate from the issuing root. */
 bool cert_status_must_renew(const struct view *v, const Swarm__V1__Node *n);
 /** cert_status_revoke() - revoke the certificates of @n, which @x removes. A node that ever had a
  * manager certificate is put on the revocation list until that expires, because nodes accept a
- * manager even if they do not know it.
- * Return: 0; -ENOMEM. */
-int cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns,
-                       struct txn *x);
+ * manager even if they do not know it. */
+void cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns,
+                        struct txn *x);
 
 /** cert_status_entry() - the entry of @n in the node list. It points into @n. */
 Swarm__V1__NodeListEntry cert_status_entry(const Swarm__V1__Node *n);
 /** cert_status_node_list() - build the list of all nodes, or of the @managers only.
- * Return: a message to release with pb_free(); NULL if out of memory. */
+ * Return: a message to release with pb_free(). */
 Swarm__V1__NodeList *cert_status_node_list(const struct view *v, bool managers);
 /** cert_status_roots() - fill a message's fields with the roots and the succession chain that nodes
- * should trust. Return: 0; -ENOMEM. */
-int cert_status_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
-                      ProtobufCBinaryData *succession);
+ * should trust. */
+void cert_status_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
+                       ProtobufCBinaryData *succession);
 
 #endif

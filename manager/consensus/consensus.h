@@ -349,7 +349,7 @@ int consensus_barrier(struct consensus *c, consensus_done_cb *done, void *arg, s
  * Unlike consensus_barrier() it writes nothing. Concurrent reads share their messages.
  *
  * Return: 0, @done will be called; CONSENSUS_READ_NOW if this member is the only voter and may read
- * at once, @done will not be called; SW_E_NO_LEADER; SW_E_UNAVAILABLE if stopped; -ENOMEM.
+ * at once, @done will not be called; SW_E_NO_LEADER; SW_E_UNAVAILABLE if stopped.
  */
 int consensus_read_barrier(struct consensus *c, consensus_done_cb *done, void *arg,
                            struct sw_err *err);

@@ -2,7 +2,6 @@
 #include "manager/consensus/peer_hello.h"
 
 #include <endian.h>
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -44,8 +43,6 @@ int peer_preface_send(struct sw_rpc_stream *s, const struct raft_peers_options *
         return 0;
     len = 1 + protobuf_c_message_get_packed_size(msg);
     bytes = sw_malloc(len);
-    if (bytes == NULL)
-        return -ENOMEM;
     bytes[0] = PREFACE_MARK;
     (void)protobuf_c_message_pack(msg, bytes + 1);
     r = sw_rpc_stream_send(s, bytes, len, &err);

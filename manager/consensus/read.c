@@ -12,7 +12,6 @@
  * question is therefore an empty append whose previous index is far beyond any log and identifies
  * the term and the round. Every version of the product rejects it, and returns that index and its
  * own term. Nothing is written, and libraft never sees the rejection. */
-#include <errno.h>
 
 #include "common/base/alloc.h"
 #include "manager/consensus/core.h"
@@ -72,8 +71,6 @@ int consensus_read_barrier(struct consensus *c, consensus_done_cb *done, void *a
     if (is_confirmed(c, c->reads.round + 1))
         return CONSENSUS_READ_NOW;
     r = sw_malloc(sizeof(*r));
-    if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "read barrier");
     *r = (struct read){ .round = c->reads.round + 1, .index = index, .done = done, .arg = arg };
     sw_list_push_back(&c->reads.waiting, &r->link);
     cons_kick(c);

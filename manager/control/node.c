@@ -153,9 +153,9 @@ static int drop(struct control *c, void *op, const struct view_object *o, struct
                 struct sw_err *err)
 {
     (void)op;
-    if (orphan_tasks(x, view_as_node(o)) < 0 ||
-        cert_status_revoke(c->view, o->msg, sw_now_ns(), x) < 0)
+    if (orphan_tasks(x, view_as_node(o)) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
+    cert_status_revoke(c->view, o->msg, sw_now_ns(), x);
     txn_delete(x, VIEW_NODE, o->msg);
     return 0;
 }

@@ -330,8 +330,7 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
     autoscale_keep_count(spec, spec);
     if (is_job(spec)) {
         s->job_status = pb_new(&swarm__v1__job_status__descriptor);
-        if (s->job_status == NULL || cron_job_respecify(s, NULL, sw_now_ns()) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
+        cron_job_respecify(s, NULL, sw_now_ns());
         if (s->cron == NULL)
             s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
     }
@@ -350,14 +349,11 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
 /* ---- update ---------------------------------------------------------------------------------- */
 
 /* What was is previous; @next (owned) becomes the specification. */
-static int replace_spec(Swarm__V1__Service *s, Swarm__V1__ServiceSpec *next)
+static void replace_spec(Swarm__V1__Service *s, Swarm__V1__ServiceSpec *next)
 {
     uint64_t version = s->spec_version;
 
-    if (rollout_keep_version(s) < 0) {
-        pb_free(next);
-        return -ENOMEM;
-    }
+    rollout_keep_version(s);
     pb_free(s->previous_spec);
     s->previous_spec = s->spec;
     s->previous_spec_version = version;
@@ -365,13 +361,12 @@ static int replace_spec(Swarm__V1__Service *s, Swarm__V1__ServiceSpec *next)
     s->spec_version = version + 1;
     pb_free(s->update_status);
     s->update_status = NULL;
-    if (s->job_status != NULL && cron_job_respecify(s, s->previous_spec, sw_now_ns()) < 0)
-        return -ENOMEM;
+    if (s->job_status != NULL)
+        cron_job_respecify(s, s->previous_spec, sw_now_ns());
     if (s->job_status != NULL && is_job(next) && s->cron == NULL) {
         s->job_status->iteration++;
         s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
     }
-    return 0;
 }
 
 /* A stopped service has nothing to update. Its status says so, because "docker service update" would
@@ -405,12 +400,11 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
         pb_free(next);
         return NULL;
     }
-    if (replace_spec(copy, next) < 0)
-        return NULL;
+    replace_spec(copy, next);
     copy->spec_base = s->s->meta->version;
     dated.time_ns = (uint64_t)sw_now_ns();
-    if (rollout_record(copy, s, &dated) < 0 ||
-        set_first_status(copy, change->action == SPEC_ACTION(ROLLBACK)) < 0)
+    rollout_record(copy, s, &dated);
+    if (set_first_status(copy, change->action == SPEC_ACTION(ROLLBACK)) < 0)
         return NULL;
     return copy;
 }

@@ -36,8 +36,8 @@ static int stop_make(struct control *c, void *op, const struct view_object *o, s
     if (refuse_job(o->msg, err) < 0 || level_use(c->view, &feature, x, err) < 0)
         return err->code;
     edit = txn_edit(x, o);
-    if (edit == NULL || (edit->stopped_ns == 0 && rollout_stop(edit, sw_now_ns()) < 0))
-        return no_memory(err);
+    if (edit->stopped_ns == 0)
+        rollout_stop(edit, sw_now_ns());
     return 0;
 }
 
@@ -99,7 +99,8 @@ static int promote_make(struct control *c, void *op, const struct view_object *o
                           s->spec->annotations->name, s->update_status != NULL ? ": " : "",
                           s->update_status != NULL ? s->update_status->message : "");
     edit = txn_edit(x, o);
-    return edit != NULL && rollout_promote(edit) == 0 ? 0 : no_memory(err);
+    rollout_promote(edit);
+    return 0;
 }
 
 int control_service_act(struct control *c, const struct control_service_request *r,

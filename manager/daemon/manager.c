@@ -235,8 +235,9 @@ static int build_core(struct manager *m, struct sw_err *err)
         driver_new(&m->driver, m->loop, m->turns, m->view, m->proposer, err) < 0 ||
         roles_new(&m->roles, &r, err) < 0 ||
         leader_announce_new(&m->leader_announce, &y, err) < 0 || ca_new(&m->ca, &c, err) < 0 ||
-        leader_link_new(&m->link, &l, err) < 0 || manager_alerts_new(m, err) < 0)
+        leader_link_new(&m->link, &l, err) < 0)
         return err->code;
+    manager_alerts_new(m);
     driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });
     return 0;
 }

@@ -94,7 +94,7 @@ static void save_own_state(void *arg, Swarm__V1__Alerts *state)
         log_error("%s", err.msg);
 }
 
-int manager_alerts_new(struct manager *m, struct sw_err *err)
+void manager_alerts_new(struct manager *m)
 {
     const struct alerts_options o = { .loop = m->loop,
                                       .turns = m->turns,
@@ -108,5 +108,5 @@ int manager_alerts_new(struct manager *m, struct sw_err *err)
                                       .save_own_state = save_own_state,
                                       .arg = m };
 
-    return alerts_new(&m->alerts, &o, err);
+    m->alerts = alerts_new(&o);
 }

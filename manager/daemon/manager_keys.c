@@ -73,11 +73,11 @@ static int commit_ring(struct manager *m, Swarm__V1__Keyring **next, struct sw_e
     return 0;
 }
 
-static int add_members(const struct manager *m, Swarm__V1__Keyring *ring, struct sw_err *err)
+static void add_members(const struct manager *m, Swarm__V1__Keyring *ring)
 {
     uint64_t ids[CONSENSUS_MEMBERS_MAX];
 
-    return keyring_add_holders(ring, ids, manager_raft_members(m, ids), err);
+    keyring_add_holders(ring, ids, manager_raft_members(m, ids));
 }
 
 static bool is_member(const struct manager *m, uint64_t member)
@@ -99,14 +99,14 @@ int manager_keys_follow(struct manager *m, struct sw_err *err)
 
     if (r == 0 && c != NULL) {
         next->feature_level = SW_MAX(next->feature_level, c->feature_level);
-        r = keyring_commit(next, c->unlock_key, err);
+        keyring_commit(next, c->unlock_key);
     }
     if (r == 0 && m->keys.fetched == keyring_generation(next->latest))
-        r = keyring_show(next, err);
+        keyring_show(next);
     /* A follower may not know of a removal yet, so it takes the holders from the leader's keyring.
      * At feature level 0 keyrings are not exchanged. */
     if (r == 0 && m->consensus != NULL && (m->leading || next->feature_level == SW_LEVEL_FIRST))
-        r = add_members(m, next, err);
+        add_members(m, next);
     return r != 0 ? r : commit_ring(m, &next, err);
 }
 
@@ -119,8 +119,9 @@ int manager_keys_rotate(struct manager *m, struct sw_err *err)
     if (!m->leading)
         return sw_err_set(err, SW_E_NO_LEADER, "this manager does not lead");
     if (level_check(m->view, &rotation, err) < 0 || copy_ring(m, &next, err) < 0 ||
-        keyring_rotate(next, err) < 0 || add_members(m, next, err) < 0)
+        keyring_rotate(next, err) < 0)
         return err->code;
+    add_members(m, next);
     return commit_ring(m, &next, err);
 }
 
@@ -242,9 +243,9 @@ int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct 
     struct manager *m = arg;
 
     if (pb_unpack(&swarm__v1__keyring__descriptor, bytes, len, &theirs, err) < 0 ||
-        keyring_check(theirs, err) < 0 || copy_ring(m, &next, err) < 0 ||
-        keyring_merge(next, theirs, err) < 0)
+        keyring_check(theirs, err) < 0 || copy_ring(m, &next, err) < 0)
         return err->code;
+    keyring_merge(next, theirs);
     return commit_ring(m, &next, err);
 }
 
@@ -277,9 +278,10 @@ int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struc
 {
     SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *ring = NULL;
 
-    if (keyring_first(&ring, NULL, err) < 0 || keyring_commit(ring, lock, err) < 0 ||
-        keyring_show(ring, err) < 0)
+    if (keyring_first(&ring, NULL, err) < 0)
         return err->code;
+    keyring_commit(ring, lock);
+    keyring_show(ring);
     ring->feature_level = lock != NULL ? SW_LEVEL_ROTATION : SW_LEVEL_FIRST;
     return begin_with(m, ring, err);
 }
@@ -296,8 +298,8 @@ int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, 
 int manager_keys_start(struct manager *m, struct sw_err *err)
 {
     m->keys.edition = 1;
-    if (sw_timer_init(&m->keys.timer, m->loop, manager_keys_update, m, err) < 0 ||
-        sealer_new(&m->keys.sealer, &m->identity->cert.cluster_id, err) < 0)
+    if (sw_timer_init(&m->keys.timer, m->loop, manager_keys_update, m, err) < 0)
         return err->code;
+    m->keys.sealer = sealer_new(&m->identity->cert.cluster_id);
     return sealer_learn(m->keys.sealer, m->keys.secrets->keyring, err);
 }

@@ -127,8 +127,8 @@ bool manager_is_clearing(const struct manager *m);
 uint64_t manager_lost_numbers(const struct manager *m);
 
 /* manager_alerts.c */
-/* manager_alerts_new() - create m->alerts. Return: 0; -ENOMEM. */
-int manager_alerts_new(struct manager *m, struct sw_err *err);
+/* manager_alerts_new() - create m->alerts. */
+void manager_alerts_new(struct manager *m);
 /* manager_webhook_conn() - agent_conn() of struct alerts_options; @arg is the manager. */
 struct sw_rpc_conn *manager_webhook_conn(void *arg, uint32_t attempts);
 

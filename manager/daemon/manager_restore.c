@@ -75,13 +75,11 @@ static int seed(struct manager *m, struct sw_err *err)
                                    .member = m->file->raft_id,
                                    .address = m->file->advertise_addr,
                                    .fsm = proposer_fsm(m->proposer) };
-    struct sealer *sealer = NULL;
-    int r = sealer_new(&sealer, &m->identity->cert.cluster_id, err);
+    struct sealer *sealer = sealer_new(&m->identity->cert.cluster_id);
+    int r = sealer_learn(sealer, m->keys.secrets->keyring, err);
 
     (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
     o.seal = sealer_hooks(sealer);
-    if (r == 0)
-        r = sealer_learn(sealer, m->keys.secrets->keyring, err);
     if (r == 0)
         r = consensus_seed(&o, view_index(m->view), err);
     sealer_free(sealer);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/dispatcher/content.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/crypto/secret.h"
@@ -55,11 +54,10 @@ static const struct view_object *holder(const struct view *v, const Swarm__V1__C
     return revision_find(v, req->key, revision_ref_to(spec, req->key).number);
 }
 
-static int fill(Swarm__V1__ContentReply *r, struct revision_fields f)
+static void fill(Swarm__V1__ContentReply *r, struct revision_fields f)
 {
-    if (pb_set_bytes(&r->data, f.data->data, f.data->len) < 0)
-        return -ENOMEM;
-    return pb_set_string(&r->templating, *f.templating);
+    pb_set_bytes(&r->data, f.data->data, f.data->len);
+    pb_set_string(&r->templating, *f.templating);
 }
 
 int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentRequest *req,
@@ -67,7 +65,6 @@ int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentReq
 {
     const struct view_object *o;
     Swarm__V1__ContentReply *r;
-    int filled;
 
     if (!is_authorized(v, node, req))
         return sw_err_set(err, SW_E_PERMISSION, "no task of this node uses it");
@@ -75,16 +72,10 @@ int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentReq
     if (o == NULL && !req->registry_auth)
         return sw_err_set(err, SW_E_NOT_FOUND, "it was removed");
     r = pb_new(&swarm__v1__content_reply__descriptor);
-    if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (o != NULL)
-        filled = fill(r, revision_fields(o->kind, o->msg));
+        fill(r, revision_fields(o->kind, o->msg));
     else
-        filled = pb_set_bytes(&r->data, auth_of(v, req->task), strlen(auth_of(v, req->task)));
-    if (filled < 0) {
-        content_free(r);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
+        pb_set_bytes(&r->data, auth_of(v, req->task), strlen(auth_of(v, req->task)));
     *out = r;
     return 0;
 }

@@ -15,7 +15,7 @@
  * The content is given only to the node of a task that should run and that refers to the secret or
  * config.
  *
- * Return: 0; SW_E_PERMISSION; SW_E_NOT_FOUND if the object was removed; -ENOMEM.
+ * Return: 0; SW_E_PERMISSION; SW_E_NOT_FOUND if the object was removed.
  */
 int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentRequest *req,
                 Swarm__V1__ContentReply **out, struct sw_err *err);

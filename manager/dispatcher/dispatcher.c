@@ -260,8 +260,8 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     d->proposer = o->proposer;
     d->statuses = status_queue_new(o->loop, o->turns, o->view, o->proposer);
     d->images = image_index_new();
-    if (d->statuses == NULL || d->images == NULL || leases_init(d, err) < 0 ||
-        push_init(d, err) < 0 || names_new(&d->names, o->loop, o->view, o->proposer, err) < 0) {
+    if (d->statuses == NULL || leases_init(d, err) < 0 || push_init(d, err) < 0 ||
+        names_new(&d->names, o->loop, o->view, o->proposer, err) < 0) {
         push_fini(d);
         leases_fini(d);
         image_index_free(d->images);

@@ -74,10 +74,7 @@ static void join_next_round(struct drains *all, uint64_t network, struct drain_t
 
     if (n == NULL) {
         n = sw_calloc(1, sizeof(*n));
-        if (n == NULL || sw_map_put(&all->by_network, network, n) < 0) {
-            sw_free(n);
-            return;
-        }
+        sw_map_set(&all->by_network, network, n);
         n->key = network;
         sw_list_push_back(&all->networks, &n->link);
     }
@@ -95,9 +92,9 @@ static void on_task_change(struct dispatcher *d, const Swarm__V1__Task *before,
         after->n_networks == 0 || view_task_is_away(view_task(d->view, after->meta->key)))
         return;
     s = sw_map_get(&d->by_node, after->node);
-    t = s != NULL && !s->drain.unsupported ? sw_malloc(sizeof(*t)) : NULL;
-    if (t == NULL)
+    if (s == NULL || s->drain.unsupported)
         return;
+    t = sw_malloc(sizeof(*t));
     *t = (struct drain_task){ after->meta->key, after->node, 1, false };
     tell_node(s, &s->drain.draining, t->key);
     for (size_t i = 0; i < after->n_networks; i++)
@@ -120,8 +117,9 @@ void drain_on_announcement(struct session *s, const Swarm__V1__Announcement *a)
     struct drain_task *t;
 
     if (node == NULL || s->drain.announcing + unsent >= ANNOUNCING_MAX ||
-        a->n_networks > ANNOUNCED_NETWORKS_MAX || (t = sw_malloc(sizeof(*t))) == NULL)
+        a->n_networks > ANNOUNCED_NETWORKS_MAX)
         return;
+    t = sw_malloc(sizeof(*t));
     *t = (struct drain_task){ a->number, s->node, 1, true };
     s->drain.announcing++;
     for (size_t i = 0; i < a->n_networks; i++) {
@@ -273,13 +271,13 @@ static void begin_round(struct dispatcher *d, struct drain_network *n,
     n->round = ++d->drains.rounds;
     n->n_in_round = count_tasks(n);
     n->deadline_ns = now_ns + DRAIN_ROUND_MS * SW_NS_PER_MS;
-    /* Without memory here or below, the round lasts until its deadline. */
-    (void)sw_map_put(&d->drains.by_round, n->round, n);
+    sw_map_set(&d->drains.by_round, n->round, n);
     n->unanswered = 0;
     for (size_t it = 0; (s = next_member(d, network, &it)) != NULL;) {
         if (!is_awaited(s))
             continue;
         n->unanswered++;
+        /* If the buffer cannot grow, the round lasts until its deadline. */
         sw_buf_add(&s->drain.rounds, &n->round, sizeof(n->round));
         s->drain.must_ask = true;
         outbox_wake(s);

@@ -46,8 +46,6 @@ void outbox_open(struct session *s, Swarm__V1__SessionRequest *request)
     if (!request->differences || request->n_tables == 0)
         return;
     s->out.resume = pb_new(&swarm__v1__session_request__descriptor);
-    if (s->out.resume == NULL)
-        return; /* the node gets complete copies */
     s->out.resume->n_tables = request->n_tables;
     s->out.resume->tables = sw_steal(request->tables);
     request->n_tables = 0;
@@ -141,8 +139,6 @@ static int fill_info(struct message *m)
     const Swarm__V1__Node *n = m->node->n;
     Swarm__V1__SessionInfo *i = pb_new(&swarm__v1__session_info__descriptor);
 
-    if (i == NULL)
-        return -ENOMEM;
     m->head->info = i;
     i->node_key = m->s->node;
     i->role = n->role;
@@ -151,25 +147,18 @@ static int fill_info(struct message *m)
     lease_fill_info(d, i);
     i->min_serial = n->certificate != NULL ? n->certificate->min_serial : 0;
     for (size_t k = 0; k < n->n_standalone_endpoints; k++) {
-        void *copy =
-            n->standalone_endpoints[k]->addr == 0 ? pb_clone(n->standalone_endpoints[k]) : NULL;
-
-        if (copy != NULL && pb_add(&i->n_refused, &i->refused, copy) < 0) {
-            pb_free(copy);
-            return -ENOMEM;
-        }
+        if (n->standalone_endpoints[k]->addr == 0)
+            pb_add(&i->n_refused, &i->refused, pb_clone(n->standalone_endpoints[k]));
     }
-    if (pb_set_bytes(&i->node_id, n->meta->id.data, n->meta->id.len) < 0)
-        return -ENOMEM;
-    if (c != NULL && pb_set_bytes(&i->cluster_id, c->meta->id.data, c->meta->id.len) < 0)
-        return -ENOMEM;
+    pb_set_bytes(&i->node_id, n->meta->id.data, n->meta->id.len);
+    if (c != NULL)
+        pb_set_bytes(&i->cluster_id, c->meta->id.data, c->meta->id.len);
     i->renew = cert_status_must_renew(d->view, n);
-    if (cert_status_roots(d->view, &i->n_roots, &i->roots, &i->succession) < 0)
-        return -ENOMEM;
+    cert_status_roots(d->view, &i->n_roots, &i->roots, &i->succession);
     return d->o.managers(d->o.arg, i);
 }
 
-static int review_tables(struct message *m)
+static void review_tables(struct message *m)
 {
     struct dispatcher *d = m->s->d;
     struct outbox *out = &m->s->out;
@@ -180,14 +169,12 @@ static int review_tables(struct message *m)
     needs.all_members = !d->push.large || !out->differences;
     needs.all_nodes =
         needs.all_members || out->has_images || m->node->n->role == SWARM__V1__NODE_ROLE__MANAGER;
-    if (subscriptions_update(&out->tables, d->push.catalog, &needs, m->head) < 0)
-        return -ENOMEM;
+    subscriptions_update(&out->tables, d->push.catalog, &needs, m->head);
     for (size_t i = 0; out->resume != NULL && i < out->resume->n_tables; i++)
         subscriptions_resume(&out->tables, out->resume->tables[i]);
     pb_free(sw_steal(out->resume));
     m->work += out->tables.by_key.len;
     out->review = false;
-    return 0;
 }
 
 static struct task_stream_source tasks_of(const struct message *m)
@@ -250,17 +237,9 @@ static int fill_whole(struct message *m)
     if (!task_stream_is_pending(&out->tasks))
         return 0;
     m->head->assignments = pb_new(&swarm__v1__assignments__descriptor);
-    if (m->head->assignments == NULL)
-        return -ENOMEM;
     m->work += out->tasks.all ? 5 * m->node->n_tasks : 5 * out->tasks.marked.n;
-    return task_stream_fill(&out->tasks, &from, m->head->assignments);
-}
-
-/* An empty list is sent too: after a restore, a node may be in a move that the store does not have. */
-static int fill_volume_moves(struct message *m)
-{
-    m->head->volume_moves = volume_move_orders(m->s->d->view, m->s->node);
-    return m->head->volume_moves != NULL ? 0 : -ENOMEM;
+    task_stream_fill(&out->tasks, &from, m->head->assignments);
+    return 0;
 }
 
 static int fill(struct message *m)
@@ -271,15 +250,16 @@ static int fill(struct message *m)
     if (out->info && fill_info(m) < 0)
         return -ENOMEM;
     out->info = false;
-    if (out->volume_moves && fill_volume_moves(m) < 0)
-        return -ENOMEM;
+    /* An empty list is sent too: after a restore, a node may be in a move that the store lacks. */
+    if (out->volume_moves)
+        m->head->volume_moves = volume_move_orders(m->s->d->view, m->s->node);
     out->volume_moves = false;
     drain_fill_tasks(m->s, m->head);
     task_usage_fill(&m->s->usage, m->head);
     if (!m->s->d->push.catalog->ready)
         return 0;
-    if (out->review && review_tables(m) < 0)
-        return -ENOMEM;
+    if (out->review)
+        review_tables(m);
     return out->differences ? fill_differences(m) : fill_whole(m);
 }
 
@@ -298,7 +278,7 @@ static int fill_and_send(struct message *m, struct sw_err *err)
     struct outbox *out = &m->s->out;
     int r;
 
-    if (m->head == NULL || fill(m) < 0 || sw_buf_failed(m->body))
+    if (fill(m) < 0 || sw_buf_failed(m->body))
         return sw_err_set(err, -ENOMEM, "prepare a message for the node");
     if (is_empty(m))
         return 0;

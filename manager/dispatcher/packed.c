@@ -77,12 +77,9 @@ int packed_keys(struct packed *p, const struct view *v, struct sw_buf *out)
         SW_CLEANUP(pb_free_ptr)
         Swarm__V1__SessionDown *down = pb_new(&swarm__v1__session_down__descriptor);
 
-        if (down != NULL) {
-            down->data_plane = tables_keys(v);
-            down->node_list = cert_status_node_list(v, false);
-        }
-        if (down == NULL || down->data_plane == NULL || down->node_list == NULL ||
-            pb_pack(down, &p->keys) < 0) {
+        down->data_plane = tables_keys(v);
+        down->node_list = cert_status_node_list(v, false);
+        if (pb_pack(down, &p->keys) < 0) {
             sw_buf_fini(&p->keys);
             return -ENOMEM;
         }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/dispatcher/push.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -14,8 +13,7 @@
 #include "manager/volume_move/orders.h"
 #include "proto/pb.h"
 
-#define BURST_MS 1   /* changes of one burst travel together */
-#define RETRY_MS 500 /* after memory ran out */
+#define BURST_MS 1 /* changes of one burst travel together */
 
 /* The budgets of one turn. A unit of work is about a microsecond. */
 #define CATALOG_WORK 2000
@@ -72,22 +70,18 @@ void push_review_heartbeat(struct dispatcher *d)
 
 /* ---- the cluster object ---------------------------------------------------------------------- */
 
-/* Return: 1 if the encoding of @msg differs from @kept and has replaced it; 0; -ENOMEM. */
-static int keep_encoded(struct sw_buf *kept, const void *msg)
+/* Replaces @kept with the encoding of @msg. Return: true if that differs. */
+static bool keep_encoded(struct sw_buf *kept, const void *msg)
 {
-    struct sw_buf now = SW_BUF_INIT;
-    int r = pb_pack(msg, &now);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf was = *kept;
 
-    if (r == 0 &&
-        (now.len != kept->len || memcmp(sw_buf_str(&now), sw_buf_str(kept), now.len) != 0))
-        r = 1;
-    sw_buf_fini(r == 1 ? kept : &now);
-    if (r == 1)
-        *kept = now;
-    return r;
+    sw_buf_init(kept);
+    if (pb_pack(msg, kept) < 0)
+        sw_out_of_memory();
+    return was.len != kept->len || memcmp(sw_buf_str(&was), sw_buf_str(kept), was.len) != 0;
 }
 
-static int refresh_epochs(struct dispatcher *d)
+static bool refresh_epochs(struct dispatcher *d)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__DataPlaneKeys *epochs = tables_epochs(d->view);
     SW_CLEANUP(sw_free_ptr) ProtobufCBinaryData *removed = NULL;
@@ -97,8 +91,6 @@ static int refresh_epochs(struct dispatcher *d)
 
     revoked.n_removed = c != NULL ? c->n_removed_nodes : 0;
     revoked.removed = removed = sw_calloc(revoked.n_removed + 1, sizeof(*removed));
-    if (epochs == NULL || removed == NULL)
-        return -ENOMEM;
     for (size_t i = 0; c != NULL && i < revoked.n_removed; i++)
         removed[i] = c->removed_nodes[i]->node_id;
     down.epochs = epochs;
@@ -106,13 +98,12 @@ static int refresh_epochs(struct dispatcher *d)
     return keep_encoded(&d->push.cluster, &down);
 }
 
-static int refresh_trust(struct dispatcher *d)
+static bool refresh_trust(struct dispatcher *d)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__SessionInfo *i = pb_new(&swarm__v1__session_info__descriptor);
 
-    if (i == NULL || cert_status_roots(d->view, &i->n_roots, &i->roots, &i->succession) < 0)
-        return -ENOMEM;
+    cert_status_roots(d->view, &i->n_roots, &i->roots, &i->succession);
     lease_fill_info(d, i);
     i->fast_heartbeat_ms = 0; /* see push_review_heartbeat() */
     return keep_encoded(&d->push.trust, i);
@@ -121,14 +112,11 @@ static int refresh_trust(struct dispatcher *d)
 /* Every join changes the cluster object, but nothing in it that other nodes need. */
 static void refresh_cluster(struct dispatcher *d)
 {
-    int epochs = refresh_epochs(d);
-    int trust = refresh_trust(d);
+    bool epochs_changed = refresh_epochs(d);
 
-    if (epochs < 0 || trust < 0)
-        d->push.catalog->broken = true;
-    if (trust > 0)
+    if (refresh_trust(d))
         push_info(d);
-    if (epochs <= 0)
+    if (!epochs_changed)
         return;
     sw_list_each(l, &d->sessions) outbox_mark_epochs(sw_list_entry(l, struct session, link));
 }
@@ -190,8 +178,7 @@ static void open_catalog(struct dispatcher *d)
 
     d->push.large = is_large(d);
     d->push.catalog = catalog_new(&o);
-    if (d->push.catalog != NULL)
-        refresh_cluster(d);
+    refresh_cluster(d);
 }
 
 static void close_catalog(struct push *p)
@@ -200,17 +187,6 @@ static void close_catalog(struct push *p)
         return;
     catalog_close(p->catalog);
     sw_list_push_back(&p->closed, &sw_steal(p->catalog)->link);
-}
-
-/* The nodes reconnect, and resume from the next catalog what is still valid. */
-static void drop_broken_catalog(struct dispatcher *d)
-{
-    struct sw_err err;
-
-    (void)sw_err_set(&err, -ENOMEM, "update the tables for the nodes");
-    log_error("%s", err.msg);
-    sw_list_each(l, &d->sessions) session_close(sw_list_entry(l, struct session, link), &err);
-    close_catalog(&d->push);
 }
 
 void push_on_change(struct dispatcher *d, const struct view_change *change)
@@ -229,7 +205,7 @@ void push_on_change(struct dispatcher *d, const struct view_change *change)
         p->large = !p->large;
         catalog_refresh_nodes(c);
     }
-    if (c->broken || catalog_has_work(c) || !sw_list_empty(&c->changed))
+    if (catalog_has_work(c) || !sw_list_empty(&c->changed))
         push_arm(d);
 }
 
@@ -322,20 +298,14 @@ static int64_t lead(struct dispatcher *d)
 
     if (p->catalog == NULL)
         open_catalog(d);
-    if (p->catalog != NULL && !p->catalog->broken)
-        work_on_catalog(d);
-    if (p->catalog != NULL && p->catalog->broken)
-        drop_broken_catalog(d);
-    if (p->catalog == NULL)
-        return RETRY_MS;
+    work_on_catalog(d);
     drains_ns = drains_run(d, now_ns); /* first, because waking a feed renews its rate limit */
     next_ns = wake_readers(p->catalog, now_ns);
     next_ns = SW_MIN(next_ns, drains_ns);
     paced_ns = wake_paced(d, now_ns);
     next_ns = SW_MIN(next_ns, paced_ns);
     send_to_queue(p);
-    if (next_ns <= now_ns || !sw_list_empty(&p->queue) || p->catalog->broken ||
-        catalog_has_work(p->catalog))
+    if (next_ns <= now_ns || !sw_list_empty(&p->queue) || catalog_has_work(p->catalog))
         return 0;
     return next_ns == INT64_MAX ? -1 : (next_ns - now_ns) / SW_NS_PER_MS + 1;
 }

@@ -27,7 +27,7 @@ struct push { /* part of the dispatcher */
     int64_t paced_ns;        /* monotonic time up to which their rate limit is used up */
     int64_t marked_ns;       /* monotonic time at which a task was last marked, roughly */
     bool marked;             /* one was since @marked_ns was set */
-    struct catalog *catalog; /* NULL on a follower, or without memory */
+    struct catalog *catalog; /* NULL on a follower */
     struct sw_list closed;   /* catalogs that are being freed */
     struct spec_cache specs;
     struct packed packed;

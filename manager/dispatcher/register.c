@@ -70,21 +70,21 @@ static int set_keys(Swarm__V1__Node *n, size_t count, Swarm__V1__NodeDataKey **k
 
 /* The overlay keys and the key that signs them are changed in one write, so that no node ever sees
  * one without the other. */
-static int set_certificate(const struct session *s, Swarm__V1__Node *n)
+static void set_certificate(const struct session *s, Swarm__V1__Node *n)
 {
     if (n->certificate == NULL)
-        return 0;
-    if (s->request->n_data_keys > 0 &&
-        pb_set_bytes(&n->certificate->public_key, s->peer.public_key, SW_KEY_BYTES) < 0)
-        return -ENOMEM;
-    return cert_status_note_use(s->d->view, n->certificate, &s->peer);
+        return;
+    if (s->request->n_data_keys > 0)
+        pb_set_bytes(&n->certificate->public_key, s->peer.public_key, SW_KEY_BYTES);
+    cert_status_note_use(s->d->view, n->certificate, &s->peer);
 }
 
 static int fill(struct session *s, Swarm__V1__Node *n)
 {
     char host[SW_RPC_ADDRESS_MAX];
 
-    if (set_status(n, SWARM__V1__NODE_STATE__NODE_READY, "") < 0 || set_certificate(s, n) < 0)
+    set_certificate(s, n);
+    if (set_status(n, SWARM__V1__NODE_STATE__NODE_READY, "") < 0)
         return -1;
     if (s->describing) {
         void *copy = pb_clone(s->said);
@@ -241,10 +241,6 @@ static int propose(struct session *s, const Swarm__V1__Node *was, Swarm__V1__Nod
                 (is_worker(was) && !write_limit_allows(&s->writes, bytes, 4 * WRITE_LIMIT_BYTES));
     struct sw_err not_yet;
 
-    if (x == NULL) {
-        pb_free(now);
-        return sw_err_set(err, -ENOMEM, "register the node");
-    }
     if (used && level_of_cluster(s->d->view) < SW_LEVEL_NAMES)
         (void)level_use(s->d->view, &names_feature, x, &not_yet);
     if (is_worker(was))
@@ -268,11 +264,9 @@ static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_e
         return err->code;
     if (s->request == NULL)
         s->request = pb_new(&swarm__v1__session_request__descriptor);
-    if (s->request != NULL) {
-        drop_excess_keys(s);
-        now = pb_clone(was);
-    }
-    if (now == NULL || fill(s, now) < 0)
+    drop_excess_keys(s);
+    now = pb_clone(was);
+    if (fill(s, now) < 0)
         return sw_err_set(err, -ENOMEM, "register the node");
     if (pb_equal(now, was)) { /* nothing has changed */
         pb_free(sw_steal(s->request));

@@ -63,7 +63,7 @@ struct status_queue *status_queue_new(struct uv_loop_s *loop, struct sw_turn_que
     struct status_queue *q = sw_calloc(1, sizeof(*q));
     struct sw_err err;
 
-    if (q == NULL || sw_turn_init(&q->turn, loop, flush, q, &err) < 0) {
+    if (sw_turn_init(&q->turn, loop, flush, q, &err) < 0) {
         sw_free(q);
         return NULL;
     }
@@ -245,10 +245,7 @@ static size_t put_into(struct status_queue *q, struct entry *e, struct txn *x)
         return 0;
     }
     copy = pb_clone(e->status);
-    if (copy == NULL || sw_map_put(&q->sent_by_task, e->task, e) < 0) {
-        pb_free(copy);
-        return 0; /* stays for the next batch */
-    }
+    sw_map_set(&q->sent_by_task, e->task, e);
     bytes = size_of(copy);
     if (!advances_state(t->t, copy))
         write_limit_charge(&e->by->write_limit, bytes);
@@ -367,20 +364,15 @@ static struct reporter *reporter_get(struct status_queue *q, uint64_t node)
     if (by != NULL)
         return by;
     by = sw_calloc(1, sizeof(*by));
-    if (by != NULL && sw_map_put(&q->reporters, node, by) == 0)
-        return by;
-    sw_free(by);
-    return NULL;
+    sw_map_set(&q->reporters, node, by);
+    return by;
 }
 
 static struct entry *entry_new(struct status_queue *q, uint64_t task, struct reporter *by)
 {
     struct entry *e = sw_calloc(1, sizeof(*e));
 
-    if (e == NULL || sw_map_put(&q->by_task, task, e) < 0) {
-        sw_free(e);
-        return NULL;
-    }
+    sw_map_set(&q->by_task, task, e);
     e->task = task;
     e->by = by;
     e->held = true;
@@ -410,8 +402,6 @@ void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__Ta
         return; /* like most of those that a node repeats at the start of a session */
     by = reporter_get(q, node);
     copy = pb_clone(r->status);
-    if (by == NULL || copy == NULL)
-        return;
     refusal = cut_to_size(copy, t->t);
     if (refusal != NULL && !by->warned)
         log_warn("task status refused task=%s: %s", t->o->id, refusal);
@@ -420,8 +410,6 @@ void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__Ta
         return;
     if (e == NULL)
         e = entry_new(q, r->task, by);
-    if (e == NULL)
-        return;
     pb_free(e->status);
     e->status = sw_steal(copy);
     if (e->held && may_write(t->t, e))

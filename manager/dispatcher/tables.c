@@ -73,39 +73,20 @@ static const Swarm__V1__NetworkAttachment *attachment(const Swarm__V1__Task *t, 
     return NULL;
 }
 
-static int copy_strings(size_t n, char *const *src, size_t *out_n, char ***out)
+static void copy_strings(size_t n, char *const *src, size_t *out_n, char ***out)
 {
-    for (size_t i = 0; i < n; i++) {
-        char *copy = sw_strdup(src[i]);
-
-        if (copy == NULL || pb_add(out_n, out, copy) < 0) {
-            sw_free(copy);
-            return -1;
-        }
-    }
-    return 0;
-}
-
-/* Appends @item, which is owned and may be NULL. Return: 0; -1 without memory. */
-static int add(size_t *n, void *array, void *item)
-{
-    if (item != NULL && pb_add(n, array, item) == 0)
-        return 0;
-    pb_free(item);
-    return -1;
+    for (size_t i = 0; i < n; i++)
+        pb_add(out_n, out, sw_strdup(src[i]));
 }
 
 Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
                                             const Swarm__V1__NetworkAttachment *at)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__NetworkEndpoint *e = pb_new(&swarm__v1__network_endpoint__descriptor);
     SW_CLEANUP(sw_free_ptr) char *hostname = NULL;
     char name[256];
     struct sw_err err;
 
-    if (e == NULL)
-        return NULL;
     assign_task_name(t, name, sizeof(name));
     e->task = t->o->key;
     e->service = t->t->service;
@@ -113,12 +94,14 @@ Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
     e->addr = at->addr;
     e->serving = tables_task_serves(t->t) && !view_task_is_away(t);
     e->starting = task_is_starting(t->t) && !view_task_is_away(t);
-    if (hostname_of_task(t, &hostname, &err) == -ENOMEM ||
-        (hostname != NULL && pb_set_string(&e->hostname, hostname) < 0) ||
-        pb_set_string(&e->task_id, t->o->id) < 0 || pb_set_string(&e->container_name, name) < 0 ||
-        copy_strings(at->n_aliases, at->aliases, &e->n_aliases, &e->aliases) < 0)
-        return NULL;
-    return sw_steal(e);
+    if (hostname_of_task(t, &hostname, &err) == -ENOMEM)
+        sw_out_of_memory();
+    if (hostname != NULL)
+        pb_set_string(&e->hostname, hostname);
+    pb_set_string(&e->task_id, t->o->id);
+    pb_set_string(&e->container_name, name);
+    copy_strings(at->n_aliases, at->aliases, &e->n_aliases, &e->aliases);
+    return e;
 }
 
 static const Swarm__V1__NetworkAttachmentSpec *attachment_spec(const Swarm__V1__Service *s,
@@ -150,29 +133,27 @@ bool tables_service_attaches(const Swarm__V1__Service *s, uint64_t network)
 Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64_t network,
                                           bool ingress)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__NetworkService *out = pb_new(&swarm__v1__network_service__descriptor);
     const Swarm__V1__NetworkAttachmentSpec *as = attachment_spec(svc->s, network);
     const Swarm__V1__Annotations *a = view_annotations(VIEW_SERVICE, svc->s);
     const char *stack = ingress ? NULL : view_label(a, SW_LABEL_STACK);
     const char *prefer_local = view_label(a, SW_LABEL_PREFER_LOCAL);
 
-    if (out == NULL || pb_set_string(&out->name, a != NULL ? a->name : "") < 0 ||
-        (stack != NULL && pb_set_string(&out->stack, stack) < 0))
-        return NULL;
+    pb_set_string(&out->name, a != NULL ? a->name : "");
+    if (stack != NULL)
+        pb_set_string(&out->stack, stack);
     out->key = svc->o->key;
     out->vip = vip_on(svc->s, network);
     out->prefer_local = prefer_local != NULL && strcasecmp(prefer_local, "true") == 0;
-    if (as != NULL && copy_strings(as->n_aliases, as->aliases, &out->n_aliases, &out->aliases) < 0)
-        return NULL;
+    if (as != NULL)
+        copy_strings(as->n_aliases, as->aliases, &out->n_aliases, &out->aliases);
     for (size_t i = 0; ingress && svc->s->endpoint != NULL && i < svc->s->endpoint->n_ports; i++) {
         const Swarm__V1__PortConfig *p = svc->s->endpoint->ports[i];
 
-        if (p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS && p->published != 0 &&
-            add(&out->n_ports, &out->ports, pb_clone(p)) < 0)
-            return NULL;
+        if (p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS && p->published != 0)
+            pb_add(&out->n_ports, &out->ports, pb_clone(p));
     }
-    return sw_steal(out);
+    return out;
 }
 
 /* Return: the task's attachment if it has an endpoint on the network; otherwise NULL. */
@@ -213,50 +194,43 @@ bool tables_node_is_down(const Swarm__V1__Node *n)
     return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
 }
 
-int tables_standalone_endpoint(const struct view_node *n,
-                               const Swarm__V1__StandaloneEndpointAddr *a,
-                               Swarm__V1__NetworkEndpoint **out)
+Swarm__V1__NetworkEndpoint *tables_standalone_endpoint(const struct view_node *n,
+                                                       const Swarm__V1__StandaloneEndpointAddr *a)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkEndpoint *e = NULL;
+    Swarm__V1__NetworkEndpoint *e;
     const Swarm__V1__StandaloneEndpoint *g = standalone_of(n->n, a);
 
-    *out = NULL;
     if (g == NULL || g->container_id[0] == '\0') /* nodes refuse a table with an empty ID */
-        return 0;
+        return NULL;
     e = pb_new(&swarm__v1__network_endpoint__descriptor);
-    if (e == NULL || pb_set_string(&e->task_id, g->container_id) < 0 ||
-        pb_set_string(&e->container_name, g->container_name) < 0 ||
-        pb_set_string(&e->hostname, g->hostname) < 0 ||
-        copy_strings(g->n_aliases, g->aliases, &e->n_aliases, &e->aliases) < 0)
-        return -ENOMEM;
+    pb_set_string(&e->task_id, g->container_id);
+    pb_set_string(&e->container_name, g->container_name);
+    pb_set_string(&e->hostname, g->hostname);
+    copy_strings(g->n_aliases, g->aliases, &e->n_aliases, &e->aliases);
     e->node = n->o->key;
     e->addr = a->addr;
     e->serving = !tables_node_is_down(n->n);
-    *out = sw_steal(e);
-    return 0;
+    return e;
 }
 
-static int add_standalone_endpoints(Swarm__V1__NetworkTable *tab, const struct view_node *n)
+static void add_standalone_endpoints(Swarm__V1__NetworkTable *tab, const struct view_node *n)
 {
     for (size_t i = 0; i < n->n->n_standalone_endpoints; i++) {
         Swarm__V1__NetworkEndpoint *e;
 
         if (n->n->standalone_endpoints[i]->network != tab->key)
             continue;
-        if (tables_standalone_endpoint(n, n->n->standalone_endpoints[i], &e) < 0 ||
-            (e != NULL && add(&tab->n_endpoints, &tab->endpoints, e) < 0))
-            return -1;
+        e = tables_standalone_endpoint(n, n->n->standalone_endpoints[i]);
+        if (e != NULL)
+            pb_add(&tab->n_endpoints, &tab->endpoints, e);
     }
-    return 0;
 }
 
 Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__NetworkNode *out = pb_new(&swarm__v1__network_node__descriptor);
 
-    if (out == NULL || pb_set_string(&out->data_addr, n->n->description->data_addr) < 0)
-        return NULL;
+    pb_set_string(&out->data_addr, n->n->description->data_addr);
     out->key = n->o->key;
     out->data_port = n->n->description->data_port;
     out->down = tables_node_is_down(n->n);
@@ -265,11 +239,11 @@ Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network)
         if (n->n->network_addrs[i]->network == network)
             out->addr = n->n->network_addrs[i]->addr;
     }
-    return sw_steal(out);
+    return out;
 }
 
-static int fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
-                     const Swarm__V1__Network *net)
+static void fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
+                      const Swarm__V1__Network *net)
 {
     const struct view_object *o = view_object(v, net->meta->key);
     struct sw_prefix subnet6 = network_subnet6(net);
@@ -283,45 +257,35 @@ static int fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
     tab->internal = net->spec != NULL && net->spec->internal;
     tab->ingress = net->spec != NULL && net->spec->ingress;
     tab->mtu = net->spec != NULL ? net->spec->mtu : 0;
-    for (size_t i = 0; i < net->n_more_subnets; i++) {
-        void *copy = pb_clone(net->more_subnets[i]);
-
-        if (copy == NULL || pb_add(&tab->n_more_subnets, &tab->more_subnets, copy) < 0) {
-            pb_free(copy);
-            return -1;
-        }
-    }
-    if (subnet6.ip.len != 0 && pb_set_string(&tab->subnet6, sw_prefix_text(subnet6).s) < 0)
-        return -1;
-    if (o == NULL || pb_set_string(&tab->id, o->id) < 0)
-        return -1;
-    return pb_set_string(&tab->name, net->spec != NULL && net->spec->annotations != NULL
-                                         ? net->spec->annotations->name
-                                         : "");
+    for (size_t i = 0; i < net->n_more_subnets; i++)
+        pb_add(&tab->n_more_subnets, &tab->more_subnets, pb_clone(net->more_subnets[i]));
+    if (subnet6.ip.len != 0)
+        pb_set_string(&tab->subnet6, sw_prefix_text(subnet6).s);
+    pb_set_string(&tab->id, o->id);
+    pb_set_string(&tab->name, net->spec != NULL && net->spec->annotations != NULL
+                                  ? net->spec->annotations->name
+                                  : "");
 }
 
 Swarm__V1__NetworkTable *tables_settings(const struct view *v, const Swarm__V1__Network *net)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__NetworkTable *tab = pb_new(&swarm__v1__network_table__descriptor);
 
-    return tab != NULL && fill_head(tab, v, net) == 0 ? sw_steal(tab) : NULL;
+    fill_head(tab, v, net);
+    return tab;
 }
 
 Swarm__V1__NetworkTable *tables_network(const struct view *v, const Swarm__V1__Network *net)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkTable *tab = tables_settings(v, net);
+    Swarm__V1__NetworkTable *tab = tables_settings(v, net);
 
-    if (tab == NULL)
-        return NULL;
     tab->version = view_index(v);
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
         const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
 
-        if (service_is_on(s, tab->key) &&
-            add(&tab->n_services, &tab->services, tables_service(s, tab->key, tab->ingress)) < 0)
-            return NULL;
+        if (service_is_on(s, tab->key))
+            pb_add(&tab->n_services, &tab->services, tables_service(s, tab->key, tab->ingress));
     }
     /* A task keeps its endpoint until it ends, even if its service has been removed. */
     sw_list_each(l, view_list(v, VIEW_TASK))
@@ -329,20 +293,18 @@ Swarm__V1__NetworkTable *tables_network(const struct view *v, const Swarm__V1__N
         const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
         const Swarm__V1__NetworkAttachment *at = endpoint_on(t->t, tab->key);
 
-        if (at != NULL && add(&tab->n_endpoints, &tab->endpoints, tables_endpoint(t, at)) < 0)
-            return NULL;
+        if (at != NULL)
+            pb_add(&tab->n_endpoints, &tab->endpoints, tables_endpoint(t, at));
     }
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (n->n->description != NULL && tables_node_takes_part(n, net) &&
-            add(&tab->n_nodes, &tab->nodes, tables_node(n, tab->key)) < 0)
-            return NULL;
-        if (add_standalone_endpoints(tab, n) < 0)
-            return NULL;
+        if (n->n->description != NULL && tables_node_takes_part(n, net))
+            pb_add(&tab->n_nodes, &tab->nodes, tables_node(n, tab->key));
+        add_standalone_endpoints(tab, n);
     }
-    return sw_steal(tab);
+    return tab;
 }
 
 bool tables_node_has_keys(const Swarm__V1__Node *n)
@@ -352,55 +314,48 @@ bool tables_node_has_keys(const Swarm__V1__Node *n)
 
 Swarm__V1__DataPeer *tables_peer(const struct view_node *n)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__DataPeer *p = pb_new(&swarm__v1__data_peer__descriptor);
+    Swarm__V1__DataPeer *p = pb_new(&swarm__v1__data_peer__descriptor);
     const Swarm__V1__Node *node = n->n;
     char hostname[HOST_NAME_MAX + 1]; /* the node chose it, and every other node gets it */
 
     (void)snprintf(hostname, sizeof(hostname), "%.*s", HOST_NAME_MAX, node->description->hostname);
-    if (p == NULL || pb_set_string(&p->hostname, hostname) < 0 ||
-        pb_set_bytes(&p->node_id, node->meta->id.data, node->meta->id.len) < 0 ||
-        pb_set_bytes(&p->public_key, node->certificate->public_key.data,
-                     node->certificate->public_key.len) < 0 ||
-        pb_set_string(&p->data_addr, node->description->data_addr) < 0)
-        return NULL;
+    pb_set_string(&p->hostname, hostname);
+    pb_set_bytes(&p->node_id, node->meta->id.data, node->meta->id.len);
+    pb_set_bytes(&p->public_key, node->certificate->public_key.data,
+                 node->certificate->public_key.len);
+    pb_set_string(&p->data_addr, node->description->data_addr);
     p->node = n->o->key;
     p->data_port = node->description->data_port;
     p->ready = !tables_node_is_down(node);
     p->workers = node->description->data_workers;
-    for (size_t i = 0; i < node->n_data_keys; i++) {
-        if (add(&p->n_keys, &p->keys, pb_clone(node->data_keys[i])) < 0)
-            return NULL;
-    }
-    return sw_steal(p);
+    for (size_t i = 0; i < node->n_data_keys; i++)
+        pb_add(&p->n_keys, &p->keys, pb_clone(node->data_keys[i]));
+    return p;
 }
 
 Swarm__V1__DataPlaneKeys *tables_epochs(const struct view *v)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__DataPlaneKeys *k = pb_new(&swarm__v1__data_plane_keys__descriptor);
     const Swarm__V1__Cluster *c = view_cluster(v);
 
-    for (size_t i = 0; k != NULL && c != NULL && i < c->n_epochs; i++) {
-        if (add(&k->n_epochs, &k->epochs, pb_clone(c->epochs[i])) < 0)
-            return NULL;
+    for (size_t i = 0; c != NULL && i < c->n_epochs; i++) {
+        pb_add(&k->n_epochs, &k->epochs, pb_clone(c->epochs[i]));
         if (i == 0 || c->epochs[i]->send_ns != 0)
             k->send_epoch = c->epochs[i]->epoch;
     }
-    return sw_steal(k);
+    return k;
 }
 
 Swarm__V1__DataPlaneKeys *tables_keys(const struct view *v)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__DataPlaneKeys *k = tables_epochs(v);
+    Swarm__V1__DataPlaneKeys *k = tables_epochs(v);
 
-    if (k == NULL)
-        return NULL;
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (tables_node_has_keys(n->n) && add(&k->n_peers, &k->peers, tables_peer(n)) < 0)
-            return NULL;
+        if (tables_node_has_keys(n->n))
+            pb_add(&k->n_peers, &k->peers, tables_peer(n));
     }
-    return sw_steal(k);
+    return k;
 }

@@ -27,7 +27,7 @@ bool tables_node_has_keys(const Swarm__V1__Node *n);
 /** tables_service_attaches() - true if the service names the network or has a VIP on it. */
 bool tables_service_attaches(const Swarm__V1__Service *s, uint64_t network);
 
-/* Single entries. Return: release with pb_free(); NULL without memory. */
+/* Single entries. Return: release with pb_free(). */
 
 /** tables_settings() - a network's table without endpoints, services, nodes and version. */
 Swarm__V1__NetworkTable *tables_settings(const struct view *v, const Swarm__V1__Network *net);
@@ -41,19 +41,18 @@ Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network)
 Swarm__V1__DataPeer *tables_peer(const struct view_node *n);
 /** tables_epochs() - tables_keys() without the peers. */
 Swarm__V1__DataPlaneKeys *tables_epochs(const struct view *v);
-/** tables_standalone_endpoint() - @out: release with pb_free(); NULL if the node no longer asks for
- * the address @a, or has given the container no ID. Return: 0 or -ENOMEM. */
-int tables_standalone_endpoint(const struct view_node *n,
-                               const Swarm__V1__StandaloneEndpointAddr *a,
-                               Swarm__V1__NetworkEndpoint **out);
+/** tables_standalone_endpoint() - NULL if the node no longer asks for the address @a, or has given
+ * the container no ID. */
+Swarm__V1__NetworkEndpoint *tables_standalone_endpoint(const struct view_node *n,
+                                                       const Swarm__V1__StandaloneEndpointAddr *a);
 
 /* Whole tables, built from the view, for nodes that do not take differences. */
 
-/** tables_network() - everything about one network. Return: pb_free(); NULL: memory is gone. */
+/** tables_network() - everything about one network. Return: pb_free(). */
 Swarm__V1__NetworkTable *tables_network(const struct view *v, const Swarm__V1__Network *net);
 
 /** tables_keys() - epochs and the peers of the data plane, and the newest epoch that the leader
- * said to send with (manager/leader/epoch.h). Return: pb_free(); NULL: memory is gone. */
+ * said to send with (manager/leader/epoch.h). Return: pb_free(). */
 Swarm__V1__DataPlaneKeys *tables_keys(const struct view *v);
 
 #endif

@@ -23,19 +23,13 @@ struct cached_spec {
     struct sw_buf bytes; /* an Assignments with this one entry of `common` */
 };
 
-static int key_array_add(struct key_array *a, uint64_t key)
+static void key_array_add(struct key_array *a, uint64_t key)
 {
     if (a->n == a->cap) {
-        size_t cap = a->cap == 0 ? 4 : 2 * a->cap;
-        uint64_t *keys = sw_realloc(a->keys, cap * sizeof(*keys));
-
-        if (keys == NULL)
-            return -ENOMEM;
-        a->keys = keys;
-        a->cap = cap;
+        a->cap = a->cap == 0 ? 4 : 2 * a->cap;
+        a->keys = sw_realloc(a->keys, a->cap * sizeof(*a->keys));
     }
     a->keys[a->n++] = key;
-    return 0;
 }
 
 static void key_array_clear(struct key_array *a)
@@ -111,10 +105,7 @@ static const struct cached_spec *common_of(struct spec_cache *cache, const struc
         if (cache->bytes > CACHE_BYTES_MAX || cache->entries.len >= CACHE_ENTRIES_MAX)
             spec_cache_clear(cache);
         e = sw_calloc(1, sizeof(*e));
-        if (e == NULL || sw_map_put(&cache->entries, key, e) < 0) {
-            sw_free(e);
-            return NULL;
-        }
+        sw_map_set(&cache->entries, key, e);
     } else if (e->id != 0 && e->service == t->t->service && e->spec_version == t->t->spec_version &&
                e->source == version) {
         return e;
@@ -160,9 +151,11 @@ void task_stream_mark(struct task_stream *ts, uint64_t task, size_t n_tasks)
 {
     if (ts->all || sw_map_get(&ts->is_marked, task) != NULL)
         return;
-    if (ts->marked.n < 2 * n_tasks + MARKED_SLACK && key_array_add(&ts->marked, task) == 0 &&
-        sw_map_put(&ts->is_marked, task, ts) == 0)
+    if (ts->marked.n < 2 * n_tasks + MARKED_SLACK) {
+        key_array_add(&ts->marked, task);
+        sw_map_set(&ts->is_marked, task, ts);
         return;
+    }
     drop_marks(ts);
     ts->all = true;
 }
@@ -172,8 +165,8 @@ bool task_stream_is_pending(const struct task_stream *ts)
     return ts->all || ts->marked.n > 0 || ts->batch.n > 0;
 }
 
-static int begin_batch(struct task_stream *ts, const struct view_node *node,
-                       Swarm__V1__Assignments *a)
+static void begin_batch(struct task_stream *ts, const struct view_node *node,
+                        Swarm__V1__Assignments *a)
 {
     a->complete = ts->all;
     ts->all = false;
@@ -181,13 +174,11 @@ static int begin_batch(struct task_stream *ts, const struct view_node *node,
     ts->marked = (struct key_array){ 0 };
     sw_map_fini(&ts->is_marked);
     if (!a->complete)
-        return 0;
+        return;
     sw_list_each(l, &node->tasks)
     {
-        if (key_array_add(&ts->batch, sw_list_entry(l, struct view_task, of_node)->o->key) < 0)
-            return -ENOMEM;
+        key_array_add(&ts->batch, sw_list_entry(l, struct view_task, of_node)->o->key);
     }
-    return 0;
 }
 
 /* Return: the task, or NULL if the node must not have it. */
@@ -211,8 +202,7 @@ static int write_task(struct task_stream *ts, struct spec_cache *cache, const st
     if (common == NULL)
         return -ENOMEM;
     if (!node_has_common(ts, common->id)) {
-        if (key_array_add(&ts->common, common->id) < 0)
-            return -ENOMEM;
+        key_array_add(&ts->common, common->id);
         sw_buf_add(out, common->bytes.data, common->bytes.len);
     }
     assign_view_init(&own);
@@ -231,8 +221,8 @@ int task_stream_write(struct task_stream *ts, const struct task_stream_source *f
     uint64_t removed[PIECE_TASKS];
     size_t n = 0;
 
-    if (ts->batch.n == 0 && begin_batch(ts, from->node, &a) < 0)
-        return -ENOMEM;
+    if (ts->batch.n == 0)
+        begin_batch(ts, from->node, &a);
     a.removed = removed;
     for (; ts->sent < ts->batch.n && n < PIECE_TASKS && (n == 0 || out->len < limit_bytes); n++) {
         uint64_t key = ts->batch.keys[ts->sent++];
@@ -260,27 +250,19 @@ int task_stream_write(struct task_stream *ts, const struct task_stream_source *f
     return sw_buf_failed(out) ? -ENOMEM : 0;
 }
 
-int task_stream_fill(struct task_stream *ts, const struct task_stream_source *from,
-                     Swarm__V1__Assignments *a)
+void task_stream_fill(struct task_stream *ts, const struct task_stream_source *from,
+                      Swarm__V1__Assignments *a)
 {
-    if (begin_batch(ts, from->node, a) < 0)
-        return -ENOMEM;
+    begin_batch(ts, from->node, a);
     a->removed = sw_calloc(ts->batch.n + 1, sizeof(*a->removed));
     a->tasks = sw_calloc(ts->batch.n + 1, sizeof(Swarm__V1__AssignedTask *));
-    if (a->removed == NULL || a->tasks == NULL)
-        return -ENOMEM;
     for (size_t i = 0; i < ts->batch.n; i++) {
         const struct view_task *t = assigned(from, ts->batch.keys[i]);
 
-        if (t == NULL) {
+        if (t == NULL)
             a->removed[a->n_removed++] = ts->batch.keys[i];
-            continue;
-        }
-        a->tasks[a->n_tasks] = assign_task(t);
-        if (a->tasks[a->n_tasks] == NULL)
-            return -ENOMEM;
-        a->n_tasks++;
+        else
+            a->tasks[a->n_tasks++] = assign_task(t);
     }
     end_batch(ts);
-    return 0;
 }

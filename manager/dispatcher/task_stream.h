@@ -41,7 +41,7 @@ void spec_cache_clear(struct spec_cache *cache);
 /** task_stream_reset() - free everything; the node is assumed to know nothing. */
 void task_stream_reset(struct task_stream *ts);
 /** task_stream_mark() - the task has changed or is gone. If far more keys are waiting than the node
- * has tasks (@n_tasks), or if memory runs out, the node gets the complete assignment instead. */
+ * has tasks (@n_tasks), the node gets the complete assignment instead. */
 void task_stream_mark(struct task_stream *ts, uint64_t task, size_t n_tasks);
 bool task_stream_is_pending(const struct task_stream *ts);
 
@@ -57,8 +57,8 @@ struct task_stream_source {
 int task_stream_write(struct task_stream *ts, const struct task_stream_source *from,
                       struct sw_buf *out, size_t limit_bytes, size_t *work);
 /** task_stream_fill() - for a node of an earlier version: put the whole next batch into @a, each
- * task with its specification. Return: as task_stream_write(). */
-int task_stream_fill(struct task_stream *ts, const struct task_stream_source *from,
-                     Swarm__V1__Assignments *a);
+ * task with its specification. */
+void task_stream_fill(struct task_stream *ts, const struct task_stream_source *from,
+                      Swarm__V1__Assignments *a);
 
 #endif

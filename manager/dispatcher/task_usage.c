@@ -15,13 +15,8 @@ void dispatcher_request_usage(struct dispatcher *d, uint64_t node, uint64_t task
     if (u == NULL || u->n == TASK_USAGE_QUEUE_MAX)
         return;
     if (u->n == u->cap) {
-        size_t cap = u->cap == 0 ? 4 : 2 * u->cap;
-        uint64_t *queue = sw_realloc(u->queue, cap * sizeof(*queue));
-
-        if (queue == NULL)
-            return;
-        u->queue = queue;
-        u->cap = cap;
+        u->cap = u->cap == 0 ? 4 : 2 * u->cap;
+        u->queue = sw_realloc(u->queue, u->cap * sizeof(*u->queue));
     }
     u->queue[u->n++] = task;
     if (u->requested == 0)
@@ -41,8 +36,6 @@ void task_usage_fill(struct task_usage *u, Swarm__V1__SessionDown *down)
     if (n == 0 || u->requested > 0)
         return;
     down->sample = sw_memdup(u->queue, n * sizeof(*u->queue));
-    if (down->sample == NULL)
-        return;
     down->n_sample = u->requested = n;
     u->n -= n;
     memmove(u->queue, u->queue + n, u->n * sizeof(*u->queue));

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/keys/keyring.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/id.h"
@@ -10,11 +9,6 @@
 #include "common/crypto/secret.h"
 #include "common/crypto/token.h"
 #include "proto/pb.h"
-
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "update the keyring");
-}
 
 static void wipe(ProtobufCBinaryData *key)
 {
@@ -33,36 +27,28 @@ static int compare(const Swarm__V1__SealKey *a, const Swarm__V1__SealKey *b)
     return memcmp(a->key.data, b->key.data, SW_KEY_BYTES);
 }
 
-static int insert(Swarm__V1__Keyring *ring, size_t at, const Swarm__V1__SealKey *key,
-                  struct sw_err *err)
+static void insert(Swarm__V1__Keyring *ring, size_t at, const Swarm__V1__SealKey *key)
 {
     Swarm__V1__SealKey *copy = pb_clone(key);
 
-    if (copy == NULL || pb_add(&ring->n_keys, &ring->keys, copy) < 0) {
-        pb_free(copy);
-        return no_memory(err);
-    }
+    pb_add(&ring->n_keys, &ring->keys, copy);
     for (size_t i = ring->n_keys - 1; i > at; i--)
         ring->keys[i] = ring->keys[i - 1];
     ring->keys[at] = copy;
-    return 0;
 }
 
 /* If @bytes is NULL, a random key is generated. */
-static int append(Swarm__V1__Keyring *ring, uint32_t id, const ProtobufCBinaryData *bytes,
-                  struct sw_err *err)
+static void append(Swarm__V1__Keyring *ring, uint32_t id, const ProtobufCBinaryData *bytes)
 {
     Swarm__V1__SealKey key = SWARM__V1__SEAL_KEY__INIT;
     uint8_t fresh[SW_KEY_BYTES];
-    int r;
 
     sw_random(fresh, sizeof(fresh));
     key.generation = ring->n_keys > 0 ? keyring_sealing(ring)->generation + 1 : 1;
     key.id = id;
     key.key = bytes != NULL ? *bytes : (ProtobufCBinaryData){ sizeof(fresh), fresh };
-    r = insert(ring, ring->n_keys, &key, err);
+    insert(ring, ring->n_keys, &key);
     sw_wipe(fresh, sizeof(fresh));
-    return r;
 }
 
 const Swarm__V1__SealKey *keyring_sealing(const Swarm__V1__Keyring *ring)
@@ -83,7 +69,8 @@ int keyring_rotate(Swarm__V1__Keyring *ring, struct sw_err *err)
         sw_random(&id, sizeof(id));
     ring->n_holders = 0;
     ring->feature_level = SW_MAX(ring->feature_level, (uint32_t)SW_LEVEL_ROTATION);
-    return append(ring, id, NULL, err);
+    append(ring, id, NULL);
+    return 0;
 }
 
 bool keyring_has_holder(const Swarm__V1__Keyring *ring, uint64_t member)
@@ -95,53 +82,42 @@ bool keyring_has_holder(const Swarm__V1__Keyring *ring, uint64_t member)
     return false;
 }
 
-int keyring_add_holders(Swarm__V1__Keyring *ring, const uint64_t *members, size_t n,
-                        struct sw_err *err)
+void keyring_add_holders(Swarm__V1__Keyring *ring, const uint64_t *members, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        uint64_t *more;
-
         if (keyring_has_holder(ring, members[i]))
             continue;
-        more = sw_realloc(ring->holders, (ring->n_holders + 1) * sizeof(*more));
-        if (more == NULL)
-            return no_memory(err);
-        ring->holders = more;
-        more[ring->n_holders++] = members[i];
+        ring->holders = sw_realloc(ring->holders, (ring->n_holders + 1) * sizeof(*ring->holders));
+        ring->holders[ring->n_holders++] = members[i];
     }
-    return 0;
 }
 
 /* ---- unlock keys ---- */
 
-static int take_newer(Swarm__V1__UnlockKey **own, const Swarm__V1__UnlockKey *other,
-                      struct sw_err *err)
+static void take_newer(Swarm__V1__UnlockKey **own, const Swarm__V1__UnlockKey *other)
 {
     Swarm__V1__UnlockKey *copy;
 
     if (keyring_generation(other) <= keyring_generation(*own))
-        return 0;
+        return;
     copy = pb_clone(other);
-    if (copy == NULL)
-        return no_memory(err);
     if (*own != NULL)
         wipe(&(*own)->key);
     pb_free(*own);
     *own = copy;
-    return 0;
 }
 
-int keyring_show(Swarm__V1__Keyring *ring, struct sw_err *err)
+void keyring_show(Swarm__V1__Keyring *ring)
 {
-    return take_newer(&ring->shown, ring->latest, err);
+    take_newer(&ring->shown, ring->latest);
 }
 
-int keyring_commit(Swarm__V1__Keyring *ring, const Swarm__V1__UnlockKey *key, struct sw_err *err)
+void keyring_commit(Swarm__V1__Keyring *ring, const Swarm__V1__UnlockKey *key)
 {
-    int r = take_newer(&ring->latest, key, err);
-
+    take_newer(&ring->latest, key);
     /* Turning autolock off takes effect at once, since there is no key to show. */
-    return r < 0 || keyring_locks(key) ? r : take_newer(&ring->shown, key, err);
+    if (!keyring_locks(key))
+        take_newer(&ring->shown, key);
 }
 
 /* ---- whole keyrings ---- */
@@ -149,13 +125,12 @@ int keyring_commit(Swarm__V1__Keyring *ring, const Swarm__V1__UnlockKey *key, st
 int keyring_first(Swarm__V1__Keyring **out, const ProtobufCBinaryData *key, struct sw_err *err)
 {
     SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *ring = pb_new(&swarm__v1__keyring__descriptor);
-    int r = ring != NULL ? append(ring, 1, key, err) : no_memory(err);
 
-    if (r == 0)
-        r = keyring_check(ring, err);
-    if (r == 0)
-        *out = sw_steal(ring);
-    return r;
+    append(ring, 1, key);
+    if (keyring_check(ring, err) < 0)
+        return err->code;
+    *out = sw_steal(ring);
+    return 0;
 }
 
 void keyring_free(Swarm__V1__Keyring *ring)
@@ -194,26 +169,22 @@ int keyring_check(const Swarm__V1__Keyring *ring, struct sw_err *err)
                  : sw_err_set(err, SW_E_CORRUPT, "the manager's data key is missing or damaged");
 }
 
-int keyring_merge(Swarm__V1__Keyring *ring, const Swarm__V1__Keyring *other, struct sw_err *err)
+void keyring_merge(Swarm__V1__Keyring *ring, const Swarm__V1__Keyring *other)
 {
     int ahead = compare(keyring_sealing(other), keyring_sealing(ring));
     size_t at = 0;
-    int r = 0;
 
-    for (size_t i = 0; r == 0 && i < other->n_keys; i++) {
+    for (size_t i = 0; i < other->n_keys; i++) {
         while (at < ring->n_keys && compare(ring->keys[at], other->keys[i]) < 0)
             at++;
         if (at == ring->n_keys || compare(ring->keys[at], other->keys[i]) != 0)
-            r = insert(ring, at, other->keys[i], err);
+            insert(ring, at, other->keys[i]);
     }
     if (ahead > 0)
         ring->n_holders = 0;
-    if (r == 0 && ahead >= 0)
-        r = keyring_add_holders(ring, other->holders, other->n_holders, err);
-    if (r == 0)
-        r = take_newer(&ring->latest, other->latest, err);
-    if (r == 0)
-        r = take_newer(&ring->shown, other->shown, err);
+    if (ahead >= 0)
+        keyring_add_holders(ring, other->holders, other->n_holders);
+    take_newer(&ring->latest, other->latest);
+    take_newer(&ring->shown, other->shown);
     ring->feature_level = SW_MAX(ring->feature_level, other->feature_level);
-    return r;
 }

@@ -33,7 +33,7 @@
  * @out: returned; release with keyring_free()
  * @key: copied; NULL to generate a random key
  *
- * Return: 0; the errors of keyring_check(); -ENOMEM.
+ * Return: 0; the errors of keyring_check().
  */
 int keyring_first(Swarm__V1__Keyring **out, const ProtobufCBinaryData *key, struct sw_err *err);
 void keyring_free(Swarm__V1__Keyring *ring); /* also wipes the keys */
@@ -43,27 +43,24 @@ SW_DEFINE_CLEANUP(keyring_free, Swarm__V1__Keyring *);
  * it.
  * Return: 0; SW_E_CORRUPT; SW_E_UNSUPPORTED if its feature level is above that of this build. */
 int keyring_check(const Swarm__V1__Keyring *ring, struct sw_err *err);
-/** keyring_merge() - merge a copy of @other into @ring. Return: 0; -ENOMEM. */
-int keyring_merge(Swarm__V1__Keyring *ring, const Swarm__V1__Keyring *other, struct sw_err *err);
+/** keyring_merge() - merge a copy of @other into @ring. */
+void keyring_merge(Swarm__V1__Keyring *ring, const Swarm__V1__Keyring *other);
 
 /** keyring_sealing() - the current data key, which encrypts new data. Borrowed. */
 const Swarm__V1__SealKey *keyring_sealing(const Swarm__V1__Keyring *ring);
 /** keyring_rotate() - generate a new current data key, with no holders yet. All managers must
  * support SW_LEVEL_ROTATION.
- * Return: 0; SW_E_EXHAUSTED at KEYRING_KEYS_MAX; -ENOMEM. */
+ * Return: 0; SW_E_EXHAUSTED at KEYRING_KEYS_MAX. */
 int keyring_rotate(Swarm__V1__Keyring *ring, struct sw_err *err);
-/** keyring_add_holders() - record that these @n Raft members receive the current data key.
- * Return: 0; -ENOMEM. */
-int keyring_add_holders(Swarm__V1__Keyring *ring, const uint64_t *members, size_t n,
-                        struct sw_err *err);
+/** keyring_add_holders() - record that these @n Raft members receive the current data key. */
+void keyring_add_holders(Swarm__V1__Keyring *ring, const uint64_t *members, size_t n);
 bool keyring_has_holder(const Swarm__V1__Keyring *ring, uint64_t member);
 
 /** keyring_commit() - record the unlock key that was committed to the log (copied; may be NULL). An
- * older generation is ignored, because the log is replayed at every start.
- * Return: 0; -ENOMEM. */
-int keyring_commit(Swarm__V1__Keyring *ring, const Swarm__V1__UnlockKey *key, struct sw_err *err);
-/** keyring_show() - record that a user has fetched the latest unlock key. Return: 0; -ENOMEM. */
-int keyring_show(Swarm__V1__Keyring *ring, struct sw_err *err);
+ * older generation is ignored, because the log is replayed at every start. */
+void keyring_commit(Swarm__V1__Keyring *ring, const Swarm__V1__UnlockKey *key);
+/** keyring_show() - record that a user has fetched the latest unlock key. */
+void keyring_show(Swarm__V1__Keyring *ring);
 
 /* Return: true if @key enables autolock. Here and below, @key may be NULL. */
 static inline bool keyring_locks(const Swarm__V1__UnlockKey *key)

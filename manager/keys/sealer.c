@@ -90,15 +90,12 @@ static int open_sealed(void *arg, const uint8_t *ad, size_t ad_len, const uint8_
     return r < 0 ? sw_err_set(err, SW_E_CRYPTO, "%.200s", err->msg) : 0;
 }
 
-int sealer_new(struct sealer **out, const struct sw_id *cluster, struct sw_err *err)
+struct sealer *sealer_new(const struct sw_id *cluster)
 {
     struct sealer *s = sw_calloc(1, sizeof(*s));
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "load the data keys");
     s->cluster = *cluster;
-    *out = s;
-    return 0;
+    return s;
 }
 
 void sealer_free(struct sealer *s)

@@ -13,9 +13,9 @@
 
 struct sealer; /* opaque; holds secrets */
 
-/** sealer_new() - create a sealer without keys. Release @out with sealer_free(), after consensus
- * has been closed. Return: 0; -ENOMEM. */
-int sealer_new(struct sealer **out, const struct sw_id *cluster, struct sw_err *err);
+/** sealer_new() - create a sealer without keys. Release it with sealer_free(), after consensus
+ * has been closed. */
+struct sealer *sealer_new(const struct sw_id *cluster);
 void sealer_free(struct sealer *s); /* also wipes the keys */
 /** sealer_learn() - add copies of all keys of @ring for decryption, and encrypt with its last key
  * from now on.

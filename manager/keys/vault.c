@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/keys/vault.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #include "common/base/level.h"
@@ -10,27 +11,19 @@
 
 #define PURPOSE "swarm/v1 manager secrets"
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "store the manager's keys");
-}
-
 int vault_new(Swarm__V1__ManagerSecrets **out, const Swarm__V1__Keyring *ring, struct sw_err *err)
 {
     static const uint8_t room[SW_KEY_BYTES];
-    SW_CLEANUP(vault_free_ptr) Swarm__V1__ManagerSecrets *s = NULL;
+    Swarm__V1__ManagerSecrets *s;
     int r = keyring_check(ring, err);
 
     if (r < 0)
         return r;
     s = pb_new(&swarm__v1__manager_secrets__descriptor);
-    if (s == NULL)
-        return no_memory(err);
     s->keyring = pb_clone(ring);
-    if (s->keyring == NULL || pb_set_bytes(&s->identity_key, room, sizeof(room)) < 0)
-        return no_memory(err);
+    pb_set_bytes(&s->identity_key, room, sizeof(room));
     sw_random(s->identity_key.data, s->identity_key.len);
-    *out = sw_steal(s);
+    *out = s;
     return 0;
 }
 
@@ -73,8 +66,10 @@ int vault_get(const Swarm__V1__ManagerFile *file, const uint8_t *unlock_key,
         s = pb_clone(file->secrets);
     else if ((r = keyring_first(&first, &file->data_key, err)) == 0)
         r = vault_new(&s, first, err);
-    if (r == 0)
-        r = s != NULL ? keyring_check(s->keyring, err) : no_memory(err);
+    if (r != 0)
+        return r;
+    assert(s != NULL);
+    r = keyring_check(s->keyring, err);
     if (r == 0)
         *out = sw_steal(s);
     return r;
@@ -88,31 +83,28 @@ static int put_locked(Swarm__V1__ManagerFile *file, const Swarm__V1__ManagerSecr
     size_t n = keyring_locks(keys[1]) && keys[1]->generation > keys[0]->generation ? 2 : 1;
 
     file->locked = sw_calloc(n, sizeof(*file->locked));
-    if (file->locked == NULL || pb_pack(s, &plain) < 0)
-        return no_memory(err);
+    if (pb_pack(s, &plain) < 0)
+        return sw_err_set(err, -ENOMEM, "store the manager's keys");
     for (size_t i = 0; i < n; i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf wrapped = SW_BUF_INIT;
 
-        if (sw_key_wrap(keys[i]->key.data, PURPOSE, plain.data, plain.len, &wrapped, err) < 0 ||
-            pb_set_bytes(&file->locked[i], wrapped.data, wrapped.len) < 0)
-            return no_memory(err);
+        if (sw_key_wrap(keys[i]->key.data, PURPOSE, plain.data, plain.len, &wrapped, err) < 0)
+            return err->code;
+        pb_set_bytes(&file->locked[i], wrapped.data, wrapped.len);
         file->n_locked++;
     }
     return 0;
 }
 
-static int put_open(Swarm__V1__ManagerFile *file, const Swarm__V1__ManagerSecrets *s,
-                    struct sw_err *err)
+static void put_open(Swarm__V1__ManagerFile *file, const Swarm__V1__ManagerSecrets *s)
 {
     const Swarm__V1__SealKey *key = keyring_sealing(s->keyring);
 
     file->secrets = pb_clone(s);
-    if (file->secrets == NULL)
-        return no_memory(err);
     if (s->keyring->feature_level > SW_LEVEL_FIRST)
-        return 0;
+        return;
     file->data_key_id = key->id;
-    return pb_set_bytes(&file->data_key, key->key.data, key->key.len) < 0 ? no_memory(err) : 0;
+    pb_set_bytes(&file->data_key, key->key.data, key->key.len);
 }
 
 static void move_keys(Swarm__V1__ManagerFile *to, const Swarm__V1__ManagerFile *from)
@@ -129,11 +121,12 @@ int vault_put(Swarm__V1__ManagerFile *file, const Swarm__V1__ManagerSecrets *s, 
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ManagerFile *spare = pb_new(&swarm__v1__manager_file__descriptor);
     const Swarm__V1__ManagerFile before = *file;
-    int r;
+    int r = 0;
 
-    if (spare == NULL)
-        return no_memory(err);
-    r = keyring_locks(s->keyring->shown) ? put_locked(spare, s, err) : put_open(spare, s, err);
+    if (keyring_locks(s->keyring->shown))
+        r = put_locked(spare, s, err);
+    else
+        put_open(spare, s);
     if (r == 0) {
         move_keys(file, spare);
         move_keys(spare, &before);

@@ -15,7 +15,7 @@
 
 /** vault_new() - create the secrets of a new manager, with a copy of @ring. Release @out with
  * vault_free().
- * Return: 0; the errors of keyring_check(); -ENOMEM. */
+ * Return: 0; the errors of keyring_check(). */
 int vault_new(Swarm__V1__ManagerSecrets **out, const Swarm__V1__Keyring *ring, struct sw_err *err);
 void vault_free(Swarm__V1__ManagerSecrets *s); /* also wipes the keys */
 SW_DEFINE_CLEANUP(vault_free, Swarm__V1__ManagerSecrets *);

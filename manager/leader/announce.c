@@ -56,7 +56,7 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
     struct sw_err err;
 
     (void)sw_err_set(&err, -ENOMEM, "call a node");
-    if (info != NULL && o->managers(o->arg, &info->n_managers, &info->managers) == 0) {
+    if (o->managers(o->arg, &info->n_managers, &info->managers) == 0) {
         call.msg = &info->base;
         if (sw_rpc_call(conn, &call, &err) == 0) {
             log_debug("managers announced to a node without a session addr=%s",
@@ -146,8 +146,6 @@ int leader_announce_new(struct leader_announce **out, const struct leader_announ
 {
     struct leader_announce *r = sw_calloc(1, sizeof(*r));
 
-    if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "start announcing the leader");
     r->o = *o;
     if (r->o.every_ms == 0)
         r->o.every_ms = EVERY_MS;

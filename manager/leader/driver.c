@@ -179,10 +179,6 @@ static void run(void *arg)
     if (!d->leading || d->pending > 0)
         return;
     x = txn_new(proposer_keys(d->proposer), now, &ids);
-    if (x == NULL) {
-        wake(d, RETRY_MS);
-        return;
-    }
     orchestrator_set_clock_lead(d->orchestrator, now - wall);
     next = orchestrator_step(d->orchestrator, d->view, now, x);
     if (!proposer_may_change_services(d->proposer))
@@ -197,14 +193,8 @@ static void run(void *arg)
         log_error("root not rotated: %s", err.msg);
     if (d->sweep)
         revision_sweep(d->view, x);
-    d->sweep = txn_failed(x);
-    if (txn_failed(x)) {
-        log_error("memory is short: control loops start again");
-        orchestrator_reset(d->orchestrator, d->view);
-        allocator_reset(d->allocator, d->view);
-        scheduler_reset(d->scheduler, d->view);
-        wake(d, RETRY_MS);
-    } else if (txn_len(x) > 0) {
+    d->sweep = false;
+    if (txn_len(x) > 0) {
         d->applied = false;
         propose_all(d, x);
     }
@@ -332,9 +322,7 @@ int driver_new(struct driver **out, struct uv_loop_s *loop, struct sw_turn_queue
     d->orchestrator = orchestrator_new();
     d->autoscaler = autoscaler_new();
     d->volume_moves = volume_moves_new(d->scheduler);
-    if (d->autoscaler == NULL || d->volume_moves == NULL || d->allocator == NULL ||
-        d->scheduler == NULL || d->orchestrator == NULL ||
-        sw_turn_init(&d->round, loop, run, d, err) < 0) {
+    if (sw_turn_init(&d->round, loop, run, d, err) < 0) {
         d->freed = true;
         release(d);
         return sw_err_set(err, -ENOMEM, "create the control loops");

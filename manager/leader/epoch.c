@@ -90,8 +90,6 @@ static void rotate(const struct view *v, int64_t now_ns, const struct txn_random
 {
     Swarm__V1__Cluster *c = edit(v, x);
 
-    if (c == NULL)
-        return; /* txn_failed() */
     drop_oldest(c, LIVE_MAX - 1);
     if (announce(c, now_ns, rnd) == 0) /* without memory: at the next look */
         c->rotate_epoch = false;

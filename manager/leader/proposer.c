@@ -279,8 +279,6 @@ static struct batch *batch_new(struct proposer *p, proposer_done *done, void *ar
 {
     struct batch *b = sw_calloc(1, sizeof(*b));
 
-    if (b == NULL)
-        return NULL;
     b->p = p;
     b->begun_ns = p->latency != NULL ? sw_mono_ns() : 0;
     b->done = done;
@@ -294,8 +292,6 @@ int proposer_propose(struct proposer *p, const Swarm__V1__Transaction *txn, prop
     struct batch *b = batch_new(p, done, arg);
     int r;
 
-    if (b == NULL)
-        return sw_err_set(err, -ENOMEM, "propose");
     b->sealed = true;
     r = submit(b, txn, err);
     if (r < 0)
@@ -310,10 +306,7 @@ int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done,
     Swarm__V1__Transaction *t;
     int r = 0;
 
-    if (b == NULL || txn_failed(x))
-        r = sw_err_set(err, -ENOMEM, "propose");
-    else
-        proposer_claim(p, txn_next_key(x));
+    proposer_claim(p, txn_next_key(x));
     while (r == 0) {
         r = txn_take(x, &t);
         if (r < 0)
@@ -325,8 +318,6 @@ int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done,
         }
     }
     txn_free(x);
-    if (b == NULL)
-        return r;
     if (b->pending == 0) {
         sw_free(b);
         return r > 0 ? sw_err_set(err, SW_E_NOT_MODIFIED, "nothing to change") : r;

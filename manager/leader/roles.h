@@ -31,7 +31,7 @@ struct roles_options {
     struct sw_identity *(*identity)(void *arg);
     /** managers() - append the managers as known to a list. Return: 0, -ENOMEM. */
     int (*managers)(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
-    /** node_list() - the list of managers, to release with pb_free(); NULL if out of memory. */
+    /** node_list() - the list of managers, to release with pb_free(). */
     Swarm__V1__NodeList *(*node_list)(void *arg);
     /** data_key() - fill in what opens the log. Return: 0, -ENOMEM. */
     int (*data_key)(void *arg, Swarm__V1__RaftJoinReply *reply);

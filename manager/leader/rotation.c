@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/leader/rotation.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -60,10 +59,11 @@ static int begin(Swarm__V1__RootCa *ca, int64_t now_ns, const struct txn_random 
         r = sw_succession_set(&chain, ca->succession, err);
     if (r == 0)
         r = sw_succession_extend(&chain, &k.old, &k.next.root, err);
-    if (r == 0 && (pb_set_bytes(&ca->succession, chain.bytes, chain.len) < 0 ||
-                   pb_set_bytes(&ca->next_record, k.next.root.record, k.next.root.record_len) < 0 ||
-                   pb_set_bytes(&ca->next_key, k.next.key.secret, sizeof(k.next.key.secret)) < 0))
-        r = sw_err_set(err, -ENOMEM, "make a new root");
+    if (r == 0) {
+        pb_set_bytes(&ca->succession, chain.bytes, chain.len);
+        pb_set_bytes(&ca->next_record, k.next.root.record, k.next.root.record_len);
+        pb_set_bytes(&ca->next_key, k.next.key.secret, sizeof(k.next.key.secret));
+    }
     sw_wipe(&k, sizeof(k));
     return r;
 }
@@ -127,8 +127,7 @@ static bool request_renewals(const struct view *v, const Swarm__V1__RootCa *ca, 
             !rotation_is_behind(ca, n->n->certificate) || n->n->certificate->rotate)
             continue;
         copy = txn_edit_node(x, n);
-        if (copy != NULL) /* otherwise txn_failed() reports it */
-            copy->certificate->rotate = true;
+        copy->certificate->rotate = true;
         txn_mark(x);
         batch_add(&b, n->n);
     }
@@ -146,8 +145,6 @@ int rotation_step(const struct view *v, int64_t now_ns, const struct txn_random 
         (c->root_ca->next_record.len > 0 && request_renewals(v, c->root_ca, x)))
         return 0;
     ca = pb_clone(c->root_ca);
-    if (ca == NULL)
-        return sw_err_set(err, -ENOMEM, "rotate the root");
     if (ca->next_record.len > 0)
         finish(ca, rnd);
     else if (begin(ca, now_ns, rnd, err) == 0)
@@ -155,8 +152,6 @@ int rotation_step(const struct view *v, int64_t now_ns, const struct txn_random 
     else
         return err->code;
     copy = txn_edit(x, view_object(v, c->meta->key));
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "rotate the root");
     pb_free(copy->root_ca);
     copy->root_ca = sw_steal(ca);
     return 0;

@@ -25,7 +25,7 @@
 
 /** rotation_step() - advance the rotation and add the changes to @x. @rnd generates the root and
  * the tokens.
- * Return: 0; SW_E_CORRUPT or SW_E_CRYPTO for a damaged root; -ENOMEM. On error the root is
+ * Return: 0; SW_E_CORRUPT or SW_E_CRYPTO for a damaged root. On error the root is
  * unchanged. */
 int rotation_step(const struct view *v, int64_t now_ns, const struct txn_random *rnd, struct txn *x,
                   struct sw_err *err);

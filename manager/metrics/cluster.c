@@ -296,10 +296,9 @@ int cluster_report_step(struct cluster_report *r, struct sw_buf *out)
 {
     const struct family *f = &families[r->family];
     const struct view_object *o;
-    int counted = tally_count(r->tally); /* it may have to start again between any two steps */
 
-    if (counted != TALLY_COMPLETE)
-        return counted < 0 ? counted : CLUSTER_REPORT_MORE;
+    if (tally_count(r->tally) != TALLY_COMPLETE) /* it may start again between any two steps */
+        return CLUSTER_REPORT_MORE;
     if (r->cursor.view == NULL) {
         sw_metric_header(out, &f->metric);
         view_cursor_open(&r->cursor, r->view, f->kind);

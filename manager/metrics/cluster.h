@@ -31,7 +31,7 @@ void cluster_report_init(struct cluster_report *r, const struct view *v, struct 
                          int64_t now_ns);
 void cluster_report_fini(struct cluster_report *r); /* legal on a zeroed struct */
 /** cluster_report_step() - count one task, or append the samples of one object to @out.
- * Return: CLUSTER_REPORT_MORE; CLUSTER_REPORT_END; -ENOMEM. */
+ * Return: CLUSTER_REPORT_MORE; CLUSTER_REPORT_END. */
 int cluster_report_step(struct cluster_report *r, struct sw_buf *out);
 
 /* Docker's names for the properties of a node; static. */

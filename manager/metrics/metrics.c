@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/metrics/metrics.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -39,16 +37,13 @@ struct scrape {
     struct cluster_report report;
 };
 
-static int start_measuring(struct metrics *m)
+static void start_measuring(struct metrics *m)
 {
     if (m->tally != NULL)
-        return 0;
+        return;
     m->tally = tally_new(m->o.view, m->o.leading);
-    if (m->tally == NULL)
-        return -ENOMEM;
     proposer_measure(m->o.proposer, &m->transactions);
     driver_measure(m->o.driver, &m->rounds);
-    return 0;
 }
 
 static void write_own_series(const struct metrics *m, struct sw_buf *out)
@@ -84,8 +79,7 @@ static int scrape_step(struct api_list *list, struct sw_err *err)
     size_t before = list->out.len;
     int r = s->leading ? cluster_report_step(&s->report, &list->out) : CLUSTER_REPORT_END;
 
-    if (r < 0)
-        return sw_err_set(err, r, "count the tasks");
+    (void)err;
     list->work += (list->out.len - before) * WORK_PER_BYTE;
     return r == CLUSTER_REPORT_END ? API_LIST_END : API_LIST_MORE;
 }
@@ -106,10 +100,7 @@ static void on_metrics(struct http_request *req, void *arg)
 
     if (refuse_while_starting(m, req))
         return;
-    if (start_measuring(m) < 0) {
-        http_reply_error(req, 503, "out of memory");
-        return;
-    }
+    start_measuring(m);
     s = api_list_new(m->o.api, req, &ops);
     if (s == NULL)
         return;
@@ -180,8 +171,6 @@ int metrics_new(struct metrics **out, const struct metrics_options *o, struct ht
     };
     SW_CLEANUP(sw_free_ptr) struct metrics *m = sw_calloc(1, sizeof(*m));
 
-    if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "create the metrics");
     m->o = *o;
     if (http_router_add(router, routes, SW_ARRAY_LEN(routes), m, err) < 0)
         return err->code;

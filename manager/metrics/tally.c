@@ -6,8 +6,6 @@
  * keys than all others, so none is missed. */
 #include "manager/metrics/tally.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/view/cursor.h"
@@ -48,7 +46,6 @@ struct tally {
     struct sw_histogram start_delay;
 };
 
-/* Return: NULL if out of memory. */
 static struct tally_service *service_entry(struct tally *t, uint64_t key)
 {
     struct tally_service *s = sw_map_get(&t->services, key);
@@ -56,8 +53,7 @@ static struct tally_service *service_entry(struct tally *t, uint64_t key)
     if (s != NULL)
         return s;
     s = sw_calloc(1, sizeof(*s));
-    if (s != NULL && sw_map_put(&t->services, key, s) < 0)
-        sw_free(sw_steal(s));
+    sw_map_set(&t->services, key, s);
     return s;
 }
 
@@ -82,37 +78,35 @@ static bool is_down(const Swarm__V1__Node *n)
     return n != NULL && n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
 }
 
-/* @sign: 1 or -1. Return: 0; -ENOMEM. */
-static int add_to_service(struct tally *t, const Swarm__V1__Task *task, int sign)
+/* @sign: 1 or -1. */
+static void add_to_service(struct tally *t, const Swarm__V1__Task *task, int sign)
 {
     struct tally_service *s;
 
     if (!status_wanted(task) || status_ended(task) || view_service(t->view, task->service) == NULL)
-        return 0;
+        return;
     s = service_entry(t, task->service);
-    if (s == NULL)
-        return -ENOMEM;
     s->wanted += (uint64_t)sign;
     if (status_state(task) == TASK(RUNNING))
         s->running += (uint64_t)sign;
-    return 0;
 }
 
 /* @task may be NULL. */
-static int add_task(struct tally *t, const Swarm__V1__Task *task, int sign)
+static void add_task(struct tally *t, const Swarm__V1__Task *task, int sign)
 {
     const struct view_node *node;
     Swarm__V1__TaskState state;
 
     if (task == NULL)
-        return 0;
+        return;
     state = status_state(task);
     for (size_t i = 0; i < TALLY_TASK_STATES; i++) {
         if (task_states[i].state == state)
             t->tasks[i] += (uint64_t)sign;
     }
     node = view_node(t->view, task->node);
-    return node != NULL && is_down(node->n) ? 0 : add_to_service(t, task, sign);
+    if (node == NULL || !is_down(node->n))
+        add_to_service(t, task, sign);
 }
 
 static void on_node_change(struct tally *t, const struct view_change *c)
@@ -128,9 +122,8 @@ static void on_node_change(struct tally *t, const struct view_change *c)
     {
         const struct view_task *task = sw_list_entry(l, struct view_task, of_node);
 
-        if (task->o->key <= t->counted &&
-            add_to_service(t, task->t, is_down(c->after) ? -1 : 1) < 0)
-            forget_tasks(t);
+        if (task->o->key <= t->counted)
+            add_to_service(t, task->t, is_down(c->after) ? -1 : 1);
     }
 }
 
@@ -149,14 +142,11 @@ int tally_count(struct tally *t)
         return TALLY_COMPLETE;
     }
     t->counted = o->key;
-    if (add_task(t, o->msg, 1) < 0) {
-        forget_tasks(t);
-        return -ENOMEM;
-    }
+    add_task(t, o->msg, 1);
     return TALLY_MORE;
 }
 
-/* ---- events: one that finds no memory for its service's entry is not counted ----------------- */
+/* ---- events ---------------------------------------------------------------------------------- */
 
 static bool has_failed(const Swarm__V1__Task *task)
 {
@@ -214,9 +204,10 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
 
     (void)v;
     if (c->kind == VIEW_TASK) {
-        if (c->key <= t->counted &&
-            (add_task(t, c->before, -1) < 0 || add_task(t, c->after, 1) < 0))
-            forget_tasks(t);
+        if (c->key <= t->counted) {
+            add_task(t, c->before, -1);
+            add_task(t, c->after, 1);
+        }
         if (*t->leading && c->after != NULL)
             count_task_events(t, c->before, c->after);
     } else if (c->kind == VIEW_NODE) {
@@ -244,8 +235,6 @@ struct tally *tally_new(struct view *v, const bool *leading)
 {
     struct tally *t = sw_calloc(1, sizeof(*t));
 
-    if (t == NULL)
-        return NULL;
     t->view = v;
     t->leading = leading;
     t->observer = (struct view_observer){ .on_change = on_change, .on_reset = on_reset, .arg = t };

@@ -26,13 +26,12 @@ struct tally_service {
     uint64_t rollbacks; /* a rollback began */
 };
 
-/** tally_new() - start observing @v. @v and @leading are borrowed until tally_free().
- * Return: NULL if out of memory. */
+/** tally_new() - start observing @v. @v and @leading are borrowed until tally_free(). */
 struct tally *tally_new(struct view *v, const bool *leading);
 void tally_free(struct tally *t); /* NULL is legal */
 
 /** tally_count() - count one task that has not been counted yet.
- * Return: TALLY_COMPLETE if there was none; TALLY_MORE; -ENOMEM. */
+ * Return: TALLY_COMPLETE if there was none; TALLY_MORE. */
 int tally_count(struct tally *t);
 /** tally_is_complete() - true if tally_count() would have nothing to do. */
 bool tally_is_complete(const struct tally *t);

@@ -17,8 +17,7 @@
  * Return: false if the node serves no metrics, or only at an address that is of no use.
  */
 bool metrics_target_address(const Swarm__V1__Node *n, bool is_self, char out[METRICS_TARGET_MAX]);
-/** metrics_target_json() - Return: the group of @n at @address, to be released with json_decref();
- * NULL if out of memory. */
+/** metrics_target_json() - Return: the group of @n at @address, to be released with json_decref(). */
 json_t *metrics_target_json(const struct view_node *n, const char *address);
 
 #endif

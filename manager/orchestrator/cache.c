@@ -262,8 +262,8 @@ static void count_live(struct orchestrator *o, uint64_t node, intptr_t delta)
 
     if (node == 0 || n <= 0)
         (void)sw_map_del(&o->live_tasks, node);
-    else if (sw_map_put(&o->live_tasks, node, (void *)n) < 0)
-        o->stale = true;
+    else
+        sw_map_set(&o->live_tasks, node, (void *)n);
 }
 
 static void note_task(struct orchestrator *o, const Swarm__V1__Task *before,

@@ -48,10 +48,6 @@ bool cron_note_service(struct orchestrator *o, struct svc *s, const Swarm__V1__S
     }
     if (s->cron == NULL) {
         s->cron = sw_calloc(1, sizeof(*s->cron));
-        if (s->cron == NULL) {
-            o->stale = true;
-            return false;
-        }
         s->cron->svc = s;
         sw_list_push_back(&o->crons, &s->cron->link);
     }
@@ -83,25 +79,18 @@ struct look {
     Swarm__V1__Service *edited; /* NULL until edit() */
 };
 
-/* Return: the status to change; NULL if out of memory. */
+/* Return: the status to change. */
 static Swarm__V1__CronStatus *edit(struct look *k)
 {
     if (k->edited == NULL)
         k->edited = txn_edit_service(k->x->txn, view_service(k->x->view, k->svc->key));
-    return k->edited != NULL ? k->edited->cron : NULL;
-}
-
-/* A status that was changed only in part must not be committed. */
-static void check_memory(struct look *k, int result)
-{
-    if (result < 0)
-        txn_fail(k->x->txn);
+    return k->edited->cron;
 }
 
 static void end_run(struct look *k, uint64_t iteration, Swarm__V1__CronRun__State state,
                     const char *why)
 {
-    Swarm__V1__CronRun *run = edit(k) != NULL ? cron_history_find(edit(k), iteration) : NULL;
+    Swarm__V1__CronRun *run = cron_history_find(edit(k), iteration);
     char message[MESSAGE_MAX];
 
     if (run == NULL)
@@ -110,7 +99,7 @@ static void end_run(struct look *k, uint64_t iteration, Swarm__V1__CronRun__Stat
     sw_text_repair(message);
     run->state = state;
     run->ended_ns = (uint64_t)k->x->wall_ns;
-    check_memory(k, pb_set_string(&run->message, message));
+    pb_set_string(&run->message, message);
 }
 
 static void stop_runs(struct look *k, const char *why)
@@ -130,7 +119,7 @@ static void record_not_run(struct look *k, Swarm__V1__CronRun__State state, int6
     run.scheduled_s = first_s;
     run.last_scheduled_s = last_s;
     run.message = (char *)(uintptr_t)why;
-    check_memory(k, cron_history_add(k->edited->cron, &run));
+    cron_history_add(k->edited->cron, &run);
 }
 
 static void start_run(struct look *k, int64_t time_s)
@@ -142,7 +131,7 @@ static void start_run(struct look *k, int64_t time_s)
     run.iteration = ++k->edited->job_status->iteration;
     run.started_ns = (uint64_t)k->x->wall_ns;
     k->edited->job_status->last_execution_ns = run.started_ns;
-    check_memory(k, cron_history_add(k->edited->cron, &run));
+    cron_history_add(k->edited->cron, &run);
 }
 
 /* ---- decisions ------------------------------------------------------------------------------- */
@@ -200,8 +189,6 @@ static void fire(struct look *k, int64_t first_s)
     int64_t last_s = last_firing(k, first_s, k->x->wall_ns / SW_NS_PER_S);
     int64_t deadline_ns = k->job->settings.deadline_ns;
 
-    if (edit(k) == NULL)
-        return;
     edit(k)->cursor_s = last_s;
     if (k->svc->msg->stopped_ns != 0) {
         record_not_run(k, CRON_RUN(SKIPPED), first_s, last_s, "the service was stopped");
@@ -214,7 +201,7 @@ static void fire(struct look *k, int64_t first_s)
                            "a later firing was already due");
         run_or_skip(k, last_s);
     }
-    check_memory(k, cron_history_mark_fired(edit(k), k->job, last_s));
+    cron_history_mark_fired(edit(k), k->job, last_s);
 }
 
 static void follow_schedule(struct look *k)
@@ -224,8 +211,7 @@ static void follow_schedule(struct look *k)
     int64_t left_ns = next_s * SW_NS_PER_S - x->wall_ns;
 
     if (k->stored->cursor_s * SW_NS_PER_S - x->wall_ns > ORCH_CLOCK_SLACK_NS) {
-        if (edit(k) != NULL)
-            edit(k)->cursor_s = x->wall_ns / SW_NS_PER_S;
+        edit(k)->cursor_s = x->wall_ns / SW_NS_PER_S;
     } else if (left_ns > 0) {
         cache_wake_svc(x->o, k->svc, step_later(x->now_ns, left_ns));
     } else if (k->job->settings.overlap != SW_CRON_WAIT || cron_history_running(k->stored) == 0) {

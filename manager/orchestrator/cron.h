@@ -49,10 +49,10 @@ Swarm__V1__CronRun *cron_history_find(const Swarm__V1__CronStatus *c, uint64_t i
 /** cron_history_running() - the number of runs that have not ended. */
 size_t cron_history_running(const Swarm__V1__CronStatus *c);
 /** cron_history_add() - append a copy of @run, or extend the last record if both describe firings
- * that did not run for the same reason. Return: 0; -ENOMEM. */
-int cron_history_add(Swarm__V1__CronStatus *c, const Swarm__V1__CronRun *run);
-/** cron_history_mark_fired() - add the scheduled time @time_s to @c->fired. Return: 0; -ENOMEM. */
-int cron_history_mark_fired(Swarm__V1__CronStatus *c, const struct cron_job *job, int64_t time_s);
+ * that did not run for the same reason. */
+void cron_history_add(Swarm__V1__CronStatus *c, const Swarm__V1__CronRun *run);
+/** cron_history_mark_fired() - add the scheduled time @time_s to @c->fired. */
+void cron_history_mark_fired(Swarm__V1__CronStatus *c, const struct cron_job *job, int64_t time_s);
 /** cron_history_trim() - keep the runs that have not ended, the newest @keep that have, and between
  * those at most @keep + 1 records of firings that did not run: one write can add two. */
 void cron_history_trim(Swarm__V1__CronStatus *c, uint64_t keep);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * cron_history.c - the records in Service.cron. Each list is bounded, because every firing writes
  * the whole service to the Raft log. */
-#include <errno.h>
 #include <string.h>
 
 #include "manager/orchestrator/cron.h"
@@ -25,22 +24,16 @@ size_t cron_history_running(const Swarm__V1__CronStatus *c)
     return n;
 }
 
-int cron_history_add(Swarm__V1__CronStatus *c, const Swarm__V1__CronRun *run)
+void cron_history_add(Swarm__V1__CronStatus *c, const Swarm__V1__CronRun *run)
 {
     Swarm__V1__CronRun *last = c->n_runs > 0 ? c->runs[c->n_runs - 1] : NULL;
-    Swarm__V1__CronRun *copy;
 
     if (run->iteration == 0 && last != NULL && last->state == run->state &&
         last->last_scheduled_s < run->scheduled_s && strcmp(last->message, run->message) == 0) {
         last->last_scheduled_s = run->last_scheduled_s;
-        return 0;
+        return;
     }
-    copy = pb_clone(run);
-    if (copy == NULL || pb_add(&c->n_runs, &c->runs, copy) < 0) {
-        pb_free(copy);
-        return -ENOMEM;
-    }
-    return 0;
+    pb_add(&c->n_runs, &c->runs, pb_clone(run));
 }
 
 /* The times between the two spans then count as fired, which errs on the side of not running. */
@@ -52,7 +45,7 @@ static void merge_oldest_spans(Swarm__V1__CronStatus *c)
     memmove(c->fired, c->fired + 1, c->n_fired * sizeof(*c->fired));
 }
 
-int cron_history_mark_fired(Swarm__V1__CronStatus *c, const struct cron_job *job, int64_t time_s)
+void cron_history_mark_fired(Swarm__V1__CronStatus *c, const struct cron_job *job, int64_t time_s)
 {
     Swarm__V1__CronSpan *span;
     size_t at = c->n_fired;
@@ -61,20 +54,16 @@ int cron_history_mark_fired(Swarm__V1__CronStatus *c, const struct cron_job *job
         at--;
     if (at > 0 && cron_job_next(job, c, c->fired[at - 1]->last_s) == time_s) {
         c->fired[at - 1]->last_s = time_s;
-        return 0;
+        return;
     }
     span = pb_new(&swarm__v1__cron_span__descriptor);
-    if (span == NULL || pb_add(&c->n_fired, &c->fired, span) < 0) {
-        pb_free(span);
-        return -ENOMEM;
-    }
+    pb_add(&c->n_fired, &c->fired, span);
     span->first_s = time_s;
     span->last_s = time_s;
     memmove(c->fired + at + 1, c->fired + at, (c->n_fired - 1 - at) * sizeof(*c->fired));
     c->fired[at] = span;
     if (c->n_fired > CRON_SPANS_MAX)
         merge_oldest_spans(c);
-    return 0;
 }
 
 void cron_history_trim(Swarm__V1__CronStatus *c, uint64_t keep)

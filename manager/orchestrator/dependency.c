@@ -239,10 +239,7 @@ static void set_reason(struct slot_eval *v, struct entry *e, const char *reason)
     if (status_state(e->t) != TASK(READY) || strcmp(e->t->status->err, reason) == 0)
         return;
     t = txn_edit_task(v->x->txn, e->vt);
-    if (t == NULL)
-        return;
-    if (status_write(t, TASK(READY), v->x->now_ns, "prepared", reason) < 0)
-        v->x->o->stale = true;
+    (void)status_write(t, TASK(READY), v->x->now_ns, "prepared", reason);
     e->t = t;
 }
 
@@ -310,7 +307,7 @@ void dependency_release(struct svc *s)
     sw_list_each_safe(l, &s->dependents) sw_list_del(l);
 }
 
-static void read_label(struct orchestrator *o, struct svc *s)
+static void read_label(struct svc *s)
 {
     struct sw_labels labels = service_labels(s->msg != NULL ? s->msg->spec : NULL);
     struct sw_dependencies parsed;
@@ -321,10 +318,6 @@ static void read_label(struct orchestrator *o, struct svc *s)
     if (sw_dependencies_parse(&labels, &parsed, &ignored) < 0 || parsed.n == 0)
         return;
     all = sw_calloc(1, sizeof(*all) + parsed.n * sizeof(*all->v));
-    if (all == NULL) {
-        o->stale = true;
-        return;
-    }
     all->n = parsed.n;
     for (size_t i = 0; i < all->n; i++) {
         all->v[i].on = parsed.v[i];
@@ -347,7 +340,7 @@ void dependency_note_service(struct orchestrator *o, struct svc *s,
                              const Swarm__V1__Service *before)
 {
     if (strcmp(label_of(before), label_of(s->msg)) != 0) {
-        read_label(o, s);
+        read_label(s);
         cache_sweep(o, s);
     }
     if (before != NULL || s->msg == NULL)

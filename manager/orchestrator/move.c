@@ -58,8 +58,6 @@ static void cancel(struct slot_eval *v, const struct move *m)
 {
     Swarm__V1__Task *t = txn_edit_task(v->x->txn, m->old->vt);
 
-    if (t == NULL)
-        return;
     t->move_to = 0;
     m->old->t = t;
     if (m->next != NULL)

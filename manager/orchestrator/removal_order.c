@@ -5,8 +5,6 @@
  * of one preference, from the last preference to the first. The highest number goes first. */
 #include "manager/orchestrator/removal_order.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "common/rules/service/placement.h"
@@ -57,23 +55,17 @@ static bool goes_sooner(const struct item *a, const struct item *b)
     return is_kept_longer(b, a);
 }
 
-static int heap_push(struct heap *h, struct item item)
+static void heap_push(struct heap *h, struct item item)
 {
     size_t i;
 
     if (h->n == h->cap) {
-        size_t cap = h->cap != 0 ? h->cap * 2 : 16;
-        struct item *grown = sw_realloc(h->v, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        h->v = grown;
-        h->cap = cap;
+        h->cap = h->cap != 0 ? h->cap * 2 : 16;
+        h->v = sw_realloc(h->v, h->cap * sizeof(*h->v));
     }
     for (i = h->n++; i > 0 && h->before(&item, &h->v[(i - 1) / 2]); i = (i - 1) / 2)
         h->v[i] = h->v[(i - 1) / 2];
     h->v[i] = item;
-    return 0;
 }
 
 static struct item heap_pop(struct heap *h)
@@ -102,18 +94,13 @@ struct removal_order *removal_order_new(const Swarm__V1__ServiceSpec *spec)
     struct sw_label_err ignored;
     struct sw_placement settings;
 
-    if (o == NULL)
-        return NULL;
     (void)sw_placement_parse(&labels, &settings, &ignored);
     o->pack = settings.pack;
     o->levels = o->level = preference_levels(placement);
     o->unranked.before = o->next.before = is_kept_longer;
     o->ranked.before = goes_sooner;
-    if (o->levels > 0) {
+    if (o->levels > 0)
         o->placement = pb_clone(placement);
-        if (o->placement == NULL)
-            sw_free(sw_steal(o));
-    }
     return o;
 }
 
@@ -129,21 +116,24 @@ void removal_order_free(struct removal_order *o)
     sw_free(o);
 }
 
-/* Return: the new count of @key; 0 without memory. */
+/* Return: the new count of @key. */
 static uint32_t count(struct removal_order *o, uint64_t key)
 {
     uintptr_t n = (uintptr_t)sw_map_get(&o->counts, key) + 1;
 
-    return sw_map_put(&o->counts, key, (void *)n) == 0 ? (uint32_t)n : 0;
+    sw_map_set(&o->counts, key, (void *)n);
+    return (uint32_t)n;
 }
 
-int removal_order_add(struct removal_order *o, struct removal_candidate c)
+void removal_order_add(struct removal_order *o, struct removal_candidate c)
 {
-    if (c.node == 0)
-        return heap_push(&o->ranked, (struct item){ .c = c, .rank = NO_NODE });
-    if (o->pack && count(o, c.node) == 0)
-        return -ENOMEM;
-    return heap_push(&o->unranked, (struct item){ .c = c });
+    if (c.node == 0) {
+        heap_push(&o->ranked, (struct item){ .c = c, .rank = NO_NODE });
+        return;
+    }
+    if (o->pack)
+        count(o, c.node);
+    heap_push(&o->unranked, (struct item){ .c = c });
 }
 
 static struct item rank_item(struct removal_order *o, const struct view *v, struct item item)
@@ -177,8 +167,7 @@ int removal_order_rank(struct removal_order *o, const struct view *v)
         sw_map_fini(&o->counts);
     }
     item = rank_item(o, v, heap_pop(&o->unranked));
-    if (item.rank == 0 || heap_push(o->level > 0 ? &o->next : &o->ranked, item) < 0)
-        return -ENOMEM;
+    heap_push(o->level > 0 ? &o->next : &o->ranked, item);
     return 1;
 }
 

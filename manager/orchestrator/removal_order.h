@@ -25,14 +25,14 @@ struct removal_candidate {
 struct removal_order; /* opaque */
 
 /** removal_order_new() - an empty order for a service with the specification @spec, of which the
- * placement is copied. Return: for removal_order_free(); NULL without memory. */
+ * placement is copied. Return: for removal_order_free(). */
 struct removal_order *removal_order_new(const Swarm__V1__ServiceSpec *spec);
 void removal_order_free(struct removal_order *o);
 
-/** removal_order_add() - Return: 0 or -ENOMEM. */
-int removal_order_add(struct removal_order *o, struct removal_candidate c);
+/** removal_order_add() - add a candidate, before the first removal_order_rank(). */
+void removal_order_add(struct removal_order *o, struct removal_candidate c);
 /** removal_order_rank() - rank one candidate at one level, by the labels of the nodes in @v.
- * Return: 1 if one was left; 0 if not; -ENOMEM. */
+ * Return: 1 if one was left; 0 if not. */
 int removal_order_rank(struct removal_order *o, const struct view *v);
 /** removal_order_next() - take out the slot to give up next. Return: false if none is left. */
 bool removal_order_next(struct removal_order *o, uint64_t *slot);

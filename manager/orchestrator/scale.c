@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * scale.c - as many slots as replicas. */
-#include <errno.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -82,7 +81,7 @@ static void end_scale_down(struct svc *s)
     s->removal_next = NULL;
 }
 
-/* Return: 0 when s->removal has all slots in order; 1 if that needs another step; -ENOMEM. */
+/* Return: 0 when s->removal has all slots in order; 1 if that needs another step. */
 static int rank_slots(struct orch_step *x, struct svc *s)
 {
     int r;
@@ -91,15 +90,13 @@ static int rank_slots(struct orch_step *x, struct svc *s)
         s->removal = removal_order_new(s->msg->spec);
         s->removal_next = s->slots.next;
     }
-    if (s->removal == NULL)
-        return -ENOMEM;
     for (; s->removal_next != NULL && s->removal_next != &s->slots; step_spend(x, 1)) {
         struct slot *slot = sw_list_entry(s->removal_next, struct slot, order);
 
         if (x->looks == 0)
             return 1;
-        if (slot->class != SLOT_VACANT && removal_order_add(s->removal, candidate_of(x, slot)) < 0)
-            return -ENOMEM;
+        if (slot->class != SLOT_VACANT)
+            removal_order_add(s->removal, candidate_of(x, slot));
         s->removal_next = s->removal_next->next;
     }
     s->removal_next = NULL;
@@ -117,7 +114,6 @@ static void scale_down(struct orch_step *x, struct svc *s, uint64_t excess)
     int r = rank_slots(x, s);
     uint64_t id;
 
-    x->o->stale |= r < 0;
     while (r == 0 && excess > 0 && step_may_change(x)) {
         struct slot *slot;
 

@@ -26,7 +26,7 @@ static inline void step_spend(struct orch_step *x, size_t n)
 /* step_may_change() - false when the phase has made as many changes as it may. */
 static inline bool step_may_change(const struct orch_step *x)
 {
-    return txn_len(x->txn) < x->txn_max && !txn_failed(x->txn);
+    return txn_len(x->txn) < x->txn_max;
 }
 
 /* step_has_time() - false when what is left must wait for the next step. */

@@ -36,8 +36,6 @@ void succeed_for_address(struct slot_eval *v, struct entry *next)
         next->t->in_place)
         return;
     t = txn_edit_task(v->x->txn, next->vt);
-    if (t == NULL)
-        return;
     t->in_place = true;
     next->t = t;
 }

@@ -221,8 +221,7 @@ static void report_in_place(struct orch_step *x, struct svc *s)
         return;
     (void)snprintf(message, sizeof(message), "%s%s", u->message, in_place);
     edit = txn_edit_service(x->txn, vs);
-    if (edit != NULL && pb_set_string(&edit->update_status->message, message) < 0)
-        x->o->stale = true;
+    pb_set_string(&edit->update_status->message, message);
     txn_mark(x->txn);
 }
 
@@ -272,7 +271,7 @@ static void roll_back(struct orch_step *x, struct svc *s, const char *message)
     change.action = SPEC_ACTION(AUTOMATIC_ROLLBACK);
     change.time_ns = (uint64_t)x->wall_ns;
     change.reason = edit->update_status->message;
-    x->o->stale |= rollout_record(edit, view_service(x->view, s->key), &change) < 0;
+    rollout_record(edit, view_service(x->view, s->key), &change);
 }
 
 /* Rolls back or pauses. @cause completes "due to". */

@@ -31,15 +31,11 @@ static void stop_task(struct slot_eval *v, struct entry *e, const Swarm__V1__Vol
     Swarm__V1__TaskVolume note = SWARM__V1__TASK_VOLUME__INIT;
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
-    if (t == NULL)
-        return;
     text = sw_asprintf("stopped to move volume %s to %s", move->volumes[0], move->target_hostname);
     note.note = text;
     note.stopped_by_move = move->id;
     pb_free(t->volume);
-    t->volume = text != NULL ? pb_clone(&note) : NULL;
-    if (t->volume == NULL)
-        txn_fail(v->x->txn);
+    t->volume = pb_clone(&note);
     t->desired = SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
     e->t = t;
 }

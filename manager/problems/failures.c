@@ -59,10 +59,7 @@ static struct failed_replica *replica_of(struct failures *f, const Swarm__V1__Ta
     if (r != NULL || f->replicas.len >= FAILURES_REPLICAS_MAX)
         return r;
     r = sw_calloc(1, sizeof(*r));
-    if (r == NULL || sw_map_put(&f->replicas, id, r) < 0) {
-        sw_free(r);
-        return NULL;
-    }
+    sw_map_set(&f->replicas, id, r);
     r->id = id;
     r->service = t->service;
     return r;

@@ -48,8 +48,7 @@ struct failures {               /* {0} is empty */
 };
 
 void failures_fini(struct failures *f);
-/** failures_reset() - begin to recount from the tasks in @v, which is borrowed. If memory runs out,
- * some failures are missed. */
+/** failures_reset() - begin to recount from the tasks in @v, which is borrowed. */
 void failures_reset(struct failures *f, const struct view *v);
 /** failures_recount() - continue the recount with up to @max tasks. Return: true if more remain. */
 bool failures_recount(struct failures *f, size_t max);

@@ -14,8 +14,6 @@
  * so the next round corrects the result. */
 #include "manager/problems/problems.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "manager/problems/object_state.h"
@@ -123,7 +121,8 @@ static json_t *add(json_t *list, const char *kind, uint64_t key, const char *nam
     j = json_pack("{s:s,s:I,s:I}", "kind", kind, "key", (json_int_t)key, "since",
                   (json_int_t)since_ms);
     text_put(j, "name", name, STATE_NAME_MAX);
-    return json_array_append_new(list, j) == 0 ? j : NULL;
+    (void)json_array_append_new(list, j);
+    return j;
 }
 
 static void add_to_result(struct problems *p, const json_t *list)
@@ -190,13 +189,11 @@ static void add_node(struct problems *p, const struct view_node *n)
     view_cursor_open_tasks(&p->tasks, p->view, n->o->key);
 }
 
-/* If memory runs out, the replica is not counted. */
 static void count_replica(struct problems *p, const Swarm__V1__Task *t, struct tally *in)
 {
     struct tally *was = sw_map_get(&p->stranded, failures_replica(t));
 
-    if (sw_map_put(&p->stranded, failures_replica(t), in) < 0)
-        return;
+    sw_map_set(&p->stranded, failures_replica(t), in);
     in->n++;
     if (was != NULL)
         was->n--;
@@ -219,9 +216,10 @@ static void step_nodes(struct problems *p)
     if (p->tasks.view != NULL) {
         const struct view_task *t = next_task(p);
 
-        if (t != NULL && t->t->slot != 0 && !status_ended(t->t) && t->t->desired < STATE(REMOVE) &&
-            sw_map_put(&p->stranded_services, t->t->service, p) == 0)
+        if (t != NULL && t->t->slot != 0 && !status_ended(t->t) && t->t->desired < STATE(REMOVE)) {
+            sw_map_set(&p->stranded_services, t->t->service, p);
             count_replica(p, t->t, &p->down[p->n_down - 1].replicas[MOVE_NONE]);
+        }
         return;
     }
     n = view_as_node(view_cursor_next(&p->owners));
@@ -403,7 +401,6 @@ static void finding_free(struct finding *f)
     sw_free(f);
 }
 
-/* Return: NULL if memory runs out. All services are then searched in the next round. */
 static struct finding *finding_of(struct problems *p, uint64_t service)
 {
     struct finding *f = sw_map_get(&p->findings, service);
@@ -411,12 +408,8 @@ static struct finding *finding_of(struct problems *p, uint64_t service)
     if (f != NULL)
         return f;
     f = sw_calloc(1, sizeof(*f));
-    if (f != NULL && sw_map_put(&p->findings, service, f) == 0)
-        return f;
-    sw_free(f);
-    p->unseen_key = 0;
-    p->dirty = true;
-    return NULL;
+    sw_map_set(&p->findings, service, f);
+    return f;
 }
 
 static void use_finding(struct problems *p, const struct finding *f)
@@ -501,11 +494,9 @@ static void step_services(struct problems *p)
 
 /* ---- rounds ---------------------------------------------------------------------------------- */
 
-static int begin_round(struct problems *p)
+static void begin_round(struct problems *p)
 {
     p->found = json_array();
-    if (p->found == NULL)
-        return -ENOMEM;
     p->dirty = false;
     p->due_ms = 0;
     p->n_replicas = 0;
@@ -513,14 +504,13 @@ static int begin_round(struct problems *p)
         (void)add(p->found, "cut", 0, NULL, p->cut_ms);
     if (!p->nodes_dirty) {
         enter_services(p);
-        return 0;
+        return;
     }
     forget_nodes(p);
     p->of_nodes = json_array();
-    p->nodes_dirty = p->of_nodes == NULL;
+    p->nodes_dirty = false;
     p->phase = PHASE_NODES;
     view_cursor_open(&p->owners, p->view, VIEW_NODE);
-    return 0;
 }
 
 int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **out)
@@ -531,8 +521,8 @@ int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **o
     p->now_ms = now_ms;
     if (p->phase == PHASE_IDLE && !p->dirty && (p->due_ms == 0 || p->due_ms > now_ms))
         return 0;
-    if (p->phase == PHASE_IDLE && begin_round(p) < 0)
-        return -ENOMEM;
+    if (p->phase == PHASE_IDLE)
+        begin_round(p);
     for (p->steps = 0; p->phase != PHASE_IDLE; p->steps++) {
         if (p->steps >= PROBLEMS_SLICE_STEPS)
             return PROBLEMS_MORE;
@@ -561,10 +551,7 @@ int64_t problems_due_ms(const struct problems *p)
 
 static void mark_service(struct problems *p, uint64_t key)
 {
-    struct finding *f = finding_of(p, key);
-
-    if (f != NULL)
-        f->dirty = true;
+    finding_of(p, key)->dirty = true;
     p->dirty = true;
 }
 
@@ -629,8 +616,6 @@ struct problems *problems_new(const struct view *v, struct failures *failures)
 {
     struct problems *p = sw_calloc(1, sizeof(*p));
 
-    if (p == NULL)
-        return NULL;
     p->view = v;
     p->failures = failures;
     problems_reset(p);

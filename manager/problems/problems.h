@@ -32,7 +32,7 @@
 
 struct problems; /* opaque */
 
-/** problems_new() - @v and @failures are borrowed. Return: NULL if out of memory. */
+/** problems_new() - @v and @failures are borrowed. */
 struct problems *problems_new(const struct view *v, struct failures *failures);
 void problems_free(struct problems *p); /* NULL is legal */
 /** problems_note() - look at one applied change, after failures_add(). It takes constant time. */
@@ -45,7 +45,7 @@ void problems_reset(struct problems *p);
  * @out:    set to an array of all problems, to release with json_decref(), when a round ends;
  *          otherwise to NULL, which includes the case that nothing can have changed
  *
- * Return: 0; PROBLEMS_MORE if the round is not finished; -ENOMEM.
+ * Return: 0; PROBLEMS_MORE if the round is not finished.
  */
 int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **out);
 /** problems_is_dirty() - true if a change since the start of the last round needs another one. */

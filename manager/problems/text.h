@@ -12,7 +12,7 @@
 #include <jansson.h>
 
 /** text_json() - @s with U+FFFD for each byte that is no UTF-8; an ellipsis behind @max bytes.
- * Return: json_decref(); NULL when memory is gone. */
+ * Return: json_decref(). */
 json_t *text_json(const char *s, size_t max);
 /** text_put() - set @key of @o to @s; not at all when it is NULL or empty. */
 void text_put(json_t *o, const char *key, const char *s, size_t max);

@@ -68,11 +68,10 @@ static void assign(struct attempt *a, const struct view_task *vt, uint32_t node,
     preassigned = t->node != 0;
     t->node = a->s->nodes.rare[node].key;
     t->in_place |= in_place;
-    if (volume_affinity_find(&a->f, vt, a->now_ns, &affinity) < 0 ||
-        volume_affinity_note(&affinity, a->f.view, t) < 0 ||
-        nodes_generic_pick(&a->s->nodes, node, a->spec, &t->n_assigned_generic,
-                           &t->assigned_generic) < 0 ||
-        status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
+    volume_affinity_find(&a->f, vt, a->now_ns, &affinity);
+    volume_affinity_note(&affinity, a->f.view, t);
+    nodes_generic_pick(&a->s->nodes, node, a->spec, &t->n_assigned_generic, &t->assigned_generic);
+    if (status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
                      preassigned ? "scheduler confirmed task can run on preassigned node"
                                  : "scheduler assigned task to node",
                      "") < 0 ||
@@ -134,8 +133,7 @@ static bool fits_in_place(struct attempt *a, const struct view_task *vt, uint32_
     f = a->f;
     f.gone = load.active;
     fits = filter_node(&f, *node);
-    if (nodes_charge(&a->s->nodes, *node, &load) < 0)
-        a->s->stale = true;
+    (void)nodes_charge(&a->s->nodes, *node, &load);
     return fits;
 }
 
@@ -154,7 +152,6 @@ static bool can_be_prepared(const struct attempt *a, uint32_t node)
  * Return: true if the task was assigned. */
 static bool try_in_place(struct attempt *a, const struct view_task *vt)
 {
-    Swarm__V1__Task *t;
     uint32_t node;
 
     if (current(a, vt)->desired != SWARM__V1__TASK_STATE__TASK_READY ||
@@ -164,11 +161,8 @@ static bool try_in_place(struct attempt *a, const struct view_task *vt)
         assign(a, vt, node, true);
         return true;
     }
-    if (current(a, vt)->in_place)
-        return false;
-    t = txn_edit_task(a->txn, vt);
-    if (t != NULL)
-        t->in_place = true;
+    if (!current(a, vt)->in_place)
+        txn_edit_task(a->txn, vt)->in_place = true;
     return false;
 }
 
@@ -184,8 +178,7 @@ static void keep_waiting(struct attempt *a, const struct view_task *vt, uint64_t
     if (status_state(vt->t) != SWARM__V1__TASK_STATE__TASK_PENDING ||
         txn_draft(a->txn, vt->o->key) != NULL)
         return;
-    if (keys_push(&p->waiting, vt->o->key) < 0)
-        a->s->stale = true;
+    keys_push(&p->waiting, vt->o->key);
     if (why_hash != p->why_hash)
         p->alike = 0;
     p->why_hash = why_hash;
@@ -220,14 +213,12 @@ static void try_preassigned(struct attempt *a, const struct view_task *vt)
 static bool waits_for_writer(struct attempt *a, const struct view_task *vt)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-    int r = stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns, &why);
 
-    a->s->stale |= r < 0;
-    if (r == STOPPING_WRITERS_WAIT) {
-        explain(a, vt, sw_buf_str(&why), SIZE_MAX);
-        keep_waiting(a, vt, 0);
-    }
-    return r != 0;
+    if (stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns, &why) != STOPPING_WRITERS_WAIT)
+        return false;
+    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
+    keep_waiting(a, vt, 0);
+    return true;
 }
 
 /* Return: false if no volume ties the task to a node, so that it is placed normally. */
@@ -237,8 +228,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt)
     SW_CLEANUP(volume_affinity_fini) struct volume_affinity affinity = { 0 };
     const struct view_task *old;
 
-    if (volume_affinity_find(&a->f, vt, a->now_ns, &affinity) < 0)
-        a->s->stale = true;
+    volume_affinity_find(&a->f, vt, a->now_ns, &affinity);
     if (affinity.verdict == VOLUME_AFFINITY_NONE || affinity.verdict == VOLUME_AFFINITY_LEAVE)
         return false;
     if (affinity.verdict == VOLUME_AFFINITY_GO) {
@@ -277,13 +267,11 @@ static bool try_followed_node(struct attempt *a, const struct view_task *vt)
 
 /* A replacement does not increase the service's number of tasks, so it is placed as if its
  * predecessor were gone. It therefore usually stays on the same node. */
-static int note_leaving(struct attempt *a, const struct view_task **todo, size_t n)
+static void note_leaving(struct attempt *a, const struct view_task **todo, size_t n)
 {
     struct filter_run *f = &a->f;
 
     f->leaving_nodes = sw_calloc(n, sizeof(*f->leaving_nodes));
-    if (f->leaving_nodes == NULL)
-        return -ENOMEM;
     for (size_t i = 0; i < n; i++) {
         const struct view_task *old = predecessor(a, todo[i]);
         uint32_t node = old != NULL && status_wanted(old->t)
@@ -294,31 +282,28 @@ static int note_leaving(struct attempt *a, const struct view_task **todo, size_t
             continue;
         if (filter_leaving(f, node) == 0)
             f->leaving_nodes[f->leaving.len] = node;
-        if (sw_map_put(&f->leaving, (uint64_t)node + 1,
-                       (void *)(uintptr_t)(filter_leaving(f, node) + 1)) < 0)
-            return -ENOMEM;
+        sw_map_set(&f->leaving, (uint64_t)node + 1,
+                   (void *)(uintptr_t)(filter_leaving(f, node) + 1));
     }
-    return 0;
 }
 
 /* Return: how many tasks from the start of @todo were dealt with. */
 static size_t place_beside(struct attempt *a, const struct view_task **todo, size_t n)
 {
-    struct place *p =
-        note_leaving(a, todo, n) == 0 ? place_new(&a->s->places, &a->f, a->now_ns) : NULL;
-    int r = p != NULL ? 0 : -ENOMEM;
+    struct place *p;
     struct candidate best;
     size_t done = 0;
 
-    while (r == 0 && done < n && !a->s->stale && (r = place_choose(p, &best)) == 0) {
+    note_leaving(a, todo, n);
+    p = place_new(&a->s->places, &a->f, a->now_ns);
+    while (done < n && !a->s->stale && place_choose(p, &best) == 0) {
         if (best.of_service > a->most) {
             a->put_off = best.of_service;
             break;
         }
         assign(a, todo[done++], best.node, false);
-        r = place_charged(p, best.node);
+        place_charged(p, best.node);
     }
-    a->s->stale |= r < 0;
     place_free(p);
     sw_map_fini(&a->f.leaving);
     sw_free(sw_steal(a->f.leaving_nodes));
@@ -334,7 +319,7 @@ static size_t place_elsewhere(struct attempt *a, const struct view_task **todo, 
     size_t retries = 0;
     size_t done;
 
-    a->s->stale |= rejections_find(a->spec, a->now_ns - SCHED_FAILURE_WINDOW_NS, &r) < 0;
+    rejections_find(a->spec, a->now_ns - SCHED_FAILURE_WINDOW_NS, &r);
     for (size_t i = 0; r.n_nodes > 0 && i < n; i++) {
         const struct view_task *vt = todo[i];
 
@@ -390,7 +375,7 @@ static void place_group(struct attempt *a, const struct view_task **todo, size_t
         done += place_beside(a, todo + done, n - done);
     for (size_t i = done; i < n && !a->s->stale; i++) {
         if (a->put_off != 0) /* only deferred for fairness, so it does not wait for a change */
-            a->s->stale |= keys_push(&a->spec->pending, todo[i]->o->key) < 0;
+            keys_push(&a->spec->pending, todo[i]->o->key);
         else if (!try_in_place(a, todo[i]))
             todo[left++] = todo[i];
     }
@@ -426,8 +411,7 @@ size_t attempt_run(struct attempt *a, size_t budget)
 
     budget = SW_MIN(p->due + p->pending.n, budget);
     todo = sw_calloc(budget + 1, sizeof(*todo));
-    a->s->stale |= todo == NULL;
-    for (; todo != NULL && looked < budget && next_task(p, &key); looked++) {
+    for (; looked < budget && next_task(p, &key); looked++) {
         const struct view_task *vt = find_task(a, key);
         const Swarm__V1__Task *t = vt != NULL ? current(a, vt) : NULL;
 
@@ -435,7 +419,7 @@ size_t attempt_run(struct attempt *a, size_t budget)
             continue; /* a note brings it back when it becomes PENDING */
         if (sw_map_get(&seen, key) != NULL)
             continue;
-        a->s->stale |= sw_map_put(&seen, key, p) < 0;
+        sw_map_set(&seen, key, p);
         if (t->node != 0)
             try_preassigned(a, vt);
         else if (!waits_for_writer(a, vt) && !try_volume_node(a, vt) && !try_followed_node(a, vt))

@@ -2,7 +2,6 @@
 #include "manager/scheduler/candidates.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "common/base/alloc.h"
 
@@ -54,20 +53,14 @@ void candidates_replace(struct candidates *h, size_t i, struct candidate c)
     put(h, i, c);
 }
 
-int candidates_push(struct candidates *h, struct candidate c)
+void candidates_push(struct candidates *h, struct candidate c)
 {
     if (h->n == h->cap) {
-        size_t cap = h->cap != 0 ? h->cap * 2 : 16;
-        struct candidate *grown = sw_realloc(h->v, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        h->v = grown;
-        h->cap = cap;
+        h->cap = h->cap != 0 ? h->cap * 2 : 16;
+        h->v = sw_realloc(h->v, h->cap * sizeof(*h->v));
     }
     h->n++;
     candidates_replace(h, h->n - 1, c);
-    return 0;
 }
 
 void candidates_remove(struct candidates *h, size_t i)

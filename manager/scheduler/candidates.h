@@ -31,8 +31,8 @@ struct candidates { /* all zero: empty */
 
 /** candidates_fini() - free the heap and leave it empty. @h->position is not changed. */
 void candidates_fini(struct candidates *h);
-/** candidates_push() - Return: 0; -ENOMEM. */
-int candidates_push(struct candidates *h, struct candidate c);
+/** candidates_push() - add @c to the heap. */
+void candidates_push(struct candidates *h, struct candidate c);
 /** candidates_replace() - put @c, which is for the same node, in the place of @h->v[@i]. */
 void candidates_replace(struct candidates *h, size_t i, struct candidate c);
 /** candidates_remove() - remove @h->v[@i]. */

@@ -71,7 +71,7 @@ static int parse_one(const char *expr, struct constraint *c, struct sw_err *err)
         return err->code;
     c->equal = parts.equal;
     c->value = sw_strndup(parts.value, parts.value_len);
-    if (c->value == NULL || set_key(c, parts.key, parts.key_len) < 0)
+    if (set_key(c, parts.key, parts.key_len) < 0)
         return sw_err_set(err, -ENOMEM, "constraint");
     return 0;
 }

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/scheduler/inspect.h"
 
-#include <errno.h>
-
 #include "manager/scheduler/scheduler_priv.h"
 #include "manager/scheduler/volume_affinity.h"
 #include "manager/view/description.h"
@@ -37,8 +35,9 @@ uint64_t inspect_volume_node(const struct scheduler *s, const struct view *v,
     SW_CLEANUP(volume_affinity_fini) struct volume_affinity affinity = { 0 };
     struct filter_run f = run_of(s, v, t->t->service, t->t->spec_version);
 
-    if (f.spec == NULL || volume_affinity_find(&f, t, now_ns, &affinity) < 0)
+    if (f.spec == NULL)
         return 0;
+    volume_affinity_find(&f, t, now_ns, &affinity);
     return affinity.verdict != VOLUME_AFFINITY_LEAVE ? affinity.node : 0;
 }
 
@@ -50,14 +49,14 @@ uint32_t inspect_count(const struct scheduler *s, uint64_t service, uint64_t nod
     return svc != NULL && i != NODES_NONE ? specs_count(svc, i) : 0;
 }
 
-int inspect_node(const struct scheduler *s, const struct inspect_query *q, uint64_t node)
+void inspect_node(const struct scheduler *s, const struct inspect_query *q, uint64_t node)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf reason = SW_BUF_INIT;
     struct filter_run f = run_of(s, q->view, q->service, q->version);
     uint32_t i = nodes_find(&s->nodes, node);
 
     if (f.spec == NULL || i == NODES_NONE)
-        return 0;
+        return;
     f.redact = q->redact;
     for (const struct filter_type *t = filter_types; t < filter_types + FILTERS; t++) {
         if (t->passes(&f, i))
@@ -65,12 +64,11 @@ int inspect_node(const struct scheduler *s, const struct inspect_query *q, uint6
         sw_buf_clear(&reason);
         t->describe(&f, i, &reason);
         if (sw_buf_failed(&reason))
-            return -ENOMEM;
+            sw_out_of_memory();
         q->refuses(q->arg, t->name, sw_buf_str(&reason));
     }
     if (q->volume_node != 0 && q->volume_node != node)
         q->refuses(q->arg, "volume", "the task's data is on another node");
-    return 0;
 }
 
 /* ---- several tasks together ------------------------------------------------------------------ */
@@ -104,19 +102,15 @@ static int check_filter(const struct group *g, const struct filter_run *f, enum 
                       filter_types[filter].name, sw_buf_str(&reason));
 }
 
-static int charge_member(struct group *g, const struct filter_run *f)
+static void charge_member(struct group *g, const struct filter_run *f)
 {
     struct tentative *t = &g->charged[g->n_charged];
 
     t->svc = specs_service(&g->s->specs, f->svc->key);
     t->spec = specs_find(t->svc, f->spec->version);
-    if (nodes_generic_pick(&g->s->nodes, g->node, t->spec, &t->n_generic, &t->generic) < 0 ||
-        sched_charge(g->s, t->svc, t->spec, g->node, t->generic, t->n_generic, true) < 0) {
-        g->s->stale = true;
-        return -ENOMEM;
-    }
+    nodes_generic_pick(&g->s->nodes, g->node, t->spec, &t->n_generic, &t->generic);
+    (void)sched_charge(g->s, t->svc, t->spec, g->node, t->generic, t->n_generic, true);
     g->n_charged++;
-    return 0;
 }
 
 /* An affinity may refer to another member, so it is checked when all have been added. */
@@ -128,8 +122,8 @@ static int add_member(struct group *g, const struct inspect_member *m, struct sw
         if (filter != FILTER_AFFINITY && check_filter(g, &f, filter, err) < 0)
             return err->code;
     }
-    if (m->runs && f.spec != NULL && charge_member(g, &f) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (m->runs && f.spec != NULL)
+        charge_member(g, &f);
     return 0;
 }
 
@@ -156,8 +150,6 @@ int inspect_group(struct scheduler *s, const struct view *v, const struct inspec
     if (g.node == NODES_NONE)
         return sw_err_set(err, SW_E_PRECONDITION, "the node was removed");
     g.charged = sw_calloc(n + 1, sizeof(*g.charged));
-    if (g.charged == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     for (size_t i = 0; r == 0 && i < n; i++)
         r = members[i].runs ? 0 : add_member(&g, &members[i], err);
     for (size_t i = 0; r == 0 && i < n; i++)

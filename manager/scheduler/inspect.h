@@ -27,13 +27,13 @@ bool inspect_load(struct scheduler *s, const struct view *v);
 bool inspect_unload(struct scheduler *s);
 
 /** inspect_volume_node() - the key of the node that a local volume ties the pending task @t to; 0
- * if there is none, or no memory. @now_ns: wall clock. */
+ * if there is none. @now_ns: wall clock. */
 uint64_t inspect_volume_node(const struct scheduler *s, const struct view *v,
                              const struct view_task *t, int64_t now_ns);
 /** inspect_count() - the number of the service's tasks that are assigned to @node and wanted. */
 uint32_t inspect_count(const struct scheduler *s, uint64_t service, uint64_t node);
-/** inspect_node() - run all filters on the node with the key @node. Return: 0; -ENOMEM. */
-int inspect_node(const struct scheduler *s, const struct inspect_query *q, uint64_t node);
+/** inspect_node() - run all filters on the node with the key @node. */
+void inspect_node(const struct scheduler *s, const struct inspect_query *q, uint64_t node);
 
 struct inspect_member {
     uint64_t service; /* key; its current specification is used */
@@ -42,7 +42,7 @@ struct inspect_member {
 
 /** inspect_group() - check that the node with the key @node can take a task of each of the @n
  * @members (borrowed) together.
- * Return: 0; SW_E_PRECONDITION, naming a service and the reason; -ENOMEM. */
+ * Return: 0; SW_E_PRECONDITION, naming a service and the reason. */
 int inspect_group(struct scheduler *s, const struct view *v, const struct inspect_member *members,
                   size_t n, uint64_t node, struct sw_err *err);
 

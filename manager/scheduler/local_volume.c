@@ -52,34 +52,31 @@ bool local_volume_any(const Swarm__V1__TaskSpec *spec)
     return false;
 }
 
-/* Return: 0; SW_TEMPLATE_UNKNOWN; -ENOMEM. */
-static int expand(const char *source, const struct sw_template *values, char **out)
+/* Return: false if the name depends on an unknown value, or is invalid, which the node will report. */
+static bool expand(const char *source, const struct sw_template *values, char **out)
 {
     struct sw_err err;
     int r = sw_template_expand(source, values, out, &err);
 
-    return r == SW_E_INVALID ? SW_TEMPLATE_UNKNOWN : r; /* the node will report it */
+    if (r == -ENOMEM)
+        sw_out_of_memory();
+    return r == 0;
 }
 
 /* A name that depends on the task or its node is left out. */
-static int add(struct local_volumes *l, const char *source, const struct sw_template *values)
+static void add(struct local_volumes *l, const char *source, const struct sw_template *values)
 {
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
     struct sw_template any_slot = *values;
-    int r = expand(source, values, &name);
 
-    if (r != 0)
-        return r < 0 ? r : 0;
-    if (pb_add(&l->n, &l->names, name) < 0)
-        return -ENOMEM;
-    name = NULL;
+    if (!expand(source, values, &name))
+        return;
+    pb_add(&l->n, &l->names, sw_steal(name));
     any_slot.task_slot = NULL;
-    r = strstr(source, "{{") != NULL ? expand(source, &any_slot, &name) : 0;
-    l->of_slot |= r == SW_TEMPLATE_UNKNOWN;
-    return r < 0 ? r : 0;
+    l->of_slot |= strstr(source, "{{") != NULL && !expand(source, &any_slot, &name);
 }
 
-int local_volumes_of(const struct view_task *t, struct local_volumes *out)
+void local_volumes_of(const struct view_task *t, struct local_volumes *out)
 {
     const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
     const Swarm__V1__Annotations *service = view_task_service(t);
@@ -92,17 +89,15 @@ int local_volumes_of(const struct view_task *t, struct local_volumes *out)
         .labels = service != NULL ? service->labels : NULL,
         .n_labels = service != NULL ? service->n_labels : 0,
     };
-    int r = 0;
 
     *out = (struct local_volumes){ 0 };
     if (!local_volume_any(spec))
-        return 0;
+        return;
     (void)snprintf(slot, sizeof(slot), "%llu", (unsigned long long)t->t->slot);
-    for (size_t i = 0; r == 0 && i < spec->container->n_mounts; i++) {
+    for (size_t i = 0; i < spec->container->n_mounts; i++) {
         if (is_local(spec->container->mounts[i]))
-            r = add(out, spec->container->mounts[i]->source, &values);
+            add(out, spec->container->mounts[i]->source, &values);
     }
-    return r;
 }
 
 void local_volumes_fini(struct local_volumes *l)

@@ -32,9 +32,8 @@ struct local_volumes { /* {0} is the empty list */
 
 /** local_volumes_of() - the local volumes of @t, with templates expanded. A volume that is named
  * after its task or node is left out, since no later task can return to it. Release @out with
- * local_volumes_fini(), even on failure.
- * Return: 0; -ENOMEM. */
-int local_volumes_of(const struct view_task *t, struct local_volumes *out);
+ * local_volumes_fini(). */
+void local_volumes_of(const struct view_task *t, struct local_volumes *out);
 void local_volumes_fini(struct local_volumes *l);
 
 /** local_volume_on() - the volume @name as reported by @node (which may be NULL), borrowed; NULL if

@@ -82,8 +82,8 @@ bool moving_volume_is_used_by(const Swarm__V1__VolumeMove *move, const struct vi
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    return local_volumes_of(t, &volumes) < 0 ||
-           moving_volume_among(move, volumes.names, volumes.n) != NULL;
+    local_volumes_of(t, &volumes);
+    return moving_volume_among(move, volumes.names, volumes.n) != NULL;
 }
 
 const Swarm__V1__VolumeMove *moving_volume_of_task(const struct view *v, const struct view_task *t)
@@ -144,8 +144,7 @@ static bool shares_data(const struct view_task *t, const struct local_volumes *v
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes own = { 0 };
 
-    if (local_volumes_of(t, &own) < 0)
-        return true;
+    local_volumes_of(t, &own);
     for (size_t i = 0; i < own.n; i++) {
         const Swarm__V1__NodeVolume *there;
 
@@ -187,5 +186,6 @@ bool moving_volume_keeps_task(const struct view *v, const struct view_task *t)
     move = moving_volume_of_task(v, t);
     if (move != NULL && move->committed_key == 0)
         return true;
-    return local_volumes_of(t, &volumes) < 0 || moving_volume_awaits_drain(v, t->node, &volumes);
+    local_volumes_of(t, &volumes);
+    return moving_volume_awaits_drain(v, t->node, &volumes);
 }

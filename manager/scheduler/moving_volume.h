@@ -2,8 +2,7 @@
  * moving_volume.h - what the stored volume moves mean for tasks. The orchestrator and the scheduler
  * read the moves through this file; manager/volume_move writes them. Pure.
  *
- * All results are borrowed from the view. If memory runs out, a task is taken to use the volumes of
- * any move from its node, which errs on the side of its data. */
+ * All results are borrowed from the view. */
 #ifndef SWARM_MANAGER_SCHEDULER_MOVING_VOLUME_H
 #define SWARM_MANAGER_SCHEDULER_MOVING_VOLUME_H
 

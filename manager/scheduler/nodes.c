@@ -359,8 +359,8 @@ static int64_t count_picked(size_t n, Swarm__V1__GenericResource *const *picked,
 }
 
 /* Picks free resources until @count of those in @out satisfy @want. */
-static int pick(const struct nodes *t, uint32_t i, const Swarm__V1__GenericResource *want,
-                int64_t count, size_t *n_out, Swarm__V1__GenericResource ***out)
+static void pick(const struct nodes *t, uint32_t i, const Swarm__V1__GenericResource *want,
+                 int64_t count, size_t *n_out, Swarm__V1__GenericResource ***out)
 {
     Swarm__V1__GenericResource **g;
     size_t n = offered(t, i, &g);
@@ -371,29 +371,24 @@ static int pick(const struct nodes *t, uint32_t i, const Swarm__V1__GenericResou
             (is_named(g[j]) && (find_claim(&t->rare[i], g[j]->kind, g[j]->value) != NULL ||
                                 count_picked(*n_out, *out, g[j]) > 0)))
             continue;
-        if (add_generic(n_out, out, g[j]->kind, g[j]->value, count) < 0)
-            return -ENOMEM;
+        (void)add_generic(n_out, out, g[j]->kind, g[j]->value, count);
         count = is_named(g[j]) ? count - 1 : 0;
     }
-    return 0;
 }
 
-int nodes_generic_pick(const struct nodes *t, uint32_t i, const struct spec *spec, size_t *n_out,
-                       Swarm__V1__GenericResource ***out)
+void nodes_generic_pick(const struct nodes *t, uint32_t i, const struct spec *spec, size_t *n_out,
+                        Swarm__V1__GenericResource ***out)
 {
-    int r = 0;
-
     /* Names come first, so that a count does not take what a name asks for. */
-    for (size_t k = 0; r == 0 && k < spec->n_generic; k++) {
+    for (size_t k = 0; k < spec->n_generic; k++) {
         if (is_named(spec->generic[k]))
-            r = pick(t, i, spec->generic[k], 1, n_out, out);
+            pick(t, i, spec->generic[k], 1, n_out, out);
     }
-    for (size_t k = 0; r == 0 && k < spec->n_generic; k++) {
+    for (size_t k = 0; k < spec->n_generic; k++) {
         const Swarm__V1__GenericResource any = any_of_kind(spec->generic[k]);
 
-        r = pick(t, i, &any, needed(t, i, spec, &any), n_out, out);
+        pick(t, i, &any, needed(t, i, spec, &any), n_out, out);
     }
-    return r;
 }
 
 bool nodes_port_free(const struct nodes *t, uint32_t i, const struct host_port *port)

@@ -89,9 +89,9 @@ int64_t nodes_generic_free(const struct nodes *t, uint32_t i,
 /** nodes_generic_fits() - are enough of every generic resource of @spec free? */
 bool nodes_generic_fits(const struct nodes *t, uint32_t i, const struct spec *spec);
 /** nodes_generic_pick() - choose them. @out, @n_out: returned, appended to a task's
- * assigned_generic with pb_add(). Return: 0 or -ENOMEM. */
-int nodes_generic_pick(const struct nodes *t, uint32_t i, const struct spec *spec, size_t *n_out,
-                       Swarm__V1__GenericResource ***out);
+ * assigned_generic with pb_add(). */
+void nodes_generic_pick(const struct nodes *t, uint32_t i, const struct spec *spec, size_t *n_out,
+                        Swarm__V1__GenericResource ***out);
 /** nodes_port_free() - true if no task on node @i has a host-mode port that conflicts with @port. */
 bool nodes_port_free(const struct nodes *t, uint32_t i, const struct host_port *port);
 bool nodes_ports_free(const struct nodes *t, uint32_t i, const struct spec *spec);

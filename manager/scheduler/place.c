@@ -5,7 +5,6 @@
  * unchecked entry is the best, it is replaced by its node's real rank and its two children. */
 #include "manager/scheduler/place.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -40,7 +39,7 @@ void place_cache_clear(struct place_cache *c)
     memset(c->kept, 0, sizeof(c->kept));
 }
 
-static int sort_node(struct place_cache *c, const struct nodes *t, uint32_t node)
+static void sort_node(struct place_cache *c, const struct nodes *t, uint32_t node)
 {
     const struct candidate bound = { .active = t->active[node],
                                      .load = nodes_load_permille(t, node),
@@ -49,35 +48,30 @@ static int sort_node(struct place_cache *c, const struct nodes *t, uint32_t node
     uint32_t at = c->ready.position[node];
 
     c->evaluated++;
-    if (at == CANDIDATE_ABSENT)
-        return t->ready[node] ? candidates_push(&c->ready, bound) : 0;
-    if (t->ready[node])
+    if (at == CANDIDATE_ABSENT && t->ready[node])
+        candidates_push(&c->ready, bound);
+    else if (t->ready[node])
         candidates_replace(&c->ready, at, bound);
-    else
+    else if (at != CANDIDATE_ABSENT)
         candidates_remove(&c->ready, at);
-    return 0;
 }
 
-static int update_ready(struct place_cache *c, const struct nodes *t)
+static void update_ready(struct place_cache *c, const struct nodes *t)
 {
     uint64_t seen = c->seen;
-    int r = 0;
 
     c->seen = t->n_changes;
     if (c->cap == t->cap && nodes_can_catch_up(t, seen)) {
-        for (; r == 0 && seen < t->n_changes; seen++)
-            r = sort_node(c, t, nodes_changed(t, seen));
-        return r;
+        for (; seen < t->n_changes; seen++)
+            sort_node(c, t, nodes_changed(t, seen));
+        return;
     }
     clear_ready(c);
     c->ready.position = sw_malloc(t->cap * sizeof(*c->ready.position));
-    if (c->ready.position == NULL)
-        return -ENOMEM;
     for (; c->cap < t->cap; c->cap++)
         c->ready.position[c->cap] = CANDIDATE_ABSENT;
-    for (uint32_t node = 0; r == 0 && node < t->n; node++)
-        r = sort_node(c, t, node);
-    return r;
+    for (uint32_t node = 0; node < t->n; node++)
+        sort_node(c, t, node);
 }
 
 /* Return: PLACE_RANKINGS if none is kept for the specification. */
@@ -92,21 +86,19 @@ static size_t find_ranking(const struct place *p)
     return i;
 }
 
-static int use_ranking(struct place *p)
+static void use_ranking(struct place *p)
 {
     struct kept_ranking *kept = p->cache->kept;
     struct kept_ranking k = { p->in.f->svc->key, p->in.f->spec->version, NULL };
     size_t i = find_ranking(p);
 
     k.ranking = i < PLACE_RANKINGS ? kept[i].ranking : ranking_new();
-    if (k.ranking == NULL)
-        return -ENOMEM;
     if (i == PLACE_RANKINGS)
         ranking_free(kept[--i].ranking);
     memmove(kept + 1, kept, i * sizeof(*kept));
     kept[0] = k;
     p->ranking = k.ranking;
-    return ranking_update(p->ranking, &p->in);
+    ranking_update(p->ranking, &p->in);
 }
 
 /* ---- the search ------------------------------------------------------------------------------ */
@@ -116,59 +108,57 @@ static bool is_failing(const struct place *p, uint32_t node)
     return (uintptr_t)sw_map_get(&p->in.failures, node) >= SCHED_MAX_FAILURES;
 }
 
-static int check_node(struct place *p, uint32_t node)
+static void check_node(struct place *p, uint32_t node)
 {
     struct candidate c;
 
-    return ranking_evaluate(&p->in, node, &c) ? candidates_push(&p->search, c) : 0;
+    if (ranking_evaluate(&p->in, node, &c))
+        candidates_push(&p->search, c);
 }
 
 /* Special nodes are checked first, because one with leaving tasks is better than its bound. */
-static int start_search(struct place *p)
+static void start_search(struct place *p)
 {
     const struct candidates *ready = &p->cache->ready;
     const struct nodes *t = p->in.f->nodes;
     size_t kept = find_ranking(p);
     size_t cost =
         kept < PLACE_RANKINGS ? ranking_update_cost(p->cache->kept[kept].ranking, t) : t->n;
-    int r = update_ready(p->cache, t);
 
+    update_ready(p->cache, t);
     p->checks_left = 1 + cost / SEARCH_DIVISOR;
-    for (size_t i = 0; r == 0 && i < p->in.n_special; i++)
-        r = check_node(p, p->in.special[i]);
-    return r == 0 && ready->n > 0 ? candidates_push(&p->search, ready->v[0]) : r;
+    for (size_t i = 0; i < p->in.n_special; i++)
+        check_node(p, p->in.special[i]);
+    if (ready->n > 0)
+        candidates_push(&p->search, ready->v[0]);
 }
 
-static int check_best(struct place *p)
+static void check_best(struct place *p)
 {
     const struct candidates *ready = &p->cache->ready;
     uint32_t node = p->search.v[0].node;
     size_t child = 2 * (size_t)ready->position[node] + 1;
 
     candidates_remove(&p->search, 0);
-    for (size_t i = child; i < child + 2 && i < ready->n; i++) {
-        if (candidates_push(&p->search, ready->v[i]) < 0)
-            return -ENOMEM;
-    }
-    return is_failing(p, node) || filter_leaving(p->in.f, node) > 0 ? 0 : check_node(p, node);
+    for (size_t i = child; i < child + 2 && i < ready->n; i++)
+        candidates_push(&p->search, ready->v[i]);
+    if (!is_failing(p, node) && filter_leaving(p->in.f, node) == 0)
+        check_node(p, node);
 }
 
 /* ---- one group ------------------------------------------------------------------------------- */
 
-static int find_special(struct place *p, int64_t since_ns)
+static void find_special(struct place *p, int64_t since_ns)
 {
     const struct filter_run *f = p->in.f;
     struct ranking_input *in = &p->in;
 
     in->special = sw_calloc(f->svc->n_failures / SCHED_MAX_FAILURES + f->leaving.len + f->n_avoided,
                             sizeof(*in->special));
-    if (in->special == NULL)
-        return -ENOMEM;
     for (size_t i = 0; i < f->n_avoided; i++) {
         if (sw_map_get(&in->avoided, f->avoided[i]) == NULL)
             in->special[in->n_special++] = f->avoided[i];
-        if (sw_map_put(&in->avoided, f->avoided[i], in) < 0)
-            return -ENOMEM;
+        sw_map_set(&in->avoided, f->avoided[i], in);
     }
     for (size_t i = 0; i < f->svc->n_failures; i++) {
         const struct spec_failure *failure = &f->svc->failures[i];
@@ -176,8 +166,7 @@ static int find_special(struct place *p, int64_t since_ns)
 
         if (failure->version != f->spec->version || failure->at_ns <= since_ns)
             continue;
-        if (sw_map_put(&in->failures, failure->node, (void *)n) < 0)
-            return -ENOMEM;
+        sw_map_set(&in->failures, failure->node, (void *)n);
         if (n == SCHED_MAX_FAILURES)
             in->special[in->n_special++] = failure->node;
     }
@@ -185,7 +174,6 @@ static int find_special(struct place *p, int64_t since_ns)
         if (!is_failing(p, f->leaving_nodes[i]))
             in->special[in->n_special++] = f->leaving_nodes[i];
     }
-    return 0;
 }
 
 struct place *place_new(struct place_cache *c, const struct filter_run *f, int64_t now_ns)
@@ -194,15 +182,13 @@ struct place *place_new(struct place_cache *c, const struct filter_run *f, int64
     struct place *p = sw_calloc(1, sizeof(*p));
     bool ranked = (placement != NULL && placement->n_spread > 0) || policy_packs(f->svc);
 
-    if (p == NULL)
-        return NULL;
     p->cache = c;
     p->in = (struct ranking_input){ .f = f, .evaluated = &c->evaluated };
-    if (find_special(p, now_ns - SCHED_FAILURE_WINDOW_NS) < 0 ||
-        (ranked ? use_ranking(p) : start_search(p)) < 0) {
-        place_free(p);
-        return NULL;
-    }
+    find_special(p, now_ns - SCHED_FAILURE_WINDOW_NS);
+    if (ranked)
+        use_ranking(p);
+    else
+        start_search(p);
     return p;
 }
 
@@ -222,8 +208,10 @@ int place_choose(struct place *p, struct candidate *out)
     const struct candidate *best;
 
     while (p->ranking == NULL && p->search.n > 0 && p->search.v[0].unchecked) {
-        if ((p->checks_left-- > 0 ? check_best(p) : use_ranking(p)) < 0)
-            return -ENOMEM;
+        if (p->checks_left-- > 0)
+            check_best(p);
+        else
+            use_ranking(p);
     }
     if (p->ranking != NULL)
         best = ranking_best(p->ranking);
@@ -235,11 +223,13 @@ int place_choose(struct place *p, struct candidate *out)
     return 0;
 }
 
-int place_charged(struct place *p, uint32_t node)
+void place_charged(struct place *p, uint32_t node)
 {
-    if (p->ranking != NULL)
-        return ranking_charged(p->ranking, &p->in, node);
+    if (p->ranking != NULL) {
+        ranking_charged(p->ranking, &p->in, node);
+        return;
+    }
     p->checks_left++; /* this one was not in vain */
     candidates_remove(&p->search, 0);
-    return check_node(p, node);
+    check_node(p, node);
 }

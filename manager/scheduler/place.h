@@ -43,15 +43,14 @@ struct place; /* opaque */
 void place_cache_clear(struct place_cache *c);
 
 /** place_new() - begin to place a group. @c and @f are borrowed. Until place_free(), the table of
- * nodes may change only by the charges that place_charged() reports.
- * Return: NULL without memory. After any -ENOMEM or NULL, @c must be cleared. */
+ * nodes may change only by the charges that place_charged() reports. */
 struct place *place_new(struct place_cache *c, const struct filter_run *f, int64_t now_ns);
 void place_free(struct place *p);
 #define PLACE_NONE 1
 /** place_choose() - find the best node.
- * Return: 0, and @out is set; PLACE_NONE if no node fits; -ENOMEM. */
+ * Return: 0, and @out is set; PLACE_NONE if no node fits. */
 int place_choose(struct place *p, struct candidate *out);
-/** place_charged() - @node, which was just chosen, has one task more. Return: 0; -ENOMEM. */
-int place_charged(struct place *p, uint32_t node);
+/** place_charged() - @node, which was just chosen, has one task more. */
+void place_charged(struct place *p, uint32_t node);
 
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/scheduler/ranking.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -91,23 +90,18 @@ static uint32_t staying(const struct filter_run *f, uint32_t node)
 
 static struct branch *kid_of(struct branch *b, const char *value)
 {
-    struct branch **grown;
     struct branch *kid = sw_strmap_get(&b->by_value, value);
 
     if (kid != NULL)
         return kid;
-    grown = sw_realloc(b->kids, (b->n_kids + 1) * sizeof(struct branch *));
-    if (grown == NULL)
-        return NULL;
-    b->kids = grown;
+    b->kids = sw_realloc(b->kids, (b->n_kids + 1) * sizeof(struct branch *));
     kid = sw_calloc(1, sizeof(*kid));
-    if (kid == NULL)
-        return NULL;
     kid->parent = b;
     kid->heap.position = b->heap.position;
     kid->value = sw_strdup(value);
     b->kids[b->n_kids++] = kid;
-    return kid->value != NULL && sw_strmap_put(&b->by_value, kid->value, kid) == 0 ? kid : NULL;
+    sw_strmap_set(&b->by_value, kid->value, kid);
+    return kid;
 }
 
 static void branch_fini(struct branch *b)
@@ -122,14 +116,13 @@ static void branch_fini(struct branch *b)
     candidates_fini(&b->heap);
 }
 
-/* Return: NULL without memory. */
 static struct branch *leaf_of(struct ranking *r, const struct filter_run *f, uint32_t node)
 {
     const Swarm__V1__Placement *pl = f->spec->task->placement;
     struct branch *b = &r->root;
     size_t depth = 0;
 
-    for (size_t i = 0; b != NULL && pl != NULL && i < pl->n_spread; i++) {
+    for (size_t i = 0; pl != NULL && i < pl->n_spread; i++) {
         const char *value = preference_value(pl->spread[i], f->nodes->rare[node].msg);
 
         if (value != NULL && depth++ < PLACE_PREFERENCES_MAX)
@@ -146,7 +139,7 @@ static void count(struct branch *b, int64_t tasks, int64_t candidates)
     }
 }
 
-static int update_node(struct ranking *r, const struct ranking_input *in, uint32_t node)
+static void update_node(struct ranking *r, const struct ranking_input *in, uint32_t node)
 {
     struct member *m = &r->members[node];
     struct member was = *m;
@@ -157,19 +150,18 @@ static int update_node(struct ranking *r, const struct ranking_input *in, uint32
     *m = (struct member){ 0 };
     if (in->f->nodes->rare[node].msg != NULL) {
         m->leaf = leaf_of(r, in->f, node);
-        if (m->leaf == NULL)
-            return -ENOMEM;
         m->tasks = m->leaf != &r->root ? staying(in->f, node) : 0;
     }
     count(was.leaf, -(int64_t)was.tasks, at != CANDIDATE_ABSENT ? -1 : 0);
     count(m->leaf, m->tasks, fits);
     if (at != CANDIDATE_ABSENT && fits && m->leaf == was.leaf) {
         candidates_replace(&m->leaf->heap, at, c);
-        return 0;
+        return;
     }
     if (at != CANDIDATE_ABSENT)
         candidates_remove(&was.leaf->heap, at);
-    return fits ? candidates_push(&m->leaf->heap, c) : 0;
+    if (fits)
+        candidates_push(&m->leaf->heap, c);
 }
 
 /* ---- the whole ------------------------------------------------------------------------------- */
@@ -196,7 +188,7 @@ void ranking_free(struct ranking *r)
     sw_free(r);
 }
 
-static int rebuild(struct ranking *r, const struct ranking_input *in)
+static void rebuild(struct ranking *r, const struct ranking_input *in)
 {
     const struct nodes *t = in->f->nodes;
 
@@ -204,30 +196,23 @@ static int rebuild(struct ranking *r, const struct ranking_input *in)
     r->cap = t->cap;
     r->members = sw_calloc(r->cap, sizeof(*r->members));
     r->position = sw_malloc(r->cap * sizeof(*r->position));
-    if (r->members == NULL || r->position == NULL)
-        return -ENOMEM;
     for (size_t i = 0; i < r->cap; i++)
         r->position[i] = CANDIDATE_ABSENT;
     r->root.heap.position = r->position;
-    for (uint32_t node = 0; node < t->n; node++) {
-        if (update_node(r, in, node) < 0)
-            return -ENOMEM;
-    }
-    return 0;
+    for (uint32_t node = 0; node < t->n; node++)
+        update_node(r, in, node);
 }
 
-static int catch_up(struct ranking *r, const struct ranking_input *in)
+static void catch_up(struct ranking *r, const struct ranking_input *in)
 {
     const struct nodes *t = in->f->nodes;
-    int result = 0;
 
-    for (uint64_t i = r->seen; result == 0 && i < t->n_changes; i++)
-        result = update_node(r, in, nodes_changed(t, i));
-    for (size_t i = 0; result == 0 && i < r->n_special; i++)
-        result = update_node(r, in, r->special[i]);
-    for (size_t i = 0; result == 0 && i < in->n_special; i++)
-        result = update_node(r, in, in->special[i]);
-    return result;
+    for (uint64_t i = r->seen; i < t->n_changes; i++)
+        update_node(r, in, nodes_changed(t, i));
+    for (size_t i = 0; i < r->n_special; i++)
+        update_node(r, in, r->special[i]);
+    for (size_t i = 0; i < in->n_special; i++)
+        update_node(r, in, in->special[i]);
 }
 
 static bool can_catch_up(const struct ranking *r, const struct nodes *t)
@@ -240,17 +225,18 @@ size_t ranking_update_cost(const struct ranking *r, const struct nodes *t)
     return can_catch_up(r, t) ? (size_t)(t->n_changes - r->seen) : t->n;
 }
 
-int ranking_update(struct ranking *r, const struct ranking_input *in)
+void ranking_update(struct ranking *r, const struct ranking_input *in)
 {
     const struct nodes *t = in->f->nodes;
 
-    if ((can_catch_up(r, t) ? catch_up(r, in) : rebuild(r, in)) < 0)
-        return -ENOMEM;
+    if (can_catch_up(r, t))
+        catch_up(r, in);
+    else
+        rebuild(r, in);
     r->seen = t->n_changes;
     sw_free(r->special);
     r->special = sw_memdup(in->special, in->n_special * sizeof(*in->special));
     r->n_special = in->n_special;
-    return r->special != NULL ? 0 : -ENOMEM;
 }
 
 const struct candidate *ranking_best(const struct ranking *r)
@@ -269,8 +255,8 @@ const struct candidate *ranking_best(const struct ranking *r)
     return b != NULL && b->heap.n > 0 ? &b->heap.v[0] : NULL;
 }
 
-int ranking_charged(struct ranking *r, const struct ranking_input *in, uint32_t node)
+void ranking_charged(struct ranking *r, const struct ranking_input *in, uint32_t node)
 {
     r->seen = in->f->nodes->n_changes;
-    return update_node(r, in, node);
+    update_node(r, in, node);
 }

@@ -34,19 +34,19 @@ bool ranking_is_last_choice(const struct filter_run *f, uint32_t node);
  * true, and @out is set. */
 bool ranking_evaluate(const struct ranking_input *in, uint32_t node, struct candidate *out);
 
-/** ranking_new() - an empty ranking; release it with ranking_free(). Return: NULL without memory. */
+/** ranking_new() - an empty ranking; release it with ranking_free(). */
 struct ranking *ranking_new(void);
 void ranking_free(struct ranking *r);
 /** ranking_update() - bring it up to date. @in is borrowed for the call, and must always be for the
- * same specification. Return: 0; -ENOMEM, after which @r can only be freed. */
-int ranking_update(struct ranking *r, const struct ranking_input *in);
+ * same specification. */
+void ranking_update(struct ranking *r, const struct ranking_input *in);
 /** ranking_update_cost() - about how many nodes an update would evaluate now. */
 size_t ranking_update_cost(const struct ranking *r, const struct nodes *t);
 /** ranking_best() - Return: the best candidate, borrowed until the next change; NULL if none is
  * left. */
 const struct candidate *ranking_best(const struct ranking *r);
 /** ranking_charged() - the candidate @node has got a task, and nothing else has changed since the
- * last update or charge. Return: as ranking_update(). */
-int ranking_charged(struct ranking *r, const struct ranking_input *in, uint32_t node);
+ * last update or charge. */
+void ranking_charged(struct ranking *r, const struct ranking_input *in, uint32_t node);
 
 #endif

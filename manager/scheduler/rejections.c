@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/scheduler/rejections.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 
-int rejections_find(const struct spec *spec, int64_t since_ns, struct rejections *out)
+void rejections_find(const struct spec *spec, int64_t since_ns, struct rejections *out)
 {
     const struct service_specs *svc = spec->svc;
 
@@ -16,11 +14,9 @@ int rejections_find(const struct spec *spec, int64_t since_ns, struct rejections
             continue;
         if (out->nodes == NULL)
             out->nodes = sw_calloc(svc->n_failures, sizeof(*out->nodes));
-        if (out->nodes == NULL || sw_map_put(&out->slots, f->slot, out) < 0)
-            return -ENOMEM;
+        sw_map_set(&out->slots, f->slot, out);
         out->nodes[out->n_nodes++] = f->node;
     }
-    return 0;
 }
 
 void rejections_fini(struct rejections *r)

@@ -16,8 +16,8 @@ struct rejections {  /* all zero: none */
 };
 
 /** rejections_find() - add the rejections of tasks of @spec after @since_ns to @out, which must be
- * empty. Release it with rejections_fini(), even on failure. Return: 0; -ENOMEM. */
-int rejections_find(const struct spec *spec, int64_t since_ns, struct rejections *out);
+ * empty. Release it with rejections_fini(). */
+void rejections_find(const struct spec *spec, int64_t since_ns, struct rejections *out);
 void rejections_fini(struct rejections *r);
 
 #endif

@@ -178,8 +178,7 @@ static void enqueue(struct scheduler *s, const Swarm__V1__Task *t)
 
     if (p == NULL)
         return; /* its service is gone: the orchestrator removes it */
-    if (keys_push(&p->pending, t->meta->key) < 0)
-        s->stale = true;
+    keys_push(&p->pending, t->meta->key);
     make_dirty(s, p);
 }
 
@@ -195,10 +194,9 @@ static void note_failure(struct scheduler *s, const Swarm__V1__Task *t)
          state != SWARM__V1__TASK_STATE__TASK_REJECTED))
         return;
     at = (int64_t)(t->status->applied_ns != 0 ? t->status->applied_ns : t->status->timestamp_ns);
-    if (specs_failed(svc, (struct spec_failure){ t->spec_version, t->slot, node,
-                                                 state == SWARM__V1__TASK_STATE__TASK_REJECTED,
-                                                 at }) < 0)
-        s->stale = true;
+    (void)specs_failed(svc,
+                       (struct spec_failure){ t->spec_version, t->slot, node,
+                                              state == SWARM__V1__TASK_STATE__TASK_REJECTED, at });
 }
 
 static void note_run(struct scheduler *s, const Swarm__V1__Task *t)
@@ -206,9 +204,8 @@ static void note_run(struct scheduler *s, const Swarm__V1__Task *t)
     const struct service_specs *svc = specs_service(&s->specs, t->service);
     const struct spec *p = svc != NULL ? specs_find(svc, t->spec_version) : NULL;
 
-    if (p != NULL && local_volume_any(p->task) &&
-        volume_nodes_note(&s->volume_nodes, t->meta->key) < 0)
-        s->stale = true;
+    if (p != NULL && local_volume_any(p->task))
+        volume_nodes_note(&s->volume_nodes, t->meta->key);
 }
 
 /* True for most new statuses of a running task. */
@@ -235,8 +232,7 @@ static void note_task(struct scheduler *s, const Swarm__V1__Task *before,
         s->event |= after == NULL || !is_charged(after) || before->desired != after->desired ||
                     volume_nodes_has_run(before) != volume_nodes_has_run(after);
     }
-    if (stopping_writers_note(&s->writers, &s->specs, &s->nodes, key, after) < 0)
-        s->stale = true;
+    stopping_writers_note(&s->writers, &s->specs, &s->nodes, key, after);
     if (after == NULL)
         return;
     if (is_unplaced(after) && (before == NULL || status_state(before) != status_state(after)))
@@ -252,10 +248,10 @@ static void note_service(struct scheduler *s, const struct view_change *c)
     if (c->after == NULL) {
         policies_del(&s->policies, specs_service(&s->specs, c->key));
         specs_del(&s->specs, c->key);
-    } else if (specs_put(&s->specs, c->after) < 0 ||
-               policies_put(&s->policies, specs_service(&s->specs, c->key), c->before == NULL) <
-                   0) {
+    } else if (specs_put(&s->specs, c->after) < 0) {
         s->stale = true;
+    } else {
+        policies_put(&s->policies, specs_service(&s->specs, c->key), c->before == NULL);
     }
 }
 
@@ -305,8 +301,7 @@ void scheduler_note(struct scheduler *s, const struct view_change *c)
 
 static void link_policies(struct scheduler *s, const struct view *v)
 {
-    if (policies_link(&s->policies, &s->specs, v) < 0)
-        s->stale = true;
+    policies_link(&s->policies, &s->specs, v);
     place_cache_clear(&s->places);
     s->event = true;
     s->mover.check_all = true;
@@ -342,9 +337,8 @@ void scheduler_retry(struct scheduler *s, const struct view *v,
         uint64_t key = c->key;
 
         s->volume_nodes.sweep |= c->action == SWARM__V1__CHANGE__ACTION__DELETE;
-        if (c->object_case == SWARM__V1__CHANGE__OBJECT_VOLUME &&
-            volume_nodes_note(&s->volume_nodes, c->volume->task) < 0)
-            s->stale = true;
+        if (c->object_case == SWARM__V1__CHANGE__OBJECT_VOLUME)
+            volume_nodes_note(&s->volume_nodes, c->volume->task);
         /* A task that was to be deleted has left its queue, but may now stay after all. */
         if (c->object_case == SWARM__V1__CHANGE__OBJECT_TASK && c->task != NULL)
             key = c->task->meta->key;
@@ -498,8 +492,7 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     if (!sched_load(s, v))
         return now_ns;
     settle(s);
-    if (volume_nodes_step(&s->volume_nodes, v, txn) < 0)
-        s->stale = true;
+    volume_nodes_step(&s->volume_nodes, v, txn);
     enqueue_drafts(s, txn);
     s->event |= stopping_writers_expire(&s->writers, now_ns);
     wake = unblock(s, now_ns);

@@ -3,7 +3,6 @@
  * It is empty unless such a task exists, and then costs a pending task one lookup per mount. */
 #include "manager/scheduler/stopping_writers.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -48,7 +47,7 @@ static bool is_template(const Swarm__V1__Mount *m)
 }
 
 /* Unrelated services often bind the same path, such as the API socket, so the key of a bind mount
- * includes the service's name. Return: returned; NULL if there is no memory. */
+ * includes the service's name. The caller frees it. */
 static char *source_key(const Swarm__V1__Mount *m, const char *service, uint64_t slot)
 {
     if (is_template(m))
@@ -70,16 +69,15 @@ static struct source *source_get(struct stopping_writers *w, char *key)
 {
     struct source *s = sw_strmap_get(&w->by_source, key);
 
-    if (s != NULL || (s = sw_calloc(1, sizeof(*s))) == NULL) {
+    if (s != NULL) {
         sw_free(key);
         return s;
     }
+    s = sw_calloc(1, sizeof(*s));
     s->key = key;
     sw_list_init(&s->mounts);
-    if (sw_strmap_put(&w->by_source, key, s) == 0)
-        return s;
-    source_free(s);
-    return NULL;
+    sw_strmap_set(&w->by_source, key, s);
+    return s;
 }
 
 static void writer_remove(struct stopping_writers *w, struct writer *writer)
@@ -124,33 +122,25 @@ static bool may_be_remote(const Swarm__V1__Mount *m, const Swarm__V1__NodeDescri
     return false;
 }
 
-static int writer_add(struct stopping_writers *w, const Swarm__V1__Task *t, const char *service,
-                      const Swarm__V1__ContainerSpec *c, const Swarm__V1__NodeDescription *node)
+static void writer_add(struct stopping_writers *w, const Swarm__V1__Task *t, const char *service,
+                       const Swarm__V1__ContainerSpec *c, const Swarm__V1__NodeDescription *node)
 {
     struct writer *writer = sw_calloc(1, sizeof(*writer) + c->n_mounts * sizeof(writer->mounts[0]));
 
-    if (writer == NULL || sw_map_put(&w->by_task, t->meta->key, writer) < 0) {
-        sw_free(writer);
-        return -ENOMEM;
-    }
+    sw_map_set(&w->by_task, t->meta->key, writer);
     writer->task = t->meta->key;
     writer->since_ns = (int64_t)t->meta->updated_ns;
     writer->grace_ns = c->stop_grace_ns != NULL ? c->stop_grace_ns->value : DEFAULT_GRACE_NS;
     for (size_t i = 0; i < c->n_mounts; i++) {
         struct writer_mount *m = &writer->mounts[writer->n_mounts];
-        char *key;
 
         if (!is_writable(c->mounts[i]) || !may_be_remote(c->mounts[i], node))
             continue;
-        key = source_key(c->mounts[i], service, t->slot);
-        m->source = key != NULL ? source_get(w, key) : NULL;
-        if (m->source == NULL)
-            return -ENOMEM;
+        m->source = source_get(w, source_key(c->mounts[i], service, t->slot));
         m->writer = writer;
         sw_list_push_back(&m->source->mounts, &m->link);
         writer->n_mounts++;
     }
-    return 0;
 }
 
 /* The tasks of a removed service get their origin at once, and their desired state in later
@@ -161,8 +151,8 @@ static bool is_stopping(const Swarm__V1__Task *t)
            status_state(t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED;
 }
 
-int stopping_writers_note(struct stopping_writers *w, const struct specs *specs,
-                          const struct nodes *nodes, uint64_t task, const Swarm__V1__Task *after)
+void stopping_writers_note(struct stopping_writers *w, const struct specs *specs,
+                           const struct nodes *nodes, uint64_t task, const Swarm__V1__Task *after)
 {
     struct writer *known = w->by_task.len > 0 ? sw_map_get(&w->by_task, task) : NULL;
     const Swarm__V1__Annotations *service;
@@ -173,19 +163,18 @@ int stopping_writers_note(struct stopping_writers *w, const struct specs *specs,
     if (after == NULL || !is_stopping(after)) {
         if (known != NULL)
             writer_remove(w, known);
-        return 0;
+        return;
     }
     svc = known == NULL ? specs_service(specs, after->service) : NULL;
     spec = svc != NULL ? specs_find(svc, after->spec_version) : NULL;
     if (spec == NULL || spec->task->container == NULL || spec->task->container->n_mounts == 0)
-        return 0;
+        return;
     service = after->origin != NULL ? after->origin->annotations
                                     : (svc->msg != NULL ? svc->msg->spec->annotations : NULL);
     node = nodes_find(nodes, after->node);
     if (service == NULL || node == NODES_NONE)
-        return 0;
-    return writer_add(w, after, service->name, spec->task->container,
-                      nodes->rare[node].msg->description);
+        return;
+    writer_add(w, after, service->name, spec->task->container, nodes->rare[node].msg->description);
 }
 
 /* ---- pending tasks --------------------------------------------------------------------------- */
@@ -250,8 +239,6 @@ int stopping_writers_check(struct stopping_writers *w, const struct filter_run *
         if (!is_writable(m))
             continue;
         key = source_key(m, f->svc->msg->spec->annotations->name, t->t->slot);
-        if (key == NULL)
-            return -ENOMEM;
         s = sw_strmap_get(&w->by_source, key);
         if (s == NULL || (!is_template(m) && has_active_task(f->svc)))
             continue;

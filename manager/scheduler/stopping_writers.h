@@ -32,13 +32,13 @@ struct stopping_writers {    /* {0} is empty */
 void stopping_writers_fini(struct stopping_writers *w);
 
 /** stopping_writers_note() - follow a change of a task. @after is NULL if it was deleted. @specs
- * and @nodes must include the change already. Return: 0; -ENOMEM. */
-int stopping_writers_note(struct stopping_writers *w, const struct specs *specs,
-                          const struct nodes *nodes, uint64_t task, const Swarm__V1__Task *after);
+ * and @nodes must include the change already. */
+void stopping_writers_note(struct stopping_writers *w, const struct specs *specs,
+                           const struct nodes *nodes, uint64_t task, const Swarm__V1__Task *after);
 
 #define STOPPING_WRITERS_WAIT 1
 /** stopping_writers_check() - decide whether @t, a pending task of f->spec, has to wait.
- * Return: 0; STOPPING_WRITERS_WAIT, with the reason appended to @why; -ENOMEM. */
+ * Return: 0; STOPPING_WRITERS_WAIT, with the reason appended to @why. */
 int stopping_writers_check(struct stopping_writers *w, const struct filter_run *f,
                            const struct view_task *t, int64_t now_ns, struct sw_buf *why);
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/scheduler/volume_affinity.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -48,8 +47,8 @@ static void match(struct volume_affinity *affinity, const struct view *v, uint64
     }
 }
 
-static int last_used(struct volume_affinity *affinity, const struct view *v,
-                     const struct view_task *t)
+static void last_used(struct volume_affinity *affinity, const struct view *v,
+                      const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes had = { 0 };
     const struct view_task *before = view_task(v, t->t->replaces);
@@ -58,15 +57,13 @@ static int last_used(struct volume_affinity *affinity, const struct view *v,
     if (before != NULL && home != NULL && home->moved && before->o->key <= home->task)
         before = NULL;
     if (before != NULL && before->node != NULL && volume_nodes_has_run(before->t)) {
-        if (local_volumes_of(before, &had) < 0)
-            return -ENOMEM;
+        local_volumes_of(before, &had);
         match(affinity, v, moving_volume_node(v, before, &had), had.names, had.n);
     }
     if (affinity->node == 0 && home != NULL) {
         affinity->hostname = home->hostname;
         match(affinity, v, home->node, home->names, home->n_names);
     }
-    return 0;
 }
 
 /* @moved is a move that has just taken effect, which the nodes' lists may not show yet; or NULL. */
@@ -252,24 +249,24 @@ static void wait_for_move(struct volume_affinity *affinity, const struct view *v
     }
 }
 
-int volume_affinity_find(const struct filter_run *f, const struct view_task *t, int64_t now_ns,
-                         struct volume_affinity *out)
+void volume_affinity_find(const struct filter_run *f, const struct view_task *t, int64_t now_ns,
+                          struct volume_affinity *out)
 {
     struct local_volume_policy policy;
     struct sw_err ignored; /* earlier versions accepted any label value */
 
     *out = (struct volume_affinity){ 0 };
     if (t->t->node != 0 || !local_volume_any(f->spec->task))
-        return 0;
+        return;
     (void)local_volume_policy(view_task_service(t), &policy, &ignored);
-    if (local_volumes_of(t, &out->volumes) < 0 || (policy.follow && last_used(out, f->view, t) < 0))
-        return -ENOMEM;
+    local_volumes_of(t, &out->volumes);
+    if (policy.follow)
+        last_used(out, f->view, t);
     if (policy.follow && out->node == 0 && out->volumes.n > 0)
         best_holder(out, f, now_ns, policy.wait && (t->t->slot == 1 || out->volumes.of_slot));
     if (out->node != 0)
         out->verdict = judge(out, f, t, policy.wait);
     wait_for_move(out, f->view);
-    return 0;
 }
 
 /* ---- messages: clients show only the first 30 characters by default -------------------------- */
@@ -303,14 +300,14 @@ void volume_affinity_explain(const struct volume_affinity *affinity, struct sw_b
                   affinity->verdict == VOLUME_AFFINITY_WAIT ? " (" LOCAL_VOLUME_LOST "=wait)" : "");
 }
 
-int volume_affinity_note(const struct volume_affinity *affinity, const struct view *v,
-                         Swarm__V1__Task *edit)
+void volume_affinity_note(const struct volume_affinity *affinity, const struct view *v,
+                          Swarm__V1__Task *edit)
 {
     Swarm__V1__TaskVolume note = SWARM__V1__TASK_VOLUME__INIT;
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
     if (affinity->verdict == VOLUME_AFFINITY_NONE)
-        return 0;
+        return;
     note.left = affinity->verdict == VOLUME_AFFINITY_LEAVE;
     if (note.left)
         text = sw_asprintf("started with %s volume %s: its data is on %s, which %s",
@@ -324,6 +321,5 @@ int volume_affinity_note(const struct volume_affinity *affinity, const struct vi
     note.note = text;
     if (!note.left)
         note.expected = (char *)(uintptr_t)affinity->volume; /* only read */
-    edit->volume = text != NULL ? pb_clone(&note) : NULL;
-    return edit->volume != NULL ? 0 : -ENOMEM;
+    edit->volume = pb_clone(&note);
 }

@@ -40,17 +40,16 @@ struct volume_affinity { /* initialize with {0}; borrows from the view */
 };
 
 /** volume_affinity_find() - decide for a pending task of f->spec. Release @out with
- * volume_affinity_fini(), even on failure.
- * Return: 0; -ENOMEM. */
-int volume_affinity_find(const struct filter_run *f, const struct view_task *t, int64_t now_ns,
-                         struct volume_affinity *out);
+ * volume_affinity_fini(). */
+void volume_affinity_find(const struct filter_run *f, const struct view_task *t, int64_t now_ns,
+                          struct volume_affinity *out);
 void volume_affinity_fini(struct volume_affinity *affinity);
 
 /** volume_affinity_explain() - append the reason why the task is pending. */
 void volume_affinity_explain(const struct volume_affinity *affinity, struct sw_buf *out);
 /** volume_affinity_note() - record in @edit, which has just been assigned a node, what that means
- * for its data. Return: 0; -ENOMEM. */
-int volume_affinity_note(const struct volume_affinity *affinity, const struct view *v,
-                         Swarm__V1__Task *edit);
+ * for its data. */
+void volume_affinity_note(const struct volume_affinity *affinity, const struct view *v,
+                          Swarm__V1__Task *edit);
 
 #endif

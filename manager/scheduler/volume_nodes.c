@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/scheduler/volume_nodes.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "common/base/alloc.h"
@@ -25,19 +24,13 @@ bool volume_nodes_has_run(const Swarm__V1__Task *t)
                                  t->status->state == SWARM__V1__TASK_STATE__TASK_COMPLETE);
 }
 
-int volume_nodes_note(struct volume_nodes *h, uint64_t task)
+void volume_nodes_note(struct volume_nodes *h, uint64_t task)
 {
     if (h->n == h->cap) {
-        size_t cap = h->cap * 2 + 8;
-        uint64_t *grown = sw_realloc(h->started, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        h->started = grown;
-        h->cap = cap;
+        h->cap = h->cap * 2 + 8;
+        h->started = sw_realloc(h->started, h->cap * sizeof(*h->started));
     }
     h->started[h->n++] = task;
-    return 0;
 }
 
 /* Builds the record's name. Return: false if the slot needs no record: a global task has a fixed
@@ -66,8 +59,8 @@ static char *hostname_of(const struct view_node *node)
 
 /* Records that the data of @t is on @node. @written maps the names that were written in this step to
  * their messages. */
-static int write_volume_node(const struct view *v, const struct view_task *t,
-                             const struct view_node *node, struct sw_map *written, struct txn *x)
+static void write_volume_node(const struct view *v, const struct view_task *t,
+                              const struct view_node *node, struct sw_map *written, struct txn *x)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     const Swarm__V1__Volume *was = volume_nodes_find(v, t);
@@ -78,11 +71,10 @@ static int write_volume_node(const struct view *v, const struct view_task *t,
 
     if (!name_of(t, name) || sw_strmap_get(written, name) != NULL ||
         (was != NULL && was->task >= t->o->key))
-        return 0;
-    if (local_volumes_of(t, &volumes) < 0)
-        return -ENOMEM;
+        return;
+    local_volumes_of(t, &volumes);
     if (volumes.n == 0)
-        return 0;
+        return;
     annotations.name = name;
     record.meta = was != NULL ? was->meta : NULL;
     record.annotations = &annotations;
@@ -94,13 +86,11 @@ static int write_volume_node(const struct view *v, const struct view_task *t,
     record.moved = node != t->node;
     record.task = t->o->key;
     copy = pb_clone(&record);
-    if (copy == NULL)
-        return -ENOMEM;
     if (was != NULL)
         txn_update(x, VIEW_VOLUME, copy);
     else
         (void)txn_create(x, VIEW_VOLUME, copy);
-    return txn_failed(x) ? -ENOMEM : sw_strmap_put(written, copy->annotations->name, copy);
+    sw_strmap_set(written, copy->annotations->name, copy);
 }
 
 static bool is_recorded(const struct view *v, const struct view_task *t)
@@ -114,8 +104,8 @@ static bool is_recorded(const struct view *v, const struct view_task *t)
     return status_wanted(t->t) || volume_nodes_find(v, t) == NULL;
 }
 
-int volume_nodes_transfer(const struct view *v, const Swarm__V1__VolumeMove *move, uint64_t from,
-                          const struct view_node *to, struct txn *x)
+void volume_nodes_transfer(const struct view *v, const Swarm__V1__VolumeMove *move, uint64_t from,
+                           const struct view_node *to, struct txn *x)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map written = { 0 };
     const struct view_node *source = view_node(v, from);
@@ -130,22 +120,19 @@ int volume_nodes_transfer(const struct view *v, const Swarm__V1__VolumeMove *mov
             moving_volume_among(move, was->names, was->n_names) == NULL)
             continue;
         record = txn_edit(x, o);
-        if (record == NULL || pb_set_string(&record->hostname, hostname_of(to)) < 0)
-            return -ENOMEM;
+        pb_set_string(&record->hostname, hostname_of(to));
         record->node = to->o->key;
         record->moved = true;
     }
     if (source == NULL)
-        return 0;
+        return;
     /* A task that first ran just before it was stopped has no record yet. The newest one wins. */
     for (struct sw_list *l = source->tasks.prev; l != &source->tasks; l = l->prev) {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (t->t->volume != NULL && t->t->volume->stopped_by_move == move->id &&
-            write_volume_node(v, t, to, &written, x) < 0)
-            return -ENOMEM;
+        if (t->t->volume != NULL && t->t->volume->stopped_by_move == move->id)
+            write_volume_node(v, t, to, &written, x);
     }
-    return 0;
 }
 
 static bool is_needed(const struct view *v, const Swarm__V1__Volume *record)
@@ -185,18 +172,17 @@ bool volume_nodes_has_work(const struct volume_nodes *h)
     return h->n > 0 || h->sweep || h->sweeping;
 }
 
-int volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *x)
+void volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *x)
 {
     struct sw_map written;
-    int r = 0;
 
     sw_map_init(&written);
     /* The newest comes first, so that it wins within a slot. */
-    for (size_t n = WRITES_PER_STEP; r == 0 && n > 0 && h->n > 0; n--) {
+    for (size_t n = WRITES_PER_STEP; n > 0 && h->n > 0; n--) {
         const struct view_task *t = view_task(v, h->started[--h->n]);
 
         if (t != NULL && is_recorded(v, t)) {
-            r = write_volume_node(v, t, t->node, &written, x);
+            write_volume_node(v, t, t->node, &written, x);
             txn_mark(x);
         }
     }
@@ -204,5 +190,4 @@ int volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *
     sweep(h, v, x);
     if (!volume_nodes_has_work(h))
         volume_nodes_fini(h);
-    return r;
 }

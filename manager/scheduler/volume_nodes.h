@@ -25,17 +25,17 @@ void volume_nodes_fini(struct volume_nodes *h);
 /** volume_nodes_has_run() - true if the task's process has started, and so may have written
  * data. */
 bool volume_nodes_has_run(const Swarm__V1__Task *t);
-/** volume_nodes_note() - note that a task with local volumes has run. Return: 0; -ENOMEM. */
-int volume_nodes_note(struct volume_nodes *h, uint64_t task);
-/** volume_nodes_step() - add some of the noted changes to @x. Return: 0; -ENOMEM. */
-int volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *x);
+/** volume_nodes_note() - note that a task with local volumes has run. */
+void volume_nodes_note(struct volume_nodes *h, uint64_t task);
+/** volume_nodes_step() - add some of the noted changes to @x. */
+void volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *x);
 /** volume_nodes_has_work() - true if another step is needed. */
 bool volume_nodes_has_work(const struct volume_nodes *h);
 /** volume_nodes_find() - the record for the slot of @t, borrowed from the view, or NULL. */
 const Swarm__V1__Volume *volume_nodes_find(const struct view *v, const struct view_task *t);
 /** volume_nodes_transfer() - record in @x, without a txn_mark(), that the volumes of @move have gone
- * from the node with the key @from to @to. Return: 0; -ENOMEM. */
-int volume_nodes_transfer(const struct view *v, const Swarm__V1__VolumeMove *move, uint64_t from,
-                          const struct view_node *to, struct txn *x);
+ * from the node with the key @from to @to. */
+void volume_nodes_transfer(const struct view *v, const Swarm__V1__VolumeMove *move, uint64_t from,
+                           const struct view_node *to, struct txn *x);
 
 #endif

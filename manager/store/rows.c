@@ -193,8 +193,8 @@ static int release_for_task(struct rows *r, const Swarm__V1__Task *stored, void 
     uint64_t key = stored->meta->key;
     void *earlier = sw_map_get(&r->changed, key);
 
-    if (earlier != DELETED && sw_map_put(&r->changed, key, mark) < 0)
-        return SQLITE_NOMEM;
+    if (earlier != DELETED)
+        sw_map_set(&r->changed, key, mark);
     if (earlier == NULL && rows_task_addresses(stored) == 0)
         return SQLITE_DONE;
     return release(r->st->release_addrs, key);
@@ -215,8 +215,7 @@ int rows_create_task(struct rows *r, const struct view *v, const Swarm__V1__Task
         r->what = view_kind_name(VIEW_TASK);
         return SQLITE_CONSTRAINT;
     }
-    if (sw_map_put(&r->created, hash, t->meta->id.data) < 0)
-        return SQLITE_NOMEM;
+    sw_map_set(&r->created, hash, t->meta->id.data);
     return claim_for_task(r, t);
 }
 

@@ -150,8 +150,7 @@ static int accept_entry(struct store *s, uint64_t index, const void *data, size_
         return out_of_memory(index, err);
     if (r < 0 || view_check(s->view, txn, result) < 0)
         return 0;
-    if (view_expand(s->view, txn) < 0)
-        return out_of_memory(index, err);
+    view_expand(s->view, txn);
     stamp(s, txn, index);
     r = write_rows(s, txn, result, err);
     if (r != 0)

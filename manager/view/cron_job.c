@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/cron_job.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -53,23 +52,20 @@ static bool same_label(const Swarm__V1__ServiceSpec *a, const Swarm__V1__Service
     return x == NULL || y == NULL ? x == y : strcmp(x, y) == 0;
 }
 
-int cron_job_respecify(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *was, int64_t now_ns)
+void cron_job_respecify(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *was, int64_t now_ns)
 {
     struct cron_job job;
 
     if (!cron_job_read(s->spec, &job)) {
         pb_free(sw_steal(s->cron));
-        return 0;
+        return;
     }
     if (s->cron != NULL && was != NULL && same_label(s->spec, was, SW_CRON) &&
         same_label(s->spec, was, SW_CRON_TIMEZONE))
-        return 0; /* a firing that is due stays due */
+        return; /* a firing that is due stays due */
     if (s->cron == NULL)
         s->cron = pb_new(&swarm__v1__cron_status__descriptor);
-    if (s->cron == NULL)
-        return -ENOMEM;
     s->cron->cursor_s = now_ns / SW_NS_PER_S;
-    return 0;
 }
 
 void cron_job_explain(const struct view *v, const struct view_service *s, int64_t now_ns,

@@ -31,10 +31,8 @@ int64_t cron_job_next(const struct cron_job *job, const Swarm__V1__CronStatus *s
  * cron_job_respecify() - create, keep or remove @s->cron, after @s->spec was set or replaced
  * @was:    the previous specification, or NULL
  * @now_ns: the wall clock. A new or changed schedule applies from this time on.
- *
- * Return: 0; -ENOMEM.
  */
-int cron_job_respecify(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *was, int64_t now_ns);
+void cron_job_respecify(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *was, int64_t now_ns);
 
 /** cron_job_explain() - if @s has a schedule and is not stopped, append a sentence about its next
  * firing to @out. */

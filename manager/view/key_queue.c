@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/key_queue.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 
 #define KEPT_MAX 1024 /* an empty queue keeps no more room than this */
 
-int keys_push(struct keys *k, uint64_t key)
+void keys_push(struct keys *k, uint64_t key)
 {
     if (k->head + k->n == k->cap) {
         if (k->head > k->n) {
@@ -17,8 +16,6 @@ int keys_push(struct keys *k, uint64_t key)
             size_t cap = k->cap != 0 ? k->cap * 2 : 16;
             uint64_t *grown = sw_realloc(k->v, cap * sizeof(*grown));
 
-            if (grown == NULL)
-                return -ENOMEM;
             memmove(grown, grown + k->head, k->n * sizeof(*grown));
             k->v = grown;
             k->cap = cap;
@@ -26,7 +23,6 @@ int keys_push(struct keys *k, uint64_t key)
         k->head = 0;
     }
     k->v[k->head + k->n++] = key;
-    return 0;
 }
 
 bool keys_pop(struct keys *k, uint64_t *key)

@@ -12,8 +12,8 @@ struct keys { /* all zero: empty */
     size_t head, n, cap;
 };
 
-/** keys_push() - append @key. Return: 0 or -ENOMEM. */
-int keys_push(struct keys *k, uint64_t key);
+/** keys_push() - append @key. */
+void keys_push(struct keys *k, uint64_t key);
 /** keys_pop() - remove the oldest key. Return: false if the queue is empty. */
 bool keys_pop(struct keys *k, uint64_t *key);
 /** keys_fini() - free the queue's memory and leave it empty. */

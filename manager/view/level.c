@@ -2,7 +2,6 @@
 #include "manager/view/level.h"
 #include "manager/view/node_index.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #define NAMED_MAX  4 /* nodes named in one message */
@@ -73,8 +72,6 @@ int level_use(const struct view *v, const struct level_feature *f, struct txn *x
     if (r < 0 || c == NULL || c->feature_level >= f->level)
         return r;
     copy = txn_edit(x, view_object(v, c->meta->key));
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "raise the feature level");
     if (copy->feature_level < f->level)
         copy->feature_level = f->level;
     return 0;

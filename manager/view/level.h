@@ -33,7 +33,7 @@ int level_check(const struct view *v, const struct level_feature *f, struct sw_e
 
 /** level_use() - level_check(), then raise the cluster's level in @x if it is lower. Call it before
  * adding the changes that use @f, with no txn_mark() in between.
- * Return: 0; the errors of level_check(); -ENOMEM. */
+ * Return: 0; the errors of level_check(). */
 int level_use(const struct view *v, const struct level_feature *f, struct txn *x,
               struct sw_err *err);
 

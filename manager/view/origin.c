@@ -43,26 +43,23 @@ const char *view_task_service_id(const struct view_task *t, char out[SW_ID_CHARS
     return out;
 }
 
-static int copy(void *out, const void *msg)
+static void *clone_or_null(const void *msg)
 {
-    if (msg == NULL)
-        return 0;
-    *(void **)out = pb_clone(msg);
-    return *(void **)out != NULL ? 0 : -ENOMEM;
+    return msg != NULL ? pb_clone(msg) : NULL;
 }
 
 static Swarm__V1__TaskOrigin *origin_of(const struct view_task *t)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__TaskOrigin *o = pb_new(&swarm__v1__task_origin__descriptor);
+    Swarm__V1__TaskOrigin *o = pb_new(&swarm__v1__task_origin__descriptor);
     const Swarm__V1__EndpointSpec *endpoint = NULL;
     const Swarm__V1__TaskSpec *spec = view_task_spec(t, &endpoint);
     const Swarm__V1__Meta *meta = t->service->s->meta;
 
-    if (o == NULL || pb_set_bytes(&o->service_id, meta->id.data, meta->id.len) < 0 ||
-        copy(&o->annotations, view_task_service(t)) < 0 || copy(&o->spec, spec) < 0 ||
-        copy(&o->endpoint, endpoint) < 0)
-        return NULL;
-    return sw_steal(o);
+    pb_set_bytes(&o->service_id, meta->id.data, meta->id.len);
+    o->annotations = clone_or_null(view_task_service(t));
+    o->spec = clone_or_null(spec);
+    o->endpoint = clone_or_null(endpoint);
+    return o;
 }
 
 static struct shared_origin *shared(Swarm__V1__TaskOrigin *origin)
@@ -114,8 +111,8 @@ void view_release_origin(struct view *v, Swarm__V1__Task *t)
 }
 
 /* Gives an origin to the tasks of @s that @txn writes. */
-static int expand_tasks(const struct view *v, Swarm__V1__Transaction *txn,
-                        const struct view_service *s)
+static void expand_tasks(const struct view *v, Swarm__V1__Transaction *txn,
+                         const struct view_service *s)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {
         const Swarm__V1__Change *c = txn->changes[i];
@@ -129,23 +126,20 @@ static int expand_tasks(const struct view *v, Swarm__V1__Transaction *txn,
             continue;
         pb_free(c->task->origin);
         c->task->origin = origin_of(t);
-        if (c->task->origin == NULL)
-            return -ENOMEM;
     }
-    return 0;
 }
 
-int view_expand(const struct view *v, Swarm__V1__Transaction *txn)
+void view_expand(const struct view *v, Swarm__V1__Transaction *txn)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {
         Swarm__V1__Change *c = txn->changes[i];
         const struct view_service *s =
             c->action == SWARM__V1__CHANGE__ACTION__DELETE ? view_service(v, c->key) : NULL;
 
-        if (revision_expand(v, c) < 0 || (s != NULL && expand_tasks(v, txn, s) < 0))
-            return -ENOMEM;
+        revision_expand(v, c);
+        if (s != NULL)
+            expand_tasks(v, txn, s);
     }
-    return 0;
 }
 
 /* @made: spec version -> the origin that earlier tasks of the same service got. */
@@ -156,26 +150,25 @@ static int give_origin(struct view *v, const struct view_task *vt, struct sw_map
     Swarm__V1__Task before = *t;
     Swarm__V1__Meta old_meta = *t->meta;
     struct view_change c = { VIEW_TASK, vt->o->key, &before, t };
-    int r = 0;
 
     t->origin = sw_map_get(made, t->spec_version);
     if (t->origin != NULL) {
         shared(t->origin)->refs++;
     } else {
         t->origin = origin_of(vt);
-        if (t->origin == NULL || view_share_origin(v, t) < 0) {
+        if (view_share_origin(v, t) < 0) {
             pb_free(t->origin);
             t->origin = before.origin;
             return -ENOMEM;
         }
-        r = sw_map_put(made, t->spec_version, t->origin);
+        sw_map_set(made, t->spec_version, t->origin);
     }
     before.meta = &old_meta;
     t->meta->version = index;
     t->meta->updated_ns = now_ns;
     view_notify_change(v, &c);
     view_release_origin(v, &before);
-    return r;
+    return 0;
 }
 
 static int detach_from_service(struct view *v, struct view_service *s, uint64_t index,

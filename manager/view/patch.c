@@ -137,7 +137,8 @@ static int next_piece(const struct row *was, const struct sw_map *known, const s
             break;
         p->count++;
     }
-    return sw_buf_failed(&fresh) ? -ENOMEM : pb_set_bytes(&p->fresh, fresh.data, fresh.len);
+    pb_set_bytes(&p->fresh, fresh.data, fresh.len);
+    return sw_buf_failed(&fresh) ? -ENOMEM : 0;
 }
 
 static int make_pieces(const void *before, const void *after, size_t *n, Swarm__V1__Piece ***pieces)
@@ -151,16 +152,14 @@ static int make_pieces(const void *before, const void *after, size_t *n, Swarm__
     for (size_t i = was.n; i-- > 0;) {
         struct value *v = &was.values[i];
 
-        if (sw_map_put(&known, sw_hash_bytes(v->at, v->len), v) < 0)
-            return -ENOMEM;
+        sw_map_set(&known, sw_hash_bytes(v->at, v->len), v);
     }
     for (size_t i = 0; i < now.n;) {
         Swarm__V1__Piece *p = pb_new(&swarm__v1__piece__descriptor);
 
-        if (p == NULL || next_piece(&was, &known, &now, &i, p) < 0 || pb_add(n, pieces, p) < 0) {
-            pb_free(p);
+        pb_add(n, pieces, p);
+        if (next_piece(&was, &known, &now, &i, p) < 0)
             return -ENOMEM;
-        }
     }
     return 0;
 }
@@ -183,7 +182,7 @@ static Swarm__V1__NodePatch *patch_of(const struct view *v, const Swarm__V1__Nod
         return NULL;
     before = without_description(stored->n);
     p = pb_new(&swarm__v1__node_patch__descriptor);
-    if (p == NULL || make_pieces(&before, &after, &p->n_node, &p->node) < 0 ||
+    if (make_pieces(&before, &after, &p->n_node, &p->node) < 0 ||
         make_pieces(stored->n->description, n->description, &p->n_description, &p->description) < 0)
         return NULL;
     p->key = n->meta->key;

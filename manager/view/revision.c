@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/revision.h"
 
-#include <errno.h>
-
 #include "manager/view/status.h"
 #include "manager/view/view_private.h"
 #include "proto/pb.h"
@@ -151,7 +149,7 @@ void revision_sweep(const struct view *v, struct txn *x)
     }
 }
 
-int revision_expand(const struct view *v, Swarm__V1__Change *c)
+void revision_expand(const struct view *v, Swarm__V1__Change *c)
 {
     const struct view_object *owner;
     struct revision_fields from, to;
@@ -160,13 +158,12 @@ int revision_expand(const struct view *v, Swarm__V1__Change *c)
 
     if (c->action != SWARM__V1__CHANGE__ACTION__CREATE || !view_change_object(c, &kind, &msg) ||
         revision_owner(kind, msg) == 0)
-        return 0;
+        return;
     owner = view_object(v, revision_owner(kind, msg));
     if (owner == NULL || owner->kind != kind)
-        return 0;
+        return;
     from = revision_fields(kind, owner->msg);
     to = revision_fields(kind, msg);
-    if (pb_set_bytes(to.data, from.data->data, from.data->len) < 0)
-        return -ENOMEM;
-    return pb_set_string(to.templating, *from.templating);
+    pb_set_bytes(to.data, from.data->data, from.data->len);
+    pb_set_string(to.templating, *from.templating);
 }

@@ -51,8 +51,7 @@ void revision_sweep(const struct view *v, struct txn *x);
 
 /** revision_expand() - part of view_expand(): copy the owner's content into a new object for an
  * earlier revision. That object is proposed empty, because two configs may not fit in one log
- * entry.
- * Return: 0; -ENOMEM. */
-int revision_expand(const struct view *v, Swarm__V1__Change *c);
+ * entry. */
+void revision_expand(const struct view *v, Swarm__V1__Change *c);
 
 #endif

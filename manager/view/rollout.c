@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/rollout.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/service/update.h"
@@ -19,20 +17,14 @@ static Swarm__V1__UpdateStatus__State state_of(const Swarm__V1__Service *s)
     return s->update_status != NULL ? s->update_status->state : STATE(UNKNOWN);
 }
 
-int rollout_keep_version(Swarm__V1__Service *edit)
+void rollout_keep_version(Swarm__V1__Service *edit)
 {
     Swarm__V1__ServiceSpecVersion current = SWARM__V1__SERVICE_SPEC_VERSION__INIT;
-    Swarm__V1__ServiceSpecVersion *copy;
 
     current.spec_version = edit->spec_version;
     current.task = edit->spec->task;
     current.endpoint = edit->spec->endpoint;
-    copy = pb_clone(&current);
-    if (copy == NULL || pb_add(&edit->n_history, &edit->history, copy) < 0) {
-        pb_free(copy);
-        return -ENOMEM;
-    }
-    return 0;
+    pb_add(&edit->n_history, &edit->history, pb_clone(&current));
 }
 
 static bool asks_for(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__TaskSpec *task,
@@ -75,25 +67,24 @@ static bool stays_promoted(const Swarm__V1__Service *edit, const struct view_ser
     return asks_for(was->s->spec, edit->spec->task, edit->spec->endpoint) ? promoted : exempt;
 }
 
-int rollout_record(Swarm__V1__Service *edit, const struct view_service *was,
-                   const Swarm__V1__SpecChange *change)
+void rollout_record(Swarm__V1__Service *edit, const struct view_service *was,
+                    const Swarm__V1__SpecChange *change)
 {
     edit->promoted_version = stays_promoted(edit, was, change->action) ? edit->spec_version : 0;
-    return spec_history_record(edit, was->s, change);
+    spec_history_record(edit, was->s, change);
 }
 
 /* ---- stop and start -------------------------------------------------------------------------- */
 
-int rollout_stop(Swarm__V1__Service *edit, int64_t now_ns)
+void rollout_stop(Swarm__V1__Service *edit, int64_t now_ns)
 {
     edit->stopped_ns = (uint64_t)now_ns;
     if (edit->job_status != NULL)
-        return 0;
-    if (spec_history_complete(edit) < 0 || rollout_keep_version(edit) < 0)
-        return -ENOMEM;
+        return;
+    spec_history_complete(edit);
+    rollout_keep_version(edit);
     edit->stopped_version = edit->spec_version++;
     pb_free(sw_steal(edit->update_status));
-    return 0;
 }
 
 void rollout_start(Swarm__V1__Service *edit)
@@ -122,7 +113,7 @@ bool rollout_is_unpromoted(const Swarm__V1__Service *s)
            state_of(s) != STATE(ROLLBACK_COMPLETED) && needs_promotion(s);
 }
 
-int rollout_promote(Swarm__V1__Service *edit)
+void rollout_promote(Swarm__V1__Service *edit)
 {
     Swarm__V1__UpdateStatus *u = edit->update_status;
 
@@ -130,7 +121,7 @@ int rollout_promote(Swarm__V1__Service *edit)
     u->state = u->state == STATE(ROLLBACK_PAUSED) ? STATE(ROLLBACK_STARTED) : STATE(UPDATING);
     u->started_ns = 0;
     u->awaits_promotion = false;
-    return pb_set_string(&u->message, "update promoted");
+    pb_set_string(&u->message, "update promoted");
 }
 
 /* ---- what earlier specifications refer to ---------------------------------------------------- */

@@ -10,21 +10,20 @@
 #include "manager/view/view.h"
 
 /** rollout_keep_version() - add the current specification of @edit to Service.history, so that its
- * tasks still find it after spec_version has changed. Return: 0; -ENOMEM. */
-int rollout_keep_version(Swarm__V1__Service *edit);
+ * tasks still find it after spec_version has changed. */
+void rollout_keep_version(Swarm__V1__Service *edit);
 
 /** rollout_record() - call it when the specification of @edit, a copy of @was, has been replaced.
  * It adds @change (copied) to the history, and decides whether the update needs a promotion. A
  * rollback or restart needs none unless an earlier update is unfinished too, and a change that
- * replaces no task leaves that as it was.
- * Return: 0; -ENOMEM. */
-int rollout_record(Swarm__V1__Service *edit, const struct view_service *was,
-                   const Swarm__V1__SpecChange *change);
+ * replaces no task leaves that as it was. */
+void rollout_record(Swarm__V1__Service *edit, const struct view_service *was,
+                    const Swarm__V1__SpecChange *change);
 
 /** rollout_stop() - mark @edit, which is not stopped, as stopped at @now_ns. Unless it is a job, this
  * abandons its update and gives it a new spec_version, by which the orchestrator tells the tasks to
- * end from those after the next start. Return: 0; -ENOMEM. */
-int rollout_stop(Swarm__V1__Service *edit, int64_t now_ns);
+ * end from those after the next start. */
+void rollout_stop(Swarm__V1__Service *edit, int64_t now_ns);
 /** rollout_start() - undo rollout_stop(). */
 void rollout_start(Swarm__V1__Service *edit);
 
@@ -34,9 +33,8 @@ bool rollout_awaits_promotion(const Swarm__V1__Service *s);
  * may not replace all tasks without a promotion. */
 bool rollout_is_unpromoted(const Swarm__V1__Service *s);
 /** rollout_promote() - resume the update of @edit, which awaits promotion. The orchestrator then
- * sets its start time again, so the pause does not count towards the deadline.
- * Return: 0; -ENOMEM. */
-int rollout_promote(Swarm__V1__Service *edit);
+ * sets its start time again, so the pause does not count towards the deadline. */
+void rollout_promote(Swarm__V1__Service *edit);
 
 /** rollout_needs() - true if an unfinished update of @s may have to create tasks of an earlier
  * specification that uses the secret, config or network @key. */

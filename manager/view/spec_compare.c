@@ -38,7 +38,8 @@ static void key_of_ulimit(const void *item, struct sw_buf *out)
 
 static void key_of_message(const void *item, struct sw_buf *out)
 {
-    out->failed |= pb_pack(item, out) < 0;
+    if (pb_pack(item, out) < 0)
+        sw_out_of_memory();
 }
 
 static int by_key(const void *x, const void *y)
@@ -53,8 +54,7 @@ static int by_key(const void *x, const void *y)
     return r != 0 ? r : (a->index > b->index) - (a->index < b->index);
 }
 
-/* A stable sort of a repeated field. If memory runs out, the field is left in some order, and the
- * comparison may then report a difference. */
+/* A stable sort of a repeated field. */
 static void sort(void *field, size_t n, sort_key *key)
 {
     SW_CLEANUP(sw_free_ptr) struct sorted_item *v = n > 1 ? sw_calloc(n, sizeof(*v)) : NULL;
@@ -190,8 +190,6 @@ static bool same(const void *a, const void *b, const ProtobufCMessageDescriptor 
         return true;
     x = a != NULL ? pb_clone(a) : pb_new(type);
     y = b != NULL ? pb_clone(b) : pb_new(type);
-    if (x == NULL || y == NULL)
-        return false;
     normalize(x);
     normalize(y);
     return pb_equal(x, y);

@@ -6,7 +6,7 @@
  * the order of lists in which it has no meaning, and treat an empty object as absent. The order of
  * networks, extra hosts and DNS settings matters. common/json/spec_diff.c has the same rules.
  *
- * Every argument may be NULL. The result is false if memory runs out. */
+ * Every argument may be NULL. */
 #ifndef SWARM_MANAGER_VIEW_SPEC_COMPARE_H
 #define SWARM_MANAGER_VIEW_SPEC_COMPARE_H
 

@@ -16,13 +16,15 @@ static Swarm__V1__SpecHistoryEntry *newest(const Swarm__V1__Service *s)
     return s->n_spec_history > 0 ? s->spec_history[s->n_spec_history - 1] : NULL;
 }
 
+/* Return: NULL if the entry is malformed. It has at most SPEC_HISTORY_BYTES. */
 static Swarm__V1__ServiceSpec *decode(const Swarm__V1__SpecHistoryEntry *e)
 {
     Swarm__V1__ServiceSpec *spec = NULL;
     struct sw_err ignored;
 
-    (void)pb_unpack(&swarm__v1__service_spec__descriptor, e->spec.data, e->spec.len, &spec,
-                    &ignored);
+    if (pb_unpack_exact(&swarm__v1__service_spec__descriptor, e->spec.data, e->spec.len, &spec,
+                        &ignored) == -ENOMEM)
+        sw_out_of_memory();
     return spec;
 }
 
@@ -48,35 +50,30 @@ static void trim(Swarm__V1__Service *s)
 
 /* A specification that exceeds the limit by itself is not stored. Its entry exists only while it is
  * the current one. */
-static int append(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *spec,
-                  const Swarm__V1__SpecChange *change)
+static void append(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *spec,
+                   const Swarm__V1__SpecChange *change)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__SpecHistoryEntry *e = pb_new(&swarm__v1__spec_history_entry__descriptor);
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     const Swarm__V1__SpecHistoryEntry *last = newest(s);
     Swarm__V1__ServiceSpec stored = *spec;
 
     stored.registry_auth = NULL;
-    if (e == NULL || pb_pack(&stored, &bytes) < 0)
-        return -ENOMEM;
+    if (pb_pack(&stored, &bytes) < 0)
+        sw_out_of_memory();
     e->number = last != NULL ? last->number + 1 : 1;
     e->change = pb_clone(change);
-    if (e->change == NULL ||
-        (bytes.len <= SPEC_HISTORY_BYTES && pb_set_bytes(&e->spec, bytes.data, bytes.len) < 0))
-        return -ENOMEM;
+    if (bytes.len <= SPEC_HISTORY_BYTES)
+        pb_set_bytes(&e->spec, bytes.data, bytes.len);
     if (last != NULL && (last->spec.len == 0 || (last->change->action == SPEC_ACTION(SCALE) &&
                                                  change->action == SPEC_ACTION(SCALE))))
         drop(s, s->n_spec_history - 1);
-    if (pb_add(&s->n_spec_history, &s->spec_history, e) < 0)
-        return -ENOMEM;
-    e = NULL;
+    pb_add(&s->n_spec_history, &s->spec_history, e);
     trim(s);
-    return 0;
 }
 
-static int append_unrecorded(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *spec,
-                             uint64_t spec_version)
+static void append_unrecorded(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *spec,
+                              uint64_t spec_version)
 {
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
 
@@ -85,33 +82,30 @@ static int append_unrecorded(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec
         change.time_ns = s->meta->created_ns;
         change.author = s->created_by;
     }
-    return append(s, spec, &change);
+    append(s, spec, &change);
 }
 
 /* Makes the history of @s end with the specification of @from. The number of replicas is not
  * compared, because the autoscaler changes it without an entry. */
-static int complete_from(Swarm__V1__Service *s, const Swarm__V1__Service *from)
+static void complete_from(Swarm__V1__Service *s, const Swarm__V1__Service *from)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *last = NULL;
 
     if (newest(s) != NULL) {
         if (newest(s)->spec.len == 0)
-            return 0;
+            return;
         last = decode(newest(s));
-        if (last == NULL)
-            return -ENOMEM;
         if (spec_same_but_replicas(last, from->spec))
-            return 0;
+            return;
     }
-    if (from->previous_spec != NULL && !spec_same_but_replicas(last, from->previous_spec) &&
-        append_unrecorded(s, from->previous_spec, from->previous_spec_version) < 0)
-        return -ENOMEM;
-    return append_unrecorded(s, from->spec, from->spec_version);
+    if (from->previous_spec != NULL && !spec_same_but_replicas(last, from->previous_spec))
+        append_unrecorded(s, from->previous_spec, from->previous_spec_version);
+    append_unrecorded(s, from->spec, from->spec_version);
 }
 
-int spec_history_complete(Swarm__V1__Service *s)
+void spec_history_complete(Swarm__V1__Service *s)
 {
-    return complete_from(s, s);
+    complete_from(s, s);
 }
 
 static uint64_t replicas_of(const Swarm__V1__ServiceSpec *spec)
@@ -133,23 +127,22 @@ static uint64_t number_of(const Swarm__V1__Service *s, const Swarm__V1__ServiceS
     return 0;
 }
 
-int spec_history_record(Swarm__V1__Service *edit, const Swarm__V1__Service *was,
-                        const Swarm__V1__SpecChange *change)
+void spec_history_record(Swarm__V1__Service *edit, const Swarm__V1__Service *was,
+                         const Swarm__V1__SpecChange *change)
 {
     Swarm__V1__SpecChange recorded = *change;
     bool rollback = change->action == SPEC_ACTION(ROLLBACK) ||
                     change->action == SPEC_ACTION(AUTOMATIC_ROLLBACK);
 
-    if (complete_from(edit, was) < 0)
-        return -ENOMEM;
+    complete_from(edit, was);
     if (change->action == SPEC_ACTION(UPDATE) && spec_same_but_replicas(was->spec, edit->spec)) {
         if (replicas_of(was->spec) == replicas_of(edit->spec))
-            return 0;
+            return;
         recorded.action = SPEC_ACTION(SCALE);
     }
     if (rollback && recorded.restored == 0)
         recorded.restored = number_of(edit, edit->spec);
-    return append(edit, edit->spec, &recorded);
+    append(edit, edit->spec, &recorded);
 }
 
 Swarm__V1__ServiceSpec *spec_history_spec(const Swarm__V1__Service *s, size_t i)
@@ -162,8 +155,7 @@ int spec_history_find(const Swarm__V1__Service *s, uint64_t number, Swarm__V1__S
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *copy = pb_clone(s);
 
-    if (copy == NULL || spec_history_complete(copy) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    spec_history_complete(copy);
     for (size_t i = 0; i < copy->n_spec_history; i++) {
         Swarm__V1__ServiceSpec *spec;
 
@@ -174,7 +166,7 @@ int spec_history_find(const Swarm__V1__Service *s, uint64_t number, Swarm__V1__S
                               s->spec->annotations->name, number);
         spec = decode(copy->spec_history[i]);
         if (spec == NULL)
-            return sw_err_set(err, -ENOMEM, "out of memory");
+            return sw_err_set(err, SW_E_CORRUPT, "version %" PRIu64 " cannot be decoded", number);
         *out = spec;
         return 0;
     }

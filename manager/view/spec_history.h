@@ -23,25 +23,23 @@
 #define SPEC_ACTION(x) SWARM__V1__SPEC_CHANGE__ACTION__##x
 
 /** spec_history_complete() - make the history of @s, a copy that may be changed, end with its current
- * specification. Return: 0; -ENOMEM. */
-int spec_history_complete(Swarm__V1__Service *s);
+ * specification. */
+void spec_history_complete(Swarm__V1__Service *s);
 
 /**
  * spec_history_record() - add the change from @was to @edit, a copy of it with a new specification
  * @change: copied. UPDATE is recorded as SCALE where that applies, and the entry that a rollback
  *          has restored is looked up unless it is given.
- *
- * Return: 0; -ENOMEM.
  */
-int spec_history_record(Swarm__V1__Service *edit, const Swarm__V1__Service *was,
-                        const Swarm__V1__SpecChange *change);
+void spec_history_record(Swarm__V1__Service *edit, const Swarm__V1__Service *was,
+                         const Swarm__V1__SpecChange *change);
 
 /** spec_history_spec() - the specification of entry @i of the complete history of @s.
- * Return: a copy for pb_free(); NULL if out of memory. */
+ * Return: a copy for pb_free(); NULL if the entry is malformed. */
 Swarm__V1__ServiceSpec *spec_history_spec(const Swarm__V1__Service *s, size_t i);
 
 /** spec_history_find() - the earlier specification of @s with @number. @out: returned, pb_free().
- * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT if that is the current one; -ENOMEM. */
+ * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT if that is the current one; SW_E_CORRUPT. */
 int spec_history_find(const Swarm__V1__Service *s, uint64_t number, Swarm__V1__ServiceSpec **out,
                       struct sw_err *err);
 

@@ -25,15 +25,12 @@ struct txn {
     uint64_t next_key;
     uint64_t now_ns;
     const struct txn_random *rnd;
-    bool failed;
 };
 
 struct txn *txn_new(uint64_t first_key, int64_t now_ns, const struct txn_random *rnd)
 {
     struct txn *x = sw_calloc(1, sizeof(*x));
 
-    if (x == NULL)
-        return NULL;
     x->next_key = first_key;
     x->now_ns = (uint64_t)now_ns;
     x->rnd = rnd;
@@ -65,16 +62,6 @@ size_t txn_len(const struct txn *x)
     return x->len - x->taken;
 }
 
-bool txn_failed(const struct txn *x)
-{
-    return x->failed;
-}
-
-void txn_fail(struct txn *x)
-{
-    x->failed = true;
-}
-
 void txn_mark(struct txn *x)
 {
     if (x->len > 0)
@@ -85,24 +72,11 @@ static Swarm__V1__Change *append(struct txn *x)
 {
     Swarm__V1__Change *c;
 
-    if (x->failed)
-        return NULL;
     if (x->len == x->cap) {
-        size_t cap = x->cap != 0 ? x->cap * 2 : 16;
-        struct item *p = sw_realloc(x->items, cap * sizeof(*p));
-
-        if (p == NULL) {
-            x->failed = true;
-            return NULL;
-        }
-        x->items = p;
-        x->cap = cap;
+        x->cap = x->cap != 0 ? x->cap * 2 : 16;
+        x->items = sw_realloc(x->items, x->cap * sizeof(*x->items));
     }
     c = pb_new(&swarm__v1__change__descriptor);
-    if (c == NULL) {
-        x->failed = true;
-        return NULL;
-    }
     x->items[x->len++] = (struct item){ c, false };
     return c;
 }
@@ -125,8 +99,7 @@ static void set_object(Swarm__V1__Change *c, enum view_kind kind, void *msg)
     c->node = msg; /* one union of pointers */
 }
 
-/* All outputs at once so that a failure leaves the message as it was. */
-static int fill_meta(struct txn *x, void *msg)
+static void fill_meta(struct txn *x, void *msg)
 {
     struct any_object {
         ProtobufCMessage base;
@@ -134,32 +107,23 @@ static int fill_meta(struct txn *x, void *msg)
     } *any = msg;
     uint8_t id[SW_ID_BYTES];
 
-    if (any->meta == NULL) {
+    if (any->meta == NULL)
         any->meta = pb_new(&swarm__v1__meta__descriptor);
-        if (any->meta == NULL)
-            return -ENOMEM;
-    }
     if (any->meta->id.len != SW_ID_BYTES) {
         x->rnd->fill(x->rnd->arg, id, sizeof(id));
-        if (pb_set_bytes(&any->meta->id, id, sizeof(id)) < 0)
-            return -ENOMEM;
+        pb_set_bytes(&any->meta->id, id, sizeof(id));
     }
     any->meta->key = x->next_key;
     any->meta->created_ns = x->now_ns;
     any->meta->updated_ns = x->now_ns;
-    return 0;
 }
 
 uint64_t txn_create(struct txn *x, enum view_kind kind, void *msg)
 {
     Swarm__V1__Change *c = append(x);
 
-    if (c == NULL || fill_meta(x, msg) < 0 ||
-        sw_map_put(&x->edits, x->next_key, (void *)(uintptr_t)x->len) < 0) {
-        x->failed = true;
-        pb_free(msg);
-        return 0;
-    }
+    fill_meta(x, msg);
+    sw_map_set(&x->edits, x->next_key, (void *)(uintptr_t)x->len);
     c->action = SWARM__V1__CHANGE__ACTION__CREATE;
     set_object(c, kind, msg);
     return x->next_key++;
@@ -190,11 +154,7 @@ void txn_update(struct txn *x, enum view_kind kind, void *msg)
         return;
     }
     c = append(x);
-    if (c == NULL || sw_map_put(&x->edits, key, (void *)(uintptr_t)x->len) < 0) {
-        x->failed = true;
-        pb_free(msg);
-        return;
-    }
+    sw_map_set(&x->edits, key, (void *)(uintptr_t)x->len);
     c->action = SWARM__V1__CHANGE__ACTION__UPDATE;
     c->expect_version = view_meta(msg)->version;
     set_object(c, kind, msg);
@@ -208,12 +168,8 @@ static void *edit(struct txn *x, enum view_kind kind, uint64_t key, const void *
     if (c != NULL)
         return c->node;
     copy = pb_clone(stored);
-    if (copy == NULL) {
-        x->failed = true;
-        return NULL;
-    }
     txn_update(x, kind, copy);
-    return x->failed ? NULL : copy;
+    return copy;
 }
 
 const void *txn_peek(const struct txn *x, uint64_t key)
@@ -254,12 +210,7 @@ void txn_task_status(struct txn *x, uint64_t task, Swarm__V1__TaskStatus *status
         return;
     }
     c = append(x);
-    sc = c != NULL ? pb_new(&swarm__v1__task_status_change__descriptor) : NULL;
-    if (sc == NULL) {
-        x->failed = true;
-        pb_free(status);
-        return;
-    }
+    sc = pb_new(&swarm__v1__task_status_change__descriptor);
     sc->task = task;
     sc->status = status;
     c->action = SWARM__V1__CHANGE__ACTION__UPDATE;
@@ -288,10 +239,7 @@ void txn_delete(struct txn *x, enum view_kind kind, const void *stored_msg)
             return; /* nobody has ever seen it */
     }
     c = append(x);
-    if (c == NULL)
-        return;
-    if (sw_map_put(&x->edits, meta->key, (void *)DELETED) < 0)
-        x->failed = true;
+    sw_map_set(&x->edits, meta->key, (void *)DELETED);
     c->action = SWARM__V1__CHANGE__ACTION__DELETE;
     c->key = meta->key;
     c->expect_version = meta->version;
@@ -309,7 +257,7 @@ void txn_make_drafts(struct txn *x, const struct view *v)
 {
     assert(x->drafts == NULL);
     x->drafts = sw_calloc(x->len, sizeof(struct object_task *));
-    for (size_t i = 0; x->drafts != NULL && !x->failed && i < x->len; i++) {
+    for (size_t i = 0; i < x->len; i++) {
         const Swarm__V1__Change *c = x->items[i].change;
         struct object_task *d = may_be_draft(c) ? sw_calloc(1, sizeof(*d) + 1) : NULL;
 

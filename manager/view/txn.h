@@ -37,24 +37,20 @@ void txn_free(struct txn *x);
 
 uint64_t txn_next_key(const struct txn *x); /* the leader's counter afterwards */
 size_t txn_len(const struct txn *x);        /* changes so far */
-/** txn_failed() - an allocation failed on the way: throw the collection away and try again. */
-bool txn_failed(const struct txn *x);
-/** txn_fail() - make txn_failed() true, after an allocation failed while a copy was being edited. */
-void txn_fail(struct txn *x);
 void txn_mark(struct txn *x);
 
 /**
  * txn_create() - add a new object
  * @msg: owned; its meta may be NULL: key, id and created time are filled in here
  *
- * Return: the new key; 0 when memory is gone (see txn_failed()).
+ * Return: the new key.
  */
 uint64_t txn_create(struct txn *x, enum view_kind kind, void *msg);
 /** txn_update() - replace an object. @msg: owned, a changed pb_clone() of the stored message, whose
  * meta.version is the version expected. Two updates of one key: the later one wins. */
 void txn_update(struct txn *x, enum view_kind kind, void *msg);
 /** txn_edit_task() - the copy of a task to change: the one already in this collection, or a clone
- * of the stored one that is added. Borrowed; NULL when memory is gone. */
+ * of the stored one that is added. Borrowed. */
 Swarm__V1__Task *txn_edit_task(struct txn *x, const struct view_task *t);
 /** txn_edit_service(), txn_edit_node() - likewise. */
 Swarm__V1__Service *txn_edit_service(struct txn *x, const struct view_service *s);
@@ -80,7 +76,7 @@ void txn_delete(struct txn *x, enum view_kind kind, const void *stored_msg);
  * replace no other become drafts: the placement of the others depends on changes of this round.
  *
  * The creation of a task is unconditional, so the caller must know that no change of a service is
- * ahead of this collection in the log. Call it at most once. Without memory there are no drafts.
+ * ahead of this collection in the log. Call it at most once.
  */
 void txn_make_drafts(struct txn *x, const struct view *v);
 /** txn_draft_at() - draft number @i, in order of keys; NULL after the last one. Borrowed until the

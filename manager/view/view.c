@@ -607,8 +607,7 @@ int view_replace(struct view *v, struct view_object *o, void *msg, void **old)
     if (id_key_of(msg) != id_key_of(o->msg)) {
         const ProtobufCBinaryData *id = &view_meta(o->msg)->id;
 
-        if (pb_set_bytes(&view_meta(msg)->id, id->data, id->len) < 0)
-            return -ENOMEM;
+        pb_set_bytes(&view_meta(msg)->id, id->data, id->len);
     }
     if (o->kind != VIEW_TASK && (strcasecmp(name_of(o->kind, msg), o->name) != 0 ||
                                  revision_owner(o->kind, msg) != revision_owner(o->kind, o->msg))) {

@@ -176,9 +176,9 @@ int view_check(const struct view *v, const Swarm__V1__Transaction *txn, struct s
  *
  * Every manager completes the objects of @txn in the same way: a task that is written while its
  * service is deleted gets its origin, and a new revision gets its content. Call it before the rows
- * are written. Return: 0 or -ENOMEM.
+ * are written.
  */
-int view_expand(const struct view *v, Swarm__V1__Transaction *txn);
+void view_expand(const struct view *v, Swarm__V1__Transaction *txn);
 
 /**
  * view_detach_tasks() - do a bounded part of the work of deleting services and nodes

@@ -5,7 +5,6 @@
  * tasks, preferably one to which no move has failed in this drain. If there is none, the reason is
  * stored as an aborted move, so that users can see it. An attempt that failed is repeated with
  * exponential backoff, and one that was canceled only when the node is updated again. */
-#include <errno.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -145,18 +144,15 @@ static bool try_volume(struct move_step *s, const struct view_node *source, char
         r = plan_check_source(&plan, &err);
     if (r == 0)
         r = choose_target(s, &plan, &target, &err);
-    if (r == -ENOMEM || (r < 0 && (earlier.was_refused || !may_record_refusal(s->view))))
+    if (r < 0 && (earlier.was_refused || !may_record_refusal(s->view)))
         return false;
     move = record_add(&plan, target, s->now_ns, s->txn);
-    if (move == NULL)
-        return true;
     move->for_drain = true;
     move->drain_version = source->n->spec_base;
     move->earlier_failures = earlier.failures;
     if (r < 0) {
         move->stage = MOVE_STAGE(ABORTED);
-        if (pb_set_string(&move->error, err.msg) < 0)
-            txn_fail(s->txn);
+        pb_set_string(&move->error, err.msg);
     }
     return true;
 }
@@ -167,8 +163,9 @@ static bool try_task(struct move_step *s, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    if (!moving_volume_wants_drain(s->view, t) || local_volumes_of(t, &volumes) < 0)
+    if (!moving_volume_wants_drain(s->view, t))
         return false;
+    local_volumes_of(t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         const Swarm__V1__NodeVolume *there = local_volume_on(t->node, volumes.names[i]);
 

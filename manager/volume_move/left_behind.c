@@ -43,9 +43,9 @@ static void add_volumes(struct survey *s, struct names *list, const struct view_
     for (size_t i = 0; i < n; i++) {
         const Swarm__V1__NodeVolume *there = local_volume_on(node, names[i]);
 
-        if (there == NULL || there->mounted || sw_strmap_get(&s->seen, there->name) != NULL ||
-            sw_strmap_put(&s->seen, there->name, s) < 0)
+        if (there == NULL || there->mounted || sw_strmap_get(&s->seen, there->name) != NULL)
             continue;
+        sw_strmap_set(&s->seen, there->name, s);
         if (list->n++ < NAMED_MAX)
             sw_buf_printf(&list->text, "%s%s (service %s)", list->n > 1 ? ", " : "", there->name,
                           service);
@@ -59,9 +59,9 @@ static void add_task(struct survey *s, const struct view *v, const struct view_t
     struct names *list = &s->left;
 
     if (t->service == NULL || !volume_nodes_has_run(t->t) ||
-        t->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
-        local_volumes_of(t, &volumes) < 0)
+        t->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
         return;
+    local_volumes_of(t, &volumes);
     slot = volume_nodes_find(v, t);
     if (moving_volume_of_task(v, t) != NULL || moving_volume_keeps_task(v, t))
         list = &s->moving;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume_move/orders.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -36,46 +35,40 @@ bool volume_move_needs_image(const struct view *v, uint64_t node, const struct v
 }
 
 /* The replacement of @t gets the service's current specification. */
-static int add_image(Swarm__V1__VolumeMoveOrder *order, const struct view_task *t)
+static void add_image(Swarm__V1__VolumeMoveOrder *order, const struct view_task *t)
 {
     const Swarm__V1__ServiceSpec *spec = t->service->s->spec;
     Swarm__V1__VolumeMoveImage image = SWARM__V1__VOLUME_MOVE_IMAGE__INIT;
-    void *copy;
 
     if (spec->task->container == NULL)
-        return 0;
+        return;
     image.image = spec->task->container->image;
     image.digest = spec->task->container->image_digest;
     image.task = spec->registry_auth[0] != '\0' ? t->o->key : 0;
     for (size_t i = 0; i < order->n_images; i++) {
         if (strcmp(order->images[i]->image, image.image) == 0 &&
             strcmp(order->images[i]->digest, image.digest) == 0)
-            return 0;
+            return;
     }
-    copy = pb_clone(&image);
-    if (copy != NULL && pb_add(&order->n_images, &order->images, copy) == 0)
-        return 0;
-    pb_free(copy);
-    return -ENOMEM;
+    pb_add(&order->n_images, &order->images, pb_clone(&image));
 }
 
-static int add_images(Swarm__V1__VolumeMoveOrder *order, const Swarm__V1__VolumeMove *move,
-                      const struct view_node *source)
+static void add_images(Swarm__V1__VolumeMoveOrder *order, const Swarm__V1__VolumeMove *move,
+                       const struct view_node *source)
 {
     sw_list_each(l, &source->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (order->n_images < IMAGES_MAX && will_follow(move, t) && add_image(order, t) < 0)
-            return -ENOMEM;
+        if (order->n_images < IMAGES_MAX && will_follow(move, t))
+            add_image(order, t);
     }
-    return 0;
 }
 
-static int add_order(Swarm__V1__VolumeMoveOrders *orders, const struct view *v,
-                     const Swarm__V1__VolumeMove *move, bool is_source)
+static void add_order(Swarm__V1__VolumeMoveOrders *orders, const struct view *v,
+                      const Swarm__V1__VolumeMove *move, bool is_source)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeMoveOrder *copy = NULL;
+    Swarm__V1__VolumeMoveOrder *copy;
     Swarm__V1__VolumeMoveOrder order = SWARM__V1__VOLUME_MOVE_ORDER__INIT;
     const struct view_node *peer;
 
@@ -91,23 +84,19 @@ static int add_order(Swarm__V1__VolumeMoveOrders *orders, const struct view *v,
     if (peer != NULL && peer->n->description != NULL)
         order.peer_addr = peer->n->description->peer_addr;
     copy = pb_clone(&order);
-    if (copy == NULL || (!is_source && peer != NULL && add_images(copy, move, peer) < 0) ||
-        pb_add(&orders->n_moves, &orders->moves, copy) < 0)
-        return -ENOMEM;
-    copy = NULL;
-    return 0;
+    if (!is_source && peer != NULL)
+        add_images(copy, move, peer);
+    pb_add(&orders->n_moves, &orders->moves, copy);
 }
 
 Swarm__V1__VolumeMoveOrders *volume_move_orders(const struct view *v, uint64_t node)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeMoveOrders *orders = NULL;
+    Swarm__V1__VolumeMoveOrders *orders = pb_new(&swarm__v1__volume_move_orders__descriptor);
     const Swarm__V1__VolumeMove *move;
 
-    orders = pb_new(&swarm__v1__volume_move_orders__descriptor);
-    for (size_t i = 0; orders != NULL && (move = moving_volume_at(v, i)) != NULL; i++) {
-        if (moving_volume_is_active(move) && (move->source == node || move->target == node) &&
-            add_order(orders, v, move, move->source == node) < 0)
-            return NULL;
+    for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
+        if (moving_volume_is_active(move) && (move->source == node || move->target == node))
+            add_order(orders, v, move, move->source == node);
     }
-    return sw_steal(orders);
+    return orders;
 }

@@ -9,7 +9,7 @@
 #define MOVE_STEP(x) SWARM__V1__VOLUME_MOVE_ORDER__STEP__##x
 
 /** volume_move_orders() - the orders for the node with the key @node, which may be none.
- * Return: a message to release with pb_free(); NULL if there is no memory. */
+ * Return: a message to release with pb_free(). */
 Swarm__V1__VolumeMoveOrders *volume_move_orders(const struct view *v, uint64_t node);
 
 /** volume_move_needs_image() - true if @node is the target of a move that is copying the volumes of

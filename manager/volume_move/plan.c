@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume_move/plan.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -67,12 +66,10 @@ static bool is_user(const struct view_task *t, uint64_t id)
     return status_wanted(t->t) && !status_ended(t->t);
 }
 
-static int find_all_users(struct move_plan *p, uint64_t id)
+static void find_all_users(struct move_plan *p, uint64_t id)
 {
     p->users =
         sw_calloc(p->source->n_tasks + view_count(p->view, VIEW_VOLUME) + 1, sizeof(*p->users));
-    if (p->users == NULL)
-        return -ENOMEM;
     sw_list_each(l, &p->source->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
@@ -81,8 +78,7 @@ static int find_all_users(struct move_plan *p, uint64_t id)
         if (!is_user(t, id))
             continue;
         u = &p->users[p->n_all++];
-        if (local_volumes_of(t, &u->owned) < 0)
-            return -ENOMEM;
+        local_volumes_of(t, &u->owned);
         *u = (struct move_user){ t->service, t, u->owned, u->owned.names, u->owned.n };
     }
     sw_list_each(l, view_list(p->view, VIEW_VOLUME))
@@ -100,7 +96,6 @@ static int find_all_users(struct move_plan *p, uint64_t id)
         p->users[p->n_all++] =
             (struct move_user){ .service = s, .names = slot->names, .n_names = slot->n_names };
     }
-    return 0;
 }
 
 static bool includes(const struct move_plan *p, const char *name)
@@ -174,8 +169,7 @@ int plan_make(struct move_plan *p, const struct view *v, const struct view_node 
         if (add_volume(p, names[i], err) < 0)
             return err->code;
     }
-    if (find_all_users(p, id) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    find_all_users(p, id);
     return select_users(p, err);
 }
 
@@ -269,8 +263,6 @@ int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
     size_t n = 0;
 
     members = sw_calloc(p->n_users + 1, sizeof(*members));
-    if (members == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     for (size_t i = 0; i < p->n_users; i++) {
         const struct move_user *u = &p->users[i];
 

@@ -33,7 +33,7 @@ struct move_plan { /* initialize with {0} */
  * @id: the move, if it has begun; the tasks that it has stopped still count as running
  *
  * Release @p with plan_fini(), even on failure.
- * Return: 0; SW_E_PRECONDITION if there are too many volumes; -ENOMEM.
+ * Return: 0; SW_E_PRECONDITION if there are too many volumes.
  */
 int plan_make(struct move_plan *p, const struct view *v, const struct view_node *source,
               char *const *names, size_t n, uint64_t id, struct sw_err *err);
@@ -47,7 +47,7 @@ int plan_check_source(const struct move_plan *p, struct sw_err *err);
 int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
                       const struct view_node *target, struct sw_err *err);
 /** plan_check_users() - check that all users can follow the volumes to @target. @scheduler must be
- * loaded (inspect_load()). Return: 0; SW_E_PRECONDITION; -ENOMEM. */
+ * loaded (inspect_load()). Return: 0; SW_E_PRECONDITION. */
 int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
                      const struct view_node *target, struct sw_err *err);
 

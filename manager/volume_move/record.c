@@ -2,7 +2,6 @@
 #include "manager/volume_move/record.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -42,12 +41,6 @@ const char *volume_move_stage_name(Swarm__V1__VolumeMove__Stage stage)
 static Swarm__V1__Cluster *edit_cluster(const struct view *v, struct txn *x)
 {
     return txn_edit(x, view_object(v, view_cluster(v)->meta->key));
-}
-
-static void *fail(struct txn *x)
-{
-    txn_fail(x);
-    return NULL;
 }
 
 /* True if move number @i is the last attempt for its volumes in a drain that goes on, and has failed.
@@ -96,59 +89,48 @@ static void drop_old(const struct view *v, Swarm__V1__Cluster *c)
     c->n_volume_moves = kept;
 }
 
-static int add_name(size_t *n, char ***names, const char *name)
+static void add_name(size_t *n, char ***names, const char *name)
 {
-    char *copy;
-
     for (size_t i = 0; i < *n; i++) {
         if (strcmp((*names)[i], name) == 0)
-            return 0;
+            return;
     }
-    copy = sw_strdup(name);
-    if (copy != NULL && pb_add(n, names, copy) == 0)
-        return 0;
-    sw_free(copy);
-    return -ENOMEM;
+    pb_add(n, names, sw_strdup(name));
 }
 
-static int fill(Swarm__V1__VolumeMove *move, const struct move_plan *p,
-                const struct view_node *target)
+static void fill(Swarm__V1__VolumeMove *move, const struct move_plan *p,
+                 const struct view_node *target)
 {
-    int r = pb_set_string(&move->source_hostname, description_hostname(p->source->n->description));
-
+    pb_set_string(&move->source_hostname, description_hostname(p->source->n->description));
     move->source = p->source->o->key;
     move->pause_limit_ns = VOLUME_MOVE_PAUSE_NS + plan_stop_grace_ns(p);
-    if (r == 0 && target != NULL) {
+    if (target != NULL) {
         move->target = target->o->key;
-        r = pb_set_string(&move->target_hostname, description_hostname(target->n->description));
+        pb_set_string(&move->target_hostname, description_hostname(target->n->description));
     }
-    for (size_t i = 0; r == 0 && i < p->n_volumes; i++)
-        r = add_name(&move->n_volumes, &move->volumes, p->volumes[i]);
-    for (size_t i = 0; r == 0 && i < p->n_users && move->n_services < SERVICES_MAX; i++) {
+    for (size_t i = 0; i < p->n_volumes; i++)
+        add_name(&move->n_volumes, &move->volumes, p->volumes[i]);
+    for (size_t i = 0; i < p->n_users && move->n_services < SERVICES_MAX; i++) {
         if (p->users[i].service != NULL)
-            r = add_name(&move->n_services, &move->services,
-                         p->users[i].service->s->spec->annotations->name);
+            add_name(&move->n_services, &move->services,
+                     p->users[i].service->s->spec->annotations->name);
     }
-    return r;
 }
 
 Swarm__V1__VolumeMove *record_add(const struct move_plan *p, const struct view_node *target,
                                   int64_t now_ns, struct txn *x)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeMove *move = NULL;
+    Swarm__V1__VolumeMove *move = pb_new(&swarm__v1__volume_move__descriptor);
     Swarm__V1__Cluster *c = edit_cluster(p->view, x);
 
-    move = pb_new(&swarm__v1__volume_move__descriptor);
-    if (c == NULL || move == NULL || fill(move, p, target) < 0)
-        return fail(x);
+    fill(move, p, target);
     move->id = (uint64_t)(now_ns / SW_NS_PER_MS);
     if (c->n_volume_moves > 0)
         move->id = SW_MAX(move->id, c->volume_moves[c->n_volume_moves - 1]->id + 1);
     move->started_ns = move->stage_ns = (uint64_t)now_ns;
     drop_old(p->view, c);
-    if (pb_add(&c->n_volume_moves, &c->volume_moves, move) < 0)
-        return fail(x);
-    return sw_steal(move);
+    pb_add(&c->n_volume_moves, &c->volume_moves, move);
+    return move;
 }
 
 Swarm__V1__VolumeMove *record_set_stage(const struct view *v, const Swarm__V1__VolumeMove *move,
@@ -156,22 +138,21 @@ Swarm__V1__VolumeMove *record_set_stage(const struct view *v, const Swarm__V1__V
                                         struct txn *x)
 {
     Swarm__V1__Cluster *c = edit_cluster(v, x);
+    Swarm__V1__VolumeMove *copy = NULL;
 
     assert(next_stages[move->stage] & 1u << stage);
-    for (size_t i = 0; c != NULL && i < c->n_volume_moves; i++) {
-        Swarm__V1__VolumeMove *copy = c->volume_moves[i];
-
-        if (copy->id != move->id)
-            continue;
-        copy->stage = stage;
-        copy->stage_ns = (uint64_t)now_ns;
-        if (stage == MOVE_STAGE(STOPPING))
-            copy->stopped_ns = (uint64_t)now_ns;
-        if (copy->stopped_ns != 0 && copy->resumed_ns == 0 && !moving_volume_holds_tasks(copy))
-            copy->resumed_ns = (uint64_t)now_ns;
-        return copy;
+    for (size_t i = 0; copy == NULL && i < c->n_volume_moves; i++) {
+        if (c->volume_moves[i]->id == move->id)
+            copy = c->volume_moves[i];
     }
-    return fail(x);
+    assert(copy != NULL); /* drop_old() keeps active moves */
+    copy->stage = stage;
+    copy->stage_ns = (uint64_t)now_ns;
+    if (stage == MOVE_STAGE(STOPPING))
+        copy->stopped_ns = (uint64_t)now_ns;
+    if (copy->stopped_ns != 0 && copy->resumed_ns == 0 && !moving_volume_holds_tasks(copy))
+        copy->resumed_ns = (uint64_t)now_ns;
+    return copy;
 }
 
 Swarm__V1__VolumeMove *record_abort(const struct view *v, const Swarm__V1__VolumeMove *move,
@@ -179,8 +160,7 @@ Swarm__V1__VolumeMove *record_abort(const struct view *v, const Swarm__V1__Volum
 {
     Swarm__V1__VolumeMove *copy = record_set_stage(v, move, MOVE_STAGE(ABORTING), now_ns, x);
 
-    if (copy == NULL || pb_set_string(&copy->error, why) < 0)
-        return fail(x);
+    pb_set_string(&copy->error, why);
     copy->committed_key = 0;
     return copy;
 }

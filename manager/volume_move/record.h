@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * record.h - write the list of moves in the cluster object. Private to this folder.
  *
- * If memory runs out, these functions return NULL and txn_failed() becomes true. */
+ * The records that these functions return are borrowed from the transaction. */
 #ifndef SWARM_MANAGER_VOLUME_MOVE_RECORD_H
 #define SWARM_MANAGER_VOLUME_MOVE_RECORD_H
 

@@ -4,7 +4,6 @@
  * Two rules keep the data safe. Tasks are held until the node that will run them has reported that
  * it has the volumes. The source is told to remove its copy only when the target's report that it has
  * installed its own is in the store. */
-#include <errno.h>
 
 #include "common/base/alloc.h"
 #include "manager/scheduler/volume_nodes.h"
@@ -87,9 +86,7 @@ static bool is_still_possible(const struct move *m)
                        plan.volumes[move->n_volumes]);
     if (r == 0)
         r = plan_check_users(&plan, m->s->m->scheduler, m->target, &err);
-    if (r == -ENOMEM)
-        txn_fail(m->s->txn);
-    else if (r < 0)
+    if (r < 0)
         abort_move(m, err.msg);
     return r == 0;
 }
@@ -139,15 +136,11 @@ static bool abort_on_failure(const struct move *m)
 
 static void on_copying(const struct move *m)
 {
-    Swarm__V1__VolumeMove *copy;
-
     if (m->reports->source.reached != MOVE_STEP(SERVE) ||
         m->reports->target.reached != MOVE_STEP(COPY) ||
         stages_blocking_task(m->s->view, m->record) != NULL || !is_still_possible(m))
         return;
-    copy = enter(m, MOVE_STAGE(STOPPING));
-    if (copy != NULL)
-        copy->copied_bytes = m->reports->largest_pass_bytes;
+    enter(m, MOVE_STAGE(STOPPING))->copied_bytes = m->reports->largest_pass_bytes;
 }
 
 static void on_stopping(const struct move *m)
@@ -159,16 +152,11 @@ static void on_stopping(const struct move *m)
 
 static void on_finishing(const struct move *m)
 {
-    Swarm__V1__VolumeMove *copy;
-
     if (m->reports->target.reached != MOVE_STEP(FINISH) ||
         stages_blocking_task(m->s->view, m->record) != NULL || !is_still_possible(m))
         return;
-    copy = enter(m, MOVE_STAGE(COMMITTED));
-    if (copy != NULL)
-        copy->committed_key = view_next_key(m->s->view);
-    if (volume_nodes_transfer(m->s->view, m->record, m->record->source, m->target, m->s->txn) < 0)
-        txn_fail(m->s->txn);
+    enter(m, MOVE_STAGE(COMMITTED))->committed_key = view_next_key(m->s->view);
+    volume_nodes_transfer(m->s->view, m->record, m->record->source, m->target, m->s->txn);
 }
 
 /* ---- after the commit or the abort ----------------------------------------------------------- */
@@ -208,9 +196,8 @@ static void on_committed(const struct move *m)
     }
     (void)sw_err_set(&why, SW_E_UNAVAILABLE, "node %s was removed", move->target_hostname);
     abort_move(m, why.msg);
-    if (m->source != NULL &&
-        volume_nodes_transfer(m->s->view, move, move->target, m->source, m->s->txn) < 0)
-        txn_fail(m->s->txn);
+    if (m->source != NULL)
+        volume_nodes_transfer(m->s->view, move, move->target, m->source, m->s->txn);
 }
 
 static bool has_starting_task(const Swarm__V1__VolumeMove *move, const struct view_service *service,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume_move/volume_move.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,8 +16,7 @@ struct volume_moves *volume_moves_new(struct scheduler *scheduler)
 {
     struct volume_moves *m = sw_calloc(1, sizeof(*m));
 
-    if (m != NULL)
-        m->scheduler = scheduler;
+    m->scheduler = scheduler;
     return m;
 }
 
@@ -65,7 +63,6 @@ const Swarm__V1__VolumeMove *volume_moves_find(const struct view *v, uint64_t id
 
 /* ---- reports --------------------------------------------------------------------------------- */
 
-/* Return: NULL if there is no memory. */
 static struct move_reports *reports_of(struct volume_moves *m, uint64_t id)
 {
     struct move_reports *reports = sw_map_get(&m->reports, id);
@@ -73,8 +70,7 @@ static struct move_reports *reports_of(struct volume_moves *m, uint64_t id)
     if (reports != NULL)
         return reports;
     reports = sw_calloc(1, sizeof(*reports));
-    if (reports != NULL && sw_map_put(&m->reports, id, reports) < 0)
-        sw_free(sw_steal(reports));
+    sw_map_set(&m->reports, id, reports);
     return reports;
 }
 
@@ -98,8 +94,6 @@ bool volume_moves_report(struct volume_moves *m, const struct view *v, uint64_t 
         (node != move->source && node != move->target))
         return false;
     reports = reports_of(m, move->id);
-    if (reports == NULL)
-        return false;
     last = node == move->source ? &reports->source : &reports->target;
     decisive = last->reached != report->reached || report->error[0] != '\0';
     if (last->pass != report->pass || last->copied_bytes != report->copied_bytes)
@@ -179,15 +173,8 @@ int64_t volume_moves_step(struct volume_moves *m, const struct view *v, int64_t 
         return now_ns;
     txn_mark(x);
     for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
-        struct move_reports *reports;
-
-        if (!moving_volume_is_active(move))
-            continue;
-        reports = reports_of(m, move->id);
-        if (reports != NULL)
-            stages_advance(&s, move, reports);
-        else
-            txn_fail(x);
+        if (moving_volume_is_active(move))
+            stages_advance(&s, move, reports_of(m, move->id));
     }
     drain_step(&s);
     txn_mark(x);
@@ -207,8 +194,6 @@ int volume_moves_start(struct volume_moves *m, const struct view *v,
     const struct view_node *target = view_node(v, request->target);
     Swarm__V1__VolumeMove *move;
 
-    if (name == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (source == NULL || target == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "the node was removed");
     if (count_active(v) >= VOLUME_MOVES_ACTIVE_MAX)
@@ -221,8 +206,6 @@ int volume_moves_start(struct volume_moves *m, const struct view *v,
         level_use(v, &feature, x, err) < 0)
         return err->code;
     move = record_add(&plan, target, request->now_ns, x);
-    if (move == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (request->pause_limit_ns > 0)
         move->pause_limit_ns = request->pause_limit_ns;
     *id = move->id;
@@ -233,7 +216,6 @@ int volume_moves_cancel(const struct view *v, uint64_t id, int64_t now_ns, struc
                         struct sw_err *err)
 {
     const Swarm__V1__VolumeMove *move = volume_moves_find(v, id);
-    Swarm__V1__VolumeMove *copy;
 
     if (move == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "volume move %llu not found",
@@ -244,9 +226,6 @@ int volume_moves_cancel(const struct view *v, uint64_t id, int64_t now_ns, struc
                           move->volumes[0], move->target_hostname);
     if (move->stage >= MOVE_STAGE(ABORTING))
         return sw_err_set(err, SW_E_CONFLICT, "the move was already aborted: %s", move->error);
-    copy = record_abort(v, move, "canceled", now_ns, x);
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    copy->canceled = true;
+    record_abort(v, move, "canceled", now_ns, x)->canceled = true;
     return 0;
 }

@@ -52,18 +52,14 @@ static void on_reset(void *arg, const struct view *v)
 
 struct why_report *why_report_new(struct view *v, const struct why_options *o)
 {
-    SW_CLEANUP(sw_free_ptr) struct why_report *r = sw_calloc(1, sizeof(*r));
+    struct why_report *r = sw_calloc(1, sizeof(*r));
 
-    if (r == NULL)
-        return NULL;
     r->scheduler = scheduler_new();
-    if (r->scheduler == NULL)
-        return NULL;
     r->view = v;
     r->o = *o;
     r->observer = (struct view_observer){ .on_change = on_change, .on_reset = on_reset, .arg = r };
     view_observe(v, &r->observer);
-    return sw_steal(r);
+    return r;
 }
 
 bool why_report_release_some(struct why_report *r)
@@ -101,7 +97,7 @@ static void write_notes(struct why_report *r, const struct view_service *s, int6
         (*note)(r->view, s, now_ns, &text);
         r->out.failed |= sw_buf_failed(&text);
         if (text.len > 0)
-            r->out.failed |= json_array_append_new(notes, why_text(sw_buf_str(&text))) < 0;
+            (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
     }
     http_json_append(&r->out, notes);
 }
@@ -126,7 +122,7 @@ static void on_refusal(void *arg, const char *filter, const char *reason)
     struct why_report *r = arg;
     json_t *refusal = json_pack("{s:s,s:o}", "Filter", filter, "Reason", why_text(reason));
 
-    r->out.failed |= json_array_append_new(r->refusals, refusal) < 0;
+    (void)json_array_append_new(r->refusals, refusal);
 }
 
 static void begin_nodes(struct why_report *r, const struct view_service *s, int64_t now_ns)
@@ -174,7 +170,7 @@ static void write_node(struct why_report *r, const struct view_service *s,
 
     r->refusals = refusals;
     if (!has_its_global_task(s, n, n_tasks))
-        r->out.failed |= inspect_node(r->scheduler, &r->query, n->o->key) < 0;
+        inspect_node(r->scheduler, &r->query, n->o->key);
     r->n_accepting += json_array_size(refusals) == 0;
     if (++r->n_nodes > r->o.max_nodes && r->o.max_nodes != 0)
         return;

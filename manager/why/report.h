@@ -17,8 +17,7 @@ struct why_options {
 
 struct why_report; /* opaque */
 
-/** why_report_new() - @v is borrowed and observed until why_report_free(); @o is copied.
- * Return: NULL if there is no memory. */
+/** why_report_new() - @v is borrowed and observed until why_report_free(); @o is copied. */
 struct why_report *why_report_new(struct view *v, const struct why_options *o);
 
 #define WHY_MORE 1

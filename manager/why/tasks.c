@@ -192,16 +192,15 @@ static json_t *task_json(const struct view *v, const struct view_task *t, size_t
 json_t *why_tasks_json(const struct why_tasks *all, const struct view *v, bool output,
                        int64_t now_ns)
 {
-    json_auto_t *list = json_array();
+    json_t *list = json_array();
 
     for (size_t i = 0; i < all->live.n + all->failed.n; i++) {
         const struct why_group *g =
             i < all->live.n ? &all->live.v[i] : &all->failed.v[i - all->live.n];
         const struct view_task *t = view_task(v, g->task);
 
-        if (t != NULL &&
-            json_array_append_new(list, task_json(v, t, g->n_tasks - 1, output, now_ns)) < 0)
-            return NULL;
+        if (t != NULL)
+            (void)json_array_append_new(list, task_json(v, t, g->n_tasks - 1, output, now_ns));
     }
-    return json_incref(list);
+    return list;
 }

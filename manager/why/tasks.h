@@ -38,7 +38,7 @@ struct why_tasks { /* initialize with {0} */
 void why_tasks_add(struct why_tasks *all, const struct view *v, const struct view_task *t,
                    int64_t now_ns);
 /** why_tasks_json() - an array with one element for each group whose task still exists. @output:
- * include what tasks and probes have printed. Returned; NULL if there is no memory. */
+ * include what tasks and probes have printed. Returned. */
 json_t *why_tasks_json(const struct why_tasks *all, const struct view *v, bool output,
                        int64_t now_ns);
 

@@ -9,8 +9,7 @@
 
 #define WHY_TEXT_MAX 1024 /* bytes */
 
-/** why_text() - the first WHY_TEXT_MAX bytes of @s, with invalid UTF-8 replaced. Returned; NULL if
- * there is no memory. */
+/** why_text() - the first WHY_TEXT_MAX bytes of @s, with invalid UTF-8 replaced. Returned. */
 json_t *why_text(const char *s);
 /** why_hostname() - why_text() of the node's hostname, or of its ID if it has reported none. */
 json_t *why_hostname(const struct view_node *n);

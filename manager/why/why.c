@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/why/why.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/io/turn_queue.h"
@@ -73,8 +71,7 @@ static void advance(struct why *w, struct request *q)
     if (w->report == NULL)
         w->report = why_report_new(w->view, &q->o);
     w->current = q;
-    r = w->report != NULL ? why_report_step(w->report, sw_now_ns(), &json, &err)
-                          : sw_err_set(&err, -ENOMEM, "out of memory");
+    r = why_report_step(w->report, sw_now_ns(), &json, &err);
     if (r < 0)
         fail(q, &err);
     else if (r != WHY_MORE)
@@ -105,10 +102,6 @@ void why_serve(struct why *w, struct http_request *req, const struct why_options
         return;
     }
     q = sw_calloc(1, sizeof(*q));
-    if (q == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     q->w = w;
     q->req = req;
     q->o = *o;
@@ -132,8 +125,6 @@ int why_new(struct why **out, struct uv_loop_s *loop, struct view *view,
 {
     SW_CLEANUP(sw_free_ptr) struct why *w = sw_calloc(1, sizeof(*w));
 
-    if (w == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (sw_turn_init(&w->turn, loop, on_turn, w, err) < 0)
         return err->code;
     sw_turn_share(&w->turn, turns);

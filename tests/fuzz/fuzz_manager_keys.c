@@ -20,8 +20,10 @@ static void keyring(const uint8_t *data, size_t size)
     if (pb_unpack(&swarm__v1__keyring__descriptor, data, size, &theirs, &err) < 0 ||
         keyring_check(theirs, &err) < 0)
         return;
-    if (keyring_first(&ours, NULL, &err) < 0 || keyring_merge(ours, theirs, &err) < 0 ||
-        keyring_check(ours, &err) < 0)
+    if (keyring_first(&ours, NULL, &err) < 0)
+        abort();
+    keyring_merge(ours, theirs);
+    if (keyring_check(ours, &err) < 0)
         abort();
 }
 

@@ -38,7 +38,6 @@ void action_rollout(struct world *w, const struct view_service *vs)
 {
     Swarm__V1__Service *edit;
     struct txn *x;
-    int r = 0;
 
     if (vs == NULL || vs->s->job_status != NULL)
         return;
@@ -51,10 +50,9 @@ void action_rollout(struct world *w, const struct view_service *vs)
     if (edit->stopped_ns != 0)
         rollout_start(edit);
     else if (rollout_awaits_promotion(edit))
-        r = rollout_promote(edit);
+        rollout_promote(edit);
     else
-        r = rollout_stop(edit, w->m.now_ns);
-    assert(r == 0);
+        rollout_stop(edit, w->m.now_ns);
     if (world_chance(w, 30) && edit->stopped_ns != 0)
         rollout_start(edit); /* before the orchestrator has seen the stop */
     model_commit(&w->m, x);

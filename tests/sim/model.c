@@ -173,7 +173,8 @@ static bool apply(struct model *m, Swarm__V1__Transaction *t, bool must)
         orchestrator_retry(m->orch, m->view, t);
         return false;
     }
-    if (view_expand(m->view, t) < 0 || view_apply(m->view, t, ++m->index) < 0)
+    view_expand(m->view, t);
+    if (view_apply(m->view, t, ++m->index) < 0)
         abort();
     if (view_next_key(m->view) > m->next_key)
         m->next_key = view_next_key(m->view);
@@ -202,7 +203,6 @@ static struct txn *step(struct model *m, struct allocator *a, struct scheduler *
     earlier(wake, scheduler_step(s, m->view, m->now_ns, x));
     if (!m->orchestrator_first)
         earlier(wake, orchestrator_step(o, m->view, m->now_ns, x));
-    assert(!txn_failed(x));
     return x;
 }
 
@@ -332,7 +332,6 @@ void model_commit(struct model *m, struct txn *x)
 {
     Swarm__V1__Transaction *t;
 
-    assert(!txn_failed(x));
     while (txn_take(x, &t) == 0) {
         (void)apply(m, t, true);
         pb_free(t);

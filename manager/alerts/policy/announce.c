@@ -12,7 +12,6 @@
 #include "manager/alerts/policy/announce.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -125,35 +124,29 @@ static void unwatch(struct alert_announcer *a, struct watched *w)
     sw_free(w);
 }
 
-/* Updates @w from @p, or starts to watch @p if @w is NULL. Return: NULL if out of memory. */
+/* Updates @w from @p, or starts to watch @p if @w is NULL. */
 static struct watched *watch(const struct step *s, struct watched *w,
                              const Swarm__V1__AlertProblem *p)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__AlertProblem *copy = pb_clone(p);
-
-    if (copy == NULL)
-        return NULL;
     if (w == NULL) {
         w = sw_calloc(1, sizeof(*w));
-        if (w == NULL)
-            return NULL;
         w->first_ms = s->now_ms;
         sw_list_push_back(&s->a->watched, &w->link);
         s->a->n_watched++;
     }
     pb_free(w->problem);
-    w->problem = sw_steal(copy);
+    w->problem = pb_clone(p);
     return w;
 }
 
-static int watch_all(const struct step *s)
+static void watch_all(const struct step *s)
 {
     sw_list_each(l, &s->a->watched) sw_list_entry(l, struct watched, link)->present = false;
     for (size_t i = 0; i < s->state->n_problems; i++) {
         const Swarm__V1__AlertProblem *r = s->state->problems[i];
 
-        if (r->ended_ms == 0 && find_watched(s->a, r) == NULL && watch(s, NULL, r) == NULL)
-            return -ENOMEM;
+        if (r->ended_ms == 0 && find_watched(s->a, r) == NULL)
+            watch(s, NULL, r);
     }
     for (size_t i = 0; i < s->in->n_found; i++) {
         struct watched *w = find_watched(s->a, s->in->found[i]);
@@ -161,11 +154,8 @@ static int watch_all(const struct step *s)
         if (w == NULL && s->a->n_watched >= WATCHED_MAX)
             continue;
         w = watch(s, w, s->in->found[i]);
-        if (w == NULL)
-            return -ENOMEM;
         w->present = true;
     }
-    return 0;
 }
 
 /* A problem that keeps coming back must be absent for longer before its end is announced. */
@@ -230,16 +220,13 @@ static Swarm__V1__AlertMessage__Event event_of(const struct watched *w)
     return w->phase == PHASE_OPEN ? END : BEGIN;
 }
 
-static int record_begin(const struct step *s, const struct watched *w)
+static void record_begin(const struct step *s, const struct watched *w)
 {
     Swarm__V1__AlertProblem *earlier = record_of(s->state, w->problem->kind, w->problem->key);
     Swarm__V1__AlertProblem *r = pb_clone(w->problem);
 
-    if (r == NULL || pb_set_string(&r->error, "") < 0 ||
-        pb_add(&s->state->n_problems, &s->state->problems, r) < 0) {
-        pb_free(r);
-        return -ENOMEM;
-    }
+    pb_set_string(&r->error, "");
+    pb_add(&s->state->n_problems, &s->state->problems, r);
     r->exit_code = 0;
     r->replicas = 0;
     r->recurrences = 0;
@@ -247,7 +234,6 @@ static int record_begin(const struct step *s, const struct watched *w)
         r->recurrences = earlier->recurrences + 1;
     if (earlier != NULL)
         remove_record(s->state, earlier);
-    return 0;
 }
 
 static void shorten(char *text, size_t max)
@@ -260,8 +246,8 @@ static void shorten(char *text, size_t max)
 }
 
 /* Records the begin or end of @w and adds it to @m. */
-static int include(const struct step *s, struct watched *w, Swarm__V1__AlertMessage *m,
-                   bool combined)
+static void include(const struct step *s, struct watched *w, Swarm__V1__AlertMessage *m,
+                    bool combined)
 {
     const Swarm__V1__AlertProblem *shown = w->problem;
     Swarm__V1__AlertProblem *copy;
@@ -274,21 +260,17 @@ static int include(const struct step *s, struct watched *w, Swarm__V1__AlertMess
         assert(record != NULL);
         record->ended_ms = w->absent_ms;
         shown = record;
-    } else if (record_begin(s, w) < 0) {
-        return -ENOMEM;
+    } else {
+        record_begin(s, w);
     }
     if (m->n_problems == ALERT_LISTED_MAX) {
         m->omitted++;
-        return 0;
+        return;
     }
     copy = pb_clone(shown);
-    if (copy == NULL || pb_add(&m->n_problems, &m->problems, copy) < 0) {
-        pb_free(copy);
-        return -ENOMEM;
-    }
+    pb_add(&m->n_problems, &m->problems, copy);
     if (combined)
         shorten(copy->error, COMBINED_ERROR_BYTES);
-    return 0;
 }
 
 static int64_t tokens(const struct step *s)
@@ -300,9 +282,8 @@ static int64_t tokens(const struct step *s)
 
 /* Adds the message for @first. The other upcoming problems with the same event share it if they are
  * many, or more than the rate limit allows. */
-static int add_message(const struct step *s, struct watched *first)
+static void add_message(const struct step *s, struct watched *first)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__AlertMessage *m = pb_new(&swarm__v1__alert_message__descriptor);
     size_t room = ALERT_PROBLEMS_MAX - count_open(s->state);
     int64_t available = tokens(s);
@@ -310,8 +291,6 @@ static int add_message(const struct step *s, struct watched *first)
     int64_t cost = 1;
     bool combined;
 
-    if (m == NULL)
-        return -ENOMEM;
     m->time_ms = s->now_ms;
     m->event = event_of(first);
     sw_list_each(l, &s->a->watched)
@@ -331,12 +310,11 @@ static int add_message(const struct step *s, struct watched *first)
             continue;
         if (m->event == BEGIN && m->n_problems + m->omitted == room)
             break;
-        if (include(s, w, m, combined) < 0)
-            return -ENOMEM;
+        include(s, w, m, combined);
     }
     s->state->refilled_ms = SW_MAX(s->state->refilled_ms, s->now_ms) + cost * ALERT_INTERVAL_MS;
     prune_records(s);
-    return alert_outbox_add(s->state, sw_steal(m));
+    alert_outbox_add(s->state, m);
 }
 
 /* Return: the problem whose message has been due for longest; NULL if there is none. */
@@ -356,15 +334,14 @@ static struct watched *longest_ready(const struct step *s)
     return first;
 }
 
-int alert_announce(struct alert_announcer *a, const struct alert_input *in,
-                   Swarm__V1__Alerts *state, int64_t *due_ms)
+void alert_announce(struct alert_announcer *a, const struct alert_input *in,
+                    Swarm__V1__Alerts *state, int64_t *due_ms)
 {
     const struct step s = { a, in, state, in->now_ms, due_ms };
     const int64_t bucket_ms = (int64_t)ALERT_BURST * ALERT_INTERVAL_MS;
     struct watched *first;
 
-    if (watch_all(&s) < 0)
-        return -ENOMEM;
+    watch_all(&s);
     sw_list_each_safe(l, &a->watched)
     {
         struct watched *w = sw_list_entry(l, struct watched, link);
@@ -376,10 +353,8 @@ int alert_announce(struct alert_announcer *a, const struct alert_input *in,
     state->refilled_ms = SW_MIN(state->refilled_ms, s.now_ms + bucket_ms);
     while ((first = longest_ready(&s)) != NULL &&
            alert_is_due(state->refilled_ms - bucket_ms + ALERT_INTERVAL_MS, s.now_ms, due_ms)) {
-        if (add_message(&s, first) < 0)
-            return -ENOMEM;
+        add_message(&s, first);
     }
-    return 0;
 }
 
 void alert_announcer_init(struct alert_announcer *a)

@@ -45,11 +45,9 @@ void alert_announcer_fini(struct alert_announcer *a);
  * @state:  a copy of the committed state, which is edited. If the caller cannot commit it, it
  *          discards the copy, and a later step decides again.
  * @due_ms: lowered to the time at which a step is needed even if the input does not change
- *
- * Return: 0; -ENOMEM, after which @state must be discarded.
  */
-int alert_announce(struct alert_announcer *a, const struct alert_input *in,
-                   Swarm__V1__Alerts *state, int64_t *due_ms);
+void alert_announce(struct alert_announcer *a, const struct alert_input *in,
+                    Swarm__V1__Alerts *state, int64_t *due_ms);
 
 /** alert_problem_is_open() - true if the begin of this problem is in @state, but not its end. */
 bool alert_problem_is_open(const Swarm__V1__Alerts *state, const char *kind, uint64_t key);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/alerts/policy/findings.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -100,23 +99,21 @@ static json_int_t number_of(const json_t *problem, const char *member)
 
 static Swarm__V1__AlertProblem *convert(const struct view *v, const json_t *j)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__AlertProblem *p = pb_new(&swarm__v1__alert_problem__descriptor);
     uint64_t key = (uint64_t)number_of(j, "key");
     const struct view_object *o = view_object(v, key);
 
-    if (p == NULL || pb_set_string(&p->kind, text_of(j, "kind")) < 0 ||
-        pb_set_string(&p->id, o != NULL ? o->id : "") < 0 ||
-        pb_set_string(&p->name, text_of(j, "name")) < 0 ||
-        pb_set_string(&p->error, text_of(j, "error")) < 0)
-        return NULL;
+    pb_set_string(&p->kind, text_of(j, "kind"));
+    pb_set_string(&p->id, o != NULL ? o->id : "");
+    pb_set_string(&p->name, text_of(j, "name"));
+    pb_set_string(&p->error, text_of(j, "error"));
     p->key = key;
     p->since_ms = number_of(j, "since");
     p->exit_code = (int32_t)number_of(j, "exit");
     p->replicas = (uint32_t)number_of(j, "count");
     if (strcmp(p->kind, "loop") == 0)
         p->task_spec = task_spec_hash(view_service(v, key));
-    return sw_steal(p);
+    return p;
 }
 
 static void clear_found(struct alert_findings *f)
@@ -125,15 +122,13 @@ static void clear_found(struct alert_findings *f)
         pb_free(f->found[--f->n_found]);
 }
 
-static int take_result(struct alert_findings *f)
+static void take_result(struct alert_findings *f)
 {
     clear_found(f);
     f->n_severe = 0;
     for (size_t i = 0; i < json_array_size(f->result) && i < PROBLEMS_MAX; i++) {
         Swarm__V1__AlertProblem *p = convert(f->view, json_array_get(f->result, i));
 
-        if (p == NULL)
-            return -ENOMEM;
         f->found[f->n_found++] = p;
         if (strcmp(p->kind, "warning") != 0) {
             f->found[i] = f->found[f->n_severe];
@@ -141,24 +136,19 @@ static int take_result(struct alert_findings *f)
         }
     }
     json_decref(sw_steal(f->result));
-    return 0;
 }
 
 int alert_findings_update(struct alert_findings *f, int64_t now_ms, struct alert_input *out,
                           int64_t *due_ms)
 {
-    int r = 0;
-
     if (f->counting_since_ms == 0)
         f->counting_since_ms = now_ms;
     if (failures_recount(&f->failures, PROBLEMS_SLICE_STEPS))
         return ALERT_FINDINGS_MORE;
-    if (f->result == NULL)
-        r = problems_find(f->problems, now_ms, 0, &f->result);
-    if (r != 0)
-        return r == PROBLEMS_MORE ? ALERT_FINDINGS_MORE : r;
-    if (f->result != NULL && take_result(f) < 0)
-        return -ENOMEM;
+    if (f->result == NULL && problems_find(f->problems, now_ms, 0, &f->result) == PROBLEMS_MORE)
+        return ALERT_FINDINGS_MORE;
+    if (f->result != NULL)
+        take_result(f);
     alert_note_due(due_ms, problems_due_ms(f->problems));
     *out = (struct alert_input){ now_ms, f->found, f->n_found, hold_until, f };
     if (f->n_severe < f->n_found && f->counting_since_ms <= now_ms &&
@@ -200,13 +190,9 @@ static void on_reset(void *arg, const struct view *v)
 
 struct alert_findings *alert_findings_new(struct view *v, void (*changed)(void *arg), void *arg)
 {
-    SW_CLEANUP(sw_free_ptr) struct alert_findings *f = sw_calloc(1, sizeof(*f));
+    struct alert_findings *f = sw_calloc(1, sizeof(*f));
 
-    if (f == NULL)
-        return NULL;
     f->problems = problems_new(v, &f->failures);
-    if (f->problems == NULL)
-        return NULL;
     f->view = v;
     f->changed = changed;
     f->arg = arg;
@@ -215,7 +201,7 @@ struct alert_findings *alert_findings_new(struct view *v, void (*changed)(void *
     };
     failures_reset(&f->failures, v);
     view_observe(v, &f->observer);
-    return sw_steal(f);
+    return f;
 }
 
 void alert_findings_free(struct alert_findings *f)

@@ -19,7 +19,7 @@ struct alert_findings; /* opaque */
  * alert_findings_new() - start to observe @v, which is borrowed. Not from an observer of @v.
  * @changed: called from the view's observer when a change may affect the problems
  *
- * Return: release with alert_findings_free(); NULL if out of memory.
+ * Return: release with alert_findings_free().
  */
 struct alert_findings *alert_findings_new(struct view *v, void (*changed)(void *arg), void *arg);
 void alert_findings_free(struct alert_findings *f); /* NULL is legal */
@@ -29,7 +29,7 @@ void alert_findings_free(struct alert_findings *f); /* NULL is legal */
  * @out:    set if 0 is returned; borrows from @f until the next call
  * @due_ms: lowered to the time at which the problems change by themselves
  *
- * Return: 0; ALERT_FINDINGS_MORE if another slice is needed; -ENOMEM.
+ * Return: 0; ALERT_FINDINGS_MORE if another slice is needed.
  */
 int alert_findings_update(struct alert_findings *f, int64_t now_ms, struct alert_input *out,
                           int64_t *due_ms);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/alerts/policy/format.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -133,25 +132,20 @@ static void write_id(struct content *c)
 
 /* ---- the formats ----------------------------------------------------------------------------- */
 
-static int add_header(Swarm__V1__WebhookRequest *r, const char *start, const char *value)
+static void add_header(Swarm__V1__WebhookRequest *r, const char *start, const char *value)
 {
-    char *line = sw_asprintf("%s%s", start, value);
-
-    if (line != NULL && pb_add(&r->n_headers, &r->headers, line) == 0)
-        return 0;
-    sw_free(line);
-    return -ENOMEM;
+    pb_add(&r->n_headers, &r->headers, sw_asprintf("%s%s", start, value));
 }
 
-/* @body is owned, and may be NULL after an allocation failure. */
-static int set_json(Swarm__V1__WebhookRequest *r, json_t *body)
+/* @body is owned. */
+static void set_json(Swarm__V1__WebhookRequest *r, json_t *body)
 {
-    char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
-    int rc = text != NULL ? pb_set_string(&r->body, text) : -ENOMEM;
+    char *text = sw_allocated(json_dumps(body, JSON_COMPACT));
 
+    pb_set_string(&r->body, text);
     free(text); /* jansson's allocator */
     json_decref(body);
-    return rc < 0 ? rc : add_header(r, "Content-Type: ", "application/json");
+    add_header(r, "Content-Type: ", "application/json");
 }
 
 static json_t *string_json(const char *s)
@@ -180,7 +174,7 @@ static json_t *problem_json(const Swarm__V1__AlertProblem *p)
                      p->replicas != 0 ? json_integer(p->replicas) : NULL);
 }
 
-static int format_json(Swarm__V1__WebhookRequest *r, const struct content *c)
+static void format_json(Swarm__V1__WebhookRequest *r, const struct content *c)
 {
     const Swarm__V1__AlertMessage *m = c->m;
     const char *event = m->event == EVENT(BEGIN) ? "begin"
@@ -188,19 +182,17 @@ static int format_json(Swarm__V1__WebhookRequest *r, const struct content *c)
                                                  : "test";
     json_auto_t *problems = json_array();
 
-    for (size_t i = 0; i < m->n_problems; i++) {
-        if (json_array_append_new(problems, problem_json(m->problems[i])) < 0)
-            return -ENOMEM;
-    }
-    return set_json(r, json_pack("{s:s,s:s,s:o,s:s,s:o,s:O,s:I}", "id", c->id, "event", event,
-                                 "time", time_json(m->time_ms), "swarm", c->swarm_id, "text",
-                                 string_json(sw_buf_str(&c->text)), "problems", problems, "omitted",
-                                 (json_int_t)m->omitted));
+    for (size_t i = 0; i < m->n_problems; i++)
+        (void)json_array_append_new(problems, problem_json(m->problems[i]));
+    set_json(r, json_pack("{s:s,s:s,s:o*,s:s,s:o,s:O,s:I}", "id", c->id, "event", event, "time",
+                          time_json(m->time_ms), "swarm", c->swarm_id, "text",
+                          string_json(sw_buf_str(&c->text)), "problems", problems, "omitted",
+                          (json_int_t)m->omitted));
 }
 
 /* Slack reads "<!channel>" and "<URL|label>" as commands even without mrkdwn.
  * Source: api.slack.com/docs/message-formatting, "How to escape characters". */
-static int format_slack(Swarm__V1__WebhookRequest *r, const struct content *c)
+static void format_slack(Swarm__V1__WebhookRequest *r, const struct content *c)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
@@ -211,34 +203,38 @@ static int format_slack(Swarm__V1__WebhookRequest *r, const struct content *c)
             sw_buf_putc(&text, *s);
     }
     if (sw_buf_failed(&text))
-        return -ENOMEM;
-    return set_json(r, json_pack("{s:o,s:b,s:b,s:b}", "text", string_json(sw_buf_str(&text)),
-                                 "mrkdwn", false, "unfurl_links", false, "unfurl_media", false));
+        sw_out_of_memory();
+    set_json(r, json_pack("{s:o,s:b,s:b,s:b}", "text", string_json(sw_buf_str(&text)), "mrkdwn",
+                          false, "unfurl_links", false, "unfurl_media", false));
 }
 
 /* Source: docs.ntfy.sh/publish. The body is shown as plain text, and a tag becomes an emoji. */
-static int format_ntfy(Swarm__V1__WebhookRequest *r, const struct content *c)
+static void format_ntfy(Swarm__V1__WebhookRequest *r, const struct content *c)
 {
     bool begins = c->m->event == EVENT(BEGIN);
 
-    if (add_header(r, "Content-Type: ", "text/plain; charset=utf-8") < 0 ||
-        add_header(r, "X-Title: swarm: ", c->title) < 0 ||
-        add_header(r, "X-Priority: ", begins ? "high" : "default") < 0 ||
-        add_header(r, "X-Tags: ", begins ? "warning" : "white_check_mark") < 0)
-        return -ENOMEM;
-    return pb_set_string(&r->body, sw_buf_str(&c->text));
+    add_header(r, "Content-Type: ", "text/plain; charset=utf-8");
+    add_header(r, "X-Title: swarm: ", c->title);
+    add_header(r, "X-Priority: ", begins ? "high" : "default");
+    add_header(r, "X-Tags: ", begins ? "warning" : "white_check_mark");
+    pb_set_string(&r->body, sw_buf_str(&c->text));
 }
 
-static int fill(Swarm__V1__WebhookRequest *r, const Swarm__V1__AlertWebhook *w,
-                const struct content *c)
+static void fill(Swarm__V1__WebhookRequest *r, const Swarm__V1__AlertWebhook *w,
+                 const struct content *c)
 {
-    if (sw_buf_failed(&c->text) || pb_set_string(&r->url, w->url) < 0 ||
-        add_header(r, "Idempotency-Key: ", c->id) < 0 ||
-        (w->token[0] != '\0' && add_header(r, "Authorization: Bearer ", w->token) < 0))
-        return -ENOMEM;
+    if (sw_buf_failed(&c->text))
+        sw_out_of_memory();
+    pb_set_string(&r->url, w->url);
+    add_header(r, "Idempotency-Key: ", c->id);
+    if (w->token[0] != '\0')
+        add_header(r, "Authorization: Bearer ", w->token);
     if (w->type == TYPE(SLACK))
-        return format_slack(r, c);
-    return w->type == TYPE(NTFY) ? format_ntfy(r, c) : format_json(r, c);
+        format_slack(r, c);
+    else if (w->type == TYPE(NTFY))
+        format_ntfy(r, c);
+    else
+        format_json(r, c);
 }
 
 Swarm__V1__WebhookRequest *alert_format(const Swarm__V1__AlertWebhook *w,
@@ -249,8 +245,7 @@ Swarm__V1__WebhookRequest *alert_format(const Swarm__V1__AlertWebhook *w,
 
     write_id(&c);
     write_text(&c);
-    if (r != NULL && fill(r, w, &c) < 0)
-        pb_free(sw_steal(r));
+    fill(r, w, &c);
     sw_buf_fini(&c.text);
     return r;
 }

@@ -11,7 +11,7 @@
 
 /** alert_format() - the request that posts @m to @w. The same arguments always yield the same
  * request, including the message's ID. @swarm_id: the cluster's ID as text.
- * Return: release with pb_free(); NULL if out of memory. */
+ * Return: release with pb_free(). */
 Swarm__V1__WebhookRequest *alert_format(const Swarm__V1__AlertWebhook *w,
                                         const Swarm__V1__AlertMessage *m, const char *swarm_id);
 

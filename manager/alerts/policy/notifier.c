@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/alerts/policy/notifier.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -21,7 +20,7 @@ void alert_notifier_fini(struct alert_notifier *n)
 
 /* Records the outcomes that are not yet committed in @state, and frees the deliveries of the
  * others. */
-static int record_results(struct alert_notifier *n, Swarm__V1__Alerts *state)
+static void record_results(struct alert_notifier *n, Swarm__V1__Alerts *state)
 {
     for (size_t i = 0; i < SW_ARRAY_LEN(n->deliveries); i++) {
         struct alert_delivery *d = &n->deliveries[i];
@@ -32,10 +31,9 @@ static int record_results(struct alert_notifier *n, Swarm__V1__Alerts *state)
         w = alert_webhook_by_id(state, &(ProtobufCBinaryData){ SW_ID_BYTES, d->webhook.b });
         if (w == NULL || !alert_outbox_awaits(w, &d->result))
             d->state = ALERT_DELIVERY_FREE;
-        else if (alert_outbox_record(w, &d->result) < 0)
-            return -ENOMEM;
+        else
+            alert_outbox_record(w, &d->result);
     }
-    return 0;
 }
 
 /* Return: NULL if @w already has a delivery, or all are in use. */
@@ -73,17 +71,14 @@ static void start_deliveries(struct alert_notifier *n, const Swarm__V1__Alerts *
     }
 }
 
-int alert_notifier_step(struct alert_notifier *n, const Swarm__V1__Alerts *stored,
-                        const struct alert_input *in, Swarm__V1__Alerts **next, int64_t *due_ms)
+void alert_notifier_step(struct alert_notifier *n, const Swarm__V1__Alerts *stored,
+                         const struct alert_input *in, Swarm__V1__Alerts **next, int64_t *due_ms)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Alerts *state = pb_clone(stored);
 
-    if (state == NULL || record_results(n, state) < 0)
-        return -ENOMEM;
+    record_results(n, state);
     alert_outbox_trim(state);
-    if (alert_announce(&n->announcer, in, state, due_ms) < 0)
-        return -ENOMEM;
+    alert_announce(&n->announcer, in, state, due_ms);
     start_deliveries(n, stored, in->now_ms, due_ms);
     *next = pb_equal(state, stored) ? NULL : sw_steal(state);
-    return 0;
 }

@@ -41,10 +41,8 @@ void alert_notifier_fini(struct alert_notifier *n);
  * @next:   set to the state to commit, for pb_free(), or to NULL if nothing changes. The next step
  *          must wait until that commit has succeeded or failed.
  * @due_ms: lowered to the time at which a step is needed even if nothing else happens
- *
- * Return: 0; -ENOMEM.
  */
-int alert_notifier_step(struct alert_notifier *n, const Swarm__V1__Alerts *stored,
-                        const struct alert_input *in, Swarm__V1__Alerts **next, int64_t *due_ms);
+void alert_notifier_step(struct alert_notifier *n, const Swarm__V1__Alerts *stored,
+                         const struct alert_input *in, Swarm__V1__Alerts **next, int64_t *due_ms);
 
 #endif

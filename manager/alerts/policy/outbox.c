@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/alerts/policy/outbox.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/macro.h"
@@ -30,16 +29,12 @@ static void remove_oldest(Swarm__V1__Alerts *state)
         state->outbox[i] = state->outbox[i + 1];
 }
 
-int alert_outbox_add(Swarm__V1__Alerts *state, Swarm__V1__AlertMessage *m)
+void alert_outbox_add(Swarm__V1__Alerts *state, Swarm__V1__AlertMessage *m)
 {
-    if (pb_add(&state->n_outbox, &state->outbox, m) < 0) {
-        pb_free(m);
-        return -ENOMEM;
-    }
+    pb_add(&state->n_outbox, &state->outbox, m);
     m->sequence = ++state->sequence;
     if (state->n_outbox > ALERT_OUTBOX_MAX)
         remove_oldest(state);
-    return 0;
 }
 
 const Swarm__V1__AlertMessage *alert_outbox_next(const Swarm__V1__Alerts *state,
@@ -69,29 +64,27 @@ static bool is_refusal(uint32_t status)
     return status >= 300 && status < 500 && status != 408 && status != 429;
 }
 
-int alert_outbox_record(Swarm__V1__AlertWebhook *w, const struct alert_result *r)
+void alert_outbox_record(Swarm__V1__AlertWebhook *w, const struct alert_result *r)
 {
     int64_t delay_ms;
 
     if (!alert_outbox_awaits(w, r))
-        return 0;
+        return;
     if (r->error[0] == '\0') {
         w->delivered_ms = r->time_ms;
         finish(w, r->sequence);
-        return 0;
+        return;
     }
-    if (pb_set_string(&w->error, r->error) < 0)
-        return -ENOMEM;
+    pb_set_string(&w->error, r->error);
     w->error_ms = r->time_ms;
     if (++w->attempts >= (is_refusal(r->status) ? ALERT_ATTEMPTS_REFUSED : ALERT_ATTEMPTS_MAX)) {
         w->dropped++;
         finish(w, r->sequence);
-        return 0;
+        return;
     }
     delay_ms = (int64_t)ALERT_RETRY_FIRST_MS << r->attempts;
     delay_ms = SW_MAX(delay_ms, (int64_t)r->retry_after_s * 1000);
     w->retry_ms = r->time_ms + SW_MIN(delay_ms, (int64_t)ALERT_RETRY_MAX_MS);
-    return 0;
 }
 
 void alert_outbox_trim(Swarm__V1__Alerts *state)

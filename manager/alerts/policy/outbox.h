@@ -28,9 +28,8 @@ struct alert_result {
     char error[SW_ERR_MSG_MAX]; /* "" if the message was delivered */
 };
 
-/** alert_outbox_add() - append @m, which is owned, and give it the next sequence number.
- * Return: 0; -ENOMEM. */
-int alert_outbox_add(Swarm__V1__Alerts *state, Swarm__V1__AlertMessage *m);
+/** alert_outbox_add() - append @m, which is owned, and give it the next sequence number. */
+void alert_outbox_add(Swarm__V1__Alerts *state, Swarm__V1__AlertMessage *m);
 /** alert_outbox_next() - the message to post to @w now, borrowed from @state. NULL if there is none,
  * or if its retry must wait; that time is then noted in @due_ms. */
 const Swarm__V1__AlertMessage *alert_outbox_next(const Swarm__V1__Alerts *state,
@@ -39,8 +38,8 @@ const Swarm__V1__AlertMessage *alert_outbox_next(const Swarm__V1__Alerts *state,
 /** alert_outbox_awaits() - true if @r is the outcome of the current attempt of @w, and is thus not
  * yet recorded in it. */
 bool alert_outbox_awaits(const Swarm__V1__AlertWebhook *w, const struct alert_result *r);
-/** alert_outbox_record() - record @r in @w, if alert_outbox_awaits(). Return: 0; -ENOMEM. */
-int alert_outbox_record(Swarm__V1__AlertWebhook *w, const struct alert_result *r);
+/** alert_outbox_record() - record @r in @w, if alert_outbox_awaits(). */
+void alert_outbox_record(Swarm__V1__AlertWebhook *w, const struct alert_result *r);
 /** alert_outbox_trim() - remove the messages that every webhook has finished. */
 void alert_outbox_trim(Swarm__V1__Alerts *state);
 

@@ -11,12 +11,12 @@
 #define ALERT_QUORUM_KIND "cut"
 
 /** alert_quorum_problem() - the problem of the manager @self, which has had no leader since
- * @since_ms. Return: release with pb_free(); NULL if out of memory. */
+ * @since_ms. Return: release with pb_free(). */
 Swarm__V1__AlertProblem *alert_quorum_problem(const struct view_node *self, int64_t since_ms);
 
 /** alert_quorum_state() - a copy of this manager's state @own (NULL if it has none) that has the
  * webhooks of @cluster, but not their addresses and tokens.
- * Return: release with pb_free(); NULL if out of memory. */
+ * Return: release with pb_free(). */
 Swarm__V1__Alerts *alert_quorum_state(const Swarm__V1__Alerts *own,
                                       const Swarm__V1__Alerts *cluster);
 

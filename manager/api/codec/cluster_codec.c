@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * cluster_codec.c - JSON codecs for the specifications of nodes, networks, secrets, configs and the
  * swarm. */
-#include <errno.h>
 #include <string.h>
 
 #include "common/json/member.h"
@@ -46,9 +45,8 @@ static int read_templating(char **out, const json_t *v, struct sw_err *err)
         return codec_type_error(name, "Name", "string", err);
     if (json_string_length(name) > 0 && strcmp(json_string_value(name), "golang") != 0)
         return codec_refuse("Name", json_string_value(name), err);
-    return pb_set_string(out, json_string_length(name) > 0 ? json_string_value(name) : "") < 0
-               ? sw_err_set(err, -ENOMEM, "out of memory")
-               : 0;
+    pb_set_string(out, json_string_length(name) > 0 ? json_string_value(name) : "");
+    return 0;
 }
 
 static int write_templating(const char *driver, json_t *o, const char *name)

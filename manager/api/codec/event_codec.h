@@ -15,7 +15,7 @@
  * An update that changes only internal fields produces no event.
  *
  * Return: {"type","action","id","time","attributes"}, to release with json_decref(); NULL if there
- * is no event or no memory.
+ * is no event.
  */
 json_t *event_of(const struct view *v, const struct view_change *c);
 

@@ -48,8 +48,7 @@ struct task_json *task_json_new(const struct view *v)
 {
     struct task_json *j = sw_calloc(1, sizeof(*j));
 
-    if (j != NULL)
-        j->view = v;
+    j->view = v;
     return j;
 }
 
@@ -130,7 +129,7 @@ static void put_string(struct task_json *j, struct sw_buf *out, const char *s)
     value = json_string(s);
     if (value == NULL) {
         ascii = sw_strdup(s);
-        for (char *c = ascii; c != NULL && *c != '\0'; c++) {
+        for (char *c = ascii; *c != '\0'; c++) {
             if ((unsigned char)*c > 127)
                 *c = '?';
         }
@@ -176,9 +175,9 @@ static void put_and_cache(struct task_json *j, struct sw_buf *out, const struct 
     evict(j, slot);
     if (j->bytes + len > CACHED_BYTES)
         task_json_clear(j);
-    *slot = !sw_buf_failed(out) ? sw_malloc(sizeof(**slot) + len) : NULL;
-    if (*slot == NULL)
+    if (sw_buf_failed(out))
         return;
+    *slot = sw_malloc(sizeof(**slot) + len);
     (*slot)->from = *from;
     (*slot)->len = len;
     memcpy((*slot)->json, out->data + start, len);

@@ -11,7 +11,7 @@
 
 struct task_json; /* opaque: the cache */
 
-/** task_json_new() - @v is borrowed. Return: NULL if out of memory. */
+/** task_json_new() - @v is borrowed. */
 struct task_json *task_json_new(const struct view *v);
 void task_json_free(struct task_json *j); /* NULL is legal */
 /** task_json_clear() - release the cached text. */

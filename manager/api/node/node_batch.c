@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/node/node_batch.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
@@ -29,8 +27,7 @@ json_t *node_batch_text(const char *text)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(text);
 
-    if (copy != NULL)
-        sw_text_repair(copy);
+    sw_text_repair(copy);
     return json_string(copy);
 }
 
@@ -156,8 +153,6 @@ static int start(struct api *a, struct http_request *req, const struct node_batc
     if (check_nodes(nodes, err) < 0 || (kind->check != NULL && kind->check(body, err) < 0))
         return err->code;
     b = sw_calloc(1, sizeof(*b));
-    if (b == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     b->a = a;
     b->kind = kind;
     b->req = req;
@@ -167,8 +162,8 @@ static int start(struct api *a, struct http_request *req, const struct node_batc
         struct node_call *c = &b->calls[i];
 
         c->result = json_pack("{s:O}", "ID", json_object_get(entry, "ID"));
-        if (json_array_append_new(b->results, c->result) == 0)
-            ask(b, c, body, entry);
+        (void)json_array_append_new(b->results, c->result);
+        ask(b, c, body, entry);
     }
     http_on_close(req, on_client_gone, b);
     reply_if_complete(b);

@@ -51,8 +51,7 @@ void node_batch_serve(struct api *a, struct http_request *req, const struct node
 /** node_batch_find() - the node whose full ID is the JSON string @id; NULL if there is none. */
 const struct view_node *node_batch_find(const struct view *v, const json_t *id);
 
-/** node_batch_text() - a JSON string of @text, with invalid UTF-8 replaced. Returned; NULL if out
- * of memory. */
+/** node_batch_text() - a JSON string of @text, with invalid UTF-8 replaced. Returned. */
 json_t *node_batch_text(const char *text);
 
 #endif

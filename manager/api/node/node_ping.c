@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * node_ping.c - POST /nodes/{id}/ping: asks a node, over its session, to probe its data paths. */
-#include <errno.h>
 
 #include "common/base/alloc.h"
 #include "common/io/hostport.h"
@@ -117,8 +116,6 @@ static int start(struct api *a, struct http_request *req, struct sw_err *err)
     struct sw_rpc_conn *conn;
     struct view_object *o;
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     m.nodes = peers;
     if (api_find_node(a->view, http_arg(req, "id"), false, &o, err) < 0 ||
         read_peers(a, req, &m, err) < 0)

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <errno.h>
 #include <string.h>
 #include <strings.h>
 
@@ -203,8 +202,7 @@ static int read_update(struct api *a, struct http_request *req, struct view_obje
     if (r < 0)
         return r;
     next = pb_clone(view_as_node(*o)->n->spec);
-    r = next != NULL ? codec_read(&codec_node_spec, next, body, err)
-                     : sw_err_set(err, -ENOMEM, "out of memory");
+    r = codec_read(&codec_node_spec, next, body, err);
     json_decref(body);
     if (r == 0)
         *spec = sw_steal(next);

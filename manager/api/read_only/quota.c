@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/read_only/quota.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
@@ -96,17 +94,14 @@ static struct quota_node *node_new(struct quota *q, uint64_t key)
     struct quota_node *n = sw_calloc(1, sizeof(*n));
     struct sw_err ignored;
 
-    if (n == NULL)
-        return NULL;
     n->q = q;
     n->key = key;
     sw_list_init(&n->waiting);
     sw_list_push_back(&q->nodes, &n->link);
-    if (sw_timer_init(&n->timer, q->loop, on_timer, n, &ignored) == 0 &&
-        sw_map_put(&q->by_key, key, n) == 0)
-        return n;
-    node_free(n);
-    return NULL;
+    if (sw_timer_init(&n->timer, q->loop, on_timer, n, &ignored) < 0)
+        sw_out_of_memory();
+    sw_map_set(&q->by_key, key, n);
+    return n;
 }
 
 int quota_enter(struct quota *q, uint64_t node, struct quota_request *r, struct sw_err *err)
@@ -115,8 +110,6 @@ int quota_enter(struct quota *q, uint64_t node, struct quota_request *r, struct 
 
     if (n == NULL)
         n = node_new(q, node);
-    if (n == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (n->n_waiting == QUOTA_WAITING_MAX)
         return sw_err_set(err, SW_E_EXHAUSTED,
                           "this node already has %d waiting read-only requests", QUOTA_WAITING_MAX);
@@ -158,8 +151,6 @@ struct quota *quota_new(struct uv_loop_s *loop)
 {
     struct quota *q = sw_calloc(1, sizeof(*q));
 
-    if (q == NULL)
-        return NULL;
     q->loop = loop;
     sw_list_init(&q->nodes);
     return q;

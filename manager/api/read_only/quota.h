@@ -36,13 +36,13 @@ struct quota_request { /* embedded by the caller, who sets the first two members
     bool started;
 };
 
-/** quota_new() - Return: NULL if out of memory. Release it with quota_free() after every request
+/** quota_new() - @loop is borrowed. Release it with quota_free() after every request
  * has left; NULL is legal there. */
 struct quota *quota_new(struct uv_loop_s *loop);
 void quota_free(struct quota *q);
 
 /** quota_enter() - queue @r, which is borrowed until quota_leave(), for the node with key @node.
- * Return: 0; SW_E_EXHAUSTED if the node has too many; -ENOMEM. */
+ * Return: 0; SW_E_EXHAUSTED if the node has too many. */
 int quota_enter(struct quota *q, uint64_t node, struct quota_request *r, struct sw_err *err);
 /** quota_charge() - @r has done @work, in the units of manager/api/list.h. */
 void quota_charge(struct quota_request *r, size_t work);

@@ -7,7 +7,6 @@
 #include "manager/api/read_only/read_only.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <string.h>
 #include <strings.h>
 
@@ -319,8 +318,6 @@ static int call_new(struct http_request *req, const struct route *route, uint64_
     if (is_backlogged(req))
         return sw_err_set(err, SW_E_EXHAUSTED, "this node has not read its earlier responses");
     c = sw_calloc(1, sizeof(*c));
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     c->route = route;
     c->node = node;
     c->outer = req;
@@ -408,13 +405,10 @@ static int read_only_new(struct read_only **out, struct api *a, struct sw_err *e
     struct read_only *ro = sw_calloc(1, sizeof(*ro));
     int r;
 
-    if (ro == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     ro->a = a;
     sw_list_init(&ro->calls);
     ro->quota = quota_new(a->o.loop);
-    r = ro->quota != NULL ? http_router_new(&ro->outer, &options, err)
-                          : sw_err_set(err, -ENOMEM, "out of memory");
+    r = http_router_new(&ro->outer, &options, err);
     if (r == 0)
         r = http_router_new(&ro->inner, &options, err);
     for (size_t i = 0; r == 0 && i < READ_ONLY_ROUTES; i++)

@@ -96,8 +96,7 @@ static json_t *history_json(const Swarm__V1__Service *stored)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *was = NULL;
     json_auto_t *list = json_array();
 
-    if (s == NULL || spec_history_complete(s) < 0)
-        return NULL;
+    spec_history_complete(s);
     for (size_t i = 0; i < s->n_spec_history; i++) {
         SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = spec_history_spec(s, i);
 

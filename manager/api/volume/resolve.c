@@ -2,7 +2,6 @@
 #include "manager/api/volume/resolve.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -94,8 +93,6 @@ static int find_named(const struct view *v, const char *ref, size_t len,
     SW_CLEANUP(sw_free_ptr) char *name = sw_strndup(ref, len);
     struct view_object *o = NULL;
 
-    if (name == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (api_find_node(v, name, false, &o, err) < 0)
         return err->code;
     *out = view_as_node(o);

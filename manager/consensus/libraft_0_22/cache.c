@@ -29,33 +29,22 @@ const struct cons_cached *cons_cache_get(const struct cons_cache *cache, uint64_
     return cache->items[index - cache->first];
 }
 
-static bool make_room(struct cons_cache *cache)
+static void make_room(struct cons_cache *cache)
 {
-    size_t cap = SW_MAX(2 * cache->cap, (size_t)64);
-    struct cons_cached **items;
-
     if (cache->n < cache->cap)
-        return true;
-    items = sw_realloc(cache->items, cap * sizeof(struct cons_cached *));
-    if (items == NULL)
-        return false;
-    cache->items = items;
-    cache->cap = cap;
-    return true;
+        return;
+    cache->cap = SW_MAX(2 * cache->cap, (size_t)64);
+    cache->items = sw_realloc(cache->items, cache->cap * sizeof(struct cons_cached *));
 }
 
-int cons_cache_push(struct cons_cache *cache, const struct raft_entry *e, raft_term core_term)
+void cons_cache_push(struct cons_cache *cache, const struct raft_entry *e, raft_term core_term)
 {
-    struct cons_cached *item = make_room(cache) ? sw_malloc(sizeof(*item)) : NULL;
+    struct cons_cached *item = sw_malloc(sizeof(*item));
 
-    if (item == NULL) {
-        raft_free(e->buf.base);
-        return RAFT_NOMEM;
-    }
+    make_room(cache);
     *item = (struct cons_cached){ .entry = *e, .core_term = core_term, .refs = 1 };
     item->entry.batch = item;
     cache->items[cache->n++] = item;
-    return 0;
 }
 
 bool cons_cache_truncate(struct cons_cache *cache, uint64_t index)

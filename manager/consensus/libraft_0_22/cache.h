@@ -29,9 +29,8 @@ struct cons_cache {
 void cons_cache_reset(struct cons_cache *cache, uint64_t first);
 /** cons_cache_get() - Return: the entry at @index, borrowed; NULL if it is not in the cache. */
 const struct cons_cached *cons_cache_get(const struct cons_cache *cache, uint64_t index);
-/** cons_cache_push() - append @e. Its buffer is from raft_malloc() and owned, also on failure.
- * Return: 0; RAFT_NOMEM. */
-int cons_cache_push(struct cons_cache *cache, const struct raft_entry *e, raft_term core_term);
+/** cons_cache_push() - append @e. Its buffer is from raft_malloc() and owned. */
+void cons_cache_push(struct cons_cache *cache, const struct raft_entry *e, raft_term core_term);
 /** cons_cache_truncate() - remove the entries from @index on. Return: true if there were any. */
 bool cons_cache_truncate(struct cons_cache *cache, uint64_t index);
 /** cons_cache_compact() - remove the entries up to and including @index. */

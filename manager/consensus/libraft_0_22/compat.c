@@ -58,7 +58,7 @@ int cons_compat_uv_init(struct consensus *c)
 int cons_compat_init(struct consensus *c)
 {
     struct cons_driver *d = sw_calloc(1, sizeof(*d));
-    int code = d == NULL ? RAFT_NOMEM : raft_init(&c->raft, NULL, NULL, c->o.member, c->o.address);
+    int code = raft_init(&c->raft, NULL, NULL, c->o.member, c->o.address);
 
     if (code == 0) {
         code = c->io.init(&c->io, c->o.member, c->o.address);
@@ -82,19 +82,16 @@ int cons_compat_init(struct consensus *c)
 }
 
 /* Moves the buffers of @s to the cache, and leaves the terms for the core in @s. */
-static int cache_entries(struct cons_cache *cache, struct cons_stored *s)
+static void cache_entries(struct cons_cache *cache, struct cons_stored *s)
 {
     raft_term term = 0;
-    int code = 0;
 
     cons_cache_reset(cache, s->start);
     for (size_t i = 0; i < s->n; i++) {
         term = SW_MAX(term, s->entries[i].term);
-        if (cons_cache_push(cache, &s->entries[i], term) != 0)
-            code = RAFT_NOMEM;
+        cons_cache_push(cache, &s->entries[i], term);
         s->entries[i].term = term;
     }
-    return code;
 }
 
 static int start_core(struct consensus *c, struct cons_stored *s)
@@ -130,9 +127,8 @@ int cons_compat_start(struct consensus *c)
             s.snapshot->bufs[0].base = NULL; /* it has freed that */
     }
     if (code == 0) {
-        code = cache_entries(&c->driver->cache, &s);
-        if (code == 0)
-            code = start_core(c, &s);
+        cache_entries(&c->driver->cache, &s);
+        code = start_core(c, &s);
         s.n = 0;
     }
     cons_stored_fini(&s);

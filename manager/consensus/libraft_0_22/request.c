@@ -51,8 +51,6 @@ static int submit(struct consensus *c, enum raft_entry_type type, const struct r
     struct raft_event event = { .type = RAFT_SUBMIT, .submit = { entries, n } };
     int code;
 
-    if (entries == NULL)
-        return RAFT_NOMEM;
     for (unsigned i = 0; i < n; i++)
         entries[i] = (struct raft_entry){ c->raft.current_term, type, bufs[i], bufs[i].base };
     code = cons_driver_step(c, &event);
@@ -66,8 +64,6 @@ static int submit_request(struct consensus *c, const struct request *request,
     struct request *q = sw_memdup(request, sizeof(*q));
     int code;
 
-    if (q == NULL)
-        return RAFT_NOMEM;
     q->index = raft_last_index(&c->raft) + 1;
     code = submit(c, q->apply != NULL ? RAFT_COMMAND : RAFT_BARRIER, bufs, n);
     if (code == 0)

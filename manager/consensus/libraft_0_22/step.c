@@ -55,19 +55,16 @@ static void on_appended(struct raft_io_append *req, int status)
     sw_free(a);
 }
 
-static int write_entries(struct consensus *c, uint64_t index, unsigned n)
+static void write_entries(struct consensus *c, uint64_t index, unsigned n)
 {
     struct append *a = sw_malloc(sizeof(*a) + n * sizeof(*a->entries));
 
-    if (a == NULL)
-        return RAFT_NOMEM;
     *a = (struct append){ .req.data = a, .c = c, .index = index, .n = n };
     cons_cache_acquire(&c->driver->cache, index, a->entries, n);
     if (c->io.append(&c->io, &a->req, a->entries, n, on_appended) != 0) { /* fatal (G5) */
         cons_cache_release(a->entries, n);
         sw_free(a);
     }
-    return 0;
 }
 
 /* Received entries share one allocation, so they are copied. Submitted ones are moved. */
@@ -85,7 +82,9 @@ static int cache_entries(struct cons_cache *cache, const struct raft_update *u,
             if (e.buf.base != NULL)
                 memcpy(e.buf.base, u->entries.batch[i].buf.base, e.buf.len);
         }
-        if (e.buf.base == NULL || cons_cache_push(cache, &e, u->entries.batch[i].term) != 0)
+        if (e.buf.base != NULL)
+            cons_cache_push(cache, &e, u->entries.batch[i].term);
+        else
             code = RAFT_NOMEM;
     }
     if (received != NULL)
@@ -102,8 +101,9 @@ static void store_entries(struct consensus *c, const struct raft_update *u,
 
     if (truncated)
         (void)c->io.truncate(&c->io, u->entries.index); /* a failure is fatal (G5) */
-    if (cache_entries(&c->driver->cache, u, received ? &cause->append_entries : NULL) != 0 ||
-        write_entries(c, u->entries.index, u->entries.n) != 0)
+    if (cache_entries(&c->driver->cache, u, received ? &cause->append_entries : NULL) == 0)
+        write_entries(c, u->entries.index, u->entries.n);
+    else
         cons_fatal(c, -ENOMEM, "write the raft log");
     /* G6 has undone the truncated configuration, and with it one that the core has just adopted. */
     last = cons_history_last(&c->history);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/dispatcher/image/claims.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "proto/pb.h"
@@ -12,10 +11,8 @@ Swarm__V1__ImageName *claims_new(const char *name)
 {
     Swarm__V1__ImageName *r = pb_new(&swarm__v1__image_name__descriptor);
 
-    if (r != NULL && pb_set_string(&r->name, name) == 0)
-        return r;
-    pb_free(r);
-    return NULL;
+    pb_set_string(&r->name, name);
+    return r;
 }
 
 bool claims_is_orphaned(const struct view *v, const claim *c)
@@ -63,11 +60,8 @@ static claim *insert(Swarm__V1__ImageName *row, size_t at, const char *digest)
 {
     claim *c = pb_new(&swarm__v1__image_claim__descriptor);
 
-    if (c == NULL || pb_set_string(&c->digest, digest) < 0 ||
-        pb_add(&row->n_claims, &row->claims, c) < 0) {
-        pb_free(c);
-        return NULL;
-    }
+    pb_set_string(&c->digest, digest);
+    pb_add(&row->n_claims, &row->claims, c);
     memmove(&row->claims[at + 1], &row->claims[at], (row->n_claims - 1 - at) * sizeof(claim *));
     row->claims[at] = c;
     return c;
@@ -85,14 +79,14 @@ static size_t place_of(const Swarm__V1__ImageName *row, const struct claimant *w
     return at;
 }
 
-int claims_take(const struct view *v, Swarm__V1__ImageName *row, const struct claimant *who,
-                const Swarm__V1__GivenName *has)
+void claims_take(const struct view *v, Swarm__V1__ImageName *row, const struct claimant *who,
+                 const Swarm__V1__GivenName *has)
 {
     claim *c = claim_of(row, who->node);
     size_t at;
 
     if (!claims_differ(row, who, has))
-        return 0;
+        return;
     if (c != NULL &&
         /* lost with its machine rather than removed, so orphan it */
         strcmp(c->engine, who->engine) != 0) {
@@ -101,22 +95,20 @@ int claims_take(const struct view *v, Swarm__V1__ImageName *row, const struct cl
     }
     drop(v, row, c, c != NULL && has == NULL);
     if (has == NULL)
-        return 0;
+        return;
     at = place_of(row, who, has);
     drop(v, row, NULL, at == 0);
     c = insert(row, at, has->digest);
-    if (c == NULL)
-        return -ENOMEM;
     c->node = who->node;
     c->given_ns = has->given_ns;
-    return pb_set_string(&c->engine, who->engine);
+    pb_set_string(&c->engine, who->engine);
 }
 
-int claims_leave(Swarm__V1__ImageName *row, const char *digest)
+void claims_leave(Swarm__V1__ImageName *row, const char *digest)
 {
     for (size_t i = 0; i < row->n_claims; i++) {
         if (strcmp(row->claims[i]->digest, digest) == 0)
-            return 0;
+            return;
     }
-    return insert(row, row->n_claims, digest) != NULL ? 0 : -ENOMEM;
+    (void)insert(row, row->n_claims, digest);
 }

@@ -21,8 +21,7 @@ struct claimant { /* a manager that reports its names */
     bool live; /* changes in its report have just happened */
 };
 
-/** claims_new() - a row without claims. Return: a message to release with pb_free(); NULL if out of
- * memory. */
+/** claims_new() - a row without claims. Return: a message to release with pb_free(). */
 Swarm__V1__ImageName *claims_new(const char *name);
 
 /** claims_is_orphaned() - true if @c is orphaned, because its node is not a manager. */
@@ -35,12 +34,11 @@ bool claims_differ(const Swarm__V1__ImageName *row, const struct claimant *who,
  * claims_take() - update @row with what @who reports. It is idempotent.
  * @has: NULL if @who does not have the name
  *
- * Return: 0, after which @row may have no claims; -ENOMEM, after which @row must be discarded.
+ * Afterwards @row may have no claims.
  */
-int claims_take(const struct view *v, Swarm__V1__ImageName *row, const struct claimant *who,
-                const Swarm__V1__GivenName *has);
-/** claims_leave() - append an orphaned claim for @digest, unless a claim has that digest already.
- * Return: 0; -ENOMEM. */
-int claims_leave(Swarm__V1__ImageName *row, const char *digest);
+void claims_take(const struct view *v, Swarm__V1__ImageName *row, const struct claimant *who,
+                 const Swarm__V1__GivenName *has);
+/** claims_leave() - append an orphaned claim for @digest, unless a claim has that digest already. */
+void claims_leave(Swarm__V1__ImageName *row, const char *digest);
 
 #endif

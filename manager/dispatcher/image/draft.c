@@ -14,7 +14,7 @@ void draft_init(struct draft *d, const struct view *v)
     {
         row *r = sw_list_entry(l, struct view_object, link)->msg;
 
-        d->failed |= sw_strmap_put(&d->stored, r->name, r) < 0;
+        sw_strmap_set(&d->stored, r->name, r);
     }
 }
 
@@ -43,22 +43,17 @@ static row *draft_edit(struct draft *d, const char *name)
     if (r != NULL)
         return r;
     r = stored != NULL ? pb_clone(stored) : claims_new(name);
-    if (r != NULL && sw_strmap_put(&d->changed, r->name, r) == 0)
-        return r;
-    pb_free(r);
-    return NULL;
+    sw_strmap_set(&d->changed, r->name, r);
+    return r;
 }
 
 static void draft_take(struct draft *d, const char *name, const struct claimant *who,
                        const given *has)
 {
     const row *now = draft_get(d, name);
-    row *r;
 
-    if (now != NULL && !claims_differ(now, who, has))
-        return;
-    r = draft_edit(d, name);
-    d->failed |= r == NULL || claims_take(d->view, r, who, has) < 0;
+    if (now == NULL || claims_differ(now, who, has))
+        claims_take(d->view, draft_edit(d, name), who, has);
 }
 
 void draft_apply_report(struct draft *d, const struct claimant *who,
@@ -70,7 +65,7 @@ void draft_apply_report(struct draft *d, const struct claimant *who,
     for (size_t i = 0; i < list->n_names; i++) {
         given *g = list->names[i];
 
-        d->failed |= sw_strmap_put(&has, g->name, g) < 0;
+        sw_strmap_set(&has, g->name, g);
         draft_take(d, g->name, who, g);
     }
     for (size_t it = 0; (r = sw_map_next(&d->stored, &it)) != NULL;) {
@@ -81,9 +76,7 @@ void draft_apply_report(struct draft *d, const struct claimant *who,
 
 void draft_leave(struct draft *d, const char *name, const char *digest)
 {
-    row *r = draft_edit(d, name);
-
-    d->failed |= r == NULL || claims_leave(r, digest) < 0;
+    claims_leave(draft_edit(d, name), digest);
 }
 
 static bool is_of_use(const struct view *v, const row *r, const struct sw_map *held)
@@ -108,7 +101,7 @@ static void make_room(struct draft *d)
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
         for (size_t i = 0; n->description != NULL && i < n->description->n_images; i++)
-            d->failed |= sw_strmap_put(&held, n->description->images[i], l) < 0;
+            sw_strmap_set(&held, n->description->images[i], l);
     }
     for (size_t it = 0; (stored = sw_map_next(&d->stored, &it)) != NULL;) {
         row *r;
@@ -116,8 +109,7 @@ static void make_room(struct draft *d)
         if (is_of_use(d->view, draft_get(d, stored->name), &held))
             continue;
         r = draft_edit(d, stored->name);
-        d->failed |= r == NULL;
-        while (r != NULL && r->n_claims > 0)
+        while (r->n_claims > 0)
             pb_free(r->claims[--r->n_claims]);
     }
 }

@@ -10,7 +10,6 @@ struct draft {
     const struct view *view;
     struct sw_map stored;  /* name -> row */
     struct sw_map changed; /* name -> row, owned; a new row has no meta */
-    bool failed;           /* an allocation failed, so the draft must be discarded */
 };
 
 /** draft_init() - start from the table in @v, which must not change until draft_fini(). */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/dispatcher/image/holders.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -10,13 +9,10 @@
 #include "manager/view/description.h"
 #include "proto/pb.h"
 
-/* If memory runs out, the two lists differ in length and the node ignores this one. */
 static void add_key(Swarm__V1__LocateImageReply *reply, uint64_t node)
 {
     uint64_t *keys = sw_realloc(reply->peer_nodes, (reply->n_peer_nodes + 1) * sizeof(*keys));
 
-    if (keys == NULL)
-        return;
     reply->peer_nodes = keys;
     keys[reply->n_peer_nodes++] = node;
 }
@@ -24,19 +20,14 @@ static void add_key(Swarm__V1__LocateImageReply *reply, uint64_t node)
 static void add_holder(Swarm__V1__LocateImageReply *reply, uint64_t node,
                        const Swarm__V1__NodeDescription *d, bool ready)
 {
-    char *copy;
-    int r = -ENOMEM;
-
     if ((ready ? reply->n_peer_addrs : reply->n_down) >= HOLDERS_MAX)
         return;
-    copy = sw_strdup(ready ? d->peer_addr : d->hostname);
-    if (copy != NULL)
-        r = ready ? pb_add(&reply->n_peer_addrs, &reply->peer_addrs, copy)
-                  : pb_add(&reply->n_down, &reply->down, copy);
-    if (r < 0)
-        sw_free(copy);
-    else if (ready)
+    if (ready) {
+        pb_add(&reply->n_peer_addrs, &reply->peer_addrs, sw_strdup(d->peer_addr));
         add_key(reply, node);
+    } else {
+        pb_add(&reply->n_down, &reply->down, sw_strdup(d->hostname));
+    }
 }
 
 /* Rotates the list, so that each request starts with a different node. */
@@ -68,22 +59,21 @@ static bool is_trusted_for(const Swarm__V1__Node *n, const char *reference)
 
 static bool is_held(const struct dispatcher *d, const char *digest)
 {
-    const struct image_nodes *have = image_index_get(d, digest);
-
-    return have != NULL && have->n > 0;
+    return image_index_get(d, digest)->n > 0;
 }
 
 /* Takes the newest claim that belongs to a manager or whose image is still on some node. *@out
  * stays "" if there is none. */
-static int find_digest(const struct dispatcher *d, const char *name, char **out)
+static void find_digest(const struct dispatcher *d, const char *name, char **out)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ImageName *row = names_claims(d->names, name);
 
-    for (size_t i = 0; row != NULL && i < row->n_claims; i++) {
-        if (!claims_is_orphaned(d->view, row->claims[i]) || is_held(d, row->claims[i]->digest))
-            return pb_set_string(out, row->claims[i]->digest);
+    for (size_t i = 0; i < row->n_claims; i++) {
+        if (!claims_is_orphaned(d->view, row->claims[i]) || is_held(d, row->claims[i]->digest)) {
+            pb_set_string(out, row->claims[i]->digest);
+            return;
+        }
     }
-    return row != NULL ? 0 : -ENOMEM;
 }
 
 /* Adds the nodes in @have until the reply is full. With more nodes than fit, @rotation chooses which.
@@ -119,18 +109,15 @@ int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *
     const struct image_nodes *have;
     const char *worker;
 
-    if (is_name(reference) && find_digest(d, reference, &reply->digest) < 0)
-        return sw_err_set(err, -ENOMEM, "locate an image");
+    if (is_name(reference))
+        find_digest(d, reference, &reply->digest);
     if (req->takes_digest && reply->digest[0] != '\0')
         reference = reply->digest;
     have = image_index_get(d, reference);
-    if (have == NULL)
-        return sw_err_set(err, -ENOMEM, "locate an image");
     worker = add_holders(d, have, reference, rotation, reply);
     /* A node whose image list is truncated may have the image without listing it. */
-    have = reply->n_peer_addrs == 0 ? image_index_get(d, NULL) : NULL;
-    if (have != NULL)
-        (void)add_holders(d, have, reference, rotation, reply);
+    if (reply->n_peer_addrs == 0)
+        (void)add_holders(d, image_index_get(d, NULL), reference, rotation, reply);
     rotate_peers(reply, rotation % SW_MAX(reply->n_peer_addrs, 1));
     if (reply->n_peer_addrs + reply->n_down == 0 && worker != NULL)
         return sw_err_set(err, SW_E_NOT_FOUND,

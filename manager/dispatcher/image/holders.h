@@ -14,11 +14,11 @@
 #define HOLDERS_MAX 32 /* nodes in each list of a reply */
 
 /**
- * holders_of() - fill @reply, best node first. If memory runs out, it lists fewer nodes.
+ * holders_of() - fill @reply, best node first.
  * @req:      its reference is a fully qualified name or a digest
  * @rotation: a number that differs for each call, to spread the load over the nodes
  *
- * Return: 0; SW_E_NOT_FOUND if only workers have the name, one of which @err names; -ENOMEM.
+ * Return: 0; SW_E_NOT_FOUND if only workers have the name, one of which @err names.
  */
 int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req,
                size_t rotation, Swarm__V1__LocateImageReply *reply, struct sw_err *err);

@@ -80,11 +80,9 @@ static void rescue(struct names *all, const Swarm__V1__Node *n, const Swarm__V1_
             sw_strmap_get(&all->rescued, d->images[i]) != NULL)
             continue;
         g = pb_new(&swarm__v1__given_name__descriptor);
-        if (g == NULL || pb_set_string(&g->name, d->images[i]) < 0 ||
-            pb_set_string(&g->digest, digest) < 0 || sw_strmap_put(&all->rescued, g->name, g) < 0) {
-            log_error("out of memory, image name lost image=%s", d->images[i]);
-            pb_free(g);
-        }
+        pb_set_string(&g->name, d->images[i]);
+        pb_set_string(&g->digest, digest);
+        sw_strmap_set(&all->rescued, g->name, g);
     }
 }
 
@@ -137,8 +135,6 @@ void names_on_report(struct names *all, uint64_t node, Swarm__V1__ImageNames *li
         sw_list_del(&t->link);
     } else {
         t = sw_calloc(1, sizeof(*t));
-        if (t == NULL)
-            return; /* the manager will report them again */
         if (table_is_empty(all))
             rescue(all, n->n, list);
     }
@@ -153,7 +149,7 @@ void names_on_report(struct names *all, uint64_t node, Swarm__V1__ImageNames *li
 
 row *names_claims(const struct names *all, const char *name)
 {
-    SW_CLEANUP(pb_free_ptr) row *r = NULL;
+    row *r;
     const given *rescued = sw_strmap_get(&all->rescued, name);
     const row *stored = NULL;
 
@@ -165,16 +161,15 @@ row *names_claims(const struct names *all, const char *name)
             stored = one;
     }
     r = stored != NULL ? pb_clone(stored) : claims_new(name);
-    if (r == NULL || (rescued != NULL && claims_leave(r, rescued->digest) < 0))
-        return NULL;
+    if (rescued != NULL)
+        claims_leave(r, rescued->digest);
     sw_list_each(l, &all->report)
     {
         const struct report *t = sw_list_entry(l, struct report, link);
 
-        if (claims_take(all->view, r, &t->who, find_given(t->list, name)) < 0)
-            return NULL;
+        claims_take(all->view, r, &t->who, find_given(t->list, name));
     }
-    return sw_steal(r);
+    return r;
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -236,8 +231,6 @@ static int propose(struct names *all, struct sw_err *err)
     struct txn *x = txn_new(proposer_keys(all->proposer), sw_now_ns(), proposer_random());
     size_t refused;
 
-    if (x == NULL)
-        return sw_err_set(err, -ENOMEM, "write image names");
     sw_list_each(l, view_list(all->view, VIEW_NODE))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
@@ -247,10 +240,6 @@ static int propose(struct names *all, struct sw_err *err)
     }
     draft_all(&d, all);
     refused = draft_put(&d, NAMES_MAX, x);
-    if (d.failed) {
-        txn_free(x);
-        return sw_err_set(err, -ENOMEM, "write image names");
-    }
     if (refused > 0 && !all->full)
         log_warn("the swarm stores at most %d image names: %zu more exist only on the managers "
                  "that have them. Remove unused images there",
@@ -277,8 +266,6 @@ static int raise_level(struct names *all, struct sw_err *err)
 {
     struct txn *x = txn_new(proposer_keys(all->proposer), sw_now_ns(), proposer_random());
 
-    if (x == NULL)
-        return sw_err_set(err, -ENOMEM, "raise the feature level");
     if (level_use(all->view, &names_feature, x, err) == 0)
         return proposer_propose_all(all->proposer, x, on_raised, all, err);
     txn_free(x);
@@ -340,7 +327,7 @@ int names_new(struct names **out, struct uv_loop_s *loop, struct view *view,
 {
     struct names *all = sw_calloc(1, sizeof(*all));
 
-    if (all == NULL || sw_timer_init(&all->timer, loop, on_timer, all, err) < 0) {
+    if (sw_timer_init(&all->timer, loop, on_timer, all, err) < 0) {
         sw_free(all);
         return sw_err_set(err, -ENOMEM, "create the table of image names");
     }

@@ -41,7 +41,7 @@ void names_lead(struct names *all, bool leading);
 void names_on_report(struct names *all, uint64_t node, Swarm__V1__ImageNames *list, bool opening);
 
 /** names_claims() - the claims on the fully qualified @name; there may be none.
- * Return: a row to release with pb_free(); NULL if out of memory. */
+ * Return: a row to release with pb_free(). */
 Swarm__V1__ImageName *names_claims(const struct names *all, const char *name);
 
 #endif

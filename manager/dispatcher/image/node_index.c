@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/dispatcher/image/node_index.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -12,8 +11,7 @@ struct image_index *image_index_new(void)
 {
     struct image_index *index = sw_calloc(1, sizeof(*index));
 
-    if (index != NULL)
-        sw_list_init(&index->entries);
+    sw_list_init(&index->entries);
     return index;
 }
 
@@ -54,9 +52,9 @@ static size_t position(const struct image_nodes *e, uint64_t key)
     return low;
 }
 
-/* @n is NULL if the node is gone. Return: 0 or -ENOMEM. */
-static int update(const struct dispatcher *d, struct image_nodes *e, uint64_t key,
-                  const Swarm__V1__Node *n)
+/* @n is NULL if the node is gone. */
+static void update(const struct dispatcher *d, struct image_nodes *e, uint64_t key,
+                   const Swarm__V1__Node *n)
 {
     const Swarm__V1__NodeDescription *said = n != NULL ? dispatcher_description(d, n) : NULL;
     size_t at = position(e, key);
@@ -68,32 +66,26 @@ static int update(const struct dispatcher *d, struct image_nodes *e, uint64_t ke
     }
     if (n == NULL ||
         !(e->truncated ? description_is_full(said) : description_has_image(said, e->reference)))
-        return 0;
+        return;
     if (e->n == e->cap) {
-        struct image_node *nodes = sw_realloc(e->nodes, (2 * e->cap + 4) * sizeof(*nodes));
-
-        if (nodes == NULL)
-            return -ENOMEM;
-        e->nodes = nodes;
         e->cap = 2 * e->cap + 4;
+        e->nodes = sw_realloc(e->nodes, e->cap * sizeof(*e->nodes));
     }
     ready = n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
     memmove(e->nodes + at + 1, e->nodes + at, (e->n++ - at) * sizeof(*e->nodes));
     e->nodes[at] = (struct image_node){ key, ready };
     e->n_ready += ready;
-    return 0;
 }
 
 void image_index_update(const struct dispatcher *d, uint64_t node)
 {
     const struct view_node *n = view_node(d->view, node);
 
-    sw_list_each_safe(l, &d->images->entries)
+    sw_list_each(l, &d->images->entries)
     {
         struct image_nodes *e = sw_list_entry(l, struct image_nodes, link);
 
-        if (update(d, e, node, n != NULL ? n->n : NULL) < 0)
-            drop(d->images, e);
+        update(d, e, node, n != NULL ? n->n : NULL);
     }
 }
 
@@ -103,8 +95,6 @@ static struct image_nodes *scan(const struct dispatcher *d, const char *referenc
     size_t len = strlen(reference);
     struct image_nodes *e = sw_calloc(1, sizeof(*e) + len + 1);
 
-    if (e == NULL)
-        return NULL;
     memcpy(e->reference, reference, len);
     e->truncated = truncated;
     if (index->n_entries == IMAGE_NODES_CACHED)
@@ -116,10 +106,7 @@ static struct image_nodes *scan(const struct dispatcher *d, const char *referenc
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
 
-        if (update(d, e, o->key, o->msg) < 0) {
-            drop(index, e);
-            return NULL;
-        }
+        update(d, e, o->key, o->msg);
     }
     return e;
 }

@@ -35,7 +35,7 @@ struct image_index {
     uint64_t scans; /* visits of all nodes, for tests */
 };
 
-/** image_index_new() - Return: NULL without memory. */
+/** image_index_new() - an empty index; release it with image_index_free(). */
 struct image_index *image_index_new(void);
 /** image_index_free() - @index may be NULL. */
 void image_index_free(struct image_index *index);
@@ -45,7 +45,7 @@ void image_index_clear(struct image_index *index);
 /** image_index_update() - the node's state or dispatcher_description() may have changed. */
 void image_index_update(const struct dispatcher *d, uint64_t node);
 /** image_index_get() - the nodes that list @reference; if that is NULL, those whose list may have
- * been truncated. Return: borrowed until the next call of any of these; NULL without memory. */
+ * been truncated. Return: borrowed until the next call of any of these. */
 const struct image_nodes *image_index_get(const struct dispatcher *d, const char *reference);
 
 #endif

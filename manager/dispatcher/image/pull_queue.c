@@ -57,9 +57,7 @@ static bool has_image(const struct pull_queue *all, const Swarm__V1__Node *n, co
 
 static unsigned holders(const struct pull_queue *all, const char *reference)
 {
-    const struct image_nodes *have = image_index_get(all->dispatcher, reference);
-
-    return have != NULL ? (unsigned)have->n_ready : 0;
+    return (unsigned)image_index_get(all->dispatcher, reference)->n_ready;
 }
 
 static void slot_free(struct slot *t)
@@ -91,12 +89,6 @@ static uint64_t node_of(const struct slot *t)
     return sw_hash_bytes(t->node.b, SW_ID_BYTES);
 }
 
-/* Without memory, the node's other tasks wait for slots of their own. */
-static void note_pulling(struct sw_map *pulling, struct slot *t)
-{
-    (void)sw_map_put(pulling, node_of(t), t);
-}
-
 static void grant(struct slot *t)
 {
     const Swarm__V1__Empty now = SWARM__V1__EMPTY__INIT;
@@ -125,7 +117,7 @@ static bool settle(struct wanted *w)
             slot_free(t);
         } else if (t->state != SLOT_WAITING) {
             active += !is_stuck(t, have);
-            note_pulling(&pulling, t);
+            sw_map_set(&pulling, node_of(t), t);
         }
     }
     sw_list_each(l, &w->slots)
@@ -136,7 +128,7 @@ static bool settle(struct wanted *w)
         if (t->state != SLOT_WAITING || (active >= room && !shared))
             continue;
         grant(t);
-        note_pulling(&pulling, t);
+        sw_map_set(&pulling, node_of(t), t);
         active += !shared;
     }
     if (!sw_list_empty(&w->slots))
@@ -189,8 +181,6 @@ static struct wanted *wanted_get(struct pull_queue *all, const char *reference)
             return w;
     }
     w = sw_calloc(1, sizeof(*w) + n);
-    if (w == NULL)
-        return NULL;
     memcpy(w->reference, reference, n);
     w->all = all;
     sw_list_init(&w->slots);
@@ -208,15 +198,12 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
         t->moved_ns = sw_mono_ns();
         return;
     }
-    if (pb_unpack(&swarm__v1__locate_image_request__descriptor, bytes, len, &req, &err) == 0) {
-        t->image = wanted_get(t->all, req->reference);
-        (void)sw_err_set(&err, -ENOMEM, "wait for an image");
-    }
-    if (t->image == NULL) {
+    if (pb_unpack(&swarm__v1__locate_image_request__descriptor, bytes, len, &req, &err) < 0) {
         sw_rpc_stream_fail(s, &err);
         slot_free(t);
         return;
     }
+    t->image = wanted_get(t->all, req->reference);
     sw_list_push_back(&t->image->slots, &t->link);
     sw_timer_start(&t->all->later, 0);
 }
@@ -250,13 +237,7 @@ static const struct sw_rpc_stream_cb stream_cb = { on_message, on_end, NULL, on_
 void pull_queue_on_open(struct sw_rpc_stream *s, struct pull_queue *all)
 {
     struct slot *t = sw_calloc(1, sizeof(*t));
-    struct sw_err err;
 
-    if (t == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "wait for an image");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
     t->all = all;
     t->stream = s;
     t->node = sw_rpc_stream_peer(s)->node_id;
@@ -287,7 +268,7 @@ int pull_queue_new(struct pull_queue **out, struct uv_loop_s *loop, struct view 
 {
     struct pull_queue *all = sw_calloc(1, sizeof(*all));
 
-    if (all == NULL || sw_timer_init(&all->later, loop, on_later, all, err) < 0) {
+    if (sw_timer_init(&all->later, loop, on_later, all, err) < 0) {
         sw_free(all);
         return sw_err_set(err, -ENOMEM, "start the manager");
     }

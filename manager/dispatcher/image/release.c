@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/dispatcher/image/release.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -23,7 +22,6 @@ struct review {
     struct verdict verdicts[RELEASE_IMAGES_MAX];
     size_t n;
     size_t n_without_copy; /* of those that are not in use */
-    bool failed;           /* an allocation failed */
 };
 
 static void review_fini(struct review *r)
@@ -38,7 +36,7 @@ static void add_reference(struct review *r, struct verdict *v, const char *refer
     const struct verdict *known = sw_strmap_get(&r->by_reference, reference);
 
     if (known == NULL && r->by_reference.len < REFERENCES_MAX)
-        r->failed |= sw_strmap_put(&r->by_reference, reference, v) < 0;
+        sw_strmap_set(&r->by_reference, reference, v);
     else if (known != v)
         v->in_use = true;
 }
@@ -92,8 +90,7 @@ static void mark_reference(struct review *r, const char *text)
     struct sw_err ignored;
 
     mark_id_prefix(r, text);
-    r->failed |= copy == NULL;
-    if (copy == NULL || sw_image_ref_split(copy, &ref, &ignored) < 0)
+    if (sw_image_ref_split(copy, &ref, &ignored) < 0)
         return;
     if (ref.digest != NULL) {
         mark_in_use(r, ref.digest);
@@ -101,9 +98,7 @@ static void mark_reference(struct review *r, const char *text)
     }
     name = sw_asprintf("%s/%s%s:%s", ref.domain, ref.library, ref.path,
                        ref.tag != NULL ? ref.tag : "latest");
-    r->failed |= name == NULL;
-    if (name != NULL)
-        mark_in_use(r, name);
+    mark_in_use(r, name);
 }
 
 static void mark_task_spec(struct review *r, const Swarm__V1__TaskSpec *task)
@@ -161,8 +156,6 @@ static bool note_released(struct released_images *released, const char *digest, 
         if (released->n == RELEASE_PENDING_MAX)
             return false;
         hashes = sw_realloc(released->hashes, (released->n + 1) * sizeof(*hashes));
-        if (hashes == NULL)
-            return false;
         hashes[released->n++] = hash_of(digest);
         released->hashes = hashes;
     }
@@ -236,8 +229,6 @@ int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__Release
     for (size_t i = 0; i < req->n_images; i++)
         add_image(&r, req->images[i]);
     mark_services(&r, d->view);
-    if (r.failed)
-        return sw_err_set(err, -ENOMEM, "look for the users of images");
     mark_copies(&r, asker, is_manager(n), now_ns);
     /* Copies of a registry's images are noted too: another node may not know of the registry. */
     for (size_t i = 0; i < r.n; i++)

@@ -31,7 +31,7 @@ struct released_images {
  * @removable: filled, one for each image of @req; has room for RELEASE_IMAGES_MAX
  *
  * It visits each service once, and the nodes until it has found the copies that it needs.
- * Return: 0; SW_E_UNAVAILABLE if @node has no session; SW_E_INVALID if @req is too long; -ENOMEM.
+ * Return: 0; SW_E_UNAVAILABLE if @node has no session; SW_E_INVALID if @req is too long.
  */
 int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__ReleaseImagesRequest *req,
                    protobuf_c_boolean *removable, struct sw_err *err);

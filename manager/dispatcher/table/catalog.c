@@ -22,21 +22,24 @@ static const enum view_kind stages[] = { VIEW_NETWORK, VIEW_NODE, VIEW_SERVICE, 
 
 /* ---- records --------------------------------------------------------------------------------- */
 
-void catalog_put(struct catalog *c, struct feed *f, uint64_t key, const Swarm__V1__TableUpdate *u)
+static const struct sw_buf *encode(struct catalog *c, const Swarm__V1__TableUpdate *u)
 {
     sw_buf_clear(&c->scratch);
-    if (pb_pack(u, &c->scratch) < 0 || feed_put(f, key, &c->scratch) < 0)
-        c->broken = true;
+    if (pb_pack(u, &c->scratch) < 0)
+        sw_out_of_memory();
+    return &c->scratch;
+}
+
+void catalog_put(struct catalog *c, struct feed *f, uint64_t key, const Swarm__V1__TableUpdate *u)
+{
+    feed_put(f, key, encode(c, u));
 }
 
 void catalog_remove(struct catalog *c, struct feed *f, uint64_t key,
                     const Swarm__V1__TableUpdate *u)
 {
-    if (!feed_has(f, key))
-        return;
-    sw_buf_clear(&c->scratch);
-    if (pb_pack(u, &c->scratch) < 0 || feed_remove(f, key, &c->scratch) < 0)
-        c->broken = true;
+    if (feed_has(f, key))
+        feed_remove(f, key, encode(c, u));
 }
 
 void catalog_remove_endpoint(struct catalog *c, struct catalog_network *network, uint64_t key,
@@ -51,18 +54,14 @@ void catalog_remove_endpoint(struct catalog *c, struct catalog_network *network,
 
 /* ---- networks and their users ---------------------------------------------------------------- */
 
-/* Return: a new reference; NULL without memory. */
+/* Return: a new reference. */
 static struct catalog_network *network_get(struct catalog *c, uint64_t key)
 {
     struct catalog_network *n = sw_map_get(&c->networks, key);
 
     if (n == NULL) {
         n = sw_calloc(1, sizeof(*n));
-        if (n == NULL || sw_map_put(&c->networks, key, n) < 0) {
-            sw_free(n);
-            c->broken = true;
-            return NULL;
-        }
+        sw_map_set(&c->networks, key, n);
         n->key = key;
         feed_init(&n->settings, &c->changed);
         feed_init(&n->members, &c->changed);
@@ -100,7 +99,9 @@ void catalog_network_unref(struct catalog *c, struct catalog_network *network)
  * Return: true if @n is kept. */
 static bool keep_removed(struct catalog *c, struct catalog_network *n)
 {
-    n->removed = n->usable && !n->ingress && sw_map_put(&c->removed, n->vni, n) == 0;
+    n->removed = n->usable && !n->ingress;
+    if (n->removed)
+        sw_map_set(&c->removed, n->vni, n);
     return n->removed;
 }
 
@@ -125,8 +126,6 @@ static void refresh_network(struct catalog *c, uint64_t key)
     bool usable = net != NULL && net->vni != 0;
     bool ingress = net != NULL && net->spec != NULL && net->spec->ingress;
 
-    if (n == NULL)
-        return;
     if (net == NULL && keep_removed(c, n)) {
         catalog_network_unref(c, n);
         return;
@@ -141,7 +140,6 @@ static void refresh_network(struct catalog *c, uint64_t key)
     if (usable) {
         take_vni(c, n, net->vni);
         u.settings = settings = tables_settings(c->o.view, net);
-        c->broken |= settings == NULL;
         catalog_put(c, &n->settings, key, &u);
     }
     catalog_network_unref(c, n);
@@ -159,11 +157,7 @@ struct catalog_user *catalog_user_get(struct catalog *c, uint64_t key)
     if (user != NULL)
         return user;
     user = sw_calloc(1, sizeof(*user));
-    if (user == NULL || sw_map_put(&c->users, key, user) < 0) {
-        sw_free(user);
-        c->broken = true;
-        return NULL;
-    }
+    sw_map_set(&c->users, key, user);
     user->key = key;
     sw_map_init(&user->standalone);
     sw_list_push_back(&c->all_users, &user->link);
@@ -191,26 +185,13 @@ void catalog_user_release(struct catalog *c, struct catalog_user *user)
 
 struct catalog_use *catalog_use_get(struct catalog *c, struct catalog_user *user, uint64_t network)
 {
-    struct catalog_network *n;
-    struct catalog_use *uses;
-
-    if (user == NULL)
-        return NULL;
     for (size_t i = 0; i < user->n_uses; i++) {
         if (user->uses[i].network->key == network)
             return &user->uses[i];
     }
-    uses = sw_realloc(user->uses, (user->n_uses + 1) * sizeof(*uses));
-    if (uses == NULL) {
-        c->broken = true;
-        return NULL;
-    }
-    user->uses = uses;
-    n = network_get(c, network);
-    if (n == NULL)
-        return NULL;
-    uses[user->n_uses] = (struct catalog_use){ .network = n };
-    return &uses[user->n_uses++];
+    user->uses = sw_realloc(user->uses, (user->n_uses + 1) * sizeof(*user->uses));
+    user->uses[user->n_uses] = (struct catalog_use){ .network = network_get(c, network) };
+    return &user->uses[user->n_uses++];
 }
 
 void catalog_use_drop(struct catalog *c, struct catalog_user *user, struct catalog_use *use)
@@ -231,8 +212,7 @@ static void refresh_service_use(struct catalog *c, struct catalog_user *user,
 
     if (svc != NULL && (use->endpoints > 0 || tables_service_attaches(svc->s, n->key))) {
         entry = tables_service(svc, n->key, n->ingress);
-        c->broken |= entry == NULL;
-        u.n_services = entry != NULL;
+        u.n_services = 1;
         u.services = &entry;
         catalog_put(c, &n->entries, user->key, &u);
         return;
@@ -253,8 +233,6 @@ static size_t refresh_service(struct catalog *c, uint64_t key)
     struct catalog_user *user = catalog_user_get(c, key);
     size_t n;
 
-    if (user == NULL)
-        return 1;
     for (size_t i = 0; endpoint != NULL && i < endpoint->n_vips; i++)
         (void)catalog_use_get(c, user, endpoint->vips[i]->network);
     for (size_t i = 0; spec != NULL && i < spec->n_networks; i++)
@@ -314,15 +292,13 @@ static size_t live_networks(const Swarm__V1__Task *t)
 /* Return: true if @use has gained its first endpoint or lost its last one. */
 static bool count(struct catalog_use *use, bool add)
 {
-    if (use == NULL)
-        return false;
     return add ? use->endpoints++ == 0 : --use->endpoints == 0;
 }
 
 /* Adds the task to the counts of its node and its service, or subtracts it. */
 static void count_task(struct catalog *c, const Swarm__V1__Task *t, bool add)
 {
-    for (size_t i = 0; i < live_networks(t) && !c->broken; i++) {
+    for (size_t i = 0; i < live_networks(t); i++) {
         struct catalog_user *user = catalog_user_get(c, t->node);
         struct catalog_use *use = catalog_use_get(c, user, t->networks[i]->network);
 
@@ -352,8 +328,7 @@ static size_t put_endpoints(struct catalog *c, const struct view_task *t)
         if (n == NULL || t->t->networks[i]->addr == 0)
             continue;
         entry = tables_endpoint(t, t->t->networks[i]);
-        c->broken |= entry == NULL;
-        u.n_endpoints = entry != NULL;
+        u.n_endpoints = 1;
         u.endpoints = &entry;
         catalog_put(c, &n->entries, t->o->key, &u);
     }
@@ -409,8 +384,6 @@ static void on_task_change(struct catalog *c, const struct view_change *change)
 
 void catalog_on_change(struct catalog *c, const struct view_change *change)
 {
-    if (c->broken)
-        return;
     if (change->kind == VIEW_TASK)
         on_task_change(c, change);
     else if (change->kind == VIEW_SERVICE)
@@ -434,11 +407,7 @@ void catalog_queue_tasks(struct catalog *c, uint64_t owner, bool resend)
 
     if (j == NULL) {
         j = sw_calloc(1, sizeof(*j));
-        if (j == NULL || sw_map_put(&c->job_by_owner, owner, j) < 0) {
-            sw_free(j);
-            c->broken = true;
-            return;
-        }
+        sw_map_set(&c->job_by_owner, owner, j);
         j->owner = owner;
         sw_list_push_back(&c->jobs, &j->link);
     }
@@ -520,8 +489,7 @@ static size_t job_step(struct catalog *c)
 
 bool catalog_has_work(const struct catalog *c)
 {
-    return !c->broken &&
-           (!c->ready || c->sweep.view != NULL || c->job.view != NULL || !sw_list_empty(&c->jobs));
+    return !c->ready || c->sweep.view != NULL || c->job.view != NULL || !sw_list_empty(&c->jobs);
 }
 
 size_t catalog_work(struct catalog *c, size_t budget)
@@ -545,8 +513,6 @@ struct catalog *catalog_new(const struct catalog_options *o)
 {
     struct catalog *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL)
-        return NULL;
     c->o = *o;
     sw_list_init(&c->link);
     sw_list_init(&c->changed);

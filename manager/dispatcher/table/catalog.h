@@ -4,9 +4,7 @@
  * Each record is an encoded TableUpdate with one entry, so that records can be concatenated into a
  * message. A change of an object updates that object's records at once. What depends on many
  * objects, such as the first build or all endpoints of a node that went down, is left to
- * catalog_work().
- *
- * If memory runs out, the catalog is marked as broken and must be replaced. */
+ * catalog_work(). */
 #ifndef SWARM_MANAGER_DISPATCHER_TABLE_CATALOG_H
 #define SWARM_MANAGER_DISPATCHER_TABLE_CATALOG_H
 
@@ -55,9 +53,8 @@ struct catalog_options {
 
 struct catalog {
     struct catalog_options o;
-    struct sw_list link; /* for the owner */
-    bool ready;          /* the first build is complete */
-    bool broken;
+    struct sw_list link;    /* for the owner */
+    bool ready;             /* the first build is complete */
     struct sw_list changed; /* feed.link of the feeds with changes and readers */
     struct feed nodes;      /* the node list */
     struct feed managers;   /* the part of it about present and former managers */
@@ -78,7 +75,7 @@ struct catalog {
     struct sw_buf scratch;
 };
 
-/** catalog_new() - an empty catalog, which catalog_work() fills. Return: NULL without memory. */
+/** catalog_new() - an empty catalog, which catalog_work() fills. */
 struct catalog *catalog_new(const struct catalog_options *o);
 /** catalog_close() - stop using the view. The feeds must have no readers. */
 void catalog_close(struct catalog *c);

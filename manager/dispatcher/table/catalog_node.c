@@ -46,14 +46,10 @@ void catalog_put_member(struct catalog *c, struct feed *f, const struct catalog_
         remove_member(c, f, node);
         return;
     }
-    if (network != NULL) {
+    if (network != NULL)
         entry = tables_node(n, network->key);
-        c->broken |= entry == NULL;
-    }
-    if (tables_node_has_keys(n->n)) {
+    if (tables_node_has_keys(n->n))
         peer = tables_peer(n);
-        c->broken |= peer == NULL;
-    }
     u.n_nodes = entry != NULL;
     u.nodes = &entry;
     u.n_peers = peer != NULL;
@@ -91,12 +87,8 @@ static struct standalone *standalone_get(struct catalog *c, struct catalog_user 
     if (s != NULL)
         return s->network == a->network && strcmp(s->id, a->container_id) == 0 ? s : NULL;
     use = catalog_use_get(c, node, a->network);
-    s = use != NULL ? sw_calloc(1, sizeof(*s) + len + 1) : NULL;
-    if (s == NULL || sw_map_put(&node->standalone, key, s) < 0) {
-        sw_free(s);
-        c->broken = true;
-        return NULL;
-    }
+    s = sw_calloc(1, sizeof(*s) + len + 1);
+    sw_map_set(&node->standalone, key, s);
     s->network = a->network;
     s->record = record;
     memcpy(s->id, a->container_id, len);
@@ -121,12 +113,10 @@ static bool may_use_id(const struct standalone *s, const struct catalog_network 
 static void put_standalone(struct catalog *c, struct standalone *s, const struct view_node *n,
                            const Swarm__V1__StandaloneEndpointAddr *a)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkEndpoint *entry = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkEndpoint *entry = tables_standalone_endpoint(n, a);
     Swarm__V1__TableUpdate u = SWARM__V1__TABLE_UPDATE__INIT;
     struct catalog_network *network = sw_map_get(&c->networks, s->network);
 
-    if (tables_standalone_endpoint(n, a, &entry) < 0)
-        c->broken = true;
     if (entry == NULL || !may_use_id(s, network)) {
         remove_standalone(c, s);
         return;
@@ -198,8 +188,6 @@ size_t catalog_node_refresh(struct catalog *c, uint64_t node)
     struct catalog_user *user = catalog_user_get(c, node);
     size_t work;
 
-    if (user == NULL)
-        return 1;
     if (n != NULL)
         list(c, n->n);
     catalog_put_member(c, &c->peers, NULL, node);

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * catalog_priv.h - shared by catalog.c and catalog_node.c. A function that finds no memory sets
- * catalog.broken. */
+ * catalog_priv.h - shared by catalog.c and catalog_node.c. */
 #ifndef SWARM_MANAGER_DISPATCHER_TABLE_CATALOG_PRIV_H
 #define SWARM_MANAGER_DISPATCHER_TABLE_CATALOG_PRIV_H
 
 #include "manager/dispatcher/table/catalog.h"
 
 /* catalog.c */
-/** catalog_put() - feed_put() of the encoded @u, which is borrowed. Without memory, it marks the
- * catalog as broken. */
+/** catalog_put() - feed_put() of the encoded @u, which is borrowed. */
 void catalog_put(struct catalog *c, struct feed *f, uint64_t key, const Swarm__V1__TableUpdate *u);
 /** catalog_remove() - the same for feed_remove(); @u is what readers get as the tombstone. */
 void catalog_remove(struct catalog *c, struct feed *f, uint64_t key,
@@ -16,7 +14,7 @@ void catalog_remove(struct catalog *c, struct feed *f, uint64_t key,
 /** catalog_remove_endpoint() - remove the record @key, whose NetworkEndpoint.task_id is @id. */
 void catalog_remove_endpoint(struct catalog *c, struct catalog_network *network, uint64_t key,
                              char *id);
-/** catalog_user_get(), catalog_use_get() - find or add. Return: NULL without memory. A use is
+/** catalog_user_get(), catalog_use_get() - find or add. A use is
  * borrowed until the user's next one is added or dropped. */
 struct catalog_user *catalog_user_get(struct catalog *c, uint64_t key);
 struct catalog_use *catalog_use_get(struct catalog *c, struct catalog_user *user, uint64_t network);

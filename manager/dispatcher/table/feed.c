@@ -2,7 +2,6 @@
 #include "manager/dispatcher/table/feed.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -82,21 +81,14 @@ static void compact(struct feed *f)
     f->n_log = n;
 }
 
-static int reserve_entry(struct feed *f)
+static void reserve_entry(struct feed *f)
 {
-    size_t cap = f->cap_log == 0 ? 2 : 2 * f->cap_log;
-    struct feed_entry *log;
-
     if (f->n_log > 2 * (f->n_live + f->n_tombstones))
         compact(f);
     if (f->n_log < f->cap_log)
-        return 0;
-    log = sw_realloc(f->log, cap * sizeof(*log));
-    if (log == NULL)
-        return -ENOMEM;
-    f->log = log;
-    f->cap_log = cap;
-    return 0;
+        return;
+    f->cap_log = f->cap_log == 0 ? 2 : 2 * f->cap_log;
+    f->log = sw_realloc(f->log, f->cap_log * sizeof(*f->log));
 }
 
 static void discard_oldest_tombstone(struct feed *f)
@@ -123,15 +115,13 @@ static void retire(struct feed *f, struct record *old)
     sw_free(old);
 }
 
-static int append(struct feed *f, uint64_t key, const struct sw_buf *bytes, bool removed)
+static void append(struct feed *f, uint64_t key, const struct sw_buf *bytes, bool removed)
 {
     struct record *old = sw_map_get(&f->by_key, key);
     struct record *r = sw_malloc(sizeof(*r) + bytes->len);
 
-    if (r == NULL || reserve_entry(f) < 0 || sw_map_put(&f->by_key, key, r) < 0) {
-        sw_free(r);
-        return -ENOMEM;
-    }
+    reserve_entry(f);
+    sw_map_set(&f->by_key, key, r);
     if (old != NULL)
         retire(f, old);
     *r = (struct record){ key, ++f->version, (uint32_t)bytes->len, removed };
@@ -147,22 +137,22 @@ static int append(struct feed *f, uint64_t key, const struct sw_buf *bytes, bool
         discard_oldest_tombstone(f);
     if (f->changed != NULL && f->n_readers > 0 && sw_list_empty(&f->link))
         sw_list_push_back(f->changed, &f->link);
-    return 0;
 }
 
-int feed_put(struct feed *f, uint64_t key, const struct sw_buf *bytes)
+void feed_put(struct feed *f, uint64_t key, const struct sw_buf *bytes)
 {
     const struct record *old = sw_map_get(&f->by_key, key);
 
     if (old != NULL && !old->removed && old->len == bytes->len &&
         memcmp(old->bytes, sw_buf_str(bytes), bytes->len) == 0)
-        return 0;
-    return append(f, key, bytes, false);
+        return;
+    append(f, key, bytes, false);
 }
 
-int feed_remove(struct feed *f, uint64_t key, const struct sw_buf *bytes)
+void feed_remove(struct feed *f, uint64_t key, const struct sw_buf *bytes)
 {
-    return feed_has(f, key) ? append(f, key, bytes, true) : 0;
+    if (feed_has(f, key))
+        append(f, key, bytes, true);
 }
 
 bool feed_has(const struct feed *f, uint64_t key)
@@ -193,8 +183,6 @@ void feed_checkpoint(struct feed *f)
         memmove(c + 1, c + 2, (--f->n_checkpoints - 1) * sizeof(*c));
     } else {
         c = sw_realloc(c, (f->n_checkpoints + 1) * sizeof(*c));
-        if (c == NULL)
-            return;
         f->checkpoints = c;
     }
     c[f->n_checkpoints++] = (struct feed_checkpoint){ f->digest, f->version };

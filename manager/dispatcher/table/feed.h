@@ -60,17 +60,15 @@ void feed_fini(struct feed *f);
  * Return: how many were freed. */
 size_t feed_shrink(struct feed *f, size_t max);
 
-/** feed_put() - add or replace the record @key with a copy of @bytes. Equal bytes change nothing.
- * Return: 0; -ENOMEM, the feed is then unchanged. */
-int feed_put(struct feed *f, uint64_t key, const struct sw_buf *bytes);
-/** feed_remove() - remove the record @key if it exists. Readers get a copy of @bytes in its place.
- * Return: 0; -ENOMEM, the feed is then unchanged. */
-int feed_remove(struct feed *f, uint64_t key, const struct sw_buf *bytes);
+/** feed_put() - add or replace the record @key with a copy of @bytes. Equal bytes change nothing. */
+void feed_put(struct feed *f, uint64_t key, const struct sw_buf *bytes);
+/** feed_remove() - remove the record @key if it exists. Readers get a copy of @bytes in its place. */
+void feed_remove(struct feed *f, uint64_t key, const struct sw_buf *bytes);
 bool feed_has(const struct feed *f, uint64_t key);
 /** feed_next_key() - iterate over the keys of the records, in no particular order. *@it is 0 at
  * first. Return: false after the last one. */
 bool feed_next_key(const struct feed *f, size_t *it, uint64_t *key);
-/** feed_checkpoint() - remember the current state for feed_resume(), if memory allows. */
+/** feed_checkpoint() - remember the current state for feed_resume(). */
 void feed_checkpoint(struct feed *f);
 
 /** feed_attach() - make @r a reader at the start of a complete copy. */

@@ -48,7 +48,7 @@ void subscriptions_clear(struct subscriptions *all, struct catalog *c)
 
 /* ---- choosing the feeds ---------------------------------------------------------------------- */
 
-/* Return: the subscription, without readers if they must be chosen again; NULL without memory. */
+/* Return: the subscription, without readers if they must be chosen again. */
 static struct subscription *want(struct subscriptions *all, struct catalog_network *network,
                                  bool reduced)
 {
@@ -57,10 +57,7 @@ static struct subscription *want(struct subscriptions *all, struct catalog_netwo
 
     if (s == NULL) {
         s = sw_calloc(1, sizeof(*s));
-        if (s == NULL || sw_map_put(&all->by_key, key, s) < 0) {
-            sw_free(s);
-            return NULL;
-        }
+        sw_map_set(&all->by_key, key, s);
         s->key = key;
         s->network = network;
         if (network != NULL)
@@ -79,70 +76,58 @@ static void follow(struct subscriptions *all, struct subscription *s, struct fee
     feed_attach(&s->readers[s->n_readers++], f, all->owner);
 }
 
-static int want_node_list(struct subscriptions *all, struct catalog *c,
-                          const struct subscription_needs *needs)
+static void want_node_list(struct subscriptions *all, struct catalog *c,
+                           const struct subscription_needs *needs)
 {
     struct subscription *s = want(all, NULL, !needs->all_nodes);
 
-    if (s == NULL)
-        return -ENOMEM;
     if (s->n_readers > 0)
-        return 0;
+        return;
     follow(all, s, s->reduced ? &c->managers : &c->nodes);
     if (needs->whole_tables)
         follow(all, s, &c->peers);
-    return 0;
 }
 
-static int want_network(struct subscriptions *all, struct catalog *c,
-                        const struct subscription_needs *needs, const struct catalog_use *use)
+static void want_network(struct subscriptions *all, struct catalog *c,
+                         const struct subscription_needs *needs, const struct catalog_use *use)
 {
     struct catalog_network *n = use->network;
     struct subscription *s = want(all, n, use->endpoints == 0 && !needs->all_members);
 
-    if (s == NULL)
-        return -ENOMEM;
     if (s->reduced && s->self == NULL) {
         s->self = sw_malloc(sizeof(*s->self));
-        if (s->self == NULL)
-            return -ENOMEM;
         feed_init(s->self, NULL);
         s->node = needs->node;
     }
     if (s->reduced)
         catalog_put_member(c, s->self, n, needs->node);
     if (s->n_readers > 0)
-        return 0;
+        return;
     /* The subnets come before the addresses in them, and the nodes before their endpoints. */
     follow(all, s, &n->settings);
     follow(all, s, s->reduced ? &n->backends : &n->members);
     if (s->reduced)
         follow(all, s, s->self);
     follow(all, s, &n->entries);
-    return 0;
 }
 
-static int add_gone(Swarm__V1__SessionDown *down, uint64_t key)
+static void add_gone(Swarm__V1__SessionDown *down, uint64_t key)
 {
     uint64_t *p = sw_realloc(down->networks_gone, (down->n_networks_gone + 1) * sizeof(*p));
 
-    if (p == NULL)
-        return -ENOMEM;
     down->networks_gone = p;
     p[down->n_networks_gone++] = key;
-    return 0;
 }
 
-int subscriptions_update(struct subscriptions *all, struct catalog *c,
-                         const struct subscription_needs *needs, Swarm__V1__SessionDown *down)
+void subscriptions_update(struct subscriptions *all, struct catalog *c,
+                          const struct subscription_needs *needs, Swarm__V1__SessionDown *down)
 {
     const struct catalog_user *node = catalog_user(c, needs->node);
 
-    if (want_node_list(all, c, needs) < 0)
-        return -ENOMEM;
+    want_node_list(all, c, needs);
     for (size_t i = 0; node != NULL && i < node->n_uses; i++) {
-        if (node->uses[i].network->usable && want_network(all, c, needs, &node->uses[i]) < 0)
-            return -ENOMEM;
+        if (node->uses[i].network->usable)
+            want_network(all, c, needs, &node->uses[i]);
     }
     sw_list_each_safe(l, &all->list)
     {
@@ -152,11 +137,9 @@ int subscriptions_update(struct subscriptions *all, struct catalog *c,
             s->wanted = false;
             continue;
         }
-        if (add_gone(down, s->key) < 0)
-            return -ENOMEM;
+        add_gone(down, s->key);
         subscription_free(all, c, s);
     }
-    return c->broken ? -ENOMEM : 0;
 }
 
 /* ---- positions ------------------------------------------------------------------------------- */

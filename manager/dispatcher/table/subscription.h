@@ -47,9 +47,9 @@ void subscriptions_init(struct subscriptions *all, void *owner);
 /** subscriptions_clear() - end every subscription. */
 void subscriptions_clear(struct subscriptions *all, struct catalog *c);
 /** subscriptions_update() - follow the tables that the node needs now, and add the networks that
- * it has left to @down->networks_gone. Return: 0 or -ENOMEM. */
-int subscriptions_update(struct subscriptions *all, struct catalog *c,
-                         const struct subscription_needs *needs, Swarm__V1__SessionDown *down);
+ * it has left to @down->networks_gone. */
+void subscriptions_update(struct subscriptions *all, struct catalog *c,
+                          const struct subscription_needs *needs, Swarm__V1__SessionDown *down);
 /** subscriptions_resume() - spare the node a copy of a table that it already has, if @state is
  * known. Call it before anything is written. */
 void subscriptions_resume(struct subscriptions *all, const Swarm__V1__TableState *state);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/scheduler/policy/affinity_names.h"
 
-#include <errno.h>
 #include <strings.h>
 
 #include "common/base/alloc.h"
@@ -53,9 +52,10 @@ int affinity_names_check(const struct view *v, const Swarm__V1__ServiceSpec *spe
                     "rpc error: code = InvalidArgument desc = label " SW_LABEL_AFFINITY
                     ": forms a cycle, because service %s has an affinity to %s",
                     labels.service, self);
-            if (o != NULL && sw_map_get(&seen, o->key) == NULL &&
-                (sw_map_put(&seen, o->key, &seen) < 0 || keys_push(&queue, o->key) < 0))
-                return sw_err_set(err, -ENOMEM, "out of memory");
+            if (o != NULL && sw_map_get(&seen, o->key) == NULL) {
+                sw_map_set(&seen, o->key, &seen);
+                keys_push(&queue, o->key);
+            }
         }
         if (!keys_pop(&queue, &key))
             return 0;

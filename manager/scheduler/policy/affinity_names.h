@@ -17,7 +17,7 @@ const struct view_object *affinity_names_find(const struct view *v, const struct
 
 /** affinity_names_check() - refuse @spec, of a new or an existing service, if its affinities lead
  * back to it. No service in such a cycle could be placed first.
- * Return: 0; SW_E_INVALID; -ENOMEM. */
+ * Return: 0; SW_E_INVALID. */
 int affinity_names_check(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                          struct sw_err *err);
 

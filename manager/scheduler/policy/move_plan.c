@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/scheduler/policy/move_plan.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,13 +66,11 @@ static bool has_local_data(const struct view_task *vt)
     return false;
 }
 
-static int find_movable(struct planner *p)
+static void find_movable(struct planner *p)
 {
     const struct view_service *vs = view_service(p->f.view, p->f.svc->key);
 
     p->tasks = sw_calloc(vs->n_tasks + 1, sizeof(*p->tasks));
-    if (p->tasks == NULL)
-        return -ENOMEM;
     sw_list_each(l, &vs->tasks)
     {
         const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
@@ -86,7 +83,6 @@ static int find_movable(struct planner *p)
             p->tasks[p->n_tasks++] = (struct movable){ vt, node };
     }
     qsort(p->tasks, p->n_tasks, sizeof(*p->tasks), compare_movable);
-    return 0;
 }
 
 static bool is_full(const struct planner *p)
@@ -95,33 +91,29 @@ static bool is_full(const struct planner *p)
 }
 
 /* The destination is charged until the plan is complete, so that the next move sees it. */
-static int add_move(struct planner *p, const struct movable *m, uint32_t to)
+static void add_move(struct planner *p, const struct movable *m, uint32_t to)
 {
     const struct node_load load = { .spec = p->f.spec, .active = true };
     uintptr_t leaving = filter_leaving(&p->f, m->node);
 
     if (leaving == 0)
         p->sources[p->f.leaving.len] = m->node;
-    if (sw_map_put(&p->f.leaving, (uint64_t)m->node + 1, (void *)(leaving + 1)) < 0 ||
-        nodes_charge(&p->plan->s->nodes, to, &load) < 0 ||
-        specs_count_add(p->plan->policy->svc, to, 1) < 0)
-        return -ENOMEM;
+    sw_map_set(&p->f.leaving, (uint64_t)m->node + 1, (void *)(leaving + 1));
+    (void)nodes_charge(&p->plan->s->nodes, to, &load);
+    (void)specs_count_add(p->plan->policy->svc, to, 1);
     if (p->f.spec->n_generic > 0) /* the charge does not include them */
         p->avoided[p->f.n_avoided++] = to;
     p->plan->moves[p->plan->n_moves++] = (struct move){ m->task, to };
-    return 0;
 }
 
-static int release_destinations(struct planner *p)
+static void release_destinations(struct planner *p)
 {
     const struct node_load load = { .spec = p->f.spec, .active = true };
 
     for (size_t i = 0; i < p->plan->n_moves; i++) {
         nodes_release(&p->plan->s->nodes, p->plan->moves[i].to, &load);
-        if (specs_count_add(p->plan->policy->svc, p->plan->moves[i].to, -1) < 0)
-            return -ENOMEM;
+        (void)specs_count_add(p->plan->policy->svc, p->plan->moves[i].to, -1);
     }
-    return 0;
 }
 
 /* ---- affinity -------------------------------------------------------------------------------- */
@@ -155,7 +147,7 @@ static bool fits_once_vacated(const struct filter_run *f, uint32_t node)
 /* Adds the node that a pending task of @other waits for: the one with its volume, or else the oldest
  * that fits. The choice does not depend on this service, so all that avoid @other vacate the same
  * node. */
-static int add_awaited_node(struct planner *p, const struct policy *other)
+static void add_awaited_node(struct planner *p, const struct policy *other)
 {
     SW_CLEANUP(volume_affinity_fini) struct volume_affinity volume = { 0 };
     const struct view_service *vs = view_service(p->f.view, other->svc->key);
@@ -166,10 +158,9 @@ static int add_awaited_node(struct planner *p, const struct policy *other)
 
     p->plan->looks += vs->n_tasks;
     if (vt == NULL)
-        return 0;
+        return;
     f.spec = specs_find(other->svc, vt->t->spec_version);
-    if (volume_affinity_find(&f, vt, p->plan->now_ns, &volume) < 0)
-        return -ENOMEM;
+    volume_affinity_find(&f, vt, p->plan->now_ns, &volume);
     tied = volume.verdict != VOLUME_AFFINITY_NONE && volume.verdict != VOLUME_AFFINITY_LEAVE;
     p->plan->looks += f.nodes->n;
     p->plan->lacks_room = true;
@@ -177,26 +168,24 @@ static int add_awaited_node(struct planner *p, const struct policy *other)
         if ((tied && f.nodes->rare[node].key != volume.node) || !fits_once_vacated(&f, node))
             continue;
         if (anti_affinity_passes(&f, node))
-            return 0; /* the task waits for something else */
+            return; /* the task waits for something else */
         awaited = SW_MIN(awaited, node);
     }
     if (awaited != NODES_NONE)
         p->avoided[p->f.n_avoided++] = awaited;
-    return 0;
 }
 
-static int find_avoided(struct planner *p)
+static void find_avoided(struct planner *p)
 {
     const struct policy *own = p->plan->policy;
 
     for (size_t i = 0; i < own->labels.anti_affinity.n; i++) {
-        if (own->anti_affinity[i] != NULL && add_awaited_node(p, own->anti_affinity[i]) < 0)
-            return -ENOMEM;
+        if (own->anti_affinity[i] != NULL)
+            add_awaited_node(p, own->anti_affinity[i]);
     }
     p->n_awaited = p->f.n_avoided;
     for (size_t i = 0; i < p->plan->n_avoided; i++)
         p->avoided[p->f.n_avoided++] = p->plan->avoided[i];
-    return 0;
 }
 
 static bool must_leave(const struct planner *p, uint32_t node)
@@ -211,7 +200,7 @@ static bool must_leave(const struct planner *p, uint32_t node)
     return affinity_is_violated(&without, node);
 }
 
-static int restore_affinity(struct planner *p)
+static void restore_affinity(struct planner *p)
 {
     int r = 0;
 
@@ -222,13 +211,12 @@ static int restore_affinity(struct planner *p)
         if (!must_leave(p, p->tasks[i].node))
             continue;
         place = place_new(&p->plan->s->places, &p->f, p->plan->now_ns);
-        r = place != NULL ? place_choose(place, &best) : -ENOMEM;
+        r = place_choose(place, &best);
         place_free(place);
         if (r == 0)
-            r = add_move(p, &p->tasks[i], best.node);
+            add_move(p, &p->tasks[i], best.node);
     }
     p->plan->lacks_room |= r == PLACE_NONE;
-    return r == PLACE_NONE ? 0 : r;
 }
 
 /* ---- balance --------------------------------------------------------------------------------- */
@@ -356,15 +344,13 @@ static struct group search_group(struct search *s, struct member *m, const struc
     return (struct group){ tasks, most.from, least.to };
 }
 
-static int rebalance(struct planner *p)
+static void rebalance(struct planner *p)
 {
     SW_CLEANUP(sw_free_ptr) struct member *members = NULL;
     size_t levels = preference_levels(p->f.spec->task->placement);
     size_t n;
 
     members = sw_calloc(p->f.nodes->n + 1, sizeof(*members));
-    if (members == NULL)
-        return -ENOMEM;
     n = find_members(p, levels, members);
     while (!is_full(p)) {
         struct search s = { .nodes = p->f.nodes, .levels = levels };
@@ -373,21 +359,18 @@ static int rebalance(struct planner *p)
         (void)search_group(&s, members, members + n, 0);
         if (s.from == NULL)
             break;
-        if (add_move(p, &p->tasks[s.from->next++], s.to->node) < 0)
-            return -ENOMEM;
+        add_move(p, &p->tasks[s.from->next++], s.to->node);
         s.from->tasks--;
         s.to->tasks++;
         s.to->accepts = accepts(p, s.to->node);
     }
-    return 0;
 }
 
-int move_plan_make(struct move_plan *plan)
+void move_plan_make(struct move_plan *plan)
 {
     const struct service_specs *svc = plan->policy->svc;
     uint64_t evaluated = plan->s->places.evaluated;
     struct planner p = { .plan = plan };
-    int r;
 
     p.f = (struct filter_run){ .view = plan->view,
                                .nodes = &plan->s->nodes,
@@ -395,19 +378,15 @@ int move_plan_make(struct move_plan *plan)
                                .spec = specs_find(svc, svc->msg->spec_version),
                                .leaving_nodes = p.sources,
                                .avoided = p.avoided };
-    r = find_avoided(&p);
-    if (r == 0)
-        r = find_movable(&p);
-    if (r == 0)
-        r = restore_affinity(&p);
-    if (r == 0 && plan->n_moves == 0 && p.n_tasks > 0 && plan->policy->labels.rebalance)
-        r = rebalance(&p);
-    if (r == 0)
-        r = release_destinations(&p);
+    find_avoided(&p);
+    find_movable(&p);
+    restore_affinity(&p);
+    if (plan->n_moves == 0 && p.n_tasks > 0 && plan->policy->labels.rebalance)
+        rebalance(&p);
+    release_destinations(&p);
     plan->looks += (size_t)(plan->s->places.evaluated - evaluated);
     sw_map_fini(&p.f.leaving);
     sw_free(p.tasks);
-    return r;
 }
 
 void move_plan_explain(const struct view *v, const struct view_service *s, int64_t now_ns,

@@ -44,9 +44,8 @@ struct move_plan {
 };
 
 /** move_plan_make() - choose at most as many moves as the service's parallelism allows. All wanted
- * tasks of the service must be running. The scheduler's tables are the same afterwards.
- * Return: 0; -ENOMEM, after which those tables must be rebuilt. */
-int move_plan_make(struct move_plan *plan);
+ * tasks of the service must be running. The scheduler's tables are the same afterwards. */
+void move_plan_make(struct move_plan *plan);
 
 /** move_plan_explain() - append to @out which task of @s is being moved, or else that volumes keep
  * tasks of a rebalanced service where they are, or nothing. For manager/why. */

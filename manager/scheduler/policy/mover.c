@@ -226,13 +226,10 @@ static size_t check(struct scheduler *s, struct policy *p, const struct view *v,
     struct move_plan plan = { .s = s, .policy = p, .view = v, .now_ns = now_ns };
 
     avoid_failed_nodes(&plan);
-    if (can_plan(&plan, txn) && move_plan_make(&plan) < 0)
-        s->stale = true;
-    for (size_t i = 0; i < plan.n_moves && !s->stale; i++) {
-        Swarm__V1__Task *t = txn_edit_task(txn, plan.moves[i].task);
-
-        if (t != NULL)
-            t->move_to = s->nodes.rare[plan.moves[i].to].key;
+    if (can_plan(&plan, txn))
+        move_plan_make(&plan);
+    for (size_t i = 0; i < plan.n_moves; i++) {
+        txn_edit_task(txn, plan.moves[i].task)->move_to = s->nodes.rare[plan.moves[i].to].key;
         txn_mark(txn);
         p->mover.planned_version = p->svc->msg->spec_version;
     }
@@ -274,7 +271,7 @@ static void run_timers(struct scheduler *s, const struct view *v, int64_t now_ns
     {
         struct policy *p = policy_at(l);
 
-        if (p->mover.due_ns <= now_ns && looks < LOOKS_PER_STEP && !s->stale)
+        if (p->mover.due_ns <= now_ns && looks < LOOKS_PER_STEP)
             looks += check(s, p, v, now_ns, txn);
         else
             wake_at(&s->mover, SW_MAX(p->mover.due_ns, now_ns));

@@ -50,7 +50,7 @@ void mover_retry(struct scheduler *s, uint64_t service);
 /** mover_unblock() - something was freed on a node. */
 void mover_unblock(struct mover *m);
 /** mover_step() - check the services that are due, as many as fit a step, and add their moves to
- * @txn. Without memory it sets s->stale. Return: when to call again, in ns; 0: after a note. */
+ * @txn. Return: when to call again, in ns; 0: after a note. */
 int64_t mover_step(struct scheduler *s, const struct view *v, int64_t now_ns, struct txn *txn);
 
 #endif

@@ -2,7 +2,6 @@
 #include "manager/scheduler/policy/policy.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -51,7 +50,7 @@ static void unlink_all(struct policies *all)
     sw_list_each(l, &all->all) unlink_policy(sw_list_entry(l, struct policy, link));
 }
 
-/* Return: the policy of @svc, which is made without labels if it has none; NULL without memory. */
+/* Return: the policy of @svc, which is made without labels if it has none. */
 static struct policy *policy_of(struct policies *all, struct service_specs *svc)
 {
     struct policy *p = svc->policy;
@@ -59,8 +58,6 @@ static struct policy *policy_of(struct policies *all, struct service_specs *svc)
     if (p != NULL)
         return p;
     p = sw_calloc(1, sizeof(*p));
-    if (p == NULL)
-        return NULL;
     p->svc = svc;
     sw_list_init(&p->mover.link);
     sw_list_push_back(&all->all, &p->link);
@@ -77,7 +74,7 @@ static uint64_t hash_name(const char *name)
     return hash;
 }
 
-int policies_put(struct policies *all, struct service_specs *svc, bool is_new)
+void policies_put(struct policies *all, struct service_specs *svc, bool is_new)
 {
     struct sw_labels labels = service_labels(svc->msg->spec);
     struct sw_label_err ignored;
@@ -88,15 +85,13 @@ int policies_put(struct policies *all, struct service_specs *svc, bool is_new)
     (void)sw_placement_parse(&labels, &parsed, &ignored);
     if (sw_placement_is_default(&parsed) &&
         (svc->policy == NULL || sw_placement_is_default(&svc->policy->labels)))
-        return 0;
-    if (policy_of(all, svc) == NULL)
-        return -ENOMEM;
+        return;
+    (void)policy_of(all, svc);
     /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): the parser zeroes the padding */
     if (memcmp(&svc->policy->labels, &parsed, sizeof(parsed)) != 0) {
         memcpy(&svc->policy->labels, &parsed, sizeof(parsed));
         unlink_all(all);
     }
-    return 0;
 }
 
 void policies_del(struct policies *all, struct service_specs *svc)
@@ -116,44 +111,39 @@ struct linker {
 };
 
 /* Sets @out to the policy of the service that @p calls @name, if there is such a service. */
-static int resolve(const struct linker *k, const struct policy *p, const char *name,
-                   struct policy **out)
+static void resolve(const struct linker *k, const struct policy *p, const char *name,
+                    struct policy **out)
 {
     const struct view_object *o = affinity_names_find(k->view, &p->labels, name);
     struct service_specs *svc = o != NULL ? specs_service(k->specs, o->key) : NULL;
     char full[SW_AFFINITY_NAME_SIZE];
 
-    if (sw_map_put(&k->all->names, hash_name(name), k->all) < 0 ||
-        (sw_placement_stack_name(&p->labels, name, full) &&
-         sw_map_put(&k->all->names, hash_name(full), k->all) < 0))
-        return -ENOMEM;
-    if (svc == NULL)
-        return 0;
-    *out = policy_of(k->all, svc);
-    return *out != NULL ? 0 : -ENOMEM;
+    sw_map_set(&k->all->names, hash_name(name), k->all);
+    if (sw_placement_stack_name(&p->labels, name, full))
+        sw_map_set(&k->all->names, hash_name(full), k->all);
+    if (svc != NULL)
+        *out = policy_of(k->all, svc);
 }
 
-static int link_policy(const struct linker *k, struct policy *p)
+static void link_policy(const struct linker *k, struct policy *p)
 {
     for (size_t i = 0; i < p->labels.affinity.n; i++) {
         struct policy **other = &p->affinity[i];
 
-        if (resolve(k, p, p->labels.affinity.v[i], other) < 0 ||
-            (*other != NULL && pb_add(&(*other)->followers.n, &(*other)->followers.v, p) < 0))
-            return -ENOMEM;
+        resolve(k, p, p->labels.affinity.v[i], other);
+        if (*other != NULL)
+            pb_add(&(*other)->followers.n, &(*other)->followers.v, p);
     }
     for (size_t i = 0; i < p->labels.anti_affinity.n; i++) {
         struct policy **other = &p->anti_affinity[i];
 
-        if (resolve(k, p, p->labels.anti_affinity.v[i], other) < 0 ||
-            (*other != NULL && *other != p &&
-             pb_add(&(*other)->avoiders.n, &(*other)->avoiders.v, p) < 0))
-            return -ENOMEM;
+        resolve(k, p, p->labels.anti_affinity.v[i], other);
+        if (*other != NULL && *other != p)
+            pb_add(&(*other)->avoiders.n, &(*other)->avoiders.v, p);
     }
-    return 0;
 }
 
-int policies_link(struct policies *all, const struct specs *specs, const struct view *v)
+void policies_link(struct policies *all, const struct specs *specs, const struct view *v)
 {
     const struct linker k = { all, specs, v };
 
@@ -166,9 +156,7 @@ int policies_link(struct policies *all, const struct specs *specs, const struct 
     }
     sw_list_each(l, &all->all)
     {
-        if (link_policy(&k, sw_list_entry(l, struct policy, link)) < 0)
-            return -ENOMEM;
+        link_policy(&k, sw_list_entry(l, struct policy, link));
     }
     all->unlinked = false;
-    return 0;
 }

@@ -46,13 +46,12 @@ void policies_clear(struct policies *all);
 void policy_free(struct policy *p);
 
 /** policies_put() - @svc has been created (@is_new) or has another specification. Invalid labels
- * count as absent. Return: 0; -ENOMEM. */
-int policies_put(struct policies *all, struct service_specs *svc, bool is_new);
+ * count as absent. */
+void policies_put(struct policies *all, struct service_specs *svc, bool is_new);
 /** policies_del() - @svc, which may be NULL, has been removed. */
 void policies_del(struct policies *all, struct service_specs *svc);
-/** policies_link() - resolve the names in all labels. @specs must have all services of @v.
- * Return: 0; -ENOMEM. */
-int policies_link(struct policies *all, const struct specs *specs, const struct view *v);
+/** policies_link() - resolve the names in all labels. @specs must have all services of @v. */
+void policies_link(struct policies *all, const struct specs *specs, const struct view *v);
 
 /** policy_packs() - true if @svc has the strategy "pack". */
 static inline bool policy_packs(const struct service_specs *svc)

@@ -128,7 +128,7 @@ static void step(void)
     }
     while (t.findings != NULL && alert_findings_update(t.findings, now_ms(), &in, &t.due_ms) != 0)
         continue;
-    assert_int_equal(alert_notifier_step(&t.notifier, t.stored, &in, &next, &t.due_ms), 0);
+    alert_notifier_step(&t.notifier, t.stored, &in, &next, &t.due_ms);
     if (next == NULL)
         return;
     for (size_t i = 0; i < NODES; i++) /* a problem that exists does not end */
@@ -281,10 +281,9 @@ static void retry_after_is_respected_up_to_a_limit(void **state)
     Swarm__V1__AlertWebhook *w = t.stored->webhooks[0];
 
     (void)state;
-    assert_int_equal(alert_outbox_record(w, &(struct alert_result){ 1, 0, 1000, 429, 30, "x" }), 0);
+    alert_outbox_record(w, &(struct alert_result){ 1, 0, 1000, 429, 30, "x" });
     assert_int_equal(w->retry_ms, 31000);
-    assert_int_equal(
-        alert_outbox_record(w, &(struct alert_result){ 1, 1, 1000, 429, UINT32_MAX, "x" }), 0);
+    alert_outbox_record(w, &(struct alert_result){ 1, 1, 1000, 429, UINT32_MAX, "x" });
     assert_int_equal(w->retry_ms, 301000);
 }
 

@@ -217,35 +217,11 @@ static void discarded_events_are_reported_as_lost(void **state)
     sw_buf_fini(&a.body);
 }
 
-static unsigned allocations_left;
-
-static void *realloc_failing_once(void *p, size_t size)
+static void invalid_position_is_a_bad_request(void **state)
 {
-    return --allocations_left == 0 ? NULL : realloc(p, size);
-}
-
-static void on_request(struct http_request *req, void *arg)
-{
-    static const struct sw_allocator failing = { realloc, realloc_failing_once, free };
-
-    allocations_left = 1;
-    sw_allocator_set(&failing);
-    api_on_events(req, arg);
-    sw_allocator_set(NULL);
-}
-
-static void failed_allocation_is_a_server_error(void **state)
-{
-    static const struct http_route route = { .method = "GET",
-                                             .pattern = "/failing",
-                                             .handler = on_request };
     struct answer a = { 0 };
-    struct sw_err err;
 
     (void)state;
-    assert_int_equal(http_router_add(t.router, &route, 1, t.api, &err), 0);
-    answer_ask(&a, t.router, "GET", "/failing", NULL);
-    answer_is(&a, 500, "out of memory");
     answer_ask(&a, t.router, "GET", "/events?after=x", NULL);
     answer_is(&a, 400, "invalid value");
     sw_buf_fini(&a.body);
@@ -261,7 +237,7 @@ int main(void)
         T(reconnecting_subscriber_gets_each_missed_event_once),
         T(events_skipped_by_a_snapshot_are_reported_as_lost),
         T(discarded_events_are_reported_as_lost),
-        T(failed_allocation_is_a_server_error),
+        T(invalid_position_is_a_bad_request),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -40,7 +40,7 @@ static void use(struct fixture *f, const struct sw_cert *c)
 {
     struct sw_rpc_peer p = peer_of(c);
 
-    assert_int_equal(cert_status_note_use(f->m.view, node_of(f, c)->certificate, &p), 0);
+    cert_status_note_use(f->m.view, node_of(f, c)->certificate, &p);
 }
 
 static struct sw_cert renewed(struct fixture *f, const struct sw_cert *with)
@@ -216,7 +216,7 @@ static void revoke_at(struct fixture *f, enum sw_role role, int64_t now_ns)
 
     joined(f, role);
     x = model_begin(&f->m);
-    assert_int_equal(cert_status_revoke(f->m.view, stored(f), now_ns, x), 0);
+    cert_status_revoke(f->m.view, stored(f), now_ns, x);
     model_commit(&f->m, x);
 }
 

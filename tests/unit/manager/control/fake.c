@@ -69,7 +69,7 @@ void decide(void)
         f.transactions++;
         f.most_changes = SW_MAX(f.most_changes, t->n_changes);
         if (view_check(f.m.view, t, &err) == 0) {
-            assert_int_equal(view_expand(f.m.view, t), 0);
+            view_expand(f.m.view, t);
             assert_int_equal(view_apply(f.m.view, t, ++f.m.index), 0);
             f.m.next_key = view_next_key(f.m.view);
         } else if (first.code == 0) {

@@ -97,7 +97,7 @@ static void assert_history(const char *expected)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_clone(stored());
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    assert_int_equal(spec_history_complete(s), 0);
+    spec_history_complete(s);
     for (size_t i = 0; i < s->n_spec_history; i++)
         sw_buf_printf(&text, "%s%u%c", i > 0 ? " " : "", (unsigned)s->spec_history[i]->number,
                       "?cusrRan"[s->spec_history[i]->change->action]);

@@ -43,7 +43,7 @@ static void commit(uint64_t generation, char letter)
 
     k.generation = generation;
     k.key = (ProtobufCBinaryData){ letter != 0 ? sizeof(key) : 0, key };
-    assert_int_equal(keyring_commit(a, &k, &err), 0);
+    keyring_commit(a, &k);
 }
 
 /* Return: which of the keys A, B and C open a file with @ring; "-" stands for no key. */
@@ -71,13 +71,13 @@ static void unlock_key_takes_effect_once_it_is_shown(void **state)
     (void)state;
     commit(1, 'A');
     assert_string_equal(opens(a), "-ABC");
-    assert_int_equal(keyring_show(a, &err), 0);
+    keyring_show(a);
     assert_string_equal(opens(a), "A");
     commit(2, 'B');
     assert_string_equal(opens(a), "AB");
     commit(3, 'C');
     assert_string_equal(opens(a), "AC");
-    assert_int_equal(keyring_show(a, &err), 0);
+    keyring_show(a);
     assert_string_equal(opens(a), "C");
     commit(4, 0);
     assert_string_equal(opens(a), "-ABC");
@@ -87,12 +87,12 @@ static void replay_or_merge_does_not_restore_an_old_unlock_key(void **state)
 {
     (void)state;
     commit(3, 'C');
-    assert_int_equal(keyring_show(a, &err), 0);
+    keyring_show(a);
     commit(1, 'A');
     commit(2, 0);
-    assert_int_equal(keyring_merge(a, b, &err), 0);
+    keyring_merge(a, b);
     assert_string_equal(opens(a), "C");
-    assert_int_equal(keyring_merge(b, a, &err), 0);
+    keyring_merge(b, a);
     assert_string_equal(opens(b), "C");
 }
 
@@ -103,7 +103,7 @@ static void a_locked_file_has_no_key_in_the_clear(void **state)
     (void)state;
     (void)opens(a);
     commit(1, 'A');
-    assert_int_equal(keyring_show(a, &err), 0);
+    keyring_show(a);
     (void)opens(a);
     assert_int_equal(pb_pack(file, &bytes), 0);
     assert_null(memmem(bytes.data, bytes.len, a->keys[0]->key.data, 32));
@@ -114,12 +114,12 @@ static void concurrent_rotations_converge(void **state)
 {
     (void)state;
     assert_int_equal(keyring_rotate(a, &err), 0);
-    assert_int_equal(keyring_add_holders(a, (uint64_t[]){ 1, 2 }, 2, &err), 0);
+    keyring_add_holders(a, (uint64_t[]){ 1, 2 }, 2);
     for (int i = 0; i < 2; i++)
         assert_int_equal(keyring_rotate(b, &err), 0);
-    assert_int_equal(keyring_add_holders(b, (uint64_t[]){ 2, 3 }, 2, &err), 0);
-    assert_int_equal(keyring_merge(b, a, &err), 0);
-    assert_int_equal(keyring_merge(a, b, &err), 0);
+    keyring_add_holders(b, (uint64_t[]){ 2, 3 }, 2);
+    keyring_merge(b, a);
+    keyring_merge(a, b);
     assert_true(pb_equal(a, b));
     assert_int_equal(keyring_check(a, &err), 0);
     assert_int_equal(a->n_keys, 4);

@@ -33,8 +33,8 @@ static int setup(void **state)
     memset(&f, 0, sizeof(f));
     if (sw_crypto_init(&f.err) < 0)
         return -1;
-    if (keyring_first(&f.ring, NULL, &f.err) < 0 || sealer_new(&f.s, &cluster, &f.err) < 0 ||
-        sealer_learn(f.s, f.ring, &f.err) < 0)
+    f.s = sealer_new(&cluster);
+    if (keyring_first(&f.ring, NULL, &f.err) < 0 || sealer_learn(f.s, f.ring, &f.err) < 0)
         return -1;
     f.hooks = sealer_hooks(f.s);
     *state = &f;
@@ -95,7 +95,7 @@ static void the_old_key_does_not_open_what_a_new_one_sealed(void **state)
     struct sealer *other;
 
     assert_int_equal(keyring_rotate(f->ring, &f->err), 0);
-    assert_int_equal(sealer_new(&other, &(struct sw_id){ { 7 } }, &f->err), 0);
+    other = sealer_new(&(struct sw_id){ { 7 } });
     assert_int_equal(sealer_learn(other, f->ring, &f->err), 0);
     assert_int_equal(sealer_hooks(other).seal(other, here, sizeof(here), there, sizeof(there),
                                               f->sealed, &f->len, &f->err),

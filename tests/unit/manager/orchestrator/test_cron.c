@@ -53,7 +53,7 @@ static void create(Swarm__V1__Service *s, const char *name, const char *value)
     add_label(s, SW_CRON, "* * * * *");
     if (name != NULL)
         add_label(s, name, value);
-    assert_int_equal(cron_job_respecify(s, NULL, m.now_ns), 0);
+    cron_job_respecify(s, NULL, m.now_ns);
     key = model_create(&m, VIEW_SERVICE, s);
     model_run(&m);
 }

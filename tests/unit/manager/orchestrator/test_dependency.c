@@ -225,7 +225,7 @@ static void set_stopped(struct fixture *f, uint64_t key, bool stopped)
     Swarm__V1__Service *edit = txn_edit_service(x, view_service(f->m.view, key));
 
     if (stopped)
-        assert_int_equal(rollout_stop(edit, f->m.now_ns), 0);
+        rollout_stop(edit, f->m.now_ns);
     else
         rollout_start(edit);
     model_commit(&f->m, x);

@@ -13,8 +13,10 @@ static void request(struct fixture *f, uint64_t key, enum request what)
 
     if (what == START)
         rollout_start(edit);
+    else if (what == STOP)
+        rollout_stop(edit, f->m.now_ns);
     else
-        assert_int_equal(what == STOP ? rollout_stop(edit, f->m.now_ns) : rollout_promote(edit), 0);
+        rollout_promote(edit);
     model_commit(&f->m, x);
 }
 

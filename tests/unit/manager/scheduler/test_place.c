@@ -130,7 +130,7 @@ static void compare_choices(uint64_t service)
         chosen[n] = c.node;
         assert_int_equal(nodes_charge(&s->nodes, c.node, &load), 0);
         assert_int_equal(specs_count_add(svc, c.node, 1), 0);
-        assert_int_equal(place_charged(p, c.node), 0);
+        place_charged(p, c.node);
     }
     if (n < SW_ARRAY_LEN(chosen))
         assert_int_equal(best_of_all(&f), NODES_NONE);

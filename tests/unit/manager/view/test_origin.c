@@ -123,7 +123,7 @@ static void nothing_follows_from_nothing(void **state)
     struct fixture *f = *state;
     Swarm__V1__Transaction t = SWARM__V1__TRANSACTION__INIT;
 
-    assert_int_equal(view_expand(f->m.view, &t), 0);
+    view_expand(f->m.view, &t);
     assert_int_equal(t.n_changes, 0);
 }
 
