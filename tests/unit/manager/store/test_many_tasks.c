@@ -426,6 +426,7 @@ static void a_failed_snapshot_or_restore_leaves_the_store_unchanged(void **state
     before = digest(f.view);
     do {
         SW_CLEANUP(sw_buf_fini) struct sw_buf snap = SW_BUF_INIT;
+        size_t allocations = f.heap.total;
         int r;
 
         failures = f.heap.failures;
@@ -433,6 +434,9 @@ static void a_failed_snapshot_or_restore_leaves_the_store_unchanged(void **state
         r = store_snapshot(f.store, &snap, &f.err);
         if (r == 0)
             r = store_restore(f.store, snap.data, snap.len, &f.err);
+        /* Only sw_try_*() counts down. Any other allocation could end the process. */
+        if (f.heap.failures == failures)
+            assert_int_equal(f.heap.total - allocations, nth - f.heap.fail_in);
         test_heap_fail_nth(&f.heap, 0);
         assert_true(r == 0 || f.heap.failures > failures);
         assert_int_equal(digest(f.view), before);
