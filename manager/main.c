@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * main.c - swarm-manager: parse options, build the manager, run the loop. */
+#include <jansson.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stddef.h>
@@ -94,6 +95,8 @@ int main(int argc, char **argv)
         return status;
     sw_log_init("swarm-manager", (enum sw_log_level)o.log_level);
     tune_heap();
+    /* A failed json_object_set_new() would otherwise omit a field without an error. */
+    json_set_alloc_funcs(sw_malloc, sw_free);
     sw_loaded_release();
     sw_private_memory();
     (void)signal(SIGPIPE, SIG_IGN);
