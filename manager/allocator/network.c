@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/ip.h"
+#include "common/base/parse.h"
 #include "manager/allocator/alloc_private.h"
 #include "manager/allocator/free_subnet.h"
 #include "manager/view/subnets.h"
@@ -112,7 +113,7 @@ static uint32_t choose_vni(const struct alloc_step *s, const Swarm__V1__Network 
         const Swarm__V1__Label *l = n->spec->driver_opts[i];
 
         if (strcmp(l->key, vxlan_ids) == 0) {
-            unsigned long v = strtoul(l->value, NULL, 10);
+            uint64_t v = sw_uint_or(l->value, 0);
 
             if (v > 0 && v < ALLOC_VNI_LIMIT && sw_map_get(&s->a->vnis, v) == NULL)
                 return (uint32_t)v;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/io/timer.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/barrier.h"
@@ -188,13 +189,10 @@ struct view_object *api_find(struct api *a, struct http_request *req, enum view_
 int api_version_of(struct http_request *req, const char *kind, uint64_t *out, struct sw_err *err)
 {
     const char *s = http_query(req, "version");
-    char *end;
 
     if (s == NULL)
         s = "";
-    errno = 0;
-    *out = strtoull(s, &end, 10);
-    if (s[0] == '\0' || s[0] == '-' || *end != '\0' || errno != 0)
+    if (s[0] == '-' || sw_uint_parse(s, UINT64_MAX, out) < 0)
         return sw_err_set(
             err, SW_E_INVALID,
             "invalid %s version '%s': strconv.ParseUint: parsing \"%s\": invalid syntax", kind, s,

@@ -17,6 +17,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/log/log.h"
 #include "manager/consensus/compat.h"
 #include "manager/consensus/entry.h"
@@ -132,7 +133,7 @@ static int check_member(struct cons_dir *d, uint64_t member, struct sw_err *err)
     if (n < 0)
         return sw_err_errno(err, errno, "read %s/member", d->path);
     if (n > 0) {
-        owner = strtoull(text, NULL, 10);
+        owner = sw_uint_or(text, 0);
         if (member != 0 && owner != member)
             return sw_err_set(err, SW_E_CONFLICT,
                               "%s belongs to raft member %" PRIu64 ", not to %" PRIu64, d->path,

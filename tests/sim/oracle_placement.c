@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/parse.h"
 #include "manager/scheduler/constraint.h"
 
 #define each_task(l, vs) sw_list_each(l, &(vs)->tasks)
@@ -105,7 +106,7 @@ static bool is_moving(const struct oracle *o, const Swarm__V1__Task *t)
 static void check_new_move(struct oracle *o, const struct view_service *vs)
 {
     const char *text = label(vs, "swarm.rebalance.parallelism");
-    unsigned long allowed = rebalances(vs) && text[0] != '\0' ? strtoul(text, NULL, 10) : 1;
+    uint64_t allowed = rebalances(vs) && text[0] != '\0' ? sw_uint_or(text, 0) : 1;
     unsigned long moving = 0;
 
     if (!o->w->ending)

@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/base/parse.h"
 #include "tests/sim/world.h"
 
 static void run(uint64_t seed, uint64_t steps, bool verbose)
@@ -66,11 +67,11 @@ int main(int argc, char **argv)
         if (strcmp(argv[i], "-v") == 0)
             verbose = true;
         else if (i + 1 < argc && strcmp(argv[i], "--seed") == 0)
-            first = strtoull(argv[++i], NULL, 10);
+            first = sw_uint_or(argv[++i], 0);
         else if (i + 1 < argc && strcmp(argv[i], "--seeds") == 0)
-            count = strtoull(argv[++i], NULL, 10);
+            count = sw_uint_or(argv[++i], 0);
         else if (i + 1 < argc && strcmp(argv[i], "--steps") == 0)
-            steps = strtoull(argv[++i], NULL, 10);
+            steps = sw_uint_or(argv[++i], 0);
         else
             return fprintf(stderr, "usage: sim_cluster [--seed N] [--seeds COUNT] [--steps M] "
                                    "[-v]\n"),

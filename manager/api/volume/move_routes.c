@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/http/object_name.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/volume/resolve.h"
@@ -92,7 +93,7 @@ static const Swarm__V1__VolumeMove *find(struct api *a, struct http_request *req
         return NULL;
     id = http_arg(req, "id");
     if (id[strspn(id, "0123456789")] == '\0')
-        move = volume_moves_find(a->view, strtoull(id, NULL, 10));
+        move = volume_moves_find(a->view, sw_uint_or(id, 0));
     if (move == NULL) {
         (void)sw_err_set(&err, SW_E_NOT_FOUND, "volume move %.64s not found", id);
         http_reply_err(req, &err);

@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/base/parse.h"
 
 #define CONTEXT_OPS 12 /* printed on each side of the operation that cannot be ordered */
 
@@ -303,11 +304,7 @@ bool history_check(struct history *h, struct history_op *stuck)
 
 static bool parse_number(const char *word, uint64_t *out)
 {
-    char *end;
-
-    errno = 0;
-    *out = strtoull(word, &end, 10);
-    return isdigit((unsigned char)word[0]) && *end == '\0' && errno == 0;
+    return isdigit((unsigned char)word[0]) && sw_uint_parse(word, UINT64_MAX, out) == 0;
 }
 
 bool history_parse(const char *line, struct history_op *out)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/parse.h"
 #include "manager/view/status.h"
 #include "tests/sim/system/cluster.h"
 
@@ -37,7 +38,7 @@ static const struct view_service *service(void)
 
 static uint64_t setting(const Swarm__V1__Service *s, const char *key)
 {
-    return strtoull(view_label(s->spec->annotations, key), NULL, 10);
+    return sw_uint_or(view_label(s->spec->annotations, key), 0);
 }
 
 static uint64_t within_bounds(const Swarm__V1__Service *s, uint64_t count)

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/base/parse.h"
 #include "common/io/remove.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/scenario.h"
@@ -119,10 +120,7 @@ static bool check_seed(const struct options *o, uint64_t seed, uint64_t *traces)
 
 static bool parse_number(const char *text, uint64_t *out)
 {
-    char *end;
-
-    *out = strtoull(text, &end, 10);
-    return text[0] >= '0' && text[0] <= '9' && *end == '\0';
+    return text[0] >= '0' && text[0] <= '9' && sw_uint_parse(text, UINT64_MAX, out) == 0;
 }
 
 static bool parse_options(int argc, char **argv, struct options *o)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/parse.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/system/cluster.h"
 
@@ -55,7 +56,7 @@ static void record_read(struct client *c, json_t *config)
     if (config != NULL && json_unpack(config, "{s:{s:I},s:{s:{s:s}}}", "Version", "Index", &version,
                                       "Spec", "Labels", "value", &value) < 0)
         sim_fail("a config has lost its version or its label");
-    c->op.value = strtoull(value, NULL, 10);
+    c->op.value = sw_uint_or(value, 0);
     c->seen[c->op.key].value = c->op.value;
     c->seen[c->op.key].version = version;
     record(c, HISTORY_READ, true);

@@ -12,12 +12,13 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/base/parse.h"
 
 #define BASE_PORT base_port()
 
 static unsigned base_port(void)
 {
-    return getenv("SWARM_PORT") != NULL ? (unsigned)atoi(getenv("SWARM_PORT")) : 21510;
+    return (unsigned)sw_uint_or(getenv("SWARM_PORT"), 21510);
 }
 
 struct member *me;

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/parse.h"
+
 struct out { /* one send */
     struct sw_list link;
     struct sock *s;
@@ -125,7 +127,7 @@ static void dial(struct sock_peer *p)
 
     if (p->state != SOCK_DOWN || colon == NULL || uv_now(p->s->loop) < p->retry_at)
         return;
-    uv_ip4_addr("127.0.0.1", atoi(colon + 1), &a);
+    uv_ip4_addr("127.0.0.1", (int)sw_uint_or(colon + 1, 0), &a);
     uv_tcp_init(p->s->loop, &p->tcp);
     p->tcp.data = p;
     p->connect.data = p;

@@ -18,6 +18,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/base/parse.h"
 #include "common/log/log.h"
 #include "sim.h"
 
@@ -376,9 +377,9 @@ static void run(uint64_t seed, unsigned disable)
 
 static void random_schedules_lose_nothing_and_agree(void **state)
 {
-    uint64_t first = getenv("SWARM_SEED") != NULL ? strtoull(getenv("SWARM_SEED"), NULL, 10) : 1;
-    uint64_t n = getenv("SWARM_SEEDS") != NULL ? strtoull(getenv("SWARM_SEEDS"), NULL, 10) : 60;
-    unsigned off = getenv("SWARM_OFF") != NULL ? (unsigned)atoi(getenv("SWARM_OFF")) : 0;
+    uint64_t first = sw_uint_or(getenv("SWARM_SEED"), 1);
+    uint64_t n = sw_uint_or(getenv("SWARM_SEEDS"), 60);
+    unsigned off = (unsigned)sw_uint_or(getenv("SWARM_OFF"), 0);
     uint64_t acked = 0, crashes = 0, transfers = 0, changes = 0, partitions = 0, reads = 0;
 
     (void)state;

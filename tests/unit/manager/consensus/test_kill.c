@@ -24,6 +24,7 @@
 #include "cluster.h"
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "kill_member.h"
@@ -339,7 +340,7 @@ static void check_acked(struct fixture *f, int i)
 static void no_acknowledged_write_is_lost_when_leaders_are_killed(void **state)
 {
     struct fixture *f = *state;
-    int kills = getenv("SWARM_KILLS") != NULL ? atoi(getenv("SWARM_KILLS")) : 10;
+    int kills = (int)sw_uint_or(getenv("SWARM_KILLS"), 10);
 
     grow(f);
     for (int k = 0; k < kills; k++) {

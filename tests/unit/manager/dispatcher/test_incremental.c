@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/dispatcher/cluster.h"
 
@@ -281,7 +282,7 @@ static void run_seed(uint64_t seed)
 static void applied_differences_equal_tables_built_from_the_view(void **state)
 {
     const char *more = getenv("SWARM_TEST_SEEDS");
-    uint64_t seeds = more != NULL ? strtoull(more, NULL, 10) : SEEDS;
+    uint64_t seeds = sw_uint_or(more, SEEDS);
 
     (void)state;
     for (uint64_t seed = 1; seed <= seeds; seed++)

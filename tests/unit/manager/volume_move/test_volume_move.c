@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/level.h"
+#include "common/base/parse.h"
 #include "manager/volume_move/left_behind.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/volume_move/world.h"
@@ -753,7 +754,7 @@ static uint64_t current_seed;
 static void kills_at_every_stage_lose_no_write(void **state)
 {
     const char *text = getenv("VOLUME_MOVE_SEEDS");
-    uint64_t seeds = text != NULL ? strtoull(text, NULL, 10) : SEEDS;
+    uint64_t seeds = sw_uint_or(text, SEEDS);
 
     (void)state;
     for (current_seed = 1; current_seed <= seeds; current_seed++)
