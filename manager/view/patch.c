@@ -11,6 +11,8 @@
 #include "proto/pb.h"
 
 #define PIECE_BYTES 8 /* a shorter value is cheaper to repeat than to refer to */
+/* For all patches of one entry. A leader cuts transactions at TXN_MAX_BYTES of whole nodes. */
+#define RESTORED_MIB_MAX 16
 
 /* ---- a message as a sequence of values -------------------------------------------------------
  * Source: protobuf.dev/programming-guides/encoding, "Message Structure". */
@@ -280,10 +282,17 @@ static int restore(const struct view *v, Swarm__V1__Change *c, struct sw_err *er
 
 int patch_restore(const struct view *v, Swarm__V1__Transaction *txn, struct sw_err *err)
 {
+    size_t bytes = 0;
+
     for (size_t i = 0; i < txn->n_changes; i++) {
-        if (txn->changes[i]->object_case == SWARM__V1__CHANGE__OBJECT_NODE_PATCH &&
-            restore(v, txn->changes[i], err) < 0)
+        if (txn->changes[i]->object_case != SWARM__V1__CHANGE__OBJECT_NODE_PATCH)
+            continue;
+        if (restore(v, txn->changes[i], err) < 0)
             return err->code;
+        bytes += size_of(txn->changes[i]->node);
+        if (bytes > (size_t)RESTORED_MIB_MAX << 20)
+            return sw_err_set(err, SW_E_PROTOCOL, "the patched nodes would exceed %d MiB",
+                              RESTORED_MIB_MAX);
     }
     return 0;
 }

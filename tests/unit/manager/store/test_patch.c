@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/level.h"
 #include "manager/leader/proposer.h"
+#include "manager/view/patch.h"
 #include "proto/pb.h"
 #include "tests/lib/test_heap.h"
 
@@ -239,6 +240,25 @@ static void earlier_builds_get_whole_nodes(void **state)
     assert_true(write_node(n) > 799 * 73);
 }
 
+static void patches_of_one_entry_expand_to_a_bounded_size(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Transaction *t = NULL;
+    struct sw_err err;
+    struct txn *x;
+
+    (void)state;
+    begin_cluster(SW_LEVEL_NAMES);
+    x = begin();
+    txn_edit_node(x, view_node(f.view, f.node))->data_epoch = 7;
+    assert_int_equal(txn_take(x, &t), 0);
+    txn_free(x);
+    patch_shrink(f.view, t);
+    while (t->n_changes < 400) /* each expands to 58 kB */
+        pb_add(&t->n_changes, &t->changes, pb_clone(t->changes[0]));
+    assert_int_equal(patch_restore(f.view, t, &err), SW_E_PROTOCOL);
+    assert_int_equal(t->changes[399]->object_case, SWARM__V1__CHANGE__OBJECT_NODE_PATCH);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -248,6 +268,7 @@ int main(void)
         T(a_patch_of_another_version_is_refused),
         cmocka_unit_test(out_of_memory_fails_the_apply_instead_of_skipping_it),
         T(earlier_builds_get_whole_nodes),
+        T(patches_of_one_entry_expand_to_a_bounded_size),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
