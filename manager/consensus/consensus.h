@@ -32,8 +32,8 @@ struct uv_loop_s;
 struct consensus; /* opaque */
 
 /* Largest proposal in bytes: 1.5 MiB, as in SwarmKit, plus what the store's framing needs. */
-#define CONSENSUS_ENTRY_MAX    (2u * 1024 * 1024)
-#define CONSENSUS_MESSAGE_MAX  (CONSENSUS_ENTRY_MAX + 512u * 1024)
+#define CONSENSUS_ENTRY_MAX    (2176u * 1024)
+#define CONSENSUS_MESSAGE_MAX  (2560u * 1024) /* the same in all versions */
 #define CONSENSUS_MEMBERS_MAX  64
 #define CONSENSUS_ADDRESS_MAX  256
 #define CONSENSUS_SNAPSHOT_MAX (2000ull << 20) /* libraft cannot write a file of 2 GiB */

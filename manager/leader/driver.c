@@ -19,8 +19,9 @@
 #include "manager/view/revision.h"
 #include "proto/pb.h"
 
-#define RETRY_MS 50 /* after a proposal that was refused at once: leadership is in doubt */
-#define VAIN_MAX 4  /* rounds in a row that may be refused before the next one waits, too */
+#define RETRY_MS      50 /* after a proposal that was refused at once: leadership is in doubt */
+#define VAIN_MAX      4  /* rounds in a row that may be refused before the next one waits, too */
+#define WARN_EVERY_NS (60 * SW_NS_PER_S)
 
 struct id_source { /* random bytes for new objects, without a system call for each */
     uint8_t bytes[32 * SW_ID_BYTES];
@@ -47,6 +48,7 @@ struct driver {
     struct driver_clock clock;
     struct id_source ids;
     struct sw_histogram *rounds; /* NULL: they are not measured */
+    int64_t next_warning_ns;     /* monotonic; about a transaction that is too large */
     bool freed;
 };
 
@@ -112,15 +114,16 @@ static bool propose(struct driver *d, Swarm__V1__Transaction *txn)
     struct entry *e = sw_calloc(1, sizeof(*e));
     struct sw_err err;
 
-    (void)sw_err_set(&err, -ENOMEM, "propose");
-    if (e != NULL) {
-        e->d = d;
-        e->txn = txn;
-        if (proposer_propose(d->proposer, txn, on_decided, e, &err) == 0) {
-            d->pending++;
-            return true;
-        }
-        sw_free(e);
+    e->d = d;
+    e->txn = txn;
+    if (proposer_propose(d->proposer, txn, on_decided, e, &err) == 0) {
+        d->pending++;
+        return true;
+    }
+    sw_free(e);
+    if (err.code == SW_E_INVALID && d->clock.mono_ns >= d->next_warning_ns) {
+        d->next_warning_ns = d->clock.mono_ns + WARN_EVERY_NS;
+        log_warn("control loop change not stored: %s", err.msg);
     }
     entry_failed(d, txn, &err);
     pb_free(txn);

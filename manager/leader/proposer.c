@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/leader/proposer.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -12,6 +13,10 @@
 #include "manager/store/snapshot.h"
 #include "manager/view/patch.h"
 #include "proto/pb.h"
+
+#define REQUEST_MIB_MAX   2
+#define REQUEST_BYTES_MAX ((size_t)REQUEST_MIB_MAX << 20)
+static_assert(REQUEST_BYTES_MAX < CONSENSUS_ENTRY_MAX, "the control loops need a margin");
 
 struct proposer {
     struct store *store;
@@ -256,7 +261,31 @@ static void on_done(void *arg, int status, uint64_t index, int result)
     batch_finish(b);
 }
 
-static int submit(struct batch *b, const Swarm__V1__Transaction *txn, struct sw_err *err)
+static int too_large(const Swarm__V1__Transaction *txn, size_t bytes, struct sw_err *err)
+{
+    for (size_t i = 0; i < txn->n_changes; i++) {
+        const Swarm__V1__Change *c = txn->changes[i];
+
+        if (c->object_case != SWARM__V1__CHANGE__OBJECT_SERVICE ||
+            protobuf_c_message_get_packed_size(&c->base) <= bytes / 2)
+            continue;
+        return sw_err_set(err, SW_E_INVALID,
+                          "service %s is too large: storing it takes %zu bytes, and the limit is "
+                          "%d MiB%s. Move large variables, labels and arguments to configs. If it "
+                          "still does not fit, create a smaller service in its place",
+                          c->service->spec->annotations->name, bytes, REQUEST_MIB_MAX,
+                          c->action == SWARM__V1__CHANGE__ACTION__CREATE
+                              ? ""
+                              : ", including its previous specification and those of its tasks");
+    }
+    return sw_err_set(err, SW_E_INVALID,
+                      "the change is too large: storing it takes %zu bytes, and the limit is %d "
+                      "MiB. Make the objects smaller, or change fewer at once",
+                      bytes, REQUEST_MIB_MAX);
+}
+
+static int submit(struct batch *b, const Swarm__V1__Transaction *txn, size_t max_bytes,
+                  struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     struct proposer *p = b->p;
@@ -266,6 +295,8 @@ static int submit(struct batch *b, const Swarm__V1__Transaction *txn, struct sw_
         r = sw_err_set(err, SW_E_UNAVAILABLE, "this manager is starting or stopping");
     else if (pb_pack(txn, &bytes) < 0)
         r = sw_err_set(err, -ENOMEM, "encode a transaction");
+    else if (bytes.len > max_bytes)
+        r = too_large(txn, bytes.len, err);
     else
         r = consensus_propose(p->consensus, bytes.data, bytes.len, on_done, b, err);
     if (r < 0)
@@ -293,7 +324,7 @@ int proposer_propose(struct proposer *p, const Swarm__V1__Transaction *txn, prop
     int r;
 
     b->sealed = true;
-    r = submit(b, txn, err);
+    r = submit(b, txn, CONSENSUS_ENTRY_MAX, err);
     if (r < 0)
         sw_free(b);
     return r;
@@ -313,7 +344,7 @@ int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done,
             (void)sw_err_set(err, r, "propose");
         if (r == 0) {
             patch_shrink(p->view, t);
-            r = submit(b, t, err);
+            r = submit(b, t, REQUEST_BYTES_MAX, err);
             pb_free(t);
         }
     }

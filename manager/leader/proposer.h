@@ -61,13 +61,17 @@ typedef void proposer_done(void *arg, uint64_t index, const struct sw_err *err);
  * @txn:  borrowed for the call; keys of new objects in it must have been claimed
  * @done: exactly once when 0 was returned, never inside this call
  *
- * Return: 0; < 0 with @err when it certainly was not and will not be applied.
+ * Return: 0; < 0 with @err when it certainly was not and will not be applied; SW_E_INVALID if it
+ * exceeds CONSENSUS_ENTRY_MAX.
  */
 int proposer_propose(struct proposer *p, const Swarm__V1__Transaction *txn, proposer_done *done,
                      void *arg, struct sw_err *err);
 /**
  * proposer_propose_all() - everything in @x, pipelined; @done once, with the first failure
  * @x: owned, also on failure; keys it used are claimed
+ *
+ * Requests use this. Their limit of 2 MiB for one transaction is lower than that of the control
+ * loops, which must still be able to add a status to the largest service that was accepted.
  *
  * Return: as above; SW_E_NOT_MODIFIED when @x is empty.
  */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Node updates as patches, from the proposer through the log into the store. */
+ * The size of entries, from the proposer through the log into the store: node updates as patches,
+ * and services that are too large. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,6 +13,7 @@
 #include "common/base/level.h"
 #include "manager/leader/proposer.h"
 #include "manager/view/patch.h"
+#include "manager/view/rollout.h"
 #include "proto/pb.h"
 #include "tests/lib/test_heap.h"
 
@@ -259,6 +261,68 @@ static void patches_of_one_entry_expand_to_a_bounded_size(void **state)
     assert_int_equal(t->changes[399]->object_case, SWARM__V1__CHANGE__OBJECT_NODE_PATCH);
 }
 
+static uint64_t create_service(int bytes)
+{
+    Swarm__V1__Service *s = pb_new(&swarm__v1__service__descriptor);
+    Swarm__V1__ContainerSpec *c = pb_new(&swarm__v1__container_spec__descriptor);
+    struct txn *x = begin();
+    uint64_t key;
+
+    pb_add(&c->n_env, &c->env, sw_asprintf("A=%*s", bytes, ""));
+    s->spec = pb_new(&swarm__v1__service_spec__descriptor);
+    s->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    s->spec->annotations->name = sw_strdup("web");
+    s->spec->task = pb_new(&swarm__v1__task_spec__descriptor);
+    s->spec->task->container = c;
+    key = txn_create(x, VIEW_SERVICE, s);
+    commit(x);
+    return key;
+}
+
+static void update_of_a_large_service_names_the_limit_and_removal_works(void **state)
+{
+    const struct view_service *web;
+    Swarm__V1__Service *edit;
+    struct sw_err err;
+    struct txn *x;
+
+    (void)state;
+    begin_cluster(SW_LEVEL_NAMES);
+    web = view_service(f.view, create_service(900000));
+    x = begin();
+    edit = txn_edit_service(x, web);
+    rollout_keep_version(edit);
+    edit->previous_spec = pb_clone(edit->spec);
+    assert_int_equal(proposer_propose_all(f.proposer, x, on_done, NULL, &err), SW_E_INVALID);
+    assert_non_null(strstr(err.msg, "service web is too large"));
+    assert_non_null(strstr(err.msg, "the limit is 2 MiB, including its previous specification"));
+    assert_non_null(strstr(err.msg, "to configs"));
+    x = begin();
+    txn_delete(x, VIEW_SERVICE, web->s);
+    commit(x);
+    assert_int_equal(view_count(f.view, VIEW_SERVICE), 0);
+}
+
+static void control_loops_can_add_a_status_to_the_largest_service(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Transaction *t = NULL;
+    const struct view_service *web;
+    struct sw_err err;
+    struct txn *x;
+
+    (void)state;
+    begin_cluster(SW_LEVEL_NAMES);
+    web = view_service(f.view, create_service((2 << 20) - 100));
+    x = begin();
+    txn_edit_service(x, web)->allocation_error = sw_asprintf("%500s", "");
+    assert_int_equal(txn_take(x, &t), 0);
+    txn_free(x);
+    assert_int_equal(proposer_propose(f.proposer, t, on_done, NULL, &err), 0);
+    assert_true(f.entry.len > 2 << 20);
+    assert_int_equal(apply(), 0);
+    f.done(f.arg, 0, f.index, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -269,6 +333,8 @@ int main(void)
         cmocka_unit_test(out_of_memory_fails_the_apply_instead_of_skipping_it),
         T(earlier_builds_get_whole_nodes),
         T(patches_of_one_entry_expand_to_a_bounded_size),
+        T(update_of_a_large_service_names_the_limit_and_removal_works),
+        T(control_loops_can_add_a_status_to_the_largest_service),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
