@@ -5,6 +5,8 @@
 #include "manager/view/spec_compare.h"
 #include "proto/pb.h"
 
+#define LARGE_SERVICE_BYTES (256u * 1024)
+
 static enum relation compare(const Swarm__V1__Service *s, uint64_t version)
 {
     for (size_t i = 0; s->spec != NULL && i < s->n_history; i++) {
@@ -52,7 +54,8 @@ bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct vi
 }
 
 /* A few unused entries are let be: each write of a service makes a client's concurrent update fail.
- * They go with the next write, or when they become many. */
+ * They go with the next write, or when they become many. A large service drops them at once,
+ * because they could make its next update too large to store. */
 void relation_prune_history(struct orch_step *x, struct svc *s)
 {
     const Swarm__V1__Service *edited = txn_peek(x->txn, s->key);
@@ -64,7 +67,9 @@ void relation_prune_history(struct orch_step *x, struct svc *s)
 
     for (size_t i = 0; i < cur->n_history; i++)
         unused += cache_version(s, cur->history[i]->spec_version) == NULL;
-    if (vs == NULL || unused == 0 || (edited == NULL && unused < 4))
+    if (vs == NULL || unused == 0 ||
+        (edited == NULL && unused < 4 &&
+         protobuf_c_message_get_packed_size(&cur->base) < LARGE_SERVICE_BYTES))
         return;
     edit = txn_edit_service(x->txn, vs);
     if (edit == NULL)

@@ -422,6 +422,21 @@ static void a_failed_start_first_update_keeps_the_old_task(void **state)
     assert_int_equal(running(f, web), 1);
 }
 
+static void large_service_keeps_no_unused_specification(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web = service(f, 0, 1, 0, MODEL_S(1), ORDER(STOP_FIRST));
+    Swarm__V1__Service *edit = model_edit(&f->m, web);
+    Swarm__V1__ContainerSpec *c = edit->spec->task->container;
+
+    pb_add(&c->n_env, &c->env, sw_asprintf("A=%500000s", ""));
+    model_update(&f->m, edit);
+    model_run(&f->m);
+    model_scale(&f->m, web, 1);
+    model_run(&f->m);
+    assert_int_equal(get(f, web)->n_history, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -441,6 +456,7 @@ int main(void)
         T(update_pauses_instead_of_rolling_back_to_a_removed_secret),
         T(a_manual_rollback_twice_returns_to_the_newer_specification),
         T(a_newer_specification_replaces_a_running_update),
+        T(large_service_keeps_no_unused_specification),
         T(scaling_during_an_update_does_not_disturb_it),
         T(a_failed_start_first_update_keeps_the_old_task),
     };
