@@ -43,8 +43,8 @@
 #include "common/http/server.h"
 #include "common/io/file.h"
 #include "common/io/syncer.h"
-#include "common/io/thread_job.h"
 #include "common/io/timer.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -94,7 +94,7 @@ struct agent {
     struct metrics_server *metrics;         /* NULL: disabled */
     char metrics_addr[METRICS_ADDRESS_MAX]; /* of @metrics, or "" */
     struct socket_holder *sockets;
-    struct sw_thread_job *socket_repair;
+    struct sw_work *socket_repair;
 };
 
 /* ---- callbacks between the modules; @arg is the agent ---- */
@@ -723,7 +723,7 @@ static void on_end(void *arg)
     struct agent *a = arg;
 
     audit_stop(a->audit);
-    sw_thread_job_cancel(a->socket_repair);
+    sw_work_abandon(a->socket_repair);
     socket_holder_free(a->sockets);
     health_free(a->health);
     a->health = NULL;

@@ -14,7 +14,7 @@
 #include "agent/socket/holder.h"
 #include "agent/socket/protocol.h"
 #include "common/base/alloc.h"
-#include "common/io/thread_job.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 
 #define REPAIR_MS 60000 /* the source of a bind mount may be on a file server that is down */
@@ -102,7 +102,7 @@ static int repair_work(void *data, struct sw_err *err)
 
 static void repair_done(void *arg, void *data, const struct sw_err *err)
 {
-    struct sw_thread_job **job = arg;
+    struct sw_work **job = arg;
 
     (void)data;
     *job = NULL;
@@ -125,17 +125,17 @@ static void repair_free(void *data)
     sw_free(repair);
 }
 
-void socket_mounts_repair(struct sw_thread_job **job, struct uv_loop_s *loop,
+void socket_mounts_repair(struct sw_work **job, struct uv_loop_s *loop,
                           const struct ctr_table *table, const struct socket_holder *sockets)
 {
     struct repair *repair = sw_calloc(1, sizeof(*repair));
-    const struct sw_thread_job_ops ops = { .work = repair_work,
-                                           .done = repair_done,
-                                           .free = repair_free,
-                                           .data = repair,
-                                           .arg = job,
-                                           .deadline_ms = REPAIR_MS,
-                                           .what = "mount the new API socket in containers" };
+    const struct sw_work_ops ops = { .work = repair_work,
+                                     .done = repair_done,
+                                     .free = repair_free,
+                                     .data = repair,
+                                     .arg = job,
+                                     .deadline_ms = REPAIR_MS,
+                                     .what = "mount the new API socket in containers" };
     struct sw_err err;
     const char *path;
 
@@ -148,7 +148,7 @@ void socket_mounts_repair(struct sw_thread_job **job, struct uv_loop_s *loop,
         ctr_table_each(table, NULL, add_if_running, repair);
     if (sw_list_empty(&repair->containers)) {
         repair_free(repair);
-    } else if (sw_thread_job_start(job, loop, &ops, &err) < 0) {
+    } else if (sw_work_start(job, loop, &ops, &err) < 0) {
         log_warn("%s", err.msg);
         repair_free(repair);
     }

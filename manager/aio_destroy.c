@@ -9,7 +9,6 @@
  * libraft closes a segment only when no write is in flight, and does not use the context again.
  * All this holds for libraft 0.15 and 0.22. */
 #include <dlfcn.h>
-#include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -17,6 +16,7 @@
 #include <unistd.h>
 
 #include "common/base/macro.h"
+#include "common/io/work.h"
 
 #if !SW_SANITIZED /* they would report the arguments that a caller has not passed */
 
@@ -32,20 +32,9 @@ static syscall_fn *libc_syscall(void)
     return found;
 }
 
-static void *destroy(void *context)
+static void destroy(void *context)
 {
     (void)libc_syscall()(SYS_io_destroy, context);
-    return NULL;
-}
-
-static bool destroy_on_thread(long context)
-{
-    pthread_t thread;
-
-    if (pthread_create(&thread, NULL, destroy, (void *)context) != 0)
-        return false;
-    (void)pthread_detach(thread);
-    return true;
 }
 
 __attribute__((visibility("default"))) long syscall(long number, ...)
@@ -57,7 +46,7 @@ __attribute__((visibility("default"))) long syscall(long number, ...)
     for (size_t i = 0; i < SW_ARRAY_LEN(a); i++)
         a[i] = va_arg(ap, long);
     va_end(ap);
-    if (number == SYS_io_destroy && destroy_on_thread(a[0]))
+    if (number == SYS_io_destroy && sw_work_detach(destroy, (void *)a[0]) == 0)
         return 0;
     return libc_syscall()(number, a[0], a[1], a[2], a[3], a[4], a[5]);
 }

@@ -336,7 +336,7 @@ static json_t *make_info(const struct agent_api *a)
 /* A request waits for the CDI devices, and then for the manager if the node has one. */
 struct info_wait {
     const struct agent_api *a;
-    struct sw_thread_job *discovering;
+    struct sw_work *discovering;
     struct http_request *req;
     json_t *info;
 };
@@ -382,7 +382,7 @@ static void on_info_client_gone(struct http_request *req, void *arg)
 {
     struct info_wait *w = arg;
 
-    sw_thread_job_cancel(w->discovering);
+    sw_work_abandon(w->discovering);
     sw_free(w);
     http_abort(req);
 }

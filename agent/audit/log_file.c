@@ -14,6 +14,7 @@
 #include "common/base/list.h"
 #include "common/base/time.h"
 #include "common/io/timer.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 
 struct read {
@@ -25,7 +26,7 @@ struct read {
     struct sw_err err;
 };
 
-/* All that the thread pool may touch. */
+/* All that the worker thread may touch. */
 struct job {
     struct audit_segments segments;
     struct sw_buf lines;
@@ -38,9 +39,8 @@ struct job {
 
 struct audit_log {
     uv_loop_t *loop;
-    uv_work_t work;
     struct job job;
-    bool busy; /* the thread pool owns @job */
+    bool busy; /* the worker thread owns @job */
     bool stopped;
     bool failing; /* the last write failed, which has been logged */
     bool sync_due;
@@ -129,19 +129,18 @@ static void read_finish(struct read *r)
     sw_free(r);
 }
 
-static void on_work(uv_work_t *work)
+static void on_work(void *arg)
 {
-    job_run(&((struct audit_log *)work->data)->job);
+    job_run(&((struct audit_log *)arg)->job);
 }
 
 static void start_job(struct audit_log *l);
 
-static void on_work_done(uv_work_t *work, int status)
+static void on_work_done(void *arg)
 {
-    struct audit_log *l = work->data;
+    struct audit_log *l = arg;
     struct read *r = sw_steal(l->job.read);
 
-    (void)status; /* it is never cancelled */
     if (l->job.written > 0 && !l->job.sync && !l->stopped && !sw_timer_is_running(&l->sync_timer))
         sw_timer_start(&l->sync_timer, AUDIT_SYNC_MS);
     job_finish(l);
@@ -159,7 +158,7 @@ static void start_job(struct audit_log *l)
     job_fill(l);
     l->job.read = next_read(l);
     l->busy = true;
-    (void)uv_queue_work(l->loop, &l->work, on_work, on_work_done); /* fails only without on_work */
+    sw_work_queue(l->loop, SW_WORK_SHORT, on_work, on_work_done, l);
 }
 
 static void on_sync_due(void *arg)
@@ -214,7 +213,6 @@ int audit_log_new(struct audit_log **out, struct uv_loop_s *loop, const char *di
     if (sw_timer_init(&l->sync_timer, loop, on_sync_due, l, err) < 0)
         return err->code;
     l->loop = loop;
-    l->work.data = l;
     sw_list_init(&l->reads);
     strcpy(l->job.segments.dir, dir);
     l->job.segments.file_bytes = max_bytes / AUDIT_SEGMENTS;

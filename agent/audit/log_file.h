@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * log_file.h - write and read the audit log without blocking the loop.
  *
- * How it works. Lines wait in memory. One job at a time runs on the thread pool: it writes all
+ * How it works. Lines wait in memory. One job at a time runs on a worker thread: it writes all
  * waiting lines, syncs them if that is due, and then serves one read. A read therefore sees every
  * line that was added before it, and never a rotation. A line that cannot be queued or written is
  * counted, and the next job writes {"Time": ..., "Lost": COUNT}.

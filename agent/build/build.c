@@ -20,6 +20,7 @@
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -27,49 +28,27 @@
 
 #define REMOVE_TRIES 10 /* a killed command may still write for a moment */
 
-struct removal {
-    uv_work_t work;
-    char *dir;
-};
-
-static void remove_dir(uv_work_t *work)
+static void remove_dir(void *arg)
 {
     const struct timespec pause = { 0, 100 * SW_NS_PER_MS };
-    const struct removal *r = work->data;
+    const char *dir = arg;
     struct sw_err err;
-    int failed = sw_remove_tree(r->dir, &err);
+    int failed = sw_remove_tree(dir, &err);
 
     for (unsigned i = 1; failed == -ENOTEMPTY && i < REMOVE_TRIES; i++) {
         (void)nanosleep(&pause, NULL);
-        failed = sw_remove_tree(r->dir, &err);
+        failed = sw_remove_tree(dir, &err);
     }
     if (failed < 0)
         log_warn("cannot remove a build directory: %s", err.msg);
-}
-
-static void on_removed(uv_work_t *work, int status)
-{
-    struct removal *r = work->data;
-
-    (void)status;
-    sw_free(r->dir);
-    sw_free(r);
 }
 
 /* Canceled workers may still be writing in @dir. Whatever they leave is removed at the next
  * start. */
 void builds_remove_dir(const struct builds *all, char *dir)
 {
-    struct removal *r = dir != NULL ? sw_calloc(1, sizeof(*r)) : NULL;
-
-    if (r == NULL) {
-        sw_free(dir);
-        return;
-    }
-    r->work.data = r;
-    r->dir = dir;
-    if (uv_queue_work(all->o.loop, &r->work, remove_dir, on_removed) < 0)
-        on_removed(&r->work, 0);
+    if (dir != NULL)
+        sw_work_queue(all->o.loop, SW_WORK_BULK, remove_dir, sw_free, dir);
 }
 
 /* ---- the node's builds ----------------------------------------------------------------------- */

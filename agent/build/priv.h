@@ -164,7 +164,7 @@ struct build {
 
     struct copy *context;            /* extraction of the context, while it runs */
     struct file_stream *file_stream; /* feeds a downloaded tarball to @context */
-    unsigned waiting; /* pending pulls, tags and thread pool work, which cannot be canceled */
+    unsigned waiting; /* pending pulls, tags and bulk jobs, which cannot be canceled */
     bool ended;       /* freed as soon as @waiting is 0 */
 };
 
@@ -227,7 +227,7 @@ int cache_from_take(struct stage_work *w, const char *created_by, struct sw_err 
 bool timestamps_are_clamped(const struct stage_work *w);
 /** timestamps_done() - @upper is borrowed; @err is NULL on success. */
 typedef void timestamps_done(struct stage_work *w, const char *upper, const struct sw_err *err);
-/** timestamps_clamp() - do that to the layer @upper (copied) on the thread pool. @done runs unless
+/** timestamps_clamp() - do that to the layer @upper (copied) on a worker thread. @done runs unless
  * the build ends first.
  * Return: 0; -ENOMEM. */
 int timestamps_clamp(struct stage_work *w, const char *upper, timestamps_done *done,

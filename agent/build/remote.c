@@ -187,7 +187,7 @@ static char *context_address(const char *remote)
 
 /* Uses the requested subdirectory as the context, resolving symbolic links within the
  * repository. ".git" is only moved out of the context, because removing it would block the event
- * loop. The thread pool removes it later, with the build directory. */
+ * loop. A worker thread removes it later, with the build directory. */
 static int take_repository(struct build *b, const struct remote *m, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *git = sw_asprintf("%s.git", m->dir);

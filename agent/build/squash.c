@@ -18,9 +18,9 @@
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/io/remove.h"
+#include "common/io/work.h"
 
 struct squash {
-    uv_work_t work;
     struct stage_work *w;
     squash_done *done;
     char *dir;
@@ -158,9 +158,9 @@ static int merge(struct squash *s, struct sw_err *err)
     return r == 0 ? tree_copy(from, "", &o, err) : r;
 }
 
-static void on_thread(uv_work_t *work)
+static void on_thread(void *arg)
 {
-    struct squash *s = work->data;
+    struct squash *s = arg;
 
     s->result = merge(s, &s->err);
     sw_close_ptr(&s->whole);
@@ -169,12 +169,11 @@ static void on_thread(uv_work_t *work)
 
 /* ---- on the loop ------------------------------------------------------------------------------ */
 
-static void on_merged(uv_work_t *work, int status)
+static void on_merged(void *arg)
 {
-    struct squash *s = work->data;
+    struct squash *s = arg;
     SW_CLEANUP(sw_free_ptr) char *upper = sw_asprintf("%s/upper", s->dir);
 
-    (void)status;
     if (build_waited(s->w->b)) {
         if (s->result == 0 && upper == NULL)
             s->result = sw_err_set(&s->err, -ENOMEM, "squash layers");
@@ -202,7 +201,6 @@ int squash_start(struct stage_work *w, squash_done *done, struct sw_err *err)
 
     if (s == NULL)
         return sw_err_set(err, -ENOMEM, "squash layers");
-    s->work.data = s;
     s->w = w;
     s->done = done;
     s->whole = s->to = -1;
@@ -211,12 +209,11 @@ int squash_start(struct stage_work *w, squash_done *done, struct sw_err *err)
                        : sw_err_set(err, -ENOMEM, "squash layers");
     if (r == 0)
         r = add_layers(w->b, w->base, s->base.n, &s->more, err);
-    if (r == 0)
-        r = uv_queue_work(w->b->all->o.loop, &s->work, on_thread, on_merged);
     if (r < 0) {
         squash_free(s);
         return r;
     }
     w->b->waiting++;
+    sw_work_queue(w->b->all->o.loop, SW_WORK_BULK, on_thread, on_merged, s);
     return BUILD_LATER;
 }

@@ -11,9 +11,9 @@
 #include "agent/build/priv.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
+#include "common/io/work.h"
 
 struct clamping {
-    uv_work_t work;
     struct stage_work *w;
     timestamps_done *done;
     char *upper;
@@ -45,9 +45,9 @@ static int on_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *e
     return 0;
 }
 
-static void on_thread(uv_work_t *work)
+static void on_thread(void *arg)
 {
-    struct clamping *c = work->data;
+    struct clamping *c = arg;
     const struct tree_walker how = { .without = -1, .entry = on_entry, .arg = c };
     SW_CLEANUP(sw_close_ptr) int dir = open(c->upper, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
@@ -55,11 +55,10 @@ static void on_thread(uv_work_t *work)
         dir >= 0 ? tree_walk(dir, "", &how, &c->err) : sw_err_errno(&c->err, errno, "open a layer");
 }
 
-static void on_clamped(uv_work_t *work, int status)
+static void on_clamped(void *arg)
 {
-    struct clamping *c = work->data;
+    struct clamping *c = arg;
 
-    (void)status;
     if (build_waited(c->w->b))
         c->done(c->w, c->upper, c->result < 0 ? &c->err : NULL);
     sw_free(c->upper);
@@ -78,8 +77,7 @@ int timestamps_clamp(struct stage_work *w, const char *upper, timestamps_done *d
         return sw_err_set(err, -ENOMEM, "set file times");
     }
     *c = (struct clamping){ .w = w, .done = done, .upper = copy, .epoch_s = w->b->epoch_s };
-    c->work.data = c;
     w->b->waiting++;
-    (void)uv_queue_work(w->b->all->o.loop, &c->work, on_thread, on_clamped);
+    sw_work_queue(w->b->all->o.loop, SW_WORK_BULK, on_thread, on_clamped, c);
     return 0;
 }

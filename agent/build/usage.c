@@ -20,7 +20,7 @@
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/io/size.h"
-#include "common/io/thread_job.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 
 #define SCAN_MS      60000
@@ -43,7 +43,7 @@ struct usage {
     struct sw_list asked;
     struct scan *next; /* the scan whose cache mounts are being measured */
     struct sw_sizes *sizes;
-    struct sw_thread_job *scan;
+    struct sw_work *scan;
 };
 
 /* ---- reading, on a thread -------------------------------------------------------------------- */
@@ -265,14 +265,14 @@ static void on_scanned(void *arg, void *data, const struct sw_err *err)
 
 static int start_scan(struct usage *u, struct sw_err *err)
 {
-    const struct sw_thread_job_ops job = { .work = scan,
-                                           .done = on_scanned,
-                                           .free = scan_free,
-                                           .data = u->next,
-                                           .arg = u,
-                                           .deadline_ms = SCAN_MS,
-                                           .what = "read the build cache journal" };
-    int r = sw_thread_job_start(&u->scan, u->all->o.loop, &job, err);
+    const struct sw_work_ops job = { .work = scan,
+                                     .done = on_scanned,
+                                     .free = scan_free,
+                                     .data = u->next,
+                                     .arg = u,
+                                     .deadline_ms = SCAN_MS,
+                                     .what = "read the build cache journal" };
+    int r = sw_work_start(&u->scan, u->all->o.loop, &job, err);
 
     if (r < 0)
         scan_free(u->next);
@@ -410,7 +410,7 @@ void usage_free(struct usage *u)
     if (u == NULL)
         return;
     sw_sizes_cancel(u->sizes);
-    sw_thread_job_cancel(u->scan);
+    sw_work_abandon(u->scan);
     if (u->next != NULL)
         scan_free(u->next);
     sw_list_each_safe(l, &u->asked) sw_free(sw_list_entry(l, struct asked, link));

@@ -25,6 +25,7 @@
 #include "common/grpc/grpc.h"
 #include "common/grpc/packet.h"
 #include "common/io/file.h"
+#include "common/io/work.h"
 
 struct output {
     const struct output_events *events;
@@ -42,7 +43,6 @@ struct output {
     struct copy *copy;
     struct sw_buf asked; /* IDs of the files that the client has requested */
 
-    uv_work_t work;
     bool working; /* while set, the following fields belong to the worker */
     struct image_config *image;
     int root; /* overlay mount of the image's layers, or -1 */
@@ -98,9 +98,9 @@ static int fill(struct output *o, struct sw_err *err)
     return r == 0 ? output_tree_fill(o->tree, &o->out, &o->tree_more, err) : r;
 }
 
-static void on_work(uv_work_t *work)
+static void on_work(void *arg)
 {
-    struct output *o = work->data;
+    struct output *o = arg;
 
     o->result = fill(o, &o->err);
 }
@@ -245,11 +245,10 @@ static int start_tar(struct output *o, struct sw_err *err)
 
 /* ---- on the loop ----------------------------------------------------------------------------- */
 
-static void on_worked(uv_work_t *work, int status)
+static void on_worked(void *arg)
 {
-    struct output *o = work->data;
+    struct output *o = arg;
 
-    (void)status;
     o->working = false;
     if (o->canceled) {
         output_free(o);
@@ -276,8 +275,7 @@ static void advance(struct output *o)
     o->asked = before;
     sw_buf_clear(&o->asked);
     o->working = true;
-    o->work.data = o;
-    (void)uv_queue_work(files_kept_loop(o->kept), &o->work, on_work, on_worked);
+    sw_work_queue(files_kept_loop(o->kept), SW_WORK_BULK, on_work, on_worked, o);
 }
 
 static void on_message(void *arg, const void *p, size_t len)

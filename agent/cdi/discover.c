@@ -62,12 +62,12 @@ static int discover(void *data, struct sw_err *err)
     return 0;
 }
 
-int cdi_discover(struct sw_thread_job **out, struct uv_loop_s *loop, const struct cdi_dirs *dirs,
+int cdi_discover(struct sw_work **out, struct uv_loop_s *loop, const struct cdi_dirs *dirs,
                  void (*done)(void *arg, void *discovery, const struct sw_err *err), void *arg,
                  struct sw_err *err)
 {
     struct cdi_discovery *d = sw_calloc(1, sizeof(*d));
-    const struct sw_thread_job_ops job = {
+    const struct sw_work_ops job = {
         .work = discover,
         .done = done,
         .free = discovery_free,
@@ -87,7 +87,7 @@ int cdi_discover(struct sw_thread_job **out, struct uv_loop_s *loop, const struc
     else if (readers_are_blocked())
         r = sw_err_set(err, SW_E_UNAVAILABLE, WHAT ": a file system is not responding");
     else
-        r = sw_thread_job_start(out, loop, &job, err);
+        r = sw_work_start(out, loop, &job, err);
     if (r < 0)
         discovery_free(d);
     return r;

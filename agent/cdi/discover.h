@@ -4,7 +4,7 @@
 #define SWARM_AGENT_CDI_DISCOVER_H
 
 #include "agent/cdi/cdi.h"
-#include "common/io/thread_job.h"
+#include "common/io/work.h"
 
 #define CDI_DISCOVER_TIMEOUT_MS 5000
 
@@ -16,14 +16,14 @@ struct cdi_discovery {
 
 /**
  * cdi_discover() - read the CDI files on a thread
- * @out:  valid until @done is called; may be passed to sw_thread_job_cancel()
+ * @out:  valid until @done is called; may be passed to sw_work_abandon()
  * @dirs: copied
  * @done: called once, on the loop. @discovery is a borrowed struct cdi_discovery if @err is NULL.
  *        The errors are SW_E_DEADLINE and -ENOMEM.
  *
  * Return: 0; SW_E_UNAVAILABLE while an earlier thread is still blocked after its timeout; -errno.
  */
-int cdi_discover(struct sw_thread_job **out, struct uv_loop_s *loop, const struct cdi_dirs *dirs,
+int cdi_discover(struct sw_work **out, struct uv_loop_s *loop, const struct cdi_dirs *dirs,
                  void (*done)(void *arg, void *discovery, const struct sw_err *err), void *arg,
                  struct sw_err *err);
 

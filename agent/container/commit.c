@@ -12,14 +12,14 @@
 #include "agent/unpack/unpack.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
-#include "common/io/thread_job.h"
+#include "common/io/work.h"
 
 #define SCAN_MS 60000 /* the scan reads every directory of the layer */
 
 struct commit {
     struct uv_loop_s *loop;
     struct unpackers *unpackers;
-    struct sw_thread_job *scan;
+    struct sw_work *scan;
     struct copy *copy;
     struct image_op *op;
     struct commit_events events;
@@ -29,7 +29,7 @@ struct commit {
 void commit_cancel(struct commit *k)
 {
     if (k->scan != NULL)
-        sw_thread_job_cancel(k->scan);
+        sw_work_abandon(k->scan);
     if (k->copy != NULL)
         copy_cancel(k->copy);
     if (k->op != NULL)
@@ -151,19 +151,19 @@ static void on_layer(void *arg, void *data, const struct sw_err *err)
 int commit_layer(struct commit *k, const char *upper, struct sw_err *err)
 {
     struct layer *l = sw_calloc(1, sizeof(*l));
-    const struct sw_thread_job_ops job = { .work = open_layer,
-                                           .done = on_layer,
-                                           .free = layer_free,
-                                           .data = l,
-                                           .arg = k,
-                                           .deadline_ms = SCAN_MS,
-                                           .what = "read a container's layer" };
+    const struct sw_work_ops job = { .work = open_layer,
+                                     .done = on_layer,
+                                     .free = layer_free,
+                                     .data = l,
+                                     .arg = k,
+                                     .deadline_ms = SCAN_MS,
+                                     .what = "read a container's layer" };
     int r;
 
     if (l == NULL)
         return sw_err_set(err, -ENOMEM, "commit a layer");
     *l = (struct layer){ sw_strdup(upper), -1, -1 };
-    r = l->path != NULL ? sw_thread_job_start(&k->scan, k->loop, &job, err)
+    r = l->path != NULL ? sw_work_start(&k->scan, k->loop, &job, err)
                         : sw_err_set(err, -ENOMEM, "commit a layer");
     if (r < 0)
         layer_free(l);

@@ -12,18 +12,17 @@
 #include "agent/sandbox/container.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/io/work.h"
 
 struct copy {
     uv_pipe_t tar; /* our end of the pipe */
-    uv_async_t async;
-    unsigned open_handles;
+    unsigned refs; /* the pipe and the job */
     bool tar_ended, tar_closed, thread_ended;
     struct copy_events events;
     bool finished; /* done() was called, or the copy was cancelled */
     struct unpackers *unpackers;
 
     /* These belong to the thread while it runs. */
-    uv_thread_t thread;
     struct child child;
     char *name, *as, *volume;
     bool in;
@@ -70,7 +69,6 @@ static void thread_main(void *arg)
     sw_close_ptr(&c->job.in);
     sw_close_ptr(&c->job.out);
     sw_close_ptr(&c->job.root);
-    (void)uv_async_send(&c->async);
 }
 
 /* ---- on the loop ----------------------------------------------------------------------------- */
@@ -86,12 +84,15 @@ static void copy_free(struct copy *c)
     sw_free(c);
 }
 
+static void copy_unref(struct copy *c)
+{
+    if (--c->refs == 0)
+        copy_free(c);
+}
+
 static void on_closed(uv_handle_t *h)
 {
-    struct copy *c = h->data;
-
-    if (--c->open_handles == 0)
-        copy_free(c);
+    copy_unref(h->data);
 }
 
 static void close_tar(struct copy *c)
@@ -112,15 +113,14 @@ static void finish_if_done(struct copy *c)
     c->events.done(c->events.arg, c->result < 0 ? &c->err : NULL);
 }
 
-static void on_thread_end(uv_async_t *async)
+static void on_thread_end(void *arg)
 {
-    struct copy *c = async->data;
+    struct copy *c = arg;
 
-    (void)uv_thread_join(&c->thread);
     c->thread_ended = true;
     unpackers_back(c->unpackers, &c->child);
-    uv_close((uv_handle_t *)&c->async, on_closed);
     finish_if_done(c);
+    copy_unref(c);
 }
 
 static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
@@ -259,30 +259,23 @@ static int prepare(struct copy *c, const struct copy_options *o, int *ours, stru
 
 static int watch(struct copy *c, const struct copy_options *o, int ours, struct sw_err *err)
 {
-    int r = uv_async_init(o->loop, &c->async, on_thread_end);
+    int r;
 
-    if (r < 0) {
-        (void)close(ours);
-        return sw_err_set(err, r, "copy files: %s", uv_strerror(r));
-    }
     (void)uv_pipe_init(o->loop, &c->tar, 0);
-    c->async.data = c;
     c->tar.data = c;
-    c->open_handles = 2;
+    c->refs = 1;
     r = uv_pipe_open(&c->tar, ours);
     if (r < 0)
         (void)close(ours);
     if (r == 0)
         r = unpackers_take(o->unpackers, &c->child, err);
     if (r == 0) {
-        r = uv_thread_create(&c->thread, thread_main, c);
-        if (r == 0)
-            return 0;
-        unpackers_back(o->unpackers, &c->child);
+        c->refs++;
+        sw_work_queue(o->loop, SW_WORK_MAY_HANG, thread_main, on_thread_end, c);
+        return 0;
     }
     c->finished = true;
-    close_tar(c);
-    uv_close((uv_handle_t *)&c->async, on_closed); /* on_closed() frees @c */
+    close_tar(c); /* on_closed() frees @c */
     return sw_err_set(err, r, "copy files: %s", uv_strerror(r));
 }
 
@@ -320,11 +313,8 @@ int copy_start(struct copy **out, const struct copy_options *o, const struct cop
         return r;
     }
     r = watch(c, o, ours, err);
-    if (r < 0) {
-        if (c->open_handles == 0)
-            copy_free(c);
+    if (r < 0)
         return r;
-    }
     if (!o->in)
         copy_pause(c, false);
     *out = c;

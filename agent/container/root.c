@@ -13,6 +13,7 @@
 #include "agent/sandbox/root_writable.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
+#include "common/io/work.h"
 #include "proto/pb.h"
 
 struct built { /* the sandbox's specification, rebuilt from the configuration and the image */
@@ -145,7 +146,6 @@ int ctr_files_open(struct ctr_files *f, struct ctr_root *out, struct sw_err *err
 /* ---- docker diff ----------------------------------------------------------------------------- */
 
 struct comparison {
-    uv_work_t work;
     struct built built;
     struct changes found;
     int result;
@@ -154,19 +154,18 @@ struct comparison {
     void *arg;
 };
 
-static void compare(uv_work_t *work)
+static void compare(void *arg)
 {
-    struct comparison *c = sw_container_of(work, struct comparison, work);
+    struct comparison *c = arg;
     const struct container_spec *s = spec_container(c->built.spec);
 
     c->result = changes_find(&c->found, s->lower, s->upper, &c->err);
 }
 
-static void on_compared(uv_work_t *work, int status)
+static void on_compared(void *arg)
 {
-    struct comparison *c = sw_container_of(work, struct comparison, work);
+    struct comparison *c = arg;
 
-    (void)status;
     c->done(c->arg, c->result < 0 ? NULL : &c->found, c->result < 0 ? &c->err : NULL);
     changes_fini(&c->found);
     built_fini(&c->built);
@@ -188,5 +187,6 @@ int ctr_changes(const struct ctr *ctr,
     }
     c->done = done;
     c->arg = arg;
-    return uv_queue_work(ctr->table->o.loop, &c->work, compare, on_compared);
+    sw_work_queue(ctr->table->o.loop, SW_WORK_BULK, compare, on_compared, c);
+    return 0;
 }

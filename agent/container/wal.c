@@ -11,6 +11,7 @@
 #include "agent/container/db.h"
 #include "common/base/alloc.h"
 #include "common/io/syncer.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 
 #define CHECKPOINT_PAGES 750 /* 3 MiB of log */
@@ -25,9 +26,8 @@ struct wal {
     uv_loop_t *loop;
     struct sw_syncer *syncer;
     char *db_path, *log_path;
-    int db_fd; /* for fallocate(2); see wal_new() */
-    bool busy; /* a checkpoint is in progress */
-    uv_work_t work;
+    int db_fd;  /* for fallocate(2); see wal_new() */
+    bool busy;  /* a checkpoint is in progress */
     int result; /* of the checkpoint, an SQLite result code */
 };
 
@@ -51,10 +51,10 @@ static void destroy(struct wal *w)
     sw_free(w);
 }
 
-/* On the thread pool. A passive checkpoint never makes the loop's connection wait. */
-static void checkpoint(uv_work_t *work)
+/* On a worker thread. A passive checkpoint never makes the loop's connection wait. */
+static void checkpoint(void *arg)
 {
-    struct wal *w = work->data;
+    struct wal *w = arg;
     sqlite3 *own = NULL;
 
     w->result =
@@ -67,11 +67,10 @@ static void checkpoint(uv_work_t *work)
     reserve_space(w);
 }
 
-static void on_checkpointed(uv_work_t *work, int status)
+static void on_checkpointed(void *arg)
 {
-    struct wal *w = work->data;
+    struct wal *w = arg;
 
-    (void)status;
     w->busy = false;
     if (w->result != SQLITE_OK)
         log_warn("worker database: checkpoint failed: %s", sqlite3_errstr(w->result));
@@ -90,8 +89,7 @@ static int on_commit(void *arg, sqlite3 *sql, const char *name, int pages)
         return SQLITE_OK;
     }
     w->busy = true;
-    w->work.data = w;
-    (void)uv_queue_work(w->loop, &w->work, checkpoint, on_checkpointed);
+    sw_work_queue(w->loop, SW_WORK_SHORT, checkpoint, on_checkpointed, w);
     return SQLITE_OK;
 }
 

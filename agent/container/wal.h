@@ -3,7 +3,7 @@
  *
  * A commit on the loop only appends to the log in the page cache (synchronous=NORMAL). Syncing the
  * log makes all earlier commits durable. Checkpoints, which copy the log into the database and sync
- * both, run on the thread pool with a second connection. The loop itself syncs only the header of
+ * both, run on a worker thread with a second connection. The loop itself syncs only the header of
  * the log, when SQLite reuses the log after a checkpoint.
  *
  * Both files have preallocated blocks, so that stopping and removing containers can be recorded on

@@ -94,25 +94,25 @@ static int connect_all(void *data, struct sw_err *err)
     return 0;
 }
 
-int connections_start(struct sw_thread_job **out, struct uv_loop_s *loop,
+int connections_start(struct sw_work **out, struct uv_loop_s *loop,
                       const Swarm__V1__DiagnoseRequest *request,
                       void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
                       struct sw_err *err)
 {
     struct connections *c = sw_calloc(1, sizeof(*c));
-    const struct sw_thread_job_ops job = { .work = connect_all,
-                                           .done = done,
-                                           .free = connections_free,
-                                           .data = c,
-                                           .arg = arg,
-                                           .what = "connect to other nodes" };
+    const struct sw_work_ops job = { .work = connect_all,
+                                     .done = done,
+                                     .free = connections_free,
+                                     .data = c,
+                                     .arg = arg,
+                                     .what = "connect to other nodes" };
 
     if (c == NULL || (c->request = pb_clone(request)) == NULL) {
         connections_free(c);
         return sw_err_set(err, -ENOMEM, "connect to other nodes");
     }
     c->n = SW_MIN(request->n_targets, (size_t)CONNECTIONS_MAX);
-    if (sw_thread_job_start(out, loop, &job, err) == 0)
+    if (sw_work_start(out, loop, &job, err) == 0)
         return 0;
     connections_free(c);
     return err->code;

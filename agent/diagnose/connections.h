@@ -5,14 +5,14 @@
 
 #include <jansson.h>
 
-#include "common/io/thread_job.h"
+#include "common/io/work.h"
 #include "swarm/v1/diagnose.pb-c.h"
 
 #define CONNECTIONS_MAX 32u /* further targets are ignored */
 
 /** connections_start() - connect to the targets of @request (copied) concurrently, on a thread.
- * @out, @done and the result are those of sw_thread_job_start(). */
-int connections_start(struct sw_thread_job **out, struct uv_loop_s *loop,
+ * @out, @done and the result are those of sw_work_start(). */
+int connections_start(struct sw_work **out, struct uv_loop_s *loop,
                       const Swarm__V1__DiagnoseRequest *request,
                       void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
                       struct sw_err *err);

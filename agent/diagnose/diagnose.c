@@ -35,9 +35,9 @@ struct diagnosis {
     void *arg;
     unsigned missing; /* bits of enum part */
     struct sw_timer deadline;
-    struct sw_thread_job *machine; /* these four are NULL unless they are running */
-    struct sw_thread_job *connections;
-    struct sw_thread_job *vxlan;
+    struct sw_work *machine; /* these four are NULL unless they are running */
+    struct sw_work *connections;
+    struct sw_work *vxlan;
     struct overlay_probe *overlay;
     bool inspecting; /* on_network() will be called */
 };
@@ -66,9 +66,9 @@ void diagnosis_cancel(struct diagnosis *d)
 {
     d->done = NULL;
     sw_timer_fini(&d->deadline);
-    sw_thread_job_cancel(d->machine);
-    sw_thread_job_cancel(d->connections);
-    sw_thread_job_cancel(d->vxlan);
+    sw_work_abandon(d->machine);
+    sw_work_abandon(d->connections);
+    sw_work_abandon(d->vxlan);
     overlay_probe_cancel(d->overlay);
     json_decref(d->facts);
     release(d);

@@ -105,20 +105,20 @@ static int run_check(void *data, struct sw_err *err)
     return 0;
 }
 
-int machine_start(struct sw_thread_job **out, struct uv_loop_s *loop,
+int machine_start(struct sw_work **out, struct uv_loop_s *loop,
                   void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
                   struct sw_err *err)
 {
-    const struct sw_thread_job_ops job = { .work = run_check,
-                                           .done = done,
-                                           .free = sw_free,
-                                           .data = sw_calloc(1, sizeof(struct machine)),
-                                           .arg = arg,
-                                           .what = "check the machine" };
+    const struct sw_work_ops job = { .work = run_check,
+                                     .done = done,
+                                     .free = sw_free,
+                                     .data = sw_calloc(1, sizeof(struct machine)),
+                                     .arg = arg,
+                                     .what = "check the machine" };
 
     if (job.data == NULL)
         return sw_err_set(err, -ENOMEM, "check the machine");
-    if (sw_thread_job_start(out, loop, &job, err) == 0)
+    if (sw_work_start(out, loop, &job, err) == 0)
         return 0;
     sw_free(job.data);
     return err->code;

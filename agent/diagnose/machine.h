@@ -5,13 +5,13 @@
 
 #include <jansson.h>
 
-#include "common/io/thread_job.h"
+#include "common/io/work.h"
 
 /** machine_start() - run this program with its own arguments and --check. @out, @done and the
- * result are those of sw_thread_job_start().
+ * result are those of sw_work_start().
  *
  * syscalls: posix_spawn, memfd_create, pidfd_open, poll, waitpid */
-int machine_start(struct sw_thread_job **out, struct uv_loop_s *loop,
+int machine_start(struct sw_work **out, struct uv_loop_s *loop,
                   void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
                   struct sw_err *err);
 /** machine_json() - the part "Machine", from the @data of a job that succeeded. Release with

@@ -15,18 +15,18 @@ static void free_probe(void *data)
     vxlan_probe_free(data);
 }
 
-int vxlan_start(struct sw_thread_job **out, struct uv_loop_s *loop, struct vxlan_probe *probe,
+int vxlan_start(struct sw_work **out, struct uv_loop_s *loop, struct vxlan_probe *probe,
                 void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
                 struct sw_err *err)
 {
-    const struct sw_thread_job_ops job = { .work = run_probe,
-                                           .done = done,
-                                           .free = free_probe,
-                                           .data = probe,
-                                           .arg = arg,
-                                           .what = "probe the unencrypted networks" };
+    const struct sw_work_ops job = { .work = run_probe,
+                                     .done = done,
+                                     .free = free_probe,
+                                     .data = probe,
+                                     .arg = arg,
+                                     .what = "probe the unencrypted networks" };
 
-    if (sw_thread_job_start(out, loop, &job, err) == 0)
+    if (sw_work_start(out, loop, &job, err) == 0)
         return 0;
     vxlan_probe_free(probe);
     return err->code;

@@ -17,6 +17,7 @@
 #include "common/crypto/secret.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
+#include "common/io/work.h"
 
 int disk_remove_tree(const char *path, struct sw_err *err)
 {
@@ -45,7 +46,7 @@ int disk_sync(const char *path, struct sw_err *err)
     return failed != 0 ? sw_err_errno(err, failed, "sync '%s'", path) : 0;
 }
 
-static void *sync_thread(void *arg)
+static void sync_thread(void *arg)
 {
     const int fd = (int)(intptr_t)arg;
 
@@ -55,21 +56,17 @@ static void *sync_thread(void *arg)
     (void)pthread_mutex_unlock(&ahead_lock);
     (void)close(fd);
     atomic_store(&syncing, false);
-    return NULL;
 }
 
 void disk_sync_ahead(const char *path)
 {
-    pthread_t thread;
     int fd;
 
     if (atomic_exchange(&syncing, true))
         return;
     fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0 && pthread_create(&thread, NULL, sync_thread, (void *)(intptr_t)fd) == 0) {
-        (void)pthread_detach(thread);
+    if (fd >= 0 && sw_work_detach(sync_thread, (void *)(intptr_t)fd) == 0)
         return;
-    }
     sw_close_ptr(&fd);
     atomic_store(&syncing, false);
 }

@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 
 /* Concurrent operations per kind; further ones wait with their input unread. Tasks wait for fetches
@@ -25,6 +26,7 @@ struct op_write {
 };
 
 static void on_event(uv_async_t *async);
+static void on_thread_end(void *arg);
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
@@ -150,7 +152,6 @@ static void op_thread(void *arg)
 
     if (stage == NULL) {
         sw_err_set(&op->err, -ENOMEM, "image operation");
-        tell_loop(op, OP_EVENT_END);
         return;
     }
     r = stage_open(stage, op->store, op->cancel_fd, &op->err);
@@ -169,7 +170,6 @@ static void op_thread(void *arg)
     }
     stage_close(stage);
     sw_free(stage);
-    tell_loop(op, OP_EVENT_END);
 }
 
 int op_found(struct image_op *op, struct image *image, char *const *names, size_t n_names,
@@ -262,12 +262,7 @@ void op_start(struct image_op *op)
     op->lent = op->later && unpackers_take(s->unpackers, &op->child, &op->err) == 0;
     op->err.code = 0; /* on failure the thread starts its own if needed */
     s->ops_running++;
-    if (uv_thread_create(&op->thread, op_thread, op) == 0)
-        return;
-    s->ops_running--;
-    op->state = OP_QUEUED;
-    sw_err_set(&op->err, -EAGAIN, "start a thread");
-    tell_loop(op, OP_EVENT_END);
+    sw_work_queue(s->loop, SW_WORK_MAY_HANG, op_thread, on_thread_end, op);
 }
 
 static void say(struct image_op *op, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
@@ -358,14 +353,12 @@ static void on_committed(const struct sw_err *err, void *arg)
     op_end(arg, err);
 }
 
-static void on_thread_end(struct image_op *op)
+static void on_thread_end(void *arg)
 {
+    struct image_op *op = arg;
     struct image_store *s = op->store;
 
-    if (op->state == OP_RUNNING) {
-        uv_thread_join(&op->thread);
-        s->ops_running--;
-    }
+    s->ops_running--;
     if (op->lent)
         unpackers_back(s->unpackers, &op->child);
     /* Sweep what was staged but not used. Successful build steps skip this, because the next step
@@ -390,11 +383,9 @@ static void on_event(uv_async_t *async)
     struct image_op *op = async->data;
     int event = atomic_exchange(&op->event, OP_EVENT_NONE);
 
-    if (op->state == OP_ENDED)
+    if (op->state != OP_RUNNING)
         return;
-    if (event == OP_EVENT_END) {
-        on_thread_end(op);
-    } else if (event == OP_EVENT_NOTIFY && op->cb != NULL && op->on_notify != NULL) {
+    if (event == OP_EVENT_NOTIFY && op->cb != NULL && op->on_notify != NULL) {
         op->on_notify(op);
     } else if (event == OP_EVENT_FETCH && op->cb != NULL && op->source != NULL) {
         op->fetching = op->fetch_size > 0;

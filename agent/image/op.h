@@ -17,7 +17,7 @@
 #include "common/base/strs.h"
 
 enum op_state { OP_QUEUED, OP_RUNNING, OP_COMMITTING, OP_ENDED };
-enum op_event { OP_EVENT_NONE = 0, OP_EVENT_FETCH = 1, OP_EVENT_END = 2, OP_EVENT_NOTIFY = 3 };
+enum op_event { OP_EVENT_NONE = 0, OP_EVENT_FETCH = 1, OP_EVENT_NOTIFY = 2 };
 /* Each kind has its own limit of threads, so operations wait only for others of the same kind. */
 enum op_kind {
     OP_CLIENT,   /* the data comes from a client */
@@ -49,7 +49,6 @@ struct image_op {
     /* changes the store after a success, before the index is written; may be NULL */
     void (*before_commit)(struct image_op *op);
     uv_async_t async;
-    uv_thread_t thread;
     unsigned open_handles;
 
     int in_fd; /* the thread's end of the pipe */

@@ -21,6 +21,7 @@
 #include "agent/image/store.h"
 #include "common/base/alloc.h"
 #include "common/base/strs.h"
+#include "common/io/work.h"
 
 struct save_image { /* what the thread knows of one */
     char id[IMAGE_DIGEST_LEN + 1];
@@ -39,9 +40,7 @@ struct image_save {
     const struct image_save_cb *cb; /* NULL once canceled */
     void *arg;
     uv_pipe_t in;
-    uv_async_t async;
-    uv_thread_t thread;
-    unsigned open_handles;
+    unsigned refs; /* the pipe and the job */
     bool pipe_closed;
     bool thread_ended;
     bool paused;
@@ -281,7 +280,6 @@ static void save_thread(void *arg)
     }
     sw_close_ptr(&s->files_fd);
     child_close(&packer);
-    uv_async_send(&s->async);
 }
 
 /* ---- the loop -------------------------------------------------------------------------------- */
@@ -298,17 +296,21 @@ static void images_free(struct image_save *s)
     sw_strs_fini(&s->written);
 }
 
-static void on_closed(uv_handle_t *h)
+static void save_unref(struct image_save *s)
 {
-    struct image_save *s = h->data;
     struct image_store *store = s->store;
 
-    if (--s->open_handles > 0)
+    if (--s->refs > 0)
         return;
     images_free(s);
     sw_list_del(&s->link);
     sw_free(s);
     store_settle(store);
+}
+
+static void on_closed(uv_handle_t *h)
+{
+    save_unref(h->data);
 }
 
 static void close_pipe(struct image_save *s)
@@ -326,20 +328,17 @@ static void save_check_end(struct image_save *s)
     if (!s->thread_ended || !s->pipe_closed)
         return;
     s->cb = NULL;
-    uv_close((uv_handle_t *)&s->async, on_closed);
     if (cb != NULL)
         cb->on_done(s->err.code == 0 ? NULL : &s->err, s->arg);
 }
 
-static void on_thread_end(uv_async_t *async)
+static void on_thread_end(void *arg)
 {
-    struct image_save *s = async->data;
+    struct image_save *s = arg;
 
-    if (s->thread_ended)
-        return;
-    uv_thread_join(&s->thread);
     s->thread_ended = true;
     save_check_end(s);
+    save_unref(s);
 }
 
 static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
@@ -471,16 +470,9 @@ int image_save(struct image_store *store, struct image_save **out, const char *c
     sw_list_push_back(&store->saves, &s->link);
     uv_pipe_init(store->loop, &s->in, 0);
     uv_pipe_open(&s->in, fds[0]);
-    uv_async_init(store->loop, &s->async, on_thread_end);
     s->in.data = s;
-    s->async.data = s;
-    s->open_handles = 2;
-    if (uv_thread_create(&s->thread, save_thread, s) != 0) {
-        close(fds[1]);
-        s->thread_ended = true;
-        image_save_cancel(s);
-        return sw_err_set(err, -EAGAIN, "save image: start a thread");
-    }
+    s->refs = 2;
+    sw_work_queue(store->loop, SW_WORK_MAY_HANG, save_thread, on_thread_end, s);
     image_save_read(s, true);
     *out = s;
     return 0;

@@ -15,6 +15,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 
 #define INDEX_MAX ((size_t)64 << 20)
@@ -239,9 +240,9 @@ int image_store_open(struct image_store **out, struct uv_loop_s *loop,
 
 /* ---- writing the index ----------------------------------------------------------------------- */
 
-static void on_write(uv_work_t *w)
+static void on_write(void *arg)
 {
-    struct image_store *s = w->data;
+    struct image_store *s = arg;
 
     if (s->write_text == NULL) {
         sw_err_set(&s->write_err, -ENOMEM, "write the image index");
@@ -268,12 +269,11 @@ static void on_write_failed(struct image_store *s)
     s->unwritten |= s->unsynced;
 }
 
-static void on_written(uv_work_t *w, int status)
+static void on_written(void *arg)
 {
-    struct image_store *s = w->data;
+    struct image_store *s = arg;
     struct sw_err err = s->write_err;
 
-    (void)status;
     if (err.code != 0) {
         on_write_failed(s);
     } else {
@@ -307,8 +307,8 @@ static void write_start(struct image_store *s)
     s->writing = true;
     s->write_err.code = 0;
     s->write_text = s->abandoned ? NULL : index_encode(s->images, s->n_images);
-    s->write_work.data = s;
-    uv_queue_work(s->loop, &s->write_work, on_write, on_written);
+    /* syncfs(2) can take long, but pulls wait for this write, so it must not queue. */
+    sw_work_queue(s->loop, SW_WORK_MAY_HANG, on_write, on_written, s);
 }
 
 int store_commit(struct image_store *s, image_done *done, void *arg, struct sw_err *err)

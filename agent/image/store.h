@@ -37,7 +37,6 @@ struct image_store {
     bool writing;
     struct sw_list waiters; /* for the next write */
     struct sw_list writers; /* for the one under way */
-    uv_work_t write_work;
     char *write_text;
     char *saved_text;        /* the last index that was written or read */
     bool abandoned;          /* a change failed halfway, so the next write must fail too */
@@ -48,7 +47,6 @@ struct image_store {
     bool sweep_wanted;
     bool sweep_partial; /* also remove partial downloads, because the disk is full */
     bool sweeping;
-    uv_work_t sweep_work;
     struct sweep *sweep;
 
     bool closing;

@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 
 #define PARTIAL_S (24 * 3600)
@@ -104,9 +105,10 @@ static void sweep_partial(struct sweep *w)
     closedir(d);
 }
 
-static void on_sweep(uv_work_t *work)
+static void on_sweep(void *arg)
 {
-    struct sweep *w = work->data;
+    const struct image_store *s = arg;
+    struct sweep *w = s->sweep;
 
     sweep_partial(w);
     sweep_folder(w, "layer");
@@ -121,12 +123,11 @@ static void sweep_free(struct sweep *w)
     sw_free(w);
 }
 
-static void on_swept(uv_work_t *work, int status)
+static void on_swept(void *arg)
 {
-    struct sweep *w = work->data;
-    struct image_store *s = sw_container_of(work, struct image_store, sweep_work);
+    struct image_store *s = arg;
+    struct sweep *w = sw_steal(s->sweep);
 
-    (void)status;
     if (w->err.code != 0)
         log_warn("images not swept: %s", w->err.msg);
     else if (w->removed > 0)
@@ -185,7 +186,8 @@ bool sweep_start(struct image_store *s)
         return false;
     }
     s->sweeping = true;
-    s->sweep_work.data = w;
-    uv_queue_work(s->loop, &s->sweep_work, on_sweep, on_swept);
+    s->sweep = w;
+    /* Pulls wait for the sweep, so it must not queue behind bulk work. */
+    sw_work_queue(s->loop, SW_WORK_MAY_HANG, on_sweep, on_swept, s);
     return true;
 }

@@ -21,8 +21,8 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/http/client.h"
-#include "common/io/thread_job.h"
 #include "common/io/timer.h"
+#include "common/io/work.h"
 #include "common/metrics/text.h"
 
 #define NETD_MS     1000
@@ -41,7 +41,7 @@ struct scrape {
     struct sw_timer deadline;
     struct sw_timer netd_timeout;
     struct net_peer_stats_request *netd;
-    struct sw_thread_job *job;
+    struct sw_work *job;
     struct sw_buf text; /* the node's own series */
     size_t sent;        /* bytes of @text */
     struct http_call *call;
@@ -70,7 +70,7 @@ static void scrape_free(struct scrape *s)
     if (s->call != NULL)
         http_call_cancel(s->call);
     net_cancel_peer_stats(s->netd);
-    sw_thread_job_cancel(s->job);
+    sw_work_abandon(s->job);
     sw_timer_fini(&s->deadline);
     sw_timer_fini(&s->netd_timeout);
     sw_buf_fini(&s->text);
@@ -256,12 +256,12 @@ static void read_cgroups(void *arg, const Swarm__V1__NetdStats *stats)
     struct scrape *s = arg;
     const struct metrics_sources *from = &s->all->sources;
     struct reading *r = sw_calloc(1, sizeof(*r));
-    const struct sw_thread_job_ops job = { .work = reading_work,
-                                           .done = on_read,
-                                           .free = reading_free,
-                                           .data = r,
-                                           .arg = s,
-                                           .what = "read the cgroups" };
+    const struct sw_work_ops job = { .work = reading_work,
+                                     .done = on_read,
+                                     .free = reading_free,
+                                     .data = r,
+                                     .arg = s,
+                                     .what = "read the cgroups" };
     struct sw_err err;
 
     assert(s->state == SCRAPE_NETD);
@@ -275,7 +275,7 @@ static void read_cgroups(void *arg, const Swarm__V1__NetdStats *stats)
     metrics_write_node(&r->text, from);
     metrics_write_overlay(&r->text, stats, from->net);
     if (metrics_containers_new(&r->containers, from->ctr_table, &err) < 0 ||
-        sw_thread_job_start(&s->job, from->loop, &job, &err) < 0) {
+        sw_work_start(&s->job, from->loop, &job, &err) < 0) {
         reading_free(r);
         fail(s, err.msg);
     }

@@ -11,7 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/strs.h"
-#include "common/io/thread_job.h"
+#include "common/io/work.h"
 #include "common/rpc/rpc.h"
 #include "common/rpc/window.h"
 #include "proto/pb.h"
@@ -36,7 +36,7 @@ struct transfer {
     void (*done)(void *arg, enum transfer_job job, const struct sw_err *err);
     void *arg;
     struct work *work;
-    struct sw_thread_job *job;
+    struct sw_work *job;
     struct sw_rpc_stream *stream; /* NULL once the transfer is interrupted */
     struct sw_err closed;         /* why the stream has ended; its code is 0 if that is unknown */
     int socket;
@@ -111,17 +111,17 @@ static void on_job_done(void *arg, void *data, const struct sw_err *err)
 
 int transfer_start(struct transfer *t, enum transfer_job job, struct sw_err *err)
 {
-    const struct sw_thread_job_ops ops = { .work = work_run,
-                                           .done = on_job_done,
-                                           .free = work_unref,
-                                           .data = t->work,
-                                           .arg = t,
-                                           .what = "copy a volume" };
+    const struct sw_work_ops ops = { .work = work_run,
+                                     .done = on_job_done,
+                                     .free = work_unref,
+                                     .data = t->work,
+                                     .arg = t,
+                                     .what = "copy a volume" };
 
     assert(t->job == NULL);
     t->work->job = job;
     atomic_fetch_add(&t->work->refs, 1);
-    if (sw_thread_job_start(&t->job, t->poll.loop, &ops, err) == 0)
+    if (sw_work_start(&t->job, t->poll.loop, &ops, err) == 0)
         return 0;
     work_unref(t->work);
     return err->code;
@@ -298,7 +298,7 @@ void transfer_free(struct transfer *t)
     if (t == NULL)
         return;
     transfer_interrupt(t);
-    sw_thread_job_cancel(t->job);
+    sw_work_abandon(t->job);
     uv_close((uv_handle_t *)&t->poll, on_poll_closed);
 }
 

@@ -15,7 +15,7 @@
  *   UDP sockets of swarm-netd, vxlan        swT<net> TAP or swX<net> vxlan
  *
  * Thread: every function and callback runs on the loop's thread. Kernel work is done by one job at
- * a time on libuv's pool, in the order of the calls. */
+ * a time on a worker thread, in the order of the calls. */
 #ifndef SWARM_AGENT_NET_NET_H
 #define SWARM_AGENT_NET_NET_H
 

@@ -1,25 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_job.c - one job at a time on libuv's pool.
+ * net_job.c - one job at a time on a worker thread.
  *
  * Order is that of submission. Between run() and done() the loop touches neither the job nor the
  * kernel half. */
 #include "agent/net/net_priv.h"
+#include "common/io/work.h"
 
 static void job_start(struct net *net);
 
-static void job_work(uv_work_t *w)
+static void job_work(void *arg)
 {
-    struct net *net = w->data;
+    struct net *net = arg;
 
     net->running->run(net->running);
 }
 
-static void job_after(uv_work_t *w, int status)
+static void job_after(void *arg)
 {
-    struct net *net = w->data;
+    struct net *net = arg;
     struct net_job *j = net->running;
 
-    (void)status; /* jobs are never cancelled */
     net->running = NULL;
     net->stat_netlink = net->kern->node.changes + net->kern->over.changes;
     net->stat_nft = net->kern->nft_runs;
@@ -39,8 +39,7 @@ static void job_start(struct net *net)
     if (l == NULL)
         return;
     net->running = sw_list_entry(l, struct net_job, link);
-    net->work.data = net;
-    (void)uv_queue_work(net->loop, &net->work, job_work, job_after);
+    sw_work_queue(net->loop, SW_WORK_SHORT, job_work, job_after, net);
 }
 
 void net_job_submit(struct net *net, struct net_job *j, net_job_fn run, net_job_fn done)

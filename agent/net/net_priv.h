@@ -22,7 +22,7 @@
  *   net_problem.c     reporting what does not work
  *   net_paths.c       "swarm node ping", and reporting broken paths to other nodes
  *   net_ports.c       reporting conflicts of published ports
- *   net_job.c         one job at a time on libuv's pool */
+ *   net_job.c         one job at a time on a worker thread */
 #ifndef SWARM_AGENT_NET_NET_PRIV_H
 #define SWARM_AGENT_NET_NET_PRIV_H
 
@@ -182,7 +182,6 @@ struct net {
     struct kern *kern; /* belongs to the running job */
     struct sw_list jobs;
     struct net_job *running;
-    uv_work_t work;
     struct sw_timer flush;        /* changes that came together go together */
     struct sw_timer repair;       /* something could not be put into the kernel */
     struct sw_timer wait;         /* while containers wait for tables */

@@ -9,6 +9,7 @@
 #include "agent/registry/helper_setup.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/io/work.h"
 #include "common/json/member.h"
 #include "common/rules/shown_text.h"
 
@@ -26,7 +27,6 @@ static void ask(void *arg)
         a->err.code = 0;
     else
         sw_shown_text(a->err.msg, sizeof(a->err.msg));
-    (void)uv_async_send(&a->ended);
 }
 
 static void query_free(struct registry_query *a)
@@ -44,28 +44,18 @@ static void query_free(struct registry_query *a)
 
 static void on_closed(uv_handle_t *h)
 {
-    struct registry_query *a = h->data;
-
-    if (--a->open_handles == 0)
-        query_free(a);
+    query_free(h->data);
 }
 
-static void close_all(struct registry_query *a)
+static void on_ended(void *arg)
 {
-    uv_close((uv_handle_t *)&a->ended, on_closed);
-    uv_close((uv_handle_t *)&a->deadline, on_closed);
-}
+    struct registry_query *a = arg;
 
-static void on_ended(uv_async_t *async)
-{
-    struct registry_query *a = async->data;
-
-    (void)uv_thread_join(&a->thread);
     if (a->late && a->err.code != 0)
         (void)sw_err_set(&a->err, SW_E_DEADLINE, "the registry does not answer");
     if (a->done != NULL)
         a->done(a->arg, a->answer, a->err.code != 0 ? &a->err : NULL);
-    close_all(a);
+    uv_close((uv_handle_t *)&a->deadline, on_closed);
 }
 
 static void stop(struct registry_query *a)
@@ -103,16 +93,11 @@ int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint6
         query_free(a);
         return sw_err_set(err, -ENOMEM, "ask a registry");
     }
-    a->ended.data = a;
     a->deadline.data = a;
-    a->open_handles = 2;
-    (void)uv_async_init(loop, &a->ended, on_ended);
     (void)uv_timer_init(loop, &a->deadline);
     (void)uv_timer_start(&a->deadline, on_deadline, deadline_ms, 0);
-    if (uv_thread_create(&a->thread, ask, a) == 0)
-        return 0;
-    close_all(a);
-    return sw_err_set(err, -EAGAIN, "start a thread");
+    sw_work_queue(loop, SW_WORK_MAY_HANG, ask, on_ended, a);
+    return 0;
 }
 
 /* ---- login ----------------------------------------------------------------------------------- */

@@ -10,10 +10,7 @@
 #include "agent/registry/registry.h"
 
 struct registry_query {
-    uv_thread_t thread;
-    uv_async_t ended;
     uv_timer_t deadline;
-    unsigned open_handles;
     /* the deadline has expired */
     bool late;
     atomic_bool connected; /* see registry_query_is_connected() */
@@ -35,7 +32,7 @@ struct registry_query {
 
 /** registry_query_start() - start the query @a, which is freed on failure. A NULL string in @a
  * stands for a failed allocation.
- * Return: 0; -ENOMEM; -EAGAIN. */
+ * Return: 0; -ENOMEM. */
 int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint64_t deadline_ms,
                          struct sw_err *err);
 

@@ -19,6 +19,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/io/work.h"
 
 #define LOG_POLL_MS                                                                                \
     1000 /* a change that inotify does not tell, e.g. when it has no watches left                  \
@@ -35,7 +36,6 @@ static const struct sw_state states[] = {
 _Static_assert(SW_ARRAY_LEN(states) == LOG_STATES, "one row per state");
 
 struct container_log {
-    uv_work_t work;
     uv_fs_event_t watch;
     uv_timer_t poll;
     struct uv_loop_s *loop;
@@ -162,9 +162,9 @@ static int read_more(struct container_log *l)
     return 0;
 }
 
-static void log_work(uv_work_t *req)
+static void log_work(void *arg)
 {
-    struct container_log *l = req->data;
+    struct container_log *l = arg;
 
     l->entries_len = 0;
     l->status = l->finished ? 0 : read_more(l);
@@ -196,14 +196,15 @@ static void on_closed(uv_handle_t *h)
         log_destroy(l);
 }
 
-static void log_after(uv_work_t *req, int status);
+static void log_after(void *arg);
 
 static void log_read(struct container_log *l)
 {
     log_go(l, LOG_READING);
     l->changed = false;
     l->working = true;
-    (void)uv_queue_work(l->loop, &l->work, log_work, log_after);
+    /* The first read may search the whole log for its starting point. */
+    sw_work_queue(l->loop, l->begun ? SW_WORK_SHORT : SW_WORK_MAY_HANG, log_work, log_after, l);
 }
 
 static void wake(struct container_log *l)
@@ -228,11 +229,10 @@ static void on_timer(uv_timer_t *t)
     wake(t->data);
 }
 
-static void log_after(uv_work_t *req, int status)
+static void log_after(void *arg)
 {
-    struct container_log *l = req->data;
+    struct container_log *l = arg;
 
-    (void)status;
     l->working = false;
     if (l->state == LOG_CLOSED) {
         if (l->open_handles == 0)
@@ -262,7 +262,6 @@ int container_log_open(struct container_log **out, struct container_host *host, 
         return sw_err_set(err, -ENOMEM, "open log");
     l->loop = host->loop;
     l->opts = *opts;
-    l->work.data = l;
     l->dir = open(bundle, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (l->dir < 0) {
         int r = sw_err_errno(err, errno, "open log of '%s'", bundle);

@@ -3,7 +3,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -17,6 +16,7 @@
 #include "common/base/alloc.h"
 #include "common/io/remove.h"
 #include "common/io/trash.h"
+#include "common/io/work.h"
 
 #define END_TRIES   2000 /* of END_WAIT_US: four seconds */
 #define END_WAIT_US 2000
@@ -45,7 +45,6 @@ static int end_cgroup(const struct cgroup *cg, struct sw_err *err)
 /* ---- one container ---- */
 
 struct remove_job {
-    uv_work_t work;
     struct cgroup cg;
     struct sw_trash *trash; /* NULL: remove the files in this job */
     char *bundle;
@@ -55,9 +54,9 @@ struct remove_job {
     void *data;
 };
 
-static void remove_work(uv_work_t *req)
+static void remove_work(void *arg)
 {
-    struct remove_job *job = req->data;
+    struct remove_job *job = arg;
 
     struct sw_err cgroup_err;
     int cgroup_status = end_cgroup(&job->cg, &cgroup_err);
@@ -76,11 +75,10 @@ static void remove_work(uv_work_t *req)
     }
 }
 
-static void remove_after(uv_work_t *req, int status)
+static void remove_after(void *arg)
 {
-    struct remove_job *job = req->data;
+    struct remove_job *job = arg;
 
-    (void)status;
     if (job->done != NULL)
         job->done(job->status, &job->err, job->data);
     sw_trash_unref(job->trash);
@@ -98,7 +96,6 @@ int container_remove(struct container_host *host, const char *id, const char *bu
 
     if (job == NULL)
         return sw_err_set(err, -ENOMEM, "remove container");
-    job->work.data = job;
     job->done = done;
     job->data = data;
     job->bundle = sw_strdup(bundle);
@@ -109,9 +106,8 @@ int container_remove(struct container_host *host, const char *id, const char *bu
         r = host_cgroup_of(host, id, dir, &job->cg, err);
     if (r == 0) {
         job->trash = sw_trash_ref(host->trash);
-        r = uv_queue_work(host->loop, &job->work, remove_work, remove_after);
-        if (r < 0)
-            r = sw_err_set(err, r, "remove container: %s", uv_strerror(r));
+        /* The job waits for processes to exit, and deletes the files if the trash is full. */
+        sw_work_queue(host->loop, SW_WORK_MAY_HANG, remove_work, remove_after, job);
     }
     if (r < 0) {
         sw_trash_unref(job->trash);
@@ -124,7 +120,6 @@ int container_remove(struct container_host *host, const char *id, const char *bu
 /* ---- all that nobody knows ---- */
 
 struct sweep_job {
-    uv_work_t work;
     struct cgroup parent;
     bool (*known)(const char *id, void *data);
     char (*ids)[CONTAINER_ID_CHARS + 1];
@@ -155,9 +150,9 @@ static void sweep_found(const char *id, void *data)
     (void)snprintf(job->ids[job->len++], sizeof(*job->ids), "%.64s", id);
 }
 
-static void sweep_work(uv_work_t *req)
+static void sweep_work(void *arg)
 {
-    struct sweep_job *job = req->data;
+    struct sweep_job *job = arg;
     struct cgroup cg = job->parent;
     struct sw_err err;
 
@@ -168,11 +163,10 @@ static void sweep_work(uv_work_t *req)
     }
 }
 
-static void sweep_after(uv_work_t *req, int status)
+static void sweep_after(void *arg)
 {
-    struct sweep_job *job = req->data;
+    struct sweep_job *job = arg;
 
-    (void)status;
     if (job->done != NULL)
         job->done(job->ended, job->data);
     sw_free(job->ids);
@@ -187,16 +181,13 @@ int container_host_sweep(struct container_host *host, bool (*known)(const char *
 
     if (job == NULL)
         return sw_err_set(err, -ENOMEM, "sweep containers");
-    job->work.data = job;
     job->known = known;
     job->done = done;
     job->data = data;
     r = host_cgroup(host, "", &job->parent, err); /* the host may be gone before the job */
     if (r == 0) {
         cgroup_children(&job->parent, sweep_found, job);
-        r = uv_queue_work(host->loop, &job->work, sweep_work, sweep_after);
-        if (r < 0)
-            r = sw_err_set(err, r, "sweep containers: %s", uv_strerror(r));
+        sw_work_queue(host->loop, SW_WORK_MAY_HANG, sweep_work, sweep_after, job);
     }
     if (r < 0) {
         sw_free(job->ids);
@@ -269,40 +260,26 @@ struct close_job {
     int fds[];
 };
 
-static void close_fds(const int *fds, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (fds[i] >= 0)
-            (void)close(fds[i]);
-}
-
-static void *close_job_run(void *arg)
+static void close_job_run(void *arg)
 {
     struct close_job *job = arg;
 
-    close_fds(job->fds, job->n);
+    for (size_t i = 0; i < job->n; i++)
+        sw_close_ptr(&job->fds[i]);
     sw_free(job);
-    return NULL;
 }
 
 void container_root_close(const int *fds, size_t n)
 {
     struct close_job *job;
-    pthread_t thread;
 
     while (n > 0 && fds[n - 1] < 0)
         n--;
     if (n == 0)
         return;
     job = sw_malloc(sizeof(*job) + n * sizeof(*fds));
-    if (job != NULL) {
-        job->n = n;
-        memcpy(job->fds, fds, n * sizeof(*fds));
-        if (pthread_create(&thread, NULL, close_job_run, job) == 0) {
-            (void)pthread_detach(thread);
-            return;
-        }
-        sw_free(job);
-    }
-    close_fds(fds, n);
+    job->n = n;
+    memcpy(job->fds, fds, n * sizeof(*fds));
+    if (sw_work_detach(close_job_run, job) < 0)
+        close_job_run(job);
 }

@@ -16,7 +16,7 @@
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
-#include "common/io/thread_job.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -29,7 +29,7 @@ struct move_state {
     struct volumes *all;
     Swarm__V1__VolumeMoveState *now;
     Swarm__V1__VolumeMoveState *next; /* takes effect when @job succeeds; may be NULL */
-    struct sw_thread_job *job;
+    struct sw_work *job;
     volume_move_done *done;
     void *arg;
 };
@@ -71,7 +71,7 @@ static struct move_state *state_new(struct volumes *all, uint64_t id)
 static void state_free(struct move_state *s)
 {
     sw_list_del(&s->link);
-    sw_thread_job_cancel(s->job);
+    sw_work_abandon(s->job);
     pb_free(s->now);
     pb_free(s->next);
     sw_free(s);
@@ -261,12 +261,12 @@ static int start_write(struct move_state *s, const Swarm__V1__VolumeMoveState *s
                        struct sw_err *err)
 {
     struct write *w = sw_calloc(1, sizeof(*w));
-    const struct sw_thread_job_ops job = { .work = write_work,
-                                           .done = on_written,
-                                           .free = write_free,
-                                           .data = w,
-                                           .arg = s,
-                                           .what = "save the state of a volume move" };
+    const struct sw_work_ops job = { .work = write_work,
+                                     .done = on_written,
+                                     .free = write_free,
+                                     .data = w,
+                                     .arg = s,
+                                     .what = "save the state of a volume move" };
     int r;
 
     if (w == NULL)
@@ -278,7 +278,7 @@ static int start_write(struct move_state *s, const Swarm__V1__VolumeMoveState *s
         (state != NULL && (w->path == NULL || pb_pack(state, &w->state) < 0)))
         r = sw_err_set(err, -ENOMEM, "out of memory");
     else
-        r = sw_thread_job_start(&s->job, s->all->o.loop, &job, err);
+        r = sw_work_start(&s->job, s->all->o.loop, &job, err);
     if (r < 0)
         write_free(w);
     return r;

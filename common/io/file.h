@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * file.h - small whole files. All calls block; what is large or slow goes to uv_queue_work. */
+ * file.h - small whole files. All calls block; what is large or slow goes to work.h. */
 #ifndef SWARM_COMMON_IO_FILE_H
 #define SWARM_COMMON_IO_FILE_H
 

@@ -14,11 +14,12 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/io/work.h"
 
 #define SIZE_DEPTH 64 /* each level holds a descriptor open */
 
 struct sw_sizes {
-    uv_work_t req;
+    struct sw_work *work;
     atomic_bool canceled;
     char **paths;
     uint64_t *bytes;
@@ -95,9 +96,9 @@ static uint64_t count(const char *path, const atomic_bool *canceled)
     return c.bytes;
 }
 
-static void count_all(uv_work_t *req)
+static void count_all(void *arg)
 {
-    const struct sw_sizes *s = req->data;
+    const struct sw_sizes *s = arg;
 
     for (size_t i = 0; i < s->n; i++)
         s->bytes[i] = count(s->paths[i], &s->canceled);
@@ -114,11 +115,10 @@ static void sizes_free(struct sw_sizes *s)
     sw_free(s);
 }
 
-static void on_counted(uv_work_t *req, int status)
+static void on_counted(void *arg)
 {
-    struct sw_sizes *s = req->data;
+    struct sw_sizes *s = arg;
 
-    (void)status;
     if (!atomic_load(&s->canceled))
         s->done(s->arg, s->bytes);
     sizes_free(s);
@@ -129,7 +129,7 @@ void sw_sizes_cancel(struct sw_sizes *s)
     if (s == NULL)
         return;
     atomic_store(&s->canceled, true);
-    (void)uv_cancel((uv_req_t *)&s->req);
+    sw_work_cancel(s->work);
 }
 
 static int copy_paths(struct sw_sizes *s, const char *const *paths, size_t n)
@@ -157,11 +157,11 @@ int sw_sizes_start(struct sw_sizes **out, struct uv_loop_s *loop, const char *co
     atomic_init(&s->canceled, false);
     s->done = done;
     s->arg = arg;
-    s->req.data = s;
-    if (copy_paths(s, paths, n) < 0 || uv_queue_work(loop, &s->req, count_all, on_counted) < 0) {
+    if (copy_paths(s, paths, n) < 0) {
         sizes_free(s);
         return sw_err_set(err, -ENOMEM, "out of memory");
     }
+    s->work = sw_work_queue(loop, SW_WORK_BULK, count_all, on_counted, s);
     *out = s;
     return 0;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * size.h - measure the disk usage of directory trees whose contents a container controls.
  *
- * The walk runs on the thread pool and takes time proportional to the number of files. It sums the
+ * The walk runs on a worker thread and takes time proportional to the number of files. It sums the
  * file sizes and counts hard links once. It follows no symlinks, stays on one file system and
  * descends at most 64 levels. Whatever cannot be read counts as zero. */
 #ifndef SWARM_COMMON_IO_SIZE_H

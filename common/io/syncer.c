@@ -15,6 +15,7 @@
 #include "common/base/list.h"
 #include "common/base/strs.h"
 #include "common/base/time.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 
 struct waiter {
@@ -41,12 +42,11 @@ struct sw_syncer {
 
     /* While @busy, the thread has the following. */
     bool busy;
-    uv_work_t work;
     struct batch current;
     struct sw_err result;
 };
 
-/* ---- on the thread pool ---------------------------------------------------------------------- */
+/* ---- on a worker thread ---------------------------------------------------------------------- */
 
 static void sync_path(const char *path, bool whole, struct sw_err *err)
 {
@@ -66,9 +66,9 @@ static void sync_path(const char *path, bool whole, struct sw_err *err)
         (void)sw_err_errno(err, errno, "sync '%s'", path);
 }
 
-static void sync_batch(uv_work_t *work)
+static void sync_batch(void *arg)
 {
-    struct sw_syncer *s = work->data;
+    struct sw_syncer *s = arg;
 
     if (s->current.whole)
         sync_path(s->root, true, &s->result);
@@ -78,7 +78,7 @@ static void sync_batch(uv_work_t *work)
 
 /* ---- on the loop ----------------------------------------------------------------------------- */
 
-static void on_synced(uv_work_t *work, int status);
+static void on_synced(void *arg);
 
 static bool has_next(const struct sw_syncer *s)
 {
@@ -94,8 +94,7 @@ static void start_next(struct sw_syncer *s)
     s->result.code = 0;
     s->busy = true;
     s->started++;
-    s->work.data = s;
-    (void)uv_queue_work(s->loop, &s->work, sync_batch, on_synced);
+    sw_work_queue(s->loop, SW_WORK_SHORT, sync_batch, on_synced, s);
 }
 
 static bool has_failed_since(const struct sw_syncer *s, int64_t since_ns)
@@ -103,12 +102,11 @@ static bool has_failed_since(const struct sw_syncer *s, int64_t since_ns)
     return s->failed_ns != 0 && s->failed_ns >= since_ns;
 }
 
-static void on_synced(uv_work_t *work, int status)
+static void on_synced(void *arg)
 {
-    struct sw_syncer *s = work->data;
+    struct sw_syncer *s = arg;
     const uint64_t finished = s->started;
 
-    (void)status;
     if (s->result.code != 0) {
         log_error("cannot sync to disk: %s", s->result.msg);
         s->failure = s->result;

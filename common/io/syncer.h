@@ -2,7 +2,7 @@
  * syncer.h - sync files and directories to disk without blocking the event loop (group commit).
  *
  * A module writes on the loop, which only reaches the page cache, and names the files and
- * directories that it has changed. They are synced in batches on libuv's thread pool, in the order
+ * directories that it has changed. They are synced in batches on a worker thread, in the order
  * in which they were named. Whoever acknowledges a change waits for the syncer first.
  *
  * All functions run on the loop thread. */

@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,6 +17,7 @@
 #include "common/base/list.h"
 #include "common/base/time.h"
 #include "common/io/remove.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 
 #define TRASH_NAMES   1000 /* names to try, since entries of earlier runs may still exist */
@@ -34,15 +34,14 @@ struct sw_trash {
     const char *prefix;
     size_t limit;
     atomic_bool closing;
-    unsigned refs; /* loop thread only */
+    unsigned refs;          /* loop thread only */
+    pthread_cond_t stopped; /* @running was cleared */
     pthread_mutex_t lock;
     /* Protected by the lock: */
     struct sw_list items;
-    size_t len;       /* entries in the list, plus the one being removed */
-    uint64_t next;    /* number in the name of the next entry */
-    pthread_t thread; /* valid if @started is set */
-    bool started;     /* the thread has not been joined yet */
-    bool running;     /* the thread will check the list again before it exits */
+    size_t len;    /* entries in the list, plus the one being removed */
+    uint64_t next; /* number in the name of the next entry */
+    bool running;  /* the thread will check the list again before it exits */
 };
 
 /* ---- the thread ---- */
@@ -65,7 +64,7 @@ static void remove_item(const struct sw_trash *t, const struct item *it)
                  path != NULL ? err.msg : "no memory");
 }
 
-static void *empty(void *arg)
+static void empty(void *arg)
 {
     struct sw_trash *t = arg;
 
@@ -84,25 +83,16 @@ static void *empty(void *arg)
         t->len--;
     }
     t->running = false;
+    (void)pthread_cond_signal(&t->stopped);
     (void)pthread_mutex_unlock(&t->lock);
-    return NULL;
 }
 
 /* Start the thread unless it is running. The lock must be held. If no thread can be created, the
  * entries wait for the next call. */
 static void wake(struct sw_trash *t)
 {
-    sigset_t all;
-    sigset_t old;
-
-    if (t->running)
-        return;
-    if (t->started) /* it is about to return, so this does not block */
-        (void)pthread_join(t->thread, NULL);
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &old);
-    t->started = t->running = pthread_create(&t->thread, NULL, empty, t) == 0;
-    (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+    if (!t->running)
+        t->running = sw_work_detach(empty, t) == 0;
 }
 
 /* ---- interface ---- */
@@ -151,6 +141,7 @@ int sw_trash_new(struct sw_trash **out, const char *path, const char *prefix, si
     t->refs = 1;
     t->next = (uint64_t)sw_now_ns();
     sw_list_init(&t->items);
+    (void)pthread_cond_init(&t->stopped, NULL);
     (void)pthread_mutex_init(&t->lock, NULL);
     t->path = sw_strdup(path);
     r = t->path == NULL ? -ENOMEM : 0;
@@ -184,10 +175,13 @@ void sw_trash_unref(struct sw_trash *t)
     if (t == NULL || --t->refs > 0)
         return;
     t->closing = true;
-    if (t->started)
-        (void)pthread_join(t->thread, NULL);
+    (void)pthread_mutex_lock(&t->lock);
+    while (t->running)
+        (void)pthread_cond_wait(&t->stopped, &t->lock);
+    (void)pthread_mutex_unlock(&t->lock);
     while ((l = sw_list_pop_front(&t->items)) != NULL)
         sw_free(sw_list_entry(l, struct item, link));
+    (void)pthread_cond_destroy(&t->stopped);
     (void)pthread_mutex_destroy(&t->lock);
     sw_free(t->path);
     sw_free(t);

@@ -22,7 +22,7 @@
 #define RAFT_IO_TIMEOUT_NOW           RAFT_TIMEOUT_NOW
 #define raft_tribool_true             true
 #define raft_tribool_false            false
-typedef uv_work_t cons_compat_work;
+typedef struct consensus *cons_compat_work;
 #else
 #define CONS_LIBRAFT_0_15 1
 typedef struct raft_io_async_work cons_compat_work;

@@ -16,6 +16,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/crypto/backup.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/store/snapshot.h"
@@ -32,7 +33,7 @@ struct backup {
     uint8_t key[SW_UNLOCK_KEY_BYTES];
     uint64_t index; /* the store must reach this index; 0 until the leader has answered */
     struct sw_timer timer;
-    uv_work_t work; /* while it runs, the worker thread owns the members below */
+    /* while a job runs, the worker thread owns the members below */
     struct store_snapshot *snapshot;
     struct sw_backup plain;
     struct sw_buf file;
@@ -57,9 +58,9 @@ static void finish(struct backup *b)
     sw_secret_free(b);
 }
 
-static void seal_and_check(uv_work_t *work)
+static void seal_and_check(void *arg)
 {
-    struct backup *b = work->data;
+    struct backup *b = arg;
     struct sw_backup plain = { .head = b->plain.head };
     int r;
 
@@ -76,25 +77,23 @@ static void seal_and_check(uv_work_t *work)
     b->err.code = r;
 }
 
-static void on_sealed(uv_work_t *work, int status)
+static void on_sealed(void *arg)
 {
-    (void)status; /* never canceled */
-    finish(work->data);
+    finish(arg);
 }
 
-static void build_snapshot(uv_work_t *work)
+static void build_snapshot(void *arg)
 {
-    struct backup *b = work->data;
+    struct backup *b = arg;
 
     b->err.code = store_snapshot_work(b->snapshot, &b->err);
 }
 
-static void continue_snapshot(uv_work_t *work, int status)
+static void continue_snapshot(void *arg)
 {
-    struct backup *b = work->data;
+    struct backup *b = arg;
     int r = b->err.code;
 
-    (void)status; /* never canceled */
     if (r == 0 && b->m->stopping)
         r = sw_err_set(&b->err, SW_E_UNAVAILABLE, "this manager is stopping");
     if (r == 0)
@@ -102,9 +101,9 @@ static void continue_snapshot(uv_work_t *work, int status)
     if (r < 0)
         finish(b);
     else if (r > 0)
-        (void)uv_queue_work(b->m->loop, &b->work, build_snapshot, continue_snapshot);
+        sw_work_queue(b->m->loop, SW_WORK_BULK, build_snapshot, continue_snapshot, b);
     else
-        (void)uv_queue_work(b->m->loop, &b->work, seal_and_check, on_sealed);
+        sw_work_queue(b->m->loop, SW_WORK_BULK, seal_and_check, on_sealed, b);
 }
 
 static int begin_snapshot(struct backup *b)
@@ -200,7 +199,7 @@ static void poll_backup(void *arg)
         finish(b);
     } else {
         b->err.code = 0; /* an earlier question to the leader may have failed */
-        continue_snapshot(&b->work, 0);
+        continue_snapshot(b);
     }
 }
 
@@ -221,7 +220,7 @@ void manager_on_backup(struct http_request *req, void *arg)
         http_reply_error(req, 500, "out of memory");
         return;
     }
-    *b = (struct backup){ .m = m, .req = req, .work.data = b };
+    *b = (struct backup){ .m = m, .req = req };
     m->backing_up = true;
     if (sw_unlock_key_parse(key != NULL ? key : "", b->key, &b->err) < 0) {
         (void)sw_err_wrap(&b->err, "header " SW_BACKUP_KEY_HEADER);

@@ -15,6 +15,7 @@
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/io/timer.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 
 struct history_file {
@@ -26,8 +27,7 @@ struct history_file {
     int64_t rest_until_ms; /* monotonic; no write begins earlier */
     struct sw_buf last;    /* from history_file_close(), until the write before it is done */
     bool failing;          /* the last write failed, which has been logged */
-    bool busy;             /* the thread pool owns @job */
-    uv_work_t work;
+    bool busy;             /* the worker thread owns @job */
     struct job {
         struct visualizer_storage storage; /* without its directories */
         char path[512];
@@ -56,14 +56,14 @@ static int write_file(const struct job *j, struct sw_err *err)
     return sw_file_write(j->path, sealed, len, 0600, err);
 }
 
-static void on_work(uv_work_t *work)
+static void on_work(void *arg)
 {
-    struct job *j = &((struct history_file *)work->data)->job;
+    struct job *j = &((struct history_file *)arg)->job;
 
     j->err.code = write_file(j, &j->err);
 }
 
-static void on_written(uv_work_t *work, int status);
+static void on_written(void *arg);
 
 /* Takes the memory of @text. */
 static void start_write(struct history_file *h, struct sw_buf *text)
@@ -71,7 +71,7 @@ static void start_write(struct history_file *h, struct sw_buf *text)
     h->job.text = *text;
     sw_buf_init(text);
     h->busy = true;
-    (void)uv_queue_work(h->loop, &h->work, on_work, on_written); /* fails only without on_work */
+    sw_work_queue(h->loop, SW_WORK_SHORT, on_work, on_written, h);
 }
 
 /* After history_file_close(): writes what is left, and then frees @h. */
@@ -85,12 +85,11 @@ static void finish(struct history_file *h)
         sw_free(h);
 }
 
-static void on_written(uv_work_t *work, int status)
+static void on_written(void *arg)
 {
-    struct history_file *h = work->data;
+    struct history_file *h = arg;
     const bool failed = h->job.err.code != 0;
 
-    (void)status; /* it is never cancelled */
     if (failed && !h->failing)
         log_warn("visualizer history not saved: %s", h->job.err.msg);
     if (!failed)
@@ -196,7 +195,6 @@ int history_file_open(struct history_file **out, struct uv_loop_s *loop, struct 
         return err->code;
     h->loop = loop;
     h->feed = feed;
-    h->work.data = h;
     h->job.storage = *storage;
     h->job.storage.state_dir = h->job.storage.run_dir = NULL;
     (void)snprintf(h->job.path, sizeof(h->job.path), "%s/" HISTORY_FILE_NAME, storage->state_dir);

@@ -25,7 +25,7 @@ struct transfer {
     struct http_request *req;
     const struct agent_api *node;
     enum archive_for what;
-    struct sw_thread_job *stat_job; /* NULL once the path is resolved */
+    struct sw_work *stat_job; /* NULL once the path is resolved */
     struct copy *copy;
     int lease; /* taken from struct archive_found */
 };
@@ -41,7 +41,7 @@ static void on_gone(struct http_request *req, void *arg)
     struct transfer *t = arg;
 
     if (t->stat_job != NULL)
-        sw_thread_job_cancel(t->stat_job);
+        sw_work_abandon(t->stat_job);
     else
         copy_cancel(t->copy);
     http_abort(req);

@@ -134,19 +134,19 @@ static int lookup(void *data, struct sw_err *err)
 
 /* ---- the loop -------------------------------------------------------------------------------- */
 
-int archive_stat(struct sw_thread_job **out, struct uv_loop_s *loop, const struct ctr *b,
+int archive_stat(struct sw_work **out, struct uv_loop_s *loop, const struct ctr *b,
                  enum archive_for what, const char *path, const char *name,
                  void (*done)(void *arg, void *found, const struct sw_err *err), void *arg,
                  struct sw_err *err)
 {
     struct lookup *k = sw_calloc(1, sizeof(*k));
-    const struct sw_thread_job_ops job = { .work = lookup,
-                                           .done = done,
-                                           .free = lookup_free,
-                                           .data = k,
-                                           .arg = arg,
-                                           .deadline_ms = LOOKUP_TIMEOUT_MS,
-                                           .what = "resolve a path in the container" };
+    const struct sw_work_ops job = { .work = lookup,
+                                     .done = done,
+                                     .free = lookup_free,
+                                     .data = k,
+                                     .arg = arg,
+                                     .deadline_ms = LOOKUP_TIMEOUT_MS,
+                                     .what = "resolve a path in the container" };
     int r;
 
     if (k == NULL)
@@ -164,7 +164,7 @@ int archive_stat(struct sw_thread_job **out, struct uv_loop_s *loop, const struc
     if (r == 0 && what == ARCHIVE_INTO_READ_ONLY)
         r = ctr_files_allow_writes(k->files, b, err);
     if (r == 0)
-        r = sw_thread_job_start(out, loop, &job, err);
+        r = sw_work_start(out, loop, &job, err);
     if (r < 0)
         lookup_free(k);
     return r;

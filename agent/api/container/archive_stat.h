@@ -6,7 +6,7 @@
 
 #include "agent/api/container/archive_path.h"
 #include "agent/sandbox/core/userns.h"
-#include "common/io/thread_job.h"
+#include "common/io/work.h"
 
 struct ctr;
 
@@ -37,7 +37,7 @@ struct archive_found {
  *
  * Return: 0; < 0: @done is not called.
  */
-int archive_stat(struct sw_thread_job **out, struct uv_loop_s *loop, const struct ctr *b,
+int archive_stat(struct sw_work **out, struct uv_loop_s *loop, const struct ctr *b,
                  enum archive_for what, const char *path, const char *name,
                  void (*done)(void *arg, void *found, const struct sw_err *err), void *arg,
                  struct sw_err *err);

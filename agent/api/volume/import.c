@@ -17,7 +17,7 @@
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/io/syncer.h"
-#include "common/io/thread_job.h"
+#include "common/io/work.h"
 
 #define INPUT_HIGH_BYTES ((size_t)512 << 10) /* reading from the client pauses above this */
 #define SYNC_DEADLINE_MS (30u * 60u * 1000u)
@@ -29,15 +29,15 @@ struct import_job {
     bool force;
     struct volume_staging *staging;
     int dir; /* opened before the first write, so that syncfs(2) reports all write errors */
-    struct copy *copy;          /* while extracting */
-    struct sw_thread_job *sync; /* while syncing the files */
+    struct copy *copy;    /* while extracting */
+    struct sw_work *sync; /* while syncing the files */
 };
 
 static void import_free(struct import_job *x)
 {
     if (x->copy != NULL)
         copy_cancel(x->copy);
-    sw_thread_job_cancel(x->sync);
+    sw_work_abandon(x->sync);
     volume_staging_free(x->staging);
     sw_close_ptr(&x->dir);
     sw_free(x);
@@ -173,18 +173,18 @@ static void free_descriptor(void *data)
 static int start_sync(struct import_job *x, struct sw_err *err)
 {
     int *fd = sw_malloc(sizeof(*fd));
-    const struct sw_thread_job_ops job = { .work = sync_files,
-                                           .done = on_files_synced,
-                                           .free = free_descriptor,
-                                           .data = fd,
-                                           .arg = x,
-                                           .deadline_ms = SYNC_DEADLINE_MS,
-                                           .what = "write the files to the disk" };
+    const struct sw_work_ops job = { .work = sync_files,
+                                     .done = on_files_synced,
+                                     .free = free_descriptor,
+                                     .data = fd,
+                                     .arg = x,
+                                     .deadline_ms = SYNC_DEADLINE_MS,
+                                     .what = "write the files to the disk" };
 
     if (fd == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     *fd = sw_steal_fd(&x->dir);
-    if (sw_thread_job_start(&x->sync, x->a->loop, &job, err) == 0)
+    if (sw_work_start(&x->sync, x->a->loop, &job, err) == 0)
         return 0;
     free_descriptor(fd);
     return err->code;

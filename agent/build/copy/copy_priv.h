@@ -47,9 +47,8 @@ struct copy_step {
     bool workdir_only, buildkit_rules;
     struct sw_strs lower, from, remotes;
 
-    /* owned by the worker while @working is set */
-    uv_work_t work;
-    bool working;
+    /* owned by the worker while @work is set */
+    struct sw_work *work;
     int result;
     struct sw_err err;
     int source; /* root of the source tree */
@@ -74,9 +73,9 @@ struct copy_step {
 };
 
 /* copy_work.c: run on a worker thread, and set @result and @err */
-void copy_step_look(uv_work_t *work);  /* finds the sources and computes their digest */
-void copy_step_open(uv_work_t *work);  /* opens or creates the destination */
-void copy_step_write(uv_work_t *work); /* copies the items from @at up to the next archive */
+void copy_step_look(void *arg);  /* finds the sources and computes their digest */
+void copy_step_open(void *arg);  /* opens or creates the destination */
+void copy_step_write(void *arg); /* copies the items from @at up to the next archive */
 
 /** copy_step_input_open() - open @item. @out needs copy_step_input_fini() even after a failure.
  * Return: 0; -errno. */

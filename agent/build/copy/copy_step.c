@@ -15,6 +15,7 @@
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
+#include "common/io/work.h"
 
 #define QUEUE_HIGH ((size_t)1 << 20)
 
@@ -74,7 +75,9 @@ void copy_step_cancel(struct copy_step *p)
 {
     stop_copies(p);
     p->canceled = true;
-    if (!p->working)
+    if (p->work != NULL)
+        sw_work_cancel(p->work);
+    else
         copy_step_free(p);
 }
 
@@ -110,12 +113,11 @@ static void on_all_read(void *arg, const struct sw_err *err)
 
 /* ---- opening the destinations ---------------------------------------------------------------- */
 
-static void on_opened(uv_work_t *work, int status)
+static void on_opened(void *arg)
 {
-    struct copy_step *p = work->data;
+    struct copy_step *p = arg;
 
-    (void)status;
-    p->working = false;
+    p->work = NULL;
     if (p->canceled) {
         copy_step_free(p);
     } else if (p->result < 0) {
@@ -128,8 +130,7 @@ static void on_opened(uv_work_t *work, int status)
 
 static void open_target(struct copy_step *p)
 {
-    p->working = true;
-    (void)uv_queue_work(p->loop, &p->work, copy_step_open, on_opened);
+    p->work = sw_work_queue(p->loop, SW_WORK_BULK, copy_step_open, on_opened, p);
 }
 
 /* ---- ADD: ask swarm-unpack whether a file with a known magic number is really a tar ---------- */
@@ -185,12 +186,11 @@ static void test_next(struct copy_step *p)
         fail(p, &err);
 }
 
-static void on_looked(uv_work_t *work, int status)
+static void on_looked(void *arg)
 {
-    struct copy_step *p = work->data;
+    struct copy_step *p = arg;
 
-    (void)status;
-    p->working = false;
+    p->work = NULL;
     if (p->canceled)
         copy_step_free(p);
     else if (p->result < 0)
@@ -234,12 +234,11 @@ static int unpack_in(struct copy_step *p, struct sw_err *err)
     return sw_err_errno(err, errno, "copy files");
 }
 
-static void on_written(uv_work_t *work, int status)
+static void on_written(void *arg)
 {
-    struct copy_step *p = work->data;
+    struct copy_step *p = arg;
 
-    (void)status;
-    p->working = false;
+    p->work = NULL;
     if (p->canceled)
         copy_step_free(p);
     else if (p->result < 0)
@@ -260,8 +259,7 @@ static void copy_next(struct copy_step *p)
     }
     p->changed = true;
     if (!p->items[p->at].archive) {
-        p->working = true;
-        (void)uv_queue_work(p->loop, &p->work, copy_step_write, on_written);
+        p->work = sw_work_queue(p->loop, SW_WORK_BULK, copy_step_write, on_written, p);
     } else if (copy_step_input_open(p, &p->items[p->at], &file, &err) < 0 ||
                unpack_in(p, &err) < 0 ||
                file_stream_start(&p->file_stream, p->loop, file.from.dir, file.from.name, &ev,
@@ -304,7 +302,6 @@ int copy_step_start(struct copy_step **out, const struct copy_step_options *o,
     add_all(&p->from, o->from, o->n_from);
     if (o->remotes != NULL)
         add_all(&p->remotes, (const char *const *)o->remotes->v, o->remotes->n);
-    p->work.data = p;
     sw_sha256_init(&p->sum);
     if (p->dir == NULL || p->workdir == NULL || p->workdir_owner == NULL ||
         (o->context != NULL && p->context == NULL) || sw_strs_failed(&p->lower) ||
@@ -318,6 +315,6 @@ int copy_step_start(struct copy_step **out, const struct copy_step_options *o,
         open_target(p);
         return 0;
     }
-    p->working = true;
-    return uv_queue_work(p->loop, &p->work, copy_step_look, on_looked);
+    p->work = sw_work_queue(p->loop, SW_WORK_BULK, copy_step_look, on_looked, p);
+    return 0;
 }

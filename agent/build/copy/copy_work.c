@@ -296,9 +296,9 @@ static int digest_item(struct copy_step *p, const struct copy_step_item *item, s
     return tree_digest(&p->sum, in.from.dir, in.from.name, &o, err);
 }
 
-void copy_step_look(uv_work_t *work)
+void copy_step_look(void *arg)
 {
-    struct copy_step *p = work->data;
+    struct copy_step *p = arg;
 
     p->result = look(p, &p->err);
     for (size_t i = 0; p->result == 0 && i < p->n_items; i++)
@@ -441,9 +441,9 @@ static int open_all(struct copy_step *p, struct sw_err *err)
     return r == 0 && p->n_items > 0 ? open_destination(p, to, err) : r;
 }
 
-void copy_step_open(uv_work_t *work)
+void copy_step_open(void *arg)
 {
-    struct copy_step *p = work->data;
+    struct copy_step *p = arg;
 
     p->result = open_all(p, &p->err);
 }
@@ -468,9 +468,9 @@ static int write_item(struct copy_step *p, const struct copy_step_item *item, st
     return tree_copy(in.from.dir, in.from.name, &o, err);
 }
 
-void copy_step_write(uv_work_t *work)
+void copy_step_write(void *arg)
 {
-    struct copy_step *p = work->data;
+    struct copy_step *p = arg;
 
     for (p->result = 0; p->at < p->n_items && !p->items[p->at].archive; p->at++) {
         p->result = write_item(p, &p->items[p->at], &p->err);

@@ -24,6 +24,7 @@
 #include "common/crypto/secret.h"
 #include "common/grpc/grpc.h"
 #include "common/grpc/packet.h"
+#include "common/io/work.h"
 
 #define METHOD        "/moby.filesync.v1.FileSync/DiffCopy"
 #define QUEUE_HIGH    ((size_t)8 << 20)
@@ -43,7 +44,6 @@ struct files {
     bool ended;        /* files_end() was called */
     bool received_all; /* all files have been written */
 
-    uv_work_t work;
     bool working;
     struct files_tree *tree;
     uint32_t listed;
@@ -124,9 +124,9 @@ static int take_batch(struct files *f, struct sw_err *err)
     return files_tree_finish(f->tree, err);
 }
 
-static void on_work(uv_work_t *work)
+static void on_work(void *arg)
 {
-    struct files *f = work->data;
+    struct files *f = arg;
 
     f->batch.result = f->batch.give_up ? files_tree_give_up(f->tree, &f->batch.err)
                                        : take_batch(f, &f->batch.err);
@@ -224,11 +224,10 @@ static void complete(struct files *f)
     f->events->done(f->arg, dir, NULL);
 }
 
-static void on_worked(uv_work_t *work, int status)
+static void on_worked(void *arg)
 {
-    struct files *f = work->data;
+    struct files *f = arg;
 
-    (void)status;
     f->working = false;
     if (f->ended) {
         release(f);
@@ -250,8 +249,7 @@ static void on_worked(uv_work_t *work, int status)
 static void start_work(struct files *f)
 {
     f->working = true;
-    f->work.data = f;
-    (void)uv_queue_work(f->loop, &f->work, on_work, on_worked);
+    sw_work_queue(f->loop, SW_WORK_BULK, on_work, on_worked, f);
 }
 
 static void next_batch(struct files *f)

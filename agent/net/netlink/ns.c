@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <pthread.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -130,16 +131,18 @@ static int ns_proc_new(void)
  *
  * "sys/net/ipv4" is a different directory in each namespace, and a procfs instance keeps all that
  * were looked up in one list. With a thousand containers, searching that list in /proc would cost
- * more than the rest of their network setup. Each thread therefore uses a private procfs instance
+ * more than the rest of their network setup. The process therefore uses a private procfs instance
  * and replaces it after NS_PROC_USES lookups.
  * syscalls: fsopen, fsconfig, fsmount */
 static int ns_sysctl_open(const char *path, int flags)
 {
-    static _Thread_local int proc = -1;
-    static _Thread_local unsigned uses;
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static int proc = -1;
+    static unsigned uses;
     char full[256];
     int fd;
 
+    (void)pthread_mutex_lock(&lock);
     if (proc < 0 || ++uses > NS_PROC_USES) {
         if (proc >= 0)
             (void)close(proc);
@@ -148,7 +151,10 @@ static int ns_sysctl_open(const char *path, int flags)
     }
     snprintf(full, sizeof(full), "sys/%s", path);
     fd = openat(proc, full, flags | O_CLOEXEC);
-    return fd >= 0 ? fd : -errno;
+    if (fd < 0)
+        fd = -errno;
+    (void)pthread_mutex_unlock(&lock);
+    return fd;
 }
 
 int ns_sysctl(const char *path, const char *value, struct sw_err *err)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * ns.h - network namespaces: making, pinning, visiting.
  *
- * A visit moves the calling thread only. It must come back: a thread of libuv's pool left in a
+ * A visit moves the calling thread only. It must come back: a worker thread left in a
  * container's namespace would do the next job there, so ns_leave() aborts when it cannot. */
 #ifndef SWARM_AGENT_NET_NETLINK_NS_H
 #define SWARM_AGENT_NET_NETLINK_NS_H

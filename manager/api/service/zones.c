@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
+#include "common/io/work.h"
 #include "common/rules/calendar/tzif.h"
 #include "common/rules/service/cron.h"
 #include "manager/view/service_labels.h"
@@ -22,17 +23,16 @@
 
 struct zone {
     struct sw_list link; /* api.zones, oldest first; in no list after api_zones_fini() */
-    uv_work_t work;
-    bool reading; /* the members below belong to the worker thread */
+    bool reading;        /* the members below belong to the worker thread */
     int64_t read_ns;
     struct sw_err err; /* code 0: @rules is valid */
     struct sw_tzif rules;
     char name[];
 };
 
-static void read_zone(uv_work_t *work)
+static void read_zone(void *arg)
 {
-    struct zone *z = work->data;
+    struct zone *z = arg;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(DATABASE "/%s", z->name);
     SW_CLEANUP(sw_buf_fini) struct sw_buf file = SW_BUF_INIT;
     int r = path != NULL ? sw_file_read(path, FILE_MAX_BYTES, &file, &z->err)
@@ -45,11 +45,10 @@ static void read_zone(uv_work_t *work)
         (void)sw_tzif_decode((const uint8_t *)file.data, file.len, SINCE_S, &z->rules, &z->err);
 }
 
-static void on_read(uv_work_t *work, int status)
+static void on_read(void *arg)
 {
-    struct zone *z = work->data;
+    struct zone *z = arg;
 
-    (void)status;
     z->reading = false;
     z->read_ns = sw_mono_ns();
     if (sw_list_empty(&z->link))
@@ -95,9 +94,8 @@ static const struct zone *find_or_read(struct api *a, const char *name)
         return NULL;
     memcpy(z->name, name, strlen(name));
     z->reading = true;
-    z->work.data = z;
     sw_list_push_back(&a->zones, &z->link);
-    (void)uv_queue_work(a->o.loop, &z->work, read_zone, on_read);
+    sw_work_queue(a->o.loop, SW_WORK_SHORT, read_zone, on_read, z);
     return z;
 }
 

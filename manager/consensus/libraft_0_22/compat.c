@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/io/work.h"
 #include "manager/consensus/libraft_0_22/driver.h"
 
 #define DISK_RETRY_MS    500u
@@ -170,19 +171,19 @@ void cons_compat_close(struct consensus *c, raft_close_cb closed)
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
 
-static void on_work(uv_work_t *req)
+static void on_work(void *arg)
 {
-    struct cons_job *job = sw_container_of(req, struct cons_job, req);
+    struct cons_job *job = arg;
 
     job->work(job);
 }
 
-static void on_work_done(uv_work_t *req, int status)
+static void on_work_done(void *arg)
 {
-    struct cons_job *job = sw_container_of(req, struct cons_job, req);
-    struct consensus *c = req->data;
+    struct cons_job *job = arg;
+    struct consensus *c = job->req;
 
-    job->ran = status == 0;
+    job->ran = true;
     job->done(job); /* may free or reuse @job */
     c->driver->jobs--;
     finish_close(c);
@@ -190,9 +191,8 @@ static void on_work_done(uv_work_t *req, int status)
 
 bool cons_compat_queue_job(struct consensus *c, struct cons_job *job)
 {
-    job->req.data = c;
-    if (uv_queue_work(c->o.loop, &job->req, on_work, on_work_done) != 0)
-        return false;
+    job->req = c;
+    sw_work_queue(c->o.loop, SW_WORK_BULK, on_work, on_work_done, job);
     c->driver->jobs++;
     return true;
 }

@@ -229,7 +229,7 @@ static int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *req,
     return start_step(d);
 }
 
-#if CONS_LIBRAFT_0_15 /* with 0.22, jobs use uv_queue_work() */
+#if CONS_LIBRAFT_0_15 /* with 0.22, jobs use sw_work_queue() */
 static void on_work(void *arg)
 {
     struct request *r = arg;

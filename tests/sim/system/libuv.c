@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * libuv.c - libuv's loop, timers, idle, check and prepare handles and work queue in simulated time.
+ * libuv.c - libuv's loop, timers, idle, check and prepare handles and work.h in simulated time.
  *
  * These definitions take precedence over those of the shared library. Every callback is an event of
  * the process that started the handle, and counts as one iteration of its loop. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/io/work.h"
 #include "tests/sim/system/machine.h"
 #include "tests/sim/system/network.h"
+#include "tests/sim/system/wrap.h"
 
 #define TURN_NS SIM_US(5) /* from one iteration of a loop to the next */
 
@@ -290,29 +293,36 @@ void libuv_end_turn(struct process *p)
 
 /* ---- the work queue -------------------------------------------------------------------------- */
 
+struct sw_work {
+    sw_work_fn *run, *done;
+    void *arg;
+};
+
 static void after_work(void *arg)
 {
-    uv_work_t *req = arg;
+    const struct sw_work w = *(struct sw_work *)arg;
 
-    if (req->after_work_cb != NULL)
-        req->after_work_cb(req, 0);
+    sw_free(arg);
+    w.done(w.arg);
 }
 
 static void do_work(void *arg)
 {
-    uv_work_t *req = arg;
+    struct sw_work *w = arg;
 
-    req->work_cb(req);
-    (void)sim_post(sim.current, sim_spread(SIM_US(10), SIM_MS(20)), after_work, req);
+    w->run(w->arg);
+    (void)sim_post(sim.current, sim_spread(SIM_US(10), SIM_MS(20)), after_work, w);
 }
 
-int uv_queue_work(uv_loop_t *loop, uv_work_t *req, uv_work_cb work, uv_after_work_cb after)
+struct sw_work *__wrap_sw_work_queue(uv_loop_t *loop, enum sw_work_class work_class,
+                                     sw_work_fn *run, sw_work_fn *done, void *arg)
 {
-    req->loop = loop;
-    req->work_cb = work;
-    req->after_work_cb = after;
-    (void)sim_post(sim.current, sim_spread(SIM_US(10), SIM_MS(20)), do_work, req);
-    return 0;
+    struct sw_work *w = sw_memdup(&(struct sw_work){ run, done, arg }, sizeof(*w));
+
+    (void)loop;
+    (void)work_class;
+    (void)sim_post(sim.current, sim_spread(SIM_US(10), SIM_MS(20)), do_work, w);
+    return w;
 }
 
 int uv_cancel(uv_req_t *req)

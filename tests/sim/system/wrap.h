@@ -16,6 +16,7 @@
 #include "agent/session/usage.h"
 #include "agent/worker/locked_buf.h"
 #include "common/http/server.h"
+#include "common/io/work.h"
 #include "common/log/log.h"
 #include "common/rpc/rpc.h"
 #include "manager/consensus/consensus.h"
@@ -31,6 +32,9 @@ WRAP(clock_gettime);
 WRAP(getrandom);
 WRAP(_Exit);
 __attribute__((format(printf, 2, 3))) WRAP(sw_log);
+
+/* libuv.c */
+WRAP(sw_work_queue);
 
 /* network.c */
 WRAP(getsockopt);

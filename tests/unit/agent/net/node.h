@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * node.h - a struct net in a process of its own, told what to do over a socket.
  *
- * A process because jobs run on libuv's pool, whose threads live in the namespace of whoever made
+ * A process because jobs run on worker threads, which live in the namespace of whoever made
  * them, and because it can be killed as swarmd can. All calls fail the running test when refused.
  */
 #ifndef SWARM_TESTS_UNIT_AGENT_NET_NODE_H

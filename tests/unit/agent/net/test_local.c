@@ -70,7 +70,7 @@ static void on_purged(void *arg, const struct sw_err *err)
     f.done = true;
 }
 
-/* All tests share one node, because libuv's pool threads stay in the namespace they started in. */
+/* All tests share one node, because worker threads stay in the namespace they started in. */
 static int setup(void **state)
 {
     (void)state;

@@ -4,5 +4,5 @@ if(NOT SWARM_SANITIZE) # sanitizers make their own system calls, so such a build
     swarm_test(test_manager_confine SOURCES test_confine.c ${CMAKE_SOURCE_DIR}/manager/daemon/confine.c
         USES swarm_base swarm_confine Threads::Threads)
     swarm_test(test_aio_destroy SOURCES test_aio_destroy.c ${CMAKE_SOURCE_DIR}/manager/aio_destroy.c
-        USES swarm_base Threads::Threads ${CMAKE_DL_LIBS})
+        USES swarm_io Threads::Threads ${CMAKE_DL_LIBS})
 endif()
