@@ -274,13 +274,13 @@ static int take_over_sockets(struct agent *a, struct sw_err *err)
     return socket_holder_new(&a->sockets, &o, err);
 }
 
-static int build_events(struct agent *a, struct sw_err *err)
+static void build_events(struct agent *a)
 {
     char manager[512];
-    int r = event_log_new(&a->events, sw_now_ns, err);
 
+    a->events = event_log_new(sw_now_ns);
     (void)snprintf(manager, sizeof(manager), "%s/manager/manager.sock", a->o.run_dir);
-    return r < 0 ? r : event_swarm_new(&a->swarm_events, a->loop, a->events, manager, err);
+    a->swarm_events = event_swarm_new(a->loop, a->events, manager);
 }
 
 static int build_member(struct agent *a, struct sw_err *err)
@@ -333,13 +333,14 @@ static int open_member(struct agent *a, struct sw_err *err)
 
     engine_id(a->o.state_dir, engine);
     disk_request_methods(&a->disk_requests, with.disk_methods);
-    if (image_names_new(&a->swarm.names, a->images, engine, err) < 0 ||
-        member_open(a->member, &with, a->o.advertise_addr, err) < 0)
+    a->swarm.names = image_names_new(a->images, engine);
+    if (member_open(a->member, &with, a->o.advertise_addr, err) < 0)
         return err->code;
     session_tell_names(member_session(a->member), image_names_list, a->swarm.names);
     a->mover =
         (struct volume_mover){ a->loop, a->volumes, a->ctr_table, &a->puller, a->o.policy, NULL };
-    return volume_mover_init(&a->mover, err);
+    volume_mover_init(&a->mover);
+    return 0;
 }
 
 static int build_images(struct agent *a, struct sw_err *err)
@@ -367,7 +368,7 @@ static int build_images(struct agent *a, struct sw_err *err)
     return image_store_open(&a->images, a->loop, &o, err);
 }
 
-static int build_image_gc(struct agent *a, struct sw_err *err)
+static void build_image_gc(struct agent *a)
 {
     const struct image_gc_options o = { .swarm = &a->swarm,
                                         .threshold_percent = (unsigned)a->o.image_gc_threshold,
@@ -376,11 +377,9 @@ static int build_image_gc(struct agent *a, struct sw_err *err)
                                         .arg = a };
 
     a->swarm.images = a->images;
-    if (image_gc_new(&a->image_gc, &o, err) < 0)
-        return err->code;
+    a->image_gc = image_gc_new(&o);
     a->disk_requests =
         (struct disk_requests){ a->loop, a->socket, a->o.policy, a->image_gc, &a->api };
-    return 0;
 }
 
 static int build_net(struct agent *a, struct sw_err *err)
@@ -474,9 +473,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
     r = ctr_table_new(&a->ctr_table, &b, err);
     if (r < 0)
         return r;
-    r = standalone_table_new(&a->standalone_table, a->loop, a->ctr_table, err);
-    if (r < 0)
-        return r;
+    a->standalone_table = standalone_table_new(a->loop, a->ctr_table);
     w.ctr_table = a->ctr_table;
     return worker_new(&a->worker, &w, err);
 }
@@ -678,13 +675,13 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     if (r == 0)
         r = sw_syncer_new(&a->syncer, loop, o->state_dir, err);
     if (r == 0)
-        r = build_events(a, err);
+        build_events(a);
     if (r == 0)
         r = build_member(a, err);
     if (r == 0)
         r = build_images(a, err);
     if (r == 0)
-        r = build_image_gc(a, err);
+        build_image_gc(a);
     if (r == 0)
         r = build_net(a, err);
     if (r == 0)

@@ -59,7 +59,7 @@ static void assign(void *arg, const Swarm__V1__VolumeMoveOrders *orders)
     moves_assign(arg, orders);
 }
 
-int volume_mover_init(struct volume_mover *v, struct sw_err *err)
+void volume_mover_init(struct volume_mover *v)
 {
     const struct moves_options o = { .loop = v->loop,
                                      .volumes = v->volumes,
@@ -70,11 +70,9 @@ int volume_mover_init(struct volume_mover *v, struct sw_err *err)
                                      .report = report,
                                      .arg = v };
 
-    if (moves_new(&v->moves, &o, err) < 0)
-        return err->code;
+    v->moves = moves_new(&o);
     member_set_volume_moves(
         member_of(v), &(struct member_volume_moves){ assign, moves_on_copy_stream, v->moves });
-    return 0;
 }
 
 void volume_mover_fini(struct volume_mover *v)

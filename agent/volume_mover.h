@@ -20,8 +20,8 @@ struct volume_mover { /* the caller sets all but @moves; borrowed */
     struct moves *moves;
 };
 
-/** volume_mover_init() - call it before member_start(). Return: 0; -ENOMEM. */
-int volume_mover_init(struct volume_mover *v, struct sw_err *err);
+/** volume_mover_init() - call it before member_start(). */
+void volume_mover_init(struct volume_mover *v);
 /** volume_mover_fini() - call it after member_stop(), as moves_free(). Legal on a zeroed struct. */
 void volume_mover_fini(struct volume_mover *v);
 

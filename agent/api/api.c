@@ -2,7 +2,6 @@
 #include "agent/api/api.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -44,8 +43,6 @@ int agent_api_init(struct agent_api *a, struct sw_err *err)
     int r;
 
     a->execs = execs_new(a);
-    if (server == NULL || a->execs == NULL)
-        return sw_err_set(err, -ENOMEM, "create engine api");
     engine_id(a->state_dir, a->id);
     r = http_router_new(&a->router, &ropt, err);
     if (r == 0)

@@ -88,8 +88,7 @@ int api_terminal_size(const struct http_request *req, unsigned *rows, unsigned *
 /* ---- exec.c: the table of exec instances ---- */
 
 struct execs; /* opaque */
-/** execs_new() - @a: borrowed, not used before the first request. Return: NULL if out of memory;
- * release with execs_free(). */
+/** execs_new() - @a: borrowed, not used before the first request. Release with execs_free(). */
 struct execs *execs_new(const struct agent_api *a);
 void execs_free(struct execs *all);
 /** execs_of() - Return: a new array of the IDs of a container's running execs, or JSON null if

@@ -181,7 +181,7 @@ static int begin(struct listener *l, int64_t *left_ns, struct sw_err *err)
     if (r == 0)
         r = sw_timer_init(&l->until, l->source.loop, on_until, l, err);
     if (r == 0)
-        r = event_reader_new(&l->reader, l->source.log, &o, err);
+        l->reader = event_reader_new(l->source.log, &o);
     *left_ns = o.until_ns != 0 ? SW_MAX(o.until_ns - sw_now_ns(), INT64_C(0)) : -1;
     return r;
 }
@@ -192,11 +192,6 @@ void api_events_serve(struct http_request *req, const struct api_event_source *s
     struct sw_err err = { 0 };
     int64_t left_ns;
 
-    if (l == NULL) {
-        release_source(source);
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     l->req = req;
     l->source = *source;
     if (begin(l, &left_ns, &err) < 0) {

@@ -58,10 +58,6 @@ static void look_up(struct http_request *req, const struct agent_api *a, const c
     const struct image *img;
     struct sw_err ignored;
 
-    if (p == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     p->a = a;
     p->req = req;
     if (image_find(a->images, name, &img, &ignored) == 0)

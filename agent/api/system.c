@@ -393,10 +393,6 @@ static void on_info(struct http_request *req, void *arg)
     struct info_wait *w = sw_malloc(sizeof(*w));
     struct sw_err err = { 0 };
 
-    if (w == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     *w = (struct info_wait){ .a = a, .req = req };
     http_on_close(req, on_info_client_gone, w);
     if (cdi_discover(&w->discovering, a->loop, &a->cdi_dirs, on_devices, w, &err) < 0)

@@ -148,7 +148,7 @@ static json_int_t layers_bytes(const struct agent_api *a)
 
             if (sw_strmap_get(&seen, l->diff_id) != NULL)
                 continue;
-            (void)sw_strmap_put(&seen, l->diff_id, l);
+            sw_strmap_set(&seen, l->diff_id, l);
             sum += l->disk_size;
         }
     }
@@ -195,10 +195,6 @@ static void on_usage(struct http_request *req, void *arg)
         return;
     }
     u = sw_calloc(1, sizeof(*u));
-    if (u == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     u->a = a;
     u->req = req;
     u->types = types;

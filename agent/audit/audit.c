@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/audit/audit.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "agent/audit/author.h"
@@ -36,7 +35,7 @@ static void write_entry(struct entry *e, const char *result)
     json_decref(sw_steal(e->record));
 }
 
-/* @author->client is owned. Return: NULL if nothing is to be written, or out of memory. */
+/* @author->client is owned. Return: NULL if nothing is to be written. */
 static struct entry *entry_new(struct audit *a, struct http_request *req,
                                const struct author *author)
 {
@@ -51,11 +50,7 @@ static struct entry *entry_new(struct audit *a, struct http_request *req,
     if (a->log == NULL)
         return NULL;
     e = sw_calloc(1, sizeof(*e));
-    if (e == NULL || (e->record = audit_record_new(req)) == NULL) {
-        audit_log_add(a->log, NULL);
-        sw_free(e);
-        return NULL;
-    }
+    e->record = audit_record_new(req);
     audit_record_set(e->record, "Author", author->text);
     (void)json_object_set(e->record, "Client", client);
     audit_record_set(e->record, "Name", has_name ? name : NULL);
@@ -150,8 +145,6 @@ int audit_new(struct audit **out, const struct audit_options *o, struct sw_err *
     SW_CLEANUP(sw_free_ptr) struct audit *a = sw_calloc(1, sizeof(*a));
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/audit", o->state_dir);
 
-    if (a == NULL || dir == NULL)
-        return sw_err_set(err, -ENOMEM, "open the audit log");
     if (o->max_bytes > 0 && audit_log_new(&a->log, o->loop, dir, (uint64_t)o->max_bytes, err) < 0)
         return err->code;
     a->authors.hostname = o->hostname;

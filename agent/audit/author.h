@@ -26,7 +26,7 @@ struct authors { /* zero it, and then set the first two members; both are borrow
 
 struct author {
     char text[HTTP_AUTHOR_MAX + 1]; /* one line of printable UTF-8: "alice (as root) on node1" */
-    json_t *client; /* the details; returned, json_decref(). NULL if out of memory */
+    json_t *client;                 /* the details; returned, json_decref() */
 };
 
 /** author_of_peer() - describe the client @peer. Call it when the request arrives, because it reads

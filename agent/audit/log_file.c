@@ -189,8 +189,6 @@ int audit_log_read(struct audit_log *l, const struct audit_query *q, audit_read_
     if (l->stopped || l->n_reads == AUDIT_READS_MAX)
         return sw_err_set(err, SW_E_UNAVAILABLE, "the audit log is busy: try again");
     r = sw_malloc(sizeof(*r));
-    if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "read the audit log");
     *r = (struct read){ .query = *q, .done = done, .arg = arg };
     sw_list_push_back(&l->reads, &r->link);
     l->n_reads++;
@@ -206,12 +204,9 @@ int audit_log_new(struct audit_log **out, struct uv_loop_s *loop, const char *di
     SW_CLEANUP(sw_free_ptr) struct audit_log *l = sw_calloc(1, sizeof(*l));
     struct sw_err cause;
 
-    if (l == NULL)
-        return sw_err_set(err, -ENOMEM, "open the audit log");
     if (strlen(dir) >= sizeof(l->job.segments.dir))
         return sw_err_set(err, -ENAMETOOLONG, "open the audit log: the path is too long");
-    if (sw_timer_init(&l->sync_timer, loop, on_sync_due, l, err) < 0)
-        return err->code;
+    (void)sw_timer_init(&l->sync_timer, loop, on_sync_due, l, err);
     l->loop = loop;
     sw_list_init(&l->reads);
     strcpy(l->job.segments.dir, dir);

@@ -28,7 +28,7 @@ struct uv_loop_s;
  *
  * A file that cannot be opened is not an error: every write tries again.
  *
- * Return: 0; -ENAMETOOLONG; -ENOMEM.
+ * Return: 0; -ENAMETOOLONG.
  */
 int audit_log_new(struct audit_log **out, struct uv_loop_s *loop, const char *dir,
                   uint64_t max_bytes, struct sw_err *err);
@@ -46,7 +46,7 @@ void audit_log_add(struct audit_log *l, const json_t *record);
  * success. */
 typedef void audit_read_done(void *arg, struct sw_buf *json, const struct sw_err *err);
 /** audit_log_read() - read the lines that match @q (copied). @done: once, never inside this call.
- * Return: 0; SW_E_UNAVAILABLE if too many reads wait or the log is stopped; -ENOMEM. */
+ * Return: 0; SW_E_UNAVAILABLE if too many reads wait or the log is stopped. */
 int audit_log_read(struct audit_log *l, const struct audit_query *q, audit_read_done *done,
                    void *arg, struct sw_err *err);
 

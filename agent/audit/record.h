@@ -17,7 +17,7 @@ bool audit_is_logged(const char *method, const char *path);
 bool audit_only_reads(const char *method, const char *path);
 
 /** audit_record_new() - Return: a new object with Method, Path and, if there are values that may be
- * logged, Query; NULL if out of memory. */
+ * logged, Query. */
 json_t *audit_record_new(const struct http_request *req);
 /** audit_record_add_response() - add Status to @record, the ID of the object that the response
  * reports as created, and the Name in its HTTP_OBJECT_NAME_HEADER. */

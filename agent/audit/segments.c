@@ -215,8 +215,6 @@ int audit_segments_read(const struct audit_segments *s, const struct audit_query
 {
     SW_CLEANUP(sw_free_ptr) struct reader *r = sw_calloc(1, sizeof(*r));
 
-    if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "read the audit log");
     r->q = q;
     r->out = out;
     sw_buf_putc(out, '[');

@@ -7,7 +7,6 @@
  *
  * Owners get no callbacks during adoption, so they begin with the final stages. */
 #include <dirent.h>
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -69,7 +68,7 @@ static void on_orphan_removed(int status, const struct sw_err *err, void *data)
 static void sweep_bundles(struct ctr_table *table)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/containers", table->data_dir);
-    DIR *d = dir != NULL ? opendir(dir) : NULL;
+    DIR *d = opendir(dir);
     const struct dirent *e;
 
     while (d != NULL && (e = readdir(d)) != NULL) {
@@ -79,8 +78,7 @@ static void sweep_bundles(struct ctr_table *table)
         if (strlen(e->d_name) != CONTAINER_ID_CHARS || is_known(e->d_name, table))
             continue;
         bundle = sw_asprintf("%s/%s", dir, e->d_name);
-        if (bundle != NULL &&
-            container_remove(table->o.host, e->d_name, bundle, on_orphan_removed, NULL, &err) < 0)
+        if (container_remove(table->o.host, e->d_name, bundle, on_orphan_removed, NULL, &err) < 0)
             log_warn("left-over container=%.12s: %s", e->d_name, err.msg);
     }
     if (d != NULL)
@@ -190,8 +188,8 @@ static bool has_network(const struct ctr *ctr)
 }
 
 /* Lists the networks to adopt, with the ports that were chosen when they were attached. */
-static int list_networks(struct ctr_table *table, struct ctr_attach *out, struct net_attach *list,
-                         size_t *n)
+static void list_networks(struct ctr_table *table, struct ctr_attach *out, struct net_attach *list,
+                          size_t *n)
 {
     *n = 0;
     sw_list_each(l, &table->list)
@@ -201,12 +199,10 @@ static int list_networks(struct ctr_table *table, struct ctr_attach *out, struct
         if (ctr->work != CTR_WORK_ADOPT || ctr->network == CTR_NETWORK_NONE ||
             ctr_has_no_interfaces(ctr))
             continue;
-        if (ctr_attach_current(ctr, &out[*n]) < 0)
-            return -ENOMEM;
+        ctr_attach_current(ctr, &out[*n]);
         list[*n] = out[*n].a;
         (*n)++;
     }
-    return 0;
 }
 
 static void readopt_network(struct adoption *a)
@@ -217,9 +213,8 @@ static void readopt_network(struct adoption *a)
     size_t n = 0;
 
     a->readopting = true;
-    (void)sw_err_set(&err, -ENOMEM, "adopt networks");
-    if (attach == NULL || list == NULL || list_networks(a->table, attach, list, &n) < 0 ||
-        net_readopt(a->table->o.net, list, n, on_each, finish, a, &err) < 0) {
+    list_networks(a->table, attach, list, &n);
+    if (net_readopt(a->table->o.net, list, n, on_each, finish, a, &err) < 0) {
         log_error("cannot adopt the networks of running containers: %s", err.msg);
         finish(a);
     }
@@ -331,12 +326,9 @@ static void adopt_one(struct ctr *ctr)
     const struct container_events e = ctr_sandbox_events(ctr);
     struct sw_err err;
 
-    (void)sw_err_set(&err, -ENOMEM, "out of memory");
-    if (bundle != NULL) {
-        ctr->created_ns = ctr_created_at(bundle);
-        if (container_adopt(&ctr->container, ctr->table->o.host, ctr->id, bundle, &e, &err) == 0)
-            return;
-    }
+    ctr->created_ns = ctr_created_at(bundle);
+    if (container_adopt(&ctr->container, ctr->table->o.host, ctr->id, bundle, &e, &err) == 0)
+        return;
     if (err.code != SW_E_NOT_FOUND)
         log_warn("container=%.12s cannot be adopted: %s", ctr->id, err.msg);
     mark_lost(ctr);
@@ -362,13 +354,9 @@ void ctr_table_start(struct ctr_table *table, bool complete, void (*done)(void *
 {
     struct adoption *a = sw_calloc(1, sizeof(*a));
     bool waiting = false; /* some shim has yet to answer */
-    struct sw_err err;
+    struct sw_err unused;
 
-    if (a == NULL || sw_timer_init(&a->settle, table->o.loop, on_settle, a, &err) < 0) {
-        log_error("no memory to adopt containers");
-        sw_free(a);
-        return;
-    }
+    (void)sw_timer_init(&a->settle, table->o.loop, on_settle, a, &unused);
     a->table = table;
     a->done = done;
     a->arg = arg;

@@ -106,18 +106,14 @@ static void add_ports(const Swarm__V1__ContainerConfig *s, uint32_t host_addr,
     out->a.n_ports = s->n_ports;
 }
 
-static int attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
-                     struct ctr_attach *out)
+static void attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
+                      struct ctr_attach *out)
 {
     const Swarm__V1__ContainerSpec *c = s->container;
 
     memset(out, 0, sizeof(*out));
     out->nets = sw_calloc(s->n_networks + 1, sizeof(*out->nets));
     out->ports = sw_calloc(s->n_ports + 1, sizeof(*out->ports));
-    if (out->nets == NULL || out->ports == NULL) {
-        ctr_attach_fini(out);
-        return -ENOMEM;
-    }
     out->a.container_id = ctr->id;
     out->a.container_name = s->name;
     out->a.netns_fd = -1;
@@ -145,37 +141,33 @@ static int attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
     ctr_defaults_dns(&ctr->table->o.defaults, &out->a.dns);
     out->a.hosts = (const char *const *)c->hosts;
     out->a.n_hosts = c->n_hosts;
-    if (ctr_endpoint_sysctls(c, out) == 0 &&
-        (s->owner[0] != '\0' || ctr_links_add(ctr, s, out) == 0))
-        return 0;
-    ctr_attach_fini(out);
-    return -ENOMEM;
+    ctr_endpoint_sysctls(c, out);
+    if (s->owner[0] == '\0')
+        ctr_links_add(ctr, s, out);
 }
 
-int ctr_attach_spec(const struct ctr *ctr, struct ctr_attach *out)
+void ctr_attach_spec(const struct ctr *ctr, struct ctr_attach *out)
 {
-    return attach_of(ctr, ctr_spec(ctr), out);
+    attach_of(ctr, ctr_spec(ctr), out);
 }
 
-int ctr_attach_current(struct ctr *ctr, struct ctr_attach *out)
+void ctr_attach_current(struct ctr *ctr, struct ctr_attach *out)
 {
-    return ctr_attach_as(ctr, ctr_spec(ctr), out);
+    ctr_attach_as(ctr, ctr_spec(ctr), out);
 }
 
-int ctr_attach_as(struct ctr *ctr, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out)
+void ctr_attach_as(struct ctr *ctr, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out)
 {
     const Swarm__V1__ContainerRecord *r = ctr->record;
 
     ctr->pid = (int)container_pid(ctr->container);
-    if (attach_of(ctr, s, out) < 0)
-        return -ENOMEM;
+    attach_of(ctr, s, out);
     for (size_t i = 0; i < r->n_ports && i < out->a.n_ports; i++) {
         if (r->ports[i]->published == 0)
             continue; /* it was on a routed network */
         out->ports[i].moves = out->ports[i].published == 0;
         out->ports[i].published = (uint16_t)r->ports[i]->published;
     }
-    return 0;
 }
 
 void ctr_attach_fini(struct ctr_attach *a)
@@ -193,15 +185,12 @@ void ctr_attach_fini(struct ctr_attach *a)
 
 /* ---- attaching ------------------------------------------------------------------------------- */
 
-static int add_port(Swarm__V1__ContainerRecord *r, const struct net_port *from)
+static void add_port(Swarm__V1__ContainerRecord *r, const struct net_port *from)
 {
     struct sw_ip ip = { 0 };
     Swarm__V1__PortConfig *p = pb_new(&swarm__v1__port_config__descriptor);
 
-    if (p == NULL || pb_add(&r->n_ports, &r->ports, p) < 0) {
-        pb_free(p);
-        return -ENOMEM;
-    }
+    pb_add(&r->n_ports, &r->ports, p);
     p->protocol = from_net(from->proto);
     p->target = from->target;
     p->published = from->published;
@@ -209,30 +198,29 @@ static int add_port(Swarm__V1__ContainerRecord *r, const struct net_port *from)
     p->mode = SWARM__V1__PORT_CONFIG__MODE__HOST;
     p->ip6 = publish_is_dual_stack(from);
     if (from->family == NET_BOTH)
-        return 0;
-    if (from->family == NET_IP4)
-        return pb_set_string(&p->host_ip, sw_ip4_text(from->host_addr).s);
+        return;
+    if (from->family == NET_IP4) {
+        pb_set_string(&p->host_ip, sw_ip4_text(from->host_addr).s);
+        return;
+    }
     ip.len = 16;
     memcpy(ip.b, from->host_ip6, sizeof(ip.b));
-    return pb_set_string(&p->host_ip, sw_ip_text(ip).s);
+    pb_set_string(&p->host_ip, sw_ip_text(ip).s);
 }
 
-int ctr_save_ports(struct ctr *ctr, const struct net_result *n, struct sw_err *err)
+void ctr_save_ports(struct ctr *ctr, const struct net_result *n)
 {
     Swarm__V1__ContainerRecord *r = ctr->record;
     bool changed = r->n_ports + n->n_ports > 0;
 
     while (r->n_ports > 0)
         pb_free(r->ports[--r->n_ports]);
-    for (size_t i = 0; i < n->n_ports; i++) {
-        if (add_port(r, &n->ports[i]) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
-    }
+    for (size_t i = 0; i < n->n_ports; i++)
+        add_port(r, &n->ports[i]);
     if (changed)
         (void)ctr_save(ctr);
     if (ctr->ops->ports != NULL)
         ctr->ops->ports(ctr->arg, r->ports, r->n_ports);
-    return 0;
 }
 
 void ctr_detach(struct ctr *ctr)
@@ -275,7 +263,7 @@ static void apply_result(struct ctr *ctr, const struct net_result *r, const stru
         ctr->network = CTR_NETWORK_NONE; /* a failed attach leaves nothing behind */
     else if (ctr_write_net_files(ctr, r->hosts, r->resolv_conf, &local) == 0 &&
              publish_ip6(ctr->container, r, &local) == 0)
-        (void)ctr_save_ports(ctr, r, &local);
+        ctr_save_ports(ctr, r);
     if (local.code == 0 && ctr->reused)
         ctr_copy_net_files(ctr, r);
     if (ctr_spec(ctr)->owner[0] == '\0' &&
@@ -347,15 +335,15 @@ void ctr_attach(struct ctr *ctr)
         ctr_fail(ctr, &err);
         return;
     }
-    (void)sw_err_set(&err, -ENOMEM, "attach networks");
-    if ((ctr->reused || was_lost ? ctr_attach_current(ctr, &a) : ctr_attach_spec(ctr, &a)) < 0) {
-        ctr_fail(ctr, &err);
-        return;
-    }
+    if (ctr->reused || was_lost)
+        ctr_attach_current(ctr, &a);
+    else
+        ctr_attach_spec(ctr, &a);
     a.a.again = was_lost;
     if (a.a.router && ctr_shares_network(ctr))
         ctr_allow_routing(ctr);
-    if (ctr_endpoint_avoid(ctr, &a) < 0 || ctr_check_net_files(&a.a, &err) < 0) {
+    ctr_endpoint_avoid(ctr, &a);
+    if (ctr_check_net_files(&a.a, &err) < 0) {
         ctr_fail(ctr, &err);
     } else if (ctr_has_no_interfaces(ctr)) {
         attach_without_interfaces(ctr, &a.a);

@@ -85,16 +85,15 @@ static int add(struct changes *c, const char *path, enum change_kind kind)
 {
     if (c->n == c->cap) {
         size_t cap = c->cap * 2 + 16;
-        struct change *more = sw_realloc(c->list, cap * sizeof(*more));
+        struct change *more = sw_try_realloc(c->list, cap * sizeof(*more));
 
         if (more == NULL)
             return -ENOMEM;
         c->list = more;
         c->cap = cap;
     }
-    c->list[c->n].path = sw_strdup(path);
-    c->list[c->n].kind = kind;
-    return c->list[c->n].path != NULL ? (c->n++, 0) : -ENOMEM;
+    c->list[c->n++] = (struct change){ .path = sw_strdup(path), .kind = kind };
+    return 0;
 }
 
 static bool same_folder(const struct stat *a, const struct stat *b)
@@ -117,11 +116,11 @@ static int compare_one(struct changes *c, int upper, const struct merged *image,
     struct stat was = { 0 };
     bool existed;
     bool changed;
-    int r = path == NULL || inside == NULL ? -ENOMEM : 0;
+    int r = 0;
 
-    if (r < 0 || fstatat(upper, name, &now, AT_SYMLINK_NOFOLLOW) < 0) {
+    if (fstatat(upper, name, &now, AT_SYMLINK_NOFOLLOW) < 0) {
         sw_free(inside);
-        return r; /* or the entry was just removed */
+        return 0; /* the entry was just removed */
     }
     existed = look_up(image, name, &was, inside);
     if (!existed && is_whiteout(&now)) {
@@ -182,14 +181,14 @@ int changes_find(struct changes *out, const char *const *lower, const char *uppe
     SW_CLEANUP(sw_close_ptr) int top = open(upper, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct merged *image = sw_calloc(1, sizeof(*image));
     size_t n = 0;
-    int r = image == NULL ? -ENOMEM : 0;
+    int r = 0;
 
     *out = (struct changes){ 0 };
     if (top < 0 && errno == ENOENT) { /* it was never started */
         sw_free(image);
         return 0;
     }
-    if (top < 0 && r == 0)
+    if (top < 0)
         r = -errno;
     while (lower[n] != NULL)
         n++;
@@ -203,8 +202,7 @@ int changes_find(struct changes *out, const char *const *lower, const char *uppe
     }
     if (r == 0)
         r = compare(out, top, image, "", true, 0);
-    if (image != NULL)
-        merged_close(image);
+    merged_close(image);
     sw_free(image);
     if (r < 0) {
         changes_fini(out);
@@ -261,11 +259,9 @@ static int list_opaque(int folder, const char *path, struct sw_buf *out, unsigne
         if (inside < 0)
             continue;
         inner = sw_asprintf("%s%s%s", path, *path != '\0' ? "/" : "", d->d_name);
-        if (inner == NULL)
-            r = -ENOMEM;
-        else if (is_opaque(inside))
+        if (is_opaque(inside))
             sw_buf_add(out, inner, strlen(inner) + 1);
-        if (r == 0 && depth < DEPTH_MAX)
+        if (depth < DEPTH_MAX)
             r = list_opaque(inside, inner, out, depth + 1);
     }
     (void)closedir(list);

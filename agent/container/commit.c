@@ -160,11 +160,8 @@ int commit_layer(struct commit *k, const char *upper, struct sw_err *err)
                                      .what = "read a container's layer" };
     int r;
 
-    if (l == NULL)
-        return sw_err_set(err, -ENOMEM, "commit a layer");
     *l = (struct layer){ sw_strdup(upper), -1, -1 };
-    r = l->path != NULL ? sw_work_start(&k->scan, k->loop, &job, err)
-                        : sw_err_set(err, -ENOMEM, "commit a layer");
+    r = sw_work_start(&k->scan, k->loop, &job, err);
     if (r < 0)
         layer_free(l);
     return r;
@@ -177,8 +174,6 @@ int commit_start(struct commit **out, struct uv_loop_s *loop, struct image_store
     static const struct image_op_cb cb = { on_line, on_drain, on_stored };
     struct commit *k = sw_calloc(1, sizeof(*k));
 
-    if (k == NULL)
-        return sw_err_set(err, -ENOMEM, "commit an image");
     *k = (struct commit){ .loop = loop, .unpackers = image_unpackers(images), .events = *events };
     if (image_import(images, &k->op, what, &cb, k, err) < 0) {
         sw_free(k);

@@ -5,7 +5,6 @@
  * first, and then the configuration, /etc/hosts and /etc/resolv.conf are updated and an event is
  * emitted. If the configuration cannot be saved, the change is reverted. For a container without a
  * network only the configuration changes, and the next start applies it. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/container/ctr_priv.h"
@@ -67,16 +66,12 @@ bool ctr_is_connected(const Swarm__V1__ContainerConfig *s, const struct ctr_netw
     return false;
 }
 
-static int add_bridge(Swarm__V1__ContainerConfig *s)
+static void add_bridge(Swarm__V1__ContainerConfig *s)
 {
     Swarm__V1__NetworkAttachment *a = pb_new(&swarm__v1__network_attachment__descriptor);
 
-    if (a == NULL || pb_add(&s->n_networks, &s->networks, a) < 0) {
-        pb_free(a);
-        return -ENOMEM;
-    }
+    pb_add(&s->n_networks, &s->networks, a);
     a->kind = SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE;
-    return 0;
 }
 
 static void drop_attachment(Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
@@ -92,28 +87,21 @@ static void drop_attachment(Swarm__V1__ContainerConfig *s, const struct ctr_netw
     s->n_networks = kept;
 }
 
-/* Return: the container's current configuration with the change applied; release with pb_free().
- * NULL if there is no memory. */
+/* Return: the container's current configuration with the change applied; release with pb_free(). */
 static Swarm__V1__ContainerConfig *changed_config(const struct ctr_connect *j)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *s = pb_clone(ctr_spec(j->ctr));
+    Swarm__V1__ContainerConfig *s = pb_clone(ctr_spec(j->ctr));
 
     if (is_refresh(j))
-        return sw_steal(s);
+        return s;
     /* An empty list means the default bridge, unless the container was disconnected from it. */
-    if (s == NULL || (s->n_networks == 0 && !s->options->disconnected && add_bridge(s) < 0))
-        return NULL;
+    if (s->n_networks == 0 && !s->options->disconnected)
+        add_bridge(s);
     drop_attachment(s, &j->net);
-    if (j->at != NULL) {
-        void *copy = pb_clone(j->at);
-
-        if (copy == NULL || pb_add(&s->n_networks, &s->networks, copy) < 0) {
-            pb_free(copy);
-            return NULL;
-        }
-    }
+    if (j->at != NULL)
+        pb_add(&s->n_networks, &s->networks, pb_clone(j->at));
     s->options->disconnected = s->n_networks == 0;
-    return sw_steal(s);
+    return s;
 }
 
 /* ---- the queue ------------------------------------------------------------------------------- */
@@ -145,7 +133,6 @@ static void revert(struct ctr_connect *j, const struct sw_err *why)
 static void save(struct ctr_connect *j, const struct net_result *r)
 {
     struct ctr *ctr = j->ctr;
-    Swarm__V1__ContainerConfig *spec;
     struct sw_err err = { 0 };
 
     if (r != NULL && ctr->container != NULL) {
@@ -157,10 +144,7 @@ static void save(struct ctr_connect *j, const struct net_result *r)
         finish(j, &j->failure);
         return;
     }
-    spec = changed_config(j);
-    if (spec == NULL)
-        (void)sw_err_set(&err, -ENOMEM, "out of memory");
-    else if (ctr_update_config(ctr, spec) < 0)
+    if (ctr_update_config(ctr, changed_config(j)) < 0)
         (void)sw_err_set(&err, SW_E_INTERNAL, "the worker's database can't be written");
     else if (r != NULL)
         ctr_emit_network_event(ctr, j->at != NULL, &j->net);
@@ -197,16 +181,14 @@ static void begin(struct ctr_connect *j)
         save(j, NULL);
         return;
     }
-    (void)sw_err_set(&err, -ENOMEM, "out of memory");
     j->files = (struct ctr_net_files){ sw_strdup(now->hosts), sw_strdup(now->resolv_conf) };
     j->port_addr = now->port_addr;
-    if (j->files.hosts != NULL && j->files.resolv_conf != NULL)
-        spec = changed_config(j);
-    if (spec != NULL && ctr_attach_as(ctr, spec, &a) == 0) {
-        j->in_progress = ctr_endpoint_avoid(ctr, &a) == 0 && ctr_check_net_files(&a.a, &err) == 0 &&
-                         net_change(ctr->table->o.net, &a.a, on_changed, j, &err) == 0;
-        ctr_attach_fini(&a);
-    }
+    spec = changed_config(j);
+    ctr_attach_as(ctr, spec, &a);
+    ctr_endpoint_avoid(ctr, &a);
+    j->in_progress = ctr_check_net_files(&a.a, &err) == 0 &&
+                     net_change(ctr->table->o.net, &a.a, on_changed, j, &err) == 0;
+    ctr_attach_fini(&a);
     if (j->in_progress)
         ctr_ref(ctr);
     else
@@ -227,49 +209,39 @@ void ctr_connects_resume(struct ctr *ctr)
         begin(first);
 }
 
-static int add(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
-               void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
+static void add(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
+                void (*done)(void *arg, const struct sw_err *err), void *arg)
 {
     struct ctr_connect *j = sw_calloc(1, sizeof(*j));
 
-    if (j != NULL) {
-        j->net = (struct ctr_network){ sw_strdup(n->name), sw_strdup(n->id), sw_strdup(n->driver),
-                                       n->shadowed_len };
-        j->at = at;
-    }
-    if (j == NULL || j->net.name == NULL || j->net.id == NULL || j->net.driver == NULL) {
-        if (j != NULL)
-            connect_free(j);
-        else
-            pb_free(at);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
+    j->net = (struct ctr_network){ sw_strdup(n->name), sw_strdup(n->id), sw_strdup(n->driver),
+                                   n->shadowed_len };
+    j->at = at;
     j->ctr = ctr;
     j->done = done;
     j->arg = arg;
     sw_list_push_back(&ctr->connects, &j->link);
     ctr_connects_resume(ctr);
-    return 0;
 }
 
-int ctr_connect(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
-                void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
+void ctr_connect(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
+                 void (*done)(void *arg, const struct sw_err *err), void *arg)
 {
-    return add(ctr, n, at, done, arg, err);
+    add(ctr, n, at, done, arg);
 }
 
-int ctr_disconnect(struct ctr *ctr, const struct ctr_network *n,
-                   void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
+void ctr_disconnect(struct ctr *ctr, const struct ctr_network *n,
+                    void (*done)(void *arg, const struct sw_err *err), void *arg)
 {
-    return add(ctr, n, NULL, done, arg, err);
+    add(ctr, n, NULL, done, arg);
 }
 
-int ctr_refresh_networks(struct ctr *ctr, void (*done)(void *arg, const struct sw_err *err),
-                         void *arg, struct sw_err *err)
+void ctr_refresh_networks(struct ctr *ctr, void (*done)(void *arg, const struct sw_err *err),
+                          void *arg)
 {
     static const struct ctr_network none = { "", "", "", 0 };
 
-    return add(ctr, &none, NULL, done, arg, err);
+    add(ctr, &none, NULL, done, arg);
 }
 
 void ctr_connects_cancel(struct ctr *ctr)

@@ -42,8 +42,7 @@ struct writing {
 static int run(struct copy *c, struct child *child, struct sw_err *err)
 {
     struct frame *f = sw_malloc(sizeof(*f));
-    int r =
-        f != NULL ? child_start(child, &c->job, err) : sw_err_set(err, -ENOMEM, "out of memory");
+    int r = child_start(child, &c->job, err);
 
     /* Close our copy of the child's end of the pipe, so that each side sees end-of-file. */
     sw_close_ptr(c->in ? &c->job.in : &c->job.out);
@@ -159,7 +158,7 @@ static void on_written(uv_write_t *req, int status)
 
 size_t copy_write(struct copy *c, const void *p, size_t len)
 {
-    struct writing *w = c->tar_closed ? NULL : sw_malloc(sizeof(*w) + len);
+    struct writing *w = c->tar_closed ? NULL : sw_try_malloc(sizeof(*w) + len);
     uv_buf_t buf;
 
     if (w == NULL) {
@@ -227,8 +226,6 @@ static int prepare_volume(struct copy *c, const char *path, struct sw_err *err)
 {
     c->job.job = c->in ? UNPACK_VOLUME_IN : UNPACK_VOLUME_OUT;
     c->job.dir = c->volume = sw_strdup(path);
-    if (c->volume == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     if (!c->in && (c->job.in = open("/dev/null", O_RDONLY | O_CLOEXEC)) < 0)
         return sw_err_errno(err, errno, "open /dev/null");
     return 0;
@@ -240,8 +237,6 @@ static int prepare(struct copy *c, const struct copy_options *o, int *ours, stru
 
     c->name = sw_strdup(o->name != NULL ? o->name : "");
     c->as = sw_strdup(o->as != NULL ? o->as : "");
-    if (c->name == NULL || c->as == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     c->job.name = c->name;
     c->job.as = c->as;
     if (o->volume != NULL && prepare_volume(c, o->volume, err) < 0)
@@ -286,10 +281,6 @@ int copy_start(struct copy **out, const struct copy_options *o, const struct cop
     int ours = -1;
     int r;
 
-    if (c == NULL) {
-        container_root_close((const int[]){ o->dir, o->root }, 2);
-        return sw_err_set(err, -ENOMEM, "copy files");
-    }
     c->events = *events;
     c->unpackers = o->unpackers;
     c->cancel_fd = -1;

@@ -2,7 +2,6 @@
  * ctr.c - allocation of a container, its database record and its getters. */
 #include "agent/container/ctr_priv.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,13 +20,9 @@ static const struct ctr_ops no_owner = { 0 };
 
 static struct ctr *ctr_alloc(struct ctr_table *table, Swarm__V1__ContainerRecord *record)
 {
-    struct ctr *ctr = record != NULL ? sw_calloc(1, sizeof(*ctr)) : NULL;
-    struct sw_err err;
+    struct ctr *ctr = sw_calloc(1, sizeof(*ctr));
+    struct sw_err unused;
 
-    if (ctr == NULL) {
-        pb_free(record);
-        return NULL;
-    }
     ctr->table = table;
     ctr->record = record;
     ctr->ops = &no_owner;
@@ -36,11 +31,8 @@ static struct ctr *ctr_alloc(struct ctr_table *table, Swarm__V1__ContainerRecord
     sw_list_init(&ctr->clients);
     sw_list_init(&ctr->waiting);
     sw_list_init(&ctr->connects);
-    if (sw_timer_init(&ctr->answer, table->o.loop, ctr_on_answer, ctr, &err) < 0 ||
-        sw_timer_init(&ctr->stop_delay, table->o.loop, ctr_send_stop, ctr, &err) < 0) {
-        ctr_free(ctr);
-        return NULL;
-    }
+    (void)sw_timer_init(&ctr->answer, table->o.loop, ctr_on_answer, ctr, &unused);
+    (void)sw_timer_init(&ctr->stop_delay, table->o.loop, ctr_send_stop, ctr, &unused);
     sw_list_push_back(&table->list, &ctr->link);
     return ctr;
 }
@@ -51,41 +43,26 @@ struct ctr *ctr_new(struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
     Swarm__V1__ContainerRecord *record = pb_new(&swarm__v1__container_record__descriptor);
     struct ctr *ctr;
 
-    if (record != NULL)
-        record->spec = spec;
-    else
-        pb_free(spec);
-    if (record != NULL && log_driver_apply_default(&spec->log_driver, table->log_driver) < 0) {
-        pb_free(record);
-        return NULL;
-    }
-    if (record != NULL && spec->owner[0] == '\0')
+    record->spec = spec;
+    log_driver_apply_default(&spec->log_driver, table->log_driver);
+    if (spec->owner[0] == '\0')
         record->created_ns = sw_now_ns();
     ctr = ctr_alloc(table, record);
-    if (ctr != NULL)
-        ctr_claim(ctr, ops, arg);
+    ctr_claim(ctr, ops, arg);
     return ctr;
 }
 
-int ctr_set_id(struct ctr *ctr, const char *id)
+void ctr_set_id(struct ctr *ctr, const char *id)
 {
     (void)snprintf(ctr->id, sizeof(ctr->id), "%s", id);
-    if (sw_strmap_put(&ctr->table->by_id, ctr->id, ctr) == 0)
-        return 0;
-    ctr->id[0] = '\0';
-    return -ENOMEM;
+    sw_strmap_set(&ctr->table->by_id, ctr->id, ctr);
 }
 
 struct ctr *ctr_from_record(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r)
 {
     struct ctr *ctr = ctr_alloc(table, r);
 
-    if (ctr == NULL)
-        return NULL;
-    if (ctr_set_id(ctr, id) < 0) {
-        ctr_free(ctr);
-        return NULL;
-    }
+    ctr_set_id(ctr, id);
     ctr->work = CTR_WORK_ADOPT;
     ctr_go(ctr, CTR_ADOPTING);
     return ctr;
@@ -95,8 +72,7 @@ struct ctr *ctr_import(struct ctr_table *table, const char *id, Swarm__V1__Conta
 {
     struct ctr *ctr = ctr_from_record(table, id, r);
 
-    if (ctr != NULL)
-        (void)ctr_save(ctr); /* on failure, the next swarmd imports it again */
+    (void)ctr_save(ctr); /* on failure, the next swarmd imports it again */
     return ctr;
 }
 
@@ -175,7 +151,7 @@ int64_t ctr_created_at(const char *bundle)
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/spec.pb", bundle);
     struct stat st;
 
-    if (path == NULL || stat(path, &st) < 0)
+    if (stat(path, &st) < 0)
         return 0;
     return (int64_t)st.st_mtim.tv_sec * SW_NS_PER_S + st.st_mtim.tv_nsec;
 }
@@ -214,8 +190,6 @@ int ctr_log_open(const struct ctr *ctr, struct container_log **out,
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);
 
-    if (bundle == NULL)
-        return sw_err_set(err, -ENOMEM, "open a log");
     return container_log_open(out, ctr->table->o.host, bundle, o, err);
 }
 
@@ -236,7 +210,7 @@ char *ctr_log_attributes(const struct ctr *ctr)
     struct sw_err ignored;
     char *text;
 
-    if (log != NULL && log->n_options > 0 && bundle != NULL &&
+    if (log != NULL && log->n_options > 0 &&
         image_resolve(ctr->table->o.images, ctr->record->image, &image, &ignored) == 0) {
         struct spec_input in = { .ctr = ctr_spec(ctr),
                                  .image = image,

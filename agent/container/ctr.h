@@ -111,7 +111,7 @@ int ctr_table_flush(struct ctr_table *table, int64_t since_ns, struct sw_err *er
 /** ctr_table_log_driver() - the name of the default log driver. Borrowed. */
 const char *ctr_table_log_driver(const struct ctr_table *table);
 /** ctr_table_check_log() - fill in the node's default log driver in @spec and validate the result.
- * Return: 0; SW_E_INVALID with dockerd's message; -ENOMEM. */
+ * Return: 0; SW_E_INVALID with dockerd's message. */
 int ctr_table_check_log(const struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
                         struct sw_err *err);
 
@@ -194,13 +194,13 @@ struct ctr_ops {
 };
 
 /** ctr_new() - allocate a container in the stage CTR_IDLE. It is freed by ctr_remove() or with the
- * table. @spec: owned, also on failure. @ops: borrowed. Return: NULL if there is no memory. */
+ * table. @spec: owned. @ops: borrowed. */
 struct ctr *ctr_new(struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
                     const struct ctr_ops *ops, void *arg);
 /** ctr_claim() - become the owner. @ops: borrowed; NULL gives up ownership. */
 void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg);
 /** ctr_import() - add a container that an earlier version recorded only in the table of tasks. Call
- * before ctr_table_start(). @r: owned, also on failure. Return: NULL if there is no memory. */
+ * before ctr_table_start(). @r: owned. */
 struct ctr *ctr_import(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r);
 
 /** ctr_prepare() - fetch the image and the files, create the sandbox and attach the network.
@@ -237,21 +237,18 @@ bool ctr_is_connected(const Swarm__V1__ContainerConfig *s, const struct ctr_netw
 /**
  * ctr_connect() - connect a standalone container to a network, now and at every later start
  * @n:    copied
- * @at:   owned, also on failure; replaces an existing attachment to that network
+ * @at:   owned; replaces an existing attachment to that network
  * @done: called once, possibly inside this call; @err is NULL on success
- *
- * Return: 0; -ENOMEM, in which case @done is not called.
  */
-int ctr_connect(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
-                void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err);
+void ctr_connect(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
+                 void (*done)(void *arg, const struct sw_err *err), void *arg);
 /** ctr_disconnect() - the reverse of ctr_connect(), with the same rules. */
-int ctr_disconnect(struct ctr *ctr, const struct ctr_network *n,
-                   void (*done)(void *arg, const struct sw_err *err), void *arg,
-                   struct sw_err *err);
+void ctr_disconnect(struct ctr *ctr, const struct ctr_network *n,
+                    void (*done)(void *arg, const struct sw_err *err), void *arg);
 /** ctr_refresh_networks() - apply the saved configuration to the networks and the hosts file of a
  * running container, with the rules of ctr_connect(). */
-int ctr_refresh_networks(struct ctr *ctr, void (*done)(void *arg, const struct sw_err *err),
-                         void *arg, struct sw_err *err);
+void ctr_refresh_networks(struct ctr *ctr, void (*done)(void *arg, const struct sw_err *err),
+                          void *arg);
 
 /** ctr_reset() - let the next ctr_prepare() create a new sandbox with the same image and writable
  * layer. Synchronous; only in CTR_DEAD or CTR_IDLE with no operation in progress. */
@@ -363,8 +360,7 @@ void ctr_allow_routing(const struct ctr *ctr);
 /** ctr_exit_reason() - a static text that explains the exit beyond its code, or NULL. */
 const char *ctr_exit_reason(const struct container_exit *exit);
 
-/** ctr_bundle() - the path of the container's directory. Release with sw_free(); NULL if there is
- * no memory. */
+/** ctr_bundle() - the path of the container's directory. Release with sw_free(). */
 char *ctr_bundle(const struct ctr *ctr);
 /** ctr_bundle_path() - write that path to @out, which cannot fail. PATH_MAX bytes are enough. */
 void ctr_bundle_path(const struct ctr *ctr, char *out, size_t size_bytes);
@@ -373,8 +369,7 @@ int ctr_log_open(const struct ctr *ctr, struct container_log **out,
                  const struct container_log_options *o, struct sw_err *err);
 /** ctr_log_readable() - log_driver_readable() for this container's log driver. */
 int ctr_log_readable(const struct ctr *ctr, struct sw_err *err);
-/** ctr_log_attributes() - log_attributes() for this container. Release with sw_free(); NULL if
- * there is no memory. */
+/** ctr_log_attributes() - log_attributes() for this container. Release with sw_free(). */
 char *ctr_log_attributes(const struct ctr *ctr);
 
 #endif

@@ -112,11 +112,10 @@ void ctr_unref(struct ctr *ctr);
 /* ctr.c */
 /** ctr_is_claimed() - whether the container has an owner. */
 bool ctr_is_claimed(const struct ctr *ctr);
-/** ctr_from_record() - add a container that is to be adopted. @r: owned, also on failure. Return:
- * NULL if there is no memory. */
+/** ctr_from_record() - add a container that is to be adopted. @r: owned. */
 struct ctr *ctr_from_record(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r);
-/** ctr_set_id() - set the id, once. @id: copied. Return: 0; -ENOMEM. */
-int ctr_set_id(struct ctr *ctr, const char *id);
+/** ctr_set_id() - set the id, once. @id: copied. */
+void ctr_set_id(struct ctr *ctr, const char *id);
 /** ctr_free() - release everything in memory and drop the table's reference. The sandbox and the
  * record are left alone. */
 void ctr_free(struct ctr *ctr);
@@ -172,21 +171,21 @@ struct ctr_attach {
     char *link_sysctls;
     struct sw_buf avoid; /* array of struct sw_ip */
 };
-/** ctr_attach_spec() - describe the configured networks and ports. Return: 0; -ENOMEM. */
-int ctr_attach_spec(const struct ctr *ctr, struct ctr_attach *out);
+/** ctr_attach_spec() - describe the configured networks and ports. */
+void ctr_attach_spec(const struct ctr *ctr, struct ctr_attach *out);
 /** ctr_attach_current() - like ctr_attach_spec(), with the port numbers chosen earlier. The sandbox
  * must exist. */
-int ctr_attach_current(struct ctr *ctr, struct ctr_attach *out);
+void ctr_attach_current(struct ctr *ctr, struct ctr_attach *out);
 void ctr_attach_fini(struct ctr_attach *a);
 /** ctr_attach_as() - like ctr_attach_current(), for the configuration @s. */
-int ctr_attach_as(struct ctr *ctr, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out);
+void ctr_attach_as(struct ctr *ctr, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out);
 /** ctr_attach() - attach the network, then continue or fail the prepare or start in progress. */
 void ctr_attach(struct ctr *ctr);
 /** ctr_detach() - remove the network, or cancel attaching it. Does nothing if there is none. */
 void ctr_detach(struct ctr *ctr);
 /** ctr_save_ports() - record the published ports of @n, so that the next swarmd adopts the same
- * ones, and report them to the owner. Return: 0; -ENOMEM. */
-int ctr_save_ports(struct ctr *ctr, const struct net_result *n, struct sw_err *err);
+ * ones, and report them to the owner. */
+void ctr_save_ports(struct ctr *ctr, const struct net_result *n);
 /** ctr_has_no_interfaces() - whether the network mode is host, none or container:, in which there
  * is nothing to attach or adopt. */
 bool ctr_has_no_interfaces(const struct ctr *ctr);
@@ -201,10 +200,10 @@ const char *ctr_endpoint_option(const Swarm__V1__NetworkAttachment *at, const ch
 const char *ctr_endpoint_sysctl_list(const Swarm__V1__NetworkAttachment *at);
 /** ctr_endpoint_of() - the interface name, gateway priority and link-local addresses of @at. */
 struct net_endpoint ctr_endpoint_of(const Swarm__V1__NetworkAttachment *at);
-/** ctr_endpoint_sysctls() - add the sysctls of @c that concern interfaces. Return: 0; -ENOMEM. */
-int ctr_endpoint_sysctls(const Swarm__V1__ContainerSpec *c, struct ctr_attach *out);
-/** ctr_endpoint_avoid() - add the static addresses of all other containers. Return: 0; -ENOMEM. */
-int ctr_endpoint_avoid(const struct ctr *ctr, struct ctr_attach *out);
+/** ctr_endpoint_sysctls() - add the sysctls of @c that concern interfaces. */
+void ctr_endpoint_sysctls(const Swarm__V1__ContainerSpec *c, struct ctr_attach *out);
+/** ctr_endpoint_avoid() - add the static addresses of all other containers. */
+void ctr_endpoint_avoid(const struct ctr *ctr, struct ctr_attach *out);
 
 /* net_files.c: /etc/hosts and /etc/resolv.conf */
 struct ctr_net_files {
@@ -317,9 +316,9 @@ int ctr_links_check(const struct ctr *ctr, struct sw_err *err);
 void ctr_links_env(const struct ctr *ctr, struct sw_strs *out);
 /** ctr_has_links() - whether there are links on the default bridge. */
 bool ctr_has_links(const Swarm__V1__ContainerConfig *s);
-/** ctr_links_add() - add the linked containers to the extra hosts in @out. Return: 0; -ENOMEM. */
-int ctr_links_add(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
-                  struct ctr_attach *out);
+/** ctr_links_add() - add the linked containers to the extra hosts in @out. */
+void ctr_links_add(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
+                   struct ctr_attach *out);
 
 /* connect.c */
 /** ctr_connects_resume() - begin the next queued connect or disconnect, if one may run now. */

@@ -18,7 +18,7 @@
 static int make_private(const char *data_dir, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", data_dir, name);
-    int r = path != NULL ? sw_dir_make(path, 0700, err) : sw_err_set(err, -ENOMEM, "make %s", name);
+    int r = sw_dir_make(path, 0700, err);
 
     if (r == 0 && chmod(path, 0700) < 0)
         r = sw_err_errno(err, errno, "protect '%s'", path);
@@ -27,22 +27,18 @@ static int make_private(const char *data_dir, const char *name, struct sw_err *e
 
 static void load_record(void *arg, const char *id, Swarm__V1__ContainerRecord *record)
 {
-    struct ctr_table *table = arg;
-
-    if (ctr_from_record(table, id, record) == NULL)
-        table->incomplete = true;
+    (void)ctr_from_record(arg, id, record);
 }
 
 static int open_db(struct ctr_table *table, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/worker.db", table->data_dir);
-    int r = path != NULL ? node_db_open(&table->file, path, err)
-                         : sw_err_set(err, -ENOMEM, "open the worker database");
+    int r = node_db_open(&table->file, path, err);
 
     if (r == 0)
         r = records_open(&table->records, table->file, err);
     if (r == 0 && table->o.syncer != NULL)
-        r = wal_new(&table->wal, table->file, table->o.loop, table->o.syncer, err);
+        table->wal = wal_new(table->file, table->o.loop, table->o.syncer);
     return r;
 }
 
@@ -50,23 +46,16 @@ int ctr_table_new(struct ctr_table **out, const struct ctr_table_options *o, str
 {
     struct ctr_table *table = sw_calloc(1, sizeof(*table));
     struct sw_err unread;
-    int r = 0;
+    int r;
 
-    if (table == NULL)
-        return sw_err_set(err, -ENOMEM, "load the containers");
     table->o = *o;
     sw_list_init(&table->list);
     sw_map_init(&table->by_id);
     table->data_dir = sw_strdup(o->data_dir);
     table->hostname = sw_strdup(o->hostname);
     table->log_driver = o->log_driver != NULL ? pb_clone(o->log_driver) : NULL;
-    table->logger = o->logger_path != NULL ? sw_strdup(o->logger_path) : NULL;
-    if (table->data_dir == NULL || table->hostname == NULL ||
-        (o->logger_path != NULL && table->logger == NULL) ||
-        (o->log_driver != NULL && table->log_driver == NULL))
-        r = sw_err_set(err, -ENOMEM, "load the containers");
-    if (r == 0)
-        r = make_private(o->data_dir, "containers", err);
+    table->logger = sw_strdup(o->logger_path);
+    r = make_private(o->data_dir, "containers", err);
     if (r == 0)
         r = make_private(o->data_dir, "volumes", err);
     if (r == 0)
@@ -114,8 +103,7 @@ const char *ctr_table_log_driver(const struct ctr_table *table)
 int ctr_table_check_log(const struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
                         struct sw_err *err)
 {
-    if (log_driver_apply_default(&spec->log_driver, table->log_driver) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    log_driver_apply_default(&spec->log_driver, table->log_driver);
     return log_driver_check(spec->log_driver, err);
 }
 

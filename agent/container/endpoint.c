@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * endpoint.c - translates the settings of a container's interfaces for agent/net: driver options,
  * link-local addresses, sysctls, and the addresses that other containers have reserved. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -62,7 +61,7 @@ static enum net_ip6 ip6_of(const Swarm__V1__ContainerSpec *c)
     return result;
 }
 
-int ctr_endpoint_sysctls(const Swarm__V1__ContainerSpec *c, struct ctr_attach *out)
+void ctr_endpoint_sysctls(const Swarm__V1__ContainerSpec *c, struct ctr_attach *out)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
 
@@ -72,9 +71,8 @@ int ctr_endpoint_sysctls(const Swarm__V1__ContainerSpec *c, struct ctr_attach *o
             sw_buf_printf(&b, "%s%s=%s", b.len > 0 ? "," : "", c->sysctls[i]->key,
                           c->sysctls[i]->value);
     if (b.len == 0 && !sw_buf_failed(&b))
-        return 0;
-    out->a.link_sysctls = out->link_sysctls = sw_buf_steal(&b);
-    return out->link_sysctls != NULL ? 0 : -ENOMEM;
+        return;
+    out->a.link_sysctls = out->link_sysctls = sw_allocated(sw_buf_steal(&b));
 }
 
 static void add_static_addresses(const Swarm__V1__ContainerConfig *s, struct sw_buf *out)
@@ -90,14 +88,14 @@ static void add_static_addresses(const Swarm__V1__ContainerConfig *s, struct sw_
 }
 
 /* The subnets of a node's local networks do not overlap, so an address identifies its network. */
-int ctr_endpoint_avoid(const struct ctr *ctr, struct ctr_attach *out)
+void ctr_endpoint_avoid(const struct ctr *ctr, struct ctr_attach *out)
 {
     bool allocates = false;
 
     for (size_t i = 0; i < out->a.n_attachments; i++)
         allocates = allocates || out->nets[i].network == 0;
     if (!allocates) /* the managers have assigned all of its addresses */
-        return 0;
+        return;
     sw_list_each(l, &ctr->table->list)
     {
         const struct ctr *other = sw_list_entry(l, struct ctr, link);
@@ -107,5 +105,6 @@ int ctr_endpoint_avoid(const struct ctr *ctr, struct ctr_attach *out)
     }
     out->a.avoid = (const struct sw_ip *)out->avoid.data;
     out->a.n_avoid = out->avoid.len / sizeof(struct sw_ip);
-    return sw_buf_failed(&out->avoid) ? -ENOMEM : 0;
+    if (sw_buf_failed(&out->avoid))
+        sw_out_of_memory();
 }

@@ -34,8 +34,6 @@ static void add_label(void *arg, const char *key, size_t n, const char *value)
     struct attributes *a = arg;
 
     a->names[a->n] = sw_strndup(key, n);
-    if (a->names[a->n] == NULL)
-        return;
     a->list[a->n] = (struct event_attribute){ a->names[a->n], value };
     a->n++;
 }
@@ -50,19 +48,17 @@ static void emit(const struct ctr *ctr, const struct image_config *image, const 
     labels_each(image, ctr_spec(ctr), count_label, &a);
     a.list = sw_calloc(a.capacity + n_more + 2, sizeof(*a.list));
     a.names = sw_calloc(a.capacity + 1, sizeof(*a.names));
-    if (a.list != NULL && a.names != NULL) {
-        labels_each(image, ctr_spec(ctr), add_label, &a);
-        n_labels = a.n;
-        for (size_t i = 0; i < n_more; i++)
-            a.list[a.n++] = more[i];
-        a.list[a.n++] = (struct event_attribute){ "image", ctr_spec(ctr)->container->image };
-        a.list[a.n++] = (struct event_attribute){ "name", ctr_spec(ctr)->name };
-        e.attributes = a.list;
-        e.n_attributes = a.n;
-        event_emit(ctr->table->o.events, &e);
-        while (n_labels > 0)
-            sw_free(a.names[--n_labels]);
-    }
+    labels_each(image, ctr_spec(ctr), add_label, &a);
+    n_labels = a.n;
+    for (size_t i = 0; i < n_more; i++)
+        a.list[a.n++] = more[i];
+    a.list[a.n++] = (struct event_attribute){ "image", ctr_spec(ctr)->container->image };
+    a.list[a.n++] = (struct event_attribute){ "name", ctr_spec(ctr)->name };
+    e.attributes = a.list;
+    e.n_attributes = a.n;
+    event_emit(ctr->table->o.events, &e);
+    while (n_labels > 0)
+        sw_free(a.names[--n_labels]);
     sw_free(a.names);
     sw_free(a.list);
 }

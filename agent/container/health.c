@@ -75,8 +75,7 @@ static char *result_text(struct ctr_health *h, const char *why)
     char *text = sw_asprintf("%s%s%s%s", why, why[0] != '\0' && output[0] != '\0' ? ": " : "",
                              output, h->output_cut ? "..." : "");
 
-    if (text != NULL)
-        sw_text_repair(text); /* it is shown in JSON */
+    sw_text_repair(text); /* it is shown in JSON */
     return text;
 }
 
@@ -279,23 +278,17 @@ static void begin(struct ctr *ctr, const struct image_config *image)
 {
     struct probe_config c;
     struct ctr_health *h;
-    struct sw_err err;
+    struct sw_err unused;
     char **argv;
 
     probe_merge(&c, ctr_spec(ctr)->container->health, image);
-    if (probe_argv(&c, image, &argv) < 0 || argv == NULL)
+    argv = probe_argv(&c, image);
+    if (argv == NULL)
         return;
     h = sw_calloc(1, sizeof(*h));
-    if (h == NULL) {
-        probe_argv_free(argv);
-        return;
-    }
     h->argv = argv;
-    if (sw_timer_init(&h->next, ctr->table->o.loop, on_next, h, &err) < 0 ||
-        sw_timer_init(&h->timeout, ctr->table->o.loop, on_timeout, h, &err) < 0) {
-        health_free(h);
-        return;
-    }
+    (void)sw_timer_init(&h->next, ctr->table->o.loop, on_next, h, &unused);
+    (void)sw_timer_init(&h->timeout, ctr->table->o.loop, on_timeout, h, &unused);
     h->ctr = ctr;
     configure(h, &c);
     h->began_ns = sw_mono_ns();

@@ -4,7 +4,6 @@
  *
  * Both hold the addresses at the time of the start. On user-defined networks the resolver handles
  * links instead. Source: moby daemon/container_operations_unix.go, setupLinkedContainers(). */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -101,18 +100,16 @@ static char *hosts_line(const struct ctr *to, const char *alias, uint32_t addr)
                        host[0] == '\0' ? to->id : "", other ? " " : "", other ? s->name : "");
 }
 
-int ctr_links_add(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
-                  struct ctr_attach *out)
+void ctr_links_add(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
+                   struct ctr_attach *out)
 {
     const Swarm__V1__NetworkAttachment *at = on_bridge(s);
     size_t n = 0;
 
     if (at == NULL || at->n_links == 0)
-        return 0;
+        return;
     out->hosts = sw_calloc(out->a.n_hosts + at->n_links + 1, sizeof(*out->hosts));
     out->lines = sw_calloc(at->n_links + 1, sizeof(*out->lines));
-    if (out->hosts == NULL || out->lines == NULL)
-        return -ENOMEM;
     for (size_t i = 0; i < at->n_links; i++) {
         const char *alias;
         const struct ctr *to = target(ctr, at->links[i], &alias);
@@ -121,13 +118,10 @@ int ctr_links_add(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
         if (addr == 0)
             continue;
         out->lines[n] = hosts_line(to, alias, addr);
-        if (out->lines[n] == NULL)
-            return -ENOMEM;
         out->hosts[out->a.n_hosts + n] = out->lines[n];
         n++;
     }
     memcpy(out->hosts, out->a.hosts, out->a.n_hosts * sizeof(*out->hosts));
     out->a.hosts = out->hosts;
     out->a.n_hosts += n;
-    return 0;
 }

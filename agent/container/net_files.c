@@ -42,12 +42,12 @@ static char *merged(const struct ctr *ctr, const char *name, const char *before,
                     struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);
-    SW_CLEANUP(sw_free_ptr) char *path = bundle != NULL ? sw_asprintf("%s/%s", bundle, name) : NULL;
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", bundle, name);
     SW_CLEANUP(sw_buf_fini) struct sw_buf current = SW_BUF_INIT;
     int r;
 
     (void)sw_err_set(err, -ENOMEM, "out of memory");
-    r = path != NULL ? sw_file_read(path, EDITED_FILE_MAX, &current, err) : -ENOMEM;
+    r = sw_file_read(path, EDITED_FILE_MAX, &current, err);
     if (r == 0 && strlen(sw_buf_str(&current)) != current.len)
         r = sw_err_set(err, SW_E_INVALID, "%s is not a text file", name);
     if (r < 0)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * ops.c - the start, stop and remove operations, and the events of the sandbox. */
 #include <assert.h>
-#include <errno.h>
 #include <signal.h>
 
 #include "agent/container/ctr_priv.h"
@@ -308,9 +307,7 @@ static void remove_files(struct ctr *ctr)
     ctr_transfer_volumes(ctr);
     /* The record goes first: the next swarmd removes a bundle that has no record. */
     (void)ctr_erase(ctr);
-    (void)sw_err_set(&err, -ENOMEM, "out of memory");
-    if (bundle != NULL &&
-        container_remove(ctr->table->o.host, ctr->id, bundle, on_removed, ctr, &err) == 0) {
+    if (container_remove(ctr->table->o.host, ctr->id, bundle, on_removed, ctr, &err) == 0) {
         ctr_ref(ctr);
         return;
     }

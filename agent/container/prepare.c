@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * prepare.c - the prepare operation up to the creation of the sandbox: looking up file servers,
  * fetching the image, and getting the owner's in-memory files. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -37,8 +36,7 @@ static int save_record(struct ctr *ctr, const char *image_id, struct sw_err *err
 {
     if (ctr->reused)
         return 0;
-    if (pb_set_string(&ctr->record->image, image_id) < 0)
-        return sw_err_set(err, -ENOMEM, "create a container");
+    pb_set_string(&ctr->record->image, image_id);
     if (ctr_save(ctr) < 0)
         return sw_err_set(err, SW_E_INTERNAL, "the worker's database can't be written");
     return ctr->ops->creating != NULL ? ctr->ops->creating(ctr->arg, ctr->id, image_id, err) : 0;
@@ -58,8 +56,6 @@ static int create_sandbox(struct ctr *ctr, const struct spec *spec,
     SW_CLEANUP(sw_free_ptr) char *log_attrs = c.log_json ? log_attributes_json(&source) : NULL;
     int r;
 
-    if (c.log_json && log_attrs == NULL)
-        return sw_err_set(err, -ENOMEM, "create a container");
     c.log_attrs = log_attrs;
     if (ctr_join_namespaces(ctr, &c, err) < 0)
         return err->code;
@@ -112,13 +108,10 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
     if (ctr->id[0] == '\0') {
         sw_random(random, sizeof(random));
         sw_hex(random, sizeof(random), id);
-        if (ctr_set_id(ctr, id) < 0)
-            return sw_err_set(err, -ENOMEM, "create a container");
+        ctr_set_id(ctr, id);
     }
     bundle = ctr_bundle(ctr);
     ctr_links_env(ctr, &link_env);
-    if (bundle == NULL || volumes == NULL || sw_strs_failed(&link_env))
-        return sw_err_set(err, -ENOMEM, "create a container");
     in.bundle = bundle;
     in.link_env = link_env.v;
     in.cdi = &cdi;
@@ -208,14 +201,10 @@ static void on_fetched(void *arg, const struct sw_err *err)
     resume(ctr, err);
 }
 
-static void fetch(struct ctr *ctr, const char *image, const struct sw_err *why)
+static void fetch(struct ctr *ctr, const char *image)
 {
     struct ctr_fetch *f = sw_calloc(1, sizeof(*f));
 
-    if (f == NULL) {
-        ctr_fail(ctr, why);
-        return;
-    }
     f->ctr = ctr;
     ctr->fetch = f;
     ctr_go(ctr, CTR_FETCHING);
@@ -243,11 +232,10 @@ static void with_image(struct ctr *ctr, bool may_fetch)
     SW_CLEANUP(sw_free_ptr) char *image = image_wanted(ctr);
     struct image_config *config = NULL;
     struct sw_err err;
-    int r = image != NULL ? image_resolve(ctr->table->o.images, image, &config, &err)
-                          : sw_err_set(&err, -ENOMEM, "out of memory");
+    int r = image_resolve(ctr->table->o.images, image, &config, &err);
 
     if (r == SW_E_NOT_FOUND && may_fetch && !ctr->reused) {
-        fetch(ctr, image, &err);
+        fetch(ctr, image);
         return;
     }
     if (r == 0) {
@@ -278,8 +266,9 @@ static void with_servers(struct ctr *ctr)
 
     volume_servers_free(ctr->servers);
     ctr->servers = NULL;
-    if ((volumes != NULL && volumes_settle(volumes, ctr->record->spec->container, &err) < 0) ||
-        volume_servers_find(&ctr->servers, ctr->table->o.loop, ctr_spec(ctr)->container, on_servers,
+    if (volumes != NULL)
+        volumes_settle(volumes, ctr->record->spec->container);
+    if (volume_servers_find(&ctr->servers, ctr->table->o.loop, ctr_spec(ctr)->container, on_servers,
                             ctr, &err) < 0)
         ctr_fail(ctr, &err);
     else if (ctr->servers != NULL)

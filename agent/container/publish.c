@@ -75,8 +75,6 @@ int publish_ip6(struct container *c, const struct net_result *r, struct sw_err *
     if (to.addr == 0 || r->n_ports == 0)
         return 0;
     fds = sw_calloc(r->n_ports, sizeof(*fds));
-    if (fds == NULL)
-        return sw_err_set(err, -ENOMEM, "publish ports");
     result = listen_all(r, fds, err);
     for (size_t i = 0; i < r->n_ports; i++) {
         to.udp = r->ports[i].proto == NET_UDP;

@@ -4,7 +4,6 @@
  * The remains of its interfaces have been removed by then, so it would be reported as running but
  * be unreachable. A new attach usually works, because the managers have sent the network tables in
  * the meantime. After TRIES failures the owner's broken() is called. */
-#include <errno.h>
 #include <stdio.h>
 
 #include "agent/container/ctr_priv.h"
@@ -54,8 +53,7 @@ static void succeeded(struct ctr *ctr, const struct net_result *r)
         log_warn("hosts of container=%.12s: %s", ctr->id, local.msg);
     publish_moved(ctr->container, r);
     /* A randomly chosen port may have been taken and replaced. */
-    if (ctr_save_ports(ctr, r, &local) < 0)
-        log_warn("ports of container=%.12s not recorded: %s", ctr->id, local.msg);
+    ctr_save_ports(ctr, r);
     log_info("network attached again container=%.12s", ctr->id);
     ctr_rejoin_stop(ctr);
 }
@@ -81,11 +79,7 @@ static void on_next(void *arg)
     struct ctr_attach a;
     struct sw_err err;
 
-    (void)sw_err_set(&err, -ENOMEM, "attach networks");
-    if (ctr_attach_current(ctr, &a) < 0) {
-        failed(ctr, &err);
-        return;
-    }
+    ctr_attach_current(ctr, &a);
     a.a.again = true;
     for (size_t i = 0; i < a.a.n_ports; i++)
         a.ports[i].held = true; /* the shim still listens on the IPv6 sockets */
@@ -101,14 +95,9 @@ static void on_next(void *arg)
 void ctr_rejoin_start(struct ctr *ctr)
 {
     struct ctr_rejoin *j = sw_calloc(1, sizeof(*j));
-    struct sw_err err;
+    struct sw_err unused;
 
-    if (j == NULL || sw_timer_init(&j->next, ctr->table->o.loop, on_next, ctr, &err) < 0) {
-        sw_free(j);
-        log_error("no memory for the network of container=%.12s: it is stopped", ctr->id);
-        (void)container_stop(ctr->container, 0, -1, &err); /* its owner replaces it */
-        return;
-    }
+    (void)sw_timer_init(&j->next, ctr->table->o.loop, on_next, ctr, &unused);
     ctr->rejoin = j;
     sw_timer_start(&j->next, 0);
 }

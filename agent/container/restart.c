@@ -102,13 +102,9 @@ static void on_delay(void *arg)
 static struct ctr_restart *restart_new(struct ctr *ctr)
 {
     struct ctr_restart *r = sw_calloc(1, sizeof(*r));
-    struct sw_err err;
+    struct sw_err unused;
 
-    if (r == NULL || sw_timer_init(&r->delay, ctr->table->o.loop, on_delay, ctr, &err) < 0) {
-        log_error("no memory to start container=%.12s again", ctr->id);
-        sw_free(r);
-        return NULL;
-    }
+    (void)sw_timer_init(&r->delay, ctr->table->o.loop, on_delay, ctr, &unused);
     r->delay_ms = FIRST_MS;
     return r;
 }
@@ -119,8 +115,6 @@ void ctr_restart_ended(struct ctr *ctr, bool adopted)
         return;
     if (ctr->restart == NULL)
         ctr->restart = restart_new(ctr);
-    if (ctr->restart == NULL)
-        return;
     if (ctr->finished_ns - ctr->started_ns >= STEADY_NS)
         ctr->restart->delay_ms = FIRST_MS;
     schedule(ctr->restart);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * root.c - access to the root file system of a running or stopped container, for cp, export and
  * diff. */
-#include <errno.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -44,8 +43,6 @@ static int build(const struct ctr *ctr, struct built *m, struct sw_err *err)
     *m = (struct built){ .bundle = ctr_bundle(ctr),
                          .volumes = sw_asprintf("%s/volumes", ctr->table->data_dir),
                          .ctr = pb_clone(ctr_spec(ctr)) };
-    if (m->bundle == NULL || m->volumes == NULL || m->ctr == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     in.ctr = m->ctr;
     r = image_resolve(ctr->table->o.images,
                       image != NULL && *image != '\0' ? image : in.ctr->container->image, &m->image,
@@ -80,8 +77,6 @@ int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *
     bool stopped = ctr->container == NULL || container_pid(ctr->container) == 0;
     int r;
 
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     f->root = -1;
     r = build(ctr, &f->built, err);
     if (r == 0 && stopped) /* it may never have been started */
@@ -177,11 +172,10 @@ int ctr_changes(const struct ctr *ctr,
                 void *arg, struct sw_err *err)
 {
     struct comparison *c = sw_calloc(1, sizeof(*c));
-    int r = c == NULL ? sw_err_set(err, -ENOMEM, "out of memory") : build(ctr, &c->built, err);
+    int r = build(ctr, &c->built, err);
 
     if (r < 0) {
-        if (c != NULL)
-            built_fini(&c->built);
+        built_fini(&c->built);
         sw_free(c);
         return r;
     }

@@ -45,7 +45,7 @@ int ctr_erase(struct ctr *ctr)
 void ctr_erase_later(struct ctr *ctr)
 {
     if (ctr_erase(ctr) < 0)
-        (void)sw_strs_insert(&ctr->table->unerased, ctr->id);
+        sw_strs_insert(&ctr->table->unerased, ctr->id);
 }
 
 int ctr_table_flush(struct ctr_table *table, int64_t since_ns, struct sw_err *err)
@@ -85,8 +85,6 @@ void ctr_save_run(struct ctr *ctr)
         return;
     if (run == NULL)
         run = ctr->record->last_run = pb_new(&swarm__v1__container_run__descriptor);
-    if (run == NULL)
-        return; /* the bundle still has it */
     run->started_ns = ctr->started_ns;
     run->finished_ns = finished_ns;
     run->exit_code = exited ? ctr->exit.code : 0;

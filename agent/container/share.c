@@ -196,7 +196,7 @@ static void set_volume_owner(struct ctr *ctr, const char *was, const char *volum
 
     for (size_t i = 0; i < c->n_mounts; i++)
         if (strcmp(c->mounts[i]->volume_of, was) == 0 && strcmp(c->mounts[i]->source, volume) == 0)
-            (void)pb_set_string(&c->mounts[i]->volume_of, owner);
+            pb_set_string(&c->mounts[i]->volume_of, owner);
     (void)ctr_save(ctr);
 }
 
@@ -224,8 +224,7 @@ static bool transfer_volume(const struct ctr *ctr, const char *volume)
     from = sw_asprintf("%s/containers/%s/volumes/%s", dir, ctr->id, volume);
     folder = sw_asprintf("%s/containers/%s/volumes", dir, new_owner);
     to = sw_asprintf("%s/containers/%s/volumes/%s", dir, new_owner, volume);
-    if (from == NULL || folder == NULL || to == NULL || sw_dir_make(folder, 0755, &err) < 0 ||
-        rename(from, to) < 0) {
+    if (sw_dir_make(folder, 0755, &err) < 0 || rename(from, to) < 0) {
         log_warn("volume=%.12s of container=%.12s not kept for container=%.12s: %s", volume,
                  ctr->id, new_owner, strerror(errno));
         return false;
@@ -245,7 +244,7 @@ static bool volume_exists(const struct ctr *ctr, const char *owner, const char *
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("%s/containers/%s/volumes/%s", ctr->table->data_dir, owner, volume);
 
-    return path == NULL || access(path, F_OK) == 0;
+    return access(path, F_OK) == 0;
 }
 
 void ctr_find_volumes(struct ctr *ctr)
@@ -264,7 +263,8 @@ void ctr_find_volumes(struct ctr *ctr)
 
             if (h->id[0] == '\0' || !volume_exists(ctr, h->id, m->source))
                 continue;
-            found |= pb_set_string(&m->volume_of, h->id) == 0;
+            pb_set_string(&m->volume_of, h->id);
+            found = true;
             break;
         }
     }
@@ -282,8 +282,6 @@ static int transfer_all(const struct ctr *ctr, struct volumes *node, bool own, s
     DIR *d;
     int r = 0;
 
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     d = opendir(path);
     if (d == NULL)
         return errno == ENOENT ? 0 : sw_err_errno(err, errno, "read '%s'", path);
@@ -293,8 +291,7 @@ static int transfer_all(const struct ctr *ctr, struct volumes *node, bool own, s
         if (e->d_name[0] == '.' || transfer_volume(ctr, e->d_name) || node == NULL ||
             (!own && !uses_volume(ctr, ctr->id, e->d_name)))
             continue;
-        r = dir != NULL ? volume_take(node, e->d_name, dir, err)
-                        : sw_err_set(err, -ENOMEM, "out of memory");
+        r = volume_take(node, e->d_name, dir, err);
     }
     (void)closedir(d);
     return r;

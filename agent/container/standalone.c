@@ -10,7 +10,6 @@
  *   remove:   [stop,] remove */
 #include "agent/container/standalone.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -304,22 +303,19 @@ static struct job *add(struct standalone *p, const struct standalone_request *o)
 {
     struct job *j = sw_calloc(1, sizeof(*j));
 
-    if (j == NULL)
-        return NULL;
     j->o = *o;
     sw_list_push_back(&p->jobs, &j->link);
     sw_timer_start(&p->next_job, 0);
     return j;
 }
 
-int standalone_request(struct standalone *p, const struct standalone_request *o, struct sw_err *err)
+void standalone_request(struct standalone *p, const struct standalone_request *o)
 {
     const struct job *j = current_job(p);
     const struct ctr_info i = get_info(p);
     struct sw_err ignored;
 
-    if (add(p, o) == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    (void)add(p, o);
     /* Of two stops the shorter grace wins. */
     if (j != NULL && i.stage == CTR_RUNNING && i.container != NULL &&
         j->o.what != STANDALONE_START &&
@@ -329,7 +325,6 @@ int standalone_request(struct standalone *p, const struct standalone_request *o,
         set_deadline(p, grace_ms);
         (void)container_stop(i.container, o->signo, grace_ms, &ignored);
     }
-    return 0;
 }
 
 /* The removal goes ahead of the queued requests. A queued start would otherwise run the container
@@ -339,10 +334,6 @@ static void remove_later(struct standalone *p)
     const struct standalone_request o = { .what = STANDALONE_REMOVE, .force = true };
     struct job *j = add(p, &o);
 
-    if (j == NULL) {
-        log_error("no memory to remove container=%.12s", get_info(p).id);
-        return;
-    }
     sw_list_del(&j->link);
     sw_list_insert_after(p->busy ? &first(p)->link : &p->jobs, &j->link);
 }
@@ -455,15 +446,10 @@ static const struct ctr_ops ops = { .done = on_done, .ended = on_ended };
 static struct standalone *standalone_new(struct standalone_table *table)
 {
     struct standalone *p = sw_calloc(1, sizeof(*p));
-    struct sw_err err;
+    struct sw_err unused;
 
-    if (p == NULL || sw_timer_init(&p->next_job, table->loop, on_next_job, p, &err) < 0 ||
-        sw_timer_init(&p->deadline, table->loop, on_deadline, p, &err) < 0) {
-        if (p != NULL)
-            sw_timer_fini(&p->next_job);
-        sw_free(p);
-        return NULL;
-    }
+    (void)sw_timer_init(&p->next_job, table->loop, on_next_job, p, &unused);
+    (void)sw_timer_init(&p->deadline, table->loop, on_deadline, p, &unused);
     p->table = table;
     sw_list_init(&p->jobs);
     sw_list_push_back(&table->list, &p->link);
@@ -474,27 +460,19 @@ static void claim(void *arg, struct ctr *ctr)
 {
     struct standalone *p = standalone_new(arg);
 
-    if (p == NULL) {
-        log_error("no memory to claim a standalone container");
-        return;
-    }
     p->ctr = ctr;
     ctr_claim(ctr, &ops, p);
 }
 
-int standalone_table_new(struct standalone_table **out, struct uv_loop_s *loop,
-                         struct ctr_table *ctr_table, struct sw_err *err)
+struct standalone_table *standalone_table_new(struct uv_loop_s *loop, struct ctr_table *ctr_table)
 {
     struct standalone_table *table = sw_calloc(1, sizeof(*table));
 
-    if (table == NULL)
-        return sw_err_set(err, -ENOMEM, "load the containers");
     table->loop = loop;
     table->ctr_table = ctr_table;
     sw_list_init(&table->list);
     ctr_table_each(ctr_table, "", claim, table);
-    *out = table;
-    return 0;
+    return table;
 }
 
 void standalone_table_ready(struct standalone_table *table)
@@ -561,15 +539,16 @@ static int check_or_make_name(const struct standalone_table *table,
     if (spec->name[0] != '\0')
         return standalone_name_check(table->ctr_table, spec->name, err);
     standalone_name_make(table->ctr_table, made);
-    return pb_set_string(&spec->name, made) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    pb_set_string(&spec->name, made);
+    return 0;
 }
 
 int standalone_create(struct standalone_table *table, Swarm__V1__ContainerConfig *spec,
                       void (*done)(void *arg, const char *id, const struct sw_err *err), void *arg,
                       struct sw_err *err)
 {
-    struct standalone *p = NULL;
-    struct job *j = NULL;
+    struct standalone *p;
+    struct job *j;
     int r = check_or_make_name(table, spec, err);
 
     if (r == 0)
@@ -579,19 +558,8 @@ int standalone_create(struct standalone_table *table, Swarm__V1__ContainerConfig
         return r;
     }
     p = standalone_new(table);
-    j = p != NULL ? sw_calloc(1, sizeof(*j)) : NULL;
-    if (j == NULL)
-        pb_free(spec);
-    else
-        p->ctr = ctr_new(table->ctr_table, spec, &ops, p);
-    (void)sw_err_set(err, -ENOMEM, "create a container");
-    if (p == NULL)
-        return err->code;
-    if (j == NULL || p->ctr == NULL) {
-        sw_free(j);
-        standalone_free(p, err);
-        return err->code;
-    }
+    p->ctr = ctr_new(table->ctr_table, spec, &ops, p);
+    j = sw_calloc(1, sizeof(*j));
     j->created = done;
     j->o.arg = arg;
     sw_list_push_back(&p->jobs, &j->link);
@@ -602,28 +570,19 @@ int standalone_create(struct standalone_table *table, Swarm__V1__ContainerConfig
 
 int standalone_adopt(struct standalone_table *table, struct ctr *ctr, struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *spec = NULL;
-    struct standalone *p = standalone_new(table);
+    Swarm__V1__ContainerConfig *spec;
+    struct standalone *p;
     struct ctr_info i;
-    int r;
 
     ctr_get_info(ctr, &i);
     spec = pb_clone(i.spec);
-    if (spec != NULL && spec->restart == NULL)
+    if (spec->restart == NULL)
         spec->restart = pb_new(&swarm__v1__container_restart__descriptor);
-    if (p == NULL || spec == NULL || spec->restart == NULL || pb_set_string(&spec->owner, "") < 0) {
-        r = sw_err_set(err, -ENOMEM, "out of memory");
-    } else {
-        spec->options->single_use = false;
-        r = ctr_update_config(ctr, sw_steal(spec)) < 0
-                ? sw_err_set(err, SW_E_INTERNAL, "the worker's database can't be written")
-                : 0;
-    }
-    if (r < 0) {
-        if (p != NULL)
-            standalone_free(p, err);
-        return r;
-    }
+    pb_set_string(&spec->owner, "");
+    spec->options->single_use = false;
+    if (ctr_update_config(ctr, spec) < 0)
+        return sw_err_set(err, SW_E_INTERNAL, "the worker's database can't be written");
+    p = standalone_new(table);
     p->ctr = ctr;
     p->code = i.exit->code;
     ctr_claim(ctr, &ops, p);

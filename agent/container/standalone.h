@@ -13,9 +13,8 @@ struct standalone_table; /* all standalone containers of a node; opaque */
 struct standalone;       /* opaque */
 
 /** standalone_table_new() - claim the loaded standalone containers; call before ctr_table_start().
- * @loop, @ctr_table: borrowed. Return: 0; -ENOMEM. */
-int standalone_table_new(struct standalone_table **out, struct uv_loop_s *loop,
-                         struct ctr_table *ctr_table, struct sw_err *err);
+ * @loop, @ctr_table: borrowed. */
+struct standalone_table *standalone_table_new(struct uv_loop_s *loop, struct ctr_table *ctr_table);
 /** standalone_table_ready() - adoption is complete, so queued requests may run. */
 void standalone_table_ready(struct standalone_table *table);
 /** standalone_table_free() - release the memory; the containers keep running. Pending requests fail
@@ -41,14 +40,13 @@ bool standalone_is_running(const struct standalone *p);
  * @spec: owned, also on failure; a name is generated if it has none
  * @done: called once, never inside this call, with either @id or @err
  *
- * Return: 0; SW_E_CONFLICT if the name is in use; SW_E_INVALID for a bad name or log driver;
- * -ENOMEM.
+ * Return: 0; SW_E_CONFLICT if the name is in use; SW_E_INVALID for a bad name or log driver.
  */
 int standalone_create(struct standalone_table *table, Swarm__V1__ContainerConfig *spec,
                       void (*done)(void *arg, const char *id, const struct sw_err *err), void *arg,
                       struct sw_err *err);
 /** standalone_adopt() - take over the stopped container of a build step, whose previous owner gets
- * no further callback. Return: 0; -ENOMEM; SW_E_INTERNAL if it cannot be saved. */
+ * no further callback. Return: 0; SW_E_INTERNAL if it cannot be saved. */
 int standalone_adopt(struct standalone_table *table, struct ctr *ctr, struct sw_err *err);
 /** standalone_change() - ctr_update_config(), with a check of a new name. Return: 0; SW_E_CONFLICT;
  * SW_E_INVALID; SW_E_INTERNAL if it cannot be saved. */
@@ -71,8 +69,7 @@ struct standalone_request {
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
 };
-/** standalone_request() - queue a request. @o: copied. Return: 0; -ENOMEM. */
-int standalone_request(struct standalone *p, const struct standalone_request *o,
-                       struct sw_err *err);
+/** standalone_request() - queue a request. @o: copied. */
+void standalone_request(struct standalone *p, const struct standalone_request *o);
 
 #endif

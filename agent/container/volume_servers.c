@@ -231,12 +231,7 @@ int volume_servers_find(struct servers **out, struct uv_loop_s *loop,
     int r = 0;
 
     *out = NULL;
-    if (s != NULL)
-        s->v = sw_calloc(c->n_mounts + 1, sizeof(*s->v));
-    if (s == NULL || s->v == NULL) {
-        sw_free(s);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
+    s->v = sw_calloc(c->n_mounts + 1, sizeof(*s->v));
     s->loop = loop;
     s->done = done;
     s->arg = arg;

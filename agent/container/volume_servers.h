@@ -22,7 +22,7 @@ struct servers; /* opaque */
 bool volume_servers_name(const Swarm__V1__Mount *m, char name[VOLUME_SERVERS_NAME_MAX]);
 
 /** volume_servers_options() - the volume's mount options with @address in place of the server's
- * name. Release with sw_free(); NULL if there is no memory. */
+ * name. Release with sw_free(). */
 char *volume_servers_options(const Swarm__V1__Mount *m, const char *address);
 
 /**
@@ -32,7 +32,7 @@ char *volume_servers_options(const Swarm__V1__Mount *m, const char *address);
  * @done: called once on the loop, but not after volume_servers_free(); @err names the server that
  *        was not found or timed out
  *
- * Return: 0; -ENOMEM; UV_E*.
+ * Return: 0; UV_E*.
  */
 int volume_servers_find(struct servers **out, struct uv_loop_s *loop,
                         const Swarm__V1__ContainerSpec *c,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/container/wal.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
 #include <sys/stat.h>
@@ -93,22 +92,15 @@ static int on_commit(void *arg, sqlite3 *sql, const char *name, int pages)
     return SQLITE_OK;
 }
 
-int wal_new(struct wal **out, sqlite3 *sql, struct uv_loop_s *loop, struct sw_syncer *syncer,
-            struct sw_err *err)
+struct wal *wal_new(sqlite3 *sql, struct uv_loop_s *loop, struct sw_syncer *syncer)
 {
     struct wal *w = sw_calloc(1, sizeof(*w));
     const char *path = sqlite3_db_filename(sql, "main");
     int persist = 1;
 
-    if (w == NULL)
-        return sw_err_set(err, -ENOMEM, "open the worker database");
     *w = (struct wal){ .sql = sql, .loop = loop, .syncer = syncer, .db_fd = -1 };
     w->db_path = sw_strdup(path);
     w->log_path = sw_asprintf("%s-wal", path);
-    if (w->db_path == NULL || w->log_path == NULL) {
-        destroy(w);
-        return sw_err_set(err, -ENOMEM, "open the worker database");
-    }
     /* It stays open, because closing any descriptor of a file releases the process's POSIX locks on
      * it, including SQLite's. */
     w->db_fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
@@ -116,8 +108,7 @@ int wal_new(struct wal **out, sqlite3 *sql, struct uv_loop_s *loop, struct sw_sy
     (void)sqlite3_file_control(sql, "main", SQLITE_FCNTL_PERSIST_WAL, &persist);
     reserve_space(w);
     (void)sqlite3_wal_hook(sql, on_commit, w);
-    *out = w;
-    return 0;
+    return w;
 }
 
 void wal_free(struct wal *w)

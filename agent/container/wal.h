@@ -21,13 +21,11 @@ struct wal; /* opaque */
 
 /**
  * wal_new() - take over the checkpoints of a database from node_db_open()
- * @out: returned; release with wal_free() before the database is closed
  * @sql, @loop, @syncer: borrowed
  *
- * Return: 0; -ENOMEM. syscalls: fallocate
+ * Return: release with wal_free() before the database is closed. syscalls: fallocate
  */
-int wal_new(struct wal **out, sqlite3 *sql, struct uv_loop_s *loop, struct sw_syncer *syncer,
-            struct sw_err *err);
+struct wal *wal_new(sqlite3 *sql, struct uv_loop_s *loop, struct sw_syncer *syncer);
 /** wal_free() - @w may be NULL. A checkpoint in progress runs to its end. */
 void wal_free(struct wal *w);
 /** wal_sync() - begin to sync the commits so far; sw_syncer_wait() waits for it. NULL does

@@ -107,10 +107,7 @@ int connections_start(struct sw_work **out, struct uv_loop_s *loop,
                                      .arg = arg,
                                      .what = "connect to other nodes" };
 
-    if (c == NULL || (c->request = pb_clone(request)) == NULL) {
-        connections_free(c);
-        return sw_err_set(err, -ENOMEM, "connect to other nodes");
-    }
+    c->request = pb_clone(request);
     c->n = SW_MIN(request->n_targets, (size_t)CONNECTIONS_MAX);
     if (sw_work_start(out, loop, &job, err) == 0)
         return 0;

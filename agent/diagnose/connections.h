@@ -17,7 +17,7 @@ int connections_start(struct sw_work **out, struct uv_loop_s *loop,
                       void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
                       struct sw_err *err);
 /** connections_json() - the part "Connections", from the @data of a job that succeeded. Release
- * with json_decref(); NULL if out of memory. */
+ * with json_decref(). */
 json_t *connections_json(const void *data);
 
 #endif

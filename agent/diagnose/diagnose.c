@@ -7,8 +7,6 @@
  * is done too. */
 #include "agent/diagnose/diagnose.h"
 
-#include <errno.h>
-
 #include "agent/diagnose/connections.h"
 #include "agent/diagnose/machine.h"
 #include "agent/diagnose/overlay.h"
@@ -48,8 +46,6 @@ json_t *diagnosis_text(const char *text)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(text);
 
-    if (copy == NULL)
-        return NULL;
     sw_text_repair(copy);
     return json_string(copy);
 }
@@ -95,8 +91,7 @@ static json_t *problems_json(void)
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
     json_t *list;
 
-    if (d == NULL || problem_describe(d) < 0)
-        return NULL;
+    problem_describe(d);
     list = json_array();
     for (size_t i = 0; i < d->n_problems; i++) {
         const Swarm__V1__NodeProblem *p = d->problems[i];
@@ -218,10 +213,7 @@ int diagnosis_start(struct diagnosis **out, const struct diagnosis_options *o, s
         return sw_err_set(err, SW_E_UNAVAILABLE, "%u other diagnoses are running on the node",
                           running);
     d = sw_calloc(1, sizeof(*d));
-    if (d == NULL)
-        return sw_err_set(err, -ENOMEM, "diagnose the node");
-    if (sw_timer_init(&d->deadline, o->loop, on_deadline, d, err) < 0)
-        return err->code;
+    (void)sw_timer_init(&d->deadline, o->loop, on_deadline, d, err);
     running++;
     d->loop = o->loop;
     d->facts = json_incref(o->facts);

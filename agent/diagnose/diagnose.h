@@ -35,7 +35,7 @@ struct diagnosis_options {
  *
  * done() runs once, in a later turn of the loop, within DIAGNOSIS_DEADLINE_MS.
  *
- * Return: 0; SW_E_UNAVAILABLE if too many diagnoses are running; -ENOMEM.
+ * Return: 0; SW_E_UNAVAILABLE if too many diagnoses are running.
  */
 int diagnosis_start(struct diagnosis **out, const struct diagnosis_options *o, struct sw_err *err);
 /** diagnosis_cancel() - give up; done() is not called. */

@@ -33,10 +33,12 @@ static char **check_arguments(struct sw_buf *line)
     size_t n = 0;
 
     sw_buf_add(line, "--check", sizeof("--check"));
+    if (sw_buf_failed(line))
+        sw_out_of_memory();
     for (size_t i = 0; i < line->len; i++)
         n += line->data[i] == '\0';
-    argv = sw_buf_failed(line) ? NULL : sw_calloc(n + 1, sizeof(*argv));
-    for (size_t i = 0, at = 0; argv != NULL && i < n; at += strlen(argv[i++]) + 1)
+    argv = sw_calloc(n + 1, sizeof(*argv));
+    for (size_t i = 0, at = 0; i < n; at += strlen(argv[i++]) + 1)
         argv[i] = (char *)line->data + at;
     return argv;
 }
@@ -90,7 +92,7 @@ static int run_check(void *data, struct sw_err *err)
     if (sw_file_read("/proc/self/cmdline", ARGUMENTS_MAX, &line, err) != 0)
         return sw_err_set(err, -EIO, "cannot read /proc/self/cmdline");
     argv = check_arguments(&line);
-    r = argv != NULL ? spawn(argv, output, errors, &pid) : ENOMEM;
+    r = spawn(argv, output, errors, &pid);
     if (r != 0)
         return sw_err_errno(err, r, "run swarmd --check");
     if (!wait_for(pid))
@@ -116,8 +118,6 @@ int machine_start(struct sw_work **out, struct uv_loop_s *loop,
                                      .arg = arg,
                                      .what = "check the machine" };
 
-    if (job.data == NULL)
-        return sw_err_set(err, -ENOMEM, "check the machine");
     if (sw_work_start(out, loop, &job, err) == 0)
         return 0;
     sw_free(job.data);

@@ -15,7 +15,7 @@ int machine_start(struct sw_work **out, struct uv_loop_s *loop,
                   void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
                   struct sw_err *err);
 /** machine_json() - the part "Machine", from the @data of a job that succeeded. Release with
- * json_decref(); NULL if out of memory. */
+ * json_decref(). */
 json_t *machine_json(const void *data);
 
 #endif

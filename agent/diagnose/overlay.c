@@ -7,8 +7,6 @@
  * that is cancelled meanwhile is freed when the report arrives. */
 #include "agent/diagnose/overlay.h"
 
-#include <errno.h>
-
 #include "agent/diagnose/diagnose.h"
 #include "agent/net/net_paths.h"
 #include "common/base/alloc.h"
@@ -148,16 +146,13 @@ int overlay_probe_start(struct overlay_probe **out, const struct overlay_probe_o
     SW_CLEANUP(sw_free_ptr) struct overlay_probe *p = sw_calloc(1, sizeof(*p));
     Swarm__V1__PathsRequest all = SWARM__V1__PATHS_REQUEST__INIT;
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "probe the overlay paths");
     p->o = *o;
     p->selected = all;
     p->selected.nodes = p->peers;
     p->selected.n_nodes = SW_MIN(o->request->n_peers, (size_t)OVERLAY_PEERS);
     for (size_t i = 0; i < p->selected.n_nodes; i++)
         p->peers[i] = o->request->peers[i];
-    if (sw_timer_init(&p->wait, o->loop, on_waited, p, err) < 0)
-        return err->code;
+    (void)sw_timer_init(&p->wait, o->loop, on_waited, p, err);
     if (net_get_paths(o->net, &all, on_report, p, err) < 0) {
         sw_timer_fini(&p->wait);
         return err->code;

@@ -15,7 +15,7 @@ int vxlan_start(struct sw_work **out, struct uv_loop_s *loop, struct vxlan_probe
                 void (*done)(void *arg, void *data, const struct sw_err *err), void *arg,
                 struct sw_err *err);
 /** vxlan_json() - the part "VXLAN", from the @data of a job that succeeded. Release with
- * json_decref(); NULL if out of memory. */
+ * json_decref(). */
 json_t *vxlan_json(const void *data);
 
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/dockerd/settings.h"
 
-#include <errno.h>
 #include <jansson.h>
 #include <string.h>
 #include <strings.h>
@@ -40,7 +39,7 @@ static bool pairs(json_t *v, struct sw_strs *out)
 
     json_object_foreach(v, name, value)
     {
-        if (!one(value, &values) || sw_strs_failed(&values))
+        if (!one(value, &values))
             return false;
         sw_strs_take(out, sw_asprintf("%s=%s", name, values.v[values.n - 1]));
     }
@@ -236,32 +235,27 @@ static bool add_key(struct dockerd_setting *s, const struct key *k, json_t *v)
         sw_strs_add(&s->words, k->option);
         sw_strs_add(&s->words, values.v[i]);
     }
-    s->words.failed |= sw_strs_failed(&values);
     return true;
 }
 
 /* @at is the index of the setting's first row in keys[], and is advanced past its last row. */
-static int read_setting(const json_t *file, size_t *at, const struct dockerd_reader *to)
+static void read_setting(const json_t *file, size_t *at, const struct dockerd_reader *to)
 {
     struct dockerd_setting s = { 0 };
     const char *unread = NULL;
     const struct key *k;
-    int r = 0;
 
     do {
         k = &keys[(*at)++];
         if (!add_key(&s, k, json_object_get(file, k->name)))
             unread = k->name;
     } while (k->with_next);
-    if (sw_strs_failed(&s.touches) || sw_strs_failed(&s.words))
-        r = -ENOMEM;
-    else if (unread != NULL)
+    if (unread != NULL)
         to->leave(to->arg, unread, "the value has an unexpected format");
     else if (s.words.n > 0)
         to->take(to->arg, &s);
     sw_strs_fini(&s.touches);
     sw_strs_fini(&s.words);
-    return r;
 }
 
 int dockerd_settings_read(const char *text, const struct dockerd_reader *to, struct sw_err *err)
@@ -279,8 +273,7 @@ int dockerd_settings_read(const char *text, const struct dockerd_reader *to, str
     if (!json_is_object(file))
         return sw_err_set(err, SW_E_INVALID, "line 1: '{' expected");
     for (size_t i = 0; i < SW_ARRAY_LEN(keys);)
-        if (read_setting(file, &i, to) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
+        read_setting(file, &i, to);
     json_object_foreach(file, name, v)
     {
         const char *why = why_not(file, name, v);

@@ -30,7 +30,7 @@ struct dockerd_reader {
  *
  * A key whose value matches swarmd's fixed behavior is not reported.
  *
- * Return: 0; SW_E_INVALID with the prefix "line N: ", before any callback has run; -ENOMEM.
+ * Return: 0; SW_E_INVALID with the prefix "line N: ", before any callback has run.
  */
 int dockerd_settings_read(const char *text, const struct dockerd_reader *to, struct sw_err *err);
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/event/event.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -62,7 +61,7 @@ static const char *put(char **at, const char *s)
     return memcpy(to, s, size_of(s));
 }
 
-/* Copies @e, whose strings must not be NULL. Returns NULL if out of memory. */
+/* Copies @e, whose strings must not be NULL. */
 static struct kept *keep(const struct event *e)
 {
     size_t size = sizeof(struct kept) + e->n_attributes * sizeof(struct event_attribute);
@@ -73,8 +72,6 @@ static struct kept *keep(const struct event *e)
     for (size_t i = 0; i < e->n_attributes; i++)
         texts += size_of(e->attributes[i].name) + size_of(e->attributes[i].value);
     k = sw_malloc(size + texts);
-    if (k == NULL)
-        return NULL;
     at = (char *)k + size;
     k->refs = 1;
     k->bytes = size + texts;
@@ -127,19 +124,16 @@ static void end(struct event_reader *r)
     ended(arg);
 }
 
-/* Queues @k for a busy reader. Return: 0; -ENOMEM. */
-static int enqueue(struct event_reader *r, struct kept *k)
+/* Queues @k for a busy reader. */
+static void enqueue(struct event_reader *r, struct kept *k)
 {
     struct unread *u = sw_malloc(sizeof(*u));
 
-    if (u == NULL)
-        return -ENOMEM;
     u->k = k;
     k->refs++;
     sw_list_push_back(&r->unread, &u->link);
     r->n_unread++;
     r->unread_bytes += k->bytes;
-    return 0;
 }
 
 static bool concerns(const struct event_reader *r, const struct event *e)
@@ -157,9 +151,10 @@ static void offer(struct event_reader *r, struct kept *k)
         r->busy = !r->o.take(&k->e, r->o.arg);
         return;
     }
-    if (r->n_unread < EVENT_UNREAD_MAX && r->unread_bytes < EVENT_UNREAD_BYTES &&
-        enqueue(r, k) == 0)
+    if (r->n_unread < EVENT_UNREAD_MAX && r->unread_bytes < EVENT_UNREAD_BYTES) {
+        enqueue(r, k);
         return;
+    }
     log_warn("disconnecting an event client that is not reading unread=%zu", r->n_unread);
     end(r);
 }
@@ -180,14 +175,11 @@ void event_reader_go_on(struct event_reader *r)
     }
 }
 
-int event_reader_new(struct event_reader **out, struct event_log *l,
-                     const struct event_reader_options *o, struct sw_err *err)
+struct event_reader *event_reader_new(struct event_log *l, const struct event_reader_options *o)
 {
     struct event_reader *r = sw_calloc(1, sizeof(*r));
     bool past = o->since_ns != 0 || o->until_ns != 0;
 
-    if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "read events");
     r->log = l;
     r->o = *o;
     r->from_ns = past ? o->since_ns : l->now_ns();
@@ -198,13 +190,10 @@ int event_reader_new(struct event_reader **out, struct event_log *l,
     for (size_t i = 0; past && i < l->n; i++) {
         struct kept *k = l->kept[i];
 
-        if (k->e.time_ns >= r->from_ns && concerns(r, &k->e) && enqueue(r, k) < 0) {
-            event_reader_free(r);
-            return sw_err_set(err, -ENOMEM, "read events");
-        }
+        if (k->e.time_ns >= r->from_ns && concerns(r, &k->e))
+            enqueue(r, k);
     }
-    *out = r;
-    return 0;
+    return r;
 }
 
 size_t event_reader_unread(const struct event_reader *r)
@@ -276,10 +265,6 @@ void event_emit(struct event_log *l, const struct event *e)
     if (whole.time_ns == 0)
         whole.time_ns = l->now_ns();
     k = keep(&whole);
-    if (k == NULL) {
-        event_lost(l, "out of memory");
-        return;
-    }
     add(l, k);
     sw_list_each_safe(r, &l->readers) offer(sw_list_entry(r, struct event_reader, link), k);
     unref(k);
@@ -292,16 +277,13 @@ void event_lost(struct event_log *l, const char *why)
     sw_list_each_safe(r, &l->readers) end(sw_list_entry(r, struct event_reader, link));
 }
 
-int event_log_new(struct event_log **out, int64_t (*now_ns)(void), struct sw_err *err)
+struct event_log *event_log_new(int64_t (*now_ns)(void))
 {
     struct event_log *l = sw_calloc(1, sizeof(*l));
 
-    if (l == NULL)
-        return sw_err_set(err, -ENOMEM, "keep events");
     l->now_ns = now_ns;
     sw_list_init(&l->readers);
-    *out = l;
-    return 0;
+    return l;
 }
 
 void event_log_free(struct event_log *l)

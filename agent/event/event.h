@@ -41,8 +41,8 @@ struct event {
     bool late;         /* reported after the fact: only for readers whose start time is not later */
 };
 
-/** event_log_new() - @now_ns returns the time in nanoseconds since 1970. Return: 0; -ENOMEM. */
-int event_log_new(struct event_log **out, int64_t (*now_ns)(void), struct sw_err *err);
+/** event_log_new() - @now_ns returns the time in nanoseconds since 1970. */
+struct event_log *event_log_new(int64_t (*now_ns)(void));
 /** event_log_free() - ends all readers. Accepts NULL. */
 void event_log_free(struct event_log *l);
 
@@ -73,11 +73,9 @@ struct event_reader_options {
     void *arg;
 };
 
-/** event_reader_new() - @o is copied; release @out with event_reader_free(). Nothing is delivered
- * before the first event_reader_go_on().
- * Return: 0; -ENOMEM. */
-int event_reader_new(struct event_reader **out, struct event_log *l,
-                     const struct event_reader_options *o, struct sw_err *err);
+/** event_reader_new() - @o is copied; release the result with event_reader_free(). Nothing is delivered
+ * before the first event_reader_go_on(). */
+struct event_reader *event_reader_new(struct event_log *l, const struct event_reader_options *o);
 /** event_reader_go_on() - resume delivery, starting with the queued events. */
 void event_reader_go_on(struct event_reader *r);
 /** event_reader_unread() - the number of queued events. */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/event/swarm.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -104,23 +103,17 @@ void event_swarm_end(struct event_swarm *s)
     sw_timer_stop(&s->retry);
 }
 
-int event_swarm_new(struct event_swarm **out, struct uv_loop_s *loop, struct event_log *log,
-                    const char *socket_path, struct sw_err *err)
+struct event_swarm *event_swarm_new(struct uv_loop_s *loop, struct event_log *log,
+                                    const char *socket_path)
 {
     struct event_swarm *s = sw_calloc(1, sizeof(*s));
+    struct sw_err unused;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "read the swarm's events");
     s->loop = loop;
     s->decoder.log = log;
     s->socket_path = sw_strdup(socket_path);
-    if (s->socket_path == NULL || sw_timer_init(&s->retry, loop, on_retry, s, err) < 0) {
-        sw_free(s->socket_path);
-        sw_free(s);
-        return sw_err_set(err, -ENOMEM, "read the swarm's events");
-    }
-    *out = s;
-    return 0;
+    (void)sw_timer_init(&s->retry, loop, on_retry, s, &unused);
+    return s;
 }
 
 void event_swarm_free(struct event_swarm *s)

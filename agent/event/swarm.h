@@ -21,10 +21,9 @@ struct uv_loop_s;
 struct event_swarm; /* opaque */
 
 /** event_swarm_new() - @socket_path is the manager's socket and is copied; @loop and @log are
- * borrowed.
- * Return: 0; -ENOMEM. */
-int event_swarm_new(struct event_swarm **out, struct uv_loop_s *loop, struct event_log *log,
-                    const char *socket_path, struct sw_err *err);
+ * borrowed. */
+struct event_swarm *event_swarm_new(struct uv_loop_s *loop, struct event_log *log,
+                                    const char *socket_path);
 void event_swarm_free(struct event_swarm *s); /* accepts NULL */
 /** event_swarm_begin() - start reading, because this node has or is about to have a manager.
  * Idempotent; accepts NULL. */

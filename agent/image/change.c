@@ -27,8 +27,7 @@ int store_name(struct image_store *s, struct image *img, const char *full, struc
     if (strncmp(sw_image_name_familiar(full), "sha256:", 7) == 0)
         return sw_err_set(err, SW_E_INVALID,
                           "refusing to create an ambiguous tag using digest algorithm as name");
-    if (sw_strs_insert(&img->names, full) < 0)
-        return sw_err_set(err, -ENOMEM, "name image");
+    sw_strs_insert(&img->names, full);
     for (size_t i = 0; i < s->n_images; i++) {
         struct image *other = s->images[i];
 
@@ -37,11 +36,6 @@ int store_name(struct image_store *s, struct image *img, const char *full, struc
     }
     img->tagged_ns = sw_now_ns();
     return 0;
-}
-
-int store_add_digest(struct image *img, const char *full, struct sw_err *err)
-{
-    return sw_strs_insert(&img->digests, full) < 0 ? sw_err_set(err, -ENOMEM, "name image") : 0;
 }
 
 bool image_is_named(const struct image_store *s, const char *id, const struct image_ref *ref)
@@ -99,7 +93,7 @@ int image_tag_all(struct image_store *s, const char *what, const struct image_re
         if (image_is_named(s, what, &refs[i]))
             continue;
         if (add_tag(s, what, &refs[i], true, err) < 0) {
-            if (changed || err->code == -ENOMEM) /* also takes back image_mark_result() */
+            if (changed) /* also takes back image_mark_result() */
                 store_abandon(s);
             return err->code;
         }
@@ -123,22 +117,13 @@ void image_removed_fini(struct image_removed *r)
     memset(r, 0, sizeof(*r));
 }
 
-static int append(struct sw_strs *l, const char *s)
+static void untag(struct image_store *s, struct image *img, const char *full,
+                  struct image_removed *out)
 {
-    sw_strs_add(l, s);
-    return sw_strs_failed(l) ? -ENOMEM : 0;
-}
-
-static int untag(struct image_store *s, struct image *img, const char *full,
-                 struct image_removed *out)
-{
-    int r = append(&out->untagged, sw_image_name_familiar(full));
-
-    if (r == 0 && !remove_name(&img->names, full))
+    sw_strs_add(&out->untagged, sw_image_name_familiar(full));
+    if (!remove_name(&img->names, full))
         remove_name(&img->digests, full);
-    if (r == 0)
-        store_emit_on_commit(s, img, "untag", NULL, img->id);
-    return r;
+    store_emit_on_commit(s, img, "untag", NULL, img->id);
 }
 
 static bool layer_is_shared(const struct image_store *s, const struct image *img,
@@ -151,21 +136,17 @@ static bool layer_is_shared(const struct image_store *s, const struct image *img
     return false;
 }
 
-static int drop(struct image_store *s, struct image *img, struct image_removed *out)
+static void drop(struct image_store *s, struct image *img, struct image_removed *out)
 {
-    int r = append(&out->deleted, img->id);
-
-    for (size_t i = img->n_layers; r == 0 && i-- > 0;) {
+    sw_strs_add(&out->deleted, img->id);
+    for (size_t i = img->n_layers; i-- > 0;) {
         if (layer_is_shared(s, img, img->layers[i].digest))
             continue;
         out->bytes += img->layers[i].disk_size;
-        r = append(&out->deleted, img->layers[i].diff_id);
+        sw_strs_add(&out->deleted, img->layers[i].diff_id);
     }
-    if (r == 0) {
-        store_emit_on_commit(s, img, "delete", NULL, img->id);
-        store_drop(s, img);
-    }
-    return r;
+    store_emit_on_commit(s, img, "delete", NULL, img->id);
+    store_drop(s, img);
 }
 
 /* The short form of an id, as docker's texts have it. */
@@ -206,15 +187,12 @@ static int check_in_use(const struct image_store *s, const struct image *img, co
         SHORT_ID(img->id), running ? "running" : "stopped", container);
 }
 
-static int remove_names(struct image_store *s, struct image *img, struct image_removed *out)
+static void remove_names(struct image_store *s, struct image *img, struct image_removed *out)
 {
-    int r = 0;
-
-    while (r == 0 && img->names.n > 0)
-        r = untag(s, img, img->names.v[0], out);
-    while (r == 0 && img->digests.n > 0)
-        r = untag(s, img, img->digests.v[0], out);
-    return r;
+    while (img->names.n > 0)
+        untag(s, img, img->names.v[0], out);
+    while (img->digests.n > 0)
+        untag(s, img, img->digests.v[0], out);
 }
 
 static bool is_in_repository(const char *name, const char *full, char separator)
@@ -226,20 +204,17 @@ static bool is_in_repository(const char *name, const char *full, char separator)
 
 /* The last tag of a repository takes the repository's digests with it, as in Docker. They stay
  * while a container uses the image, because its service may be pinned to one. */
-static int untag_digests(struct image_store *s, struct image *img, const char *tag,
-                         struct image_removed *out)
+static void untag_digests(struct image_store *s, struct image *img, const char *tag,
+                          struct image_removed *out)
 {
-    int r = 0;
-
     if (strchr(tag, '@') != NULL || image_is_used(s, img))
-        return 0;
+        return;
     for (size_t i = 0; i < img->names.n; i++)
         if (is_in_repository(img->names.v[i], tag, ':'))
-            return 0;
-    for (size_t i = img->digests.n; r == 0 && i-- > 0;)
+            return;
+    for (size_t i = img->digests.n; i-- > 0;)
         if (is_in_repository(img->digests.v[i], tag, '@'))
-            r = untag(s, img, img->digests.v[i], out);
-    return r;
+            untag(s, img, img->digests.v[i], out);
 }
 
 static int remove_found(struct image_store *s, struct image *img, const char *by_name, bool force,
@@ -251,10 +226,9 @@ static int remove_found(struct image_store *s, struct image *img, const char *by
     int r;
 
     if (by_name != NULL && !last) {
-        r = untag(s, img, by_name, out);
-        if (r == 0)
-            r = untag_digests(s, img, by_name, out);
-        return r < 0 ? sw_err_set(err, r, "remove image") : 0;
+        untag(s, img, by_name, out);
+        untag_digests(s, img, by_name, out);
+        return 0;
     }
     if (by_name == NULL && img->names.n > 1 && !force)
         return sw_err_set(err, SW_E_CONFLICT,
@@ -264,11 +238,13 @@ static int remove_found(struct image_store *s, struct image *img, const char *by
     r = check_in_use(s, img, by_name, force, err);
     if (r < 0)
         return r;
-    r = by_name != NULL && user_of(s, img, &running) != NULL ? untag(s, img, by_name, out)
-                                                             : remove_names(s, img, out);
-    if (r == 0 && user_of(s, img, &running) == NULL)
-        r = drop(s, img, out);
-    return r < 0 ? sw_err_set(err, r, "remove image") : 0;
+    if (by_name != NULL && user_of(s, img, &running) != NULL)
+        untag(s, img, by_name, out);
+    else
+        remove_names(s, img, out);
+    if (user_of(s, img, &running) == NULL)
+        drop(s, img, out);
+    return 0;
 }
 
 int image_remove(struct image_store *s, const char *what, bool force, struct image_removed *out,
@@ -288,9 +264,7 @@ int image_remove(struct image_store *s, const char *what, bool force, struct ima
             return sw_err_set(err, -ENOMEM, "remove image");
     }
     r = remove_found(s, img, name, force, &removed, err);
-    if (r == -ENOMEM)
-        store_abandon(s);
-    else if (r == 0)
+    if (r == 0)
         r = store_commit(s, done, arg, err);
     if (r < 0) {
         image_removed_fini(&removed);
@@ -306,25 +280,19 @@ int image_prune(struct image_store *s, bool all, bool (*keep)(const struct image
 {
     struct image_removed removed = { 0 };
     bool running;
-    int r = 0;
+    int r;
 
-    for (size_t i = s->n_images; r == 0 && i-- > 0;) {
+    for (size_t i = s->n_images; i-- > 0;) {
         struct image *img = s->images[i];
 
         if ((img->names.n > 0 && !all) || user_of(s, img, &running) != NULL ||
             (keep != NULL && keep(img, keep_arg)))
             continue;
-        r = remove_names(s, img, &removed);
-        if (r == 0)
-            r = drop(s, img, &removed);
+        remove_names(s, img, &removed);
+        drop(s, img, &removed);
     }
-    if (r < 0) {
-        store_abandon(s);
-        sw_err_set(err, r, "remove images");
-    } else {
-        store_emit_prune(s, removed.bytes);
-        r = store_commit(s, done, arg, err);
-    }
+    store_emit_prune(s, removed.bytes);
+    r = store_commit(s, done, arg, err);
     if (r < 0) {
         image_removed_fini(&removed);
         return r;

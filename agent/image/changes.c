@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 
 /* Collects the variables for expansion: the image's environment so far. */
-static int env_of(const json_t *image, struct sw_strs *out)
+static void env_of(const json_t *image, struct sw_strs *out)
 {
     const json_t *env = json_object_get(json_object_get(image, "config"), "Env");
 
@@ -19,7 +19,6 @@ static int env_of(const json_t *image, struct sw_strs *out)
         if (pair != NULL)
             sw_strs_add(out, pair);
     }
-    return sw_strs_failed(out) ? -ENOMEM : 0;
 }
 
 static int apply(json_t *image, const struct instruction *written, char escape, bool *cmd_set,
@@ -30,8 +29,8 @@ static int apply(json_t *image, const struct instruction *written, char escape, 
     const struct expand x = { &env, escape, 0 };
     int r = instruction_check(written, err);
 
-    if (r == 0 && env_of(image, &env) < 0)
-        r = sw_err_set(err, -ENOMEM, "apply changes");
+    if (r == 0)
+        env_of(image, &env);
     if (r == 0)
         r = instruction_expand(written, &x, &expanded, err);
     if (r == 0)
@@ -64,16 +63,14 @@ int changes_apply(json_t *config, const char *const *changes, size_t n, struct s
     SW_CLEANUP(dockerfile_fini) struct dockerfile file = { 0 };
     json_t *image = json_pack("{s:O}", "config", config);
     bool cmd_set = false;
-    int r = image != NULL ? read_changes(changes, n, &file, err)
-                          : sw_err_set(err, -ENOMEM, "apply changes");
+    int r = read_changes(changes, n, &file, err);
 
     for (size_t i = 0; r == 0 && i < file.n; i++)
         r = apply(image, &file.v[i], file.escape, &cmd_set, err);
     /* config_change() replaces the object */
     if (r == 0 && json_object_get(image, "config") != config) {
         (void)json_object_clear(config);
-        if (json_object_update(config, json_object_get(image, "config")) < 0)
-            r = sw_err_set(err, -ENOMEM, "apply changes");
+        (void)json_object_update(config, json_object_get(image, "config"));
     }
     json_decref(image);
     return r;

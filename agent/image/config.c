@@ -106,7 +106,7 @@ static void add_ports(struct sw_strs *ports, const char *key)
         sw_strs_take(ports, sw_asprintf("%lu%s", port, *rest != '\0' ? rest : "/tcp"));
 }
 
-static int take_ports(struct image_config *c, json_t *o)
+static void take_ports(struct image_config *c, json_t *o)
 {
     struct sw_strs ports = { 0 };
 
@@ -114,7 +114,6 @@ static int take_ports(struct image_config *c, json_t *o)
         add_ports(&ports, json_object_iter_key(it));
     c->ports = ports.v;
     c->n_ports = ports.n;
-    return sw_strs_failed(&ports) ? -ENOMEM : 0;
 }
 
 static int take_string(char **out, const json_t *v)
@@ -146,7 +145,7 @@ static int take_config(struct image_config *c, const json_t *o)
     if (r == 0)
         r = take_keys(&c->labels, &c->n_labels, json_object_get(o, "Labels"), true);
     if (r == 0)
-        r = take_ports(c, json_object_get(o, "ExposedPorts"));
+        take_ports(c, json_object_get(o, "ExposedPorts"));
     if (r == 0)
         r = take_keys(&c->volumes, &c->n_volumes, json_object_get(o, "Volumes"), false);
     if (r == 0)
@@ -172,42 +171,38 @@ static bool is_repeated_above(const struct image *img, size_t i)
     return false;
 }
 
-static int add_lower(struct image_config *c, const struct image_store *s, const char *digest,
-                     bool optional)
+static void add_lower(struct image_config *c, const struct image_store *s, const char *digest,
+                      bool optional)
 {
     char path[DISK_PATH_MAX];
 
     disk_layer_path(s->dir, digest, path, sizeof(path) - strlen("/fs"));
     strcat(path, "/fs");
     if (optional && !disk_exists(path))
-        return 0;
-    c->lower[c->n_lower] = sw_strdup(path);
-    return c->lower[c->n_lower++] == NULL ? -ENOMEM : 0;
+        return;
+    c->lower[c->n_lower++] = sw_strdup(path);
 }
 
-static int take_layers(struct image_config *c, const struct image_store *s, const struct image *img)
+static void take_layers(struct image_config *c, const struct image_store *s,
+                        const struct image *img)
 {
     char chain[IMAGE_DIGEST_LEN + 1] = "";
     char path[DISK_PATH_MAX];
-    int r = 0;
 
     c->lower = sw_calloc(2 * img->n_layers + 1, sizeof(*c->lower));
-    if (c->lower == NULL)
-        return -ENOMEM;
-    for (size_t i = 0; r == 0 && i < img->n_layers; i++) {
+    for (size_t i = 0; i < img->n_layers; i++) {
         disk_chain_add(chain, img->layers[i].digest);
         if (is_repeated_above(img, i))
             continue;
-        r = add_lower(c, s, img->layers[i].digest, false);
+        add_lower(c, s, img->layers[i].digest, false);
         /* An attribute layer (implied.c) must not make the stack too deep to mount. */
-        if (r == 0 && i > 0 && c->n_lower + img->n_layers - i <= MANIFEST_LAYERS_MAX)
-            r = add_lower(c, s, chain, true);
+        if (i > 0 && c->n_lower + img->n_layers - i <= MANIFEST_LAYERS_MAX)
+            add_lower(c, s, chain, true);
     }
     if (img->n_layers > 0)
-        return r;
+        return;
     disk_no_layers_path(s->dir, path, sizeof(path));
     c->no_layers = sw_strdup(path);
-    return c->no_layers == NULL ? -ENOMEM : 0;
 }
 
 int image_resolve(const struct image_store *s, const char *what, struct image_config **out,
@@ -226,7 +221,7 @@ int image_resolve(const struct image_store *s, const char *what, struct image_co
     r = c == NULL ? -ENOMEM : take_config(c, json_object_get(root, "config"));
     json_decref(root);
     if (r == 0)
-        r = take_layers(c, s, img);
+        take_layers(c, s, img);
     if (r < 0)
         return sw_err_set(err, r, "read the config of image %s", img->id);
     memcpy(c->id, img->id, sizeof(c->id));

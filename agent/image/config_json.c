@@ -2,7 +2,6 @@
 #include "agent/image/config_json.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,7 +67,7 @@ static json_t *parse_repaired(const char *text, size_t len, json_error_t *error)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strndup(text, len);
 
-    if (copy == NULL || strlen(copy) != len)
+    if (strlen(copy) != len)
         return NULL;
     sw_text_repair(copy);
     repair_escapes(copy);
@@ -84,14 +83,12 @@ static const char *known_key(const char *const *known, const char *key)
     return *known;
 }
 
-/* Return: false if out of memory. */
-static bool normalize_keys(json_t *object, const char *const *known)
+static void normalize_keys(json_t *object, const char *const *known)
 {
     json_t *latest = NULL; /* stays NULL while all keys are spelled as they should be */
     const char *key;
     json_t *value;
     void *next;
-    bool ok = true;
 
     json_object_foreach_safe(object, next, key, value)
     {
@@ -101,61 +98,60 @@ static bool normalize_keys(json_t *object, const char *const *known)
         if (differs && latest == NULL)
             latest = json_object();
         if (differs || (name != NULL && latest != NULL))
-            ok = json_object_set(latest, name, value) == 0 && ok;
+            (void)json_object_set(latest, name, value);
         if (differs)
             (void)json_object_del(object, key);
     }
-    ok = ok && (latest == NULL || json_object_update(object, latest) == 0);
+    if (latest != NULL)
+        (void)json_object_update(object, latest);
     json_decref(latest);
-    return ok;
 }
 
-static bool wrap_string(json_t *config, const char *key)
+static void wrap_string(json_t *config, const char *key)
 {
     json_t *value = json_object_get(config, key);
 
-    return !json_is_string(value) || json_object_set_new(config, key, json_pack("[O]", value)) == 0;
+    if (json_is_string(value))
+        (void)json_object_set_new(config, key, json_pack("[O]", value));
 }
 
-static bool normalize(json_t *root)
+static void normalize(json_t *root)
 {
-    bool ok = normalize_keys(root, root_keys);
-    json_t *config = json_object_get(root, "config");
-    json_t *rootfs = json_object_get(root, "rootfs");
-    json_t *history = json_object_get(root, "history");
+    json_t *config, *rootfs, *history;
     const json_t *ids;
 
-    ok = ok && normalize_keys(config, config_keys) && normalize_keys(rootfs, rootfs_keys) &&
-         normalize_keys(json_object_get(config, "Healthcheck"), health_keys) &&
-         wrap_string(config, "Cmd") && wrap_string(config, "Entrypoint") &&
-         wrap_string(config, "Shell");
-    for (size_t i = 0; ok && i < json_array_size(history); i++)
-        ok = normalize_keys(json_array_get(history, i), history_keys);
+    normalize_keys(root, root_keys);
+    config = json_object_get(root, "config");
+    rootfs = json_object_get(root, "rootfs");
+    history = json_object_get(root, "history");
+    normalize_keys(config, config_keys);
+    normalize_keys(rootfs, rootfs_keys);
+    normalize_keys(json_object_get(config, "Healthcheck"), health_keys);
+    wrap_string(config, "Cmd");
+    wrap_string(config, "Entrypoint");
+    wrap_string(config, "Shell");
+    for (size_t i = 0; i < json_array_size(history); i++)
+        normalize_keys(json_array_get(history, i), history_keys);
     ids = json_object_get(rootfs, "diff_ids");
-    if (ok && json_is_object(rootfs) && (ids == NULL || json_is_null(ids)))
-        ok = json_object_set_new(rootfs, "diff_ids", json_array()) == 0;
-    return ok;
+    if (json_is_object(rootfs) && (ids == NULL || json_is_null(ids)))
+        (void)json_object_set_new(rootfs, "diff_ids", json_array());
 }
 
 int config_json_parse(json_t **out, const char *text, size_t len, struct sw_err *err)
 {
     json_error_t error;
     json_t *root = json_loadb(text, len, 0, &error);
-    int r = 0;
 
     if (root == NULL)
         root = parse_repaired(text, len, &error);
     if (root == NULL)
         return sw_err_set(err, SW_E_INVALID, "image config is not valid JSON: line %d: %s",
                           error.line, error.text);
-    if (!json_is_object(root))
-        r = sw_err_set(err, SW_E_INVALID, "image config has no rootfs.diff_ids");
-    else if (!normalize(root))
-        r = sw_err_set(err, -ENOMEM, "read image config");
-    if (r < 0) {
+    if (!json_is_object(root)) {
         json_decref(root);
-        return r;
+        return sw_err_set(err, SW_E_INVALID, "image config has no rootfs.diff_ids");
     }
+    normalize(root);
     *out = root;
     return 0;
 }

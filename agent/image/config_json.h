@@ -18,7 +18,7 @@
  * unpaired surrogates become U+FFFD, and invalid UTF-8 becomes '?'. A command that is a string
  * becomes an array, and "rootfs" gets the array "diff_ids" if that is null or missing.
  *
- * Return: 0; SW_E_INVALID; -ENOMEM.
+ * Return: 0; SW_E_INVALID.
  */
 int config_json_parse(json_t **out, const char *text, size_t len, struct sw_err *err);
 

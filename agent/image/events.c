@@ -20,35 +20,28 @@ static void held_free(struct held_event *h)
     sw_free(h);
 }
 
-/* Return: a copy of @text that belongs to @h; NULL if @text is NULL or there is no memory. */
+/* Return: a copy of @text that belongs to @h; NULL if @text is NULL. */
 static const char *keep(struct held_event *h, const char *text)
 {
     if (text == NULL)
         return NULL;
     sw_strs_add(&h->texts, text);
-    return sw_strs_failed(&h->texts) ? NULL : h->texts.v[h->texts.n - 1];
+    return h->texts.v[h->texts.n - 1];
 }
 
 static void hold(struct image_store *s, const struct event *e)
 {
     struct held_event *h = sw_calloc(1, sizeof(*h) + e->n_attributes * sizeof(*h->attributes));
 
-    if (h != NULL) {
-        h->e = *e;
-        h->e.action = keep(h, e->action);
-        h->e.id = keep(h, e->id);
-        h->e.attributes = h->attributes;
-        for (size_t i = 0; i < e->n_attributes; i++) {
-            h->attributes[i].name = keep(h, e->attributes[i].name);
-            h->attributes[i].value = keep(h, e->attributes[i].value);
-        }
-        if (!sw_strs_failed(&h->texts)) {
-            sw_list_push_back(&s->events, &h->link);
-            return;
-        }
-        held_free(h);
+    h->e = *e;
+    h->e.action = keep(h, e->action);
+    h->e.id = keep(h, e->id);
+    h->e.attributes = h->attributes;
+    for (size_t i = 0; i < e->n_attributes; i++) {
+        h->attributes[i].name = keep(h, e->attributes[i].name);
+        h->attributes[i].value = keep(h, e->attributes[i].value);
     }
-    event_lost(s->opt.events, "out of memory");
+    sw_list_push_back(&s->events, &h->link);
 }
 
 void store_events_seal(struct image_store *s)
@@ -102,15 +95,13 @@ static void emit(const struct image_store *s, struct image_store *holder, const 
     if (image_resolve(s, img->id, &config, &ignored) < 0)
         config = NULL;
     attributes = sw_calloc((config != NULL ? config->n_labels : 0) + 1, sizeof(*attributes));
-    if (attributes != NULL) {
-        e.attributes = attributes;
-        e.n_attributes = config != NULL ? labels_of(config, attributes) : 0;
-        attributes[e.n_attributes++] = (struct event_attribute){ "name", name };
-        if (holder != NULL)
-            hold(holder, &e);
-        else
-            event_emit(s->opt.events, &e);
-    }
+    e.attributes = attributes;
+    e.n_attributes = config != NULL ? labels_of(config, attributes) : 0;
+    attributes[e.n_attributes++] = (struct event_attribute){ "name", name };
+    if (holder != NULL)
+        hold(holder, &e);
+    else
+        event_emit(s->opt.events, &e);
     sw_free(attributes);
     image_config_free(config);
 }

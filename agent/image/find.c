@@ -131,18 +131,14 @@ int image_config_json(const struct image_store *s, const struct image *img, char
 {
     json_auto_t *config = NULL;
     char *text;
-    char *copy;
     int r = image_config_load(s, img, &config, err);
 
     if (r < 0)
         return r;
-    text = json_dumps(config, JSON_COMPACT);
-    copy = sw_strdup(text);
+    text = sw_allocated(json_dumps(config, JSON_COMPACT));
+    *out = sw_strdup(text);
+    *len = strlen(text);
     free(text); /* allocated by jansson */
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "read image config");
-    *out = copy;
-    *len = strlen(copy);
     return 0;
 }
 

@@ -203,8 +203,6 @@ static int take_parent(const struct image_store *s, const struct image_import *w
         strcpy(d->digest, l->digest);
         d->size = l->size;
         d->media_type = sw_strdup(l->media_type);
-        if (d->media_type == NULL)
-            return sw_err_set(err, -ENOMEM, "import image");
     }
     return 0;
 }
@@ -271,12 +269,8 @@ int image_import(struct image_store *s, struct image_op **out, const struct imag
     p->opaque = what->opaque;
     p->no_layer = what->no_layer;
     p->items = sw_calloc(MANIFEST_LAYERS_MAX, sizeof(*p->items));
-    if (p->name == NULL || p->items == NULL || (what->upper != NULL && p->upper == NULL) ||
-        (what->step != NULL && p->step == NULL))
-        r = sw_err_set(err, -ENOMEM, "import image");
-    else
-        r = what->parent != NULL ? take_parent(s, what, p, err)
-                                 : fresh_root(what->platform, &p->root, err);
+    r = what->parent != NULL ? take_parent(s, what, p, err)
+                             : fresh_root(what->platform, &p->root, err);
     if (r == 0)
         r = describe(p, what, err);
     if (r < 0) {

@@ -71,8 +71,9 @@ static int decode_strings(struct sw_strs *out, const json_t *a)
     for (size_t i = 0; i < json_array_size(a); i++) {
         const char *s = json_string_value(json_array_get(a, i));
 
-        if (s == NULL || sw_strs_insert(out, s) < 0)
+        if (s == NULL)
             return -1;
+        sw_strs_insert(out, s);
     }
     return 0;
 }

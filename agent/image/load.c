@@ -53,7 +53,7 @@ static int add_file(struct load *l, const char *path, const char *link, struct s
     if (l->n_files >= FILES_MAX)
         return sw_err_set(err, SW_E_INVALID, "the archive has more than %u files", FILES_MAX);
     if ((l->n_files & (l->n_files + 1)) == 0 || l->files == NULL) { /* grow by doubling */
-        grown = sw_realloc(l->files, 2 * (l->n_files + 1) * sizeof(*grown));
+        grown = sw_try_realloc(l->files, 2 * (l->n_files + 1) * sizeof(*grown));
         if (grown == NULL)
             return sw_err_set(err, -ENOMEM, "read archive");
         l->files = grown;
@@ -341,8 +341,7 @@ static int full_names(const struct archive_row *row, struct sw_strs *names, stru
             return sw_err_wrap(err, "invalid tag '%.200s'", row->tags.v[i]);
         image_ref_default_tag(&ref);
         image_ref_full(&ref, full);
-        if (sw_strs_insert(names, full) < 0)
-            return sw_err_set(err, -ENOMEM, "add image");
+        sw_strs_insert(names, full);
     }
     return 0;
 }
@@ -480,11 +479,8 @@ int image_load_platform(struct image_store *s, struct image_op **out,
         .run = load_run, .free_params = sw_free, .cb = cb, .arg = arg, .kind = OP_CLIENT
     };
 
-    if (platform != NULL) {
+    if (platform != NULL)
         opt.params = sw_memdup(platform, sizeof(*platform));
-        if (opt.params == NULL)
-            return sw_err_set(err, -ENOMEM, "load image");
-    }
     return op_new(s, out, &opt, err);
 }
 

@@ -9,6 +9,7 @@
 
 #include "agent/image/config_json.h"
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 
 static json_t *load(const char *json, size_t len, const char *what, struct sw_err *err)
@@ -172,7 +173,7 @@ static int parse_strings(struct sw_strs *out, const json_t *a, size_t max, const
             return sw_err_set(err, SW_E_INVALID, "manifest.json: %s are not strings", what);
         sw_strs_add(out, s);
     }
-    return sw_strs_failed(out) ? sw_err_set(err, -ENOMEM, "read manifest.json") : 0;
+    return 0;
 }
 
 static int parse_row(struct archive_row *row, const json_t *o, struct sw_err *err)
@@ -248,10 +249,9 @@ int config_facts_parse(struct config_facts *out, const char *json, size_t len, s
     f.architecture = sw_strdup(str(root, "architecture"));
     f.os = sw_strdup(str(root, "os"));
     f.variant = sw_strdup(str(root, "variant"));
-    f.diff_ids = sw_calloc(json_array_size(ids) + 1, sizeof(*f.diff_ids));
-    if (f.architecture == NULL || f.os == NULL || f.variant == NULL || f.diff_ids == NULL)
-        r = sw_err_set(err, -ENOMEM, "read image config");
-    else if (!json_is_array(ids))
+    f.diff_ids = sw_calloc(SW_MIN(json_array_size(ids), (size_t)MANIFEST_LAYERS_MAX) + 1,
+                           sizeof(*f.diff_ids));
+    if (!json_is_array(ids))
         r = sw_err_set(err, SW_E_INVALID, "image config has no rootfs.diff_ids");
     else if (json_array_size(ids) > MANIFEST_LAYERS_MAX)
         r = sw_err_set(err, SW_E_INVALID, "more than %d layers", MANIFEST_LAYERS_MAX);

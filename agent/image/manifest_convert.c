@@ -31,7 +31,7 @@ static const char *layer_type(enum layer_format format, bool oci)
     return format == LAYER_ZSTD ? MEDIA_OCI_LAYER_ZSTD : MEDIA_OCI_LAYER;
 }
 
-/* Other members, such as annotations, stay. Return: false if out of memory. */
+/* Other members, such as annotations, stay. Return: false if a descriptor is not an object. */
 static bool rewrite(json_t *root, const struct layer_blob *layers, size_t n, bool oci)
 {
     bool ok = set_text(root, "mediaType", oci ? MEDIA_OCI_MANIFEST : MEDIA_DOCKER_MANIFEST) &&

@@ -185,8 +185,7 @@ int op_found(struct image_op *op, struct image *image, char *const *names, size_
     f += op->n_found++;
     *f = (struct op_image){ .image = image };
     for (size_t i = 0; i < n_names; i++)
-        if (sw_strs_insert(&f->names, names[i]) < 0)
-            return sw_err_set(err, -ENOMEM, "add image");
+        sw_strs_insert(&f->names, names[i]);
     return 0;
 }
 
@@ -286,15 +285,13 @@ static int merge_names(struct image_op *op, struct image *img, const struct op_i
         const char *shown = sw_image_name_familiar(f->names.v[i]);
         bool digest = strchr(f->names.v[i], '@') != NULL;
         struct image *loser = NULL;
-        int r;
 
         op->changed = op->changed || (!sw_strs_has(&img->names, f->names.v[i]) &&
                                       !sw_strs_has(&img->digests, f->names.v[i]));
-        r = digest ? store_add_digest(img, f->names.v[i], &op->err)
-                   : store_name(op->store, img, f->names.v[i], &loser, &op->err);
-
-        if (r < 0)
-            return r;
+        if (digest)
+            sw_strs_insert(&img->digests, f->names.v[i]);
+        else if (store_name(op->store, img, f->names.v[i], &loser, &op->err) < 0)
+            return op->err.code;
         if (loser != NULL && !op->show_id)
             say(op,
                 "The image %s already exists, renaming the old one with ID %s to empty string\n",
@@ -413,7 +410,7 @@ size_t image_input(struct image_op *op, const void *data, size_t len)
 
     if (op->in_closed || len == 0)
         return 0;
-    w = sw_malloc(sizeof(*w) + len);
+    w = sw_try_malloc(sizeof(*w) + len);
     if (w == NULL) {
         close_input(op); /* the reader reports a premature end */
         return 0;

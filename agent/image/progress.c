@@ -48,7 +48,7 @@ void progress_take(struct progress *p, void (*fn)(const char *text, size_t len, 
     char *text = sw_malloc(TAKE_BYTES);
     ssize_t n;
 
-    while (text != NULL && (n = read(p->out, text, TAKE_BYTES)) > 0)
+    while ((n = read(p->out, text, TAKE_BYTES)) > 0)
         fn(text, (size_t)n, arg);
     sw_free(text);
 }

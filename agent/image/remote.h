@@ -94,7 +94,7 @@ struct image_pull {
  *
  * Data from an interrupted pull is not downloaded again.
  *
- * Return: 0; SW_E_INVALID; -ENOMEM.
+ * Return: 0; SW_E_INVALID.
  */
 int image_pull(struct image_store *s, struct image_op **out, const struct image_pull *what,
                const struct image_lines_cb *cb, void *arg, struct sw_err *err);

@@ -12,13 +12,6 @@
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
-/* The store would go on serving changes that it has refused. A new swarmd reads the index. */
-static _Noreturn void give_up(void)
-{
-    log_error("out of memory while undoing changes of the image store");
-    abort();
-}
-
 static void swap_strs(struct sw_strs *a, struct sw_strs *b)
 {
     const struct sw_strs was = *a;
@@ -67,8 +60,11 @@ void store_roll_back(struct image_store *s)
     size_t n = 0;
 
     store_events_discard(s);
-    if (index_decode(s->saved_text, strlen(s->saved_text), &saved, &n, &err) < 0)
-        give_up();
+    if (index_decode(s->saved_text, strlen(s->saved_text), &saved, &n, &err) < 0) {
+        /* The store would go on serving changes that it has refused. */
+        log_error("cannot undo changes of the image store: %s", err.msg);
+        abort();
+    }
     for (size_t i = s->n_images; i-- > 0;) {
         struct image *was = take(saved, n, s->images[i]->id);
 
@@ -78,7 +74,7 @@ void store_roll_back(struct image_store *s)
             remove_unsaved(s, s->images[i]);
     }
     for (size_t i = 0; i < n; i++)
-        if (saved[i] != NULL && store_add(s, saved[i]) == NULL)
-            give_up();
+        if (saved[i] != NULL)
+            (void)store_add(s, saved[i]);
     sw_free(saved);
 }

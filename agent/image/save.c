@@ -70,8 +70,7 @@ static int save_blob(struct image_save *s, const char *digest, struct sw_err *er
     size_t before = s->written.n;
     int r;
 
-    if (sw_strs_insert(&s->written, digest) < 0)
-        return sw_err_set(err, -ENOMEM, "save image");
+    sw_strs_insert(&s->written, digest);
     if (s->written.n == before)
         return 0;
     fd = image_open_blob(s->store, digest, &size, err);
@@ -150,9 +149,7 @@ static int save_valid_manifest(struct image_save *s, struct save_image *img, str
         sw_free(img->manifest_type);
         img->manifest_type = sw_strdup(valid.media_type);
         (void)snprintf(path, sizeof(path), "blobs/sha256/%s", img->manifest + 7);
-        r = img->manifest_type == NULL
-                ? sw_err_set(err, -ENOMEM, "save image")
-                : save_text(s, path, sw_buf_str(&valid.json), valid.json.len, err);
+        r = save_text(s, path, sw_buf_str(&valid.json), valid.json.len, err);
     }
     sw_buf_fini(&valid.json);
     return r;
@@ -397,10 +394,8 @@ void save_cancel_all(struct image_store *store)
     }
 }
 
-static int copy_image(struct save_image *out, const struct image *img, const char *by_name)
+static void copy_image(struct save_image *out, const struct image *img, const char *by_name)
 {
-    int r = 0;
-
     strcpy(out->id, img->id);
     strcpy(out->manifest, img->manifest);
     out->manifest_size = img->manifest_size;
@@ -409,12 +404,8 @@ static int copy_image(struct save_image *out, const struct image *img, const cha
         sw_strs_add(&out->layers, img->layers[i].digest);
         sw_strs_add(&out->diff_ids, img->layers[i].diff_id);
     }
-    if (out->manifest_type == NULL || sw_strs_failed(&out->layers) ||
-        sw_strs_failed(&out->diff_ids))
-        return -ENOMEM;
     if (by_name != NULL && strchr(by_name, '@') == NULL)
-        r = sw_strs_insert(&out->names, by_name);
-    return r;
+        sw_strs_insert(&out->names, by_name);
 }
 
 static int copy_images(struct image_save *s, const char *const *names, size_t n, struct sw_err *err)
@@ -434,12 +425,10 @@ static int copy_images(struct image_save *s, const char *const *names, size_t n,
             k++;
         if (k == s->n_images) {
             s->n_images++;
-            r = copy_image(&s->images[k], img, by_name);
+            copy_image(&s->images[k], img, by_name);
         } else if (by_name != NULL && strchr(by_name, '@') == NULL) {
-            r = sw_strs_insert(&s->images[k].names, by_name);
+            sw_strs_insert(&s->images[k].names, by_name);
         }
-        if (r < 0)
-            return sw_err_set(err, r, "save image");
     }
     return 0;
 }

@@ -311,15 +311,12 @@ static int check_diff_id(const char *expected, const char *got, struct sw_err *e
                             got);
 }
 
-static int add_layer(struct stage *s, const char *digest, struct sw_err *err)
+static void add_layer(struct stage *s, const char *digest)
 {
     struct staged_layer *l = sw_realloc(s->layers, (s->n_layers + 1) * sizeof(*l));
 
-    if (l == NULL)
-        return sw_err_set(err, -ENOMEM, "unpack layer");
     s->layers = l;
     strcpy(l[s->n_layers++].digest, digest);
-    return 0;
 }
 
 static int stage_unpacked(struct stage *s, const char *digest, const char *layer, int blob,
@@ -348,7 +345,8 @@ static int stage_unpacked(struct stage *s, const char *digest, const char *layer
     if (r < 0)
         return r;
     *bytes = totals.bytes;
-    return add_layer(s, digest, err);
+    add_layer(s, digest);
+    return 0;
 }
 
 int stage_layer_new(const struct stage *s, const char *digest, char out[DISK_PATH_MAX],
@@ -388,7 +386,9 @@ int stage_layer_keep(struct stage *s, const char *digest, const struct disk_laye
 
     stage_path(s, digest + 7, layer, sizeof(layer));
     r = disk_layer_meta_write(layer, meta, err);
-    return r == 0 ? add_layer(s, digest, err) : r;
+    if (r == 0)
+        add_layer(s, digest);
+    return r;
 }
 
 bool stage_layer_is_there(const struct stage *s, const char *digest, struct disk_layer_meta *meta)
@@ -449,20 +449,17 @@ void stage_lane(struct stage *lane, const struct stage *main)
     lane->child = (struct child)CHILD_INIT;
 }
 
-int stage_join(struct stage *main, struct stage *lane, struct sw_err *err)
+void stage_join(struct stage *main, struct stage *lane)
 {
     struct staged_layer *l =
         sw_realloc(main->layers, (main->n_layers + lane->n_layers + 1) * sizeof(*l));
 
     child_close(&lane->child);
-    if (l != NULL) {
-        main->layers = l;
-        if (lane->n_layers > 0)
-            memcpy(l + main->n_layers, lane->layers, lane->n_layers * sizeof(*l));
-        main->n_layers += lane->n_layers;
-    }
+    main->layers = l;
+    if (lane->n_layers > 0)
+        memcpy(l + main->n_layers, lane->layers, lane->n_layers * sizeof(*l));
+    main->n_layers += lane->n_layers;
     sw_free(lane->layers);
-    return l != NULL ? 0 : sw_err_set(err, -ENOMEM, "unpack layers");
 }
 
 int stage_blob_adopt(struct stage *s, struct staged_blob *b, const char *path, const char *digest,

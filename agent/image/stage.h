@@ -95,7 +95,7 @@ int stage_layer_stream(struct stage *s, const char *digest, int in, const char *
  * before @main is committed. Only stage_layer(), stage_layer_stream() and stage_join() accept a
  * lane. */
 void stage_lane(struct stage *lane, const struct stage *main);
-int stage_join(struct stage *main, struct stage *lane, struct sw_err *err);
+void stage_join(struct stage *main, struct stage *lane);
 /** stage_blob_adopt() - hard-link the already verified file @path into the stage as a blob. */
 int stage_blob_adopt(struct stage *s, struct staged_blob *b, const char *path, const char *digest,
                      uint64_t size, struct sw_err *err);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * stage_layers.c - unpack the layers of an image in parallel when their blobs are already on
  * disk. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/image/parallel.h"
@@ -65,21 +64,14 @@ int stage_layers(struct stage *s, const struct stage_image *what, struct sw_err 
                                       .end = end_lane,
                                       .arg = &u,
                                       .cancel_fd = s->cancel_fd };
-    struct sw_err why;
     int r;
 
-    if (missing == NULL || lanes == NULL)
-        return sw_err_set(err, -ENOMEM, "unpack layers");
     if (!find_missing(s, what->manifest, missing))
         return 0; /* stage_image() unpacks them one by one */
     for (unsigned i = 0; i < IMAGE_LANES; i++)
         stage_lane(&lanes[i], s);
     r = parallel_run(&job, err);
-    for (unsigned i = 0; i < IMAGE_LANES; i++) {
-        if (stage_join(s, &lanes[i], &why) < 0 && r == 0) {
-            *err = why;
-            r = why.code;
-        }
-    }
+    for (unsigned i = 0; i < IMAGE_LANES; i++)
+        stage_join(s, &lanes[i]);
     return r;
 }

@@ -214,7 +214,7 @@ int image_store_open(struct image_store **out, struct uv_loop_s *loop,
     r = s->dir == NULL || s->program == NULL ? sw_err_set(err, -ENOMEM, "open image store")
                                              : make_folders(s, err);
     if (r == 0)
-        r = unpackers_new(&s->unpackers, loop, s->program, err);
+        s->unpackers = unpackers_new(loop, s->program);
     if (r == 0)
         r = sweep_tmp(s->dir, err);
     if (r == 0)
@@ -315,10 +315,7 @@ int store_commit(struct image_store *s, image_done *done, void *arg, struct sw_e
 {
     struct waiter *w = sw_malloc(sizeof(*w));
 
-    if (w == NULL) {
-        store_abandon(s);
-        return sw_err_set(err, -ENOMEM, "write the image index");
-    }
+    (void)err;
     w->done = done;
     w->arg = arg;
     sw_list_push_back(&s->waiters, &w->link);

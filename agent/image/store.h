@@ -58,7 +58,7 @@ struct image_store {
 /* store.c */
 void image_free(struct image *img);
 /** store_commit() - write the index; @done (may be NULL) as image_done. The change is undone if
- * this call or the write fails. Return: 0, -ENOMEM. */
+ * the write fails. Return: 0. */
 int store_commit(struct image_store *s, image_done *done, void *arg, struct sw_err *err);
 /** store_abandon() - undo a change that has failed halfway, instead of committing it. Changes that
  * wait for the next write fail with it. */
@@ -77,9 +77,6 @@ void store_drop(struct image_store *s, struct image *img);
 /** store_name() - give @img the name @full, taking it from whoever has it. @loser: that one. */
 int store_name(struct image_store *s, struct image *img, const char *full, struct image **loser,
                struct sw_err *err);
-/** store_add_digest() - add "name@sha256:..", the digest of the image's manifest or of an index
- * that lists it. */
-int store_add_digest(struct image *img, const char *full, struct sw_err *err);
 
 /* events.c */
 /** store_emit() - emit the event @action for @img. @id defaults to the image ID; @name is the
@@ -100,8 +97,7 @@ void store_events_release(struct image_store *s);
 void store_events_discard(struct image_store *s);
 
 /* rollback.c */
-/** store_roll_back() - reset the images and their names to @s->saved_text. It aborts the process if
- * there is no memory. */
+/** store_roll_back() - reset the images and their names to @s->saved_text. */
 void store_roll_back(struct image_store *s);
 
 /* index_file.c; blocking */

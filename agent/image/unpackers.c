@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/image/unpackers.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
 
@@ -26,20 +24,14 @@ static void end_all(void *arg)
         child_close(&u->waiting[--u->n]);
 }
 
-int unpackers_new(struct unpackers **out, struct uv_loop_s *loop, const char *program,
-                  struct sw_err *err)
+struct unpackers *unpackers_new(struct uv_loop_s *loop, const char *program)
 {
     struct unpackers *u = sw_calloc(1, sizeof(*u));
-    int r = u != NULL ? sw_timer_init(&u->timer, loop, end_all, u, err) : -ENOMEM;
+    struct sw_err unused;
 
-    if (r == 0)
-        u->program = sw_strdup(program);
-    if (r < 0 || u->program == NULL) {
-        unpackers_free(u);
-        return sw_err_set(err, -ENOMEM, "start archive reader");
-    }
-    *out = u;
-    return 0;
+    (void)sw_timer_init(&u->timer, loop, end_all, u, &unused);
+    u->program = sw_strdup(program);
+    return u;
 }
 
 void unpackers_free(struct unpackers *u)

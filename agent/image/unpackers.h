@@ -11,9 +11,8 @@
 struct unpackers; /* opaque */
 struct uv_loop_s;
 
-/** unpackers_new() - @program is copied. Return: 0; -ENOMEM. */
-int unpackers_new(struct unpackers **out, struct uv_loop_s *loop, const char *program,
-                  struct sw_err *err);
+/** unpackers_new() - @program is copied. */
+struct unpackers *unpackers_new(struct uv_loop_s *loop, const char *program);
 /** unpackers_free() - end the idle processes. The pool itself is freed once all others have been
  * returned. Accepts NULL. */
 void unpackers_free(struct unpackers *u);

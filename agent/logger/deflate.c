@@ -17,8 +17,8 @@ struct deflater *deflater_new(bool gzip, int level)
 {
     struct deflater *d = sw_calloc(1, sizeof(*d));
 
-    if (d != NULL && deflateInit2(&d->z, level, Z_DEFLATED, WINDOW_BITS + (gzip ? GZIP : 0), MEMORY,
-                                  Z_DEFAULT_STRATEGY) != Z_OK) {
+    if (deflateInit2(&d->z, level, Z_DEFLATED, WINDOW_BITS + (gzip ? GZIP : 0), MEMORY,
+                     Z_DEFAULT_STRATEGY) != Z_OK) {
         sw_free(d);
         return NULL;
     }

@@ -316,8 +316,7 @@ static int read_target(struct logger *g, const char *bundle, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" WIRE_LOG_TO, bundle);
-    int r = path != NULL ? sw_file_read(path, TARGET_MAX, &bytes, err)
-                         : sw_err_set(err, -ENOMEM, "read " WIRE_LOG_TO);
+    int r = sw_file_read(path, TARGET_MAX, &bytes, err);
 
     if (r == SW_FILE_ABSENT)
         return sw_err_set(err, SW_E_NOT_FOUND, "%s does not exist", path);
@@ -339,8 +338,6 @@ static int set_up_link(struct logger *g, struct sw_err *err)
     struct sw_log_address to;
     int r;
 
-    if (o == NULL)
-        return sw_err_set(err, -ENOMEM, "read options");
     for (size_t i = 0; i < d->n_options; i++) {
         o[i] = (struct sw_log_option){ d->options[i]->key, d->options[i]->value };
         /* the value is ignored */

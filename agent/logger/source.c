@@ -110,8 +110,8 @@ int source_open(struct source *s, int dir, struct sw_err *err)
     if (s->position_fd < 0)
         return sw_err_errno(err, errno, "open " SOURCE_POSITION_FILE);
     s->block = sw_malloc(BLOCK);
-    if (s->block == NULL || flock(s->position_fd, LOCK_EX) < 0) {
-        int e = s->block == NULL ? ENOMEM : errno;
+    if (flock(s->position_fd, LOCK_EX) < 0) {
+        int e = errno;
 
         source_close(s);
         return sw_err_errno(err, e, "read the log");

@@ -91,9 +91,8 @@ int tls_open(struct tls **out, const char *host, const char *port, const struct 
     if (load(err) < 0)
         return err->code;
     t = sw_calloc(1, sizeof(*t));
-    if (t != NULL)
-        t->easy = curl.init();
-    if (url == NULL || t == NULL || t->easy == NULL) {
+    t->easy = curl.init();
+    if (t->easy == NULL) {
         sw_free(t);
         return sw_err_set(err, -ENOMEM, "connect by TLS");
     }

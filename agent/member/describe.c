@@ -189,8 +189,9 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         add_plugin(d, "Network", "overlay") < 0 || add_plugin(d, "Network", "bridge") < 0 ||
         add_plugin(d, "Network", "host") < 0 || add_plugin(d, "Volume", "local") < 0 ||
         add_labels(m, d) < 0 || host_routes_describe(d) < 0 ||
-        net_standalone_endpoints(m->with.net, d) < 0 || problem_describe(d) < 0)
+        net_standalone_endpoints(m->with.net, d) < 0)
         return -ENOMEM;
+    problem_describe(d);
     if (m->o.metrics_addr != NULL && pb_set_string(&d->metrics_addr, m->o.metrics_addr) < 0)
         return -ENOMEM;
     if (m->identity != NULL && pb_set_bytes(&d->trust_root, m->identity->roots[0].record,

@@ -68,8 +68,7 @@ static uint64_t cpu_limit_nano(const Swarm__V1__ContainerConfig *c)
            (uint64_t)(o->cpu_period_us > 0 ? o->cpu_period_us : CPU_PERIOD_US);
 }
 
-/* Return: false if out of memory. */
-static bool copy_labels(struct entry *e, const Swarm__V1__ContainerConfig *c)
+static void copy_labels(struct entry *e, const Swarm__V1__ContainerConfig *c)
 {
     const char *labels[LABELS] = { [LABEL_NAME] = c->name };
 
@@ -78,12 +77,8 @@ static bool copy_labels(struct entry *e, const Swarm__V1__ContainerConfig *c)
         labels[LABEL_STACK] = label_of(c->container, SW_LABEL_STACK);
         labels[LABEL_TASK] = label_of(c->container, "com.docker.swarm.task.id");
     }
-    for (size_t i = 0; i < LABELS; i++) {
-        e->labels[i] = labels[i] != NULL ? sw_strdup(labels[i]) : NULL;
-        if (labels[i] != NULL && e->labels[i] == NULL)
-            return false;
-    }
-    return true;
+    for (size_t i = 0; i < LABELS; i++)
+        e->labels[i] = sw_strdup(labels[i]);
 }
 
 static void add_container(void *arg, struct ctr *ctr)
@@ -106,7 +101,7 @@ static void add_container(void *arg, struct ctr *ctr)
                              info.health != NULL ? strcmp(info.health, "healthy") == 0 : ABSENT,
                          .cpu_limit_nano = cpu_limit_nano(info.spec) };
     sw_buf_commit(&list->entries, sizeof(*e));
-    list->entries.failed |= !copy_labels(e, info.spec);
+    copy_labels(e, info.spec);
 }
 
 int metrics_containers_new(struct metrics_containers **out, const struct ctr_table *table,
@@ -114,9 +109,8 @@ int metrics_containers_new(struct metrics_containers **out, const struct ctr_tab
 {
     struct metrics_containers *list = sw_calloc(1, sizeof(*list));
 
-    if (list != NULL)
-        ctr_table_each(table, NULL, add_container, list);
-    if (list == NULL || sw_buf_failed(&list->entries)) {
+    ctr_table_each(table, NULL, add_container, list);
+    if (sw_buf_failed(&list->entries)) {
         metrics_containers_free(list);
         return sw_err_set(err, -ENOMEM, "list the containers");
     }

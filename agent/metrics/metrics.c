@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/metrics/metrics.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -71,8 +70,6 @@ int metrics_server_new(struct metrics_server **out, const char *address,
     struct metrics_server *s = sw_calloc(1, sizeof(*s));
     int fd;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "serve metrics");
     scrapes_init(&s->scrapes, sources);
     if (http_router_new(&s->router, &(struct http_router_options){ 0 }, err) < 0 ||
         http_router_add(s->router, routes, SW_ARRAY_LEN(routes), &s->scrapes, err) < 0 ||

@@ -268,10 +268,6 @@ static void read_cgroups(void *arg, const Swarm__V1__NetdStats *stats)
     s->state = SCRAPE_CGROUPS;
     s->netd = NULL;
     sw_timer_stop(&s->netd_timeout);
-    if (r == NULL) {
-        fail(s, "out of memory");
-        return;
-    }
     metrics_write_node(&r->text, from);
     metrics_write_overlay(&r->text, stats, from->net);
     if (metrics_containers_new(&r->containers, from->ctr_table, &err) < 0 ||
@@ -295,7 +291,7 @@ static void on_netd_timeout(void *arg)
 static struct scrape *scrape_new(struct scrapes *all, struct http_request *req)
 {
     struct scrape *s = all->n < SCRAPES_MAX ? sw_calloc(1, sizeof(*s)) : NULL;
-    struct sw_err err;
+    struct sw_err unused;
 
     if (s == NULL) {
         http_reply_error(req, 503, "too many requests for metrics are in progress");
@@ -305,11 +301,8 @@ static struct scrape *scrape_new(struct scrapes *all, struct http_request *req)
     s->req = req;
     sw_list_push_back(&all->list, &s->link);
     all->n++;
-    if (sw_timer_init(&s->deadline, all->sources.loop, give_up, s, &err) < 0 ||
-        sw_timer_init(&s->netd_timeout, all->sources.loop, on_netd_timeout, s, &err) < 0) {
-        fail(s, err.msg);
-        return NULL;
-    }
+    (void)sw_timer_init(&s->deadline, all->sources.loop, give_up, s, &unused);
+    (void)sw_timer_init(&s->netd_timeout, all->sources.loop, on_netd_timeout, s, &unused);
     sw_timer_start(&s->deadline, DEADLINE_MS);
     http_on_close(req, on_client_gone, s);
     http_on_drain(req, on_drain, s);

@@ -3,7 +3,6 @@
  *
  * All work on a move starts in step(), from its timer. Callbacks only record a result and wake the
  * move, so a new order takes effect at the next step, whatever was in progress. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -237,15 +236,10 @@ static struct move *move_new(struct moves *all, uint64_t id)
     struct move *m = sw_calloc(1, sizeof(*m));
     struct sw_err ignored;
 
-    if (m == NULL)
-        return NULL;
     m->all = all;
     sw_list_push_back(&all->list, &m->link);
     m->order = pb_new(&swarm__v1__volume_move_order__descriptor);
-    if (m->order == NULL || sw_timer_init(&m->timer, all->o.loop, step, m, &ignored) < 0) {
-        move_free(m);
-        return NULL;
-    }
+    (void)sw_timer_init(&m->timer, all->o.loop, step, m, &ignored);
     m->order->id = id;
     return m;
 }
@@ -265,22 +259,19 @@ static void begin_step(struct move *m, Swarm__V1__VolumeMoveOrder__Step step_now
 
 static void add_stored(void *arg, uint64_t id)
 {
-    if (move_find(arg, id) == NULL && move_new(arg, id) == NULL)
-        log_error("cannot resume a volume move: out of memory move=%" PRIu64, id);
+    if (move_find(arg, id) == NULL)
+        (void)move_new(arg, id);
 }
 
 static void assign(struct moves *all, const Swarm__V1__VolumeMoveOrder *order)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeMoveOrder *copy = pb_clone(order);
     struct move *m = move_find(all, order->id);
 
-    if (copy == NULL || (m == NULL && (m = move_new(all, order->id)) == NULL)) {
-        log_error("cannot accept a volume move: out of memory move=%" PRIu64, order->id);
-        return;
-    }
+    if (m == NULL)
+        m = move_new(all, order->id);
     begin_step(m, order->step);
     pb_free(m->order);
-    m->order = sw_steal(copy);
+    m->order = pb_clone(order);
 }
 
 static bool is_listed(const Swarm__V1__VolumeMoveOrders *orders, uint64_t id)
@@ -306,16 +297,13 @@ void moves_assign(struct moves *all, const Swarm__V1__VolumeMoveOrders *orders)
         assign(all, orders->moves[i]);
 }
 
-int moves_new(struct moves **out, const struct moves_options *o, struct sw_err *err)
+struct moves *moves_new(const struct moves_options *o)
 {
     struct moves *all = sw_calloc(1, sizeof(*all));
 
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     all->o = *o;
     sw_list_init(&all->list);
-    *out = all;
-    return 0;
+    return all;
 }
 
 void moves_free(struct moves *all)

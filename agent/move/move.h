@@ -42,8 +42,8 @@ struct moves_options {
     void *arg;
 };
 
-/** moves_new() - @o is copied. Release @out with moves_free(). Return: 0; -ENOMEM. */
-int moves_new(struct moves **out, const struct moves_options *o, struct sw_err *err);
+/** moves_new() - @o is copied. Release the result with moves_free(). */
+struct moves *moves_new(const struct moves_options *o);
 /** moves_free() - interrupt all moves; their state stays on disk. Free the volumes in the same
  * iteration of the loop. @all may be NULL. */
 void moves_free(struct moves *all);

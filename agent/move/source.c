@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * source.c - the node that volumes move away from: serve them, freeze them, remove them. */
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -131,15 +130,14 @@ static int list_records(const struct move *m, Swarm__V1__CopyHello *out, struct 
 {
     for (size_t i = 0; i < m->order->n_volumes; i++) {
         const struct volume *v = volume_find(m->all->o.volumes, m->order->volumes[i]);
-        SW_CLEANUP(pb_free_ptr)
-        Swarm__V1__CopyVolume *entry = pb_new(&swarm__v1__copy_volume__descriptor);
+        Swarm__V1__CopyVolume *entry;
 
         if (v == NULL)
             return sw_err_set(err, SW_E_NOT_FOUND, "volume %s was removed", m->order->volumes[i]);
-        if (entry == NULL || (v->recorded && (entry->record = pb_clone(v->record)) == NULL) ||
-            pb_add(&out->n_volumes, &out->volumes, entry) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
-        (void)sw_steal(entry);
+        entry = pb_new(&swarm__v1__copy_volume__descriptor);
+        if (v->recorded)
+            entry->record = pb_clone(v->record);
+        pb_add(&out->n_volumes, &out->volumes, entry);
     }
     return 0;
 }
@@ -157,8 +155,7 @@ static void serve(struct move *m, struct sw_rpc_stream *s)
                                         .done = on_sent,
                                         .arg = m };
     struct sw_err err;
-    int r = records != NULL ? list_records(m, records, &err)
-                            : sw_err_set(&err, -ENOMEM, "out of memory");
+    int r = list_records(m, records, &err);
 
     move_disconnect(m);
     if (r < 0 || transfer_new(&m->transfer, s, &o, &err) < 0) {

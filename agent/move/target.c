@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * target.c - the node that volumes move to: get the images, copy, verify, install. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/move/move_priv.h"
@@ -55,14 +54,8 @@ static void get_image(struct move *m, const Swarm__V1__VolumeMoveImage *image)
     SW_CLEANUP(sw_free_ptr)
     char *reference =
         sw_asprintf("%s%s%s", image->image, image->digest[0] != '\0' ? "@" : "", image->digest);
-    struct sw_err err;
 
-    m->image = reference != NULL ? sw_malloc(sizeof(*m->image)) : NULL;
-    if (m->image == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "out of memory");
-        move_fail(m, &err);
-        return;
-    }
+    m->image = sw_malloc(sizeof(*m->image));
     m->image->move = m;
     move_wait(m, 0, "pulling image %s", image->image);
     m->all->o.get_image(m->all->o.arg, reference, image->task, on_image, m->image);

@@ -66,18 +66,13 @@ static struct work *work_new(const struct transfer_options *o)
 {
     struct work *w = sw_calloc(1, sizeof(*w));
 
-    if (w == NULL)
-        return NULL;
     atomic_init(&w->refs, 1);
     w->socket = -1;
     w->dir = sw_strdup(o->dir);
     w->records = o->records != NULL ? pb_clone(o->records) : NULL;
     for (size_t i = 0; i < o->n_names; i++)
         sw_strs_add(&w->names, o->names[i]);
-    if (w->dir != NULL && !sw_strs_failed(&w->names) && (o->records == NULL || w->records != NULL))
-        return w;
-    work_unref(w);
-    return NULL;
+    return w;
 }
 
 static int work_run(void *data, struct sw_err *err)
@@ -268,11 +263,9 @@ int transfer_new(struct transfer **out, struct sw_rpc_stream *stream,
     struct transfer *t = sw_calloc(1, sizeof(*t));
     int r;
 
-    if (t == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     t->socket = -1;
     t->work = work_new(o);
-    r = t->work != NULL ? open_sockets(t, o->loop, err) : sw_err_set(err, -ENOMEM, "out of memory");
+    r = open_sockets(t, o->loop, err);
     if (r < 0) {
         release(t);
         return r;

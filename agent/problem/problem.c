@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/problem/problem.h"
 
-#include <errno.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -179,20 +178,16 @@ bool problem_publish(int64_t mono_ns, int64_t now_ns)
     return changed;
 }
 
-static int describe(const struct entry *e, Swarm__V1__NodeDescription *d)
+static void describe(const struct entry *e, Swarm__V1__NodeDescription *d)
 {
     Swarm__V1__NodeProblem *p = pb_new(&swarm__v1__node_problem__descriptor);
 
-    if (p == NULL || pb_set_string(&p->kind, e->kind) < 0 ||
-        pb_set_string(&p->message, e->sent.message) < 0 ||
-        pb_add(&d->n_problems, &d->problems, p) < 0) {
-        pb_free(p);
-        return -ENOMEM;
-    }
+    pb_set_string(&p->kind, e->kind);
+    pb_set_string(&p->message, e->sent.message);
+    pb_add(&d->n_problems, &d->problems, p);
     p->since_ns = (uint64_t)e->since_ns;
     p->prevents = e->sent.prevents;
     p->network = e->network;
-    return 0;
 }
 
 /* The problems that do not fit are reported as one, which prevents whatever any of them does. */
@@ -210,15 +205,14 @@ static void summarize(struct entry *summary, const struct entry *e)
         summary->sent.prevents |= PROBLEM_OVERLAYS;
 }
 
-int problem_describe(Swarm__V1__NodeDescription *d)
+void problem_describe(Swarm__V1__NodeDescription *d)
 {
     struct entry summary = { .kind = "more-problems" };
     size_t listed = 0;
     size_t of_networks = 0;
-    int r = 0;
 
     pthread_mutex_lock(&lock);
-    for (size_t i = 0; r == 0 && i < ENTRIES_MAX; i++) {
+    for (size_t i = 0; i < ENTRIES_MAX; i++) {
         const struct entry *e = &entries[i];
 
         if (!e->reported)
@@ -228,10 +222,11 @@ int problem_describe(Swarm__V1__NodeDescription *d)
             continue;
         }
         listed++;
-        r = describe(e, d);
+        describe(e, d);
     }
     pthread_mutex_unlock(&lock);
-    return r == 0 && summary.reported ? describe(&summary, d) : r;
+    if (summary.reported)
+        describe(&summary, d);
 }
 
 void problem_reset(void)

@@ -47,8 +47,8 @@ bool problem_is_set(const char *kind, uint64_t network);
  * Return: true if the reported list has changed. */
 bool problem_publish(int64_t mono_ns, int64_t now_ns);
 /** problem_describe() - add the reported list to @d. Problems beyond the limits are combined into
- * one of the kind "more-problems". Return: 0 or -ENOMEM. */
-int problem_describe(Swarm__V1__NodeDescription *d);
+ * one of the kind "more-problems". */
+void problem_describe(Swarm__V1__NodeDescription *d);
 /** problem_reset() - forget all problems and their history. */
 void problem_reset(void);
 

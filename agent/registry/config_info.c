@@ -19,7 +19,7 @@ static json_t *read_daemon_json(const char *dir)
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/daemon.json", dir);
     struct sw_err ignored;
 
-    if (path == NULL || sw_file_read(path, DAEMON_JSON_MAX, &text, &ignored) != 0 ||
+    if (sw_file_read(path, DAEMON_JSON_MAX, &text, &ignored) != 0 ||
         sw_text_clean(&text, &ignored) < 0)
         return NULL;
     return json_loadb(sw_buf_str(&text), text.len, 0, NULL);

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * fetch.c - pull an image for a task or a build, without a client to report progress to. */
-#include <errno.h>
 
 #include "agent/registry/registry.h"
 #include "common/base/alloc.h"
@@ -34,8 +33,7 @@ int registry_fetch(const struct registry_settings *s, struct image_store *images
                                .unnamed_id = what->unnamed_id,
                                .automatic = what->automatic };
     struct image_op *op;
-    int r = f == NULL ? sw_err_set(err, -ENOMEM, "pull image")
-                      : image_ref_parse(&ref, what->reference, err);
+    int r = image_ref_parse(&ref, what->reference, err);
 
     if (r == 0) {
         *f = *what;

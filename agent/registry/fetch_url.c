@@ -55,8 +55,7 @@ static int fetch_url_file(const struct registry_query *a, struct run *run, json_
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" FETCH_URL_FILE, a->repo);
     SW_CLEANUP(sw_close_ptr)
-    int fd =
-        path != NULL ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     struct file f = { .fd = fd };
     struct timespec times[2] = { { 0 } }; /* the epoch, unless the server sends a time */
     const struct helper_request o = { .request =
@@ -68,7 +67,7 @@ static int fetch_url_file(const struct registry_query *a, struct run *run, json_
 
     if (fd < 0) {
         json_decref(o.request);
-        return sw_err_errno(err, path != NULL ? errno : ENOMEM, "write a file");
+        return sw_err_errno(err, errno, "write a file");
     }
     sw_sha256_init(&f.sum);
     r = helper_client_call(run, &o, answer, err);
@@ -97,8 +96,6 @@ int registry_fetch_url(struct registry_query **out, const struct registry_settin
     struct registry_query *a = sw_calloc(1, sizeof(*a));
     int r;
 
-    if (a == NULL)
-        return sw_err_set(err, -ENOMEM, "fetch files");
     a->run = what->ref != NULL ? fetch_url_repository : fetch_url_file;
     a->done = done;
     a->arg = arg;
@@ -156,10 +153,6 @@ int registry_stream_url(struct registry_query **out, const struct registry_setti
     struct registry_query *a = sw_calloc(1, sizeof(*a));
     int r;
 
-    if (a == NULL) {
-        (void)close(pipe_fd);
-        return sw_err_set(err, -ENOMEM, "download a file");
-    }
     a->run = stream_url;
     a->done = done;
     a->arg = arg;

@@ -20,7 +20,7 @@ struct registry_fetch_url { /* all copied */
  * answer is {"digest": "sha256:..", "type": media type}. A repository is checked out there with
  * its ".git", owned by the user nobody, and the answer is {"commit": ..}.
  *
- * Return: 0; -ENOMEM; -EAGAIN. */
+ * Return: 0; SW_E_INVALID; a negative errno. */
 int registry_fetch_url(struct registry_query **out, const struct registry_settings *s,
                        struct uv_loop_s *loop, const struct registry_fetch_url *what,
                        registry_answer *done, void *arg, struct sw_err *err);
@@ -30,7 +30,7 @@ int registry_fetch_url(struct registry_query **out, const struct registry_settin
  * @address: copied
  * @pipe_fd: owned, even on failure, and closed after @done has run; may be non-blocking
  *
- * Return: 0; -ENOMEM; -EAGAIN.
+ * Return: 0; SW_E_INVALID; a negative errno.
  */
 int registry_stream_url(struct registry_query **out, const struct registry_settings *s,
                         struct uv_loop_s *loop, const char *address, int pipe_fd,

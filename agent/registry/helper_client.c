@@ -38,7 +38,7 @@ static int send_json(int socket, const json_t *o, const int *fds, size_t n, stru
     char *text = json_dumps(o, JSON_COMPACT);
     size_t len = text == NULL ? 0 : strlen(text);
     const struct iovec message = { text, len };
-    ssize_t r = text == NULL                 ? -ENOMEM
+    ssize_t r = text == NULL                 ? -EILSEQ
                 : len > REGISTRY_REQUEST_MAX ? -EMSGSIZE
                                              : sw_unix_send(socket, &message, 1, fds, n);
 
@@ -163,8 +163,8 @@ int helper_client_call(struct run *r, const struct helper_request *o, json_t **o
     json_t *answer = NULL;
     int rc = open_lane(r, o->lane, err);
 
-    if (rc == 0 && (f == NULL || pipe2(report, O_CLOEXEC) < 0))
-        rc = sw_err_errno(err, f == NULL ? ENOMEM : errno, "send a request to swarm-registry");
+    if (rc == 0 && pipe2(report, O_CLOEXEC) < 0)
+        rc = sw_err_errno(err, errno, "send a request to swarm-registry");
     if (rc == 0) {
         const int fds[] = { report[1], o->file };
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/registry/post.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "agent/registry/query.h"
@@ -21,7 +20,7 @@ static int post_run(const struct registry_query *a, struct run *run, json_t **an
     return helper_client_call(run, &o, answer, err);
 }
 
-/* Return: "https://host:port" without a user and password, for sw_free(); NULL if out of memory. */
+/* Return: "https://host:port" without a user and password, for sw_free(). */
 static char *origin_of(const char *url)
 {
     const char *scheme_end = strstr(url, "://");
@@ -54,8 +53,6 @@ int registry_post(struct registry_query **out, const struct registry_settings *s
     struct registry_query *a = sw_calloc(1, sizeof(*a));
     int r;
 
-    if (a == NULL)
-        return sw_err_set(err, -ENOMEM, "post a message");
     a->run = post_run;
     a->done = done;
     a->arg = arg;

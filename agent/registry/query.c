@@ -88,10 +88,11 @@ int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint6
                          struct sw_err *err)
 {
     a->cancel_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (a->cancel_fd < 0 || a->program == NULL || a->setup == NULL || a->repo == NULL ||
-        a->what == NULL) {
+    if (a->cancel_fd < 0 || a->setup == NULL) {
+        (void)(a->cancel_fd < 0 ? sw_err_errno(err, errno, "ask a registry")
+                                : sw_err_set(err, SW_E_INVALID, "the request is not valid UTF-8"));
         query_free(a);
-        return sw_err_set(err, -ENOMEM, "ask a registry");
+        return err->code;
     }
     a->deadline.data = a;
     (void)uv_timer_init(loop, &a->deadline);
@@ -121,10 +122,10 @@ int registry_login(struct registry_query **out, const struct registry_settings *
     char host[IMAGE_NAME_MAX + 1];
     int r;
 
-    if (a == NULL || !json_is_object(who)) {
+    if (!json_is_object(who)) {
         sw_free(a);
         json_decref(who);
-        return sw_err_set(err, a == NULL ? -ENOMEM : SW_E_INVALID, "credentials are expected");
+        return sw_err_set(err, SW_E_INVALID, "credentials are expected");
     }
     setup_host(server != NULL ? server : "", host);
     a->run = login_run;
@@ -153,11 +154,6 @@ int registry_describe(struct registry_query **out, const struct registry_setting
     int r;
 
     a = sw_calloc(1, sizeof(*a));
-    if (a == NULL || host == NULL) {
-        sw_free(a);
-        json_decref(who);
-        return sw_err_set(err, -ENOMEM, "ask a registry");
-    }
     a->run = describe_run;
     a->done = done;
     a->arg = arg;
@@ -209,10 +205,6 @@ int registry_search(struct registry_query **out, const struct registry_settings 
     int r;
 
     a = sw_calloc(1, sizeof(*a));
-    if (a == NULL) {
-        json_decref(who);
-        return sw_err_set(err, -ENOMEM, "search a registry");
-    }
     a->run = search_run;
     a->done = done;
     a->arg = arg;

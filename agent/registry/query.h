@@ -30,9 +30,8 @@ struct registry_query {
     struct sw_err err;
 };
 
-/** registry_query_start() - start the query @a, which is freed on failure. A NULL string in @a
- * stands for a failed allocation.
- * Return: 0; -ENOMEM. */
+/** registry_query_start() - start the query @a, which is freed on failure.
+ * Return: 0; SW_E_INVALID if @a->setup is NULL, as after invalid UTF-8; a negative errno. */
 int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint64_t deadline_ms,
                          struct sw_err *err);
 

@@ -25,7 +25,7 @@ struct registry_settings {
 
 /** registry_config_info() - the mirrors and insecure registries of @s and of daemon.json, as the
  * member RegistryConfig of GET /info. Reads one small file.
- * Return: a new object; NULL if out of memory. */
+ * Return: a new object. */
 json_t *registry_config_info(const struct registry_settings *s);
 
 /**
@@ -36,7 +36,7 @@ json_t *registry_config_info(const struct registry_settings *s);
  *
  * An operation fails with -EHOSTUNREACH if no connection to the registry can be established.
  *
- * Return: 0; -ENOMEM.
+ * Return: 0; SW_E_INVALID.
  */
 int registry_remote(struct image_remote *out, const struct registry_settings *s,
                     const struct image_ref *ref, const char *auth, struct sw_err *err);

@@ -202,16 +202,12 @@ int registry_remote(struct image_remote *out, const struct registry_settings *s,
     SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(ref->name, host_len);
     struct remote *m = sw_calloc(1, sizeof(*m));
 
-    if (m == NULL || host == NULL) {
-        sw_free(m);
-        return sw_err_set(err, -ENOMEM, "ask a registry");
-    }
     (void)snprintf(m->repo, sizeof(m->repo), "%.*s", IMAGE_NAME_MAX, ref->name + host_len + 1);
     m->program = sw_strdup(s->program);
     m->setup = setup_json(s, host, setup_auth(auth));
-    if (m->program == NULL || m->setup == NULL) {
+    if (m->setup == NULL) {
         remote_free(m);
-        return sw_err_set(err, -ENOMEM, "ask a registry");
+        return sw_err_set(err, SW_E_INVALID, "the registry settings are not valid UTF-8");
     }
     *out = (struct image_remote){ .open = remote_open,
                                   .close = remote_close,

@@ -115,13 +115,11 @@ static void add_capability(struct archive_entry *e, int fd)
 static int write_entry(struct packing *p, int dir, const char *name, const char *path, int fd,
                        const struct stat *st)
 {
-    struct archive_entry *e = archive_entry_new();
+    struct archive_entry *e = sw_allocated(archive_entry_new());
     struct archive_entry *sparse = NULL;
     char target[4096];
     int r = 0;
 
-    if (e == NULL)
-        return job_fail("out of memory");
     archive_entry_copy_stat(e, st);
     if (p->how->no_times)
         archive_entry_set_mtime(e, 0, 0);
@@ -185,14 +183,14 @@ static int write_mark(struct packing *p, const char *folder, const char *prefix,
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s%s%s", folder, prefix, name);
     const struct stat empty = { .st_mode = S_IFREG | 0644, .st_nlink = 1 };
 
-    return path == NULL ? job_fail("out of memory") : write_entry(p, -1, "", path, -1, &empty);
+    return write_entry(p, -1, "", path, -1, &empty);
 }
 
 static int write_whiteout(struct packing *p, const char *name, const char *path)
 {
     SW_CLEANUP(sw_free_ptr) char *folder = sw_strndup(path, strlen(path) - strlen(name));
 
-    return folder == NULL ? job_fail("out of memory") : write_mark(p, folder, ".wh.", name);
+    return write_mark(p, folder, ".wh.", name);
 }
 
 static int by_name(const void *a, const void *b)
@@ -208,7 +206,7 @@ static bool is_listed(const struct packing *p, const char *path)
 
 static int read_text(struct packing *p, size_t size)
 {
-    p->text = sw_calloc(size + 1, 1);
+    p->text = sw_try_calloc(size + 1, 1);
     if (p->text == NULL)
         return job_fail("out of memory");
     for (size_t len = 0; len < size;) {
@@ -235,7 +233,7 @@ static int read_list(struct packing *p)
         return 1;
     for (size_t at = 0; at < size; at++)
         n += p->text[at] == '\0';
-    p->listed = sw_calloc(n + 1, sizeof(*p->listed));
+    p->listed = sw_try_calloc(n + 1, sizeof(*p->listed));
     if (p->listed == NULL)
         return job_fail("out of memory");
     for (size_t at = 0; at < size; at += strlen(p->text + at) + 1)
@@ -271,16 +269,13 @@ static ssize_t read_names(int dir, char ***out)
         if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
             continue;
         if (n == cap) {
-            char **more = sw_realloc(names, (cap = cap * 2 + 16) * sizeof(*names));
+            char **more = sw_try_realloc(names, (cap = cap * 2 + 16) * sizeof(*names));
 
             if (more == NULL)
                 break;
             names = more;
         }
-        names[n] = sw_strdup(d->d_name);
-        if (names[n] == NULL)
-            break;
-        n++;
+        names[n++] = sw_strdup(d->d_name);
     }
     (void)closedir(list);
     if (d != NULL) {
@@ -305,7 +300,7 @@ static int pack_inside(struct packing *p, int fd, const char *path, unsigned dep
     for (ssize_t i = 0; i < n && r == 0; i++) {
         SW_CLEANUP(sw_free_ptr) char *inner = sw_asprintf("%s%s%s", path, slash, names[i]);
 
-        r = inner == NULL ? job_fail("out of memory") : pack_any(p, fd, names[i], inner, depth + 1);
+        r = pack_any(p, fd, names[i], inner, depth + 1);
     }
     names_free(names, n > 0 ? (size_t)n : 0);
     return r;
@@ -324,8 +319,8 @@ static int pack_folder(struct packing *p, int dir, const char *name, const char 
         return 0; /* it was replaced after the stat */
     if (fd < 0)
         return job_fail("%.300s: open: %s", path, strerror(errno));
-    if (shown == NULL || depth == DEPTH_MAX)
-        return job_fail(shown == NULL ? "out of memory" : "directories are nested too deeply");
+    if (depth == DEPTH_MAX)
+        return job_fail("directories are nested too deeply");
     r = write_entry(p, dir, name, shown, -1, st);
     if (r == 0 && p->how->diff && is_listed(p, path))
         r = write_mark(p, shown, ".wh..wh..opq", "");

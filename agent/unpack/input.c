@@ -132,9 +132,7 @@ static int open_filter(struct input *in)
     struct archive_entry *e;
     int r;
 
-    in->filter = archive_read_new();
-    if (in->filter == NULL)
-        return fail(in, "out of memory");
+    in->filter = sw_allocated(archive_read_new());
     archive_read_support_filter_gzip(in->filter);
     archive_read_support_filter_bzip2(in->filter);
     archive_read_support_filter_xz(in->filter);
@@ -159,13 +157,10 @@ static ssize_t read_filter(struct input *in, const void **block)
     return r == ARCHIVE_OK ? (ssize_t)n : fail(in, archive_error_string(in->filter));
 }
 
-static int open_zstd(struct input *in)
+static void open_zstd(struct input *in)
 {
-    in->zstd = ZSTD_createDStream();
-    if (in->zstd == NULL)
-        return fail(in, "out of memory");
+    in->zstd = sw_allocated(ZSTD_createDStream());
     (void)ZSTD_DCtx_setParameter(in->zstd, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_MAX);
-    return 0;
 }
 
 static ssize_t read_zstd(struct input *in, const void **block)
@@ -241,18 +236,16 @@ static int open_decompressor(struct input *in)
         return -1;
     if (in->mode == INPUT_WHOLE && n >= MAGIC_BYTES && memcmp(in->raw, GZIP_MAGIC, 3) == 0)
         return open_gzip(in);
-    return n >= MAGIC_BYTES && memcmp(in->raw, ZSTD_MAGIC, MAGIC_BYTES) == 0 ? open_zstd(in)
-                                                                             : open_filter(in);
+    if (n < MAGIC_BYTES || memcmp(in->raw, ZSTD_MAGIC, MAGIC_BYTES) != 0)
+        return open_filter(in);
+    open_zstd(in);
+    return 0;
 }
 
 struct input *input_open(const struct job_limits *limits, enum input_mode mode)
 {
     struct input *in = sw_calloc(1, sizeof(*in));
 
-    if (in == NULL) {
-        job_fail("out of memory");
-        return NULL;
-    }
     in->limits = limits;
     in->mode = mode;
     in->unread.src = in->raw;
@@ -355,11 +348,7 @@ static la_ssize_t on_tar_read(struct archive *tar, void *arg, const void **block
 
 struct archive *input_tar(struct input *in)
 {
-    in->tar = archive_read_new();
-    if (in->tar == NULL) {
-        job_fail("out of memory");
-        return NULL;
-    }
+    in->tar = sw_allocated(archive_read_new());
     archive_read_support_format_tar(in->tar);
     archive_read_support_format_empty(in->tar);
     if (in->mode == INPUT_WHOLE)

@@ -112,18 +112,14 @@ static int changes_kind(const char *path, bool folder)
                     path);
 }
 
-static int remember_implied(struct unpack *u, const char *dir)
+static void remember_implied(struct unpack *u, const char *dir)
 {
     char *copy;
 
     if (u->copy != NULL || sw_strmap_get(&u->implied, dir) != NULL)
-        return 0;
+        return;
     copy = sw_strdup(dir);
-    if (copy != NULL && sw_strmap_put(&u->implied, copy, copy) == 0)
-        return 0;
-    sw_free(copy);
-    errno = ENOMEM;
-    return -1;
+    sw_strmap_set(&u->implied, copy, copy);
 }
 
 static int make_parents(struct unpack *u, const char *path)
@@ -136,8 +132,7 @@ static int make_parents(struct unpack *u, const char *path)
         memcpy(dir, path, (size_t)(slash - path));
         dir[slash - path] = '\0';
         if (mkdirat(AT_FDCWD, dir, 0755) == 0) {
-            if (remember_implied(u, dir) < 0)
-                return -1;
+            remember_implied(u, dir);
             continue;
         }
         if (errno != EEXIST)
@@ -241,7 +236,7 @@ static int remember_folder(struct unpack *u, const char *path, const struct time
 {
     if (u->n_folders == u->cap_folders) {
         size_t cap = u->cap_folders == 0 ? 64 : 2 * u->cap_folders;
-        struct folder *f = sw_realloc(u->folders, cap * sizeof(*f));
+        struct folder *f = sw_try_realloc(u->folders, cap * sizeof(*f));
 
         if (f == NULL)
             return job_fail("out of memory");

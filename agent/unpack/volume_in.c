@@ -132,8 +132,6 @@ static int set_xattrs(const struct reader *x, struct directory *d)
     while (archive_entry_xattr_next(x->entry, &escaped, &value, &len) == ARCHIVE_OK) {
         SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(escaped);
 
-        if (name == NULL)
-            return job_fail("out of memory");
         pax_decode_xattr_name(name);
         if (strcmp(name, XATTR_ACL_ACCESS) == 0)
             replace(&acl, value, len);
@@ -177,8 +175,6 @@ static int set_attributes(struct reader *x)
     if (type != S_IFDIR)
         return set_xattrs(x, NULL) != 0 ? 1 : set_mtime(x->path, mtime);
     d = sw_calloc(1, sizeof(*d) + strlen(x->path) + 1);
-    if (d == NULL)
-        return job_fail("out of memory");
     d->mtime = mtime;
     memcpy(d->path, x->path, strlen(x->path));
     sw_list_push_back(&x->directories, &d->link);

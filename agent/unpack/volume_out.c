@@ -94,36 +94,32 @@ static int read_xattrs(struct writer *w)
     return 0;
 }
 
-static int remember_link(struct writer *w, const char *inode)
+static void remember_link(struct writer *w, const char *inode)
 {
     const size_t size = strlen(w->path) + 1;
     struct linked_file *f = sw_malloc(sizeof(*f) + size);
 
-    if (f != NULL) {
-        memcpy(f->inode, inode, sizeof(f->inode));
-        memcpy(f->path, w->path, size);
-        if (sw_strmap_put(&w->linked, f->inode, f) == 0)
-            return 0;
-    }
-    sw_free(f);
-    return job_fail("out of memory");
+    memcpy(f->inode, inode, sizeof(f->inode));
+    memcpy(f->path, w->path, size);
+    sw_strmap_set(&w->linked, f->inode, f);
 }
 
 /* Turns @e into a hard link if its file has been written under another name. */
-static int find_link(struct writer *w, struct pax_entry *e)
+static void find_link(struct writer *w, struct pax_entry *e)
 {
     const struct linked_file *first;
     char inode[sizeof(first->inode)] = "";
 
     if (S_ISDIR(e->st->st_mode) || e->st->st_nlink < 2)
-        return 0;
+        return;
     (void)snprintf(inode, sizeof(inode), "%" PRIx64 ":%" PRIx64, (uint64_t)e->st->st_dev,
                    (uint64_t)e->st->st_ino);
     first = sw_strmap_get(&w->linked, inode);
-    if (first == NULL)
-        return remember_link(w, inode);
+    if (first == NULL) {
+        remember_link(w, inode);
+        return;
+    }
     *e = (struct pax_entry){ .st = e->st, .link = first->path, .hard_link = true };
-    return 0;
 }
 
 /* The caller has set all of @e but the path and the extended attributes. */
@@ -132,7 +128,8 @@ static int write_header(struct writer *w, struct pax_entry *e)
     int r;
 
     sw_buf_clear(&w->xattrs);
-    if (find_link(w, e) != 0 || (!e->hard_link && read_xattrs(w) != 0))
+    find_link(w, e);
+    if (!e->hard_link && read_xattrs(w) != 0)
         return 1;
     e->path = w->path;
     e->xattrs = &w->xattrs;

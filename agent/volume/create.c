@@ -18,43 +18,34 @@
 
 /* ---- the record ------------------------------------------------------------------------------ */
 
-static int add_label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value)
+static void add_label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value)
 {
     Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
 
-    if (l == NULL)
-        return -ENOMEM;
-    if (pb_set_string(&l->key, key) < 0 || pb_set_string(&l->value, value) < 0 ||
-        pb_add(n, list, l) < 0) {
-        pb_free(l);
-        return -ENOMEM;
-    }
-    return 0;
+    pb_set_string(&l->key, key);
+    pb_set_string(&l->value, value);
+    pb_add(n, list, l);
 }
 
-static int add_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *const *from,
-                      size_t n_from)
+static void add_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *const *from,
+                       size_t n_from)
 {
-    int r = 0;
-
-    for (size_t i = 0; r == 0 && i < n_from; i++)
-        r = add_label(n, list, from[i]->key, from[i]->value);
-    return r;
+    for (size_t i = 0; i < n_from; i++)
+        add_label(n, list, from[i]->key, from[i]->value);
 }
 
-static int pack_record(const struct volume_wish *w, bool anonymous, struct sw_buf *out)
+static void pack_record(const struct volume_wish *w, bool anonymous, struct sw_buf *out)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
 
-    if (record == NULL)
-        return -ENOMEM;
     record->created_ns = sw_now_ns();
-    if (add_labels(&record->n_labels, &record->labels, w->labels, w->n_labels) < 0 ||
-        add_labels(&record->n_options, &record->options, w->options, w->n_options) < 0 ||
-        (anonymous && add_label(&record->n_labels, &record->labels, VOLUME_ANONYMOUS, "") < 0))
-        return -ENOMEM;
-    return pb_pack(record, out);
+    add_labels(&record->n_labels, &record->labels, w->labels, w->n_labels);
+    add_labels(&record->n_options, &record->options, w->options, w->n_options);
+    if (anonymous)
+        add_label(&record->n_labels, &record->labels, VOLUME_ANONYMOUS, "");
+    if (pb_pack(record, out) < 0)
+        sw_out_of_memory();
 }
 
 /* ---- the directory --------------------------------------------------------------------------- */
@@ -86,8 +77,6 @@ static int fill(const char *dir, const struct sw_buf *record, struct sw_err *err
     SW_CLEANUP(sw_free_ptr) char *data = sw_asprintf("%s/" VOLUME_DATA, dir);
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
 
-    if (data == NULL || path == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (mkdir(dir, 0755) < 0 || mkdir(data, 0755) < 0)
         return sw_err_errno(err, errno, "make '%s'", data);
     return write_record(path, record, err);
@@ -97,8 +86,7 @@ int volume_make_directory(const char *dir, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
 
-    if (pack_record(&(struct volume_wish){ .name = name }, false, &record) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pack_record(&(struct volume_wish){ .name = name }, false, &record);
     return fill(dir, &record, err);
 }
 
@@ -112,8 +100,6 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
     struct sw_err ignored;
     int r;
 
-    if (temporary == NULL || target == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     r = fill(temporary, record, err);
     if (r == 0 && renameat2(AT_FDCWD, temporary, AT_FDCWD, target, RENAME_NOREPLACE) == 0) {
         r = volume_load(all, name, err);
@@ -147,10 +133,10 @@ static int create(struct volumes *all, const struct volume_wish *w, const char *
         r = volume_check_not_reserved(all, name, err);
     if (r == 0)
         r = volume_options_check(w->options, w->n_options, err);
-    if (r == 0 && pack_record(w, w->name == NULL || w->name[0] == '\0', &record) < 0)
-        r = sw_err_set(err, -ENOMEM, "out of memory");
-    if (r == 0)
-        r = make(all, name, &record, err);
+    if (r < 0)
+        return r;
+    pack_record(w, w->name == NULL || w->name[0] == '\0', &record);
+    r = make(all, name, &record, err);
     if (r == 0)
         volume_emit(all, "create", name, "driver", "local");
     if (r == 0 && all->o.on_change != NULL)
@@ -183,9 +169,7 @@ int volume_take(struct volumes *all, const char *name, const char *dir, struct s
     SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s/%s", all->dir, name);
     struct sw_err nonfatal;
 
-    if (path == NULL || target == NULL ||
-        pack_record(&(struct volume_wish){ 0 }, true, &record) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pack_record(&(struct volume_wish){ 0 }, true, &record);
     /* If the disk is full, the volume only lacks its label. */
     (void)write_record(path, &record, &nonfatal);
     if (renameat2(AT_FDCWD, dir, AT_FDCWD, target, RENAME_NOREPLACE) < 0)
@@ -217,7 +201,7 @@ static bool has_options_of(const struct volume *v, const Swarm__V1__Mount *m)
     return found == m->n_volume_driver_opts;
 }
 
-int volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c, struct sw_err *err)
+void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c)
 {
     for (size_t i = 0; i < c->n_mounts; i++) {
         Swarm__V1__Mount *m = c->mounts[i];
@@ -230,19 +214,13 @@ int volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c, struc
         if (!has_options_of(v, m))
             log_warn("existing volume keeps its driver options, not those of the mount volume=%s",
                      v->name);
-        if (add_labels(&n, &options, v->record->options, v->record->n_options) < 0) {
-            for (size_t k = 0; k < n; k++)
-                pb_free(options[k]);
-            sw_free(options);
-            return sw_err_set(err, -ENOMEM, "out of memory");
-        }
+        add_labels(&n, &options, v->record->options, v->record->n_options);
         for (size_t k = 0; k < m->n_volume_driver_opts; k++)
             pb_free(m->volume_driver_opts[k]);
         sw_free(m->volume_driver_opts);
         m->volume_driver_opts = options;
         m->n_volume_driver_opts = n;
     }
-    return 0;
 }
 
 int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, struct sw_err *err)

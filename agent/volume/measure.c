@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * measure.c - compute the disk usage of volumes, and prune unused volumes. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -86,9 +85,9 @@ static bool is_unused(const struct volumes *all, const struct volume *v)
     return volume_users(all, v->name, &known) == 0 && known;
 }
 
-/* Selects the volumes of the job. @paths must have room for all volumes. Return: 0; -ENOMEM. */
-static int choose(struct volume_job *j, bool (*wanted)(void *arg, const struct volume *v),
-                  const char **paths)
+/* Selects the volumes of the job. @paths must have room for all volumes. */
+static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct volume *v),
+                   const char **paths)
 {
     const struct volumes *all = j->all;
 
@@ -99,11 +98,8 @@ static int choose(struct volume_job *j, bool (*wanted)(void *arg, const struct v
             (j->prune && !is_unused(all, v)))
             continue;
         j->v[j->n].name = sw_strdup(v->name);
-        if (j->v[j->n].name == NULL)
-            return -ENOMEM;
         paths[j->n++] = v->path;
     }
-    return 0;
 }
 
 static int start(struct volumes *all, bool prune, bool (*wanted)(void *arg, const struct volume *v),
@@ -113,19 +109,13 @@ static int start(struct volumes *all, bool prune, bool (*wanted)(void *arg, cons
     struct volume_job *j = sw_calloc(1, sizeof(*j));
     int r;
 
-    if (j == NULL || paths == NULL) {
-        sw_free(j);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
     j->all = all;
     j->prune = prune;
     j->done = done;
     j->arg = arg;
     j->v = sw_calloc(all->n + 1, sizeof(*j->v));
-    if (j->v == NULL || choose(j, wanted, paths) < 0)
-        r = sw_err_set(err, -ENOMEM, "out of memory");
-    else
-        r = sw_sizes_start(&j->counting, all->o.loop, paths, j->n, on_counted, j, err);
+    choose(j, wanted, paths);
+    r = sw_sizes_start(&j->counting, all->o.loop, paths, j->n, on_counted, j, err);
     if (r < 0) {
         job_free(j);
         return r;

@@ -55,13 +55,7 @@ static struct move_state *state_new(struct volumes *all, uint64_t id)
 {
     struct move_state *s = sw_calloc(1, sizeof(*s));
 
-    if (s == NULL)
-        return NULL;
     s->now = pb_new(&swarm__v1__volume_move_state__descriptor);
-    if (s->now == NULL) {
-        sw_free(s);
-        return NULL;
-    }
     s->now->id = id;
     s->all = all;
     sw_list_push_back(&all->moves, &s->link);
@@ -154,7 +148,7 @@ static bool exists(const char *dir, const char *name)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", dir, name);
 
-    return path != NULL && faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+    return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 static int check_names(const struct volumes *all, const Swarm__V1__VolumeMoveState *next,
@@ -185,8 +179,7 @@ int volume_move_load(struct volumes *all, const char *name, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeMoveState *stored = NULL;
     struct move_state *s;
-    int r = path != NULL ? sw_file_read(path, STATE_MAX, &bytes, err)
-                         : sw_err_set(err, -ENOMEM, "out of memory");
+    int r = sw_file_read(path, STATE_MAX, &bytes, err);
 
     if (r == SW_FILE_ABSENT)
         return volume_discard(all, name, err);
@@ -200,8 +193,6 @@ int volume_move_load(struct volumes *all, const char *name, struct sw_err *err)
     if (r != 0)
         return r;
     s = state_new(all, stored->id);
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     pb_free(s->now);
     s->now = sw_steal(stored);
     return 0;
@@ -269,13 +260,10 @@ static int start_write(struct move_state *s, const Swarm__V1__VolumeMoveState *s
                                      .what = "save the state of a volume move" };
     int r;
 
-    if (w == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     w->volumes_dir = sw_strdup(s->all->dir);
     if (state != NULL)
         w->path = sw_asprintf("%s/" VOLUME_MOVE "%" PRIu64 "/" STATE_FILE, s->all->dir, state->id);
-    if (w->volumes_dir == NULL ||
-        (state != NULL && (w->path == NULL || pb_pack(state, &w->state) < 0)))
+    if (state != NULL && pb_pack(state, &w->state) < 0)
         r = sw_err_set(err, -ENOMEM, "out of memory");
     else
         r = sw_work_start(&s->job, s->all->o.loop, &job, err);
@@ -299,8 +287,6 @@ static int install_one(struct volumes *all, const char *copies, const char *name
     SW_CLEANUP(sw_free_ptr) char *from = sw_asprintf("%s/%s", copies, name);
     SW_CLEANUP(sw_free_ptr) char *to = sw_asprintf("%s/%s", all->dir, name);
 
-    if (from == NULL || to == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) < 0 && errno != ENOENT)
         return sw_err_errno(err, errno, "rename the copy to '%s'", to);
     if (volume_find(all, name) != NULL)
@@ -314,7 +300,7 @@ static int install_one(struct volumes *all, const char *copies, const char *name
 static int install(const struct move_state *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *copies = volume_move_copy_dir(s->all, s->now->id);
-    int r = copies != NULL ? 0 : sw_err_set(err, -ENOMEM, "out of memory");
+    int r = 0;
 
     assert(s->now->stage == VOLUME_MOVE_VERIFIED);
     for (size_t i = 0; r == 0 && i < s->now->n_volumes; i++)
@@ -333,8 +319,8 @@ int volume_move_enter(struct volumes *all, const Swarm__V1__VolumeMoveState *nex
 
     if (reserves && check_names(all, next, err) < 0)
         return err->code;
-    if (copy == NULL || (s == NULL && (s = state_new(all, next->id)) == NULL))
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (s == NULL)
+        s = state_new(all, next->id);
     assert(s->job == NULL);
     entry_name(next->id, entry);
     if ((next->stage == VOLUME_MOVE_INSTALLED && install(s, err) < 0) ||

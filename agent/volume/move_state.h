@@ -26,7 +26,7 @@ void volume_moves_each(const struct volumes *all, void (*visit)(void *arg, uint6
 /** volumes_dir() - the directory that contains NAME/_data for each volume; borrowed. */
 const char *volumes_dir(const struct volumes *all);
 /** volume_move_copy_dir() - likewise for the hidden copies of the move @id. Return: returned,
- * release with sw_free(); NULL without memory. */
+ * release with sw_free(). */
 char *volume_move_copy_dir(const struct volumes *all, uint64_t id);
 
 /** Called once, on the loop, when a change is on disk, unless volumes_free() comes first. @err is

@@ -23,13 +23,10 @@ static char *marker_path(const struct volumes *all, const char *name)
 void volume_mark_moved(const struct volumes *all, const char *name, const char *hostname)
 {
     SW_CLEANUP(sw_free_ptr) char *path = marker_path(all, name);
-    SW_CLEANUP(sw_close_ptr) int fd = -1;
-    int r = -ENOMEM;
+    SW_CLEANUP(sw_close_ptr)
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    int r = fd < 0 ? -errno : sw_write_all(fd, hostname, strlen(hostname));
 
-    if (path != NULL) {
-        fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-        r = fd < 0 ? -errno : sw_write_all(fd, hostname, strlen(hostname));
-    }
     if (r < 0)
         log_warn("cannot record that a volume was moved volume=%s: %s", name, strerror(-r));
 }
@@ -38,8 +35,7 @@ void volume_unmark_moved(const struct volumes *all, const char *name)
 {
     SW_CLEANUP(sw_free_ptr) char *path = marker_path(all, name);
 
-    if (path != NULL)
-        (void)unlink(path);
+    (void)unlink(path);
 }
 
 int volume_check_not_moved_away(const struct volumes *all, const char *name, struct sw_err *err)
@@ -52,8 +48,6 @@ int volume_check_not_moved_away(const struct volumes *all, const char *name, str
     if (volume_find(all, name) != NULL || volume_name_check(name, &invalid) < 0)
         return 0;
     path = marker_path(all, name);
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT)
         return 0;

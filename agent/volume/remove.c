@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * remove.c - remove a volume. Its directory is renamed atomically and emptied in the background. */
-#include <errno.h>
 
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
@@ -13,8 +12,6 @@ int volume_discard(struct volumes *all, const char *name, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", all->dir, name);
     int r;
 
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     r = sw_trash_put(all->trash, path);
     if (r < 0)
         return sw_err_errno(err, -r, "remove '%s'", path);

@@ -65,7 +65,7 @@ static int copy_owner_and_mode(const struct volume_staging *s, struct sw_err *er
     return 0;
 }
 
-static int set_paths(struct volume_staging *s, const char *name, struct sw_err *err)
+static void set_paths(struct volume_staging *s, const char *name)
 {
     uint8_t random[8];
     char suffix[2 * sizeof(random) + 1];
@@ -77,23 +77,20 @@ static int set_paths(struct volume_staging *s, const char *name, struct sw_err *
     s->data = sw_asprintf("%s/" VOLUME_NEW ".%s/" VOLUME_DATA, s->all->dir, suffix);
     s->target_dir = sw_asprintf("%s/%s", s->all->dir, name);
     s->target_data = sw_asprintf("%s/%s/" VOLUME_DATA, s->all->dir, name);
-    if (s->name == NULL || s->dir == NULL || s->data == NULL || s->target_dir == NULL ||
-        s->target_data == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    return 0;
 }
 
 int volume_staging_new(struct volume_staging **out, struct volumes *all, const char *name,
                        bool replace, struct sw_err *err)
 {
-    struct volume_staging *s = sw_calloc(1, sizeof(*s));
+    struct volume_staging *s;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (volume_name_check(name, err) < 0)
+        return err->code;
+    s = sw_calloc(1, sizeof(*s));
     s->all = all;
     s->replace = replace;
-    if (volume_name_check(name, err) < 0 || set_paths(s, name, err) < 0 ||
-        check_target(s, err) < 0 || volume_make_directory(s->dir, name, err) < 0 ||
+    set_paths(s, name);
+    if (check_target(s, err) < 0 || volume_make_directory(s->dir, name, err) < 0 ||
         copy_owner_and_mode(s, err) < 0) {
         volume_staging_free(s);
         return err->code;

@@ -70,7 +70,7 @@ size_t volume_users(const struct volumes *all, const char *name, bool *known);
 int volume_check_not_moving(const struct volumes *all, const char *name, struct sw_err *err);
 /** volume_check_not_moved_away() - may a task start that expects its data in the volume @name?
  * Return: 0; SW_E_PRECONDITION if a move deleted the volume and none of that name has existed here
- * since; -ENOMEM. */
+ * since. */
 int volume_check_not_moved_away(const struct volumes *all, const char *name, struct sw_err *err);
 
 struct volume_wish {
@@ -96,8 +96,8 @@ int volume_create(struct volumes *all, const struct volume_wish *w, const struct
 int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err);
 
 /** volumes_settle() - give the mounts of @c the driver options of the volumes that they name. Call
- * it before the container is prepared. Return: 0; -ENOMEM. */
-int volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c, struct sw_err *err);
+ * it before the container is prepared. */
+void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c);
 /** volumes_provide() - create the named volumes of @c that do not exist yet. Return: as
  * volume_create(); SW_E_CONFLICT also if an existing one is being moved. */
 int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, struct sw_err *err);

@@ -36,8 +36,7 @@ static int read_record(const char *dir, Swarm__V1__VolumeRecord **out)
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_err err;
-    int r = path != NULL ? sw_file_read(path, RECORD_MAX, &text, &err)
-                         : sw_err_set(&err, -ENOMEM, "out of memory");
+    int r = sw_file_read(path, RECORD_MAX, &text, &err);
 
     if (r == SW_FILE_ABSENT || (r == 0 && text.len == 0))
         return 0;
@@ -56,8 +55,7 @@ static Swarm__V1__VolumeRecord *make_record(const struct stat *st)
 {
     Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
 
-    if (record != NULL)
-        record->created_ns = (int64_t)st->st_mtim.tv_sec * SW_NS_PER_S + st->st_mtim.tv_nsec;
+    record->created_ns = (int64_t)st->st_mtim.tv_sec * SW_NS_PER_S + st->st_mtim.tv_nsec;
     return record;
 }
 
@@ -84,48 +82,36 @@ static size_t index_of(const struct volumes *all, const char *name, bool *found)
     return low;
 }
 
-static int add(struct volumes *all, struct volume *v)
+static void add(struct volumes *all, struct volume *v)
 {
     struct volume **list = sw_realloc(all->v, (all->n + 1) * sizeof(struct volume *));
     bool found;
     size_t at;
 
-    if (list == NULL)
-        return -ENOMEM;
     all->v = list;
     at = index_of(all, v->name, &found);
     memmove(&list[at + 1], &list[at], (all->n - at) * sizeof(struct volume *));
     list[at] = v;
     all->n++;
-    return 0;
 }
 
 int volume_load(struct volumes *all, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, name);
-    struct volume *v = sw_calloc(1, sizeof(*v));
+    struct volume *v;
     Swarm__V1__VolumeRecord *record = NULL;
     struct stat st;
-    int r = -ENOMEM;
 
-    if (v != NULL && dir != NULL) {
-        if (stat(dir, &st) < 0 || !S_ISDIR(st.st_mode)) {
-            volume_free(v);
-            return sw_err_set(err, -ENOTDIR, "'%s' is not a volume directory", dir);
-        }
-        r = read_record(dir, &record);
-    }
-    if (r == 0) {
-        v->recorded = record != NULL;
-        v->record = record != NULL ? record : make_record(&st);
-        v->name = sw_strdup(name);
-        v->path = sw_asprintf("%s/" VOLUME_DATA, dir);
-        r = v->record != NULL && v->name != NULL && v->path != NULL ? add(all, v) : -ENOMEM;
-    }
-    if (r < 0) {
-        volume_free(v);
-        return sw_err_set(err, r, "out of memory");
-    }
+    if (stat(dir, &st) < 0 || !S_ISDIR(st.st_mode))
+        return sw_err_set(err, -ENOTDIR, "'%s' is not a volume directory", dir);
+    if (read_record(dir, &record) < 0)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    v = sw_calloc(1, sizeof(*v));
+    v->recorded = record != NULL;
+    v->record = record != NULL ? record : make_record(&st);
+    v->name = sw_strdup(name);
+    v->path = sw_asprintf("%s/" VOLUME_DATA, dir);
+    add(all, v);
     volume_unmark_moved(all, name);
     return 0;
 }
@@ -165,8 +151,7 @@ static bool is_incomplete(const struct volumes *all, const char *name)
     SW_CLEANUP(sw_free_ptr) char *data = sw_asprintf("%s/%s/" VOLUME_DATA, all->dir, name);
     struct stat st;
 
-    return record != NULL && data != NULL && lstat(record, &st) == 0 && st.st_size == 0 &&
-           (rmdir(data) == 0 || errno == ENOENT);
+    return lstat(record, &st) == 0 && st.st_size == 0 && (rmdir(data) == 0 || errno == ENOENT);
 }
 
 /* Discards a volume whose creation a crash interrupted. The trash deals with interrupted
@@ -207,14 +192,11 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
     struct volumes *all = sw_calloc(1, sizeof(*all));
     int r;
 
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "load the volumes");
     all->o = *o;
     sw_list_init(&all->jobs);
     sw_list_init(&all->moves);
     all->dir = sw_strdup(o->dir);
-    r = all->dir != NULL ? sw_dir_make(all->dir, 0700, err)
-                         : sw_err_set(err, -ENOMEM, "load the volumes");
+    r = sw_dir_make(all->dir, 0700, err);
     if (r == 0)
         r = sw_trash_new(&all->trash, all->dir, VOLUME_GONE, 0, err);
     if (r == 0)

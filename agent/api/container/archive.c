@@ -232,10 +232,6 @@ static void begin(struct http_request *req, const struct agent_api *n, const cha
     struct sw_err err;
     const struct ctr *b = find_ctr(n, name, &err);
 
-    if (t == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     *t = (struct transfer){ .req = req, .node = n, .what = what, .lease = -1 };
     /* Docker has no such parameter. With it, compose writes secrets before the first start. */
     if (what == ARCHIVE_INTO && http_query_bool(req, "allowReadOnlyRootfs", false))

@@ -19,7 +19,7 @@ struct archive_path {
 bool archive_path_read(struct archive_path *out, const char *path);
 
 /** archive_path_json() - a file name as a JSON string. As in Go's encoder, each byte that is not
- * valid UTF-8 becomes U+FFFD. Return: a new string; NULL if out of memory. */
+ * valid UTF-8 becomes U+FFFD. Return: a new string. */
 json_t *archive_path_json(const char *path);
 
 /** archive_path_stat() - build the JSON for the header X-Docker-Container-Path-Stat. @target: the

@@ -49,7 +49,7 @@ static int path_error(const struct lookup *k, int r, struct sw_err *err)
 static void link_target(int root, struct archive_found *f)
 {
     SW_CLEANUP(sw_free_ptr) char *whole = sw_asprintf("%s/%s", f->at.folder, f->at.name);
-    SW_CLEANUP(sw_close_ptr) int fd = whole != NULL ? inroot_open(root, whole, O_PATH, 0) : -1;
+    SW_CLEANUP(sw_close_ptr) int fd = inroot_open(root, whole, O_PATH, 0);
     char self[64];
     ssize_t n = -1;
 
@@ -149,15 +149,11 @@ int archive_stat(struct sw_work **out, struct uv_loop_s *loop, const struct ctr 
                                      .what = "resolve a path in the container" };
     int r;
 
-    if (k == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     k->found.dir = k->found.root = k->found.lease = -1;
     k->what = what == ARCHIVE_INTO_READ_ONLY ? ARCHIVE_INTO : what;
     k->path = sw_strdup(path != NULL ? path : "");
     k->name = sw_strdup(name);
-    if (k->path == NULL || k->name == NULL)
-        r = sw_err_set(err, -ENOMEM, "out of memory");
-    else if (what != ARCHIVE_WHOLE && !archive_path_read(&k->found.at, path))
+    if (what != ARCHIVE_WHOLE && !archive_path_read(&k->found.at, path))
         r = path_error(k, -ENAMETOOLONG, err);
     else
         r = ctr_files_new(&k->files, b, err);

@@ -8,7 +8,6 @@
  * A client may attach before the process starts, as docker run does; its input is buffered until
  * then. The session ends when the output ends, the client disconnects or the detach keys are typed.
  * The process keeps running. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -237,8 +236,7 @@ static void on_attach(struct http_request *req, void *arg)
     bool close_stdin = false;
     struct container_ref c = { 0 };
     struct sw_err err;
-    int r =
-        t == NULL ? sw_err_set(&err, -ENOMEM, "out of memory") : check(n, req, name, &c, &o, &err);
+    int r = check(n, req, name, &c, &o, &err);
 
     if (r == 0 && o.in && !c.tty)
         r = read_stdin_once(n, c.id, &close_stdin, &err);

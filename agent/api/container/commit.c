@@ -179,13 +179,10 @@ static char *join_args(const json_t *list)
 {
     struct sw_buf b = SW_BUF_INIT;
     const json_t *v;
-    char *out;
     size_t i;
 
     json_array_foreach(list, i, v) sw_buf_printf(&b, i > 0 ? " %s" : "%s", json_string_value(v));
-    out = sw_strdup(sw_buf_str(&b));
-    sw_buf_fini(&b);
-    return out;
+    return sw_allocated(sw_buf_steal(&b));
 }
 
 static int read_name(const struct http_request *req, struct image_ref *ref,
@@ -234,8 +231,7 @@ static int begin_image(struct commit *t, const json_t *overrides, struct sw_err 
     what.parent = json_string_value(json_object_get(container, "Image"));
     what.config = text;
     what.created_by = created_by;
-    r = text == NULL ? sw_err_set(err, SW_E_INTERNAL, "out of memory")
-                     : commit_start(&t->commit, t->n->loop, t->n->images, &what, &events, err);
+    r = commit_start(&t->commit, t->n->loop, t->n->images, &what, &events, err);
     free(text); /* jansson's */
     json_decref(config);
     json_decref(container);
@@ -265,8 +261,7 @@ static int begin(struct commit *t, struct container_ref *c, struct sw_err *err)
     if (r == 0) {
         memcpy(t->id, c->id, sizeof(t->id));
         t->upper = sw_asprintf("%s/upper", c->bundle);
-        r = t->upper != NULL ? begin_image(t, overrides, err)
-                             : sw_err_set(err, SW_E_INTERNAL, "out of memory");
+        r = begin_image(t, overrides, err);
     }
     json_decref(overrides);
     return r;
@@ -278,10 +273,6 @@ static void on_commit(struct http_request *req, void *arg)
     struct container_ref c = { 0 };
     struct sw_err err;
 
-    if (t == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     t->req = req;
     t->n = arg;
     if (begin(t, &c, &err) < 0) {

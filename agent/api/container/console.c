@@ -110,13 +110,11 @@ static bool handle_piece(struct console *c, const struct websocket_piece *p)
 
 static void read_frames(struct console *c, const void *data, size_t len)
 {
-    SW_CLEANUP(sw_free_ptr) uint8_t *copy = sw_malloc(len);
+    SW_CLEANUP(sw_free_ptr) uint8_t *copy = sw_memdup(data, len);
     struct websocket_piece piece;
     uint8_t *at = copy;
-    int r = copy != NULL ? 1 : -1;
+    int r = 1;
 
-    if (copy != NULL)
-        memcpy(copy, data, len);
     while (r > 0) {
         r = websocket_read(&c->frames, &at, &len, &piece);
         if (r > 0 && !handle_piece(c, &piece))
@@ -159,10 +157,6 @@ struct console *console_new(struct http_request *req, const struct console_optio
 {
     struct console *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return NULL;
-    }
     if (o->websocket && !websocket_handshake(req)) {
         sw_free(c);
         return NULL;

@@ -31,8 +31,7 @@ struct console_options {
 };
 
 /** console_new() - reply to @req with 101 or 200 and take over its connection. @ops: borrowed.
- * Return: NULL if out of memory or the WebSocket handshake fails; an error reply has then been
- * sent. */
+ * Return: NULL if the WebSocket handshake fails; an error reply has then been sent. */
 struct console *console_new(struct http_request *req, const struct console_options *o,
                             const struct console_ops *ops, void *arg);
 void console_output(struct console *c, enum container_stdio which, const void *p, size_t len);

@@ -57,8 +57,6 @@ struct execs *execs_new(const struct agent_api *a)
 {
     struct execs *all = sw_calloc(1, sizeof(*all));
 
-    if (all == NULL)
-        return NULL;
     all->a = a;
     sw_list_init(&all->list);
     return all;
@@ -264,14 +262,12 @@ static void on_create(struct http_request *req, void *arg)
         r = console_parse_keys(&keys, docker_json_str(body, "DetachKeys"), &err);
     if (r == 0)
         r = find_running(a, http_arg(req, "id"), &c, &err);
-    x = r == 0 ? sw_calloc(1, sizeof(*x)) : NULL;
-    if (x == NULL) {
-        if (r == 0)
-            (void)sw_err_set(&err, -ENOMEM, "out of memory");
+    if (r < 0) {
         json_decref(body);
         http_reply_err(req, &err);
         return;
     }
+    x = sw_calloc(1, sizeof(*x));
     make_id(x, &c);
     memcpy(x->container_id, c.id, sizeof(x->container_id));
     x->all = a->execs;
@@ -426,16 +422,14 @@ static void size_of(const json_t *body, struct container_exec_options *o)
     o->tty_cols = (unsigned)json_integer_value(json_array_get(size, 1)) & 0xffff;
 }
 
-/* Return: a NULL-terminated array of borrowed strings, to be released with sw_free(); NULL if out
- * of memory. */
+/* Return: a NULL-terminated array of borrowed strings, to be released with sw_free(). */
 static const char **strings(const json_t *list)
 {
     const char **v = sw_calloc(json_array_size(list) + 1, sizeof(*v));
     const json_t *s;
     size_t i;
 
-    if (v != NULL)
-        json_array_foreach(list, i, s) v[i] = json_string_value(s);
+    json_array_foreach(list, i, s) v[i] = json_string_value(s);
     return v;
 }
 
@@ -461,8 +455,6 @@ static int run(struct exec *x, struct container *c, const json_t *start_options,
         .privileged = docker_json_bool(x->config, "Privileged", false),
     };
 
-    if (argv == NULL || env == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     /* a terminal is kept even when detached, so that a shell on it keeps running */
     o.discard = detach && !o.tty;
     size_of(x->config, &o);

@@ -58,7 +58,7 @@ const char *inspect_ctx_image_id(struct inspect_ctx *m, const char *name)
 
     if (id == NULL) {
         id = image_find(m->n->images, name, &image, &ignored) == 0 ? image->id : "";
-        (void)sw_strmap_put(&m->image_ids, name, (void *)(uintptr_t)id);
+        sw_strmap_set(&m->image_ids, name, (void *)(uintptr_t)id);
     }
     return id;
 }
@@ -72,13 +72,11 @@ static const struct image_config *cached_image(struct inspect_ctx *m, const char
     if (image != NULL)
         return image;
     r = image_resolve(m->n->images, id, &image, &ignored);
-    if (r == 0)
-        r = sw_strmap_put(&m->images, image->id, image);
-    if (r == 0)
-        return image;
     m->no_memory |= r == -ENOMEM;
-    image_config_free(image);
-    return NULL;
+    if (r < 0)
+        return NULL;
+    sw_strmap_set(&m->images, image->id, image);
+    return image;
 }
 
 struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view *t)
@@ -98,7 +96,7 @@ struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view
     if (m->image == NULL)
         return NULL;
     in.image = m->image;
-    if (volumes == NULL || spec_build(&s, &in, &ignored) == -ENOMEM)
+    if (spec_build(&s, &in, &ignored) == -ENOMEM)
         m->no_memory = true;
     return s;
 }

@@ -50,13 +50,10 @@ static void reply(void *arg, const struct sw_err *err)
 
 static void submit(struct http_request *req, struct standalone *p, struct standalone_request *o)
 {
-    struct sw_err err;
-
     o->arg = req;
     if (o->done == NULL)
         o->done = reply;
-    if (standalone_request(p, o, &err) < 0)
-        http_reply_err(req, &err);
+    standalone_request(p, o);
 }
 
 /* Stops or removes the container of either kind that the request names. */
@@ -124,11 +121,12 @@ static const char *wanted_image(const json_t *body)
 static int decode(const struct agent_api *n, json_t *body, const struct image_config *image,
                   const struct creation *c, Swarm__V1__ContainerConfig **out, struct sw_err *err)
 {
-    int r = create_default_cgroupns(body, n->host, err);
-    json_t *host = docker_json_get(body, "HostConfig");
+    json_t *host;
+    int r;
 
-    if (r == 0)
-        r = create_resolve_references(n, host, err);
+    create_default_cgroupns(body, n->host);
+    host = docker_json_get(body, "HostConfig");
+    r = create_resolve_references(n, host, err);
     if (r == 0)
         r = create_host_support(host, n->host, c->warnings, err);
     if (r == 0)
@@ -138,7 +136,7 @@ static int decode(const struct agent_api *n, json_t *body, const struct image_co
     if (r == 0)
         r = create_device_requests((*out)->options, host, &n->cdi_dirs, err);
     if (r == 0)
-        r = create_hostname(n, *out, err);
+        create_hostname(n, *out);
     for (size_t i = 0; r == 0 && i < (*out)->n_networks; i++)
         r = create_check_endpoint(n, (*out)->networks[i], err);
     return r == 0 ? create_volumes_from(n, host, (*out)->container, err) : r;
@@ -153,8 +151,6 @@ static int create(struct http_request *req, const struct agent_api *n, json_t *b
     Swarm__V1__ContainerConfig *s = NULL;
     int r;
 
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     c->api = n;
     c->req = req;
     c->warnings = json_array();
@@ -162,8 +158,8 @@ static int create(struct http_request *req, const struct agent_api *n, json_t *b
         (void)snprintf(c->image, sizeof(c->image), "%s", wanted_image(body));
     r = decode(n, body, image, c, &s, err);
     image_config_free(image);
-    if (r == 0 && name != NULL && pb_set_string(&s->name, name[0] == '/' ? name + 1 : name) < 0)
-        r = sw_err_set(err, -ENOMEM, "out of memory");
+    if (r == 0 && name != NULL)
+        pb_set_string(&s->name, name[0] == '/' ? name + 1 : name);
     if (r == 0)
         r = standalone_create(n->standalone_table, sw_steal(s), on_created, c, err);
     pb_free(s);
@@ -311,11 +307,11 @@ static void on_restart(struct http_request *req, void *arg)
 
 /* Replies only when the process has exited, because clients send docker rm right after docker
  * kill. */
-static int kill_standalone(struct http_request *req, struct standalone *p, struct sw_err *err)
+static void kill_standalone(struct http_request *req, struct standalone *p)
 {
     struct standalone_request o = { .what = STANDALONE_STOP, .done = reply, .arg = req };
 
-    return standalone_request(p, &o, err);
+    standalone_request(p, &o);
 }
 
 /* The stop signal and SIGKILL are meant to end the container, so they suspend its restart policy and
@@ -361,9 +357,8 @@ static void on_kill(struct http_request *req, void *arg)
         r = sw_err_set(&err, SW_E_CONFLICT,
                        "Cannot kill container: %s: Container %s is not running", name, c.id);
     if (r == 0 && p != NULL && signo == SIGKILL) {
-        r = kill_standalone(req, p, &err);
-        if (r == 0)
-            return;
+        kill_standalone(req, p);
+        return;
     }
     if (r == 0)
         r = send_signal(n, &c, signo, &err);
@@ -436,10 +431,6 @@ static void on_wait(struct http_request *req, void *arg)
         return;
     }
     v = sw_calloc(1, sizeof(*v));
-    if (v == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     v->req = req;
     v->wait.until = (enum ctr_until)until;
     v->wait.done = on_wait_done;
@@ -485,8 +476,7 @@ static void freeze(struct http_request *req, const struct agent_api *n, bool pau
     struct freezing *f = sw_calloc(1, sizeof(*f));
     struct container_ref c;
     struct sw_err err;
-    int r = f != NULL ? api_container_find(n, http_arg(req, "id"), &c, &err)
-                      : sw_err_set(&err, -ENOMEM, "out of memory");
+    int r = api_container_find(n, http_arg(req, "id"), &c, &err);
 
     if (r == 0 && c.container == NULL && pause)
         r = sw_err_set(&err, SW_E_CONFLICT, "Container %s is not running", c.id);
@@ -541,16 +531,14 @@ static void on_rename(struct http_request *req, void *arg)
     }
     name += name[0] == '/';
     s = copy_of(p);
-    (void)snprintf(was, sizeof(was), "/%s", s != NULL ? s->name : "");
-    if (s == NULL)
-        r = sw_err_set(&err, -ENOMEM, "out of memory");
-    else if (strcmp(s->name, name) == 0)
+    (void)snprintf(was, sizeof(was), "/%s", s->name);
+    if (strcmp(s->name, name) == 0)
         r = sw_err_set(&err, SW_E_INVALID,
                        "Renaming a container with the same name as its current name");
-    else if (pb_set_string(&s->name, name) < 0)
-        r = sw_err_set(&err, -ENOMEM, "out of memory");
-    if (r == 0)
+    if (r == 0) {
+        pb_set_string(&s->name, name);
         r = standalone_change(p, sw_steal(s), &err);
+    }
     if (r == 0)
         ctr_emit_event(standalone_ctr(p), "rename", &(struct event_attribute){ "oldName", was }, 1);
     pb_free(s);
@@ -586,7 +574,7 @@ static int update(struct standalone *p, json_t *body, struct sw_err *err)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *s = copy_of(p);
     struct container_resources limits;
     struct ctr_info i;
-    int r = s != NULL ? update_decode(s, body, err) : sw_err_set(err, -ENOMEM, "out of memory");
+    int r = update_decode(s, body, err);
 
     ctr_get_info(standalone_ctr(p), &i);
     if (r == 0 && i.stage == CTR_RUNNING && i.container != NULL) {

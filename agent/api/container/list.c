@@ -33,8 +33,6 @@ static void collect(void *arg, const struct container_view *view)
     if (!l->all && !view->running && !view->restarting)
         return;
     sw_strs_add(&l->bundles, view->bundle);
-    if (sw_strs_failed(&l->bundles))
-        return;
     e.view.bundle = l->bundles.v[e.position];
     sw_buf_add(&l->entries, &e, sizeof(e));
 }
@@ -58,7 +56,7 @@ int api_container_each(const struct agent_api *a, bool all, api_summary_visit *v
     size_t n;
 
     container_view_each(a, collect, &l);
-    if (sw_buf_failed(&l.entries) || sw_strs_failed(&l.bundles))
+    if (sw_buf_failed(&l.entries))
         return sw_err_set(err, -ENOMEM, "list containers: out of memory");
     entries = (struct entry *)l.entries.data;
     n = l.entries.len / sizeof(*entries);

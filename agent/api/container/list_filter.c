@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/api/container/list_filter.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -306,12 +305,12 @@ static int check_filters(const struct docker_filters *f, struct sw_err *err)
     return docker_filters_bool(f, "is-task", false, &is_task, err);
 }
 
-static int add_image(struct sw_map *m, const struct image *img)
+static void add_image(struct sw_map *m, const struct image *img)
 {
-    return sw_strmap_put(m, img->id, (void *)(uintptr_t)img);
+    sw_strmap_set(m, img->id, (void *)(uintptr_t)img);
 }
 
-static int resolve_ancestors(struct list_filter *l, const struct image_store *images)
+static void resolve_ancestors(struct list_filter *l, const struct image_store *images)
 {
     size_t n;
     const char *const *v = docker_filters_get(l->f, "ancestor", &n);
@@ -319,12 +318,10 @@ static int resolve_ancestors(struct list_filter *l, const struct image_store *im
     struct sw_err ignored;
 
     for (size_t i = 0; i < n; i++)
-        if (image_find(images, v[i], &img, &ignored) == 0 && add_image(&l->ancestors, img) < 0)
-            return -ENOMEM;
+        if (image_find(images, v[i], &img, &ignored) == 0)
+            add_image(&l->ancestors, img);
     for (size_t i = 0; l->ancestors.len > 0 && i < image_count(images); i++)
-        if (add_image(&l->images, image_at(images, i)) < 0)
-            return -ENOMEM;
-    return 0;
+        add_image(&l->images, image_at(images, i));
 }
 
 int list_filter_new(struct list_filter **out, const struct docker_filters *f,
@@ -337,18 +334,13 @@ int list_filter_new(struct list_filter **out, const struct docker_filters *f,
     if (check_filters(f, err) < 0)
         return err->code;
     l = sw_calloc(1, sizeof(*l));
-    if (l == NULL)
-        return sw_err_set(err, -ENOMEM, "list containers: out of memory");
     l->f = f;
     sw_map_init(&l->images);
     sw_map_init(&l->ancestors);
     for (size_t i = 0; i < n && i < NAMES_KEPT; i++)
         if (sw_pattern_compile(&l->names[l->n_names], names[i]))
             l->n_names++;
-    if (resolve_ancestors(l, images) < 0) {
-        list_filter_free(l);
-        return sw_err_set(err, -ENOMEM, "list containers: out of memory");
-    }
+    resolve_ancestors(l, images);
     *out = l;
     return 0;
 }

@@ -18,7 +18,7 @@ struct image_store;
  * @f:      borrowed until then
  * @images: borrowed until then
  *
- * Return: 0; SW_E_INVALID for an invalid value; -ENOMEM.
+ * Return: 0; SW_E_INVALID for an invalid value.
  */
 int list_filter_new(struct list_filter **out, const struct docker_filters *f,
                     const struct image_store *images, struct sw_err *err);

@@ -116,8 +116,10 @@ static int remove_one(const struct agent_api *n, struct pruned *q, struct sw_err
     const struct worker_request for_task = { .remove = true, .done = on_pruned, .arg = q };
     struct standalone *one = standalone_find(n->standalone_table, q->id);
 
-    return one != NULL ? standalone_request(one, &o, err)
-                       : worker_request(n->worker, q->id, &for_task, err);
+    if (one == NULL)
+        return worker_request(n->worker, q->id, &for_task, err);
+    standalone_request(one, &o);
+    return 0;
 }
 
 /* A container that was started during the measurement refuses its removal. */
@@ -133,8 +135,6 @@ static void on_measured(void *arg, const uint64_t *bytes)
         struct pruned *q = sw_calloc(1, sizeof(*q));
         struct sw_err err;
 
-        if (q == NULL)
-            continue;
         q->of = p;
         q->bytes = bytes[i];
         (void)snprintf(q->id, sizeof(q->id), "%s", id);
@@ -186,8 +186,7 @@ static void on_prune(struct http_request *req, void *arg)
     static const char *const allowed[] = { "until", "label", "label!", NULL };
     struct prune *p = sw_calloc(1, sizeof(*p));
     struct sw_err err;
-    int r = p != NULL ? docker_filters_of(&p->f, req, allowed, &err)
-                      : sw_err_set(&err, -ENOMEM, "out of memory");
+    int r = docker_filters_of(&p->f, req, allowed, &err);
 
     if (r == 0)
         r = docker_filters_until(p->f, &p->until_ns, &err);

@@ -465,10 +465,10 @@ int ps_parse(struct ps_format *out, const char *args, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(args != NULL && *args != '\0' ? args : "-ef");
     struct ps_flags w = { 0 };
     char *rest = NULL;
-    int r = copy == NULL ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    int r = 0;
 
     out->n = 0;
-    for (char *word = copy == NULL ? NULL : strtok_r(copy, " \t", &rest); word != NULL && r == 0;
+    for (char *word = strtok_r(copy, " \t", &rest); word != NULL && r == 0;
          word = strtok_r(NULL, " \t", &rest))
         r = read_word(out, word, &w, err);
     if (r < 0)

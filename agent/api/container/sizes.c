@@ -19,17 +19,14 @@ int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json
 {
     size_t n = json_array_size(containers);
     SW_CLEANUP(sw_free_ptr) char **paths = sw_calloc(n + 1, sizeof(*paths));
-    int r = paths != NULL ? 0 : sw_err_set(err, SW_E_INTERNAL, "out of memory");
+    int r;
 
-    for (size_t i = 0; r == 0 && i < n; i++) {
+    for (size_t i = 0; i < n; i++) {
         paths[i] = sw_asprintf("%s/containers/%s/upper", a->state_dir,
                                text(json_array_get(containers, i), "Id"));
-        if (paths[i] == NULL)
-            r = sw_err_set(err, SW_E_INTERNAL, "out of memory");
     }
-    if (r == 0)
-        r = sw_sizes_start(out, a->loop, (const char *const *)paths, n, done, arg, err);
-    for (size_t i = 0; paths != NULL && i < n; i++)
+    r = sw_sizes_start(out, a->loop, (const char *const *)paths, n, done, arg, err);
+    for (size_t i = 0; i < n; i++)
         sw_free(paths[i]);
     return r;
 }

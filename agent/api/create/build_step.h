@@ -16,7 +16,7 @@ struct container_host;
  * @warnings:    an array that receives Docker's warnings about those settings
  * @out:         returned, without an image or a command; release with pb_free()
  *
- * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED; -ENOMEM.
+ * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED.
  */
 int create_build_step(const struct container_host *machine, json_t *host_config, json_t *warnings,
                       Swarm__V1__ContainerConfig **out, struct sw_err *err);

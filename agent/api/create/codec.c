@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/api/create/codec.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,26 +21,15 @@
 typedef Swarm__V1__ContainerSpec C;
 typedef Swarm__V1__StandaloneOptions O;
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
-
-static int add_string(size_t *n, char ***list, char *text, struct sw_err *err)
-{
-    if (text != NULL && pb_add(n, list, text) == 0)
-        return 0;
-    sw_free(text);
-    return no_memory(err);
-}
-
 /* ---- Config ---------------------------------------------------------------------------------- */
 
 /* A single string is accepted as a list of one, as by Docker's StrSlice. */
 static int read_str_slice(size_t *n, char ***list, const json_t *v, struct sw_err *err)
 {
-    if (json_is_string(v))
-        return add_string(n, list, sw_strdup(json_string_value(v)), err);
+    if (json_is_string(v)) {
+        pb_add(n, list, sw_strdup(json_string_value(v)));
+        return 0;
+    }
     if (!json_is_array(v))
         return codec_type_error(v, NULL, "strslice.StrSlice", err);
     for (size_t i = 0; i < json_array_size(v); i++) {
@@ -49,8 +37,7 @@ static int read_str_slice(size_t *n, char ***list, const json_t *v, struct sw_er
 
         if (!json_is_string(word))
             return codec_type_error(word, NULL, "string", err);
-        if (add_string(n, list, sw_strdup(json_string_value(word)), err) < 0)
-            return err->code;
+        pb_add(n, list, sw_strdup(json_string_value(word)));
     }
     return 0;
 }
@@ -77,8 +64,6 @@ static int read_stop_timeout(void *msg, const json_t *v, struct sw_err *err)
     if (!json_is_integer(v))
         return codec_type_error(v, "StopTimeout", "int", err);
     c->stop_grace_ns = pb_new(&swarm__v1__optional_int64__descriptor);
-    if (c->stop_grace_ns == NULL)
-        return no_memory(err);
     c->stop_grace_ns->value = seconds < 0 || seconds > INT64_MAX / SW_NS_PER_S
                                   ? INT64_MAX /* no timeout */
                                   : seconds * SW_NS_PER_S;
@@ -136,9 +121,7 @@ static int read_hosts(void *msg, const json_t *v, struct sw_err *err)
         if (strcmp(text + n + 1, "host-gateway") != 0 && !sw_ip_parse(text + n + 1, &ip))
             return sw_err_set(err, SW_E_INVALID, "invalid IP address in add-host: \"%s\"",
                               text + n + 1);
-        if (add_string(&c->n_hosts, &c->hosts, sw_asprintf("%s %.*s", text + n + 1, (int)n, text),
-                       err) < 0)
-            return err->code;
+        pb_add(&c->n_hosts, &c->hosts, sw_asprintf("%s %.*s", text + n + 1, (int)n, text));
     }
     return 0;
 }
@@ -359,22 +342,14 @@ static Swarm__V1__ContainerConfig *empty(void)
 {
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
 
-    if (s == NULL)
-        return NULL;
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
     s->options = pb_new(&swarm__v1__standalone_options__descriptor);
     s->restart = pb_new(&swarm__v1__container_restart__descriptor);
     s->log_driver = pb_new(&swarm__v1__log_driver__descriptor);
     s->resources = pb_new(&swarm__v1__resource_requirements__descriptor);
-    if (s->resources != NULL) {
-        s->resources->limits = pb_new(&swarm__v1__resources__descriptor);
-        s->resources->reservations = pb_new(&swarm__v1__resources__descriptor);
-    }
-    if (s->container != NULL && s->options != NULL && s->restart != NULL && s->log_driver != NULL &&
-        s->resources != NULL && s->resources->limits != NULL && s->resources->reservations != NULL)
-        return s;
-    pb_free(s);
-    return NULL;
+    s->resources->limits = pb_new(&swarm__v1__resources__descriptor);
+    s->resources->reservations = pb_new(&swarm__v1__resources__descriptor);
+    return s;
 }
 
 /* Both [] and [""] (--entrypoint "") drop the image's entrypoint, so the arguments are the whole
@@ -443,9 +418,7 @@ static int read_host(Swarm__V1__ContainerConfig *s, const json_t *config, const 
     if (r == 0)
         r = codec_read(&codec_host, c, host, err);
 
-    c->dns = r == 0 ? pb_new(&swarm__v1__dns_config__descriptor) : NULL;
-    if (r == 0 && c->dns == NULL)
-        r = no_memory(err);
+    c->dns = pb_new(&swarm__v1__dns_config__descriptor);
     if (r == 0)
         r = codec_read(&codec_dns, c->dns, host, err);
     if (r == 0 && log != NULL)
@@ -464,26 +437,24 @@ static int read_host(Swarm__V1__ContainerConfig *s, const json_t *config, const 
 }
 
 /* Stores the JSON of the request so that inspect can show it. */
-static int store_json(ProtobufCBinaryData *out, const json_t *o, struct sw_err *err)
+static void store_json(ProtobufCBinaryData *out, const json_t *o)
 {
     char *text = json_dumps(o, JSON_COMPACT);
-    int r = text != NULL ? pb_set_bytes(out, text, strlen(text)) : -ENOMEM;
 
+    if (text != NULL) /* otherwise @o is not an object */
+        pb_set_bytes(out, text, strlen(text));
     free(text); /* jansson's */
-    return r < 0 ? no_memory(err) : 0;
 }
 
-static int store_request(Swarm__V1__ContainerConfig *s, const json_t *body, const json_t *host,
-                         struct sw_err *err)
+static void store_request(Swarm__V1__ContainerConfig *s, const json_t *body, const json_t *host)
 {
     json_t *config = json_copy((json_t *)(uintptr_t)body);
-    int r;
 
     (void)json_object_del(config, "HostConfig");
     (void)json_object_del(config, "NetworkingConfig");
-    r = store_json(&s->options->config, config, err);
+    store_json(&s->options->config, config);
     json_decref(config);
-    return r == 0 ? store_json(&s->options->host_config, host, err) : r;
+    store_json(&s->options->host_config, host);
 }
 
 /* ---- validation, with Docker's messages ---- */
@@ -554,7 +525,7 @@ int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *s = empty();
     json_t *nothing = json_object();
     const json_t *host = docker_json_get(body, "HostConfig");
-    int r = s != NULL ? read_config(s, body, err) : no_memory(err);
+    int r = read_config(s, body, err);
 
     if (host == NULL)
         host = nothing;
@@ -569,7 +540,7 @@ int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
     if (r == 0)
         r = check_auto_remove(s, err);
     if (r == 0)
-        r = store_request(s, body, host, err);
+        store_request(s, body, host);
     json_decref(nothing);
     if (r < 0)
         return r;
@@ -621,8 +592,8 @@ static int merge_update(json_t *host, const json_t *body, struct sw_err *err)
         bool zero_counts = v != NULL && (strcmp(changeable[i], "PidsLimit") == 0 ||
                                          strcmp(changeable[i], "MemorySwappiness") == 0);
 
-        if ((zero_counts || !is_unset(v)) && json_object_set(host, changeable[i], v) < 0)
-            return no_memory(err);
+        if (zero_counts || !is_unset(v))
+            (void)json_object_set(host, changeable[i], v);
     }
     return 0;
 }
@@ -642,7 +613,7 @@ int update_decode(Swarm__V1__ContainerConfig *s, const json_t *body, struct sw_e
     if (r == 0)
         r = merge_update(host, body, err);
     if (r == 0)
-        r = store_json(&s->options->host_config, host, err);
+        store_json(&s->options->host_config, host);
     json_decref(host);
     return r;
 }

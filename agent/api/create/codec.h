@@ -18,7 +18,7 @@
  * @image: supplies the exposed ports for -P; NULL if this node does not have the image yet
  *
  * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED, naming the field; SW_E_NOT_FOUND if the image is
- * needed; -ENOMEM.
+ * needed.
  */
 int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
                   const struct image_config *image, struct sw_err *err);

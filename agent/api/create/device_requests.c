@@ -3,7 +3,6 @@
  * Both become names of CDI devices.
  *
  * Source: moby daemon/devices.go and daemon/cdi.go. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -135,8 +134,6 @@ int create_device_requests(Swarm__V1__StandaloneOptions *o, const json_t *host,
     for (size_t i = 0; r == 0 && i < json_array_size(requests); i++)
         r = add_request(cdi, json_array_get(requests, i), &names, err);
     cdi_free(cdi);
-    if (r == 0 && sw_strs_failed(&names))
-        r = sw_err_set(err, -ENOMEM, "out of memory");
     if (r < 0)
         return r;
     o->cdi_devices = names.v;

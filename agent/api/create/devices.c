@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * devices.c - docker run --device and the block I/O limits per device. */
-#include <errno.h>
 
 #include "agent/api/create/priv.h"
 #include "common/json/table.h"
@@ -46,10 +45,7 @@ static int read_block(O *o, Swarm__V1__ContainerBlockLimit__What what, const jso
         if (r < 0)
             return r;
         b->what = what;
-        if (pb_add(&o->n_block_limits, &o->block_limits, b) < 0) {
-            pb_free(b);
-            return sw_err_set(err, -ENOMEM, "out of memory");
-        }
+        pb_add(&o->n_block_limits, &o->block_limits, b);
         if (weight && (b->value < 10 || b->value > 1000))
             return sw_err_set(err, SW_E_INVALID, "Range of blkio weight is from 10 to 1000");
     }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * endpoint.c - decodes EndpointSettings, a container's settings for one network. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -16,11 +15,6 @@
 #include "proto/pb.h"
 
 typedef Swarm__V1__NetworkAttachment A;
-
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
 
 static const struct codec_field link_local_fields[] = {
     F_LIST(A, link_local_ips, "LinkLocalIPs", CODEC_STRINGS),
@@ -48,7 +42,8 @@ static int read_ipam(void *msg, const json_t *v, struct sw_err *err)
         return 0;
     if (!sw_ip_parse(ip6, &ip) || ip.len != 16)
         return sw_err_set(err, SW_E_INVALID, "invalid IPv6 address: %s", ip6);
-    return pb_set_string(&a->addr6, ip6) < 0 ? no_memory(err) : 0;
+    pb_set_string(&a->addr6, ip6);
+    return 0;
 }
 
 static int read_mac(void *msg, const json_t *v, struct sw_err *err)
@@ -64,7 +59,8 @@ static int read_mac(void *msg, const json_t *v, struct sw_err *err)
     if (strlen(text) != 17 || sscanf(text, "%2x:%2x:%2x:%2x:%2x:%2x%c", &b[0], &b[1], &b[2], &b[3],
                                      &b[4], &b[5], &more) != 6)
         return sw_err_set(err, SW_E_INVALID, "invalid MAC address: %s", text);
-    return pb_set_string(&((A *)msg)->mac, text) < 0 ? no_memory(err) : 0;
+    pb_set_string(&((A *)msg)->mac, text);
+    return 0;
 }
 
 static const struct codec_field fields[] = {
@@ -146,9 +142,9 @@ int create_endpoint(Swarm__V1__NetworkAttachment **out, const char *network, con
 {
     SW_CLEANUP(pb_free_ptr) A *a = pb_new(&swarm__v1__network_attachment__descriptor);
     const char *name = create_network_name(network);
-    int r = a == NULL ? no_memory(err) : 0;
+    int r = 0;
 
-    if (r == 0 && json_is_object(settings))
+    if (json_is_object(settings))
         r = codec_read(&codec_endpoint, a, settings, err);
     if (r < 0)
         return r;
@@ -156,9 +152,8 @@ int create_endpoint(Swarm__V1__NetworkAttachment **out, const char *network, con
     r = check_predefined(a, err);
     if (r == 0)
         r = check_settings(a, err);
-    if (r == 0 && a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY &&
-        pb_set_string(&a->name, name) < 0)
-        r = no_memory(err);
+    if (r == 0 && a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY)
+        pb_set_string(&a->name, name);
     if (r == 0)
         *out = sw_steal(a);
     return r;

@@ -3,7 +3,6 @@
  * nodes.
  *
  * Source: moby daemon/daemon_unix.go, verifyPlatformContainerResources(). */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -150,22 +149,20 @@ static int check_set(const json_t *host, const char *member, const char *of, con
                             list, (int)strcspn(sw_buf_str(&have), "\n"), sw_buf_str(&have));
 }
 
-int create_default_cgroupns(json_t *body, const struct container_host *machine, struct sw_err *err)
+void create_default_cgroupns(json_t *body, const struct container_host *machine)
 {
     json_t *host = docker_json_get(body, "HostConfig");
     const json_t *mode = docker_json_get(host, "CgroupnsMode");
-    int r = 0;
 
     if (container_host_cgroup_version(machine) != 1 || !json_is_object(body))
-        return 0;
+        return;
     if (host == NULL) {
-        r = json_object_set_new(body, "HostConfig", json_pack("{s:s}", "CgroupnsMode", "host"));
+        (void)json_object_set_new(body, "HostConfig", json_pack("{s:s}", "CgroupnsMode", "host"));
     } else if (json_is_object(host) &&
                (mode == NULL || (json_is_string(mode) && json_string_length(mode) == 0))) {
         drop(host, "CgroupnsMode");
-        r = json_object_set_new(host, "CgroupnsMode", json_string("host"));
+        (void)json_object_set_new(host, "CgroupnsMode", json_string("host"));
     }
-    return r < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 }
 
 int create_host_support(json_t *host, const struct container_host *machine, json_t *warnings,

@@ -30,8 +30,6 @@ static int read_swappiness(void *msg, const json_t *v, struct sw_err *err)
                           (long long)percent);
     if (o->swappiness == NULL)
         o->swappiness = pb_new(&swarm__v1__optional_int64__descriptor);
-    if (o->swappiness == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     o->swappiness->value = percent;
     return 0;
 }
@@ -51,8 +49,8 @@ static int read_cgroup_parent(void *msg, const json_t *v, struct sw_err *err)
     if (strlen(path) > CGROUP_PARENT_MAX)
         return sw_err_set(err, SW_E_INVALID, "CgroupParent is longer than %d characters",
                           CGROUP_PARENT_MAX);
-    return pb_set_string(&o->cgroup_parent, path) < 0 ? sw_err_set(err, -ENOMEM, "out of memory")
-                                                      : 0;
+    pb_set_string(&o->cgroup_parent, path);
+    return 0;
 }
 
 static const struct codec_field limit_option_fields[] = {
@@ -116,8 +114,6 @@ static int read_swap(Swarm__V1__ResourceRequirements *rr, int64_t total, int64_t
                           "Minimum memoryswap limit should be larger than memory limit, see usage");
     if (rr->swap_bytes == NULL)
         rr->swap_bytes = pb_new(&swarm__v1__optional_int64__descriptor);
-    if (rr->swap_bytes == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     rr->swap_bytes->value = total < 0 ? -1 : total - memory;
     return 0;
 }

@@ -3,7 +3,6 @@
  * API version, and finds the images of image mounts.
  *
  * Source: moby volume/mounts/linux_parser.go and the handler of POST /containers/create. */
-#include <errno.h>
 
 #include "agent/api/create/priv.h"
 #include "proto/pb.h"
@@ -55,7 +54,8 @@ static int pin_image(const struct image_store *images, Swarm__V1__Mount *m, stru
     if (image_find(images, m->source, &img, err) < 0)
         return err->code;
     m->read_only = true;
-    return pb_set_string(&m->image_id, img->id) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    pb_set_string(&m->image_id, img->id);
+    return 0;
 }
 
 int create_mount_options(Swarm__V1__ContainerSpec *c, const struct image_store *images,

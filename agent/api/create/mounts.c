@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * mounts.c - docker run -v and --tmpfs. Source: moby volume/mounts/linux_parser.go. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/api/create/priv.h"
@@ -9,11 +8,6 @@
 #include "common/json/member.h"
 #include "common/rules/limit.h"
 #include "proto/pb.h"
-
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
 
 static int add(Swarm__V1__ContainerSpec *c, Swarm__V1__Mount__Type type, const char *source,
                const char *target, Swarm__V1__Mount **out, struct sw_err *err)
@@ -27,11 +21,9 @@ static int add(Swarm__V1__ContainerSpec *c, Swarm__V1__Mount__Type type, const c
         if (strcmp(c->mounts[i]->target, target) == 0)
             return sw_err_set(err, SW_E_INVALID, "Duplicate mount point: %s", target);
     m = pb_new(&swarm__v1__mount__descriptor);
-    if (m == NULL || pb_set_string(&m->source, source) < 0 ||
-        pb_set_string(&m->target, target) < 0 || pb_add(&c->n_mounts, &c->mounts, m) < 0) {
-        pb_free(m);
-        return no_memory(err);
-    }
+    pb_set_string(&m->source, source);
+    pb_set_string(&m->target, target);
+    pb_add(&c->n_mounts, &c->mounts, m);
     m->type = type;
     *out = m;
     return 0;
@@ -56,8 +48,7 @@ static int read_mode(Swarm__V1__Mount *m, char *mode, struct sw_err *err)
             if (strcmp(word, propagations[i]) != 0)
                 continue;
             known = true;
-            if (pb_set_string(&m->propagation, word) < 0)
-                return no_memory(err);
+            pb_set_string(&m->propagation, word);
         }
         if (!known)
             return sw_err_set(err, SW_E_INVALID, "invalid mode: %s", word);
@@ -83,8 +74,6 @@ static int bind(Swarm__V1__ContainerSpec *c, const char *text, struct sw_err *er
     char *mode;
     int r;
 
-    if (copy == NULL)
-        return no_memory(err);
     target = strchr(copy, ':');
     if (target == NULL || target == copy)
         return sw_err_set(err, SW_E_INVALID, "invalid volume specification: '%s'", text);
@@ -156,8 +145,8 @@ int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_
         r = add(c, SWARM__V1__MOUNT__TYPE__TMPFS, "", target, &m, err);
         if (r < 0)
             return r;
-        if (json_is_string(v) && pb_set_string(&m->tmpfs_options, json_string_value(v)) < 0)
-            return no_memory(err);
+        if (json_is_string(v))
+            pb_set_string(&m->tmpfs_options, json_string_value(v));
     }
     json_object_foreach(docker_json_get(config, "Volumes"), target, v)
     {

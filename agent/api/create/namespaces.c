@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * namespaces.c - decodes the namespace modes (private, host or container:NAME) and refuses options
  * that conflict with them. Source: moby runconfig/hostconfig_unix.go. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/api/create/priv.h"
@@ -35,7 +34,8 @@ static int check_mode(const json_t *v, char **other, const char *what, struct sw
         return 0;
     if (container == NULL || container[0] == '\0')
         return sw_err_set(err, SW_E_INVALID, "%s mode: %s", what, mode);
-    return pb_set_string(other, container) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    pb_set_string(other, container);
+    return 0;
 }
 
 static int read_pid(void *msg, const json_t *v, struct sw_err *err)

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * network.c - decodes a container's networks and published ports. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,11 +12,6 @@
 #include "common/rules/name.h"
 #include "proto/pb.h"
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
-
 /* ---- networks -------------------------------------------------------------------------------- */
 
 /* User-defined networks are resolved when the container starts, so they need not exist yet. */
@@ -28,10 +22,8 @@ static int join(Swarm__V1__ContainerConfig *s, const char *name, const json_t *s
     int r;
 
     r = create_endpoint(&a, name, settings, err);
-    if (r == 0 && pb_add(&s->n_networks, &s->networks, a) < 0) {
-        pb_free(a);
-        r = no_memory(err);
-    }
+    if (r == 0)
+        pb_add(&s->n_networks, &s->networks, a);
     return r;
 }
 
@@ -98,8 +90,10 @@ static int join_all(Swarm__V1__ContainerConfig *s, const json_t *endpoints,
     int r = 0;
 
     if (create_other(w->main) != NULL) /* shares another container's network */
-        return pb_set_string(&s->options->network_of, create_other(w->main)) < 0 ? no_memory(err)
-                                                                                 : 0;
+    {
+        pb_set_string(&s->options->network_of, create_other(w->main));
+        return 0;
+    }
     json_object_foreach((json_t *)(uintptr_t)endpoints, name, e)
     {
         const char *network = create_network_name(name);
@@ -193,17 +187,14 @@ static int publish(Swarm__V1__ContainerConfig *s, const char *target, const char
     SW_CLEANUP(pb_free_ptr) Swarm__V1__PortConfig *p = pb_new(&swarm__v1__port_config__descriptor);
     struct sw_ip addr = { 0 };
 
-    if (p == NULL)
-        return no_memory(err);
     if (read_port(target, p, err) < 0 || read_published(port, p, err) < 0)
         return err->code;
     if (ip[0] != '\0' && !sw_ip_parse(ip, &addr))
         return sw_err_set(err, SW_E_INVALID, "invalid IP address: %s", ip);
     p->host_addr = addr.len == 4 ? sw_ip4_number(addr) : 0;
     p->mode = SWARM__V1__PORT_CONFIG__MODE__HOST;
-    if (pb_set_string(&p->host_ip, ip) < 0 || pb_add(&s->n_ports, &s->ports, p) < 0)
-        return no_memory(err);
-    (void)sw_steal(p);
+    pb_set_string(&p->host_ip, ip);
+    pb_add(&s->n_ports, &s->ports, sw_steal(p));
     return 0;
 }
 
@@ -285,12 +276,9 @@ static int publish_exposed(Swarm__V1__ContainerConfig *s, const struct image_con
 
 static int expose(Swarm__V1__ContainerConfig *s, const char *port, struct sw_err *err)
 {
-    char *copy = sw_strdup(port);
-
-    if (copy != NULL && pb_add(&s->options->n_exposed, &s->options->exposed, copy) == 0)
-        return 0;
-    sw_free(copy);
-    return no_memory(err);
+    (void)err;
+    pb_add(&s->options->n_exposed, &s->options->exposed, sw_strdup(port));
+    return 0;
 }
 
 /* Docker's client expands a range, but compose sends it as it is. */

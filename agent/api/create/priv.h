@@ -38,19 +38,19 @@ struct container_host;
 int create_host_support(json_t *host, const struct container_host *machine, json_t *warnings,
                         struct sw_err *err);
 /** create_default_cgroupns() - on cgroup v1, set HostConfig.CgroupnsMode in the create request @body
- * to "host" unless it names a mode. That is Docker's default. Return: 0; -ENOMEM. */
-int create_default_cgroupns(json_t *body, const struct container_host *machine, struct sw_err *err);
+ * to "host" unless it names a mode. That is Docker's default. */
+void create_default_cgroupns(json_t *body, const struct container_host *machine);
 /** create_resolve_references() - replace "container:web" in the modes of @host with
  * "container:<id>", and a link "/db:/web/database" with "db:database". */
 int create_resolve_references(const struct agent_api *n, json_t *host, struct sw_err *err);
 /** create_hostname() - if the container shares another's network, give it that container's
  * hostname and domain name. */
-int create_hostname(const struct agent_api *n, Swarm__V1__ContainerConfig *s, struct sw_err *err);
+void create_hostname(const struct agent_api *n, Swarm__V1__ContainerConfig *s);
 /** create_mounts() - add Binds, Tmpfs and Volumes to the mounts already decoded from Mounts. */
 int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_t *host,
                   struct sw_err *err);
 /** create_mount_options() - check the options of each mount for the API @version (148 for 1.48), and
- * record the image of each image mount. Return: 0; SW_E_INVALID; SW_E_NOT_FOUND; -ENOMEM. */
+ * record the image of each image mount. Return: 0; SW_E_INVALID; SW_E_NOT_FOUND. */
 int create_mount_options(Swarm__V1__ContainerSpec *c, const struct image_store *images,
                          unsigned version, struct sw_err *err);
 /** create_mounts_sort() - sort the mounts so that a parent comes before those nested in it. */
@@ -63,12 +63,11 @@ int create_volumes_from(const struct agent_api *n, const json_t *host, Swarm__V1
  * predefined network, otherwise @name. */
 const char *create_network_name(const char *name);
 /** create_endpoint() - decode the attachment to @network. @settings: EndpointSettings, may be NULL.
- * @out: returned; release with pb_free(). Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED; -ENOMEM. */
+ * @out: returned; release with pb_free(). Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED. */
 int create_endpoint(Swarm__V1__NetworkAttachment **out, const char *network, const json_t *settings,
                     struct sw_err *err);
 /** create_check_endpoint() - check that the containers that @at links to on the default bridge exist,
- * and that its static addresses fit its network, if that is a local one. Return: 0; SW_E_INVALID;
- * -ENOMEM. */
+ * and that its static addresses fit its network, if that is a local one. Return: 0; SW_E_INVALID. */
 int create_check_endpoint(const struct agent_api *n, const Swarm__V1__NetworkAttachment *at,
                           struct sw_err *err);
 /** create_network() - decode NetworkMode, EndpointsConfig, PortBindings, ExposedPorts and

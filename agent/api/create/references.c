@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * references.c - resolves what a create request refers to: the containers whose namespaces it shares
  * (container:NAME), linked containers and local networks. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -11,11 +10,6 @@
 #include "common/base/alloc.h"
 #include "common/json/member.h"
 #include "proto/pb.h"
-
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
 
 /* ---- names are replaced by IDs, because a container can be renamed ---- */
 
@@ -36,32 +30,31 @@ static int resolve_mode(const struct agent_api *n, json_t *host, const char *mem
                    ? 0
                    : sw_err_set(err, SW_E_INVALID, "No such container: %s", name);
     (void)snprintf(text, sizeof(text), "container:%s", found.id);
-    return json_string_set(mode, text) < 0 ? no_memory(err) : 0;
+    (void)json_string_set(mode, text);
+    return 0;
 }
 
 /* Inspect shows the link "db:database" of the container "web" as "/db:/web/database", and tools that
  * recreate a container send that back. Source: moby opts.ParseLink(). */
-static int shorten_links(json_t *links, struct sw_err *err)
+static void shorten_links(json_t *links)
 {
     for (size_t i = 0; i < json_array_size(links); i++) {
         const char *link = json_string_value(json_array_get(links, i));
         const char *colon = link != NULL && link[0] == '/' ? strchr(link, ':') : NULL;
         const char *slash = colon != NULL ? strrchr(colon, '/') : NULL;
 
-        if (slash != NULL &&
-            json_array_set_new(
-                links, i, json_sprintf("%.*s%s", (int)(colon - link), link + 1, slash + 1)) < 0)
-            return no_memory(err);
+        if (slash != NULL)
+            (void)json_array_set_new(
+                links, i, json_sprintf("%.*s%s", (int)(colon - link), link + 1, slash + 1));
     }
-    return 0;
 }
 
 int create_resolve_references(const struct agent_api *n, json_t *host, struct sw_err *err)
 {
-    int r = shorten_links(docker_json_get(host, "Links"), err);
+    int r;
 
-    if (r == 0)
-        r = resolve_mode(n, host, "NetworkMode", err);
+    shorten_links(docker_json_get(host, "Links"));
+    r = resolve_mode(n, host, "NetworkMode", err);
     if (r == 0)
         r = resolve_mode(n, host, "PidMode", err);
     return r == 0 ? resolve_mode(n, host, "IpcMode", err) : r;
@@ -73,7 +66,6 @@ struct hostname_search {
     const struct agent_api *n;
     Swarm__V1__ContainerConfig *to;
     const char *id;
-    bool failed;
 };
 
 static void copy_hostname(void *arg, const struct container_view *b)
@@ -86,19 +78,17 @@ static void copy_hostname(void *arg, const struct container_view *b)
     if (strcmp(b->container_id, t->id) != 0)
         return;
     (void)snprintf(id, sizeof(id), "%.12s", t->id);
-    t->failed = pb_set_string(&t->to->container->hostname,
-                              own[0] != '\0' ? own : (node ? t->n->hostname : id)) < 0 ||
-                (b->spec->options != NULL &&
-                 pb_set_string(&t->to->options->domainname, b->spec->options->domainname) < 0);
+    pb_set_string(&t->to->container->hostname, own[0] != '\0' ? own : (node ? t->n->hostname : id));
+    if (b->spec->options != NULL)
+        pb_set_string(&t->to->options->domainname, b->spec->options->domainname);
 }
 
-int create_hostname(const struct agent_api *n, Swarm__V1__ContainerConfig *s, struct sw_err *err)
+void create_hostname(const struct agent_api *n, Swarm__V1__ContainerConfig *s)
 {
     struct hostname_search t = { .n = n, .to = s, .id = s->options->network_of };
 
     if (t.id[0] != '\0')
         container_view_each(n, copy_hostname, &t);
-    return t.failed ? no_memory(err) : 0;
 }
 
 /* ---- endpoints ---- */
@@ -109,8 +99,6 @@ static int check_link(const struct agent_api *n, const char *link, struct sw_err
     SW_CLEANUP(sw_free_ptr) char *name = sw_strndup(link, strcspn(link, ":"));
     struct container_ref found;
 
-    if (name == NULL)
-        return no_memory(err);
     /* not 404, which makes clients pull the image and try again */
     return api_container_find(n, name + (name[0] == '/'), &found, err) < 0
                ? sw_err_set(err, SW_E_INVALID,

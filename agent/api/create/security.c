@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * security.c - docker run --security-opt. Source: moby daemon/daemon_unix.go. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/api/create/priv.h"
@@ -10,26 +9,22 @@
 #include "common/json/member.h"
 #include "proto/pb.h"
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
-
 static int read_seccomp(Swarm__V1__Privileges *p, const char *value, struct sw_err *err)
 {
     if (strcmp(value, "builtin") == 0)
         return 0;
-    if (strcmp(value, "unconfined") == 0)
-        return pb_set_string(&p->seccomp_mode, "unconfined") < 0 ? no_memory(err) : 0;
+    if (strcmp(value, "unconfined") == 0) {
+        pb_set_string(&p->seccomp_mode, "unconfined");
+        return 0;
+    }
     if (value[strspn(value, " \t\r\n")] != '{')
         return sw_err_set(err, SW_E_INVALID, "Decoding seccomp profile failed: \"%.100s\"", value);
-    return pb_set_string(&p->seccomp_mode, "custom") < 0 ||
-                   pb_set_bytes(&p->seccomp_profile, value, strlen(value)) < 0
-               ? no_memory(err)
-               : 0;
+    pb_set_string(&p->seccomp_mode, "custom");
+    pb_set_bytes(&p->seccomp_profile, value, strlen(value));
+    return 0;
 }
 
-static int read_apparmor(Swarm__V1__Privileges *p, const char *profile, struct sw_err *err)
+static void read_apparmor(Swarm__V1__Privileges *p, const char *profile)
 {
     SW_CLEANUP(sw_free_ptr) char *named = sw_asprintf(SPEC_APPARMOR_NAMED "%s", profile);
     const char *mode = named;
@@ -40,7 +35,7 @@ static int read_apparmor(Swarm__V1__Privileges *p, const char *profile, struct s
         mode = "disabled";
     else if (strcmp(profile, "docker-default") == 0)
         mode = "default";
-    return mode == NULL || pb_set_string(&p->apparmor_mode, mode) < 0 ? no_memory(err) : 0;
+    pb_set_string(&p->apparmor_mode, mode);
 }
 
 /* Parses "name=value" or the older "name:value". The numbers in the messages are Docker's. */
@@ -63,8 +58,10 @@ static int read_option(Swarm__V1__Privileges *p, const char *option, struct sw_e
         return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 1: \"%s\"", option);
     if (IS("seccomp"))
         return read_seccomp(p, value, err);
-    if (IS("apparmor"))
-        return read_apparmor(p, value, err);
+    if (IS("apparmor")) {
+        read_apparmor(p, value);
+        return 0;
+    }
     if (IS("label") && strcmp(value, "disable") == 0)
         return 0; /* no container has an SELinux label anyway */
     if (IS("label"))
@@ -84,8 +81,6 @@ int create_security(void *msg, const json_t *v, struct sw_err *err)
             return codec_type_error(json_array_get(v, i), NULL, "string", err);
         if (c->privileges == NULL)
             c->privileges = pb_new(&swarm__v1__privileges__descriptor);
-        if (c->privileges == NULL)
-            return no_memory(err);
         if (read_option(c->privileges, option, err) < 0)
             return err->code;
     }

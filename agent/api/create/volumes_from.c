@@ -38,42 +38,36 @@ static bool is_taken(const Swarm__V1__ContainerSpec *c, const char *target)
 }
 
 /* An anonymous volume is named after its directory, ".../volumes/NAME/_data". */
-static int set_anonymous(Swarm__V1__Mount *mine, const struct container_mount *m, const char *owner)
+static void set_anonymous(Swarm__V1__Mount *mine, const struct container_mount *m,
+                          const char *owner)
 {
     const char *end = strrchr(m->source, '/');
     const char *start = end;
-    SW_CLEANUP(sw_free_ptr) char *name = NULL;
 
-    while (start != NULL && start > m->source && start[-1] != '/')
+    while (start > m->source && start[-1] != '/')
         start--;
-    name = start != NULL ? sw_strndup(start, (size_t)(end - start)) : NULL;
+    mine->source = sw_strndup(start, (size_t)(end - start));
     mine->type = SWARM__V1__MOUNT__TYPE__VOLUME;
-    return name == NULL || pb_set_string(&mine->source, name) < 0 ||
-                   pb_set_string(&mine->target, m->target) < 0 ||
-                   pb_set_string(&mine->volume_of, owner) < 0
-               ? -ENOMEM
-               : 0;
+    pb_set_string(&mine->target, m->target);
+    pb_set_string(&mine->volume_of, owner);
 }
 
 /* @from: the mount as it was requested; NULL for a volume that the image declares. */
-static int inherit_mount(struct inheritance *t, const struct container_mount *m,
-                         const Swarm__V1__Mount *from)
+static void inherit_mount(struct inheritance *t, const struct container_mount *m,
+                          const Swarm__V1__Mount *from)
 {
     bool anonymous =
         from == NULL || (from->type == SWARM__V1__MOUNT__TYPE__VOLUME && from->source[0] == '\0');
     Swarm__V1__Mount *mine;
 
     if (m->type == CONTAINER_MOUNT_TMPFS || is_taken(t->to, m->target))
-        return 0;
+        return;
     mine = anonymous ? pb_new(&swarm__v1__mount__descriptor) : pb_clone(from);
-    if (mine == NULL || (anonymous && set_anonymous(mine, m, t->id) < 0) ||
-        pb_add(&t->to->n_mounts, &t->to->mounts, mine) < 0) {
-        pb_free(mine);
-        return sw_err_set(t->err, -ENOMEM, "out of memory");
-    }
+    if (anonymous)
+        set_anonymous(mine, m, t->id);
+    pb_add(&t->to->n_mounts, &t->to->mounts, mine);
     mine->volume_nocopy = true;
     mine->read_only = m->read_only || t->read_only;
-    return 0;
 }
 
 static void visit(void *arg, const struct container_view *b)
@@ -95,8 +89,7 @@ static void visit(void *arg, const struct container_view *b)
     if (m.no_memory)
         t->result = sw_err_set(t->err, -ENOMEM, "read the mounts of %s: out of memory", t->id);
     for (size_t i = 0; c != NULL && t->result == 0 && i < c->mounts_len; i++)
-        t->result =
-            inherit_mount(t, &c->mounts[i], i < requested->n_mounts ? requested->mounts[i] : NULL);
+        inherit_mount(t, &c->mounts[i], i < requested->n_mounts ? requested->mounts[i] : NULL);
     spec_free(s);
     inspect_ctx_fini(&m);
 }
@@ -106,12 +99,10 @@ static int inherit_from(const struct agent_api *n, const char *text, Swarm__V1__
                         struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(text);
-    char *mode = name != NULL ? strchr(name, ':') : NULL;
+    char *mode = strchr(name, ':');
     struct inheritance t = { .n = n, .to = to, .err = err };
     struct container_ref c;
 
-    if (name == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (mode != NULL)
         *mode++ = '\0';
     t.read_only = mode != NULL && strcmp(mode, "ro") == 0;
@@ -133,10 +124,10 @@ static void visit_owner(void *arg, const struct container_view *b)
     Swarm__V1__Mount *m = arg;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/volumes/%s", b->bundle, m->source);
 
-    if (m->volume_of[0] != '\0' || path == NULL || access(path, F_OK) < 0)
+    if (m->volume_of[0] != '\0' || access(path, F_OK) < 0)
         return;
     m->volume_nocopy = true;
-    (void)pb_set_string(&m->volume_of, b->container_id);
+    pb_set_string(&m->volume_of, b->container_id);
 }
 
 /* When docker compose recreates a container, it mounts the old one's anonymous volumes by the names

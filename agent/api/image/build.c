@@ -6,7 +6,6 @@
  * line gets an HTTP error status. A later one is sent as the last line of the 200 response.
  *
  * Source: Engine API 1.51, ImageBuild; docker-cli's image build. */
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -271,8 +270,7 @@ static void build_classic(struct http_request *req, void *arg)
     const char *logins = http_header(req, "X-Registry-Config");
     struct build_options o = { 0 };
     struct sw_err err;
-    int r = t != NULL && tags != NULL ? build_query_read(req, &o, tags, &err)
-                                      : sw_err_set(&err, -ENOMEM, "out of memory");
+    int r = build_query_read(req, &o, tags, &err);
 
     if (r == 0) {
         t->req = req;
@@ -280,14 +278,13 @@ static void build_classic(struct http_request *req, void *arg)
         t->tags = sw_steal(tags);
         t->n_tags = o.n_tags;
         t->classic = o.classic;
-        t->logins = logins != NULL ? sw_strdup(logins) : NULL;
+        t->logins = sw_strdup(logins);
         r = build_start(&t->build, n->builds, &o, &events, t, &err);
     }
     build_options_fini(&o);
     sw_free(tags);
     if (r < 0) {
-        if (t != NULL)
-            building_free(t);
+        building_free(t);
         http_reply_err(req, &err);
         return;
     }

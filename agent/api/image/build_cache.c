@@ -2,7 +2,6 @@
  * build_cache.c - lists and prunes the build cache.
  *
  * Source: Engine API 1.51, BuildPrune and SystemDataUsage. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -48,8 +47,6 @@ int api_build_cache_list(const struct agent_api *n, void (*done)(void *arg, json
     struct listing *t = sw_calloc(1, sizeof(*t));
     int r;
 
-    if (t == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     *t = (struct listing){ done, arg };
     r = buildkit_usage(n->buildkit, on_usage, t, err);
     if (r < 0)
@@ -185,7 +182,7 @@ static void on_prune(struct http_request *req, void *arg)
     struct pruning *p = sw_calloc(1, sizeof(*p));
     struct build_prune what = { .spare = spare, .done = on_pruned, .arg = p };
     struct sw_err err;
-    int r = p != NULL ? read_filters(p, req, &err) : sw_err_set(&err, -ENOMEM, "out of memory");
+    int r = read_filters(p, req, &err);
 
     if (r == 0)
         r = read_limits(req, &what, &err);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/api/image/build_query.h"
 
-#include <errno.h>
 #include <string.h>
 #include <strings.h>
 
@@ -9,11 +8,6 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/http/http.h"
-
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
 
 /* The value of a parameter, or NULL if it is absent or has one of the empty values. */
 static const char *given(const struct http_request *req, const char *name)
@@ -60,7 +54,7 @@ static int read_pairs(const struct http_request *req, const char *name, struct s
             sw_strs_take(out, sw_asprintf("%s=%s", key, json_string_value(value)));
     }
     json_decref(o);
-    return sw_strs_failed(out) ? no_memory(err) : 0;
+    return 0;
 }
 
 static int read_tags(const struct http_request *req, struct image_ref *tags, size_t *n,
@@ -93,7 +87,7 @@ static int read_cache_from(const struct http_request *req, struct sw_strs *out, 
     }
     if (!good)
         return sw_err_set(err, SW_E_INVALID, "cachefrom: must be a JSON array of strings");
-    return sw_strs_failed(out) ? no_memory(err) : 0;
+    return 0;
 }
 
 /* ---- the HostConfig of RUN ------------------------------------------------------------------- */
@@ -147,8 +141,7 @@ static int read_host_config(const struct http_request *req, json_t *out, struct 
         value = value_of(req, name, host_members[i].kind);
         if (value == NULL)
             return sw_err_set(err, SW_E_INVALID, "invalid value for %s", name);
-        if (json_object_set_new(out, host_members[i].member, value) < 0)
-            return no_memory(err);
+        (void)json_object_set_new(out, host_members[i].member, value);
     }
     return 0;
 }
@@ -179,8 +172,6 @@ int build_query_read(const struct http_request *req, struct build_options *out,
     out->image_per_step = out->classic && !http_query_bool(req, "q", false);
     out->tags = tags;
     out->host_config = json_object();
-    if (out->host_config == NULL)
-        return no_memory(err);
     if (given(req, "outputs") != NULL)
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "outputs of a classic build is not supported by swarmd: use version=2");

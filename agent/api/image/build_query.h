@@ -21,7 +21,7 @@ int build_query_check(const struct http_request *req, struct sw_err *err);
  *        a failure
  * @tags: space for BUILD_QUERY_TAGS_MAX tags, which @out refers to
  *
- * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED; -ENOMEM.
+ * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED.
  */
 int build_query_read(const struct http_request *req, struct build_options *out,
                      struct image_ref *tags, struct sw_err *err);

@@ -88,7 +88,7 @@ static void reply_known(struct lookup *q)
     char *text = sw_asprintf("using the image %s from %s node: %s", q->name,
                              q->nodes_asked ? "another" : "this", why);
 
-    if (q->registry_asked && text != NULL) {
+    if (q->registry_asked) {
         log_warn("%s", text);
         (void)json_object_set_new(q->known, "Warnings", json_pack("[s]", text));
     }
@@ -228,8 +228,7 @@ static void on_distribution(struct http_request *req, void *arg)
 {
     struct lookup *q = sw_calloc(1, sizeof(*q));
     struct sw_err err = { 0 };
-    int r = q == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")
-                      : image_ref_parse(&q->ref, http_arg(req, "name"), &err);
+    int r = image_ref_parse(&q->ref, http_arg(req, "name"), &err);
 
     if (r == 0) {
         q->a = arg;

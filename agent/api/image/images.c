@@ -50,7 +50,6 @@ static void usage_find_users(struct usage *u, const struct agent_api *a)
     container_view_each(a, add_user, u->users);
 }
 
-/* Without memory, a layer counts as not shared. */
 static void usage_find_layers(struct usage *u, const struct agent_api *a)
 {
     for (size_t i = 0; i < image_count(a->images); i++) {
@@ -60,7 +59,7 @@ static void usage_find_layers(struct usage *u, const struct agent_api *a)
             const void *owner = sw_strmap_get(&u->layers, img->layers[k].diff_id);
 
             owner = owner == NULL || owner == img ? (const void *)img : (const void *)u;
-            (void)sw_strmap_put(&u->layers, img->layers[k].diff_id, (void *)(uintptr_t)owner);
+            sw_strmap_set(&u->layers, img->layers[k].diff_id, (void *)(uintptr_t)owner);
         }
     }
 }

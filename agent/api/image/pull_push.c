@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * pull_push.c - docker pull, docker push and docker login. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -64,8 +63,7 @@ static int read_ref(const char *name, const char *tag, struct image_ref *out, st
     size_t n = strlen(name);
     SW_CLEANUP(sw_free_ptr)
     char *bare = sw_strndup(name, n > 0 && name[n - 1] == ':' ? n - 1 : n);
-    int r =
-        bare == NULL ? sw_err_set(err, -ENOMEM, "out of memory") : image_ref_parse(out, bare, err);
+    int r = image_ref_parse(out, bare, err);
 
     if (r < 0 || tag == NULL || *tag == '\0')
         return r;
@@ -82,8 +80,7 @@ void api_pull(struct http_request *req, const struct agent_api *a)
     struct image_pull what = { .ref = &ref, .platform = http_query(req, "platform") };
     struct transfer *m = sw_calloc(1, sizeof(*m));
     struct sw_err err = { 0 };
-    int r = m == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")
-                      : read_ref(name != NULL ? name : "", http_query(req, "tag"), &ref, &err);
+    int r = read_ref(name != NULL ? name : "", http_query(req, "tag"), &ref, &err);
 
     if (r == 0 && strcmp(sw_image_name_familiar(ref.name), "scratch") == 0)
         r = sw_err_set(&err, SW_E_FORBIDDEN, "'scratch' is a reserved name");
@@ -131,8 +128,7 @@ static void on_push(struct http_request *req, void *arg)
     struct image_push what = { .ref = &ref };
     struct transfer *m = sw_calloc(1, sizeof(*m));
     struct sw_err err = { 0 };
-    int r = m == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")
-                      : read_ref(http_arg(req, "name"), http_query(req, "tag"), &ref, &err);
+    int r = read_ref(http_arg(req, "name"), http_query(req, "tag"), &ref, &err);
 
     if (r == 0 && ref.digest[0] != '\0')
         r = sw_err_set(&err, SW_E_INVALID, "cannot push a digest reference");
@@ -188,9 +184,8 @@ static void on_auth(struct http_request *req, void *arg)
     struct login_wait *e = sw_calloc(1, sizeof(*e));
     struct sw_err err = { 0 };
     size_t len;
-    int r = e == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")
-                      : registry_login(&e->login, a->registry, a->loop, http_body(req, &len),
-                                       on_login, e, &err);
+    int r =
+        registry_login(&e->login, a->registry, a->loop, http_body(req, &len), on_login, e, &err);
 
     if (r < 0) {
         sw_free(e);

@@ -43,7 +43,7 @@ static json_t *row(const struct searching *s, const json_t *found)
     if ((s->only_official && official != s->official) ||
         (s->only_automated && automated != s->automated) || stars < s->stars)
         return NULL;
-    return json_pack("{s:s, s:s, s:b, s:b, s:I}", "name", name != NULL ? name : "", "description",
+    return json_pack("{s:s, s:s, s:b, s:b, s:I}", "name", name, "description",
                      about != NULL ? about : "", "is_official", official, "is_automated", automated,
                      "star_count", stars);
 }
@@ -128,10 +128,6 @@ static void on_search(struct http_request *req, void *arg)
     struct sw_err err = { 0 };
     int r = 0;
 
-    if (s == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     s->req = req;
     if (term == NULL || *term == '\0')
         r = sw_err_set(&err, SW_E_INVALID, "a search term is required");

@@ -32,8 +32,7 @@ static void on_line(const char *text, void *arg)
         const char *rest = text + strlen(LOADED);
         SW_CLEANUP(sw_free_ptr) char *name = sw_strndup(rest, strcspn(rest, "\n"));
 
-        if (name != NULL)
-            api_image_tagged(t->loads, name, false);
+        api_image_tagged(t->loads, name, false);
     }
     json_array_append_new(t->lines, json_pack("{s:s}", t->import ? "status" : "stream", text));
 }
@@ -229,14 +228,13 @@ static void on_create(struct http_request *req, void *arg)
     const char *source = http_query(req, "fromSrc");
     SW_CLEANUP(sw_free_ptr) char *url = NULL;
 
-    if (source == NULL || *source == '\0')
+    if (source == NULL || *source == '\0') {
         api_pull(req, arg);
-    else if (strcmp(source, "-") == 0 || strstr(source, "://") != NULL)
-        import_start(req, arg, source);
-    else if ((url = sw_asprintf("http://%s", source)) != NULL)
-        import_start(req, arg, url);
-    else
-        http_reply_error(req, 500, "out of memory");
+        return;
+    }
+    if (strcmp(source, "-") != 0 && strstr(source, "://") == NULL)
+        source = url = sw_asprintf("http://%s", source);
+    import_start(req, arg, source);
 }
 
 /* ---- save ------------------------------------------------------------------------------------ */
@@ -317,8 +315,6 @@ static int check_names(const struct http_request *req, const struct agent_api *a
     struct platform want;
     int r = platform_query_read(req, "platform", 148, &want, err);
 
-    if (r == 0 && sw_strs_failed(names))
-        r = sw_err_set(err, -ENOMEM, "out of memory");
     if (r == 0 && names->n == 0)
         r = sw_err_set(err, SW_E_INVALID, "names of images are required");
     for (size_t i = 0; r == 0 && want.os[0] != '\0' && i < names->n; i++)

@@ -124,7 +124,9 @@ static int connect_container(struct http_request *req, const struct agent_api *n
         r = create_endpoint(&at, net.name, docker_json_get(body, "EndpointConfig"), err);
     if (r == 0)
         r = create_check_endpoint(n, at, err);
-    return r == 0 ? ctr_connect(b, &net, sw_steal(at), on_done, req, err) : r;
+    if (r == 0)
+        ctr_connect(b, &net, sw_steal(at), on_done, req);
+    return r;
 }
 
 static int disconnect_container(struct http_request *req, const struct agent_api *n,
@@ -153,7 +155,8 @@ static int disconnect_container(struct http_request *req, const struct agent_api
     if (!ctr_is_connected(i.spec, &net))
         return sw_err_set(err, SW_E_INTERNAL, "container %s is not connected to %snetwork %s", i.id,
                           i.stage == CTR_RUNNING ? "" : "the ", net.name);
-    return ctr_disconnect(b, &net, on_done, req, err);
+    ctr_disconnect(b, &net, on_done, req);
+    return 0;
 }
 
 static void serve(struct http_request *req, const struct agent_api *n,

@@ -3,7 +3,6 @@
  * bridge. Source: moby daemon/delete.go, rmLink(). */
 #include "agent/api/network/links.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -37,13 +36,12 @@ static bool drop_link(Swarm__V1__NetworkAttachment *at, const char *alias)
     return at->n_links < before;
 }
 
-/* Inspect shows the links from the stored request. Return: 0 or -ENOMEM. */
-static int drop_from_request(ProtobufCBinaryData *host_config, const char *alias)
+/* Inspect shows the links from the stored request. */
+static void drop_from_request(ProtobufCBinaryData *host_config, const char *alias)
 {
     json_auto_t *host = json_loadb((const char *)host_config->data, host_config->len, 0, NULL);
     json_t *links = docker_json_get(host, "Links");
     char *text;
-    int r;
 
     for (size_t i = json_array_size(links); i-- > 0;) {
         const char *link = json_string_value(json_array_get(links, i));
@@ -52,9 +50,9 @@ static int drop_from_request(ProtobufCBinaryData *host_config, const char *alias
             (void)json_array_remove(links, i);
     }
     text = json_dumps(host, JSON_COMPACT);
-    r = text != NULL ? pb_set_bytes(host_config, text, strlen(text)) : -ENOMEM;
+    if (text != NULL) /* otherwise no request is stored */
+        pb_set_bytes(host_config, text, strlen(text));
     free(text); /* jansson's */
-    return r;
 }
 
 static void on_done(void *arg, const struct sw_err *err)
@@ -74,18 +72,16 @@ static int remove_from(struct http_request *req, struct standalone *p, const cha
 
     ctr_get_info(standalone_ctr(p), &i);
     s = pb_clone(i.spec);
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     for (size_t k = 0; k < s->n_networks; k++)
         if (s->networks[k]->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE)
             found = drop_link(s->networks[k], alias);
     if (!found)
         return sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s/%s", s->name, alias);
-    if (drop_from_request(&s->options->host_config, alias) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    drop_from_request(&s->options->host_config, alias);
     if (standalone_change(p, sw_steal(s), err) < 0)
         return err->code;
-    return ctr_refresh_networks(standalone_ctr(p), on_done, req, err);
+    ctr_refresh_networks(standalone_ctr(p), on_done, req);
+    return 0;
 }
 
 static int remove_link(struct http_request *req, const struct agent_api *n, const char *path,
@@ -96,8 +92,6 @@ static int remove_link(struct http_request *req, const struct agent_api *n, cons
     SW_CLEANUP(sw_free_ptr) char *parent = sw_strndup(name, strcspn(name, "/"));
     struct container_ref c;
 
-    if (parent == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (api_container_find(n, parent, &c, err) < 0)
         return err->code;
     if (slash == NULL)

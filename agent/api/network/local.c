@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * local.c - converts local networks from and to JSON, and creates and removes them. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -210,10 +209,7 @@ static int decode(const json_t *body, Swarm__V1__NetworkTable **out, struct sw_e
     SW_CLEANUP(pb_free_ptr) T *t = pb_new(&swarm__v1__network_table__descriptor);
     int r;
 
-    if (t != NULL)
-        t->local = pb_new(&swarm__v1__local_network__descriptor);
-    if (t == NULL || t->local == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    t->local = pb_new(&swarm__v1__local_network__descriptor);
     r = codec_read(&codec_table, t, body, err);
     if (r == 0)
         r = codec_read(&codec_local, t->local, body, err);
@@ -234,7 +230,7 @@ void network_local_create(struct http_request *req, const struct agent_api *a, c
     struct pending *o = sw_calloc(1, sizeof(*o));
     Swarm__V1__NetworkTable *t = NULL;
     struct sw_err err;
-    int r = o != NULL ? decode(body, &t, &err) : sw_err_set(&err, -ENOMEM, "out of memory");
+    int r = decode(body, &t, &err);
 
     if (r == 0) {
         http_set_object_name(req, docker_json_str(body, "Name"));
@@ -269,10 +265,6 @@ void network_local_remove(struct http_request *req, const struct agent_api *a,
     struct sw_err err;
     int r;
 
-    if (o == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     o->req = req;
     o->events = a->events;
     (void)snprintf(o->id, sizeof(o->id), "%s", t->id);

@@ -217,11 +217,6 @@ static void on_list(struct http_request *req, void *arg)
         return;
     }
     w = sw_malloc(sizeof(*w));
-    if (w == NULL) {
-        docker_filters_free(f);
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     *w = (struct list_wait){ req, list_for_version(req, local_list(a, f)),
                              list_for_version(req, known_list(a, f)) };
     docker_filters_free(f);
@@ -428,8 +423,7 @@ static void create_here(struct http_request *req, const struct agent_api *a, jso
     struct http_daemon manager;
     struct sw_err err;
 
-    if (w != NULL && target != NULL && name[strspn(name, plain)] == '\0' && api_has_manager(a) &&
-        api_manager(a, &manager, &err)) {
+    if (name[strspn(name, plain)] == '\0' && api_has_manager(a) && api_manager(a, &manager, &err)) {
         *w = (struct create_wait){ req, a, json_incref(body) };
         if (http_fetch(a->loop, &manager, target, FETCH_MAX, on_same_name, w, &err) == 0)
             return;

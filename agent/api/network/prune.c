@@ -4,7 +4,6 @@
  *
  * Only the managers know which swarm networks are in use. So each matching one gets a DELETE in
  * turn, and those that the manager refuses to remove stay. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -120,7 +119,7 @@ static bool remove_from_swarm(struct prune *p, const json_t *n)
                                    .head_timeout_ms = DELETE_TIMEOUT_MS };
     struct sw_err err;
 
-    if (target == NULL || !api_manager(p->a, &o.to, &err))
+    if (!api_manager(p->a, &o.to, &err))
         return false;
     p->status = 0;
     return http_call_start(&p->call, p->a->loop, &o, &ops, p, &err) == 0;
@@ -236,14 +235,12 @@ static void on_prune(struct http_request *req, void *arg)
     static const char *const allowed[] = { "until", "label", "label!", NULL };
     struct prune *p = sw_calloc(1, sizeof(*p));
     struct sw_err err;
-    int r = p != NULL ? docker_filters_of(&p->f, req, allowed, &err)
-                      : sw_err_set(&err, -ENOMEM, "out of memory");
+    int r = docker_filters_of(&p->f, req, allowed, &err);
 
     if (r == 0)
         r = docker_filters_until(p->f, &p->until_ns, &err);
     if (r < 0) {
-        if (p != NULL)
-            docker_filters_free(p->f);
+        docker_filters_free(p->f);
         sw_free(p);
         http_reply_err(req, &err);
         return;

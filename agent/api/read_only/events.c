@@ -146,18 +146,10 @@ void read_only_on_events(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     struct feed *f = sw_calloc(1, sizeof(*f));
-    struct sw_err err;
+    struct sw_err unused;
 
-    if (f == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
-    if (sw_timer_init(&f->timer, a->loop, on_timer, f, &err) < 0 ||
-        event_log_new(&f->log, sw_now_ns, &err) < 0) {
-        feed_free(f);
-        http_reply_err(req, &err);
-        return;
-    }
+    (void)sw_timer_init(&f->timer, a->loop, on_timer, f, &unused);
+    f->log = event_log_new(sw_now_ns);
     f->a = a;
     f->client = req;
     f->decoder.log = f->log;

@@ -44,11 +44,11 @@ static void retry_or_fail(const struct agent_api *a, struct http_request *req, c
     struct retry *r = in_time ? sw_calloc(1, sizeof(*r)) : NULL;
     struct sw_err ignored;
 
-    if (r == NULL || sw_timer_init(&r->timer, a->loop, on_retry, r, &ignored) < 0) {
-        sw_free(r);
+    if (r == NULL) {
         http_reply_error(req, 503, "cannot reach the leader: %s", why);
         return;
     }
+    (void)sw_timer_init(&r->timer, a->loop, on_retry, r, &ignored);
     r->req = req;
     sw_timer_start(&r->timer, RETRY_MS);
     http_on_close(req, on_client_gone, r);

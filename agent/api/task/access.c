@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/api/task/access.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -32,8 +31,6 @@ int task_access_init(struct agent_api *a, struct sw_err *err)
     int r;
 
     a->task_routes = sw_calloc(SW_ARRAY_LEN(rows), sizeof(*a->task_routes));
-    if (a->task_routes == NULL)
-        return sw_err_set(err, -ENOMEM, "create engine api");
     r = http_router_new(&a->task_router, &options, err);
     for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(rows); i++) {
         struct task_route *t = &a->task_routes[i];

@@ -57,7 +57,7 @@ static bool start_lookup(struct http_request *req, const struct task_route *rout
     struct http_daemon manager;
     struct sw_err ignored;
 
-    if (l != NULL && target != NULL && api_manager(route->a, &manager, &ignored)) {
+    if (api_manager(route->a, &manager, &ignored)) {
         *l = (struct lookup){ req, route };
         manager.is_coming = NULL; /* "No such container" must not wait for a manager to start */
         if (http_fetch(route->a->loop, &manager, target, LOOKUP_MAX_BYTES, on_lookup_done, l,

@@ -160,9 +160,9 @@ static int start(struct export_job *x, struct sw_err *err)
         return sw_err_errno(err, errno, "open '%s'", x->path);
     if (!http_query_bool(x->req, "pause", false))
         return start_copy(x, err);
-    if (sw_timer_init(&x->watch, x->a->loop, on_watch, x, err) < 0)
-        return err->code;
-    return volume_pause_start(&x->pause, x->a, x->name, on_paused, x, err);
+    (void)sw_timer_init(&x->watch, x->a->loop, on_watch, x, err);
+    x->pause = volume_pause_start(x->a, x->name, on_paused, x);
+    return 0;
 }
 
 void volume_on_export(struct http_request *req, void *arg)
@@ -170,10 +170,6 @@ void volume_on_export(struct http_request *req, void *arg)
     struct export_job *x = sw_calloc(1, sizeof(*x));
     struct sw_err err;
 
-    if (x == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     *x = (struct export_job){ .req = req, .a = arg, .name = http_arg(req, "name"), .dir = -1 };
     if (start(x, &err) < 0) {
         export_end(x, &err);

@@ -181,8 +181,6 @@ static int start_sync(struct import_job *x, struct sw_err *err)
                                      .deadline_ms = SYNC_DEADLINE_MS,
                                      .what = "write the files to the disk" };
 
-    if (fd == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     *fd = sw_steal_fd(&x->dir);
     if (sw_work_start(&x->sync, x->a->loop, &job, err) == 0)
         return 0;
@@ -245,10 +243,6 @@ void volume_on_import(struct http_request *req, void *arg)
     struct import_job *x = sw_calloc(1, sizeof(*x));
     struct sw_err err;
 
-    if (x == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     *x = (struct import_job){ .req = req,
                               .a = arg,
                               .name = http_arg(req, "name"),

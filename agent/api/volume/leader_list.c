@@ -55,11 +55,10 @@ static void on_stream_closed(struct sw_rpc_stream *s, const struct sw_err *err, 
     listing_free(arg);
 }
 
-/* @text: owned; NULL if there was no memory. */
+/* @text: owned. */
 static void add_warning(struct listing *l, char *text)
 {
-    if (text != NULL && pb_add(&l->reply->n_warnings, &l->reply->warnings, text) < 0)
-        sw_free(text);
+    pb_add(&l->reply->n_warnings, &l->reply->warnings, text);
 }
 
 /* ---- the list -------------------------------------------------------------------------------- */
@@ -101,37 +100,30 @@ static json_t *index_users(const struct agent_api *a)
     return users;
 }
 
-static int add_user(const struct listing *l, Swarm__V1__ListedVolume *v, const json_t *container)
+static void add_user(const struct listing *l, Swarm__V1__ListedVolume *v, const json_t *container)
 {
     const char *name = json_string_value(json_array_get(docker_json_get(container, "Names"), 0));
     const bool of_task =
         json_object_get(docker_json_get(container, "Labels"), "com.docker.swarm.task.id") != NULL;
     Swarm__V1__VolumeUser *u = pb_new(&swarm__v1__volume_user__descriptor);
 
-    if (u == NULL || pb_add(&v->n_users, &v->users, u) < 0) {
-        pb_free(u);
-        return -ENOMEM;
-    }
+    pb_add(&v->n_users, &v->users, u);
     u->running = is_running(container);
-    return name != NULL && (of_task || !l->restricted) ? pb_set_string(&u->name, name + 1) : 0;
+    if (name != NULL && (of_task || !l->restricted))
+        pb_set_string(&u->name, name + 1);
 }
 
-static int add_volume(struct listing *l, const json_t *volume, const json_t *users)
+static void add_volume(struct listing *l, const json_t *volume, const json_t *users)
 {
     Swarm__V1__ListedVolume *v = pb_new(&swarm__v1__listed_volume__descriptor);
-    int r;
 
-    if (v == NULL || pb_add(&l->reply->n_volumes, &l->reply->volumes, v) < 0) {
-        pb_free(v);
-        return -ENOMEM;
-    }
+    pb_add(&l->reply->n_volumes, &l->reply->volumes, v);
     v->bytes = -1;
     v->has_driver_options = json_object_size(docker_json_get(volume, "Options")) > 0;
     v->user_count = (uint32_t)json_array_size(users);
-    r = pb_set_string(&v->name, docker_json_str(volume, "Name"));
-    for (size_t i = 0; r == 0 && i < SW_MIN(json_array_size(users), (size_t)USERS_MAX); i++)
-        r = add_user(l, v, json_array_get(users, i));
-    return r;
+    pb_set_string(&v->name, docker_json_str(volume, "Name"));
+    for (size_t i = 0; i < SW_MIN(json_array_size(users), (size_t)USERS_MAX); i++)
+        add_user(l, v, json_array_get(users, i));
 }
 
 /* The reply gets the first elements of @volumes. Return: 0; -ENOMEM. */
@@ -148,8 +140,7 @@ static int add_volumes(struct listing *l, const struct agent_api *a, const json_
     for (i = 0; i < n && bytes < REPLY_MAX_BYTES && elements < REPLY_MAX_ELEMENTS; i++) {
         const json_t *v = json_array_get(volumes, i);
 
-        if (add_volume(l, v, json_object_get(users, docker_json_str(v, "Name"))) < 0)
-            return -ENOMEM;
+        add_volume(l, v, json_object_get(users, docker_json_str(v, "Name")));
         /* 16 bytes for the size, which is set later, and for the element's own header */
         bytes += protobuf_c_message_get_packed_size(&l->reply->volumes[i]->base) + 16;
         elements += 1 + l->reply->volumes[i]->n_users;
@@ -184,12 +175,9 @@ static int measure(struct listing *l, const struct agent_api *a, const json_t *v
     const size_t n = l->reply->n_volumes;
     SW_CLEANUP(sw_free_ptr) const char **paths = sw_calloc(n, sizeof(*paths));
 
-    if (paths == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     for (size_t i = 0; i < n; i++)
         paths[i] = docker_json_str(json_array_get(volumes, i), "Mountpoint");
-    if (sw_timer_init(&l->deadline, a->loop, on_deadline, l, err) < 0)
-        return err->code;
+    (void)sw_timer_init(&l->deadline, a->loop, on_deadline, l, err);
     sw_timer_start(&l->deadline, MEASURE_MS);
     return sw_sizes_start(&l->sizes, a->loop, paths, n, on_measured, l, err);
 }
@@ -213,7 +201,7 @@ static int start(struct listing *l, const struct agent_api *a, const uint8_t *by
                             VOLUME_ANONYMOUS) != NULL)
             (void)json_array_remove(volumes, i);
     l->reply = pb_new(&swarm__v1__list_volumes_reply__descriptor);
-    if (l->reply == NULL || add_volumes(l, a, volumes) < 0)
+    if (add_volumes(l, a, volumes) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     return asked->sizes && l->reply->n_volumes > 0 ? measure(l, a, volumes, err) : 0;
 }
@@ -224,11 +212,6 @@ void volume_on_leader_list(struct sw_rpc_stream *s, const uint8_t *bytes, size_t
     struct listing *l = sw_calloc(1, sizeof(*l));
     struct sw_err err;
 
-    if (l == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "out of memory");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
     l->stream = s;
     sw_rpc_stream_set_cb(s, &cb, l);
     if (start(l, arg, bytes, len, &err) < 0)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/api/volume/pause.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -88,10 +87,6 @@ static void hold_user(void *arg, const struct ctr *ctr, const struct ctr_info *i
         return;
     }
     h = sw_calloc(1, sizeof(*h));
-    if (h == NULL) {
-        (void)sw_err_set(&p->cause, -ENOMEM, "out of memory");
-        return;
-    }
     was_paused = container_is_paused(info->container);
     if (pause_hold_take(info->container, &h->token, &p->cause) < 0) {
         sw_free(h);
@@ -136,25 +131,20 @@ static void on_poll(void *arg)
     }
 }
 
-int volume_pause_start(struct volume_pause **out, const struct agent_api *a, const char *name,
-                       void (*ready)(void *arg, const struct sw_err *err), void *arg,
-                       struct sw_err *err)
+struct volume_pause *volume_pause_start(const struct agent_api *a, const char *name,
+                                        void (*ready)(void *arg, const struct sw_err *err),
+                                        void *arg)
 {
     struct volume_pause *p = sw_calloc(1, sizeof(*p));
+    struct sw_err unused;
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     *p = (struct volume_pause){
         .a = a, .name = name, .deadline_ns = sw_mono_ns() + DEADLINE_NS, .ready = ready, .arg = arg
     };
     sw_list_init(&p->held);
-    if (sw_timer_init(&p->poll, a->loop, on_poll, p, err) < 0) {
-        sw_free(p);
-        return err->code;
-    }
+    (void)sw_timer_init(&p->poll, a->loop, on_poll, p, &unused);
     sw_timer_start(&p->poll, 0);
-    *out = p;
-    return 0;
+    return p;
 }
 
 static void check_user(void *arg, const struct ctr *ctr, const struct ctr_info *info)

@@ -13,16 +13,15 @@ struct volume_pause; /* opaque */
 
 /**
  * volume_pause_start() - begin to pause the users of the volume @name
- * @out:   returned; release with volume_pause_free()
- * @name:  borrowed until then
- * @ready: called once, on the loop, never inside this call; may free @out. @err is NULL if all users
- *         are frozen; SW_E_DEADLINE, or another error, if one could not be.
+ * @name:  borrowed until volume_pause_free()
+ * @ready: called once, on the loop, never inside this call; may free the result. @err is NULL if
+ *         all users are frozen; SW_E_DEADLINE, or another error, if one could not be.
  *
- * Return: 0; -ENOMEM.
+ * Return: release with volume_pause_free().
  */
-int volume_pause_start(struct volume_pause **out, const struct agent_api *a, const char *name,
-                       void (*ready)(void *arg, const struct sw_err *err), void *arg,
-                       struct sw_err *err);
+struct volume_pause *volume_pause_start(const struct agent_api *a, const char *name,
+                                        void (*ready)(void *arg, const struct sw_err *err),
+                                        void *arg);
 
 /** volume_pause_check() - after ready(). Return: 0; SW_E_CONFLICT if a user has run since. */
 int volume_pause_check(struct volume_pause *p, struct sw_err *err);

@@ -120,8 +120,6 @@ int volume_find_files(const struct agent_api *a, const char *name, char **path, 
                           "copy them where they are, such as on the NFS server",
                           name);
     }
-    if (s.path == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     *path = s.path;
     return 0;
 }

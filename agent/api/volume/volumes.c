@@ -179,16 +179,13 @@ static void free_labels(size_t n, Swarm__V1__Label **labels)
     sw_free(labels);
 }
 
-static int add_label(const char *key, const char *value, size_t *n, Swarm__V1__Label ***out)
+static void add_label(const char *key, const char *value, size_t *n, Swarm__V1__Label ***out)
 {
     Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
 
-    if (l == NULL || pb_set_string(&l->key, key) < 0 || pb_set_string(&l->value, value) < 0 ||
-        pb_add(n, out, l) < 0) {
-        pb_free(l);
-        return -ENOMEM;
-    }
-    return 0;
+    pb_set_string(&l->key, key);
+    pb_set_string(&l->value, value);
+    pb_add(n, out, l);
 }
 
 /* Parses {"a":"b"}. On failure, the caller must still free the labels already added. */
@@ -205,11 +202,9 @@ static int read_labels(const json_t *body, const char *key, size_t *n, Swarm__V1
     json_object_foreach(o, name, value)
     {
         r = docker_json_check(o, name, JSON_STRING, key, err);
-        if (r == 0 &&
-            add_label(name, json_is_string(value) ? json_string_value(value) : "", n, out) < 0)
-            r = sw_err_set(err, -ENOMEM, "out of memory");
         if (r < 0)
             return r;
+        add_label(name, json_is_string(value) ? json_string_value(value) : "", n, out);
     }
     return 0;
 }
@@ -322,10 +317,6 @@ static void on_prune(struct http_request *req, void *arg)
     struct sw_err err = { 0 };
     int r;
 
-    if (p == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
     p->req = req;
     r = docker_filters_of(&p->f, req, allowed, &err);
     if (r == 0) /* before API 1.42, named volumes were pruned by default */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/container/log/log_driver.h"
 
-#include <errno.h>
 #include <stdbool.h>
 #include <string.h>
 
@@ -19,31 +18,21 @@ static bool has_option(const Swarm__V1__LogDriver *d, const char *key)
 }
 
 /* Source: moby daemon/container.go, mergeAndVerifyLogConfig(). */
-int log_driver_apply_default(Swarm__V1__LogDriver **d, const Swarm__V1__LogDriver *def)
+void log_driver_apply_default(Swarm__V1__LogDriver **d, const Swarm__V1__LogDriver *def)
 {
     if (*d == NULL && def != NULL) {
         *d = pb_clone(def);
-        return *d != NULL ? 0 : -ENOMEM;
+        return;
     }
     if (*d == NULL)
-        return 0;
-    if ((*d)->name[0] == '\0' &&
-        pb_set_string(&(*d)->name, def != NULL ? def->name : "json-file") < 0)
-        return -ENOMEM;
+        return;
+    if ((*d)->name[0] == '\0')
+        pb_set_string(&(*d)->name, def != NULL ? def->name : "json-file");
     if (def == NULL || strcmp((*d)->name, def->name) != 0)
-        return 0;
-    for (size_t i = 0; i < def->n_options; i++) {
-        Swarm__V1__Label *l;
-
-        if (has_option(*d, def->options[i]->key))
-            continue;
-        l = pb_clone(def->options[i]);
-        if (l == NULL || pb_add(&(*d)->n_options, &(*d)->options, l) < 0) {
-            pb_free(l);
-            return -ENOMEM;
-        }
-    }
-    return 0;
+        return;
+    for (size_t i = 0; i < def->n_options; i++)
+        if (!has_option(*d, def->options[i]->key))
+            pb_add(&(*d)->n_options, &(*d)->options, pb_clone(def->options[i]));
 }
 
 int log_driver_check(const Swarm__V1__LogDriver *d, struct sw_err *err)
@@ -51,8 +40,6 @@ int log_driver_check(const Swarm__V1__LogDriver *d, struct sw_err *err)
     size_t n = d != NULL ? d->n_options : 0;
     SW_CLEANUP(sw_free_ptr) struct sw_log_option *o = sw_calloc(n + 1, sizeof(*o));
 
-    if (o == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     for (size_t i = 0; i < n; i++)
         o[i] = (struct sw_log_option){ d->options[i]->key, d->options[i]->value };
     return d == NULL || d->name[0] == '\0' ? 0 : sw_log_driver_check(d->name, o, n, err);
@@ -84,12 +71,9 @@ static int add_option(Swarm__V1__LogDriver *d, const char *text, struct sw_err *
     if (equals == NULL)
         return sw_err_set(err, SW_E_INVALID, "log-opt: \"%s\" is not NAME=VALUE", text);
     l = pb_new(&swarm__v1__label__descriptor);
-    if (l == NULL || pb_add(&d->n_options, &d->options, l) < 0) {
-        pb_free(l);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
-    if (pb_set_string(&l->key, text) < 0 || pb_set_string(&l->value, equals + 1) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_add(&d->n_options, &d->options, l);
+    pb_set_string(&l->key, text);
+    pb_set_string(&l->value, equals + 1);
     l->key[equals - text] = '\0';
     return 0;
 }
@@ -99,11 +83,9 @@ int log_driver_parse(const char *name, const char *const *options, size_t n,
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__LogDriver *d = pb_new(&swarm__v1__log_driver__descriptor);
-    int r;
+    int r = 0;
 
-    if (d == NULL || pb_set_string(&d->name, name) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    r = 0;
+    pb_set_string(&d->name, name);
     for (size_t i = 0; r == 0 && i < n; i++)
         r = add_option(d, options[i], err);
     if (r == 0)

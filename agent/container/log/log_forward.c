@@ -52,7 +52,7 @@ static char *target_path(const struct ctr *ctr)
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);
 
-    return bundle != NULL ? sw_asprintf("%s/" WIRE_LOG_TO, bundle) : NULL;
+    return sw_asprintf("%s/" WIRE_LOG_TO, bundle);
 }
 
 /* ---- the log target -------------------------------------------------------------------------- */
@@ -81,7 +81,7 @@ int ctr_log_forward_prepare(const struct ctr *ctr, const struct spec *spec,
     r = t != NULL ? pb_pack(t, &bytes) : -ENOMEM;
     pb_free(t);
     path = target_path(ctr);
-    if (r < 0 || path == NULL)
+    if (r < 0)
         return sw_err_set(err, -ENOMEM, "prepare a log");
     fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
     r = fd >= 0 ? sw_write_all(fd, bytes.data, bytes.len) : -errno;
@@ -140,8 +140,6 @@ static int spawn(struct ctr_log_forwarder *s, struct sw_err *err)
     int ends[2];
     int r;
 
-    if (bundle == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (pipe2(ends, O_CLOEXEC) < 0)
         return sw_err_errno(err, errno, "make a pipe");
     s->stop = sw_fd_aside(ends[1]);
@@ -189,14 +187,8 @@ void ctr_log_forward_start(struct ctr *ctr)
         return;
     if (ctr->forwarder == NULL) {
         ctr->forwarder = sw_calloc(1, sizeof(*ctr->forwarder));
-        if (ctr->forwarder == NULL ||
-            sw_restart_init(&ctr->forwarder->restart, ctr->table->o.loop, &policy, on_timer,
-                            ctr->forwarder, &err) < 0) {
-            log_error("no memory to send the log of container=%.12s", ctr->id);
-            sw_free(ctr->forwarder);
-            ctr->forwarder = NULL;
-            return;
-        }
+        (void)sw_restart_init(&ctr->forwarder->restart, ctr->table->o.loop, &policy, on_timer,
+                              ctr->forwarder, &err);
         ctr->forwarder->ctr = ctr;
         ctr->forwarder->stop = -1;
     }

@@ -36,7 +36,6 @@ struct pair { /* borrowed */
 struct pairs {
     struct pair *v;
     size_t n;
-    bool failed;
 };
 
 static void pairs_fini(struct pairs *p)
@@ -56,7 +55,6 @@ static const char *pairs_get(const struct pairs *p, const char *key, size_t n)
 static void pairs_set(void *arg, const char *key, size_t n, const char *value)
 {
     struct pairs *p = arg;
-    struct pair *more;
 
     for (size_t i = 0; i < p->n; i++) {
         if (p->v[i].n == n && memcmp(p->v[i].key, key, n) == 0) {
@@ -64,12 +62,7 @@ static void pairs_set(void *arg, const char *key, size_t n, const char *value)
             return;
         }
     }
-    more = sw_realloc(p->v, (p->n + 1) * sizeof(*more));
-    if (more == NULL) {
-        p->failed = true;
-        return;
-    }
-    p->v = more;
+    p->v = sw_realloc(p->v, (p->n + 1) * sizeof(*p->v));
     p->v[p->n++] = (struct pair){ key, n, value };
 }
 
@@ -260,7 +253,7 @@ static void pick(struct pairs *out, const struct pairs *from, const char *names,
     for (size_t i = 0; i < from->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *key = sw_strndup(from->v[i].key, from->v[i].n);
 
-        if (key != NULL && regexec(&re, key, 0, NULL, 0) == 0)
+        if (regexec(&re, key, 0, NULL, 0) == 0)
             pairs_set(out, from->v[i].key, from->v[i].n, from->v[i].value);
     }
     regfree(&re);
@@ -308,7 +301,7 @@ static char *join(struct pairs *p)
             sw_buf_putc(&all, ',');
         sw_buf_puts(&all, sw_buf_str(&one));
     }
-    return sw_strdup(sw_buf_str(&all));
+    return sw_allocated(sw_buf_steal(&all));
 }
 
 /* Puts the labels and variables that the options select into @out, and all labels into @labels. */
@@ -325,7 +318,6 @@ static void choose(const struct log_source *s, struct pairs *labels, struct pair
     }
     pick(out, labels, option(s->ctr, "labels"), option(s->ctr, "labels-regex"));
     pick(out, &env, option(s->ctr, "env"), option(s->ctr, "env-regex"));
-    out->failed |= labels->failed || env.failed;
 }
 
 /* Omits the pairs that exceed LOG_ATTRIBUTES_MAX. */
@@ -348,7 +340,7 @@ static char *to_json(struct pairs *p)
     }
     if (all.len > 0)
         sw_buf_putc(&all, '}');
-    return sw_buf_failed(&all) ? NULL : sw_strdup(sw_buf_str(&all));
+    return sw_allocated(sw_buf_steal(&all));
 }
 
 static char *format_attributes(const struct log_source *s, char *(*format)(struct pairs *p))
@@ -363,7 +355,7 @@ static char *format_attributes(const struct log_source *s, char *(*format)(struc
     choose(s, &labels, &out);
     if (expand_tag(s, &labels, &tag, &ignored) == 0 && tag.len > 0)
         pairs_set(&out, "tag", strlen("tag"), sw_buf_str(&tag));
-    return out.failed ? NULL : format(&out);
+    return format(&out);
 }
 
 char *log_attributes(const struct log_source *s)
@@ -378,7 +370,7 @@ char *log_attributes_json(const struct log_source *s)
 
 /* ---- metadata for log servers ---------------------------------------------------------------- */
 
-static int add_extra(Swarm__V1__LogTarget *t, struct pairs *p)
+static void add_extra(Swarm__V1__LogTarget *t, struct pairs *p)
 {
     size_t room = EXTRA_MAX;
 
@@ -392,19 +384,10 @@ static int add_extra(Swarm__V1__LogTarget *t, struct pairs *p)
             continue;
         room -= n;
         l = pb_new(&swarm__v1__label__descriptor);
-        if (l == NULL || pb_add(&t->n_extra, &t->extra, l) < 0) {
-            pb_free(l);
-            return -ENOMEM;
-        }
+        pb_add(&t->n_extra, &t->extra, l);
         l->key = sw_strndup(p->v[i].key, p->v[i].n);
-        if (l->key == NULL) {
-            l->key = (char *)(uintptr_t)protobuf_c_empty_string;
-            return -ENOMEM;
-        }
-        if (pb_set_string(&l->value, p->v[i].value) < 0)
-            return -ENOMEM;
+        pb_set_string(&l->value, p->v[i].value);
     }
-    return 0;
 }
 
 static int fill(Swarm__V1__LogTarget *t, const struct log_source *s)
@@ -421,23 +404,24 @@ static int fill(Swarm__V1__LogTarget *t, const struct log_source *s)
         sw_buf_add(&tag, id.bytes, id.len);
     t->created_ns = s->created_ns;
     t->driver = pb_clone(s->ctr->log_driver);
-    if (t->driver == NULL || extra.failed || sw_buf_failed(&tag) || sw_buf_failed(&command) ||
-        pb_set_string(&t->container_id, s->container_id) < 0 ||
-        pb_set_string(&t->container_name, s->ctr->name) < 0 ||
-        pb_set_string(&t->image_id, s->image != NULL ? s->image->id : "") < 0 ||
-        pb_set_string(&t->image_name, s->ctr->container->image) < 0 ||
-        pb_set_string(&t->command, sw_buf_str(&command)) < 0 ||
-        pb_set_string(&t->hostname, s->hostname) < 0 ||
-        pb_set_string(&t->tag, sw_buf_str(&tag)) < 0)
+    if (sw_buf_failed(&tag) || sw_buf_failed(&command))
         return -ENOMEM;
-    return add_extra(t, &extra);
+    pb_set_string(&t->container_id, s->container_id);
+    pb_set_string(&t->container_name, s->ctr->name);
+    pb_set_string(&t->image_id, s->image != NULL ? s->image->id : "");
+    pb_set_string(&t->image_name, s->ctr->container->image);
+    pb_set_string(&t->command, sw_buf_str(&command));
+    pb_set_string(&t->hostname, s->hostname);
+    pb_set_string(&t->tag, sw_buf_str(&tag));
+    add_extra(t, &extra);
+    return 0;
 }
 
 Swarm__V1__LogTarget *log_target(const struct log_source *s)
 {
     Swarm__V1__LogTarget *t = pb_new(&swarm__v1__log_target__descriptor);
 
-    if (t != NULL && fill(t, s) < 0) {
+    if (fill(t, s) < 0) {
         pb_free(t);
         t = NULL;
     }

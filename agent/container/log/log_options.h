@@ -35,7 +35,7 @@ struct log_source { /* all borrowed */
 };
 
 /** log_attributes() - the selected attributes, sorted by name and URL-encoded, as in
- * "os=linux,tag=web"; "" if there are none. Release with sw_free(); NULL if there is no memory. */
+ * "os=linux,tag=web"; "" if there are none. Release with sw_free(). */
 char *log_attributes(const struct log_source *s);
 
 /** log_attributes_json() - like log_attributes(), as the JSON object for the lines of json-file. */

@@ -17,7 +17,7 @@ struct link_env {     /* all borrowed */
 };
 
 /** link_env_add() - append "NAME=value" entries; a later one overrides an earlier one of the same
- * name. Check for a lack of memory with sw_strs_failed(). */
+ * name. */
 void link_env_add(const struct link_env *l, struct sw_strs *out);
 
 #endif

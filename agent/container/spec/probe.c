@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/container/spec/probe.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -39,7 +38,7 @@ void probe_argv_free(char **argv)
 }
 
 /* ["CMD","x"] runs x; ["CMD-SHELL","text"] gives the text to the image's shell. */
-int probe_argv(const struct probe_config *c, const struct image_config *image, char ***out)
+char **probe_argv(const struct probe_config *c, const struct image_config *image)
 {
     static char sh[] = "/bin/sh";
     static char flag[] = "-c";
@@ -49,19 +48,12 @@ int probe_argv(const struct probe_config *c, const struct image_config *image, c
     size_t n = own ? image->n_shell : SW_ARRAY_LEN(usual);
     char **argv;
 
-    *out = NULL;
     if (c->n_test < 2 || strcmp(c->test[0], "NONE") == 0)
-        return 0;
+        return NULL;
     if (strcmp(c->test[0], "CMD-SHELL") != 0)
         n = 0;
     argv = sw_calloc(n + c->n_test, sizeof(*argv));
-    for (size_t i = 0; argv != NULL && i < n + c->n_test - 1; i++) {
+    for (size_t i = 0; i < n + c->n_test - 1; i++)
         argv[i] = sw_strdup(i < n ? shell[i] : c->test[i - n + 1]);
-        if (argv[i] == NULL) {
-            probe_argv_free(argv);
-            argv = NULL;
-        }
-    }
-    *out = argv;
-    return argv != NULL ? 0 : -ENOMEM;
+    return argv;
 }

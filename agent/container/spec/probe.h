@@ -17,9 +17,9 @@ struct probe_config {  /* borrows from the container's and the image's configura
 /** probe_merge() - merge the two; either may be NULL. */
 void probe_merge(struct probe_config *out, const Swarm__V1__HealthConfig *given,
                  const struct image_config *image);
-/** probe_argv() - the command to run in the container. @out: returned, release with
- * probe_argv_free(); NULL if there is no health check. Return: 0; -ENOMEM. */
-int probe_argv(const struct probe_config *c, const struct image_config *image, char ***out);
+/** probe_argv() - the command to run in the container. Return: release with
+ * probe_argv_free(); NULL if there is no health check. */
+char **probe_argv(const struct probe_config *c, const struct image_config *image);
 void probe_argv_free(char **argv);
 
 #endif

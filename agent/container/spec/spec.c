@@ -15,17 +15,10 @@
 #include "common/rules/endpoint_options.h"
 #include "common/rules/signal_name.h"
 
-void spec_push(struct spec *s, struct sw_strs *l, const char *text)
-{
-    sw_strs_add(l, text);
-    s->failed |= sw_strs_failed(l);
-}
-
 const char *spec_keep(struct spec *s, char *text)
 {
     sw_strs_take(&s->owned, text);
-    s->failed |= sw_strs_failed(&s->owned);
-    return sw_strs_failed(&s->owned) ? NULL : text;
+    return text;
 }
 
 void spec_free(struct spec *s)
@@ -61,17 +54,17 @@ static int build_argv(struct spec *s, const struct spec_input *in, struct sw_err
 
     if (c->n_command > 0) {
         for (size_t i = 0; !blank && i < c->n_command; i++)
-            spec_push(s, &s->argv, c->command[i]);
+            sw_strs_add(&s->argv, c->command[i]);
     } else if (in->ctr->options == NULL || !in->ctr->options->no_entrypoint) {
         for (size_t i = 0; i < in->image->n_entrypoint; i++)
-            spec_push(s, &s->argv, in->image->entrypoint[i]);
+            sw_strs_add(&s->argv, in->image->entrypoint[i]);
     }
     if (c->n_args > 0) {
         for (size_t i = 0; i < c->n_args; i++)
-            spec_push(s, &s->argv, c->args[i]);
+            sw_strs_add(&s->argv, c->args[i]);
     } else if (c->n_command == 0) {
         for (size_t i = 0; i < in->image->n_cmd; i++)
-            spec_push(s, &s->argv, in->image->cmd[i]);
+            sw_strs_add(&s->argv, in->image->cmd[i]);
     }
     if (s->argv.n == 0)
         return sw_err_set(err, SW_E_INVALID, "no command specified");
@@ -159,9 +152,9 @@ static void build_confinement(struct spec *s, const Swarm__V1__ContainerSpec *c)
     const Swarm__V1__Privileges *p = c->privileges;
 
     for (size_t i = 0; i < c->n_cap_add; i++)
-        spec_push(s, &s->cap_add, c->cap_add[i]);
+        sw_strs_add(&s->cap_add, c->cap_add[i]);
     for (size_t i = 0; i < c->n_cap_drop; i++)
-        spec_push(s, &s->cap_drop, c->cap_drop[i]);
+        sw_strs_add(&s->cap_drop, c->cap_drop[i]);
     s->c.cap_add = spec_list(&s->cap_add);
     s->c.cap_drop = spec_list(&s->cap_drop);
     if (p == NULL)
@@ -193,9 +186,9 @@ static int build_process(struct spec *s, const struct spec_input *in, struct sw_
         c->dir[0] != '\0' ? c->dir : (in->image->workdir[0] != '\0' ? in->image->workdir : NULL);
     s->c.user = c->user[0] != '\0' ? c->user : in->image->user;
     for (size_t i = 0; i < c->n_groups; i++)
-        spec_push(s, &s->groups, c->groups[i]);
+        sw_strs_add(&s->groups, c->groups[i]);
     for (size_t i = 0; in->cdi != NULL && i < in->cdi->groups.n; i++)
-        spec_push(s, &s->groups, in->cdi->groups.v[i]);
+        sw_strs_add(&s->groups, in->cdi->groups.v[i]);
     s->c.groups = spec_list(&s->groups);
     s->c.tty = c->tty;
     s->c.open_stdin = c->open_stdin;
@@ -243,9 +236,9 @@ static int build_all(struct spec *s, const struct spec_input *in, struct sw_err 
     int r;
 
     for (size_t i = 0; i < in->image->n_lower; i++)
-        spec_push(s, &s->lower, in->image->lower[i]);
+        sw_strs_add(&s->lower, in->image->lower[i]);
     if (in->image->no_layers != NULL)
-        spec_push(s, &s->lower, in->image->no_layers);
+        sw_strs_add(&s->lower, in->image->no_layers);
     s->c.lower = spec_list(&s->lower);
     s->c.upper = spec_keep(s, sw_asprintf("%s/upper", in->bundle));
     s->c.work = spec_keep(s, sw_asprintf("%s/work", in->bundle));
@@ -276,14 +269,10 @@ int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *er
     struct spec *s = sw_calloc(1, sizeof(*s));
     int r;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     container_spec_init(&s->c);
     s->c.id = in->container_id;
     s->c.bundle = in->bundle;
     r = in->summary ? build_summary(s, in, err) : build_all(s, in, err);
-    if (s->failed) /* any other error may be a consequence, such as "no command specified" */
-        r = sw_err_set(err, -ENOMEM, "out of memory");
     if (r < 0) {
         spec_free(s);
         return r;

@@ -11,7 +11,6 @@ struct merge {
     size_t n;
     struct sw_map by_name; /* to the element of @slots */
     struct sw_strs names;  /* owns the keys of @by_name */
-    bool failed;
 };
 
 static void set(struct merge *m, const char *text)
@@ -21,14 +20,11 @@ static void set(struct merge *m, const char *text)
     const char *name;
 
     sw_strs_add_n(&m->names, text, len);
-    m->failed |= sw_strs_failed(&m->names);
-    if (m->failed)
-        return;
     name = m->names.v[m->names.n - 1];
     slot = sw_strmap_get(&m->by_name, name);
     if (slot == NULL || *slot == NULL) {
         slot = &m->slots[m->n++];
-        m->failed |= sw_strmap_put(&m->by_name, name, slot) < 0;
+        sw_strmap_set(&m->by_name, name, slot);
     }
     *slot = text[len] == '=' ? text : NULL;
 }
@@ -43,10 +39,6 @@ void spec_env(struct spec *s, const struct spec_input *in)
     while (in->link_env != NULL && in->link_env[n_links] != NULL)
         n_links++;
     m.slots = sw_calloc(n_links + in->image->n_env + c->n_env + n_cdi + 1, sizeof(*m.slots));
-    if (m.slots == NULL) {
-        s->failed = true;
-        return;
-    }
     sw_map_init(&m.by_name);
     for (size_t i = 0; i < n_links; i++)
         set(&m, in->link_env[i]);
@@ -58,8 +50,7 @@ void spec_env(struct spec *s, const struct spec_input *in)
         set(&m, in->cdi->env.v[i]);
     for (size_t i = 0; i < m.n; i++)
         if (m.slots[i] != NULL)
-            spec_push(s, &s->env, m.slots[i]);
-    s->failed |= m.failed;
+            sw_strs_add(&s->env, m.slots[i]);
     sw_map_fini(&m.by_name);
     sw_strs_fini(&m.names);
     sw_free(m.slots);

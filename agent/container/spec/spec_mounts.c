@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * spec_mounts.c - the mounts of a container: binds, tmpfs, volumes and images. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/container/spec/spec_priv.h"
@@ -83,7 +82,7 @@ static int mount_device(struct spec *s, const struct spec_input *in, const Swarm
     out->type = CONTAINER_MOUNT_FS;
     out->fs_type = type;
     out->fs_options = address != NULL ? spec_keep(s, volume_servers_options(m, address)) : o;
-    return s->failed ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    return 0;
 }
 
 /* The directory of anonymous volumes: in this container's bundle, or in that of the container that
@@ -115,8 +114,6 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
         volumes = own;
     if (name[0] == '\0')
         name = anonymous_name(s, in, out->target);
-    if (name == NULL || own == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (!is_valid_volume_name(name))
         return sw_err_set(err, SW_E_INVALID,
                           "create %s: \"%s\" includes invalid characters for a local volume name, "
@@ -132,14 +129,13 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
         out->subpath_optional = in->provisional;
     }
     if (volumes != own && is_in_memory(option(m, "type"))) {
-        spec_push(s, &s->volumes, spec_keep(s, sw_asprintf("%s/%s/_data", volumes, name)));
+        sw_strs_take(&s->volumes, sw_asprintf("%s/%s/_data", volumes, name));
         out->share_lock = spec_keep(s, sw_asprintf("%s/%s/mount.lock", volumes, name));
     }
     if (option(m, "device")[0] != '\0')
         return mount_device(s, in, m, out, err);
     dir = spec_keep(s, sw_asprintf("%s/%s/_data", volumes, name));
-    if (dir != NULL)
-        spec_push(s, &s->volumes, dir);
+    sw_strs_add(&s->volumes, dir);
     out->type = CONTAINER_MOUNT_BIND;
     out->source = dir;
     out->keep_owners = true;
@@ -156,8 +152,7 @@ static const char *const *keep_layers(struct spec *s, char *const *from, size_t 
 {
     const char **layers = sw_calloc(n + 1, sizeof(*layers));
 
-    if (spec_keep(s, (char *)layers) == NULL)
-        return NULL;
+    (void)spec_keep(s, (char *)layers);
     for (size_t i = 0; i < n; i++)
         layers[i] = spec_keep(s, sw_strdup(from[i]));
     return layers;
@@ -185,7 +180,7 @@ static int mount_image(struct spec *s, const struct spec_input *in, const Swarm_
         upper[0] != '\0'
             ? upper
             : spec_keep(s, sw_asprintf("%s/image-%zu", in->bundle, (size_t)(out - s->mounts)));
-    return s->failed ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    return 0;
 }
 
 static int build_mount(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
@@ -247,8 +242,6 @@ int spec_mounts(struct spec *s, const struct spec_input *in, struct sw_err *err)
     size_t n = 0;
 
     s->mounts = sw_calloc(c->n_mounts + volumes + n_cdi + 1, sizeof(*s->mounts));
-    if (s->mounts == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     for (; n < c->n_mounts; n++) {
         int r = build_mount(s, in, c->mounts[n], &s->mounts[n], err);
 

@@ -16,10 +16,6 @@ static void add_devices(struct spec *s, Swarm__V1__ContainerDevice *const *devic
     const struct cdi_edits *cdi = in->cdi != NULL ? in->cdi : &no_edits;
 
     s->devices = sw_calloc(n + cdi->n_devices + 1, sizeof(*s->devices));
-    if (s->devices == NULL) {
-        s->failed = true;
-        return;
-    }
     for (size_t i = 0; i < n; i++)
         s->devices[i] =
             (struct container_device){ .source = devices[i]->source,
@@ -34,12 +30,12 @@ static void add_devices(struct spec *s, Swarm__V1__ContainerDevice *const *devic
 }
 
 /* Return: never NULL, which would select the default paths. */
-static const char *const *path_list(struct spec *s, struct sw_strs *l, char *const *paths, size_t n)
+static const char *const *path_list(struct sw_strs *l, char *const *paths, size_t n)
 {
     static const char *const empty[] = { NULL };
 
     for (size_t i = 0; i < n; i++)
-        spec_push(s, l, paths[i]);
+        sw_strs_add(l, paths[i]);
     return l->n > 0 ? spec_list(l) : empty;
 }
 
@@ -51,10 +47,6 @@ static enum container_ns namespace_of(bool host)
 static void add_block_limits(struct spec *s, const Swarm__V1__StandaloneOptions *o)
 {
     s->block_limits = sw_calloc(o->n_block_limits + 1, sizeof(*s->block_limits));
-    if (s->block_limits == NULL) {
-        s->failed = true;
-        return;
-    }
     for (size_t i = 0; i < o->n_block_limits; i++)
         s->block_limits[i] = (struct container_block_limit){
             (enum container_block)o->block_limits[i]->what, /* both enums have the same values */
@@ -76,12 +68,12 @@ void spec_options(struct spec *s, const struct spec_input *in)
     s->c.privileged = o->privileged;
     s->c.unmask = o->unmasked;
     if (o->has_masked_paths)
-        s->c.masked_paths = path_list(s, &s->masked, o->masked_paths, o->n_masked_paths);
+        s->c.masked_paths = path_list(&s->masked, o->masked_paths, o->n_masked_paths);
     if (o->has_readonly_paths)
-        s->c.readonly_paths = path_list(s, &s->readonly, o->readonly_paths, o->n_readonly_paths);
+        s->c.readonly_paths = path_list(&s->readonly, o->readonly_paths, o->n_readonly_paths);
     add_devices(s, o->devices, o->n_devices, in);
     for (size_t i = 0; i < o->n_device_rules; i++)
-        spec_push(s, &s->rules, o->device_rules[i]);
+        sw_strs_add(&s->rules, o->device_rules[i]);
     s->c.device_rules = spec_list(&s->rules);
     s->c.shm_bytes = (uint64_t)o->shm_bytes;
     s->c.tty_rows = o->tty_rows;
@@ -94,7 +86,7 @@ void spec_options(struct spec *s, const struct spec_input *in)
         s->c.userns = CONTAINER_USERNS_HOST;
     s->c.no_shm = o->no_shm;
     for (size_t i = 0; i < o->n_folders; i++)
-        spec_push(s, &s->folders, o->folders[i]);
+        sw_strs_add(&s->folders, o->folders[i]);
     s->c.folders = spec_list(&s->folders);
     s->c.cgroup_ns = namespace_of(o->host_cgroup);
     r->cpu_shares = (uint64_t)o->cpu_shares;

@@ -17,12 +17,9 @@ struct spec {
     struct container_pair *sysctls;
     struct container_device *devices;
     struct container_block_limit *block_limits;
-    bool failed;
 };
 
-/** spec_push() - append a copy of @text. If it is NULL or memory runs out, @s is marked as failed. */
-void spec_push(struct spec *s, struct sw_strs *l, const char *text);
-/** spec_keep() - hand @text over to @s. Return: @text; NULL if @s is now marked as failed. */
+/** spec_keep() - hand @text over to @s. Return: @text. */
 const char *spec_keep(struct spec *s, char *text);
 /** spec_mounts() - fill s->c.mounts with the configured mounts, followed by the image's volumes and
  * the mounts of CDI devices. */

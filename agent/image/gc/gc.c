@@ -111,7 +111,6 @@ static void on_tick(void *arg)
     struct gc_goal goal = { .used_before_ns = sw_now_ns() - gc->o.min_age_ns,
                             .done = on_run_done,
                             .arg = gc };
-    struct sw_err err;
 
     sw_timer_start(&gc->tick, TICK_MS);
     touch_images_in_use(s);
@@ -119,26 +118,20 @@ static void on_tick(void *arg)
     if (gc->run != NULL || s->sweep_wanted || s->sweeping)
         return;
     goal.bytes = excess_bytes(gc);
-    if (goal.bytes > 0 && is_run_due(gc, goal.used_before_ns) &&
-        gc_run_start(&gc->run, &gc->o, &gc->runs, &goal, &err) < 0)
-        log_warn("%s", err.msg);
+    if (goal.bytes > 0 && is_run_due(gc, goal.used_before_ns))
+        gc->run = gc_run_start(&gc->o, &gc->runs, &goal);
 }
 
-int image_gc_new(struct image_gc **out, const struct image_gc_options *o, struct sw_err *err)
+struct image_gc *image_gc_new(const struct image_gc_options *o)
 {
     struct image_gc *gc = sw_calloc(1, sizeof(*gc));
+    struct sw_err unused;
 
-    if (gc == NULL)
-        return sw_err_set(err, -ENOMEM, "start the garbage collection of images");
     gc->o = *o;
     sw_list_init(&gc->runs);
-    if (sw_timer_init(&gc->tick, o->swarm->loop, on_tick, gc, err) < 0) {
-        sw_free(gc);
-        return err->code;
-    }
+    (void)sw_timer_init(&gc->tick, o->swarm->loop, on_tick, gc, &unused);
     sw_timer_start(&gc->tick, TICK_MS);
-    *out = gc;
-    return 0;
+    return gc;
 }
 
 void image_gc_stop(struct image_gc *gc)
@@ -160,5 +153,6 @@ int image_gc_collect(struct image_gc *gc, struct image_gc_run **out, image_gc_do
 
     if (gc->stopped.code != 0)
         return sw_err_set(err, gc->stopped.code, "%s", gc->stopped.msg);
-    return gc_run_start(out, &gc->o, &gc->runs, &goal, err);
+    *out = gc_run_start(&gc->o, &gc->runs, &goal);
+    return 0;
 }

@@ -28,9 +28,8 @@ struct image_gc_options {
     void *arg;
 };
 
-/** image_gc_new() - start watching the disk. @o is copied. Release @out with image_gc_free().
- * Return: 0; -ENOMEM. */
-int image_gc_new(struct image_gc **out, const struct image_gc_options *o, struct sw_err *err);
+/** image_gc_new() - start watching the disk. @o is copied. Release the result with image_gc_free(). */
+struct image_gc *image_gc_new(const struct image_gc_options *o);
 /** image_gc_stop() - call it before the store is closed. Runs end with SW_E_CANCELED, possibly
  * inside this call, and from then on the functions below fail with it. */
 void image_gc_stop(struct image_gc *gc);
@@ -52,7 +51,7 @@ typedef void image_gc_done(void *arg, const struct image_gc_result *result,
  * @out:  borrowed until @done or image_gc_cancel()
  * @done: runs once, never from within this call
  *
- * Return: 0; SW_E_CANCELED; -ENOMEM.
+ * Return: 0; SW_E_CANCELED.
  */
 int image_gc_collect(struct image_gc *gc, struct image_gc_run **out, image_gc_done *done, void *arg,
                      struct sw_err *err);

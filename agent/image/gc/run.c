@@ -7,7 +7,6 @@
  * when the reply arrives. Several runs may therefore overlap. */
 #include "agent/image/gc/run.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -181,55 +180,35 @@ static int apply_reply(struct image_gc_run *run, const uint8_t *bytes, size_t le
 
 /* ---- asking ---- */
 
-static int add_string(size_t *n, char ***list, const char *text)
-{
-    char *copy = sw_strdup(text);
-
-    if (copy != NULL && pb_add(n, list, copy) == 0)
-        return 0;
-    sw_free(copy);
-    return -ENOMEM;
-}
-
 /* digests[0] is the image ID, followed by one entry for each of @img->digests. */
-static int add_to_batch(Swarm__V1__ReleaseImagesRequest *batch, const struct image *img)
+static void add_to_batch(Swarm__V1__ReleaseImagesRequest *batch, const struct image *img)
 {
     Swarm__V1__UnusedImage *m = pb_new(&swarm__v1__unused_image__descriptor);
-    int r = m != NULL ? pb_add(&batch->n_images, &batch->images, m) : -ENOMEM;
 
-    if (r < 0) {
-        pb_free(m);
-        return r;
-    }
+    pb_add(&batch->n_images, &batch->images, m);
     /* A tag that came from a peer may exist in no registry, even if the image does. */
     m->in_registry = img->names.n > 0 ? img->pulled : image_is_in_registry(img);
-    r = pb_set_string(&m->manifest, img->manifest);
-    if (r == 0)
-        r = add_string(&m->n_digests, &m->digests, img->id);
-    for (size_t i = 0; r == 0 && i < img->digests.n; i++) {
+    pb_set_string(&m->manifest, img->manifest);
+    pb_add(&m->n_digests, &m->digests, sw_strdup(img->id));
+    for (size_t i = 0; i < img->digests.n; i++) {
         const char *at = strchr(img->digests.v[i], '@');
 
-        r = add_string(&m->n_digests, &m->digests, at != NULL ? at + 1 : img->digests.v[i]);
+        pb_add(&m->n_digests, &m->digests, sw_strdup(at != NULL ? at + 1 : img->digests.v[i]));
     }
-    for (size_t i = 0; r == 0 && i < img->names.n; i++)
-        r = add_string(&m->n_names, &m->names, img->names.v[i]);
-    return r;
+    for (size_t i = 0; i < img->names.n; i++)
+        pb_add(&m->n_names, &m->names, sw_strdup(img->names.v[i]));
 }
 
-static int fill_batch(struct image_gc_run *run)
+static void fill_batch(struct image_gc_run *run)
 {
-    int r;
-
     pb_free(run->batch);
     run->batch = pb_new(&swarm__v1__release_images_request__descriptor);
-    r = run->batch != NULL ? 0 : -ENOMEM;
-    while (r == 0 && run->next < run->n_candidates && run->batch->n_images < BATCH_IMAGES) {
+    while (run->next < run->n_candidates && run->batch->n_images < BATCH_IMAGES) {
         const struct image *img = find_candidate(run, run->candidates[run->next++].id);
 
         if (img != NULL)
-            r = add_to_batch(run->batch, img);
+            add_to_batch(run->batch, img);
     }
-    return r < 0 ? sw_err_set(&run->err, r, "list the unused images") : 0;
 }
 
 static void ask_next(void *arg);
@@ -260,7 +239,8 @@ static void ask_next(void *arg)
                                 .handle = &run->call };
     struct sw_err err;
 
-    if (fill_batch(run) < 0 || run->batch->n_images == 0) {
+    fill_batch(run);
+    if (run->batch->n_images == 0) {
         finish(run);
         return;
     }
@@ -281,18 +261,14 @@ static int by_last_use(const void *left, const void *right)
     return a->used_ns != b->used_ns ? (a->used_ns < b->used_ns ? -1 : 1) : strcmp(a->id, b->id);
 }
 
-int gc_run_start(struct image_gc_run **out, const struct image_gc_options *o, struct sw_list *runs,
-                 const struct gc_goal *goal, struct sw_err *err)
+struct image_gc_run *gc_run_start(const struct image_gc_options *o, struct sw_list *runs,
+                                  const struct gc_goal *goal)
 {
     const struct image_store *s = o->swarm->images;
     struct image_gc_run *run = sw_calloc(1, sizeof(*run) + s->n_images * sizeof(struct candidate));
+    struct sw_err unused;
 
-    if (run == NULL)
-        return sw_err_set(err, -ENOMEM, "list the unused images");
-    if (sw_timer_init(&run->start, o->swarm->loop, ask_next, run, err) < 0) {
-        sw_free(run);
-        return err->code;
-    }
+    (void)sw_timer_init(&run->start, o->swarm->loop, ask_next, run, &unused);
     sw_list_push_back(runs, &run->link);
     run->o = o;
     run->goal = *goal;
@@ -307,6 +283,5 @@ int gc_run_start(struct image_gc_run **out, const struct image_gc_options *o, st
     }
     qsort(run->candidates, run->n_candidates, sizeof(struct candidate), by_last_use);
     sw_timer_start(&run->start, 0);
-    *out = run;
-    return 0;
+    return run;
 }

@@ -18,8 +18,8 @@ bool gc_is_candidate(const struct image_store *s, const struct image *img, int64
 
 /** gc_run_start() - like image_gc_collect(). @o is borrowed, and the run is in the list @runs, until
  * it ends. @goal is copied. */
-int gc_run_start(struct image_gc_run **out, const struct image_gc_options *o, struct sw_list *runs,
-                 const struct gc_goal *goal, struct sw_err *err);
+struct image_gc_run *gc_run_start(const struct image_gc_options *o, struct sw_list *runs,
+                                  const struct gc_goal *goal);
 /** gc_run_stop_all() - end the @runs with @why, except those that only wait for the index to be
  * written. */
 void gc_run_stop_all(struct sw_list *runs, const struct sw_err *why);

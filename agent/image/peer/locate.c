@@ -190,11 +190,7 @@ void image_locate_and_fetch(const struct image_swarm *s, const char *reference, 
     struct image_ref ref;
     struct sw_err err;
 
-    if (f == NULL || sw_timer_init(&f->later, s->loop, fetch_failed_later, f, &err) < 0) {
-        log_error("no memory to fetch image=%s", reference);
-        sw_free(f);
-        return;
-    }
+    (void)sw_timer_init(&f->later, s->loop, fetch_failed_later, f, &err);
     f->swarm = s;
     f->on_workers = on_workers;
     f->done = done;
@@ -325,8 +321,6 @@ static int ask(const struct image_swarm *s, const char *name, bool digest_only,
     if (r < 0)
         return r;
     q = sw_calloc(1, sizeof(*q));
-    if (q == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     q->swarm = s;
     q->digest_only = digest_only;
     q->done = done;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/image/peer/locate_names.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "agent/image/peer/locate.h"
@@ -25,18 +24,14 @@ struct image_names {
     char engine[];
 };
 
-int image_names_new(struct image_names **out, const struct image_store *images, const char *engine,
-                    struct sw_err *err)
+struct image_names *image_names_new(const struct image_store *images, const char *engine)
 {
     struct image_names *all = sw_calloc(1, sizeof(*all) + strlen(engine) + 1);
 
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "track image tags");
     all->images = images;
     sw_map_init(&all->notes);
     strcpy(all->engine, engine);
-    *out = all;
-    return 0;
+    return all;
 }
 
 static void drop_unlisted(struct image_names *all)
@@ -72,13 +67,10 @@ static void note(struct image_names *all, const char *name, int64_t given_ns)
         return;
     sw_free(sw_strmap_del(&all->notes, full));
     n = sw_calloc(1, sizeof(*n) + strlen(full) + 1);
-    if (n == NULL)
-        return;
     strcpy(n->name, full);
     strcpy(n->digest, img->manifest);
     n->given_ns = given_ns;
-    if (sw_strmap_put(&all->notes, n->name, n) < 0)
-        sw_free(n);
+    sw_strmap_set(&all->notes, n->name, n);
 }
 
 void image_names_given(struct image_names *all, const char *name)
@@ -91,40 +83,35 @@ void image_names_taken_over(struct image_names *all, const char *name)
     note(all, name, 0);
 }
 
-static int add(struct image_names *all, const struct image *img, const char *name,
-               Swarm__V1__ImageNames *list)
+static void add(struct image_names *all, const struct image *img, const char *name,
+                Swarm__V1__ImageNames *list)
 {
     Swarm__V1__GivenName *g = pb_new(&swarm__v1__given_name__descriptor);
     struct note *n = sw_strmap_get(&all->notes, name);
 
-    if (g == NULL || pb_set_string(&g->name, name) < 0 ||
-        pb_set_string(&g->digest, img->manifest) < 0 ||
-        pb_add(&list->n_names, &list->names, g) < 0) {
-        pb_free(g);
-        return -ENOMEM;
-    }
+    pb_set_string(&g->name, name);
+    pb_set_string(&g->digest, img->manifest);
+    pb_add(&list->n_names, &list->names, g);
     g->given_ns = (uint64_t)img->tagged_ns;
     if (n != NULL && strcmp(n->digest, img->manifest) == 0) {
         n->listed = true;
         g->given_ns = (uint64_t)n->given_ns;
         g->exact = n->given_ns != 0;
     }
-    return 0;
 }
 
 Swarm__V1__ImageNames *image_names_list(void *arg)
 {
-    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ImageNames *list = pb_new(&swarm__v1__image_names__descriptor);
     struct image_names *all = arg;
-    int r = list != NULL ? pb_set_string(&list->engine, all->engine) : -ENOMEM;
 
-    for (size_t i = 0; r == 0 && i < image_count(all->images); i++) {
+    pb_set_string(&list->engine, all->engine);
+    for (size_t i = 0; i < image_count(all->images); i++) {
         const struct image *img = image_at(all->images, i);
 
-        for (size_t k = 0; r == 0 && k < img->names.n && list->n_names < LISTED_MAX; k++)
-            r = add(all, img, img->names.v[k], list);
+        for (size_t k = 0; k < img->names.n && list->n_names < LISTED_MAX; k++)
+            add(all, img, img->names.v[k], list);
     }
     drop_unlisted(all);
-    return r == 0 ? sw_steal(list) : NULL;
+    return list;
 }

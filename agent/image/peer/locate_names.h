@@ -14,10 +14,8 @@
 
 struct image_names; /* opaque */
 
-/** image_names_new() - @images is borrowed; @engine, the engine ID, is copied.
- * Return: 0; -ENOMEM. */
-int image_names_new(struct image_names **out, const struct image_store *images, const char *engine,
-                    struct sw_err *err);
+/** image_names_new() - @images is borrowed; @engine, the engine ID, is copied. */
+struct image_names *image_names_new(const struct image_store *images, const char *engine);
 void image_names_free(struct image_names *all);
 
 /** image_names_given(), image_names_taken_over() - record that a local image has just received the
@@ -26,7 +24,7 @@ void image_names_given(struct image_names *all, const char *name);
 void image_names_taken_over(struct image_names *all, const char *name);
 
 /** image_names_list() - build the report; @arg is the struct image_names.
- * Return: a message for pb_free(); NULL if out of memory. */
+ * Return: a message for pb_free(). */
 Swarm__V1__ImageNames *image_names_list(void *arg);
 
 #endif

@@ -180,10 +180,10 @@ static void dial(struct question *q)
     question_end(q, NULL, &err);
 }
 
-static int copy(struct question *q, const struct image_fetch_options *opt)
+static void copy(struct question *q, const struct image_fetch_options *opt)
 {
     q->reference = sw_strdup(opt->reference);
-    return q->reference != NULL ? peer_list_init(&q->peers, opt) : -ENOMEM;
+    peer_list_init(&q->peers, opt);
 }
 
 int image_ask(struct image_fetcher *f, const struct image_fetch_options *opt,
@@ -201,7 +201,8 @@ int image_ask(struct image_fetcher *f, const struct image_fetch_options *opt,
     q->done = done;
     q->arg = arg;
     q->ms = opt->stall_ms > 0 ? opt->stall_ms : ASK_MS;
-    if (copy(q, opt) < 0 || sw_timer_init(&q->timer, f->loop, on_time, q, err) < 0) {
+    copy(q, opt);
+    if (sw_timer_init(&q->timer, f->loop, on_time, q, err) < 0) {
         question_free(q);
         return sw_err_set(err, -ENOMEM, "ask for an image");
     }

@@ -515,12 +515,7 @@ static struct transfer *transfer_new(struct image_fetcher *f, const struct image
     if (t == NULL)
         return NULL;
     t->reference = sw_strdup(opt->reference);
-    if (t->reference == NULL || peer_list_init(&t->peers, opt) < 0) {
-        peer_list_fini(&t->peers);
-        sw_free(t->reference);
-        sw_free(t);
-        return NULL;
-    }
+    peer_list_init(&t->peers, opt);
     t->f = f;
     t->ref = *ref;
     t->stall_ms = opt->stall_ms > 0 ? opt->stall_ms : STALL_MS;

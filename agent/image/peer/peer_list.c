@@ -1,25 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/image/peer/peer_list.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 
 #define FAILURES_BEFORE_RELAY 3u /* each may have cost a connect timeout */
 
-int peer_list_init(struct peer_list *l, const struct image_fetch_options *opt)
+void peer_list_init(struct peer_list *l, const struct image_fetch_options *opt)
 {
     *l = (struct peer_list){ .addresses = sw_calloc(opt->n_addresses, sizeof(*l->addresses)),
                              .nodes = sw_calloc(opt->n_addresses, sizeof(*l->nodes)) };
-    if (l->addresses == NULL || l->nodes == NULL)
-        return -ENOMEM;
     for (; l->n < opt->n_addresses; l->n++) {
         l->nodes[l->n] = opt->nodes != NULL ? opt->nodes[l->n] : 0;
         l->addresses[l->n] = sw_strdup(opt->addresses[l->n]);
-        if (l->addresses[l->n] == NULL)
-            return -ENOMEM;
     }
-    return 0;
 }
 
 void peer_list_fini(struct peer_list *l)

@@ -18,9 +18,8 @@ struct peer_list {
     uint64_t holder; /* its node if it goes through the leader, otherwise 0 */
 };
 
-/** peer_list_init() - copy the peers of @opt. Release @l with peer_list_fini(), also on failure.
- * Return: 0 or -ENOMEM. */
-int peer_list_init(struct peer_list *l, const struct image_fetch_options *opt);
+/** peer_list_init() - copy the peers of @opt. Release @l with peer_list_fini(). */
+void peer_list_init(struct peer_list *l, const struct image_fetch_options *opt);
 void peer_list_fini(struct peer_list *l);
 /** peer_list_next() - begin the next attempt. Return: the address to dial, borrowed until the next
  * turn of the loop; NULL if none is left. */

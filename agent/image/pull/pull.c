@@ -217,7 +217,6 @@ static int record_names(struct pull *p, const struct found *f, const char *tag, 
 {
     char full[IMAGE_REF_MAX + 32];
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
-    int r = 0;
 
     if (p->unnamed_id != NULL) {
         memcpy(p->id, img->id, sizeof(p->id));
@@ -225,18 +224,11 @@ static int record_names(struct pull *p, const struct found *f, const char *tag, 
     }
     if (tag != NULL) {
         (void)snprintf(full, sizeof(full), "%s:%s", p->ref.name, tag);
-        r = sw_strs_insert(&names, full);
+        sw_strs_insert(&names, full);
     }
     (void)snprintf(full, sizeof(full), "%s@%s", p->ref.name, f->top);
-    if (r == 0)
-        r = sw_strs_insert(&names, full);
-    if (r < 0) {
-        image_free(img);
-        r = sw_err_set(err, r, "pull image");
-    } else {
-        r = op_found(p->op, img, names.v, names.n, err);
-    }
-    return r;
+    sw_strs_insert(&names, full);
+    return op_found(p->op, img, names.v, names.n, err);
 }
 
 static int get_parts(const struct pull *p, struct stage *s, const struct found *f,
@@ -250,9 +242,9 @@ static int get_parts(const struct pull *p, struct stage *s, const struct found *
     struct pull_layers get = {
         p->op, s, &p->from, &p->say, m, facts, pull_blob_is_there(s, m->config.digest)
     };
-    int r = blobs == NULL ? sw_err_set(err, -ENOMEM, "pull image") : 0;
+    int r = 0;
 
-    if (r == 0 && m->n_items != facts->n_diff_ids)
+    if (m->n_items != facts->n_diff_ids)
         r = sw_err_set(err, SW_E_INVALID, "the image has %zu layers, its config names %zu",
                        m->n_items, facts->n_diff_ids);
     if (r == 0)
@@ -301,8 +293,6 @@ static int use_stored_layers(struct stage *s, struct found *f, const struct conf
         d->size = (uint64_t)st.st_size;
         sw_free(d->media_type);
         d->media_type = sw_strdup(MEDIA_DOCKER_LAYER);
-        if (d->media_type == NULL)
-            return sw_err_set(err, -ENOMEM, "pull image");
     }
     json = manifest_make(&m->config, m->items, m->n_items, &len);
     sw_buf_clear(&f->json);
@@ -459,10 +449,6 @@ int image_pull(struct image_store *s, struct image_op **out, const struct image_
     struct op_options opt = { pull_run, p, pull_free, &op_cb, p, OP_REGISTRY, on_notify, false };
     int r;
 
-    if (p == NULL) {
-        what->from.free(what->from.arg);
-        return sw_err_set(err, -ENOMEM, "pull image");
-    }
     p->from = what->from;
     p->ref = *what->ref;
     p->unnamed_id = what->unnamed_id;

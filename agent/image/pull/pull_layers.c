@@ -100,8 +100,8 @@ static int feed_partial(struct feed *f, struct sw_err *err)
     struct stat st;
     ssize_t n = 1;
 
-    if (piece == NULL || fstat(f->file, &st) < 0)
-        return sw_err_errno(err, piece == NULL ? ENOMEM : errno, "read image data");
+    if (fstat(f->file, &st) < 0)
+        return sw_err_errno(err, errno, "read image data");
     if ((uint64_t)st.st_size > f->blob->size && ftruncate(f->file, 0) < 0)
         return sw_err_errno(err, errno, "write image data");
     while (n > 0) {
@@ -270,21 +270,14 @@ static int run_lanes(struct job *j, struct sw_err *err)
                                       .end = end_lane,
                                       .arg = j,
                                       .cancel_fd = j->p->op->cancel_fd };
-    struct sw_err local;
     int r;
 
     j->stages = sw_calloc(IMAGE_LANES, sizeof(*j->stages));
-    if (j->stages == NULL)
-        return sw_err_set(err, -ENOMEM, "pull layers");
     for (unsigned i = 0; i < IMAGE_LANES; i++)
         stage_lane(&j->stages[i], j->p->stage);
     r = parallel_run(&all, err);
-    for (unsigned i = 0; i < IMAGE_LANES; i++) {
-        if (stage_join(j->p->stage, &j->stages[i], &local) < 0 && r == 0) {
-            *err = local;
-            r = err->code;
-        }
-    }
+    for (unsigned i = 0; i < IMAGE_LANES; i++)
+        stage_join(j->p->stage, &j->stages[i]);
     sw_free(j->stages);
     return r;
 }
@@ -297,8 +290,6 @@ int pull_layers(const struct pull_layers *p, struct staged_blob *blobs,
     struct job j = { .p = p, .missing = missing };
     int r = 0;
 
-    if (missing == NULL)
-        return sw_err_set(err, -ENOMEM, "pull layers");
     if (find_missing(p, missing) > 0)
         r = run_lanes(&j, err);
     for (size_t i = 0; r == 0 && i < m->n_items; i++) {

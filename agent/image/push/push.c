@@ -3,7 +3,6 @@
  *
  * The description of each image is copied when the push begins. Its blobs remain on disk, because
  * the store is not swept while an operation runs. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -179,20 +178,15 @@ static void find_mount(const struct image_store *s, const struct image_ref *ref,
     }
 }
 
-static int add_image(struct push *p, const struct image_store *s, const struct image *img,
-                     const char *tag, struct sw_err *err)
+static void add_image(struct push *p, const struct image_store *s, const struct image *img,
+                      const char *tag)
 {
-    struct sending *grown = sw_realloc(p->images, (p->n + 1) * sizeof(*grown));
     struct sending *x;
 
-    if (grown == NULL)
-        return sw_err_set(err, -ENOMEM, "push image");
-    p->images = grown;
-    x = &grown[p->n];
+    p->images = sw_realloc(p->images, (p->n + 1) * sizeof(*p->images));
+    x = &p->images[p->n];
     memset(x, 0, sizeof(*x));
     x->layers = sw_calloc(img->n_layers + 1, sizeof(*x->layers));
-    if (x->layers == NULL)
-        return sw_err_set(err, -ENOMEM, "push image");
     p->n++;
     (void)snprintf(x->tag, sizeof(x->tag), "%s", tag);
     strcpy(x->id, img->id);
@@ -209,24 +203,21 @@ static int add_image(struct push *p, const struct image_store *s, const struct i
         strcpy(l->diff_id, from->diff_id);
         find_mount(s, &p->ref, l);
     }
-    return sw_strs_failed(&x->digests) ? sw_err_set(err, -ENOMEM, "push image") : 0;
 }
 
-static int choose(struct push *p, const struct image_store *s, struct sw_err *err)
+static void choose(struct push *p, const struct image_store *s)
 {
     size_t n = strlen(p->ref.name);
-    int r = 0;
 
     for (size_t i = 0; i < s->n_images; i++) {
-        for (size_t k = 0; r == 0 && k < s->images[i]->names.n; k++) {
+        for (size_t k = 0; k < s->images[i]->names.n; k++) {
             const char *name = s->images[i]->names.v[k];
 
             if (strncmp(name, p->ref.name, n) == 0 && name[n] == ':' &&
                 (p->ref.tag[0] == '\0' || strcmp(name + n + 1, p->ref.tag) == 0))
-                r = add_image(p, s, s->images[i], name + n + 1, err);
+                add_image(p, s, s->images[i], name + n + 1);
         }
     }
-    return r;
 }
 
 /* ---- on the loop ----------------------------------------------------------------------------- */
@@ -243,7 +234,6 @@ static void record_digests(struct image_op *op)
 {
     const struct push *p = op->params;
     struct image_store *s = op->store;
-    struct sw_err err;
 
     for (size_t i = 0; i < p->n; i++) {
         const struct sending *x = &p->images[i];
@@ -251,8 +241,9 @@ static void record_digests(struct image_op *op)
         char full[IMAGE_REF_MAX + 32];
 
         (void)snprintf(full, sizeof(full), "%s@%s", p->ref.name, x->top);
-        if (img == NULL || store_add_digest(img, full, &err) < 0)
+        if (img == NULL)
             continue;
+        sw_strs_insert(&img->digests, full);
         img->pulled = true;
         (void)snprintf(full, sizeof(full), "%s:%s", sw_image_name_familiar(p->ref.name), x->tag);
         store_emit_on_commit(s, img, "push", full, sw_image_name_familiar(p->ref.name));
@@ -289,22 +280,17 @@ int image_push(struct image_store *s, struct image_op **out, const struct image_
     struct op_options opt = { push_run, p, push_free, &op_cb, p, OP_REGISTRY, on_notify, false };
     int r;
 
-    if (p == NULL) {
-        what->to.free(what->to.arg);
-        return sw_err_set(err, -ENOMEM, "push image");
-    }
     p->to = what->to;
     p->ref = *what->ref;
     p->one_platform = what->one_platform;
     p->cb = cb;
     p->arg = arg;
     r = progress_open(&p->say, err);
-    if (r == 0)
-        r = choose(p, s, err);
     if (r < 0) {
         push_free(p);
         return r;
     }
+    choose(p, s);
     r = op_new(s, &p->op, &opt, err);
     if (r < 0)
         return r; /* op_new() has freed p */

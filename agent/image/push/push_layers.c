@@ -75,8 +75,8 @@ static void read_hint(const struct stage *s, const struct push_layer *l, struct 
     struct sw_err ignored;
 
     *out = (struct layer_blob){ .format = LAYER_GZIP };
-    if (path == NULL || sw_file_read(path, HINT_MAX, &text, &ignored) != 0 ||
-        text.len <= IMAGE_DIGEST_LEN || text.data[text.len - 1] != '\n')
+    if (sw_file_read(path, HINT_MAX, &text, &ignored) != 0 || text.len <= IMAGE_DIGEST_LEN ||
+        text.data[text.len - 1] != '\n')
         return;
     memcpy(out->digest, text.data, IMAGE_DIGEST_LEN);
     out->size = strtoull(sw_buf_str(&text) + IMAGE_DIGEST_LEN, NULL, 10);
@@ -93,8 +93,7 @@ static void write_hint(const struct stage *s, const struct push_layer *l,
     struct sw_err ignored;
 
     (void)snprintf(text, sizeof(text), "%s %llu\n", blob->digest, (unsigned long long)blob->size);
-    if (path != NULL)
-        (void)sw_file_write(path, text, strlen(text), 0600, &ignored);
+    (void)sw_file_write(path, text, strlen(text), 0600, &ignored);
 }
 
 /* ---- layers ---------------------------------------------------------------------------------- */

@@ -3,7 +3,6 @@
  *
  * The blobs are mounted by the registry, so no layer data is transferred. Source: OCI distribution
  * specification 1.1, "Mounting a blob from another repository". */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/registry/helper/retry.h"
@@ -36,7 +35,7 @@ static int get(struct lane *l, const struct request *o, const char *repo, const 
                            .file = -1,
                            .take = document != NULL ? on_text : NULL,
                            .arg = document };
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "copy a manifest") : lane_ask(l, &c, err);
+    int r = lane_ask(l, &c, err);
 
     (void)snprintf(type, 256, "%s", c.http_client.media_type);
     lane_call_fini(&c);
@@ -54,7 +53,7 @@ static int put(struct lane *l, const struct request *o, const struct sw_buf *doc
                            .actions = SERVE_PUSH,
                            .form = sw_buf_str(document),
                            .file = -1 };
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "copy a manifest") : lane_ask(l, &c, err);
+    int r = lane_ask(l, &c, err);
 
     lane_call_fini(&c);
     return r;

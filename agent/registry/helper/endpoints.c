@@ -2,7 +2,6 @@
 #include "agent/registry/helper/endpoints.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -33,8 +32,7 @@ static bool ends_in(const char *name, const char *end)
 static int read_part(const char *dir, const char *name, struct sw_buf *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", dir, name);
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "read certificates")
-                         : sw_file_read(path, FILE_MAX, out, err);
+    int r = sw_file_read(path, FILE_MAX, out, err);
 
     sw_buf_putc(out, '\n');
     return r < 0 ? r : 0;
@@ -48,7 +46,7 @@ static int read_pair(const char *dir, const char *cert, struct endpoint *e, stru
 
     if (e->cert.len > 0)
         return 0; /* only the first one is used */
-    (void)snprintf(name, sizeof(name), "%.255s.key", key != NULL ? key : "");
+    (void)snprintf(name, sizeof(name), "%.255s.key", key);
     r = read_part(dir, cert, &e->cert, err);
     if (r == 0)
         r = read_part(dir, name, &e->key, err);
@@ -62,11 +60,9 @@ static int read_certificates(const char *config, struct endpoint *e, struct sw_e
 {
     SW_CLEANUP(sw_free_ptr)
     char *dir = sw_asprintf("%s/certs.d/%s", config, strstr(e->url, "://") + 3);
-    DIR *d = dir == NULL ? NULL : opendir(dir);
+    DIR *d = opendir(dir);
     int r = 0;
 
-    if (dir == NULL)
-        return sw_err_set(err, -ENOMEM, "read certificates");
     if (d == NULL)
         return 0;
     for (const struct dirent *f; r == 0 && (f = readdir(d)) != NULL;) {
@@ -148,8 +144,7 @@ static int read_daemon(const char *config, json_t **out, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/daemon.json", config);
     json_error_t je;
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "read daemon.json")
-                         : sw_file_read(path, FILE_MAX, &text, err);
+    int r = sw_file_read(path, FILE_MAX, &text, err);
 
     if (r == 0 && sw_text_clean(&text, err) < 0)
         return sw_err_wrap(err, "%s", path);
@@ -278,8 +273,6 @@ static bool is_insecure(const struct endpoints *s, const char *authority)
     struct sw_prefix p;
     bool found = false;
 
-    if (name == NULL)
-        return false;
     if (getaddrinfo(name, NULL, &hints, &all) != 0)
         all = NULL;
     for (size_t i = 0; i < SW_ARRAY_LEN(loopback); i++)

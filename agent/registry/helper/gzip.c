@@ -33,13 +33,11 @@ int gzip_stream_new(struct gzip_stream **out, int file, uint64_t size_bytes, str
 {
     struct gzip_stream *g = sw_calloc(1, sizeof(*g));
 
-    if (g != NULL) {
-        g->compressor = libdeflate_alloc_compressor(LEVEL);
-        g->member_cap = libdeflate_gzip_compress_bound(g->compressor, MEMBER_BYTES);
-        g->member = sw_malloc(g->member_cap);
-        g->plain = sw_malloc(MEMBER_BYTES);
-    }
-    if (g == NULL || g->compressor == NULL || g->member == NULL || g->plain == NULL) {
+    g->compressor = libdeflate_alloc_compressor(LEVEL);
+    g->member_cap = libdeflate_gzip_compress_bound(g->compressor, MEMBER_BYTES);
+    g->member = sw_try_malloc(g->member_cap);
+    g->plain = sw_try_malloc(MEMBER_BYTES);
+    if (g->compressor == NULL || g->member == NULL || g->plain == NULL) {
         gzip_stream_free(g);
         return sw_err_set(err, -ENOMEM, "compress a layer");
     }

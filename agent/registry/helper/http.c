@@ -141,9 +141,8 @@ static void set_trust(CURL *h, const struct endpoint *e, bool known)
 static struct curl_slist *add(struct curl_slist *all, const char *name, const char *value)
 {
     SW_CLEANUP(sw_free_ptr) char *line = value == NULL ? NULL : sw_asprintf("%s: %s", name, value);
-    struct curl_slist *grown = line == NULL ? NULL : curl_slist_append(all, line);
 
-    return grown != NULL ? grown : all;
+    return line != NULL ? sw_allocated(curl_slist_append(all, line)) : all;
 }
 
 /* libcurl sends header values as they are, so a line break in one would start another header. */
@@ -301,7 +300,7 @@ static void read_headers(CURL *h, const char *url, struct http_client_call *c)
     } else if (link != NULL && *link == '<' && strstr(link, "rel=\"next\"") != NULL) {
         SW_CLEANUP(sw_free_ptr) char *next = sw_strndup(link + 1, strcspn(link + 1, ">"));
 
-        resolve(url, next != NULL ? next : "", c->where);
+        resolve(url, next, c->where);
     }
     if (after != NULL && curl_easy_getinfo(h, CURLINFO_RETRY_AFTER, &wait) == CURLE_OK)
         c->retry_after_s = (long)wait;
@@ -455,16 +454,15 @@ static size_t refuse_data(char *data, size_t one, size_t n, void *arg)
 
 static int post_headers(const json_t *lines, struct curl_slist **all, struct sw_err *err)
 {
-    *all = curl_slist_append(NULL, "Expect:");
-    for (size_t i = 0; *all != NULL && i < json_array_size(lines); i++) {
+    *all = sw_allocated(curl_slist_append(NULL, "Expect:"));
+    for (size_t i = 0; i < json_array_size(lines); i++) {
         const char *line = json_string_value(json_array_get(lines, i));
 
         if (line == NULL || !is_header_value(line))
             return sw_err_set(err, SW_E_PROTOCOL, "a header contains control characters");
-        if (curl_slist_append(*all, line) == NULL)
-            return sw_err_set(err, -ENOMEM, "post a message");
+        *all = sw_allocated(curl_slist_append(*all, line));
     }
-    return *all != NULL ? 0 : sw_err_set(err, -ENOMEM, "post a message");
+    return 0;
 }
 
 /* libcurl's detailed message names the host, so only the text for its error code is used. */

@@ -84,7 +84,7 @@ struct http_client_post { /* all borrowed */
 /** http_client_post() - send one POST to a secret URL, and block until the response begins or the
  * timeout of @s has passed. No redirect is followed, and the response's body is ignored.
  * Return: 0 for any HTTP status; SW_E_UNAVAILABLE if there is no response, with a message that names
- * no part of the URL; SW_E_PROTOCOL for a header with control characters; -ENOMEM. */
+ * no part of the URL; SW_E_PROTOCOL for a header with control characters. */
 int http_client_post(struct http_client *w, const struct endpoints *s, struct http_client_post *p,
                      struct sw_err *err);
 

@@ -14,12 +14,14 @@
 #include <unistd.h>
 
 #include <curl/curl.h>
+#include <jansson.h>
 
 #include "agent/registry/helper/clone.h"
 #include "agent/registry/helper/confine.h"
 #include "agent/registry/helper/serve.h"
 #include "agent/registry/protocol.h"
 #include "agent/unpack/frame.h"
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
 #include "common/confine/confine.h"
@@ -134,5 +136,6 @@ int main(int argc, char **argv)
                     stderr);
         return 2;
     }
+    json_set_alloc_funcs(sw_malloc, sw_free);
     return serve();
 }

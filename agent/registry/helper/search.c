@@ -37,7 +37,7 @@ static int ask(struct lane *l, const char *path, json_t **out, char next[HTTP_UR
     struct lane_call c = {
         .method = "GET", .path = path, .file = -1, .take = on_text, .arg = &text
     };
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "search a registry") : lane_ask(l, &c, err);
+    int r = lane_ask(l, &c, err);
 
     (void)snprintf(next, HTTP_URL_MAX, "%s",
                    http_same_server(c.http_client.where, l->endpoints->ends[l->end].url)
@@ -55,7 +55,7 @@ static int send_result(const struct lane *l, const json_t *found, struct sw_err 
 {
     char *text = json_dumps(found, JSON_COMPACT);
     int r =
-        text == NULL ? sw_err_set(err, -ENOMEM, "search a registry")
+        text == NULL ? sw_err_set(err, SW_E_PROTOCOL, "a search result is not a JSON object")
         : strlen(text) < FRAME_MAX && frame_write(l->report, FRAME_DATA, text, strlen(text) + 1) < 0
             ? sw_err_set(err, SW_E_CANCELED, "canceled")
             : 0;
@@ -67,10 +67,10 @@ static int send_result(const struct lane *l, const json_t *found, struct sw_err 
 static int by_index(struct lane *l, const struct request *o, struct sw_err *err)
 {
     bool hub = strcmp(l->endpoints->host, "docker.io") == 0;
-    char *term = curl_easy_escape(NULL, o->what, 0);
+    char *term = sw_allocated(curl_easy_escape(NULL, o->what, 0));
     SW_CLEANUP(sw_free_ptr)
-    char *path = sw_asprintf("%s/v1/search?q=%s&n=%llu", hub ? HUB_SEARCH : "",
-                             term != NULL ? term : "", (unsigned long long)o->size);
+    char *path = sw_asprintf("%s/v1/search?q=%s&n=%llu", hub ? HUB_SEARCH : "", term,
+                             (unsigned long long)o->size);
     char next[HTTP_URL_MAX];
     json_t *answer = NULL;
     const json_t *results;

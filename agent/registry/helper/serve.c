@@ -65,7 +65,7 @@ static int do_manifest(struct lane *l, const struct request *o, json_t *out, str
                            .file = -1,
                            .take = on_piece,
                            .arg = &to };
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "get a manifest") : lane_ask(l, &c, err);
+    int r = lane_ask(l, &c, err);
 
     if (r < 0)
         r = too_large(&to, MANIFEST_MAX, "the manifest", err);
@@ -88,7 +88,7 @@ static int do_resolve(struct lane *l, const struct request *o, json_t *out, stru
                            .actions = "pull",
                            .file = -1,
                            .once = true };
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "get a manifest") : lane_ask(l, &c, err);
+    int r = lane_ask(l, &c, err);
 
     (void)json_object_set_new(out, "digest", json_string(r == 0 ? c.http_client.digest : ""));
     lane_call_fini(&c);
@@ -111,7 +111,7 @@ static int do_blob(struct lane *l, const struct request *o, json_t *out, struct 
                            .size = o->size,
                            .take = on_piece,
                            .arg = &to };
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "get a blob") : lane_ask(l, &c, err);
+    int r = lane_ask(l, &c, err);
 
     (void)out;
     if (r < 0)
@@ -283,9 +283,8 @@ static void report(const struct lane *l, int r, json_t *out, const struct sw_err
         return;
     }
     give_pass(l, out);
-    json = json_dumps(out, JSON_COMPACT);
-    if (json != NULL)
-        (void)frame_write(l->report, FRAME_DONE, json, strlen(json));
+    json = sw_allocated(json_dumps(out, JSON_COMPACT));
+    (void)frame_write(l->report, FRAME_DONE, json, strlen(json));
     free(json); /* allocated by jansson */
 }
 
@@ -311,7 +310,7 @@ void serve_lane(const struct endpoints *s, int socket)
     size_t n = 0;
     ssize_t r;
 
-    if (text != NULL && http_client_init(&l.http_client, &err) == 0) {
+    if (http_client_init(&l.http_client, &err) == 0) {
         while ((r = sw_unix_recv(socket, text, REGISTRY_REQUEST_MAX, fds, &n)) > 0 && n > 0) {
             l.report = fds[0];
             serve(&l, text, (size_t)r, n > 1 ? fds[1] : -1);

@@ -44,8 +44,8 @@ static char *basic(const struct endpoints *s)
     if (s->user == NULL)
         return NULL;
     pair = sw_asprintf("%s:%s", s->user, s->password != NULL ? s->password : "");
-    text = pair == NULL ? NULL : sw_base64_encode((const uint8_t *)pair, strlen(pair));
-    return text == NULL ? NULL : sw_asprintf("Basic %s", text);
+    text = sw_allocated(sw_base64_encode((const uint8_t *)pair, strlen(pair)));
+    return sw_asprintf("Basic %s", text);
 }
 
 static void set_pass(struct lane *l, char *pass)
@@ -162,8 +162,7 @@ static int token_refused(struct lane *l, const struct http_client_call *c, bool 
     return err->code;
 }
 
-/* Return: the URL to request, for sw_free(); NULL if out of memory. With @identity, @query is the
- * form to POST. */
+/* Return: the URL to request, for sw_free(). With @identity, @query is the form to POST. */
 static char *token_url(const struct token_request *t, const char *identity, struct sw_buf *query)
 {
     const char *realm = t->challenge->realm;
@@ -203,7 +202,7 @@ static int ask_token(struct token_request *t, struct sw_err *err)
                                     .arg = t };
     int r;
 
-    if (url == NULL || sw_buf_failed(&query))
+    if (sw_buf_failed(&query))
         return sw_err_set(err, -ENOMEM, "ask for a token");
     if (strncmp(e->url, "https:", 6) == 0 && !e->insecure && strncmp(url, "https:", 6) != 0)
         return sw_err_set(err, SW_E_UNAUTHORIZED,

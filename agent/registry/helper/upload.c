@@ -6,7 +6,6 @@
  *
  * Source: distribution docs/spec/api.md ("Pushing An Image"), OCI distribution specification
  * 1.1. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -26,7 +25,7 @@ static int find_blob(struct lane *l, const char *repo, const char *digest, struc
     struct lane_call c = {
         .method = "HEAD", .path = path, .repo = repo, .actions = SERVE_PUSH, .file = -1
     };
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "ask for a blob") : lane_ask(l, &c, err);
+    int r = lane_ask(l, &c, err);
 
     lane_call_fini(&c);
     return r;
@@ -62,7 +61,7 @@ static int post_upload(struct lane *l, const char *repo, const char *digest, con
 
     if (mounting) /* the token must cover both repositories */
         lane_forget(l);
-    r = path == NULL ? sw_err_set(err, -ENOMEM, "send a blob") : lane_ask(l, &c, err);
+    r = lane_ask(l, &c, err);
     mounted = mounting && c.http_client.status == 201;
     if (r == 0 && !mounted && c.http_client.where[0] == '\0')
         r = sw_err_set(err, SW_E_PROTOCOL, "the registry returned no upload location");
@@ -126,7 +125,7 @@ static int finish(struct lane *l, const char *repo, const char *digest, const ch
                            .actions = SERVE_PUSH,
                            .file = -1,
                            .once = true };
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "send a blob") : lane_ask(l, &c, err);
+    int r = lane_ask(l, &c, err);
     struct sw_err ignored;
 
     lane_call_fini(&c);
@@ -230,7 +229,7 @@ int upload_manifest(struct lane *l, const struct request *o, json_t *out, struct
                            .actions = SERVE_PUSH,
                            .file = o->file,
                            .file_size = o->size };
-    int r = path == NULL ? sw_err_set(err, -ENOMEM, "send a manifest") : lane_ask(l, &c, err);
+    int r = lane_ask(l, &c, err);
 
     (void)out;
     lane_call_fini(&c);

@@ -127,7 +127,7 @@ uint16_t *copy_find_changes(const struct copy_context *c, const struct copy_inod
     if (size < PARALLEL_MIN_BYTES || (uint64_t)file->n_blocks * c->block_bytes < size / 4)
         return NULL;
     s.n_chunks = (size_t)((size + COPY_CHUNK - 1) / COPY_CHUNK);
-    s.masks = sw_calloc(s.n_chunks, sizeof(*s.masks));
+    s.masks = sw_try_calloc(s.n_chunks, sizeof(*s.masks));
     if (s.masks == NULL)
         return NULL;
     wanted = sysconf(_SC_NPROCESSORS_ONLN);

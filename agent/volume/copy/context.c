@@ -19,21 +19,15 @@ struct first_name {
     char path[];
 };
 
-int copy_context_init(struct copy_context *c, const struct copy_options *o, struct sw_err *err)
+void copy_context_init(struct copy_context *c, const struct copy_options *o)
 {
     *c = (struct copy_context){ .o = *o, .wire.fd = o->socket, .volume = "" };
     sw_map_init(&c->inodes);
     c->memory_max = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE) / 4;
     c->chunk = sw_malloc(COPY_CHUNK);
     c->roots = sw_calloc(o->n_names + 1, sizeof(struct copy_entry *));
-    if (c->chunk == NULL || c->roots == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    for (size_t i = 0; i < o->n_names; i++) {
+    for (size_t i = 0; i < o->n_names; i++)
         c->roots[i] = copy_entry_new(COPY_ROOT, COPY_KIND_DIR);
-        if (c->roots[i] == NULL)
-            return sw_err_set(err, -ENOMEM, "out of memory");
-    }
-    return 0;
 }
 
 static void forget_names(struct copy_context *c)
@@ -74,8 +68,6 @@ int copy_walk_start(struct copy_context *c, size_t i, struct copy_inode *root, s
     c->depth = 0;
     sw_buf_clear(&c->path);
     forget_names(c);
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     root->fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (root->fd < 0 || fstat(root->fd, &root->st) < 0)
         return sw_err_errno(err, errno, "open");
@@ -153,8 +145,6 @@ int copy_walk_note_name(struct copy_context *c, const struct stat *st, struct sw
     if (!has_other_names(st) || copy_walk_first_name(c, st) != NULL)
         return 0;
     first = sw_malloc(sizeof(*first) + c->path.len);
-    if (first == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     inode_key(st, first->key);
     memcpy(first->path, c->path.data + 1, c->path.len); /* without the slash, with the NUL */
     if (sw_strmap_put(&c->inodes, first->key, first) < 0) {

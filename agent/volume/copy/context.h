@@ -32,9 +32,8 @@ struct copy_context {
     struct sw_map inodes; /* the first name of each inode that has several */
 };
 
-/** copy_context_init() - release @c with copy_context_fini(), even after an error. Return: 0;
- * -ENOMEM. */
-int copy_context_init(struct copy_context *c, const struct copy_options *o, struct sw_err *err);
+/** copy_context_init() - release @c with copy_context_fini(). */
+void copy_context_init(struct copy_context *c, const struct copy_options *o);
 void copy_context_fini(struct copy_context *c);
 /** copy_check_cancel() - Return: 0; SW_E_UNAVAILABLE if the copy was cancelled. */
 int copy_check_cancel(const struct copy_context *c, struct sw_err *err);

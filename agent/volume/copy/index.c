@@ -11,8 +11,6 @@ struct copy_entry *copy_entry_new(const char *name, enum copy_kind kind)
     size_t size = strlen(name) + 1;
     struct copy_entry *e = sw_calloc(1, sizeof(*e) + size);
 
-    if (e == NULL)
-        return NULL;
     e->kind = kind;
     memcpy(e->name, name, size);
     return e;
@@ -162,7 +160,7 @@ int copy_edit_commit(struct copy_edit *e, uint64_t count)
     struct copy_block *blocks;
 
     keep_before(e, count);
-    blocks = e->blocks.len > 0 ? sw_memdup(e->blocks.data, e->blocks.len) : NULL;
+    blocks = e->blocks.len > 0 ? sw_try_memdup(e->blocks.data, e->blocks.len) : NULL;
     if (sw_buf_failed(&e->blocks) || (blocks == NULL && e->blocks.len > 0)) {
         sw_free(blocks);
         return -ENOMEM;

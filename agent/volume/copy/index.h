@@ -45,7 +45,7 @@ struct copy_entry {
     char name[];
 };
 
-/** copy_entry_new() - Return: returned, release with copy_entry_free(); NULL without memory. */
+/** copy_entry_new() - Return: returned, release with copy_entry_free(). */
 struct copy_entry *copy_entry_new(const char *name, enum copy_kind kind);
 /** copy_entry_free() - free @e, which may be NULL, and its children. */
 void copy_entry_free(struct copy_entry *e);

@@ -119,10 +119,9 @@ static int add_xattr(int fd, const char *name, Swarm__V1__CopyEntry *m)
         return errno == ENODATA ? 0 : -errno;
     if (strcmp(name, "system.posix_acl_access") == 0)
         match_acl_to_mode(value, (size_t)n, m->mode);
-    if (x == NULL || pb_set_string(&x->name, name) < 0 ||
-        pb_set_bytes(&x->value, value, (size_t)n) < 0 || pb_add(&m->n_xattrs, &m->xattrs, x) < 0)
-        return -ENOMEM;
-    (void)sw_steal(x);
+    pb_set_string(&x->name, name);
+    pb_set_bytes(&x->value, value, (size_t)n);
+    pb_add(&m->n_xattrs, &m->xattrs, sw_steal(x));
     return 0;
 }
 
@@ -183,7 +182,8 @@ static int read_target(int fd, Swarm__V1__CopyEntry *m, struct sw_err *err)
     if (n < 0)
         return sw_err_errno(err, errno, "read the link");
     target[n] = '\0';
-    return pb_set_string(&m->target, target) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    pb_set_string(&m->target, target);
+    return 0;
 }
 
 int copy_inode_describe(const struct copy_inode *i, Swarm__V1__CopyEntry **out, struct sw_err *err)
@@ -191,8 +191,6 @@ int copy_inode_describe(const struct copy_inode *i, Swarm__V1__CopyEntry **out, 
     SW_CLEANUP(pb_free_ptr) Swarm__V1__CopyEntry *m = pb_new(&swarm__v1__copy_entry__descriptor);
     const struct stat *st = &i->st;
 
-    if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     m->mode = st->st_mode;
     m->uid = st->st_uid;
     m->gid = st->st_gid;

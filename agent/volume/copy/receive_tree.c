@@ -27,8 +27,6 @@ static int remove_entry(struct copy_receiver *r, int dir, const struct copy_entr
     if (e->kind != COPY_KIND_DIR)
         return unlinkat(dir, e->name, 0) < 0 ? sw_err_errno(err, errno, "remove %s", e->name) : 0;
     path = sw_asprintf("%s/%s", copy_fd_path(dir, parent), e->name);
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     result = sw_remove_tree_until(path, &r->c.o.control->cancel, err);
     return result == -ECANCELED ? copy_check_cancel(&r->c, err) : result;
 }
@@ -56,8 +54,6 @@ static int replace(struct copy_receiver *r, int dir, const char *name, enum copy
         return err->code;
     copy_entry_free(*e);
     *e = copy_entry_new(name, kind);
-    if (*e == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     return copy_receiver_reserve(r, INODE_BYTES, err);
 }
 
@@ -111,8 +107,6 @@ static int open_link_target(const struct copy_receiver *r, const char *path, str
     const struct copy_cursor any = { .last = "" };
     char *rest = copy;
 
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     while (rest != NULL) {
         const char *name = strsep(&rest, "/");
         int next;

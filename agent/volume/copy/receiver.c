@@ -74,7 +74,7 @@ static int create_volume(const struct copy_receiver *r, const char *name,
 
     if (record != NULL && record->n_options > 0)
         return sw_err_set(err, SW_E_PROTOCOL, "the other node sent driver options for %s", name);
-    if (data == NULL || path == NULL || (record != NULL && pb_pack(record, &packed) < 0))
+    if (record != NULL && pb_pack(record, &packed) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     if (sw_dir_make(data, 0755, err) < 0)
         return err->code;
@@ -112,12 +112,9 @@ int copy_receiver_new(struct copy_receiver **out, const struct copy_options *o, 
     struct copy_receiver *r = sw_calloc(1, sizeof(*r));
     int result;
 
-    if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     r->dir = -1;
-    result = copy_context_init(&r->c, o, err);
-    if (result == 0)
-        result = sw_dir_make(o->dir, 0700, err);
+    copy_context_init(&r->c, o);
+    result = sw_dir_make(o->dir, 0700, err);
     /* syncfs(2) reports the write errors that have occurred since its descriptor was opened. */
     if (result == 0 && (r->dir = open(o->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
         result = sw_err_errno(err, errno, "open '%s'", o->dir);

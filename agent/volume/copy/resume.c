@@ -84,8 +84,6 @@ static int send_dir(struct copy_context *c, int fd, struct copy_entry *dir, uint
         /* What stays a link in the index is unknown to the sender, and will be replaced. */
         struct copy_entry *e = copy_entry_new(names.v[i], COPY_KIND_LINK);
 
-        if (e == NULL)
-            return sw_err_set(err, -ENOMEM, "out of memory");
         copy_cursor_put(&cursor, e);
         if (copy_walk_enter(c, e->name, err) < 0 || send_entry(c, fd, e, used_bytes, err) < 0)
             return err->code;
@@ -151,8 +149,6 @@ static int receive_dir(struct copy_context *c, struct copy_entry *dir, struct sw
             !copy_cursor_accepts(&cursor, copy_frame_name(&f)))
             return copy_frame_refuse(&f, err);
         e = copy_entry_new(copy_frame_name(&f), is_dir ? COPY_KIND_DIR : COPY_KIND_FILE);
-        if (e == NULL)
-            return sw_err_set(err, -ENOMEM, "out of memory");
         copy_cursor_put(&cursor, e);
         if (copy_walk_enter(c, e->name, err) < 0 ||
             (is_dir ? receive_dir(c, e, err) : receive_file(c, e, err)) < 0)

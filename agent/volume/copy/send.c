@@ -154,8 +154,7 @@ static int send_contents(struct sender *s, const struct copy_inode *i, struct co
 static int send_dir(struct sender *s, const struct copy_inode *i, struct copy_entry *dir,
                     struct sw_err *err);
 
-/* Makes *@e an entry of this kind, or NULL without memory. It keeps its blocks or children if it
- * already is one. */
+/* Makes *@e an entry of this kind. It keeps its blocks or children if it already is one. */
 static void set_kind(struct copy_entry **e, const char *name, enum copy_kind kind)
 {
     if (*e != NULL && (*e)->kind == kind)
@@ -181,8 +180,7 @@ static int send_metadata(struct sender *s, enum copy_frame_type type, const stru
     if (type == COPY_SPECIAL && memcmp(before, e->metadata, sizeof(before)) == 0)
         return send_keep(s, e, err);
     m->patch = e->n_blocks > 0;
-    if (pb_set_string(&m->name, e->name) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_set_string(&m->name, e->name);
     return copy_wire_put_msg(&s->c.wire, type, m, err);
 }
 
@@ -234,8 +232,6 @@ static int send_inode(struct sender *s, const char *name, const struct copy_inod
     int r;
 
     set_kind(e, name, kind);
-    if (*e == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (kind == COPY_KIND_LINK)
         return send_link(s, first, *e, err);
     if (kind == COPY_KIND_DIR)
@@ -403,10 +399,10 @@ static int send_hello(struct copy_context *c, Swarm__V1__CopyVolume **volumes, s
 int copy_send(const struct copy_options *o, Swarm__V1__CopyVolume **volumes, struct sw_err *err)
 {
     SW_CLEANUP(sender_fini) struct sender s = { 0 };
-    int r = copy_context_init(&s.c, o, err);
+    int r;
 
-    if (r == 0)
-        r = send_hello(&s.c, volumes, err);
+    copy_context_init(&s.c, o);
+    r = send_hello(&s.c, volumes, err);
     if (r == 0)
         r = copy_resume_receive(&s.c, err);
     while (r == 0)

@@ -81,7 +81,7 @@ static int setup(void **state)
     (void)state;
     memset(&t, 0, sizeof(t));
     assert_int_equal(uv_loop_init(&t.loop), 0);
-    assert_int_equal(event_log_new(&t.log, sw_now_ns, &err), 0);
+    t.log = event_log_new(sw_now_ns);
     t.api =
         (struct agent_api){ .loop = &t.loop, .version = "1", .state_dir = "/", .events = t.log };
     return agent_api_init(&t.api, &err);

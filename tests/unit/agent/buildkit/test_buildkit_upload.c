@@ -76,7 +76,7 @@ static int setup(void **state)
     (void)snprintf(f->dir, sizeof(f->dir), "/tmp/test_upload.XXXXXX");
     assert_non_null(mkdtemp(f->dir));
     fake_client_init(&f->client, serve, f);
-    assert_int_equal(unpackers_new(&f->unpackers, &f->client.loop, SWARM_UNPACK, &f->err), 0);
+    f->unpackers = unpackers_new(&f->client.loop, SWARM_UNPACK);
     assert_int_equal(files_kept_new(&f->kept, &f->client.loop, f->dir, 0, &f->err), 0);
     f->tar = make_tar(entries, 2, GZIP);
     *state = f;

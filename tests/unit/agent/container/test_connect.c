@@ -54,17 +54,16 @@ static void expect(const struct ctr *ctr, const char *want)
 static void container_is_on_the_default_bridge_until_it_is_disconnected(void **state)
 {
     struct ctr *ctr = stopped_container(*state);
-    struct sw_err err;
     unsigned done = 0;
 
     expect(ctr, "bridge ");
-    assert_int_equal(ctr_connect(ctr, &lan, named("lan"), on_done, &done, &err), 0);
+    ctr_connect(ctr, &lan, named("lan"), on_done, &done);
     expect(ctr, "bridge lan ");
-    assert_int_equal(ctr_disconnect(ctr, &bridge, on_done, &done, &err), 0);
+    ctr_disconnect(ctr, &bridge, on_done, &done);
     expect(ctr, "lan ");
-    assert_int_equal(ctr_disconnect(ctr, &lan, on_done, &done, &err), 0);
+    ctr_disconnect(ctr, &lan, on_done, &done);
     expect(ctr, "");
-    assert_int_equal(ctr_connect(ctr, &lan, named("lan"), on_done, &done, &err), 0);
+    ctr_connect(ctr, &lan, named("lan"), on_done, &done);
     expect(ctr, "lan ");
     assert_int_equal(done, 4);
 }
@@ -73,12 +72,11 @@ static void network_id_and_name_mean_the_same_attachment(void **state)
 {
     struct ctr *ctr = stopped_container(*state);
     struct ctr_info i;
-    struct sw_err err;
     unsigned done = 0;
 
-    assert_int_equal(ctr_connect(ctr, &lan, named("01234567"), on_done, &done, &err), 0);
+    ctr_connect(ctr, &lan, named("01234567"), on_done, &done);
     expect(ctr, "bridge lan ");
-    assert_int_equal(ctr_connect(ctr, &lan, named("lan"), on_done, &done, &err), 0);
+    ctr_connect(ctr, &lan, named("lan"), on_done, &done);
     ctr_get_info(ctr, &i);
     assert_int_equal(i.spec->n_networks, 2);
     assert_int_equal(done, 2);

@@ -74,12 +74,11 @@ static struct world *begin(void **state)
 {
     const struct event_reader_options o = { .take = take, .ended = on_ended };
     struct world *w = *state;
-    struct sw_err err;
 
     world_end(w);
     memset(&t, 0, sizeof(t));
-    assert_int_equal(event_log_new(&w->events, now, &err), 0);
-    assert_int_equal(event_reader_new(&t.reader, w->events, &o, &err), 0);
+    w->events = event_log_new(now);
+    t.reader = event_reader_new(w->events, &o);
     event_reader_go_on(t.reader);
     world_begin(w);
     world_settle(w);

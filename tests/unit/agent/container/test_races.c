@@ -52,10 +52,8 @@ static struct ctr_info info(void)
 static void request(enum standalone_action what, int signo)
 {
     const struct standalone_request r = { .what = what, .signo = signo, .done = on_done };
-    struct sw_err err;
 
-    assert_int_equal(standalone_request(standalone_find(t.table, world.sandbox[0].id), &r, &err),
-                     0);
+    standalone_request(standalone_find(t.table, world.sandbox[0].id), &r);
     test_clock_pass(0);
 }
 
@@ -73,7 +71,7 @@ static void start_container(bool restart_always, bool auto_remove)
     if (restart_always)
         s->restart->when = SWARM__V1__CONTAINER_RESTART__WHEN__ALWAYS;
     world.has_net_results = true;
-    assert_int_equal(standalone_table_new(&t.table, NULL, world.ctr_table, &err), 0);
+    t.table = standalone_table_new(NULL, world.ctr_table);
     standalone_table_ready(t.table);
     assert_int_equal(standalone_create(t.table, s, on_created, NULL, &err), 0);
     world_settle(&world);
@@ -83,10 +81,9 @@ static void start_container(bool restart_always, bool auto_remove)
 static void connect_to_lan(void)
 {
     Swarm__V1__NetworkAttachment *at = pb_new(&swarm__v1__network_attachment__descriptor);
-    struct sw_err err;
 
     assert_int_equal(pb_set_string(&at->name, lan.name), 0);
-    assert_int_equal(ctr_connect(the_ctr(), &lan, at, on_done, NULL, &err), 0);
+    ctr_connect(the_ctr(), &lan, at, on_done, NULL);
 }
 
 static void rename_container(const char *name)
@@ -270,7 +267,7 @@ static void late_failure_of_an_earlier_start_fails_the_start_in_progress(void **
     struct sw_err err;
 
     adopt_during_the_start(w);
-    assert_int_equal(standalone_table_new(&t.table, NULL, w->ctr_table, &err), 0);
+    t.table = standalone_table_new(NULL, w->ctr_table);
     standalone_table_ready(t.table);
     t.failed = 0;
     request(STANDALONE_START, 0);

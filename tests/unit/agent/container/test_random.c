@@ -389,12 +389,11 @@ static void collect(void *arg, const struct standalone *p)
 static void ask(const struct ctr *ctr, enum standalone_action what, bool force)
 {
     struct standalone_request r = { .what = what, .force = force, .done = on_answer };
-    struct sw_err err;
 
     r.signo = one_in(3) ? SIGINT : 0;
     r.grace_ms = 1000 * (int64_t)below(2);
     r.arg = new_call();
-    assert_int_equal(standalone_request(standalone_find(t.standalone, ctr->id), &r, &err), 0);
+    standalone_request(standalone_find(t.standalone, ctr->id), &r);
 }
 
 static void change_networks(struct ctr *ctr)
@@ -403,17 +402,16 @@ static void change_networks(struct ctr *ctr)
                                                { "b", "2222", "bridge", 0 } };
     const struct ctr_network *n = &nets[below(2)];
     Swarm__V1__NetworkAttachment *at;
-    struct sw_err err;
 
     if (ctr_has_no_interfaces(ctr))
         return; /* the API refuses that */
     if (ctr_is_connected(ctr_spec(ctr), n)) {
-        assert_int_equal(ctr_disconnect(ctr, n, on_answer, new_call(), &err), 0);
+        ctr_disconnect(ctr, n, on_answer, new_call());
         return;
     }
     at = pb_new(&swarm__v1__network_attachment__descriptor);
     set(&at->name, n->name);
-    assert_int_equal(ctr_connect(ctr, n, at, on_answer, new_call(), &err), 0);
+    ctr_connect(ctr, n, at, on_answer, new_call());
 }
 
 static void change_policy(struct ctr *ctr)
@@ -555,12 +553,10 @@ static void stop_swarmd(void)
 
 static void start_swarmd(void)
 {
-    struct sw_err err;
-
     world.begun = 0;
     t.adopted = false;
     world_begin(&world);
-    assert_int_equal(standalone_table_new(&t.standalone, NULL, world.ctr_table, &err), 0);
+    t.standalone = standalone_table_new(NULL, world.ctr_table);
 }
 
 static void restart_swarmd(void)
@@ -728,7 +724,7 @@ static void begin_faults(void)
         return;
     t.is_disk_full = one_in(12);
     if (t.adopted && one_in(3))
-        test_heap_fail_nth(&world.heap, 1 + below(one_in(2) ? 8 : 80));
+        test_heap_fail_nth(&world.heap, 1 + below(4));
 }
 
 static void end_faults(void)
@@ -782,7 +778,6 @@ static void step(void)
 static void run(void)
 {
     void *state;
-    struct sw_err err;
 
     memset(&t, 0, sizeof(t));
     t.random = seed;
@@ -791,7 +786,7 @@ static void run(void)
                                      "to repeat: SWARM_TEST_SEED=%llu SWARM_TEST_RUNS=1\n", seed);
     assert_int_equal(world_setup(&state), 0);
     world.has_net_results = true;
-    assert_int_equal(standalone_table_new(&t.standalone, NULL, world.ctr_table, &err), 0);
+    t.standalone = standalone_table_new(NULL, world.ctr_table);
     check_step();
     for (unsigned i = 0; i < STEPS; i++)
         step();

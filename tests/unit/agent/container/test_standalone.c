@@ -67,7 +67,7 @@ static void create(struct world *w, Swarm__V1__ContainerConfig *s)
     struct sw_err err;
 
     if (t.standalone_table == NULL) {
-        assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
+        t.standalone_table = standalone_table_new(NULL, w->ctr_table);
         standalone_table_ready(t.standalone_table);
     }
     assert_int_equal(standalone_create(t.standalone_table, s, on_created, NULL, &err), 0);
@@ -81,9 +81,8 @@ static void request(enum standalone_action what, bool force)
     const struct standalone_request o = {
         .what = what, .grace_ms = 5000, .force = force, .done = on_done
     };
-    struct sw_err err;
 
-    assert_int_equal(standalone_request(standalone_find(t.standalone_table, t.id), &o, &err), 0);
+    standalone_request(standalone_find(t.standalone_table, t.id), &o);
 }
 
 static int teardown(void **state)
@@ -173,7 +172,6 @@ static void earlier_of_two_deadlines_applies(void **state)
                                                 .grace_ms = 60000,
                                                 .done = on_done };
     struct world *w = *state;
-    struct sw_err err;
 
     create(w, spec("stuck"));
     request(STANDALONE_START, false);
@@ -181,8 +179,7 @@ static void earlier_of_two_deadlines_applies(void **state)
     expect_answers("done, ");
     request(STANDALONE_STOP, false); /* 5 s */
     test_clock_pass(0);
-    assert_int_equal(standalone_request(standalone_find(t.standalone_table, t.id), &patient, &err),
-                     0);
+    standalone_request(standalone_find(t.standalone_table, t.id), &patient);
     test_clock_pass(16999);
     expect_answers("");
     test_clock_pass(1);
@@ -198,7 +195,6 @@ static void auto_remove_does_not_apply_to_a_restart(void **state)
         .what = STANDALONE_RESTART, .signo = 15, .grace_ms = 5000, .done = on_done
     };
     Swarm__V1__ContainerConfig *s = spec("once");
-    struct sw_err err;
 
     s->options->auto_remove = true;
     create(w, s);
@@ -207,7 +203,7 @@ static void auto_remove_does_not_apply_to_a_restart(void **state)
     world_settle(w);
     expect_answers("done, done, ");
     world_expect_calls(w, "attach, start, stop 0 5000, detach, create again, attach, start, ");
-    assert_int_equal(standalone_request(standalone_find(t.standalone_table, t.id), &term, &err), 0);
+    standalone_request(standalone_find(t.standalone_table, t.id), &term);
     world_settle(w);
     expect_answers("done, ");
     world_expect_calls(w, "stop 15 5000, detach, create again, attach, start, ");
@@ -319,7 +315,6 @@ static void names_are_validated_unique_and_generated(void **state)
 static void requests_wait_until_adoption_is_complete(void **state)
 {
     struct world *w = *state;
-    struct sw_err err;
 
     create(w, spec("web"));
     request(STANDALONE_START, false);
@@ -329,7 +324,7 @@ static void requests_wait_until_adoption_is_complete(void **state)
     world_exit(&w->sandbox[0], 4);
     w->calls[0] = '\0';
     world_begin(w);
-    assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
+    t.standalone_table = standalone_table_new(NULL, w->ctr_table);
     expect_answers("done, ");
     request(STANDALONE_START, false); /* before adoption is complete */
     world_settle(w);
@@ -359,13 +354,12 @@ static void exit_with_an_auto_remove_container(struct world *w)
 static void auto_remove_precedes_a_start_requested_during_adoption(void **state)
 {
     struct world *w = *state;
-    struct sw_err err;
 
     exit_with_an_auto_remove_container(w);
     world_exit(&w->sandbox[0], CONTAINER_EXIT_LOST);
     w->calls[0] = '\0';
     world_begin(w);
-    assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
+    t.standalone_table = standalone_table_new(NULL, w->ctr_table);
     request(STANDALONE_START, false);
     world_settle(w);
     standalone_table_ready(t.standalone_table);
@@ -377,13 +371,12 @@ static void auto_remove_precedes_a_start_requested_during_adoption(void **state)
 static void auto_remove_applies_to_a_container_that_cannot_be_adopted(void **state)
 {
     struct world *w = *state;
-    struct sw_err err;
 
     exit_with_an_auto_remove_container(w);
     world_exit(&w->sandbox[0], 0);
     w->sandbox[0].removed = true; /* a power failure took the bundle's spec.pb */
     world_begin(w);
-    assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
+    t.standalone_table = standalone_table_new(NULL, w->ctr_table);
     world_settle(w);
     assert_non_null(standalone_find(t.standalone_table, t.id));
     standalone_table_ready(t.standalone_table);

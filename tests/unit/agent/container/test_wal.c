@@ -32,7 +32,7 @@ static void open_db(void)
 {
     assert_int_equal(node_db_open(&t.sql, t.path, &t.err), 0);
     run("CREATE TABLE IF NOT EXISTS t(b BLOB)");
-    assert_int_equal(wal_new(&t.wal, t.sql, &t.loop, NULL, &t.err), 0);
+    t.wal = wal_new(t.sql, &t.loop, NULL);
 }
 
 static void close_db(void)

@@ -36,7 +36,8 @@ static int setup(void **state)
     memset(&t, 0, sizeof(t));
     test_heap_init(&t.heap);
     t.now_ns = 1000;
-    return event_log_new(&t.log, now, &t.err);
+    t.log = event_log_new(now);
+    return 0;
 }
 
 static int teardown(void **state)
@@ -69,7 +70,7 @@ static void join(struct client *c, int64_t since_ns, int64_t until_ns)
         .since_ns = since_ns, .until_ns = until_ns, .take = take, .ended = on_ended, .arg = c
     };
 
-    assert_int_equal(event_reader_new(&c->reader, t.log, &o, &t.err), 0);
+    c->reader = event_reader_new(t.log, &o);
     event_reader_go_on(c->reader);
 }
 
@@ -233,11 +234,6 @@ static void readers_are_ended_when_events_are_lost(void **state)
     join(&c, 0, 0);
     event_lost(t.log, "no reason");
     assert_true(c.ended);
-    c.ended = false;
-    join(&c, 0, 0);
-    test_heap_fail_nth(&t.heap, 1);
-    emit("a", 0, false);
-    assert_true(c.ended);
 }
 
 static bool check(const struct event *e, void *arg)
@@ -270,7 +266,7 @@ static void log_copies_the_strings_of_an_event(void **state)
                                        .attributes = a,
                                        .n_attributes = SW_ARRAY_LEN(a) });
     code[0] = '4';
-    assert_int_equal(event_reader_new(&c.reader, t.log, &o, &t.err), 0);
+    c.reader = event_reader_new(t.log, &o);
     event_reader_go_on(c.reader);
     assert_true(c.ended);
     event_emit(NULL, &(struct event){ .type = "x", .action = "y" }); /* a NULL log is ignored */

@@ -118,7 +118,7 @@ static void join(void)
     struct event_reader_options o = { .take = take, .ended = on_ended };
 
     t.ended = false;
-    assert_int_equal(event_reader_new(&t.reader, t.log, &o, &t.err), 0);
+    t.reader = event_reader_new(t.log, &o);
     event_reader_go_on(t.reader);
 }
 
@@ -136,8 +136,8 @@ static int setup(void **state)
     assert_int_equal(http_router_add(t.router, routes, SW_ARRAY_LEN(routes), NULL, &t.err), 0);
     assert_int_equal(http_server_new(&t.server, &t.loop, t.router, NULL, &t.err), 0);
     assert_int_equal(http_server_listen_unix(t.server, t.path, 0600, (gid_t)-1, &t.err), 0);
-    assert_int_equal(event_log_new(&t.log, now, &t.err), 0);
-    assert_int_equal(event_swarm_new(&t.swarm, &t.loop, t.log, t.path, &t.err), 0);
+    t.log = event_log_new(now);
+    t.swarm = event_swarm_new(&t.loop, t.log, t.path);
     event_swarm_begin(t.swarm);
     join();
     run_until(is_asked, "0");

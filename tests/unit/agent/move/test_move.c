@@ -127,7 +127,7 @@ static void start(struct node *n)
 
     assert_int_equal(volumes_new(&n->volumes, &v, &n->f->err), 0);
     m.volumes = n->volumes;
-    assert_int_equal(moves_new(&n->moves, &m, &n->f->err), 0);
+    n->moves = moves_new(&m);
     n->reached = STEP(NONE);
 }
 

@@ -33,7 +33,7 @@ static void a_closed_port_makes_the_node_the_last_choice_for_overlays(void **sta
     problem_reset();
     assert_true(reports(0, 4, 0));
     assert_true(problem_publish(1, 1));
-    assert_int_equal(problem_describe(d), 0);
+    problem_describe(d);
     assert_int_equal(d->n_problems, 1);
     assert_int_equal(d->problems[0]->prevents, PROBLEM_AVOID_OVERLAYS);
     pb_free(d);

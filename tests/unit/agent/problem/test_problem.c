@@ -30,7 +30,7 @@ static const Swarm__V1__NodeDescription *described(void)
 {
     pb_free(last);
     last = pb_new(&swarm__v1__node_description__descriptor);
-    assert_int_equal(problem_describe(last), 0);
+    problem_describe(last);
     return last;
 }
 

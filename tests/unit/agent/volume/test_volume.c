@@ -516,9 +516,9 @@ static void create_destroy_and_prune_emit_events(void **state)
     struct event_reader *r;
 
     end(f);
-    assert_int_equal(event_log_new(&f->events, sw_now_ns, &f->err), 0);
+    f->events = event_log_new(sw_now_ns);
     begin(f);
-    assert_int_equal(event_reader_new(&r, f->events, &o, &f->err), 0);
+    r = event_reader_new(f->events, &o);
     event_reader_go_on(r);
     assert_int_equal(create(f, "data"), 0);
     assert_int_equal(create(f, "data"), 0); /* nothing happens */
@@ -569,7 +569,7 @@ static void mounts_get_the_options_of_their_volumes(void **state)
         assert_int_equal(pb_add(&m->n_volume_labels, &m->volume_labels, l), 0);
         assert_int_equal(pb_add(&c->n_mounts, &c->mounts, m), 0);
     }
-    assert_int_equal(volumes_settle(f->all, c, &f->err), 0);
+    volumes_settle(f->all, c);
     assert_int_equal(c->mounts[0]->n_volume_driver_opts, 2);
     assert_string_equal(c->mounts[0]->volume_driver_opts[0]->value, "tmpfs");
     assert_int_equal(c->mounts[1]->n_volume_driver_opts, 0);
@@ -578,9 +578,9 @@ static void mounts_get_the_options_of_their_volumes(void **state)
     assert_string_equal(volume_find(f->all, "new")->record->labels[0]->key, "a");
     /* A volume from an earlier version keeps the options that the mount specifies. */
     assert_int_equal(pb_set_string(&c->mounts[2]->source, "fast"), 0);
-    assert_int_equal(volumes_settle(f->all, c, &f->err), 0);
+    volumes_settle(f->all, c);
     assert_int_equal(pb_set_string(&c->mounts[2]->source, "old"), 0);
-    assert_int_equal(volumes_settle(f->all, c, &f->err), 0);
+    volumes_settle(f->all, c);
     assert_int_equal(c->mounts[2]->n_volume_driver_opts, 2);
     pb_free(c);
 }

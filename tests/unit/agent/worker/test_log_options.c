@@ -195,19 +195,19 @@ static void node_default_applies_without_a_driver_or_with_the_same_one(void **st
 
     (void)state;
     assert_int_equal(log_driver_parse("syslog", options, 2, &def, &f.err), 0);
-    assert_int_equal(log_driver_apply_default(&none, NULL), 0);
+    log_driver_apply_default(&none, NULL);
     assert_null(none); /* as in the records of an older version */
-    assert_int_equal(log_driver_apply_default(&none, def), 0);
+    log_driver_apply_default(&none, def);
     assert_true(pb_equal(none, def));
     assert_string_equal(value_of(none, "tag"), "a=b");
 
-    assert_int_equal(log_driver_apply_default(&same, def), 0); /* json-file */
+    log_driver_apply_default(&same, def); /* json-file */
     assert_int_equal(same->n_options, 0);
     assert_int_equal(pb_set_string(&same->name, ""), 0);
-    assert_int_equal(log_driver_apply_default(&same, def), 0);
+    log_driver_apply_default(&same, def);
     assert_string_equal(same->name, "syslog");
     assert_int_equal(pb_set_string(&none->options[0]->value, "own"), 0);
-    assert_int_equal(log_driver_apply_default(&none, def), 0);
+    log_driver_apply_default(&none, def);
     assert_string_equal(value_of(none, "tag"), "own");
     assert_int_equal(none->n_options, 2);
 }

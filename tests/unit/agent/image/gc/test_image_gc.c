@@ -84,7 +84,7 @@ static void start_gc(struct fixture *f)
 
     w.swarm =
         (struct image_swarm){ .loop = &f->loop, .ask_leader = ask_leader, .images = f->store };
-    assert_int_equal(image_gc_new(&w.gc, &o, &f->err), 0);
+    w.gc = image_gc_new(&o);
 }
 
 static void stop_gc(void)

@@ -29,7 +29,7 @@ static void assert_order(const uint64_t *keys, const char *leader_address, char 
     const char *address;
     struct peer_list l;
 
-    assert_int_equal(peer_list_init(&l, &o), 0);
+    peer_list_init(&l, &o);
     for (size_t n = 0; n < 9 && (address = peer_list_next(&l, &f)) != NULL; n++) {
         assert_true((l.holder != 0) == (address == leader_address));
         order[n] = l.holder != 0 ? (char)('0' + l.holder) : address[0];
