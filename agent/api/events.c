@@ -3,7 +3,6 @@
  * `until`.
  *
  * Source: moby daemon/server/router/system (getEvents), api/types/events. */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +10,7 @@
 #include "agent/event/event.h"
 #include "agent/event/filter.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/io/timer.h"
 
@@ -142,21 +142,19 @@ static int query_time(const struct http_request *req, const char *name, int64_t 
     const char *text = http_query(req, name);
     int64_t fraction = 0;
     int64_t unit = SW_NS_PER_S;
-    long long s;
-    char *end;
+    const char *end = text;
+    int64_t s = -1;
 
     *out = 0;
     if (text == NULL || *text == '\0' || sw_rfc3339_parse(text, out))
         return 0;
-    errno = 0;
-    s = strtoll(text, &end, 10);
-    if (*end == '.' && end > text) {
+    if (sw_int_scan(&end, 10, &s) == 0 && *end == '.') {
         for (end++; *end >= '0' && *end <= '9'; end++) {
             unit /= 10;
             fraction += (*end - '0') * unit;
         }
     }
-    if (*end != '\0' || end == text || errno != 0 || s < 0 || s > INT64_MAX / SW_NS_PER_S - 1)
+    if (*end != '\0' || s < 0 || s > INT64_MAX / SW_NS_PER_S - 1)
         return sw_err_set(err, SW_E_INVALID, "invalid value for \"%s\": %s", name, text);
     *out = SW_MAX(s * SW_NS_PER_S + fraction, INT64_C(1));
     return 0;

@@ -12,6 +12,7 @@
 
 #include "agent/container/ctr.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/rules/shown_text.h"
 
@@ -94,7 +95,8 @@ static uid_t login_uid(pid_t pid)
 {
     char text[16];
 
-    return read_proc(pid, "loginuid", text, sizeof(text)) ? (uid_t)strtoul(text, NULL, 10) : NO_UID;
+    return read_proc(pid, "loginuid", text, sizeof(text)) ? (uid_t)sw_uint_or(text, NO_UID)
+                                                          : NO_UID;
 }
 
 static void describe_user(struct authors *all, const struct http_peer *peer, struct author *out)
@@ -158,7 +160,7 @@ static bool find_container(const struct ctr_table *table, pid_t pid, const struc
             break;
         if (strncmp(status, shim_line, strlen(shim_line)) == 0)
             ctr_table_each(table, NULL, match_shim, &s);
-        s.shim = (pid_t)strtol(parent + strlen("\nPPid:"), NULL, 10);
+        s.shim = (pid_t)sw_int_or(parent + strlen("\nPPid:"), 0);
     }
     *out = s.found;
     return s.found != NULL || s.shim <= 1;

@@ -12,6 +12,7 @@
 #include "agent/image/disk.h"
 #include "agent/image/store.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 
 #define PORTS_MAX 65536 /* of one image, after ranges are expanded */
 
@@ -93,11 +94,16 @@ static int take_keys(char ***out, size_t *n, json_t *o, bool values)
  * is passed on, so that the error can name it. */
 static void add_ports(struct sw_strs *ports, const char *key)
 {
-    char *rest;
-    unsigned long first = strtoul(key, &rest, 10);
-    unsigned long last = *rest == '-' ? strtoul(rest + 1, &rest, 10) : first;
+    const char *rest = key;
+    uint64_t first = 0;
+    bool valid = sw_uint_scan(&rest, 10, &first) == 0;
+    uint64_t last = first;
 
-    if (rest == key || first > last || last > UINT16_MAX || (*rest != '\0' && *rest != '/') ||
+    if (valid && *rest == '-') {
+        rest++;
+        valid = sw_uint_scan(&rest, 10, &last) == 0;
+    }
+    if (!valid || first > last || last > UINT16_MAX || (*rest != '\0' && *rest != '/') ||
         ports->n + (last - first) >= PORTS_MAX) {
         sw_strs_add(ports, key);
         return;

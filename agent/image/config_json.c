@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/base/text.h"
 
 #define ESCAPE_LEN 6 /* \uXXXX */
@@ -33,6 +34,8 @@ static const char *const history_keys[] = { "author",     "comment",     "create
 static long escaped_unit(const char *s)
 {
     char hex[5] = "";
+    const char *at = hex;
+    int64_t unit;
 
     if (s[0] != '\\' || s[1] != 'u')
         return -1;
@@ -41,7 +44,7 @@ static long escaped_unit(const char *s)
             return -1;
         hex[i] = s[2 + i];
     }
-    return strtol(hex, NULL, 16);
+    return sw_int_scan(&at, 16, &unit) == 0 ? unit : -1;
 }
 
 static bool is_surrogate_pair(const char *s)

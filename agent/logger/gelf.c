@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/logger/format.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 
 /* Length of the UTF-8 character at @p, or 0 if it is invalid (RFC 3629, section 4). */
@@ -89,7 +90,7 @@ static void prepare(struct format *f)
         f->gelf = strcmp(type, "none") == 0   ? GELF_PLAIN
                   : strcmp(type, "zlib") == 0 ? GELF_ZLIB
                                               : GELF_GZIP;
-    f->level = level[0] != '\0' ? (int)strtol(level, NULL, 10) : 1;
+    f->level = (int)sw_int_or(level, 1);
     sw_rfc3339(t->created_ns, created);
     put(b, "_command", t->command);
     put(b, "_container_id", t->container_id);

@@ -11,6 +11,7 @@
 #include "agent/sandbox/core/cgroup.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/metrics/text.h"
@@ -143,14 +144,16 @@ static void sum_interfaces(struct entry *e, char *text)
     e->rx_bytes = e->tx_bytes = 0;
     for (char *line = strtok_r(text, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
-        char *at = strchr(line, ':');
+        const char *at = strchr(line, ':');
+        uint64_t columns[NET_DEV_TX_BYTES + 1] = { 0 };
 
         if (at == NULL || strncmp(line + strspn(line, " "), "lo:", 3) == 0)
             continue;
-        e->rx_bytes += strtoull(at + 1, &at, 10);
-        for (unsigned column = 1; column < NET_DEV_TX_BYTES; column++)
-            (void)strtoull(at, &at, 10);
-        e->tx_bytes += strtoull(at, &at, 10);
+        at++;
+        for (unsigned i = 0; i <= NET_DEV_TX_BYTES; i++)
+            (void)sw_uint_scan(&at, 10, &columns[i]);
+        e->rx_bytes += columns[0];
+        e->tx_bytes += columns[NET_DEV_TX_BYTES];
     }
 }
 

@@ -16,6 +16,7 @@
 #include "agent/unpack/frame.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/io/unixsock.h"
 #include "common/rules/shown_text.h"
 
@@ -119,9 +120,10 @@ static int take_error(const struct frame *f, const struct helper_request *o, str
 {
     const char *text = (const char *)f->payload;
     size_t len = strlen(text);
-    char *words;
-    long code = strtol(text, &words, 10);
+    const char *words = text;
+    int64_t code = 0;
 
+    (void)sw_int_scan(&words, 10, &code);
     if (o->pull && len < f->len)
         code = pull_error(code, text + len + 1);
     (void)sw_err_set(err, code < 0 ? (int)code : SW_E_PROTOCOL, "%.500s", words + (*words == ' '));

@@ -10,6 +10,7 @@
 #include "agent/registry/helper_setup.h"
 #include "agent/registry/registry.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 
 #define DOCUMENT_MAX ((size_t)16 << 20)
 
@@ -136,7 +137,7 @@ static int on_sent(void *arg, const void *data, size_t n, struct sw_err *err)
     const struct image_sending *what = arg;
 
     (void)n, (void)err;
-    what->sent(what->arg, strtoull(data, NULL, 10)); /* frame payloads are NUL-terminated */
+    what->sent(what->arg, sw_uint_or(data, 0)); /* frame payloads are NUL-terminated */
     return 0;
 }
 

@@ -17,6 +17,7 @@
 #include "agent/sandbox/core/log/logfile.h"
 #include "agent/sandbox/isolation.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/json/container.h"
 
@@ -153,9 +154,10 @@ static json_t *listed_ports(const struct inspect_ctx *m, const struct container_
             const json_t *b = json_array_get(bindings, i);
             const char *port = json_string_value(json_object_get(b, "HostPort"));
 
-            (void)json_array_append_new(
-                out, json_pack("{s:O,s:i,s:i,s:s}", "IP", json_object_get(b, "HostIp"),
-                               "PrivatePort", (int)target, "PublicPort", atoi(port), "Type", type));
+            (void)json_array_append_new(out, json_pack("{s:O,s:i,s:i,s:s}", "IP",
+                                                       json_object_get(b, "HostIp"), "PrivatePort",
+                                                       (int)target, "PublicPort",
+                                                       (int)sw_int_or(port, 0), "Type", type));
         }
     }
     json_decref(ports);

@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/json/member.h"
@@ -92,37 +93,32 @@ static void warn(const json_t *host, json_t *warnings)
             warnings, json_string("Published ports are discarded when using host network mode"));
 }
 
+/* Reads "4" or "0-1". */
+static bool scan_range(const char **at, uint64_t *first, uint64_t *last)
+{
+    if (sw_uint_scan(at, 10, first) < 0)
+        return false;
+    *last = *first;
+    if (**at != '-')
+        return true;
+    ++*at;
+    return sw_uint_scan(at, 10, last) == 0 && *first <= *last;
+}
+
 /* Checks that every number of the cpuset @list ("0-1,4") is in @have. Return: 1 if so, 0 if not, -1
  * if @list is malformed. */
 static int is_within(const char *list, const char *have)
 {
     while (*list != '\0') {
-        char *end;
-        unsigned long first = strtoul(list, &end, 10);
-        unsigned long last = first;
-        const char *h = have;
+        uint64_t first, last, from, to;
         bool found = false;
 
-        if (end == list)
+        if (!scan_range(&list, &first, &last) || (*list != '\0' && *list != ','))
             return -1;
-        if (*end == '-') {
-            list = end + 1;
-            last = strtoul(list, &end, 10);
-            if (end == list || last < first)
-                return -1;
-        }
-        if (*end != '\0' && *end != ',')
-            return -1;
-        while (*h >= '0' && *h <= '9' && !found) {
-            unsigned long from = strtoul(h, &end, 10);
-            unsigned long to = *end == '-' ? strtoul(end + 1, &end, 10) : from;
-
+        for (const char *h = have; !found && scan_range(&h, &from, &to); h += *h == ',')
             found = first >= from && last <= to;
-            h = *end == ',' ? end + 1 : end;
-        }
         if (!found)
             return 0;
-        list += strcspn(list, ",");
         list += *list == ',';
     }
     return 1;

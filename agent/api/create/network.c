@@ -8,6 +8,7 @@
 #include "agent/api/create/priv.h"
 #include "common/base/alloc.h"
 #include "common/base/ip.h"
+#include "common/base/parse.h"
 #include "common/json/member.h"
 #include "common/rules/name.h"
 #include "proto/pb.h"
@@ -128,16 +129,30 @@ static int invalid_port(const char *text, struct sw_err *err)
     return sw_err_set(err, SW_E_INVALID, "invalid port specification: \"%s\"", text);
 }
 
+/* Reads "80" or "8000-8010". A range cannot begin with 0. */
+static bool scan_ports(const char **at, uint64_t *first, uint64_t *last)
+{
+    if (sw_uint_scan(at, 10, first) < 0)
+        return false;
+    *last = *first;
+    if (**at == '-') {
+        ++*at;
+        if (*first == 0 || sw_uint_scan(at, 10, last) < 0)
+            return false;
+    }
+    return *first <= *last && *last <= UINT16_MAX;
+}
+
 /* "80/tcp", "80", "9091-9092/udp" */
 static int read_range(const char *text, struct port_range *out, struct sw_err *err)
 {
-    char *end;
-    unsigned long first = strtoul(text, &end, 10);
-    unsigned long last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
-    const char *protocol = *end == '/' && end[1] != '\0' ? end + 1 : "tcp";
+    const char *end = text;
+    const char *protocol;
+    uint64_t first, last;
 
-    if (first == 0 || first > last || last > UINT16_MAX || (*end != '/' && *end != '\0'))
+    if (!scan_ports(&end, &first, &last) || first == 0 || (*end != '/' && *end != '\0'))
         return invalid_port(text, err);
+    protocol = *end == '/' && end[1] != '\0' ? end + 1 : "tcp";
     for (unsigned i = 0; i < PROTOCOLS; i++) {
         if (strcasecmp(protocol_names[i], protocol) == 0) {
             *out = (struct port_range){ (unsigned)first, (unsigned)last, i };
@@ -163,18 +178,12 @@ static int read_port(const char *text, Swarm__V1__PortConfig *p, struct sw_err *
 /* Parses a host port: "8080", "8000-8010", or "" for any free port. */
 static int read_published(const char *text, Swarm__V1__PortConfig *p, struct sw_err *err)
 {
-    char *end;
-    unsigned long first = strtoul(text, &end, 10);
-    unsigned long last = first;
-    bool good = end != text || *text == '\0';
+    const char *end = text;
+    uint64_t first = 0;
+    uint64_t last = 0;
 
-    if (good && *end == '-') {
-        const char *more = end + 1;
-
-        last = strtoul(more, &end, 10);
-        good = end != more && first > 0 && first <= last;
-    }
-    if (!good || *end != '\0' || last > 65535 || text[0] == '-' || text[0] == '+')
+    if ((*text != '\0' && !scan_ports(&end, &first, &last)) || *end != '\0' || text[0] == '-' ||
+        text[0] == '+')
         return invalid_port(text, err);
     p->published = (uint32_t)first;
     p->published_last = last > first ? (uint32_t)last : 0;

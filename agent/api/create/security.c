@@ -5,6 +5,7 @@
 #include "agent/api/create/priv.h"
 #include "agent/container/spec/spec.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/json/codec.h"
 #include "common/json/member.h"
 #include "proto/pb.h"
@@ -46,14 +47,14 @@ static int read_option(Swarm__V1__Privileges *p, const char *option, struct sw_e
 
 #define IS(name) (len == sizeof(name) - 1 && memcmp(option, name, len) == 0)
     if (IS("no-new-privileges")) {
-        if (option[len] == '\0' || strcmp(value, "true") == 0)
+        if (option[len] == '\0' || sw_bool_or(value, SW_BOOL_GO, false))
             p->no_new_privileges = true;
-        else if (strcmp(value, "false") != 0)
+        else if (sw_bool_or(value, SW_BOOL_GO, true))
             return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 2: \"%s\"", option);
         return 0;
     }
     if (IS("writable-cgroups"))
-        return strcmp(value, "false") == 0 ? 0 : codec_refuse(NULL, option, err);
+        return sw_bool_or(value, SW_BOOL_GO, true) ? codec_refuse(NULL, option, err) : 0;
     if (option[len] == '\0')
         return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 1: \"%s\"", option);
     if (IS("seccomp"))

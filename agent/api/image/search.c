@@ -8,6 +8,7 @@
 #include "agent/api/api_priv.h"
 #include "agent/registry/registry.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 
 #define LIMIT     25
 #define LIMIT_MAX 100
@@ -106,10 +107,10 @@ static int read_filters(struct searching *s, struct sw_err *err)
     s->only_automated = n > 0;
     stars = docker_filters_get(s->f, "stars", &n);
     for (size_t i = 0; i < n; i++) {
-        char *end;
-        long least = strtol(stars[i], &end, 10);
+        /* A number that does not fit saturates. */
+        int64_t least = strchr(stars[i], '-') != NULL ? INT64_MIN : INT64_MAX;
 
-        if (*end != '\0' || end == stars[i])
+        if (sw_int_parse(stars[i], INT64_MIN, INT64_MAX, &least) == -EINVAL)
             return sw_err_set(err, SW_E_INVALID, "invalid filter 'stars=%.100s'", stars[i]);
         s->stars = least > s->stars ? least : s->stars;
     }
@@ -122,7 +123,8 @@ static void on_search(struct http_request *req, void *arg)
     const struct agent_api *a = arg;
     const char *term = http_query(req, "term");
     const char *limit = http_query(req, "limit");
-    long most = limit != NULL ? strtol(limit, NULL, 10) : 0;
+    const char *at = limit;
+    int64_t most = 0;
     struct searching *s = sw_calloc(1, sizeof(*s));
     char host[IMAGE_NAME_MAX + 1] = "docker.io";
     struct sw_err err = { 0 };
@@ -131,8 +133,8 @@ static void on_search(struct http_request *req, void *arg)
     s->req = req;
     if (term == NULL || *term == '\0')
         r = sw_err_set(&err, SW_E_INVALID, "a search term is required");
-    else if (most < 0 || most > LIMIT_MAX)
-        r = sw_err_set(&err, SW_E_INVALID, "Limit %ld is outside the range of [1, %d]", most,
+    else if (sw_int_scan(&at, 10, &most) == -ERANGE || most < 0 || most > LIMIT_MAX)
+        r = sw_err_set(&err, SW_E_INVALID, "Limit %.40s is outside the range of [1, %d]", limit,
                        LIMIT_MAX);
     if (r == 0)
         r = read_filters(s, &err);

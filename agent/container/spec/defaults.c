@@ -1,22 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/container/spec/defaults.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/container/spec/spec_priv.h"
 #include "agent/sandbox/core/ulimit.h"
+#include "common/base/parse.h"
 
 /* -1 means unlimited. Return: the text after the number; NULL if there is no valid number. */
 static const char *read_limit(const char *text, int64_t *out)
 {
-    char *end;
-
-    errno = 0;
-    *out = strtoll(text, &end, 10);
-    return end != text && errno == 0 && *out >= -1 ? end : NULL;
+    return sw_int_scan(&text, 10, out) == 0 && *out >= -1 ? text : NULL;
 }
 
 int ctr_defaults_set_ulimit(struct ctr_defaults *d, const char *text, struct sw_err *err)

@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/ip.h"
+#include "common/base/parse.h"
 
 struct writer {
     struct sw_strs *out;
@@ -27,9 +28,9 @@ static void to_variable(char *name)
 static void add_ports(struct writer *w, char *const *ports, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        char *end;
-        unsigned long port = strtoul(ports[i], &end, 10);
-        const char *proto = *end == '/' ? end + 1 : "tcp";
+        const char *slash = strchr(ports[i], '/');
+        unsigned long port = sw_uint_or(ports[i], 0);
+        const char *proto = slash != NULL ? slash + 1 : "tcp";
         unsigned long rank = 2 * port + (strcmp(proto, "tcp") != 0);
         char name[sizeof(w->prefix) + 40];
 

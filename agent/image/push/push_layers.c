@@ -15,6 +15,7 @@
 #include "agent/image/parallel.h"
 #include "agent/image/push/push.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/io/file.h"
 
 #define HINT_MAX 128
@@ -79,7 +80,7 @@ static void read_hint(const struct stage *s, const struct push_layer *l, struct 
         text.data[text.len - 1] != '\n')
         return;
     memcpy(out->digest, text.data, IMAGE_DIGEST_LEN);
-    out->size = strtoull(sw_buf_str(&text) + IMAGE_DIGEST_LEN, NULL, 10);
+    out->size = sw_uint_or(sw_buf_str(&text) + IMAGE_DIGEST_LEN, 0);
     if (!image_digest_is_valid(out->digest) || out->size == 0)
         out->digest[0] = '\0';
 }

@@ -13,6 +13,7 @@
 #include "agent/registry/helper/no_proxy.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
 #include "common/rules/shown_url.h"
@@ -271,7 +272,7 @@ static void resolve(const char *base, const char *where, char out[HTTP_URL_MAX])
 static uint64_t received(const char *range)
 {
     const char *last = strchr(range, '-');
-    uint64_t n = last != NULL ? strtoull(last + 1, NULL, 10) : 0;
+    uint64_t n = last != NULL ? sw_uint_or(last + 1, 0) : 0;
 
     return n > 0 ? n + 1 : 0;
 }

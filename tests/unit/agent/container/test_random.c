@@ -31,6 +31,7 @@
 #include "agent/container/ctr_priv.h"
 #include "agent/container/standalone.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -829,10 +830,10 @@ static void random_sequences_keep_the_state_machine_consistent(void **state)
 {
     const char *first = getenv("SWARM_TEST_SEED");
     const char *count = getenv("SWARM_TEST_RUNS");
-    const unsigned long runs = count != NULL ? strtoul(count, NULL, 10) : RUNS;
+    const unsigned long runs = sw_uint_or(count, RUNS);
 
     (void)state;
-    seed = first != NULL ? strtoull(first, NULL, 10) : 1;
+    seed = sw_uint_or(first, 1);
     print_message("%lu runs, starting with seed %llu\n", runs, seed);
     for (unsigned long i = 0; i < runs; i++, seed++)
         run();
