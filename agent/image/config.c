@@ -104,7 +104,7 @@ static void add_ports(struct sw_strs *ports, const char *key)
         valid = sw_uint_scan(&rest, 10, &last) == 0;
     }
     if (!valid || first > last || last > UINT16_MAX || (*rest != '\0' && *rest != '/') ||
-        ports->n + (last - first) >= PORTS_MAX) {
+        strlen(rest) > strlen("/sctp") || ports->n + (last - first) >= PORTS_MAX) {
         sw_strs_add(ports, key);
         return;
     }

@@ -87,6 +87,27 @@ static void archives_of_docker_are_loaded_in_every_packing(void **state)
     }
 }
 
+/* Each port of a range would get a copy of the protocol, which can be as long as the config. */
+static void port_range_with_a_long_protocol_is_not_expanded(void **state)
+{
+    struct fixture *f = *state;
+    struct bytes layers[2];
+    struct bytes config;
+    struct image_config *c;
+
+    make_layers(layers, PLAIN);
+    config = image_json(layers, 2, "{\"ExposedPorts\":{\"7-8/sctp\":{},\"1-60000/unknown\":{}}}");
+    assert_int_equal(load(f, docker_archive(layers, 2, config.p, "[\"ports:1\"]", PLAIN)), 0);
+    assert_int_equal(image_resolve(f->store, "ports:1", &c, &f->err), 0);
+    assert_int_equal(c->n_ports, 3);
+    assert_string_equal(c->ports[1], "8/sctp");
+    assert_string_equal(c->ports[2], "1-60000/unknown");
+    image_config_free(c);
+    free(config.p);
+    free(layers[0].p);
+    free(layers[1].p);
+}
+
 static void an_oci_layout_is_loaded_with_its_own_manifest(void **state)
 {
     struct fixture *f = *state;
@@ -339,6 +360,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
     const struct CMUnitTest tests[] = {
         T(archives_of_docker_are_loaded_in_every_packing),
+        T(port_range_with_a_long_protocol_is_not_expanded),
         T(an_oci_layout_is_loaded_with_its_own_manifest),
         T(entries_that_lead_out_are_refused_by_name),
         T(links_cannot_be_written_through),
