@@ -10,8 +10,9 @@ node's state, at once and after a power cut.
 | an error | as before the request |
 | none, or the error that says that a change is not saved | one of the two |
 
-Only a failed allocation may end swarmd or leave a request unanswered, and only a failed sync or allocation may leave
-a change unsaved. On a full disk, stopping and removing must succeed."""
+Only a failed allocation may leave a request unanswered or end swarmd, which then exits with status 1 and the message
+"swarmd: out of memory". Only a failed sync or allocation may leave a change unsaved.
+On a full disk, stopping and removing must succeed."""
 import argparse
 import collections
 import contextlib
@@ -19,7 +20,6 @@ import http.client
 import json
 import random
 import re
-import signal
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -31,7 +31,7 @@ from mock_registry import Odd
 from registries import layer
 
 FAULTS = (Fault.IO_ERROR, Fault.FULL_DISK, Fault.ALLOCATION, Fault.JSON_ALLOCATION)
-JSON_TRIALS = 2  # each failed allocation of jansson ends in the same abort()
+JSON_TRIALS = 2  # each failed allocation of jansson ends in the same exit
 NOT_SAVED = "the change was made, but is not saved"
 PULLED = "localhost:5000/app:1"
 CONTENT = b"content of the image\n" * 1000
@@ -217,19 +217,14 @@ class Trials:
         node = self.node
         allowed = self.allowed_states(fault, call, answer)
         is_allocation = fault in (Fault.ALLOCATION, Fault.JSON_ALLOCATION)
-        try:
-            # If swarmd is about to exit, swarm-socket accepts the connection and nobody answers.
-            alive = node.swarmd.poll() is None and node.api("GET", "/_ping", timeout=0.1)
-        except (ApiError, *CONNECTION_ERRORS):
-            alive = None
-        assert node.swarmd.poll() in (None, -signal.SIGABRT), f"swarmd ended with {node.swarmd.returncode}"
-        if is_allocation and alive:
-            node.wait_until_idle()  # an abort() may follow the answer
-            alive = node.swarmd.poll() is None
-        if alive or not is_allocation:
+        if is_allocation:
+            node.wait_until_idle()  # the exit may follow the answer
+        alive = not node.has_ended()
+        assert alive or is_allocation, "swarmd has ended"
+        if alive:
             found = expect_state(node, "at once", allowed, self.patience)
             self.prepared = found == self.before and answer.status != 0 and not self.operation.before
-        # There are thousands of allocations, so the power is cut only after each new answer and each 50th.
+        # There are thousands of allocations, so the power is cut only after an exit, a new answer and each 50th.
         kind = re.sub("[0-9a-f]{6,}", "", f"{alive} {answer}")
         if not is_allocation or not alive or kind not in self.seen or nth % 50 == 0:
             self.seen.add(kind)

@@ -91,6 +91,7 @@ class FaultyNode(Lab):
 
     def start(self) -> None:
         self.just_started = True
+        self.log_start = os.path.getsize(self.dir + "/log")
         with open(self.dir + "/log", "a") as log:
             self.swarmd = subprocess.Popen(self.enter(
                 "env", f"LD_PRELOAD={self.dir}/faults.so", f"SWARM_TEST_FAULTS={self.dir}/control",
@@ -108,6 +109,20 @@ class FaultyNode(Lab):
             return thread_states(self.swarmd.pid) <= set("SZ") and self.disarm()[0] == 0
         wait_for("swarmd is idle", check, 60, 0)
         self.just_started = False
+
+    def has_ended(self) -> bool:
+        """Asserts that swarmd has ended, if at all, as it should after a failed allocation."""
+        status = self.swarmd.poll()
+        if status is None:
+            return False
+        with open(self.dir + "/log", "rb") as f:
+            f.seek(self.log_start)
+            log = f.read()
+        if status == -signal.SIGABRT:  # libuv aborts after some of its own allocations
+            assert re.search(rb"faults\.so.*\n\S*/libuv\.", log.rpartition(b"fault injected")[2]), self.last_fault()
+        else:
+            assert status == 1 and b"swarmd: out of memory\n" in log, f"status {status}: {self.last_fault()}"
+        return True
 
     def last_fault(self) -> str:
         """The log since the last injected fault, with the stacks resolved."""

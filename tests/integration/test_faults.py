@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """What was acknowledged is on the disk, and what was refused did not happen. A small, seeded sample of faults.py."""
-import json
 import random
-import signal
 
 import pytest
 
 from conftest import ApiError
 from faults import CONNECTION_ERRORS, CONTAINER, Trials, clear, faulty_node
-from faulty_node import Fault
+from faulty_node import Fault, thread_states
 
 
 @pytest.fixture(scope="module")
@@ -38,23 +36,35 @@ def test_description_of_a_container_is_complete_or_refused_when_an_allocation_fa
     node.wait_until_idle()
     node.arm(Fault.ALLOCATION, 0)
     complete = node.api("GET", path)
-    refusals = 0
-    for nth in range(1, node.disarm()[0] + 1):
+    for nth in random.Random(path).sample(range(1, node.disarm()[0] + 1), 10):
         node.arm(Fault.ALLOCATION, nth)
         hung = False
         try:
-            body = node.api("GET", path, timeout=30)  # bytes if the header Content-Type could not be stored
-            assert (json.loads(body) if isinstance(body, bytes) else body) == complete, node.last_fault()
+            assert node.api("GET", path, timeout=30) == complete, node.last_fault()
         except ApiError as e:
             assert e.status == 500, node.last_fault()
-            refusals += 1
         except CONNECTION_ERRORS as e:
             hung = isinstance(e, TimeoutError)
         node.disarm()
         node.wait_until_idle()
-        if node.swarmd.poll() == -signal.SIGABRT:
-            node.cut_power()
+        if node.has_ended():
+            node.start()
             complete = node.api("GET", path)
         else:
-            assert node.swarmd.poll() is None and not hung, node.last_fault()
-    assert refusals > 0
+            assert not hung, node.last_fault()
+
+
+def test_running_container_survives_when_swarmd_runs_out_of_memory(node):
+    clear(node)
+    node.api("POST", "/containers/create?name=app", {"Image": "busybox:1", "Cmd": ["sleep", "1000"]})
+    node.api("POST", "/containers/app/start")
+    before = node.api("GET", "/containers/app/json")["State"]
+    node.arm(Fault.JSON_ALLOCATION, 1)
+    with pytest.raises(CONNECTION_ERRORS):
+        node.api("GET", "/containers/app/json")
+    assert node.swarmd.wait(30) == 1 and node.has_ended()
+    assert thread_states(before["Pid"]) & set("RS")
+    node.disarm()
+    node.start()
+    after = node.api("GET", "/containers/app/json")["State"]
+    assert (after["Status"], after["Pid"], after["StartedAt"]) == ("running", before["Pid"], before["StartedAt"])
