@@ -170,7 +170,7 @@ static void a_follower_refuses_proposals(void **state)
 static void proposals_have_a_size(void **state)
 {
     struct fixture *f = *state;
-    const size_t most = 2 << 20; /* a literal, since existing logs have entries of this size */
+    const size_t most = 2176 << 10; /* a literal, since existing logs have entries of this size */
     uint8_t *big = calloc(1, most + 1);
 
     cluster_grow(&f->cl, 2);
