@@ -1,15 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Upgrades from earlier versions: the current programs take over their state directories and running tasks."""
-import contextlib
-import functools
-import glob
+"""The current programs open the state directories of earlier releases. slow_upgrade.py upgrades running clusters."""
 import json
 import os
-import platform
 import shutil
-import socket
 import subprocess
-import threading
 import time
 
 import pytest
@@ -17,11 +11,8 @@ import pytest
 import earlier
 from clocks import Clocks
 from conftest import TOP, Lab, wait_for
-from inside import Netns, ask
-from own_names import own_folder
 from registry_habits import PROFILES, HabitRegistry
-from test_catch_up import make_it_lead, snapshots_every
-from writers import Writer
+from test_alerts import serve
 
 STATES = os.path.join(TOP, "tests/integration/states")
 
@@ -41,8 +32,6 @@ def missing(then, now, path=""):
     return [] if then == now or then in (None, "", []) else [f"{path}: {now!r}, was {then!r}"]
 
 
-# ---- state directories ----
-
 def unpack(lab, commit):
     """Replaces the node's state, and rewrites the old lab's name in paths and cgroup names to that of this lab.
 
@@ -54,11 +43,13 @@ def unpack(lab, commit):
     os.mkdir(state)
     subprocess.run(["tar", "-C", state, "--xattrs", "--xattrs-include=trusted.*", "-xJf",
                     f"{STATES}/state-{commit}.tar.xz"], check=True, timeout=60, stdin=subprocess.DEVNULL)
+    with open(state + "/seen.json") as f:
+        old_name = json.load(f).get("lab", earlier.STATE)
     for folder, _, files in os.walk(state):
         for path in (os.path.join(folder, f) for f in files):
             with open(path, "rb") as f:
                 data = f.read()
-            rewritten = data.replace(earlier.STATE.encode(), lab.name.encode()).replace(boot_id, boot_id[::-1])
+            rewritten = data.replace(old_name.encode(), lab.name.encode()).replace(boot_id, boot_id[::-1])
             if rewritten != data:
                 with open(path, "wb") as f:
                     f.write(rewritten)
@@ -75,6 +66,7 @@ def opened(commit):
         lab.up(1, join=False)
         lab.run("kill", 1, "all")
         then = unpack(lab, commit)
+        then.pop("lab", None)
         clocks.start(1, then.pop("now") + 60 - int(time.time()))  # the stored certificates expire after 90 days
         yield lab, then
     finally:
@@ -107,6 +99,29 @@ def check_push_is_valid(lab, name):
     assert json.loads(quay.manifests["old", "1"][1])["config"]["digest"] == lab.api("GET", f"/images/{name}/json")["Id"]
 
 
+def check_settings_take_effect(lab):
+    """Uses the objects of earlier.fill_settings()."""
+    with serve(lab, earlier.WEBHOOK_PORT) as server:
+        lab.api("POST", "/alerts/phone/test")
+    assert {(r.path, r.headers["Authorization"]) for r in server.requests} == {("/topic", "Bearer the-token")}
+
+    lab.wait_running("scaled", 2)
+    lab.update("scaled", lambda spec: spec["Labels"].update({"swarm.autoscale.min": "3"}))
+    lab.wait_running("scaled", 3)
+
+    assert earlier.running_job_tasks(lab, "yearly") == [] and lab.running("suspended") == []
+    lab.update("yearly", lambda spec: spec["Labels"].update({"swarm.cron": "* * * * * *"}))
+    wait_for("a run", lambda: earlier.running_job_tasks(lab, "yearly"))
+    lab.api("POST", "/services/suspended/start")
+    root = f"/proc/{lab.container_pid(lab.wait_running('suspended', 1)[0], 1)}/root"
+    shm = os.statvfs(root + "/dev/shm")
+    assert shm.f_blocks * shm.f_frsize == 8 << 20
+    assert os.stat(root + "/dev/extra").st_rdev == os.stat("/dev/zero").st_rdev
+
+    lab.api("POST", "/services/revised/rollback?to=1")
+    assert lab.service("revised")["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] == ["VERSION=1"]
+
+
 @pytest.mark.parametrize("commit", earlier.COMMITS)
 def test_old_state_directory_opens_without_loss(opened, commit):
     lab, then = opened
@@ -116,7 +131,11 @@ def test_old_state_directory_opens_without_loss(opened, commit):
         check_standalone_state(lab, then.pop("standalone"))
         wait_for("the same tasks with new processes", lambda: set(then["tasks"]) == {
             t["ID"] for t in lab.running("steady") if lab.container_pid(t, 1) == t["Status"]["ContainerStatus"]["PID"]})
+    records = then.pop("records", None)
     assert missing(then, earlier.seen(lab)) == []
+    if commit not in (earlier.FIRST, earlier.SECOND):
+        assert missing(records, earlier.seen_records(lab)) == []
+        check_settings_take_effect(lab)
     lab.docker("service", "update", "--detach", "--replicas", "1", "keyed")  # created before tasks supported secrets
     keyed = f"/proc/{lab.container_pid(lab.wait_running('keyed', 1)[0], 1)}/root"
     steady = f"/proc/{lab.container_pid(lab.running('steady')[0], 1)}/root"
@@ -125,465 +144,3 @@ def test_old_state_directory_opens_without_loss(opened, commit):
         with open(path) as f:
             assert f.read() == text
     check_push_is_valid(lab, "pause:1")
-
-
-# ---- running tasks ----
-
-@pytest.fixture(scope="module")
-def build():
-    """build(commit) returns the directory with the programs of that commit, and builds them once."""
-    with contextlib.ExitStack() as cleanup:
-        @functools.cache
-        def build(commit):
-            if earlier.git("cat-file", "-e", commit + "^{commit}").returncode != 0:
-                pytest.skip(f"this clone has no history back to {commit}")
-            if platform.freedesktop_os_release().get("VERSION_CODENAME") != "bookworm":
-                pytest.skip(f"{commit} compiles only on Debian 12")
-            folder = own_folder("earlier")
-            cleanup.callback(shutil.rmtree, folder)
-            return earlier.build(commit, folder)
-        yield build
-
-
-@pytest.fixture
-def cluster(build, commit):
-    """Two nodes running the earlier programs from a directory in which they can be replaced."""
-    programs = build(commit)
-    lab = Lab("upgrade")
-    try:
-        shutil.rmtree(programs + "-both", ignore_errors=True)  # from an earlier lab of the same commit
-        lab.bin = lab.env["SWARM_BIN"] = shutil.copytree(programs, programs + "-both")
-        lab.up(2, managers=1)
-        lab.images("busybox")
-        yield lab
-    finally:
-        lab.down()
-
-
-def install(programs, folder, except_for=()):
-    for p in set(os.listdir(programs)) - set(except_for):  # replace by rename, as dpkg does
-        shutil.copy2(f"{programs}/{p}", f"{folder}/{p}.new")
-        os.rename(f"{folder}/{p}.new", f"{folder}/{p}")
-
-
-def identity(lab):
-    """Maps each task to its container ID, PID and process start time (in ticks since boot)."""
-    found = {}
-    for t in lab.running("web"):
-        c = t["Status"]["ContainerStatus"]
-        with open(f"/proc/{c['PID']}/stat") as f:
-            found[t["ID"]] = (c["ContainerID"], c["PID"], f.read().rsplit(")", 1)[1].split()[19])
-    return found
-
-
-def started(lab):
-    return {c["Id"]: lab.api("GET", f"/containers/{c['Id']}/json", node=n)["State"]["StartedAt"]
-            for n in (1, 2) for c in lab.api("GET", "/containers/json", node=n)}
-
-
-def answers(lab):
-    """Checks the published port on both nodes, and that the tasks reach the service by name."""
-    return all(lab.get(node, 8086, "/hostname") for node in (1, 2) for _ in range(2)) and all(
-        lab.inside(t["Status"]["ContainerStatus"]["PID"], "wget", "-qO-", "http://web/hostname").returncode == 0
-        for t in lab.running("web"))
-
-
-def open_connections(lab):
-    """Idle connections to the tasks: through the published port of each node, and from each task through the VIP."""
-    inner = lab.api("GET", "/networks/inner")["Id"]
-    vip, = (v["Addr"].split("/")[0] for v in lab.service("web")["Endpoint"]["VirtualIPs"] if v["NetworkID"] == inner)
-    routes = [(Netns(name=f"swl-{lab.name}-client"), (lab.ip(node), 8086)) for node in (1, 2)]
-    routes += [(Netns(t["Status"]["ContainerStatus"]["PID"]), (vip, 80)) for t in lab.running("web")]
-    connections = []
-    for netns, address in routes * 4:
-        with netns:
-            connections.append(socket.create_connection(address, 10))
-    return connections
-
-
-def check_connections(connections):
-    for s in connections:
-        with s:
-            s.sendall(b"GET /hostname HTTP/1.0\r\n\r\n")
-            assert b" 200 " in s.recv(4096)
-
-
-def check_standalone_container(lab):
-    """Its shim is still that of the earlier version."""
-    assert lab.get(1, 8087, "/hostname") == "standalone\n"
-    assert lab.docker("logs", "standalone").stdout == "started\n"
-    assert lab.docker("exec", "standalone", "wget", "-qO-", "http://web/hostname").stdout
-    lab.docker("restart", "-t", "0", "standalone")
-    wait_for("its log goes on", lambda: lab.docker("logs", "standalone").stdout == "started\n" * 2)
-    wait_for("its port", lambda: lab.get(1, 8087, "/hostname"))
-    lab.docker("rm", "-f", "standalone")
-
-
-@pytest.mark.parametrize("commit", earlier.COMMITS)
-def test_no_task_is_lost_in_an_upgrade(cluster, commit):
-    lab = cluster
-    lab.api("POST", "/networks/create", {"Name": "inner", "Driver": "overlay", "Attachable": commit != earlier.FIRST})
-    lab.create("web", replicas=4, networks=["inner"], ports=[(8086, 80)], ContainerSpec={
-        "Image": "busybox:1", "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"], "StopSignal": "SIGKILL"})
-    lab.wait_running("web", 4)
-    wait_for("answers", lambda: answers(lab))
-    if commit != earlier.FIRST:
-        lab.docker("run", "-d", "--name", "standalone", "-h", "standalone", "--network", "inner", "-p", "8087:80",
-                   "-v", f"{lab.sock(1)}:/docker.sock", "busybox:1", "sh", "-c", "echo started; exec httpd -f -h /etc")
-    before, times = identity(lab), started(lab)
-    assert len(before) == 4 and len(times) == (4 if commit == earlier.FIRST else 5)
-    lab.docker("tag", "busybox:1", "early:1")
-    install(earlier.TODAYS, lab.bin)
-    old = {(p, node): lab.pid(p, node) for p in ("swarm-manager", "swarm-netd") for node in (1, 2)}
-    for node in (1, 2):  # one at a time, so that both versions run together
-        connections = open_connections(lab)
-        lab.run("kill", node, "swarmd", "TERM")
-        wait_for("its end", lambda: lab.pid("swarmd", node) is None)
-        lab.run("start", node)
-        wait_for("answers", lambda: answers(lab), 60)
-        assert identity(lab) == before
-        check_connections(connections)
-        if node == 1 and commit == earlier.FIRST:  # the old node does not support rotation
-            wait_for("a refusal that names it", lambda: "node2" in lab.docker(
-                "swarm", "ca", "--rotate", "--detach", check=False).stderr, 60)
-    for (p, node), pid in old.items():  # swarmd checks for a newer swarm-netd every 20 s
-        wait_for(f"another {p}", lambda: pid is None or lab.pid(p, node) not in (None, pid), 60)
-    wait_for("answers", lambda: answers(lab), 60)
-    assert identity(lab) == before
-    assert started(lab) == times
-    wait_for("both nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 2)
-    if commit != earlier.FIRST:
-        pid = lab.api("GET", "/containers/standalone/json")["State"]["Pid"]
-        wait_for("the new API socket", lambda: os.path.samefile(f"/proc/{pid}/root/docker.sock", lab.sock(1)))
-        check_standalone_container(lab)
-    root = lab.docker("swarm", "ca").stdout
-    lab.docker("swarm", "ca", "--rotate")
-    assert lab.docker("swarm", "ca").stdout != root
-    wait_for("answers", lambda: answers(lab), 60)
-    one = next(iter(lab.api("GET", "/containers/json")))["Id"]  # its shim is still the old version
-    assert lab.docker("exec", one, "cat", "/etc/hostname").stdout.strip()
-    lab.update("web", lambda s: s["Mode"]["Replicated"].update(Replicas=1))
-    wait_for("the others' end", lambda: sum(len(lab.api("GET", "/containers/json", node=n)) for n in (1, 2)) == 1)
-    assert set(identity(lab)) < set(before)
-    lab.docker("node", "promote", "node2")
-    wait_for("two managers", lambda: str(lab.nodes()).count("'reachable'") == 2, 60)
-    lab.docker("node", "demote", "node1")
-    wait_for("one manager", lambda: str(lab.nodes(2)).count("'ManagerStatus'") == 1, 60)
-    wait_for("the name that the other had", lambda: lab.api("GET", "/distribution/early:1/json", node=2))
-
-
-@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
-def test_new_service_settings_are_refused_until_the_nodes_are_upgraded(cluster, commit):
-    def service(*args, node=2):
-        return subprocess.run([f"{earlier.TODAYS}/swarm", "-H", "unix://" + lab.sock(node), "service", *args],
-                              text=True, capture_output=True, timeout=60, stdin=subprocess.DEVNULL)
-
-    def create(name, *options):
-        return service("create", "--detach", "--name", name, *options, "busybox:1", "sleep", "100000")
-
-    def wait_refused(role, *options):
-        message = f"needs a newer version of swarm (feature level 6) on every {role}: upgrade or remove node1\n"
-        wait_for(f"the refusal of {options}", lambda: create("refused", *options).stderr.endswith(message), 60)
-
-    def wait_created(name, *options):
-        wait_for(name, lambda: create(name, *options) and lab.service(name, node=2), 60)
-
-    def upgrade(node):
-        lab.run("kill", node, "swarmd", "TERM")
-        wait_for("swarmd has exited", lambda: lab.pid("swarmd", node) is None)
-        lab.run("start", node)
-
-    lab = cluster
-    autoscale = ("--autoscale-min", "2", "--autoscale-max", "3", "--autoscale-cpu", "1")
-    lab.create("idle", replicas=0)
-    for command, *options in (["stop"], ["history"], ["rollback", "--to", "1"]):
-        assert f'earlier version without "service {command}' in service(command, *options, "idle", node=1).stderr
-
-    lab.docker("node", "promote", "node2")
-    wait_for("two managers", lambda: str(lab.nodes(2)).count("'reachable'") == 2, 60)
-    old = lab.manager_pid(2)
-    install(earlier.TODAYS, lab.bin)
-    upgrade(2)
-    wait_for("the new manager", lambda: lab.manager_pid(2) not in (None, old), 60)
-    wait_refused("manager", "--cron", "@daily")
-    wait_refused("manager", "--generic-resource", "gpu=all")
-
-    wait_for("the demotion", lambda: lab.docker("node", "demote", "node1", node=2, check=False).returncode == 0, 60)
-    wait_for("one manager", lambda: str(lab.nodes(2)).count("'ManagerStatus'") == 1, 60)
-    wait_created("nightly", "--cron", "@daily")
-    assert lab.service("nightly", node=2)["CronStatus"]["NextRunAt"]
-    wait_refused("node", *autoscale)
-
-    upgrade(1)
-    wait_created("scaled", *autoscale)
-    lab.wait_running("scaled", 2, 60, node=2)
-
-
-# ---- rolling upgrade of three managers ----
-
-@pytest.fixture
-def lab(build, commit):
-    """Three managers and a worker, each with the earlier programs in a folder of its own."""
-    programs = build(commit)
-    lab = Lab("rolling")
-    try:
-        lab.env["SWARM_BIN"] = lab.bin = programs
-        lab.up(4, join=False)
-        for node in (1, 2, 3):
-            lab.run("kill", node, "all")
-            shutil.rmtree(f"{programs}-{node}", ignore_errors=True)  # from an earlier lab of the same commit
-            lab.env["SWARM_BIN"] = shutil.copytree(programs, f"{programs}-{node}")
-            lab.run("start", node)
-        lab.docker("swarm", "init", "--advertise-addr", lab.ip(1), "--dispatcher-heartbeat", "20s")
-        lab.tokens = lab.api("GET", "/swarm")["JoinTokens"]
-        for node, role in ((2, "Manager"), (3, "Manager"), (4, "Worker")):
-            lab.docker("swarm", "join", "--token", lab.tokens[role], lab.ip(1), node=node)
-        lab.images("busybox")
-        yield lab
-    finally:
-        lab.down()
-
-
-def change_version(lab, node, programs, ending=("swarmd",), except_for=()):
-    lab.env["SWARM_BIN"] = f"{lab.bin}-{node}"
-    install(programs, lab.env["SWARM_BIN"], except_for)
-    for program in ending:
-        lab.run("kill", node, program, "TERM")
-        wait_for("its end", lambda: lab.pid(program, node) is None)
-    lab.run("start", node)
-
-
-def roll(lab, node, programs, **how):
-    old = lab.manager_pid(node)
-    change_version(lab, node, programs, **how)
-    wait_for("another manager", lambda: lab.manager_pid(node) not in (None, old), 60)
-    wait_for("all three", lambda: sum(n.get("ManagerStatus", {}).get("Reachability") == "reachable"
-                                      for n in lab.nodes(node)) == 3, 60)
-
-
-def connect_to_echo_service(lab):
-    """From the task on each node to all tasks and to their VIP, and from outside to each node's published port."""
-    lab.api("POST", "/networks/create", {"Name": "inner", "Driver": "overlay"})
-    lab.docker("service", "create", "--detach", "--name", "echo", "--mode", "global", "--network", "inner",
-               "--publish", "8007:7", "busybox:1", "nc", "-ll", "-p", "7", "-e", "cat")
-    pids = [t["Status"]["ContainerStatus"]["PID"] for t in lab.wait_running("echo", 4, 60)]
-    ways = [(Netns(name=f"swl-{lab.name}-client"), lab.ip(node), 8007) for node in (1, 2, 3, 4)] * 2
-    for pid in pids:
-        tasks = wait_for("all tasks in DNS", lambda: len(found := ask(pid, "tasks.echo")[1]) == 4 and found)
-        ways += [(Netns(pid), host, 7) for host in tasks + ask(pid, "echo")[1] * 4]
-    sockets = []
-    for netns, host, port in ways:
-        with netns:
-            sockets.append(wait_for("a connection", lambda: socket.create_connection((host, port), 30)))
-    return sockets
-
-
-@contextlib.contextmanager
-def long_lived_connections(lab):
-    """Half of them carry traffic during the block and half are idle. All must work afterwards."""
-    def echo(sockets):
-        for s in sockets:
-            s.sendall(b"x")
-            assert s.recv(1) == b"x", s
-
-    def keep_busy():
-        with contextlib.suppress(OSError, AssertionError):  # the socket then fails the last echo too
-            while not done.wait(0.05):
-                echo(sockets[::2])
-
-    sockets, done = connect_to_echo_service(lab), threading.Event()
-    busy = threading.Thread(target=keep_busy)
-    try:
-        echo(sockets)
-        busy.start()
-        yield
-        done.set()
-        busy.join()
-        echo(sockets)
-    finally:
-        done.set()
-        for s in sockets:
-            s.close()
-
-
-def check_changes_reach_node(lab, node):
-    """A new network, and a new task on an existing one, work between that node and node 2."""
-    lab.api("POST", "/networks/create", {"Name": "later", "Driver": "overlay"})
-    pids = {}
-    for n in (node, 2):
-        lab.create(f"on{n}", networks=["inner", "later"], Placement={"Constraints": [f"node.hostname==node{n}"]},
-                   ContainerSpec={"Image": "busybox:1", "Hostname": f"on{n}", "StopSignal": "SIGKILL",
-                                  "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"]})
-        pids[n] = lab.wait_running(f"on{n}", 1, 60)[0]["Status"]["ContainerStatus"]["PID"]
-    for client, server in ((node, 2), (2, node)):
-        for name in (f"on{server}.inner", f"on{server}.later"):
-            wait_for(f"{name} from node {client}", lambda: lab.inside(
-                pids[client], "timeout", "2", "wget", "-qO-", f"http://{name}/hostname").stdout == f"on{server}\n")
-    lab.api("DELETE", "/services/on2")
-    wait_for("its removal from DNS", lambda: not ask(pids[node], "tasks.on2")[1])
-
-
-@pytest.mark.parametrize("commit", earlier.COMMITS)
-def test_three_managers_are_upgraded_under_load(lab, commit):
-    def refusal(*words, node=1):
-        return lab.docker(*words, node=node, check=False).stderr
-
-    both = ("swarmd", "swarm-manager")
-    lab.create("web", replicas=4, ports=[(8086, 80)], ContainerSpec={
-        "Image": "busybox:1", "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"], "StopSignal": "SIGKILL"})
-    lab.wait_running("web", 4, 60)
-    before, old_netd = identity(lab), lab.pid("swarm-netd", 1)
-    with long_lived_connections(lab), Writer(lab, [1, 2, 3]) as writer:
-        roll(lab, 3, earlier.TODAYS)
-        roll(lab, 3, lab.bin, ending=both)  # a downgrade works until a new feature is used
-        for node in (3, 2, 1):
-            if commit == earlier.FIRST:
-                assert "autolock" in wait_for("a refusal", lambda: (r := refusal("swarm", "update", "--autolock"))
-                                              and ("not supported" in r or "upgrade or remove node1" in r) and r)
-            roll(lab, node, earlier.TODAYS, except_for=["swarm-netd"] if node == 1 else [])
-            writer.wait_for_more(15)
-            wait_for("an answer", lambda: lab.get(node, 8086, "/hostname"))
-        if commit != earlier.FIRST:
-            check_changes_reach_node(lab, 1)
-            assert lab.pid("swarm-netd", 1) == old_netd
-            # swarmd checks for a newer swarm-netd every 20 s
-            wait_for("a newer swarm-netd", lambda: "replacing swarm-netd" in lab.log(2), 60)
-    assert set(writer.done) <= {c["Spec"]["Name"] for c in lab.api("GET", "/configs")}
-    assert identity(lab) == before
-
-    wait_for("autolock", lambda: not refusal("swarm", "update", "--autolock"))
-    wait_for("a sealed identity", lambda: "is sealed" in lab.log(3))
-    roll(lab, 3, earlier.TODAYS)  # an upgrade does not need the unlock key
-    if commit != earlier.FIRST:  # the rest concerns a version without autolock
-        return
-    assert "node4 can't be a manager" in refusal("node", "promote", "node4")
-    lab.docker("swarm", "leave", node=4)
-    assert "Upgrade it first" in refusal("swarm", "join", "--token", lab.tokens["Manager"], lab.ip(1), node=4)
-    lab.docker("swarm", "join", "--token", lab.tokens["Worker"], lab.ip(1), node=4)
-
-    lab.docker("swarm", "update", "--autolock=false")
-    wait_for("an open identity", lambda: "is not sealed" in lab.log(3))
-    change_version(lab, 3, lab.bin, ending=both)
-    wait_for("the earlier one keeps away from the state", lambda: "data key is missing" in lab.log(3))
-
-
-# ---- snapshots between versions ----
-
-def remove_with_stopping_tasks(lab, name):
-    """The tasks ignore SIGTERM, so they stay in the store after their service is gone."""
-    lab.create(name, replicas=2, Placement={"Constraints": ["node.role==worker"]}, ContainerSpec={
-        "Image": "busybox:1", "Command": ["sleep", "100000"], "Env": [f"FROM={name}"], "StopGracePeriod": 600 * 10**9})
-    lab.wait_running(name, 2, 60)
-    lab.api("DELETE", f"/services/{name}")
-
-
-def task_summary(lab, node):
-    return {t["ID"]: (t["Version"]["Index"], t["DesiredState"], t["Spec"]["ContainerSpec"]["Env"])
-            for t in lab.api("GET", "/tasks", node=node)}
-
-
-def catch_up_by_snapshot(lab, node, programs):
-    lab.run("kill", node, "swarmd")
-    lab.run("kill", node, "swarm-manager")
-    for i in range(30):
-        lab.create(f"missed-by-{node}-{i}", replicas=0)
-    before = len(lab.log(node))
-    change_version(lab, node, programs, ending=())
-    wait_for("a restored snapshot", lambda: "store restored" in lab.log(node)[before:].partition(
-        "received raft snapshot")[2], 60)
-
-
-@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
-def test_snapshots_pass_between_versions_in_both_directions(lab, commit):
-    snapshots_every(lab, 10)
-    remove_with_stopping_tasks(lab, "old")
-    catch_up_by_snapshot(lab, 2, earlier.TODAYS)
-    roll(lab, 1, earlier.TODAYS)
-    remove_with_stopping_tasks(lab, "new")
-    catch_up_by_snapshot(lab, 3, lab.bin)  # both of the others run this version now
-    expected = task_summary(lab, 1)
-    assert sorted(env for _, _, env in expected.values()) == [["FROM=new"]] * 2 + [["FROM=old"]] * 2
-    make_it_lead(lab, 3)
-    assert task_summary(lab, 3) == expected
-
-
-# ---- the reduced tables of clusters above 100 nodes ----
-
-@pytest.fixture
-def mixed(build, commit):
-    """Nodes 2 and 3 run the earlier programs. Nodes 4 and 5 are not in the cluster.
-
-    Node 5 has no working swarm-netd and thus no keys, because that of 7a342ee crashes with 64 peers."""
-    lab = Lab("mixed")
-    keyless = own_folder("keyless")
-    try:
-        lab.up(5, join=False)
-        os.chmod(keyless, 0o755)
-        install(earlier.TODAYS, keyless)
-        for node, programs in ((2, build(commit)), (3, build(commit)), (5, keyless)):
-            lab.env["SWARM_BIN"] = programs
-            lab.run("kill", node, "all")
-            lab.run("start", node)
-        os.unlink(keyless + "/swarm-netd")
-        lab.run("kill", 5, "swarm-netd")
-        lab.docker("swarm", "init", "--advertise-addr", lab.ip(1))
-        lab.token = lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
-        for node in (2, 3):
-            join(lab, node)
-        lab.images("busybox")
-        yield lab
-    finally:
-        lab.down()
-        shutil.rmtree(keyless)
-
-
-def join(lab, node):
-    lab.api("POST", "/swarm/join", {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": lab.ip(node),
-                                    "RemoteAddrs": [f"{lab.ip(1)}:2377"], "JoinToken": lab.token}, node=node)
-    return True
-
-
-def saved_tables_name(lab, node, other):
-    for path in glob.glob(f"/var/lib/swarm-lab/{lab.name}/{node}/net/*"):
-        with contextlib.suppress(OSError), open(path, "rb") as f:
-            if lab.ip(other).encode() in f.read():
-                return True
-    return False
-
-
-@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
-def test_versions_work_together_in_a_cluster_above_100_nodes(mixed, commit):
-    def publish(port, node):
-        lab.create(f"on{node}", ports=[(port, 80)], Placement={"Constraints": [f"node.hostname==node{node}"]},
-                   ContainerSpec={"Image": "busybox:1", "Hostname": f"on{node}",
-                                  "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"], "StopSignal": "SIGKILL"})
-        lab.wait_running(f"on{node}", 1, 60)  # its node fetches the image from another node
-
-    def check(port, node):
-        for entry in (1, 2, 3, 4):
-            wait_for(f"port {port} on node {entry}", lambda: lab.get(entry, port, "/hostname") == f"on{node}\n")
-
-    lab = mixed
-    publish(8082, 2)
-    for _ in range(98):  # a node that has left stays in the list
-        wait_for("a join within the rate limit", lambda: join(lab, 5))
-        lab.api("POST", "/swarm/leave", node=5)
-    join(lab, 4)
-    assert len(lab.nodes()) > 100
-    check(8082, 2)
-    wait_for("the saved table", lambda: saved_tables_name(lab, 4, 2))
-    assert not saved_tables_name(lab, 4, 3), "the ingress table of a node without a published task is reduced"
-
-    lab.api("POST", "/swarm/leave", node=4)
-    join(lab, 4)
-    wait_for("the mesh", lambda: lab.get(4, 8082, "/hostname"))
-    assert "cannot be verified" not in lab.log(1), "a node that joins again offers no keys of its former identity"
-
-    publish(8084, 4)
-    publish(8083, 3)
-    for node in (2, 3, 4):
-        check(8080 + node, node)
-    lab.api("DELETE", "/services/on4")
-    wait_for("its end", lambda: not lab.api("GET", "/containers/json", node=4), 60)
-    for node in (2, 3):
-        check(8080 + node, node)
