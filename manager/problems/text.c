@@ -56,7 +56,9 @@ json_t *text_json(const char *s, size_t max)
         p += step;
         used += step;
     }
-    return sw_buf_failed(&b) ? NULL : json_string(sw_buf_str(&b));
+    if (sw_buf_failed(&b))
+        sw_out_of_memory();
+    return json_string(sw_buf_str(&b));
 }
 
 void text_put(json_t *o, const char *key, const char *s, size_t max)

@@ -66,6 +66,8 @@ static void sort(void *field, size_t n, sort_key *key)
         v[i].item = items[i];
         v[i].index = i;
         key(items[i], &v[i].key);
+        if (sw_buf_failed(&v[i].key))
+            sw_out_of_memory();
     }
     qsort(v, n, sizeof(*v), by_key);
     for (size_t i = 0; i < n; i++) {
