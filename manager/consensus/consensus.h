@@ -31,7 +31,7 @@ struct sw_turn_queue;
 struct uv_loop_s;
 struct consensus; /* opaque */
 
-/* Largest proposal in bytes: 1.5 MiB, as in SwarmKit, plus what the store's framing needs. */
+/* Largest proposal in bytes: 2 MiB for a request, plus a margin for the control loops. */
 #define CONSENSUS_ENTRY_MAX    (2176u * 1024)
 #define CONSENSUS_MESSAGE_MAX  (2560u * 1024) /* the same in all versions */
 #define CONSENSUS_MEMBERS_MAX  64
