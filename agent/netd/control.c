@@ -159,7 +159,7 @@ static int conn_flush(struct conn *n, struct sw_err *err)
 static int conn_send(struct conn *n, const Swarm__V1__NetdReply *m, struct sw_err *err)
 {
     size_t len = swarm__v1__netd_reply__get_packed_size(m);
-    SW_CLEANUP(sw_free_ptr) uint8_t *bytes = sw_malloc(len);
+    SW_CLEANUP(sw_free_ptr) uint8_t *bytes = sw_try_malloc(len);
 
     if (bytes == NULL)
         return sw_err_set(err, -ENOMEM, "answer to swarmd");
@@ -267,7 +267,7 @@ static void on_listen(uv_poll_t *h, int status, int events)
     if (fd < 0)
         return;
     if (peer_allowed(c->listen_fd, fd))
-        n = sw_calloc(1, sizeof(*n));
+        n = sw_try_calloc(1, sizeof(*n));
     if (n == NULL || uv_poll_init(c->loop, &n->poll, fd) < 0) {
         sw_free(n);
         (void)close(fd);
@@ -456,13 +456,13 @@ static int control_init(struct netd_control *c, struct sw_err *err)
     if (r == 0)
         r = dns_server_new(&c->dns, c->loop, hook_names, c, err);
     if (r == 0)
-        r = sw_timer_init(&c->tick, c->loop, on_tick, c, err);
+        r = sw_timer_try_init(&c->tick, c->loop, on_tick, c, err);
     if (r == 0)
-        r = sw_timer_init(&c->reclaim, c->loop, on_reclaim, c, err);
+        r = sw_timer_try_init(&c->reclaim, c->loop, on_reclaim, c, err);
     if (r == 0)
-        r = sw_timer_init(&c->flush, c->loop, on_flush, c, err);
+        r = sw_timer_try_init(&c->flush, c->loop, on_flush, c, err);
     if (r == 0)
-        r = sw_timer_init(&c->probe, c->loop, on_probe_timer, c, err);
+        r = sw_timer_try_init(&c->probe, c->loop, on_probe_timer, c, err);
     return r;
 }
 
@@ -510,7 +510,7 @@ static void control_close(struct netd_control *c)
 int netd_control_new(struct netd_control **out, struct uv_loop_s *loop, int listen_fd,
                      unsigned cpus, struct sw_err *err)
 {
-    struct netd_control *c = sw_calloc(1, sizeof(*c));
+    struct netd_control *c = sw_try_calloc(1, sizeof(*c));
     int r;
 
     if (c == NULL)

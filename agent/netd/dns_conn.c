@@ -62,7 +62,7 @@ void dns_conn_send(struct dns_conn *n, const uint8_t *p, size_t len)
         dns_conn_close(n); /* it asks and asks and does not read */
         return;
     }
-    a = sw_malloc(sizeof(*a) + 2 + len);
+    a = sw_try_malloc(sizeof(*a) + 2 + len);
     if (a == NULL) {
         dns_conn_close(n);
         return;
@@ -110,11 +110,11 @@ static void on_read(uv_stream_t *h, ssize_t got, const uv_buf_t *buf)
 
 void dns_conn_accept(struct dns_container *c)
 {
-    struct dns_conn *n = sw_calloc(1, sizeof(*n));
+    struct dns_conn *n = sw_try_calloc(1, sizeof(*n));
     struct sw_err err;
 
     /* Left in the queue when memory is short: the client waits or gives up. */
-    if (n == NULL || sw_timer_init(&n->idle, c->server->loop, on_idle, n, &err) < 0) {
+    if (n == NULL || sw_timer_try_init(&n->idle, c->server->loop, on_idle, n, &err) < 0) {
         sw_free(n);
         return;
     }

@@ -276,7 +276,7 @@ static int container_tcp_open(struct flight *f, struct probe *p)
 
 static bool probe_start(struct flight *f, const struct sockaddr *to, bool own)
 {
-    struct probe *p = sw_calloc(1, sizeof(*p));
+    struct probe *p = sw_try_calloc(1, sizeof(*p));
     struct dns_server *s = f->container->server;
     uv_buf_t b = uv_buf_init((char *)f->query, (unsigned)f->n);
     bool ok;
@@ -366,8 +366,8 @@ bool dns_forward(struct dns_container *c, const struct dns_client *from, const u
     if (c->n_servers == 0 || c->n_flights >= DNS_FLIGHTS_EACH ||
         c->server->n_flights >= DNS_FLIGHTS_MAX)
         return false;
-    f = sw_calloc(1, sizeof(*f) + n);
-    if (f == NULL || sw_timer_init(&f->wait, c->server->loop, on_wait, f, &err) < 0) {
+    f = sw_try_calloc(1, sizeof(*f) + n);
+    if (f == NULL || sw_timer_try_init(&f->wait, c->server->loop, on_wait, f, &err) < 0) {
         sw_free(f);
         return false;
     }

@@ -22,7 +22,7 @@ int dns_server_new(struct dns_server **out, struct uv_loop_s *loop,
                    const struct dns_names *(*names)(void *ctx, uint64_t network), void *ctx,
                    struct sw_err *err)
 {
-    struct dns_server *s = sw_calloc(1, sizeof(*s));
+    struct dns_server *s = sw_try_calloc(1, sizeof(*s));
 
     if (s == NULL)
         return sw_err_set(err, -ENOMEM, "resolver");
@@ -150,7 +150,7 @@ static void drop_links(struct dns_container *c)
 
 static char *lower_copy(const char *text)
 {
-    char *s = sw_strdup(text);
+    char *s = sw_try_strdup(text);
 
     for (char *p = s; p != NULL && *p != '\0'; p++)
         if (*p >= 'A' && *p <= 'Z')
@@ -161,7 +161,7 @@ static char *lower_copy(const char *text)
 static void set_links(struct dns_container *c, const Swarm__V1__NetdDnsAttach *m)
 {
     drop_links(c);
-    c->links = m->n_links > 0 ? sw_calloc(m->n_links, sizeof(*c->links)) : NULL;
+    c->links = m->n_links > 0 ? sw_try_calloc(m->n_links, sizeof(*c->links)) : NULL;
     for (size_t i = 0; c->links != NULL && i < m->n_links; i++) {
         struct dns_link l = { lower_copy(m->links[i]->key), lower_copy(m->links[i]->value) };
 
@@ -229,7 +229,7 @@ static int container_open(struct dns_container *c, int *fds, size_t n_fds, struc
         c->fwd_tcp = fds[3];
         fds[3] = -1;
     }
-    r = sw_timer_init(&c->next_tcp, c->server->loop, dns_forward_next_tcp, c, err);
+    r = sw_timer_try_init(&c->next_tcp, c->server->loop, dns_forward_next_tcp, c, err);
     if (r == 0)
         r = open_udp(c, &c->udp, &fds[0], on_query);
     if (r == 0 && n_fds > 2)
@@ -248,11 +248,11 @@ static int container_open(struct dns_container *c, int *fds, size_t n_fds, struc
 static int container_new(struct dns_server *s, const char *id, int *fds, size_t n_fds,
                          struct dns_container **out, struct sw_err *err)
 {
-    struct dns_container *c = sw_calloc(1, sizeof(*c));
+    struct dns_container *c = sw_try_calloc(1, sizeof(*c));
     int r;
 
     if (c != NULL)
-        c->id = sw_strdup(id);
+        c->id = sw_try_strdup(id);
     if (c == NULL || c->id == NULL || sw_strmap_put(&s->by_id, c->id, c) < 0) {
         if (c != NULL)
             sw_free(c->id);

@@ -19,7 +19,7 @@
 int netd_keyring_new(struct netd_keyring **out, unsigned workers,
                      const struct netd_keyring_hooks *hooks, struct sw_err *err)
 {
-    struct netd_keyring *k = sw_calloc(1, sizeof(*k));
+    struct netd_keyring *k = sw_try_calloc(1, sizeof(*k));
 
     assert(workers >= 1 && workers <= VTEP_WORKERS);
     if (k == NULL)
@@ -189,7 +189,7 @@ static struct peer *peer_get(struct netd_keyring *k, uint64_t node)
 
     if (p != NULL)
         return p;
-    p = sw_calloc(1, sizeof(*p) + k->workers * sizeof(p->count[0]));
+    p = sw_try_calloc(1, sizeof(*p) + k->workers * sizeof(p->count[0]));
     if (p == NULL || sw_map_put(&k->by_node, node, p) < 0) {
         sw_free(p);
         return NULL;

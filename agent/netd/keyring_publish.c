@@ -78,7 +78,7 @@ static struct published *published_new(struct peer *p)
 
         n_rx += pair->live ? pair->n_rx + 1 : 0;
     }
-    new = sw_calloc(1, sizeof(*new) + n_rx * sizeof(new->rx[0]));
+    new = sw_try_calloc(1, sizeof(*new) + n_rx * sizeof(new->rx[0]));
     if (new == NULL)
         return NULL;
     new->peer.node = p->node;

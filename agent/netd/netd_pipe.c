@@ -169,7 +169,7 @@ int netd_pipe_write(struct netd_pipe *p, const void *bytes, size_t n, const int 
         return sw_err_set(err, SW_E_INVALID, "control message of %zu bytes, %zu descriptors", n,
                           n_fds);
     }
-    o = sw_malloc(sizeof(*o) + 4 + n);
+    o = sw_try_malloc(sizeof(*o) + 4 + n);
     if (o == NULL) {
         close_fds(fds, n_fds);
         return sw_err_set(err, -ENOMEM, "control message");

@@ -64,7 +64,7 @@ struct netd_networks {
 int netd_networks_new(struct netd_networks **out, struct netd_workers *ws, unsigned workers,
                       struct sw_err *err)
 {
-    struct netd_networks *ns = sw_calloc(1, sizeof(*ns));
+    struct netd_networks *ns = sw_try_calloc(1, sizeof(*ns));
 
     if (ns == NULL)
         return sw_err_set(err, -ENOMEM, "networks");
@@ -86,7 +86,7 @@ static struct network *network_get(struct netd_networks *ns, uint64_t key, struc
         (void)sw_err_set(err, SW_E_EXHAUSTED, "more than %u networks", NETD_NETWORKS_MAX);
         return NULL;
     }
-    n = sw_calloc(1, sizeof(*n) + ns->workers * sizeof(n->count[0]));
+    n = sw_try_calloc(1, sizeof(*n) + ns->workers * sizeof(n->count[0]));
     if (n == NULL || sw_map_put(&ns->by_key, key, n) < 0) {
         sw_free(n);
         (void)sw_err_set(err, -ENOMEM, "network %llu", (unsigned long long)key);
@@ -112,7 +112,7 @@ static int slot_take(struct netd_networks *ns, struct network *n, struct sw_err 
         i++;
     if (i == ns->cap_slots) {
         size_t cap = ns->cap_slots == 0 ? 8 : 2 * ns->cap_slots;
-        struct network **p = sw_realloc(ns->slots, cap * sizeof(struct network *));
+        struct network **p = sw_try_realloc(ns->slots, cap * sizeof(struct network *));
 
         if (p == NULL)
             return sw_err_set(err, -ENOMEM, "networks");
@@ -174,7 +174,7 @@ static int taps_set(struct netd_networks *ns, struct network *n, const int *fds,
             return r;
         uso = uso && one;
     }
-    t = sw_calloc(1, sizeof(*t));
+    t = sw_try_calloc(1, sizeof(*t));
     if (t == NULL)
         return sw_err_set(err, -ENOMEM, "tap queues");
     t->n = ns->workers;

@@ -23,7 +23,7 @@ struct netd_owners {
 
 struct netd_owners *netd_owners_new(const Swarm__V1__NetworkTable *settings)
 {
-    struct netd_owners *o = sw_calloc(1, sizeof(*o));
+    struct netd_owners *o = sw_try_calloc(1, sizeof(*o));
 
     if (o == NULL)
         return NULL;
@@ -70,7 +70,7 @@ static int claim_remove(struct netd_owners *o, struct claim *c)
 static struct claim *claim_new(uint64_t node, uint32_t addr, const char *task_id)
 {
     size_t size = strlen(task_id) + 1;
-    struct claim *c = sw_malloc(sizeof(*c) + size);
+    struct claim *c = sw_try_malloc(sizeof(*c) + size);
 
     if (c == NULL)
         return NULL;

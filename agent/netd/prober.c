@@ -420,7 +420,7 @@ static Swarm__V1__PeerPath__Kind kind_of(const struct peer *p)
 
 static Swarm__V1__PeerPath *describe(const struct peer *p)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__PeerPath *m = pb_new(&swarm__v1__peer_path__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__PeerPath *m = sw_try_malloc(sizeof(*m));
     const struct path *path = &p->path;
     bool up = path->state == PATH_UP;
     struct path_addr a = up ? path->current.route.addr : path_advertised(path);
@@ -429,7 +429,11 @@ static Swarm__V1__PeerPath *describe(const struct peer *p)
     if (a.ip.len != 0)
         (void)snprintf(text, sizeof(text), a.ip.len == 16 ? "[%s]:%u" : "%s:%u", sw_ip_text(a.ip).s,
                        a.port);
-    if (m == NULL || pb_set_string(&m->addr, text) < 0)
+    if (m == NULL)
+        return NULL;
+    swarm__v1__peer_path__init(m);
+    m->addr = sw_try_strdup(text);
+    if (m->addr == NULL)
         return NULL;
     m->node = p->node;
     m->kind = kind_of(p);
@@ -444,20 +448,22 @@ static Swarm__V1__PeerPath *describe(const struct peer *p)
 Swarm__V1__PathsReport *netd_prober_report(const struct netd_prober *pr,
                                            const Swarm__V1__PathsRequest *m)
 {
-    SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__PathsReport *report = pb_new(&swarm__v1__paths_report__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__PathsReport *report = sw_try_malloc(sizeof(*report));
     struct peer *peers[NETD_PING_PEERS];
     size_t n = select_peers(pr, m, peers);
 
     if (report == NULL)
         return NULL;
+    swarm__v1__paths_report__init(report);
+    report->paths = sw_try_calloc(SW_MIN(n, (size_t)NETD_PING_PEERS), sizeof(*report->paths));
+    if (report->paths == NULL)
+        return NULL;
     for (size_t i = 0; i < n && i < NETD_PING_PEERS; i++) {
         Swarm__V1__PeerPath *path = describe(peers[i]);
 
-        if (path == NULL || pb_add(&report->n_paths, &report->paths, path) < 0) {
-            pb_free(path);
+        if (path == NULL)
             return NULL;
-        }
+        report->paths[report->n_paths++] = path;
     }
     report->omitted = (uint32_t)(n - report->n_paths);
     return sw_steal(report);
@@ -478,7 +484,7 @@ void netd_prober_stats(const struct netd_prober *pr, Swarm__V1__NetdStats *s)
 int netd_prober_new(struct netd_prober **out, struct netd_keyring *k,
                     const struct netd_prober_hooks *hooks, struct sw_err *err)
 {
-    struct netd_prober *pr = sw_calloc(1, sizeof(*pr));
+    struct netd_prober *pr = sw_try_calloc(1, sizeof(*pr));
 
     if (pr == NULL)
         return sw_err_set(err, -ENOMEM, "path prober");

@@ -230,7 +230,7 @@ static void old_sockets_free(struct netd_garbage *g)
 
 int netd_workers_set_udp(struct netd_workers *ws, const int *fds, struct sw_err *err)
 {
-    struct old_sockets *o = sw_calloc(1, sizeof(*o));
+    struct old_sockets *o = sw_try_calloc(1, sizeof(*o));
     struct epoll_event ev = { .events = EPOLLIN, .data.u32 = WORKER_UDP };
     int r = 0;
 

@@ -165,7 +165,7 @@ void netd_receiver_release(struct netd_worker *w, const struct vtep_table *t)
 
 int netd_receiver_init(struct netd_worker *w, struct sw_err *err)
 {
-    struct netd_receiver *r = sw_calloc(1, sizeof(*r));
+    struct netd_receiver *r = sw_try_calloc(1, sizeof(*r));
 
     if (r == NULL)
         return sw_err_set(err, -ENOMEM, "packet worker");

@@ -78,7 +78,7 @@ void ctl_sweep(struct shim *s)
 
 int ctl_adopt(struct shim *s, int fd)
 {
-    struct conn *c = sw_calloc(1, sizeof(*c));
+    struct conn *c = sw_try_calloc(1, sizeof(*c));
 
     if (c == NULL) {
         (void)close(fd);

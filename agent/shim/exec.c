@@ -246,7 +246,7 @@ static long fork_outer(struct shim *s, struct sw_err *err)
 static int try_start(struct shim *s, const Swarm__V1__ShimExec *req, const int *fds, size_t n_fds,
                      struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) struct exec *x = sw_calloc(1, sizeof(*x));
+    SW_CLEANUP(sw_free_ptr) struct exec *x = sw_try_calloc(1, sizeof(*x));
     SW_CLEANUP(sw_close_ptr) int pidfd = -1;
     struct exec_args a = { .shim = s, .req = req, .stdio = { -1, -1, -1 }, .outer = -1 };
     int pair[2];

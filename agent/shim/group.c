@@ -46,7 +46,7 @@ int group_make(struct shim *s, struct sw_err *err)
 
     resources_of(spec->resources, &res);
     if (n > 0) {
-        blocks = sw_calloc(n, sizeof(*blocks));
+        blocks = sw_try_calloc(n, sizeof(*blocks));
         if (blocks == NULL)
             return sw_err_set(err, -ENOMEM, "prepare limits");
         block_limits_of(spec->resources, blocks);
@@ -58,7 +58,7 @@ int group_make(struct shim *s, struct sw_err *err)
         r = cgroup_create(&s->cg, &res, err);
     if (r < 0)
         return r;
-    rules = sw_calloc(spec->n_device_rules + 1, sizeof(*rules));
+    rules = sw_try_calloc(spec->n_device_rules + 1, sizeof(*rules));
     if (rules == NULL)
         return sw_err_set(err, -ENOMEM, "prepare device policy");
     for (size_t i = 0; i < spec->n_device_rules; i++)

@@ -403,7 +403,7 @@ static void run(struct shim *s)
         size_t need = 8 + ctl_conns(s) + exec_count(s) + s->n_ports;
 
         if (need > cap || fds == NULL) {
-            struct pollfd *more = sw_realloc(fds, need * sizeof(*fds));
+            struct pollfd *more = sw_try_realloc(fds, need * sizeof(*fds));
 
             if (more == NULL) {
                 (void)poll(NULL, 0, 100); /* a moment without memory: try again */

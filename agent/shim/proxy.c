@@ -53,7 +53,7 @@ void proxy_add(struct shim *s, const Swarm__V1__ShimProxy *req, int fd)
         for (size_t i = 0; i < s->n_ports; i++)
             s->ports[i].to.sin_addr = to.sin_addr;
     } else {
-        struct shim_port *more = sw_realloc(s->ports, (s->n_ports + 1) * sizeof(*more));
+        struct shim_port *more = sw_try_realloc(s->ports, (s->n_ports + 1) * sizeof(*more));
 
         if (more == NULL) {
             (void)close(fd);
@@ -118,7 +118,7 @@ static struct flow *flow_new(struct server *v, const struct shim_port *port)
 {
     int type = (port->udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC | SOCK_NONBLOCK;
     struct flow *f = v->n < FLOWS_MAX
-                         ? sw_calloc(1, sizeof(*f) + (port->udp ? 0 : 2 * sizeof(struct half)))
+                         ? sw_try_calloc(1, sizeof(*f) + (port->udp ? 0 : 2 * sizeof(struct half)))
                          : NULL;
 
     if (f == NULL)
@@ -329,7 +329,7 @@ static int confine(struct shim *s)
 _Noreturn static void serve(struct shim *s, pid_t parent)
 {
     struct server v = { .shim = s };
-    struct pollfd *fds = sw_calloc(s->n_ports + (size_t)2 * FLOWS_MAX, sizeof(*fds));
+    struct pollfd *fds = sw_try_calloc(s->n_ports + (size_t)2 * FLOWS_MAX, sizeof(*fds));
 
     child_reset_signals();
     (void)signal(SIGPIPE, SIG_IGN);

@@ -25,7 +25,7 @@ void *sw_secret_alloc(size_t n)
 
     if (__builtin_add_overflow(n, sizeof(*h), &total))
         return NULL;
-    h = sw_calloc(1, total);
+    h = sw_try_calloc(1, total);
     if (h == NULL)
         return NULL;
     h->n = n;

@@ -26,19 +26,31 @@ static void on_closed(uv_handle_t *uv)
     sw_free(uv->data);
 }
 
-int sw_timer_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg), void *arg,
-                  struct sw_err *err)
+static void attach(struct sw_timer_handle *h, struct uv_loop_s *loop, void (*fire)(void *arg),
+                   void *arg)
 {
-    struct sw_timer_handle *h = sw_calloc(1, sizeof(*h));
-
-    t->handle = NULL;
-    if (h == NULL)
-        return sw_err_set(err, -ENOMEM, "no memory for a timer");
     (void)uv_timer_init(loop, &h->uv); /* cannot fail */
     h->uv.data = h;
     h->fire = fire;
     h->arg = arg;
-    t->handle = h;
+}
+
+int sw_timer_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg), void *arg,
+                  struct sw_err *err)
+{
+    (void)err;
+    t->handle = sw_calloc(1, sizeof(*t->handle));
+    attach(t->handle, loop, fire, arg);
+    return 0;
+}
+
+int sw_timer_try_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg),
+                      void *arg, struct sw_err *err)
+{
+    t->handle = sw_try_calloc(1, sizeof(*t->handle));
+    if (t->handle == NULL)
+        return sw_err_set(err, -ENOMEM, "no memory for a timer");
+    attach(t->handle, loop, fire, arg);
     return 0;
 }
 

@@ -81,5 +81,13 @@ class Footprint(unittest.TestCase):
         self.assertEqual(["swarm-unpack"], users)
 
 
+class FailedAllocations(unittest.TestCase):
+    def test_shim_and_netd_never_exit_on_a_failed_allocation(self):
+        """The linker drops unreachable functions, so a single call of sw_malloc() would bring this one in."""
+        for program, exits in (("swarm-shim", False), ("swarm-netd", False), ("swarmd", True)):
+            with self.subTest(program=program):
+                self.assertEqual(exits, "sw_out_of_memory" in readelf(program, "--syms"))
+
+
 if __name__ == "__main__":
     unittest.main(argv=sys.argv[:1])

@@ -33,7 +33,7 @@ static int note_position(struct addr_set *s, uint32_t i)
 static int grow(struct addr_set *s)
 {
     uint32_t cap = s->cap == 0 ? 1 : 2 * s->cap;
-    uint32_t *addrs = sw_realloc(s->addrs, 2 * sizeof(*addrs) * cap);
+    uint32_t *addrs = sw_try_realloc(s->addrs, 2 * sizeof(*addrs) * cap);
 
     if (addrs == NULL)
         return -ENOMEM;
@@ -42,7 +42,7 @@ static int grow(struct addr_set *s)
     s->cap = cap;
     if (cap <= LINEAR_MAX || s->positions != NULL)
         return 0;
-    s->positions = sw_malloc(sizeof(*s->positions));
+    s->positions = sw_try_malloc(sizeof(*s->positions));
     if (s->positions == NULL)
         return -ENOMEM;
     sw_map_init(s->positions);

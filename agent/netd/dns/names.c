@@ -80,7 +80,7 @@ static void name_free(struct name *n)
 static struct name *name_add(struct dns_names *d, const char *text)
 {
     size_t size = strlen(text) + 1;
-    struct name *n = sw_calloc(1, sizeof(*n) + size);
+    struct name *n = sw_try_calloc(1, sizeof(*n) + size);
 
     if (n != NULL) {
         memcpy(n->text, text, size);
@@ -247,7 +247,7 @@ static struct service *service_get(struct dns_names *d, uint64_t key)
 
     if (s != NULL)
         return s;
-    s = sw_calloc(1, sizeof(*s));
+    s = sw_try_calloc(1, sizeof(*s));
     if (s == NULL || sw_map_put(&d->services, key, s) < 0) {
         sw_free(s);
         d->error = -ENOMEM;
@@ -275,6 +275,16 @@ static void contribute_all_of(struct dns_names *d, bool add, struct service *s)
     }
 }
 
+/* Unlike pb_clone(), this returns NULL if memory runs out. */
+static void *try_clone(const ProtobufCMessage *m)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+
+    if (pb_pack(m, &bytes) < 0)
+        return NULL;
+    return protobuf_c_message_unpack(m->descriptor, &pb_allocator, bytes.len, bytes.data);
+}
+
 /* Replace the service with @key by a copy of @m, or remove it if @m is NULL. */
 static void service_set(struct dns_names *d, uint64_t key, const Swarm__V1__NetworkService *m)
 {
@@ -284,7 +294,7 @@ static void service_set(struct dns_names *d, uint64_t key, const Swarm__V1__Netw
         return;
     contribute_all_of(d, false, s);
     pb_free(sw_steal(s->m));
-    if (m != NULL && (s->m = pb_clone(m)) == NULL)
+    if (m != NULL && (s->m = try_clone(&m->base)) == NULL)
         d->error = -ENOMEM;
     contribute_all_of(d, true, s);
     service_free_if_unused(d, s);
@@ -315,9 +325,9 @@ static void endpoint_set(struct dns_names *d, const Swarm__V1__NetworkEndpoint *
     struct endpoint *e;
 
     endpoint_remove(d, m->task_id);
-    e = sw_calloc(1, sizeof(*e));
+    e = sw_try_calloc(1, sizeof(*e));
     if (e == NULL || (e->service = service_get(d, m->service)) == NULL ||
-        (e->m = pb_clone(m)) == NULL) {
+        (e->m = try_clone(&m->base)) == NULL) {
         sw_free(e);
         d->error = -ENOMEM;
         return;
@@ -347,7 +357,7 @@ int dns_names_change(struct dns_names *d, const Swarm__V1__NetworkTableDiff *dif
 
 struct dns_names *dns_names_empty(const Swarm__V1__NetworkTable *t)
 {
-    struct dns_names *d = sw_calloc(1, sizeof(*d) + strlen(t->name) + 1);
+    struct dns_names *d = sw_try_calloc(1, sizeof(*d) + strlen(t->name) + 1);
 
     if (d == NULL)
         return NULL;

@@ -67,7 +67,7 @@ static void replace(struct vtep_map_node **slot, struct vtep_map_node *n)
 
 static struct leaf *leaf_new(unsigned n)
 {
-    struct leaf *l = sw_malloc(sizeof(*l) + n * sizeof(l->pairs[0]));
+    struct leaf *l = sw_try_malloc(sizeof(*l) + n * sizeof(l->pairs[0]));
 
     if (l != NULL)
         l->node = (struct vtep_map_node){ 1, n };
@@ -97,7 +97,7 @@ static bool make_writable(struct vtep_map_node **slot, unsigned depth)
 
     if (old->n == 0 && old->refs == 1)
         return true;
-    new = sw_calloc(1, sizeof(*new));
+    new = sw_try_calloc(1, sizeof(*new));
     if (new == NULL)
         return false;
     new->node.refs = 1;

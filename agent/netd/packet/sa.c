@@ -171,7 +171,7 @@ static bool rx_mark(struct vtep_rx_sa *sa, uint64_t counter)
     rx_lock(sa);
     r = atomic_load_explicit(&sa->replay, memory_order_relaxed);
     if (r == NULL) {
-        r = sw_calloc(1, sizeof(*r));
+        r = sw_try_calloc(1, sizeof(*r));
         atomic_store_explicit(&sa->replay, r, memory_order_release);
     }
     if (r != NULL)

@@ -18,7 +18,7 @@
 
 struct vtep_net *vtep_net_new(uint32_t subnet, uint32_t prefix_len)
 {
-    struct vtep_net *net = sw_calloc(1, sizeof(*net));
+    struct vtep_net *net = sw_try_calloc(1, sizeof(*net));
 
     if (net == NULL)
         return NULL;
@@ -33,7 +33,7 @@ int vtep_net_unshare(struct vtep_net **net)
 
     if ((*net)->refs == 1)
         return 0;
-    copy = sw_memdup(*net, sizeof(*copy));
+    copy = sw_try_memdup(*net, sizeof(*copy));
     if (copy == NULL)
         return -ENOMEM;
     copy->refs = 1;
@@ -155,12 +155,12 @@ bool vtep_source_ok(const struct vtep_net *net, uint64_t node, const uint8_t *fr
 
 struct vtep_table *vtep_table_new(size_t n_slots)
 {
-    struct vtep_table *t = sw_calloc(1, sizeof(*t));
+    struct vtep_table *t = sw_try_calloc(1, sizeof(*t));
 
     if (t == NULL)
         return NULL;
     t->n_slots = n_slots;
-    t->slots = sw_calloc(n_slots + 1, sizeof(*t->slots));
+    t->slots = sw_try_calloc(n_slots + 1, sizeof(*t->slots));
     if (t->slots == NULL) {
         vtep_table_free(t);
         return NULL;

@@ -493,7 +493,7 @@ int cgroup_pids(const struct cgroup *cg, pid_t **out, size_t *n, struct sw_err *
     }
     while (fscanf(f, "%ld", &pid) == 1) {
         if (len == cap) {
-            pid_t *more = sw_realloc(pids, (cap = cap != 0 ? 2 * cap : 16) * sizeof(*pids));
+            pid_t *more = sw_try_realloc(pids, (cap = cap != 0 ? 2 * cap : 16) * sizeof(*pids));
 
             if (more == NULL) {
                 sw_free(pids);

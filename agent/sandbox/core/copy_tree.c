@@ -63,7 +63,7 @@ static int copy_xattrs(int from, int to)
 
     if (n <= 0)
         return 0;
-    names = sw_malloc(XATTR_LIST_MAX + XATTR_SIZE_MAX);
+    names = sw_try_malloc(XATTR_LIST_MAX + XATTR_SIZE_MAX);
     if (names == NULL)
         return -ENOMEM;
     value = names + XATTR_LIST_MAX;

@@ -65,7 +65,7 @@ static int write_bundle(const Swarm__V1__ShimSpec *spec, int dir)
 /* Return: a NULL-terminated copy of the array, or NULL. Not freed, because execve(2) follows. */
 static char **terminated(char *const *list, size_t n)
 {
-    char **copy = sw_calloc(n + 1, sizeof(*copy));
+    char **copy = sw_try_calloc(n + 1, sizeof(*copy));
 
     if (copy != NULL && n > 0)
         memcpy(copy, list, n * sizeof(*copy));

@@ -145,7 +145,7 @@ static int make_path(int root, const char *path, bool is_dir, int *links)
     r = inroot_open(root, path, flags, 0);
     if (r != -ENOENT)
         return r;
-    parent = sw_malloc(2 * PATH_MAX);
+    parent = sw_try_malloc(2 * PATH_MAX);
     if (parent == NULL)
         return -ENOMEM;
     next = parent + PATH_MAX;

@@ -183,7 +183,7 @@ static int open_sources(const Swarm__V1__ShimSpec *spec, const int *fs, struct m
     /* read-only, so that nobody inside can change mode or owner of the host's node */
     if (mounts_set_attr(m->null, false, MOUNT_ATTR_RDONLY, MS_PRIVATE) < 0)
         return sw_err_errno(err, errno, "protect /dev/null");
-    m->source = sw_calloc(spec->n_mounts + 1, sizeof(*m->source));
+    m->source = sw_try_calloc(spec->n_mounts + 1, sizeof(*m->source));
     if (m->source == NULL)
         return sw_err_set(err, -ENOMEM, "prepare mounts");
     for (size_t i = 0; i < spec->n_mounts; i++) {
@@ -234,10 +234,10 @@ static int shift_tmpfs(int fd, const struct mounts_opt *opts, const struct usern
 /* "size=1m,mode=1777" for fsconfig(2), one by one. */
 static int new_tmpfs(const Swarm__V1__ShimMount *mt, const struct userns_map *ids)
 {
-    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(mt->options);
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_try_strdup(mt->options);
     /* An option and its comma take at least two bytes. "source" and the terminator are added. */
     SW_CLEANUP(sw_free_ptr)
-    struct mounts_opt *opts = sw_calloc(strlen(mt->options) / 2 + 3, sizeof(*opts));
+    struct mounts_opt *opts = sw_try_calloc(strlen(mt->options) / 2 + 3, sizeof(*opts));
     size_t n = 0;
     char *rest = copy;
     char *one;

@@ -87,7 +87,7 @@ static char *read_variable(const char *name, const char *file)
 
     if (fd < 0 || fstat(fd, &st) < 0)
         return NULL;
-    out = sw_calloc(n + (size_t)st.st_size + 1, 1);
+    out = sw_try_calloc(n + (size_t)st.st_size + 1, 1);
     if (out == NULL)
         return NULL;
     memcpy(out, name, n - 1);
@@ -98,7 +98,7 @@ static char *read_variable(const char *name, const char *file)
 int mounts_variables(const Swarm__V1__ShimSpec *spec, char ***out, size_t *n, struct sw_err *err)
 {
     *n = 0;
-    *out = sw_calloc(spec->n_mounts + 1, sizeof(**out));
+    *out = sw_try_calloc(spec->n_mounts + 1, sizeof(**out));
     if (*out == NULL)
         return sw_err_set(err, -ENOMEM, "prepare environment");
     for (size_t i = 0; i < spec->n_mounts; i++) {

@@ -67,7 +67,7 @@ static int mount_error(const struct mounts_opt *opts, int errnum, struct sw_err 
 
 static int mount_fs(const Swarm__V1__ShimMount *mt, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(mt->options);
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_try_strdup(mt->options);
     struct mounts_opt opts[OPTIONS_MAX + 2] = { { "source", mt->source } };
     unsigned attrs = 0;
     char *rest = copy;
@@ -110,7 +110,7 @@ static int open_one(const Swarm__V1__ShimSpec *spec, const Swarm__V1__ShimMount 
 
 int mounts_open_fs(const Swarm__V1__ShimSpec *spec, int **out, struct sw_err *err)
 {
-    int *fds = sw_calloc(spec->n_mounts + 1, sizeof(*fds));
+    int *fds = sw_try_calloc(spec->n_mounts + 1, sizeof(*fds));
 
     if (fds == NULL)
         return sw_err_set(err, -ENOMEM, "prepare mounts");

@@ -30,7 +30,7 @@ static int clone_part(int root, const Swarm__V1__ShimMount *mt, struct sw_err *e
 static int open_one(const Swarm__V1__ShimSpec *spec, const Swarm__V1__ShimMount *mt,
                     const struct userns *users, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *work = sw_asprintf("%s-work", mt->upper);
+    SW_CLEANUP(sw_free_ptr) char *work = sw_try_asprintf("%s-work", mt->upper);
     const struct rootfs_options o = { .lower = (const char *const *)(uintptr_t)mt->layers,
                                       .lower_len = mt->n_layers,
                                       .upper = mt->upper,

@@ -79,12 +79,12 @@ static void env_put(struct env *e, char *var)
 static int env_build(const struct process_options *o, const char *home, struct env *e,
                      struct sw_err *err)
 {
-    char *host = sw_asprintf("HOSTNAME=%s", o->hostname);
-    char *homevar = sw_asprintf("HOME=%s", home);
+    char *host = sw_try_asprintf("HOSTNAME=%s", o->hostname);
+    char *homevar = sw_try_asprintf("HOME=%s", home);
     char **given_home;
     size_t kept = 0;
 
-    e->vars = sw_calloc(o->env_len + o->env_more_len + 5, sizeof(*e->vars));
+    e->vars = sw_try_calloc(o->env_len + o->env_more_len + 5, sizeof(*e->vars));
     if (e->vars == NULL || host == NULL || homevar == NULL)
         return sw_err_set(err, -ENOMEM, "prepare environment");
     env_put(e, (char *)(uintptr_t) "PATH=" CONTAINER_PATH);
@@ -390,7 +390,7 @@ int process_exec(const struct process_options *o, char *const *env, int *exit_co
     *exit_code = PROCESS_EXIT_CANNOT;
     if (r < 0)
         return sw_err_set(err, r, "exec: \"%s\": permission denied", name);
-    argv = sw_calloc(o->argv_len + 1, sizeof(*argv));
+    argv = sw_try_calloc(o->argv_len + 1, sizeof(*argv));
     if (argv == NULL)
         return sw_err_set(err, -ENOMEM, "exec");
     memcpy(argv, o->argv, o->argv_len * sizeof(*argv));

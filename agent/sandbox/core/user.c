@@ -28,7 +28,7 @@ static char *read_file(int root, const char *path)
 
     if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0)
         cap += (size_t)st.st_size < USER_FILE_MAX ? (size_t)st.st_size : USER_FILE_MAX;
-    text = sw_malloc(cap);
+    text = sw_try_malloc(cap);
     while (text != NULL && len + 1 < cap) {
         ssize_t n = read(fd, text + len, cap - 1 - len);
 
@@ -125,7 +125,7 @@ static bool is_member(char *list, const char *name)
 /* The group called @want; group files are small, so each question reads a copy anew. */
 static int find_group(const char *file, const char *want, gid_t *out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(file);
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_try_strdup(file);
     char *field[USER_FIELDS];
     char *rest = copy;
     uint32_t number = 0;
@@ -149,7 +149,7 @@ static int find_group(const char *file, const char *want, gid_t *out, struct sw_
 
 static int memberships(const char *file, const char *name, struct user *u, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(file);
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_try_strdup(file);
     char *field[USER_FIELDS];
     char *rest = copy;
     uint32_t gid;
@@ -167,7 +167,7 @@ int user_resolve(int root, const char *who, char *const *groups, size_t groups_l
 {
     SW_CLEANUP(sw_free_ptr) char *passwd = read_file(root, "/etc/passwd");
     SW_CLEANUP(sw_free_ptr) char *group = read_file(root, "/etc/group");
-    SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(who);
+    SW_CLEANUP(sw_free_ptr) char *name = sw_try_strdup(who);
     struct user u = { .home = "/" };
     char login[128] = "";
     char *group_part;

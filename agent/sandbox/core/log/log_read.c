@@ -53,7 +53,7 @@ static int prepare(struct log_reader *r)
                        fstatat(r->dir, r->json_name, &json, 0) == 0 &&
                        mtime_ns(&json) < mtime_ns(&binary);
     if (r->block == NULL)
-        r->block = sw_malloc(BLOCK_MAX);
+        r->block = sw_try_malloc(BLOCK_MAX);
     return r->block != NULL ? 0 : -ENOMEM;
 }
 

@@ -157,8 +157,8 @@ int logfile_open_json(struct logfile *l, int dir, const struct logfile_json_opti
     if (strlen(o->attrs) > LOG_JSON_ATTRS_MAX)
         return sw_err_set(err, SW_E_INVALID, "the attributes of the log are too long");
     logfile_json_name(o->bundle, l->name);
-    l->json = sw_malloc(JSON_FLUSH + LOG_JSON_LINE_MAX);
-    l->attrs = o->attrs[0] != '\0' ? sw_strdup(o->attrs) : NULL;
+    l->json = sw_try_malloc(JSON_FLUSH + LOG_JSON_LINE_MAX);
+    l->attrs = o->attrs[0] != '\0' ? sw_try_strdup(o->attrs) : NULL;
     if (l->json == NULL || (l->attrs == NULL && o->attrs[0] != '\0')) {
         logfile_close(l);
         return sw_err_set(err, -ENOMEM, "open log");
