@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/daemon_json.h"
 
-#include <errno.h>
 #include <grp.h>
 #include <limits.h>
 #include <stdio.h>
@@ -24,8 +23,7 @@ struct apply_ctx {
 
 static void warn(char *text)
 {
-    if (text != NULL)
-        sw_text_repair(text);
+    sw_text_repair(text);
     sw_strs_take(&warnings, text);
 }
 
@@ -41,8 +39,6 @@ static int set(struct options *o, const char *option, const char *value, struct 
     struct userns_map ids;
 
     sw_strs_add(&values, value);
-    if (sw_strs_failed(&values))
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (strcmp(option, "socket-group") == 0 && getgrnam(value) == NULL)
         return sw_err_set(err, SW_E_INVALID, "there is no group '%s'", value);
     if (strcmp(option, "userns-remap") == 0 && subid_find(value, "/etc", &ids, err) < 0)

@@ -55,18 +55,11 @@ static void on_stream_closed(struct sw_rpc_stream *s, const struct sw_err *err, 
     request_free(arg);
 }
 
-/* Return: NULL after failing the stream. */
 static struct request *request_new(const struct disk_requests *with, struct sw_rpc_stream *s)
 {
     static const struct sw_rpc_stream_cb cb = { .on_close = on_stream_closed };
     struct request *q = sw_calloc(1, sizeof(*q));
-    struct sw_err err;
 
-    if (q == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "out of memory");
-        sw_rpc_stream_fail(s, &err);
-        return NULL;
-    }
     q->with = with;
     q->stream = s;
     q->body = (struct sw_buf)SW_BUF_INIT;
@@ -174,8 +167,6 @@ static void on_usage_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t 
 
     (void)bytes;
     (void)len;
-    if (q == NULL)
-        return;
     q->on_response = on_usage;
     if (call_api(q, "GET", API_PREFIX "/system/df", &err) < 0)
         request_end(q, NULL, &err);
@@ -204,8 +195,7 @@ static void add_warning(struct request *q, const char *what, const char *why)
 {
     char *text = sw_asprintf("%s not pruned: %s", what, why);
 
-    if (text != NULL && pb_add(&q->pruned->n_warnings, &q->pruned->warnings, text) < 0)
-        sw_free(text);
+    pb_add(&q->pruned->n_warnings, &q->pruned->warnings, text);
 }
 
 static void on_collected(void *arg, const struct image_gc_result *result, const struct sw_err *err)
@@ -263,12 +253,8 @@ static void on_prune_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t 
     struct request *q = request_new(arg, s);
     struct sw_err err;
 
-    if (q == NULL)
-        return;
-    (void)sw_err_set(&err, -ENOMEM, "out of memory");
     q->pruned = pb_new(&swarm__v1__node_prune_reply__descriptor);
-    if (q->pruned == NULL ||
-        pb_unpack(&swarm__v1__node_prune_request__descriptor, bytes, len, &q->asked, &err) < 0) {
+    if (pb_unpack(&swarm__v1__node_prune_request__descriptor, bytes, len, &q->asked, &err) < 0) {
         request_end(q, NULL, &err);
         return;
     }

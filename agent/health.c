@@ -149,8 +149,6 @@ int health_new(struct health **out, const struct health_options *o, struct sw_er
 {
     struct health *h = sw_calloc(1, sizeof(*h));
 
-    if (h == NULL)
-        return sw_err_set(err, -ENOMEM, "start the node's health checks");
     h->o = *o;
     if (sw_timer_init(&h->timer, o->loop, on_tick, h, err) < 0) {
         sw_free(h);

@@ -135,11 +135,12 @@ static void on_described(void *arg, const json_t *answer, const struct sw_err *e
     struct pull *p = arg;
 
     (void)err; /* the pull that follows retries longer and reports its own error */
-    p->pinned = digest != NULL ? sw_asprintf("%s@%s", p->reference, digest) : NULL;
-    if (p->pinned != NULL)
-        image_locate_and_fetch(p->by->swarm, p->pinned, NULL, on_pinned_fetched, p);
-    else
+    if (digest == NULL) {
         from_registry(p);
+        return;
+    }
+    p->pinned = sw_asprintf("%s@%s", p->reference, digest);
+    image_locate_and_fetch(p->by->swarm, p->pinned, NULL, on_pinned_fetched, p);
 }
 
 static void ask_registry(struct pull *p)
@@ -221,16 +222,11 @@ static struct pull *pull_new(const struct puller *by, const char *reference, con
     struct pull *p = sw_calloc(1, sizeof(*p));
     struct sw_err ignored;
 
-    if (p == NULL)
-        return NULL;
     p->by = by;
     p->reference = sw_strdup(reference);
-    p->auth = auth != NULL ? sw_strdup(auth) : NULL;
-    if (p->reference != NULL && (auth == NULL || p->auth != NULL) &&
-        sw_timer_init(&p->again, by->swarm->loop, request_slot, p, &ignored) == 0)
-        return p;
-    pull_free(p);
-    return NULL;
+    p->auth = sw_strdup(auth);
+    (void)sw_timer_init(&p->again, by->swarm->loop, request_slot, p, &ignored);
+    return p;
 }
 
 void pull_for_task(const struct puller *by, const char *reference, uint64_t task,
@@ -238,10 +234,6 @@ void pull_for_task(const struct puller *by, const char *reference, uint64_t task
 {
     struct pull *p = pull_new(by, reference, NULL);
 
-    if (p == NULL) { /* out of memory: try only the other nodes */
-        image_locate_and_fetch(by->swarm, reference, NULL, done, arg);
-        return;
-    }
     p->task = task;
     p->done = done;
     p->done_arg = arg;
@@ -259,8 +251,6 @@ int pull_for_build(const struct puller *by, const char *reference, const char *a
     if (newest)
         return registry_fetch(by->registry, by->images, &what, err);
     p = pull_new(by, reference, auth);
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "pull %s", reference);
     p->done = done;
     p->done_arg = arg;
     request_slot(p);

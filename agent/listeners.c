@@ -116,8 +116,6 @@ static int start_tls(struct listeners *h, struct sw_err *err)
                                               .arg = h };
     size_t n = h->n_sockets;
 
-    if (program == NULL)
-        return sw_err_set(err, -ENOMEM, "listen with TLS");
     h->n_sockets = 0;
     return tls_supervisor_start(&h->tls_supervisor, &o, h->sockets, n, err);
 }
@@ -131,8 +129,6 @@ int listeners_open(struct listeners **out, const struct listeners_with *with,
     if (o->hosts.n == 0)
         return 0;
     h = sw_calloc(1, sizeof(*h));
-    if (h == NULL)
-        return sw_err_set(err, -ENOMEM, "listen");
     h->loop = with->loop;
     h->http = with->http;
     h->read_only = with->read_only;

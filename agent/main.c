@@ -145,19 +145,6 @@ static void on_signal(uv_signal_t *h, int signum)
         agent_stop(h->data);
 }
 
-/* Most of jansson's functions report a failed allocation only by leaving something out, so a reply
- * or a container's configuration could silently lack a field. Containers survive a restart. */
-static void *allocate_json(size_t size)
-{
-    void *p = malloc(size);
-
-    if (p == NULL) {
-        log_error("out of memory for JSON bytes=%zu", size);
-        abort();
-    }
-    return p;
-}
-
 static int start(const struct agent_options *o, uv_loop_t *loop, struct agent **out,
                  struct sw_err *err)
 {
@@ -204,7 +191,7 @@ int main(int argc, char **argv)
         o.a.libexec_dir = dirname(self);
     sw_log_init("swarmd", (enum sw_log_level)o.log_level);
     sw_heap_frugal();
-    json_set_alloc_funcs(allocate_json, free);
+    json_set_alloc_funcs(sw_malloc, sw_free); /* jansson would omit what it cannot allocate */
     sw_loaded_release();
     sw_private_memory();
     (void)signal(SIGPIPE, SIG_IGN);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/socket_mounts.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,9 +39,9 @@ static void add_if_running(void *arg, struct ctr *ctr)
     char path[64];
 
     ctr_get_info(ctr, &info);
-    c = info.pid > 0 ? sw_calloc(1, sizeof(*c)) : NULL;
-    if (c == NULL)
+    if (info.pid <= 0)
         return;
+    c = sw_calloc(1, sizeof(*c));
     (void)snprintf(path, sizeof(path), "/proc/%d/ns/mnt", info.pid);
     c->mount_ns = open(path, O_RDONLY | O_CLOEXEC);
     c->pid = info.pid;
@@ -92,7 +91,7 @@ static int repair_work(void *data, struct sw_err *err)
     {
         const struct running *c = sw_list_entry(l, struct running, link);
 
-        if (c->mount_ns < 0 || c->bundle == NULL || !mounts_deleted_file(c->pid))
+        if (c->mount_ns < 0 || !mounts_deleted_file(c->pid))
             continue;
         for (size_t i = 0; i < repair->n_paths; i++)
             repair_container(c, repair->paths[i]);
@@ -139,8 +138,6 @@ void socket_mounts_repair(struct sw_work **job, struct uv_loop_s *loop,
     struct sw_err err;
     const char *path;
 
-    if (repair == NULL)
-        return;
     sw_list_init(&repair->containers);
     while ((path = socket_holder_path(sockets, repair->n_paths)) != NULL)
         (void)snprintf(repair->paths[repair->n_paths++], sizeof(repair->paths[0]), "%s", path);

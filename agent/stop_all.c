@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/stop_all.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -63,8 +62,6 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
     struct sw_err later;
     int r;
 
-    if (bundles == NULL || manager == NULL || netd == NULL)
-        return sw_err_set(err, -ENOMEM, "stop all");
     socket_holder_stop(o->run_dir); /* first, so that no container waits for the API */
     r = container_stop_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
     end_listener(manager, "swarm-manager");

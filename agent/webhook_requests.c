@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/webhook_requests.h"
 
-#include <errno.h>
-
 #include "agent/registry/post.h"
 #include "common/base/alloc.h"
 #include "proto/pb.h"
@@ -57,8 +55,6 @@ static int start(const struct webhook_requests *w, struct sw_rpc_stream *s, cons
     SW_CLEANUP(pb_free_ptr) Swarm__V1__WebhookRequest *r = NULL;
     SW_CLEANUP(sw_free_ptr) struct call *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "post a message");
     c->stream = s;
     if (pb_unpack(&swarm__v1__webhook_request__descriptor, bytes, len, &r, err) < 0 ||
         registry_post(&c->query, w->registry, w->loop,

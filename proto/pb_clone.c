@@ -37,50 +37,36 @@ static size_t value_size(ProtobufCType type)
     return sizeof(uint64_t);
 }
 
-/* Return: false if memory ran out; @to then owns nothing. */
-static bool copy_value(const ProtobufCFieldDescriptor *f, void *to, const void *from)
+static void copy_value(const ProtobufCFieldDescriptor *f, void *to, const void *from)
 {
     if (f->type == PROTOBUF_C_TYPE_STRING) {
         const char *text = *(char *const *)from;
 
         *(char **)to = sw_strdup(text != NULL ? text : "");
-        return *(char **)to != NULL;
-    }
-    if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
+    } else if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
         const void *inner = *(void *const *)from;
 
         *(void **)to = inner != NULL ? pb_clone(inner) : pb_new(f->descriptor);
-        return *(void **)to != NULL;
-    }
-    if (f->type == PROTOBUF_C_TYPE_BYTES) {
+    } else if (f->type == PROTOBUF_C_TYPE_BYTES) {
         const ProtobufCBinaryData *bytes = from;
 
         *(ProtobufCBinaryData *)to = (ProtobufCBinaryData){ 0 };
-        return pb_set_bytes(to, bytes->data, bytes->len) == 0;
-    }
-    if (value_size(f->type) == sizeof(uint64_t))
+        pb_set_bytes(to, bytes->data, bytes->len);
+    } else if (value_size(f->type) == sizeof(uint64_t)) {
         memcpy(to, from, sizeof(uint64_t));
-    else
+    } else {
         memcpy(to, from, sizeof(uint32_t));
-    return true;
+    }
 }
 
-static bool copy_repeated(const ProtobufCFieldDescriptor *f, void *to, size_t *n_to,
-                          const void *from, size_t n)
+static void *copy_repeated(const ProtobufCFieldDescriptor *f, const char *values, size_t n)
 {
-    const char *values = *(void *const *)from;
     size_t size = value_size(f->type);
-    char *copies;
+    char *copies = n > 0 ? sw_malloc(n * size) : NULL;
 
-    if (n == 0)
-        return true;
-    copies = sw_malloc(n * size);
-    if (copies == NULL)
-        return false;
-    *(void **)to = copies;
-    while (*n_to < n && copy_value(f, copies + *n_to * size, values + *n_to * size))
-        ++*n_to;
-    return *n_to == n;
+    for (size_t i = 0; i < n; i++)
+        copy_value(f, copies + i * size, values + i * size);
+    return copies;
 }
 
 /* True for a string or message that packing would omit. */
@@ -96,53 +82,48 @@ static bool is_absent(const ProtobufCFieldDescriptor *f, const void *from)
             p[0] == '\0');
 }
 
-static bool copy_field(const ProtobufCFieldDescriptor *f, ProtobufCMessage *copy,
+static void copy_field(const ProtobufCFieldDescriptor *f, ProtobufCMessage *copy,
                        const ProtobufCMessage *msg)
 {
     const void *from = (const char *)msg + f->offset;
     const void *from_quantifier = (const char *)msg + f->quantifier_offset;
     void *to = (char *)copy + f->offset;
     void *to_quantifier = (char *)copy + f->quantifier_offset;
+    const bool oneof = (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0;
 
-    if (f->label == PROTOBUF_C_LABEL_REPEATED)
-        return copy_repeated(f, to, to_quantifier, from, *(const size_t *)from_quantifier);
+    if (f->label == PROTOBUF_C_LABEL_REPEATED) {
+        *(size_t *)to_quantifier = *(const size_t *)from_quantifier;
+        *(void **)to = copy_repeated(f, *(void *const *)from, *(const size_t *)from_quantifier);
+        return;
+    }
     assert(f->label == PROTOBUF_C_LABEL_NONE);
-    if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0)
-        return is_absent(f, from) || copy_value(f, to, from);
-    if (*(const uint32_t *)from_quantifier != f->id || is_absent(f, from))
-        return true;
-    *(uint32_t *)to_quantifier = f->id;
-    return copy_value(f, to, from);
+    if ((oneof && *(const uint32_t *)from_quantifier != f->id) || is_absent(f, from))
+        return;
+    if (oneof)
+        *(uint32_t *)to_quantifier = f->id;
+    copy_value(f, to, from);
 }
 
-static bool copy_unknown_fields(ProtobufCMessage *copy, const ProtobufCMessage *msg)
+static void copy_unknown_fields(ProtobufCMessage *copy, const ProtobufCMessage *msg)
 {
     if (msg->n_unknown_fields == 0)
-        return true;
+        return;
     copy->unknown_fields = sw_calloc(msg->n_unknown_fields, sizeof(*copy->unknown_fields));
-    if (copy->unknown_fields == NULL)
-        return false;
     for (unsigned i = 0; i < msg->n_unknown_fields; i++) {
         ProtobufCMessageUnknownField field = msg->unknown_fields[i];
 
         field.data = sw_memdup(field.data, field.len);
-        if (field.data == NULL)
-            return false;
         copy->unknown_fields[copy->n_unknown_fields++] = field;
     }
-    return true;
 }
 
 void *pb_clone(const void *msg)
 {
     const ProtobufCMessage *m = msg;
     ProtobufCMessage *copy = pb_new(m->descriptor);
-    bool ok = copy != NULL;
 
-    for (unsigned i = 0; ok && i < m->descriptor->n_fields; i++)
-        ok = copy_field(&m->descriptor->fields[i], copy, m);
-    if (ok && copy_unknown_fields(copy, m))
-        return copy;
-    pb_free(copy);
-    return NULL;
+    for (unsigned i = 0; i < m->descriptor->n_fields; i++)
+        copy_field(&m->descriptor->fields[i], copy, m);
+    copy_unknown_fields(copy, m);
+    return copy;
 }

@@ -198,9 +198,8 @@ static void start_parts(struct diagnosis *d, const struct diagnosis_options *o)
         set_part(d, PART_MACHINE, NULL, &err);
     if (connections_start(&d->connections, o->loop, o->request, on_connections, d, &err) < 0)
         set_part(d, PART_CONNECTIONS, NULL, &err);
-    d->inspecting = net_inspect(o->net, on_network, d, &err) == 0;
-    if (!d->inspecting)
-        use_inspection(d, NULL, &err);
+    d->inspecting = true;
+    net_inspect(o->net, on_network, d);
     if (overlay_probe_start(&d->overlay, &overlay, &err) < 0)
         set_part(d, PART_OVERLAY, NULL, &err);
 }

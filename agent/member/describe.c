@@ -188,9 +188,9 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         pb_set_string(&d->peer_addr, peer) < 0 || add_log_drivers(d) < 0 ||
         add_plugin(d, "Network", "overlay") < 0 || add_plugin(d, "Network", "bridge") < 0 ||
         add_plugin(d, "Network", "host") < 0 || add_plugin(d, "Volume", "local") < 0 ||
-        add_labels(m, d) < 0 || host_routes_describe(d) < 0 ||
-        net_standalone_endpoints(m->with.net, d) < 0)
+        add_labels(m, d) < 0 || host_routes_describe(d) < 0)
         return -ENOMEM;
+    net_standalone_endpoints(m->with.net, d);
     problem_describe(d);
     if (m->o.metrics_addr != NULL && pb_set_string(&d->metrics_addr, m->o.metrics_addr) < 0)
         return -ENOMEM;

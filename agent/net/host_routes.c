@@ -20,19 +20,15 @@ static bool host_routes_is_ours(const char *link)
     return strcmp(link, KERN_LEG_NAME) == 0 || name_is_egress(link);
 }
 
-static int host_routes_add(Swarm__V1__NodeDescription *d, const char *link, uint32_t base,
-                           uint32_t len)
+static void host_routes_add(Swarm__V1__NodeDescription *d, const char *link, uint32_t base,
+                            uint32_t len)
 {
     Swarm__V1__SiteSubnet *s = pb_new(&swarm__v1__site_subnet__descriptor);
 
-    if (s == NULL || pb_set_string(&s->link, link) < 0 ||
-        pb_add(&d->n_site_subnets, &d->site_subnets, s) < 0) {
-        pb_free(s);
-        return -ENOMEM;
-    }
+    pb_set_string(&s->link, link);
     s->subnet = base;
     s->subnet_len = len;
-    return 0;
+    pb_add(&d->n_site_subnets, &d->site_subnets, s);
 }
 
 static int by_subnet(const void *a, const void *b)
@@ -78,7 +74,7 @@ static void merge_within(Swarm__V1__NodeDescription *d, uint32_t len)
     d->n_site_subnets = n;
 }
 
-int host_routes_parse(const char *routes, size_t max, Swarm__V1__NodeDescription *d)
+void host_routes_parse(const char *routes, size_t max, Swarm__V1__NodeDescription *d)
 {
     for (const char *line = routes; line != NULL; line = strchr(line, '\n')) {
         char link[NET_IFNAME_MAX];
@@ -93,15 +89,13 @@ int host_routes_parse(const char *routes, size_t max, Swarm__V1__NodeDescription
         len = (uint32_t)__builtin_popcount(mask);
         if (len < HOST_ROUTES_LEN_MIN || (flags & RTF_REJECT) != 0 || host_routes_is_ours(link))
             continue;
-        if (host_routes_add(d, link, ntohl(dst), len) < 0)
-            return -ENOMEM;
+        host_routes_add(d, link, ntohl(dst), len);
     }
     if (d->n_site_subnets > 1)
         qsort(d->site_subnets, d->n_site_subnets, sizeof(*d->site_subnets), by_subnet);
     merge_within(d, 33);
     for (uint32_t len = 31; d->n_site_subnets > max && len >= HOST_ROUTES_LEN_MIN; len--)
         merge_within(d, len);
-    return 0;
 }
 
 static int host_routes_read(size_t max, Swarm__V1__NodeDescription *d)
@@ -116,7 +110,10 @@ static int host_routes_read(size_t max, Swarm__V1__NodeDescription *d)
     while ((n = fread(chunk, 1, sizeof(chunk), f)) > 0)
         sw_buf_add(&b, chunk, n);
     fclose(f);
-    return sw_buf_failed(&b) ? -ENOMEM : host_routes_parse(sw_buf_str(&b), max, d);
+    if (sw_buf_failed(&b))
+        return -ENOMEM;
+    host_routes_parse(sw_buf_str(&b), max, d);
+    return 0;
 }
 
 int host_routes_describe(Swarm__V1__NodeDescription *d)

@@ -18,10 +18,8 @@
  * Skips reject routes, routes through swarmd's own interfaces, and default routes, including those
  * split into 0.0.0.0/1 and 128.0.0.0/1. If there are more than @max, the closest ones are merged
  * into wider prefixes, so that the result still covers all of them. Does no I/O.
- *
- * Return: 0 or -ENOMEM.
  */
-int host_routes_parse(const char *routes, size_t max, Swarm__V1__NodeDescription *d);
+void host_routes_parse(const char *routes, size_t max, Swarm__V1__NodeDescription *d);
 
 /** host_routes_describe() - call host_routes_parse() with the routes of the calling thread's
  * network namespace and HOST_ROUTES_MAX. Adds nothing if /proc cannot be read. Return: 0 or

@@ -124,16 +124,14 @@ struct net_local_alias {
     char **list; /* the container's aliases, followed by its short ID */
 };
 
-static int fill_endpoint(Swarm__V1__NetworkEndpoint *e, struct net_local_alias *own,
-                         const struct net_cont *c, const struct net_iface *i)
+static void fill_endpoint(Swarm__V1__NetworkEndpoint *e, struct net_local_alias *own,
+                          const struct net_cont *c, const struct net_iface *i)
 {
     const struct net_attachment *at = c->a.attachments;
 
     while (at->network != i->network)
         at++;
     own->list = sw_calloc(at->n_aliases + 1, sizeof(*own->list));
-    if (own->list == NULL)
-        return -ENOMEM;
     (void)snprintf(own->id, sizeof(own->id), "%s", c->a.container_id);
     for (size_t k = 0; k < at->n_aliases; k++)
         own->list[k] = (char *)(uintptr_t)at->aliases[k];
@@ -148,10 +146,9 @@ static int fill_endpoint(Swarm__V1__NetworkEndpoint *e, struct net_local_alias *
     e->aliases = own->list;
     e->n_aliases = at->n_aliases + 1;
     e->serving = true;
-    return 0;
 }
 
-int net_local_names(const struct net *net, const struct net_table *t, struct net_local_names *out)
+void net_local_names(const struct net *net, const struct net_table *t, struct net_local_names *out)
 {
     size_t room = net->conts.len + 1;
     Swarm__V1__NetworkEndpoint **list = sw_calloc(room, sizeof(*list));
@@ -163,22 +160,18 @@ int net_local_names(const struct net *net, const struct net_table *t, struct net
     out->table.endpoints = list;
     out->all = sw_calloc(room, sizeof(*out->all));
     out->ids = sw_calloc(room, sizeof(*out->ids));
-    if (list == NULL || out->all == NULL || out->ids == NULL)
-        return -ENOMEM;
     while ((c = sw_map_next(&net->conts, &it)) != NULL) {
         const struct net_iface *i = iface_on(c, t->key);
         size_t n = out->table.n_endpoints;
 
         if (i == NULL)
             continue;
-        if (fill_endpoint(&out->all[n], &out->ids[n], c, i) < 0)
-            return -ENOMEM;
+        fill_endpoint(&out->all[n], &out->ids[n], c, i);
         list[n] = &out->all[n];
         if (i->addr == 0) /* netd identifies an endpoint by this field; it serves no A record */
             out->all[n].addr = (uint32_t)n + 1;
         out->table.n_endpoints++;
     }
-    return 0;
 }
 
 void net_local_names_fini(struct net_local_names *n)
@@ -225,7 +218,7 @@ static int find_taken(const struct net *net, struct taken *out, struct sw_err *e
     const struct net_table *t;
     size_t it = 0;
 
-    if (site == NULL || host_routes_list(site) < 0)
+    if (host_routes_list(site) < 0)
         return sw_err_set(err, -ENOMEM, "create a network");
     add_prefix(&out->networks, net->kern->bridge_subnet, net->kern->bridge_len);
     while ((t = sw_map_next(&net->tables, &it)) != NULL) {
@@ -323,8 +316,6 @@ static int create_submit(struct net *net, struct net_table *t, net_local_cb done
 {
     struct local_job *j = sw_calloc(1, sizeof(*j));
 
-    if (j == NULL)
-        return -ENOMEM;
     if (replica_encode(t->replica, &j->table) < 0) {
         job_free(j);
         return -ENOMEM;
@@ -341,7 +332,7 @@ static int create_submit(struct net *net, struct net_table *t, net_local_cb done
     return 0;
 }
 
-static int assign_id(Swarm__V1__NetworkTable *t)
+static void assign_id(Swarm__V1__NetworkTable *t)
 {
     uint8_t id[ID_BYTES];
     char text[2 * ID_BYTES + 1];
@@ -351,7 +342,8 @@ static int assign_id(Swarm__V1__NetworkTable *t)
     memcpy(&t->key, id, sizeof(t->key));
     t->key = KEY_LOCAL | (t->key & (KEY_LOCAL - 1));
     t->local->created_ns = sw_now_ns();
-    return t->local->swarm_scope ? 0 : pb_set_string(&t->id, text); /* it has the cluster's ID */
+    if (!t->local->swarm_scope) /* otherwise it has the cluster's ID */
+        pb_set_string(&t->id, text);
 }
 
 static int plan(const struct net *net, Swarm__V1__NetworkTable *t, struct sw_err *err)
@@ -383,8 +375,8 @@ int net_local_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb d
 
     if (same != NULL && strcmp(same->name, t->name) == 0)
         r = sw_err_set(err, SW_E_CONFLICT, "network with name %s already exists", t->name);
-    else if (assign_id(t) < 0)
-        r = sw_err_set(err, -ENOMEM, "create a network");
+    else
+        assign_id(t);
     if (r == 0 && t->local->config_only)
         return net_config_create(net, t, done, arg, err);
     if (r == 0 && t->local->config_from[0] != '\0')
@@ -452,8 +444,6 @@ int net_local_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_loca
                           "error while removing network: network %s id %s has active endpoints",
                           t->name, t->id);
     j = sw_calloc(1, sizeof(*j));
-    if (j == NULL)
-        return sw_err_set(err, -ENOMEM, "remove a network");
     j->key = key;
     j->done = done;
     j->arg = arg;

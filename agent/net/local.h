@@ -66,7 +66,7 @@ const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char 
 /** net_local_find() - like net_table_find(), but returns NULL if the match is an overlay network. */
 const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char *what);
 /** net_local_remove() - remove network @t, as returned by net_local_find(). @done is called once,
- * later, with a NULL table. Return: 0; SW_E_FORBIDDEN if it is in use; -ENOMEM. */
+ * later, with a NULL table. Return: 0; SW_E_FORBIDDEN if it is in use. */
 int net_local_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_local_cb done,
                      void *arg, struct sw_err *err);
 

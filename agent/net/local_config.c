@@ -32,8 +32,6 @@ struct config_job {
 
 static void job_free(struct config_job *j)
 {
-    if (j == NULL)
-        return;
     sw_free(j->path);
     sw_buf_fini(&j->bytes);
     pb_free(j->removed);
@@ -44,16 +42,11 @@ static struct config_job *job_new(const struct net *net, uint64_t key, net_local
 {
     struct config_job *j = sw_calloc(1, sizeof(*j));
 
-    if (j == NULL)
-        return NULL;
     j->key = key;
     j->done = done;
     j->arg = arg;
     j->path = sw_asprintf("%s/%llu" SUFFIX, net->save_dir, (unsigned long long)key);
-    if (j->path != NULL)
-        return j;
-    job_free(j);
-    return NULL;
+    return j;
 }
 
 /* ---- create ---------------------------------------------------------------------------------- */
@@ -92,8 +85,7 @@ static int check_settings(const Swarm__V1__NetworkTable *t, struct sw_err *err)
     if (t->local->config_from[0] != '\0')
         return sw_err_set(err, SW_E_FORBIDDEN,
                           "a configuration network cannot depend on another configuration network");
-    if (copy == NULL || pb_set_string(&copy->local->driver, "bridge") < 0)
-        return sw_err_set(err, -ENOMEM, "create a network");
+    pb_set_string(&copy->local->driver, "bridge");
     return net_local_plan(copy, &nothing, err);
 }
 
@@ -106,13 +98,13 @@ int net_config_create(struct net *net, Swarm__V1__NetworkTable *table, net_local
     if (check_settings(t, err) < 0)
         return err->code;
     j = job_new(net, t->key, done, arg);
-    if (j == NULL || pb_set_string(&t->local->driver, "null") < 0 ||
-        pb_set_string(&t->local->ipam_driver, "default") < 0 || pb_pack(t, &j->bytes) < 0 ||
-        sw_map_put(&net->configs, t->key, t) < 0) {
+    pb_set_string(&t->local->driver, "null");
+    pb_set_string(&t->local->ipam_driver, "default");
+    if (pb_pack(t, &j->bytes) < 0) {
         job_free(j);
         return sw_err_set(err, -ENOMEM, "create a network");
     }
-    t = NULL;
+    sw_map_set(&net->configs, j->key, sw_steal(t));
     net_job_submit(net, &j->job, create_run, create_done);
     return 0;
 }
@@ -128,8 +120,8 @@ static void remove_done(struct net_job *job)
 {
     struct config_job *j = (struct config_job *)job;
 
-    if (job->result < 0 && sw_map_put(&job->net->configs, j->key, j->removed) == 0)
-        j->removed = NULL; /* its file is still there */
+    if (job->result < 0) /* its file is still there */
+        sw_map_set(&job->net->configs, j->key, sw_steal(j->removed));
     j->done(j->arg, NULL, job->result < 0 ? &job->err : NULL);
     job_free(j);
 }
@@ -146,8 +138,6 @@ int net_config_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_loc
                 err, SW_E_FORBIDDEN,
                 "error while removing network: configuration network \"%s\" is in use", t->name);
     j = job_new(net, t->key, done, arg);
-    if (j == NULL)
-        return sw_err_set(err, -ENOMEM, "remove a network");
     j->removed = sw_map_del(&net->configs, t->key);
     net_job_submit(net, &j->job, remove_run, remove_done);
     return 0;
@@ -190,10 +180,6 @@ int net_config_apply(const struct net *net, Swarm__V1__NetworkTable *t, struct s
         merged.labels = own->labels;
     }
     t->local = pb_clone(&merged);
-    if (t->local == NULL) {
-        t->local = own;
-        return sw_err_set(err, -ENOMEM, "create a network");
-    }
     pb_free(own);
     return 0;
 }
@@ -206,16 +192,13 @@ static int load_one(struct net *net, const char *name, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkTable *t = NULL;
 
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (sw_file_read(path, FILE_BYTES_MAX, &bytes, err) < 0 ||
         pb_unpack(&swarm__v1__network_table__descriptor, bytes.data, bytes.len, &t, err) < 0)
         return err->code;
     if (t->local == NULL || !t->local->config_only || t->key != strtoull(name, NULL, 10) ||
         sw_map_get(&net->configs, t->key) != NULL)
         return sw_err_set(err, SW_E_CORRUPT, "the file is damaged");
-    if (sw_map_put(&net->configs, t->key, t) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    sw_map_set(&net->configs, t->key, t);
     t = NULL;
     return 0;
 }

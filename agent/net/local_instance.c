@@ -5,7 +5,6 @@
  * The managers store only the specification of such a network. They send it with each task, and as
  * the answer to a standalone container's request. The node creates a local network with the same
  * name and ID for the first container that needs it, and removes that after the last one. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/net/local.h"
@@ -15,27 +14,22 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-static int add_subnet(Swarm__V1__LocalNetwork *l, const Swarm__V1__IpamConfig *c)
+static void add_subnet(Swarm__V1__LocalNetwork *l, const Swarm__V1__IpamConfig *c)
 {
     Swarm__V1__LocalSubnet borrowed = SWARM__V1__LOCAL_SUBNET__INIT;
-    Swarm__V1__LocalSubnet *s;
 
     borrowed.subnet = c->subnet;
     borrowed.range = c->range;
     borrowed.gateway = c->gateway;
     borrowed.n_reserved = c->n_reserved;
     borrowed.reserved = c->reserved;
-    s = pb_clone(&borrowed);
-    if (s != NULL && pb_add(&l->n_subnets, &l->subnets, s) == 0)
-        return 0;
-    pb_free(s);
-    return -ENOMEM;
+    pb_add(&l->n_subnets, &l->subnets, pb_clone(&borrowed));
 }
 
-/* Return: the request for net_local_create(); NULL if out of memory. */
+/* Return: the request for net_local_create(). */
 static Swarm__V1__NetworkTable *request_of(const Swarm__V1__NetworkSpec *spec, char *id)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkTable *t = NULL;
+    Swarm__V1__NetworkTable *t;
     Swarm__V1__NetworkTable table = SWARM__V1__NETWORK_TABLE__INIT;
     Swarm__V1__LocalNetwork local = SWARM__V1__LOCAL_NETWORK__INIT;
 
@@ -53,10 +47,9 @@ static Swarm__V1__NetworkTable *request_of(const Swarm__V1__NetworkSpec *spec, c
     local.n_options = spec->n_driver_opts;
     local.options = spec->driver_opts;
     t = pb_clone(&table);
-    for (size_t i = 0; t != NULL && spec->ipam != NULL && i < spec->ipam->n_configs; i++)
-        if (add_subnet(t->local, spec->ipam->configs[i]) < 0)
-            return NULL;
-    return sw_steal(t);
+    for (size_t i = 0; spec->ipam != NULL && i < spec->ipam->n_configs; i++)
+        add_subnet(t->local, spec->ipam->configs[i]);
+    return t;
 }
 
 struct creation {
@@ -80,7 +73,6 @@ int net_instance_get(struct net *net, const Swarm__V1__Network *n, uint64_t *key
 {
     char text[SW_ID_CHARS + 1];
     const Swarm__V1__NetworkTable *found;
-    Swarm__V1__NetworkTable *t;
     struct creation *c;
     struct sw_id id;
 
@@ -95,10 +87,7 @@ int net_instance_get(struct net *net, const Swarm__V1__Network *n, uint64_t *key
         return 0;
     }
     c = sw_calloc(1, sizeof(*c));
-    t = c != NULL ? request_of(n->spec, text) : NULL;
-    if (t == NULL)
-        (void)sw_err_set(err, -ENOMEM, "out of memory");
-    if (t == NULL || net_local_create(net, t, on_created, c, err) < 0) {
+    if (net_local_create(net, request_of(n->spec, text), on_created, c, err) < 0) {
         sw_free(c);
         return sw_err_wrap(err, "network %s", n->spec->annotations->name);
     }

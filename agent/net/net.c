@@ -153,9 +153,6 @@ static int net_copy_options(struct net *net, const struct net_options *o, struct
     net->netd_user = user_exists(o->netd_user) ? sw_strdup(o->netd_user) : NULL;
     net->save_dir = sw_asprintf("%s/net", o->state_dir);
     net->sysctl_dir = sw_strdup(o->sysctl_dir != NULL ? o->sysctl_dir : "/proc/sys");
-    if (net->state_dir == NULL || net->run_dir == NULL || net->save_dir == NULL ||
-        net->sysctl_dir == NULL || (o->netd_path != NULL && net->netd_path == NULL))
-        return sw_err_set(err, -ENOMEM, "node network");
     return 0;
 }
 

@@ -163,7 +163,7 @@ uint32_t net_data_workers(const struct net *net);
  * that does not check out leaves the former one in force. A table with a lower version is accepted
  * too, because versions can go back after --force-new-cluster.
  *
- * Return: 0; SW_E_INVALID (nonsense subnet, VNI or address); -ENOMEM.
+ * Return: 0; SW_E_INVALID (nonsense subnet, VNI or address).
  */
 int net_apply_network(struct net *net, const Swarm__V1__NetworkTable *t, struct sw_err *err);
 
@@ -175,7 +175,7 @@ int net_apply_network(struct net *net, const Swarm__V1__NetworkTable *t, struct 
  * was and discards an unfinished copy; the caller then needs a complete copy.
  *
  * Return: 0; SW_E_CONFLICT if the network is unknown, its version is not @d->base_version, or a
- * piece arrives without a first piece; SW_E_INVALID as for net_apply_network(); -ENOMEM.
+ * piece arrives without a first piece; SW_E_INVALID as for net_apply_network().
  */
 int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d,
                            struct sw_err *err);
@@ -191,18 +191,18 @@ void net_retain_networks(struct net *net, const uint64_t *keys, size_t n);
 
 /** net_when_applied() - call @done on the loop once the tables received so far are in effect in the
  * kernel and in swarm-netd. After a failure, that includes the repair. A later call replaces this
- * one. @done is not called if memory runs out, or after net_free(). */
+ * one. @done is not called after net_free(). */
 void net_when_applied(struct net *net, void (*done)(void *arg), void *arg);
 
 /** net_announced() - the leader's answers to net_callbacks.announce. Unknown numbers are ignored. */
 void net_announced(struct net *net, const uint64_t *numbers, size_t n);
 
 /** net_apply_keys() - peers and epochs of the data plane; replaces what was known. @k is borrowed.
- * Return: 0; SW_E_INVALID; -ENOMEM. */
+ * Return: 0; SW_E_INVALID. */
 int net_apply_keys(struct net *net, const Swarm__V1__DataPlaneKeys *k, struct sw_err *err);
 
 /** net_apply_keys_diff() - like net_apply_network_diff(), for the peers and epochs of the data
- * plane. Return: 0; SW_E_CONFLICT; -ENOMEM. */
+ * plane. Return: 0; SW_E_CONFLICT. */
 int net_apply_keys_diff(struct net *net, const Swarm__V1__DataPlaneKeysDiff *d, struct sw_err *err);
 
 /** net_tables() - every network that this node takes part in, as the managers told it.
@@ -213,13 +213,13 @@ void net_tables(const struct net *net, void (*visit)(void *arg, const Swarm__V1_
 /** net_table_of() - one of them, NULL: unknown. Borrowed until a table is applied or removed. */
 const Swarm__V1__NetworkTable *net_table_of(const struct net *net, uint64_t key);
 /** net_table_nodes() - call @visit at once with each NetworkNode of network @key, in no particular
- * order. The message is borrowed for the call. Return: 0 or -ENOMEM. */
-int net_table_nodes(const struct net *net, uint64_t key, void (*visit)(void *arg, const void *node),
-                    void *arg);
+ * order. The message is borrowed for the call. */
+void net_table_nodes(const struct net *net, uint64_t key,
+                     void (*visit)(void *arg, const void *node), void *arg);
 
 /** net_standalone_endpoints() - add to the node's description the standalone containers that are on
- * overlay networks or are waiting to attach to one. Return: 0 or -ENOMEM. */
-int net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *d);
+ * overlay networks or are waiting to attach to one. */
+void net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *d);
 /** net_standalone_refused() - the managers refused a standalone container's endpoint: fail its
  * attach or connect with the message @why. */
 void net_standalone_refused(struct net *net, const char *container_id, const char *why);
@@ -415,7 +415,7 @@ int net_readopt(struct net *net, const struct net_attach *list, size_t n,
  * @cb: called once, later. After a failure the container keeps its previous configuration.
  *
  * Return: 0; SW_E_NOT_FOUND if the container is not attached or a network does not exist;
- * SW_E_INVALID; -ENOMEM.
+ * SW_E_INVALID.
  */
 int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
                struct sw_err *err);

@@ -37,18 +37,11 @@ void net_applied_check(struct net *net)
 
 void net_applied_again(struct net *net)
 {
-    struct net_job *j;
-
     if (net->applied.done == NULL || net->closing)
         return;
     net_flush_now(net);
-    j = sw_calloc(1, sizeof(*j));
-    if (j == NULL) {
-        net->applied.done = NULL;
-        return;
-    }
     net->applied.fences++;
-    net_job_submit(net, j, fence_run, fence_done);
+    net_job_submit(net, sw_calloc(1, sizeof(struct net_job)), fence_run, fence_done);
 }
 
 void net_when_applied(struct net *net, void (*done)(void *arg), void *arg)

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  * net_connect.c - the event loop's side of "docker network connect" and "disconnect", of renaming a
  * container, and of net_let_route(). */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/net/net_priv.h"
 #include "agent/net/net_spec.h"
 #include "common/base/alloc.h"
-#include "common/log/log.h"
 
 /* ---- results --------------------------------------------------------------------------------- */
 
@@ -15,16 +13,10 @@ struct net_result *net_result_copy(const struct net_result *r)
 {
     struct net_result *copy = sw_memdup(r, sizeof(*r));
 
-    if (copy == NULL)
-        return NULL;
     copy->ports = sw_memdup(r->ports, r->n_ports * sizeof(*r->ports));
     copy->resolv_conf = sw_strdup(r->resolv_conf);
     copy->hosts = sw_strdup(r->hosts);
-    if ((r->n_ports == 0 || copy->ports != NULL) && copy->resolv_conf != NULL &&
-        copy->hosts != NULL)
-        return copy;
-    net_result_free(copy);
-    return NULL;
+    return copy;
 }
 
 void net_result_free(struct net_result *r)
@@ -61,8 +53,6 @@ static void change_run(struct net_job *job)
     if (job->result < 0)
         return;
     j->result = net_result_copy(&c->result);
-    if (j->result == NULL)
-        job->result = sw_err_set(&job->err, -ENOMEM, "change networks");
 }
 
 /* Swap the new configuration into @c. The container ID stays, because the map uses that string as
@@ -212,12 +202,11 @@ void net_change_end(struct net *net)
 void net_rename(struct net *net, const char *container_id, const char *name)
 {
     struct net_cont *c = sw_strmap_get(&net->conts, container_id);
-    char *copy = c != NULL ? sw_strdup(name) : NULL;
 
-    if (copy == NULL)
+    if (c == NULL)
         return;
     sw_free((void *)(uintptr_t)c->a.container_name);
-    c->a.container_name = copy;
+    c->a.container_name = sw_strdup(name);
     if (c->state == CONT_ATTACHED)
         net_local_changed(net, &c->a);
     net_standalone_changed(net, &c->a);
@@ -233,10 +222,7 @@ int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, vo
     if (c == NULL || c->state != CONT_ATTACHED || net->closing)
         return sw_err_set(err, SW_E_NOT_FOUND, "container %s is not attached", a->container_id);
     j = sw_calloc(1, sizeof(*j));
-    if (j == NULL || net_spec_copy(&j->a, a) < 0) {
-        sw_free(j);
-        return sw_err_set(err, -ENOMEM, "change networks");
-    }
+    net_spec_copy(&j->a, a);
     r = net_local_resolve(net, &j->a, err);
     if (r == 0 && j->a.n_attachments > c->a.n_attachments)
         r = net_standalone_admit(net, &j->a, err);
@@ -285,12 +271,6 @@ void net_let_route(struct net *net, const char *container_id)
     if (net->closing)
         return;
     j = sw_calloc(1, sizeof(*j) + size);
-    if (j == NULL) {
-        log_error(
-            "cannot exempt a container from anti-spoofing container=%.12s error=out of memory",
-            container_id);
-        return;
-    }
     memcpy(j->id, container_id, size);
     net_job_submit(net, &j->job, route_run, route_done);
 }

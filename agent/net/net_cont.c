@@ -11,7 +11,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -105,12 +104,6 @@ static void attach_run(struct net_job *j)
     if (j->result < 0)
         return;
     a->result = net_result_copy(&k->result);
-    if (a->result == NULL) {
-        j->result = sw_err_set(&j->err, -ENOMEM, "attach");
-        if (!a->c->adopt)
-            attach_undo(a);
-        return;
-    }
     /* An adopted container's sockets are in netd, unless that says otherwise. */
     if (!a->resolver || a->c->adopt)
         return;
@@ -320,10 +313,7 @@ static int cont_new(struct net *net, const struct net_attach *a, struct net_cont
     if (sw_strmap_get(&net->conts, a->container_id) != NULL)
         return sw_err_set(err, SW_E_CONFLICT, "container %s is attached already", a->container_id);
     c = sw_calloc(1, sizeof(*c));
-    if (c == NULL || net_spec_copy(&c->a, a) < 0) {
-        sw_free(c);
-        return sw_err_set(err, -ENOMEM, "attach");
-    }
+    net_spec_copy(&c->a, a);
     c->net = net;
     c->state = CONT_WAITING;
     c->dns[0] = c->dns[1] = c->dns[2] = c->dns[3] = c->ns = -1;
@@ -429,13 +419,9 @@ static void delete_links_done(struct net_job *j)
  * time that this timer fires, the kernel has usually deleted them along with their namespace. */
 void net_cont_delete_links_fire(void *arg)
 {
-    struct net *net = arg;
     struct net_job *j = sw_calloc(1, sizeof(*j));
 
-    if (j != NULL)
-        net_job_submit(net, j, delete_links_run, delete_links_done);
-    else
-        sw_timer_start(&net->delete_links, DELETE_LINKS_MS);
+    net_job_submit(arg, j, delete_links_run, delete_links_done);
 }
 
 /* Detaches that come while another job runs go together in one. */
@@ -485,21 +471,11 @@ static void detach_done(struct net_job *j)
     detach_free(d);
 }
 
-static bool detach_grow(struct detach_job *d)
+static void detach_grow(struct detach_job *d)
 {
-    size_t room = d->room == 0 ? 8 : 2 * d->room;
-    struct detach_one *all = sw_realloc(d->all, room * sizeof(*all));
-    const char **ids;
-
-    if (all == NULL)
-        return false;
-    d->all = all;
-    ids = sw_realloc((void *)(uintptr_t)d->ids, room * sizeof(*ids));
-    if (ids == NULL)
-        return false;
-    d->ids = ids;
-    d->room = room;
-    return true;
+    d->room = d->room == 0 ? 8 : 2 * d->room;
+    d->all = sw_realloc(d->all, d->room * sizeof(*d->all));
+    d->ids = sw_realloc((void *)(uintptr_t)d->ids, d->room * sizeof(*d->ids));
 }
 
 /* The last job of the queue, when it is one of these and has not begun: anything before it keeps
@@ -515,22 +491,18 @@ static struct detach_job *detach_join(struct net *net)
     return j->run == detach_run ? (struct detach_job *)j : NULL;
 }
 
-static int detach_submit(struct net *net, const struct detach_one *one)
+static void detach_submit(struct net *net, const struct detach_one *one)
 {
     struct detach_job *d = detach_join(net);
     bool fresh = d == NULL;
 
     if (fresh)
         d = sw_calloc(1, sizeof(*d));
-    if (d == NULL || (d->n == d->room && !detach_grow(d))) {
-        if (fresh && d != NULL)
-            detach_free(d);
-        return -ENOMEM;
-    }
+    if (d->n == d->room)
+        detach_grow(d);
     d->all[d->n++] = *one;
     if (fresh)
         net_job_submit(net, &d->job, detach_run, detach_done);
-    return 0;
 }
 
 void net_detach(struct net *net, const char *container_id, void (*done)(void *arg), void *arg)
@@ -539,12 +511,7 @@ void net_detach(struct net *net, const char *container_id, void (*done)(void *ar
     struct detach_one one = { c, done, arg };
     struct sw_err err;
 
-    if (detach_submit(net, &one) < 0) {
-        /* Its ports and addresses would stay taken for good. The next swarmd releases them. */
-        log_error("container network not removed container=%.12s error=out of memory",
-                  container_id);
-        abort();
-    }
+    detach_submit(net, &one);
     if (c == NULL)
         return;
     cont_forget(c);

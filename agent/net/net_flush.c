@@ -54,9 +54,8 @@ static int apply_tables(struct flush_job *f, struct kern *k, struct sw_err *err)
     size_t n = 0;
     int r;
 
-    while (diffs != NULL && n < f->n &&
-           pb_unpack(&swarm__v1__network_table_diff__descriptor, f->tables[n].diff.data,
-                     f->tables[n].diff.len, &diffs[n], err) == 0)
+    while (n < f->n && pb_unpack(&swarm__v1__network_table_diff__descriptor, f->tables[n].diff.data,
+                                 f->tables[n].diff.len, &diffs[n], err) == 0)
         n++;
     for (size_t i = n; i < f->n; i++)
         kern_net_needs_copy(k, f->tables[i].key);
@@ -183,15 +182,9 @@ static struct flush_job *flush_new(struct net *net)
     struct flush_job *f = sw_calloc(1, sizeof(*f));
     struct net_table *t;
 
-    if (f == NULL)
-        return NULL;
     f->tables = sw_calloc(count_waiting(net) + 1, sizeof(*f->tables));
     f->nodes = sw_calloc(net->silent_changed.len + 1, sizeof(*f->nodes));
     f->reach = sw_calloc(net->silent_changed.len + 1, sizeof(*f->reach));
-    if (f->tables == NULL || f->nodes == NULL || f->reach == NULL) {
-        flush_free(f);
-        return NULL;
-    }
     for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;) {
         struct flush_table *to = &f->tables[f->n];
 
@@ -219,11 +212,6 @@ void net_flush_now(struct net *net)
     if (net->closing || !net->adopted || !flush_is_needed(net))
         return;
     f = flush_new(net);
-    if (f == NULL) {
-        log_error("networks not set up error=out of memory");
-        net_flush_soon(net);
-        return;
-    }
     sw_timer_stop(&net->flush);
     net->flushing = true;
     net_job_submit(net, &f->job, flush_run, flush_done);
@@ -280,11 +268,12 @@ void net_node_silent(struct net *net, uint64_t node, enum kern_reach reach)
     if (was == KERN_REACHABLE || !silent)
         log_silence(net, node, silent);
     (void)sw_map_del(&net->no_path, node);
-    if (sw_map_put(&net->silent_changed, node, net) < 0 ||
-        (silent && sw_map_put(&net->silent, node, net) < 0) ||
-        (reach == KERN_NO_PATH && sw_map_put(&net->no_path, node, net) < 0))
-        log_error("cannot update the backends of services error=out of memory");
-    else if (!silent)
+    sw_map_set(&net->silent_changed, node, net);
+    if (reach == KERN_NO_PATH)
+        sw_map_set(&net->no_path, node, net);
+    if (silent)
+        sw_map_set(&net->silent, node, net);
+    else
         (void)sw_map_del(&net->silent, node);
     if (was == KERN_REACHABLE || !silent)
         net_reset_node(net, node, silent);

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/net/net_inspect.h"
 
-#include <errno.h>
-
 #include "agent/net/kernel/vxlan_probe.h"
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
@@ -32,13 +30,11 @@ static void inspect_done(struct net_job *j)
     sw_free(i);
 }
 
-int net_inspect(struct net *net, net_inspect_done *done, void *arg, struct sw_err *err)
+void net_inspect(struct net *net, net_inspect_done *done, void *arg)
 {
     struct inspect_job *i = sw_calloc(1, sizeof(*i));
     const struct net_table *t;
 
-    if (i == NULL)
-        return sw_err_set(err, -ENOMEM, "inspect the firewall");
     i->done = done;
     i->arg = arg;
     i->found.data_port = net->data_addr != NULL ? net->data_port : 0;
@@ -46,5 +42,4 @@ int net_inspect(struct net *net, net_inspect_done *done, void *arg, struct sw_er
     for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
         i->found.has_unencrypted |= !t->msg->encrypted && t->msg->local == NULL;
     net_job_submit(net, &i->job, inspect_run, inspect_done);
-    return 0;
 }

@@ -21,8 +21,7 @@ struct net_inspection {
 
 /** @found is NULL if the inspection failed with @err. Both are borrowed for the call. */
 typedef void net_inspect_done(void *arg, struct net_inspection *found, const struct sw_err *err);
-/** net_inspect() - read the firewall in a job. @done runs once, in a later turn of the loop, unless
- * this call fails. Return: 0; -ENOMEM. */
-int net_inspect(struct net *net, net_inspect_done *done, void *arg, struct sw_err *err);
+/** net_inspect() - read the firewall in a job. @done runs once, in a later turn of the loop. */
+void net_inspect(struct net *net, net_inspect_done *done, void *arg);
 
 #endif

@@ -5,7 +5,6 @@
  * the smaller side of the break, so that one closed port is one problem and not one on every node. */
 #include "agent/net/net_paths.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "agent/net/net_priv.h"
@@ -64,8 +63,6 @@ int net_get_paths(struct net *net, Swarm__V1__PathsRequest *m, net_paths_done *d
     request q = SWARM__V1__NETD_REQUEST__INIT;
     int r;
 
-    if (question == NULL)
-        return sw_err_set(err, -ENOMEM, "ask swarm-netd for its paths");
     q.what_case = SWARM__V1__NETD_REQUEST__WHAT_GET_PATHS;
     q.get_paths = m;
     r = ask(net, &q, on_paths, question, err);
@@ -96,8 +93,6 @@ int net_get_peer_stats(struct net_peer_stats_request **out, struct net *net,
     request m = SWARM__V1__NETD_REQUEST__INIT;
 
     q = sw_memdup(&(struct net_peer_stats_request){ done, arg }, sizeof(*q));
-    if (q == NULL)
-        return sw_err_set(err, -ENOMEM, "ask swarm-netd for its counters");
     m.what_case = SWARM__V1__NETD_REQUEST__WHAT_GET_STATS;
     m.get_stats = &get;
     if (ask(net, &m, on_stats, q, err) < 0)

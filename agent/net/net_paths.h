@@ -40,7 +40,7 @@ int net_get_peer_stats(struct net_peer_stats_request **out, struct net *net,
 void net_cancel_peer_stats(struct net_peer_stats_request *q);
 
 /** net_find_peer() - Return: the peer with the key @node, to be released with pb_free(); NULL if
- * there is none or if out of memory. */
+ * there is none. */
 Swarm__V1__DataPeer *net_find_peer(const struct net *net, uint64_t node);
 
 /** net_paths_changed() - set or clear the node's problems according to swarm-netd's summary.

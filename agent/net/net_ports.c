@@ -79,7 +79,7 @@ void net_ports_explain(const struct net *net, const struct net_attach *a, struct
     struct refusal r = { a, err, false };
 
     if (t != NULL && err->code == SW_E_CONFLICT && a->n_ports > 0)
-        (void)replica_each(t->replica, REPLICA_SERVICES, name_service, &r);
+        replica_each(t->replica, REPLICA_SERVICES, name_service, &r);
 }
 
 /* ---- a service that publishes a port of this node -------------------------------------------- */
@@ -174,14 +174,10 @@ static void check_service(void *arg, const void *entry)
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const Swarm__V1__NetworkService *s = entry;
     struct check *c = arg;
-    void *copy;
 
     pb_free(sw_map_del(&c->net->port_conflicts, s->key));
-    if (!find_conflict(c->net, &c->publishers, s, &text) && !has_visualizer_port(c->net, s))
-        return;
-    copy = pb_clone(s);
-    if (copy != NULL && sw_map_put(&c->net->port_conflicts, s->key, copy) < 0)
-        pb_free(copy);
+    if (find_conflict(c->net, &c->publishers, s, &text) || has_visualizer_port(c->net, s))
+        sw_map_set(&c->net->port_conflicts, s->key, pb_clone(s));
 }
 
 /* Forget the conflicts that have ended, and report that of the oldest service. */
@@ -228,7 +224,7 @@ void net_ports_check_all(struct net *net)
 
     net_ports_forget(net);
     if (t != NULL)
-        (void)replica_each(t->replica, REPLICA_SERVICES, check_service, &c);
+        replica_each(t->replica, REPLICA_SERVICES, check_service, &c);
     check_end(&c);
 }
 

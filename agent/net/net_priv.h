@@ -230,9 +230,8 @@ void net_failed(struct net *net, const char *what, const struct sw_err *err);
 void net_idle(struct net *net); /* after each job: is this the end? */
 
 /* net_table.c */
-/** net_table_add() - take over @replica, which has settings. Return: NULL if out of memory; the
- * caller then still owns @replica. */
-struct net_table *net_table_add(struct net *net, struct replica *replica);
+/** net_table_add() - take over @replica, which has settings. */
+void net_table_add(struct net *net, struct replica *replica);
 /** net_table_is_usable() - false for an overlay's table while the node has no data path address.
  */
 bool net_table_is_usable(const struct net *net, const struct net_table *t);
@@ -355,8 +354,8 @@ struct net_local_names { /* a local network's table with its current endpoints *
     struct net_local_alias *ids;
 };
 /** net_local_names() - build the table that netd answers DNS queries from. Release @out with
- * net_local_names_fini(), also on failure. Return: 0 or -ENOMEM. */
-int net_local_names(const struct net *net, const struct net_table *t, struct net_local_names *out);
+ * net_local_names_fini(). */
+void net_local_names(const struct net *net, const struct net_table *t, struct net_local_names *out);
 void net_local_names_fini(struct net_local_names *n);
 
 /* local_config.c */
@@ -367,7 +366,7 @@ int net_config_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb 
 int net_config_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_local_cb done,
                       void *arg, struct sw_err *err);
 /** net_config_apply() - give the requested network @t the settings of the config-only network that
- * it names. Return: 0; SW_E_NOT_FOUND; SW_E_FORBIDDEN if it has settings of its own; -ENOMEM. */
+ * it names. Return: 0; SW_E_NOT_FOUND; SW_E_FORBIDDEN if it has settings of its own. */
 int net_config_apply(const struct net *net, Swarm__V1__NetworkTable *t, struct sw_err *err);
 void net_config_load(struct net *net); /* damaged files are logged and left in place */
 void net_config_free_all(struct net *net);
@@ -385,7 +384,7 @@ void net_instance_sweep_soon(struct net *net); /* one may have become unused */
  * an overlay network, call on_standalone_endpoints. */
 void net_standalone_changed(const struct net *net, const struct net_attach *a);
 /** net_standalone_admit() - check that the node's description has room for the endpoints of @a,
- * which replace any that the container has. Return: 0; SW_E_EXHAUSTED; -ENOMEM. */
+ * which replace any that the container has. Return: 0; SW_E_EXHAUSTED. */
 int net_standalone_admit(const struct net *net, const struct net_attach *a, struct sw_err *err);
 /** net_standalone_resolve() - fill in the network keys and addresses that the managers have
  * assigned to @a. Return: whether all of its attachments are resolved. */
@@ -400,8 +399,8 @@ void net_change_check(struct net *net); /* call when tables arrive or the wait t
 /** net_change_announced() - the leader has answered the announcement @number. */
 void net_change_announced(struct net *net, uint64_t number);
 bool net_change_refused(struct net *net, const char *container_id, const struct sw_err *why);
-void net_change_end(struct net *net);                           /* cancel all waiting changes */
-struct net_result *net_result_copy(const struct net_result *r); /* NULL if out of memory */
+void net_change_end(struct net *net); /* cancel all waiting changes */
+struct net_result *net_result_copy(const struct net_result *r);
 void net_result_free(struct net_result *r);
 
 /* net_save.c */

@@ -174,7 +174,7 @@ static void check_ingress_subnets(struct net *net, bool always)
         return;
     }
     routes = pb_new(&swarm__v1__node_description__descriptor);
-    if (routes == NULL || host_routes_list(routes) < 0)
+    if (host_routes_list(routes) < 0)
         return;
     found = report_conflict(net, routes, sw_prefix4(m->subnet, m->subnet_len));
     for (size_t i = 0; !found && i < m->n_more_subnets; i++)

@@ -6,7 +6,6 @@
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
-#include "common/log/log.h"
 
 #define UNREACHABLE_NS (5000 * SW_NS_PER_MS)
 #define BATCH_NS       (20 * SW_NS_PER_MS) /* nodes that return together share a job */
@@ -41,11 +40,7 @@ void net_reset_node(struct net *net, uint64_t key, bool silent)
 
     if (n == NULL) {
         n = sw_calloc(1, sizeof(*n));
-        if (n == NULL || sw_map_put(&r->nodes, key, n) < 0) {
-            log_error("cannot reset connections error=out of memory");
-            sw_free(n);
-            return;
-        }
+        sw_map_set(&r->nodes, key, n);
         n->key = key;
         sw_list_init(&n->link);
     }
@@ -113,10 +108,6 @@ static void reset_fire(void *arg)
     if (net->closing)
         return;
     j = sw_calloc(1, sizeof(*j));
-    if (j == NULL) {
-        sw_timer_start(&r->timer, 1000);
-        return;
-    }
     r->changes_ns = INT64_MAX;
     j->n_unreachable = take_changes(r, true, &j->nodes);
     j->n_returned = take_changes(r, false, &j->nodes);

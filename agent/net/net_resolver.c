@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  * net_resolver.c - sends swarm-netd the sockets, networks and --link aliases of each container's
  * resolver, and the node's name servers whenever they change. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/net/hosts.h"
 #include "agent/net/net_tell.h"
 #include "common/base/alloc.h"
-#include "common/log/log.h"
 #include "proto/pb.h"
 
 typedef Swarm__V1__NetdRequest request;
@@ -55,31 +53,23 @@ static void poll_soon(struct net *net)
     sw_timer_unref(&net->resolv);
 }
 
-/* Add a --link of the form "/db:database" or "db". Return: 0 or -ENOMEM. */
-static int add_link(Swarm__V1__NetdDnsAttach *m, const char *text)
+/* Add a --link of the form "/db:database" or "db". */
+static void add_link(Swarm__V1__NetdDnsAttach *m, const char *text)
 {
     const char *name = text + (text[0] == '/');
     const char *alias = strchr(name, ':');
     Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
 
-    if (l == NULL || pb_set_string(&l->key, alias != NULL ? alias + 1 : name) < 0 ||
-        pb_set_string(&l->value, name) < 0 || pb_add(&m->n_links, &m->links, l) < 0) {
-        pb_free(l);
-        return -ENOMEM;
-    }
-    l->value[strcspn(l->value, ":")] = '\0';
-    return 0;
+    pb_set_string(&l->key, alias != NULL ? alias + 1 : name);
+    l->value = sw_strndup(name, strcspn(name, ":"));
+    pb_add(&m->n_links, &m->links, l);
 }
 
 static void add_links(Swarm__V1__NetdDnsAttach *m, const struct net_attach *a)
 {
-    int r = 0;
-
     for (size_t i = 0; i < a->n_attachments; i++)
-        for (size_t k = 0; k < a->attachments[i].n_links && r == 0; k++)
-            r = add_link(m, a->attachments[i].links[k]);
-    if (r < 0)
-        log_error("cannot register links container=%.12s error=out of memory", a->container_id);
+        for (size_t k = 0; k < a->attachments[i].n_links; k++)
+            add_link(m, a->attachments[i].links[k]);
 }
 
 static void drop_links(Swarm__V1__NetdDnsAttach *m)
@@ -177,13 +167,7 @@ static void dns_open(struct net *net, struct net_cont *c)
 {
     struct dns_job *d = sw_calloc(1, sizeof(*d));
 
-    if (d != NULL)
-        d->id = sw_strdup(c->a.container_id);
-    if (d == NULL || d->id == NULL) {
-        sw_free(d);
-        log_error("resolver not set up error=out of memory");
-        return;
-    }
+    d->id = sw_strdup(c->a.container_id);
     d->round = net->netd.round;
     d->fds[0] = d->fds[1] = d->fds[2] = d->fds[3] = -1;
     c->resolver_job = true;

@@ -5,7 +5,6 @@
  * table_journal.h describes the files, which hold addresses and names but no secrets. Changes are saved
  * after a short delay, so that a burst costs one write. */
 #include <dirent.h>
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -119,10 +118,6 @@ static void save_submit(struct net *net, bool compact)
     struct save_job *s = save_new(net->tables.len);
     struct net_table *t;
 
-    if (s == NULL) {
-        net_save_soon(net);
-        return;
-    }
     for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL; s->n++) {
         s->files[s->n].key = t->key;
         s->files[s->n].action = take_unsaved(t, &s->files[s->n].data);
@@ -166,8 +161,6 @@ void net_save_remove(struct net *net, uint64_t key)
 {
     struct save_job *s = save_new(1);
 
-    if (s == NULL)
-        return;
     s->files[s->n++] = (struct save_file){ .key = key, .action = SAVE_REMOVE };
     net_job_submit(net, &s->job, save_run, remove_done);
 }
@@ -181,10 +174,8 @@ static void load_one(struct net *net, uint64_t key)
     struct sw_err err;
     int r = table_journal_load(net->save_dir, key, &replica, &has_journal, &err);
 
-    if (r == 0 && net_table_add(net, replica) == NULL) {
-        replica_free(replica);
-        r = sw_err_set(&err, -ENOMEM, "out of memory");
-    }
+    if (r == 0)
+        net_table_add(net, replica);
     if (r == 0 && !has_journal)
         replica_skip(replica, REPLICA_DISK);
     if (r < 0 && r != SW_E_NOT_FOUND)

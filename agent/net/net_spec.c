@@ -25,18 +25,12 @@ static void list_free(const char *const *list, size_t n)
     sw_free(own);
 }
 
-/* Return: NULL when memory is gone; also a list of none is a pointer. */
 static const char *const *list_copy(const char *const *list, size_t n)
 {
     char **own = sw_calloc(n + 1, sizeof(*own));
 
-    for (size_t i = 0; own != NULL && i < n; i++) {
+    for (size_t i = 0; i < n; i++)
         own[i] = sw_strdup(list[i]);
-        if (own[i] == NULL) {
-            list_free((const char *const *)own, i);
-            return NULL;
-        }
-    }
     return (const char *const *)own;
 }
 
@@ -67,12 +61,10 @@ void net_spec_free(struct net_attach *a)
     memset(a, 0, sizeof(*a));
 }
 
-static bool attachments_copy(struct net_attach *to, const struct net_attach *from)
+static void attachments_copy(struct net_attach *to, const struct net_attach *from)
 {
     struct net_attachment *at = sw_calloc(from->n_attachments + 1, sizeof(*at));
 
-    if (at == NULL)
-        return false;
     to->attachments = at;
     for (size_t i = 0; i < from->n_attachments; i++) {
         at[i] = from->attachments[i];
@@ -81,19 +73,10 @@ static bool attachments_copy(struct net_attach *to, const struct net_attach *fro
         at[i].name = sw_strdup(from->attachments[i].name);
         at[i].sysctls = sw_strdup(from->attachments[i].sysctls);
         to->n_attachments++;
-        if (at[i].aliases == NULL)
-            at[i].n_aliases = 0;
-        if (at[i].links == NULL)
-            at[i].n_links = 0;
-        if (at[i].aliases == NULL || at[i].links == NULL ||
-            (at[i].name == NULL && from->attachments[i].name != NULL) ||
-            (at[i].sysctls == NULL && from->attachments[i].sysctls != NULL))
-            return false;
     }
-    return true;
 }
 
-static bool link_settings_copy(struct net_attach *to, const struct net_attach *from)
+static void link_settings_copy(struct net_attach *to, const struct net_attach *from)
 {
     to->egress_endpoint = from->egress_endpoint;
     to->ip6 = from->ip6;
@@ -102,17 +85,13 @@ static bool link_settings_copy(struct net_attach *to, const struct net_attach *f
     if (from->n_avoid > 0)
         to->avoid = sw_memdup(from->avoid, from->n_avoid * sizeof(*from->avoid));
     to->n_avoid = from->n_avoid;
-    return (to->egress_sysctls != NULL || from->egress_sysctls == NULL) &&
-           (to->link_sysctls != NULL || from->link_sysctls == NULL) &&
-           (to->avoid != NULL || from->n_avoid == 0);
 }
 
-int net_spec_copy(struct net_attach *to, const struct net_attach *from)
+void net_spec_copy(struct net_attach *to, const struct net_attach *from)
 {
-    bool good;
-
     memset(to, 0, sizeof(*to));
-    good = attachments_copy(to, from) && link_settings_copy(to, from);
+    attachments_copy(to, from);
+    link_settings_copy(to, from);
     to->container_id = sw_strdup(from->container_id);
     to->container_name = sw_strdup(from->container_name != NULL ? from->container_name : "");
     to->hostname = sw_strdup(from->hostname != NULL ? from->hostname : "");
@@ -123,15 +102,11 @@ int net_spec_copy(struct net_attach *to, const struct net_attach *from)
     to->dns.search = list_copy(from->dns.search, from->dns.n_search);
     to->dns.options = list_copy(from->dns.options, from->dns.n_options);
     to->hosts = list_copy(from->hosts, from->n_hosts);
-    good = good && to->container_id != NULL && to->container_name != NULL && to->hostname != NULL &&
-           to->domainname != NULL && to->stack != NULL &&
-           (from->n_ports == 0 || to->ports != NULL) && to->dns.servers != NULL &&
-           to->dns.search != NULL && to->dns.options != NULL && to->hosts != NULL;
-    to->n_ports = to->ports != NULL ? from->n_ports : 0;
-    to->dns.n_servers = to->dns.servers != NULL ? from->dns.n_servers : 0;
-    to->dns.n_search = to->dns.search != NULL ? from->dns.n_search : 0;
-    to->dns.n_options = to->dns.options != NULL ? from->dns.n_options : 0;
-    to->n_hosts = to->hosts != NULL ? from->n_hosts : 0;
+    to->n_ports = from->n_ports;
+    to->dns.n_servers = from->dns.n_servers;
+    to->dns.n_search = from->dns.n_search;
+    to->dns.n_options = from->dns.n_options;
+    to->n_hosts = from->n_hosts;
     to->netns_fd = -1;
     to->pid = 0;
     to->again = from->again;
@@ -141,9 +116,4 @@ int net_spec_copy(struct net_attach *to, const struct net_attach *from)
     to->single_use = from->single_use;
     to->bridge = from->bridge;
     memcpy(to->mac, from->mac, sizeof(to->mac));
-    if (!good) {
-        net_spec_free(to);
-        return -1;
-    }
-    return 0;
 }

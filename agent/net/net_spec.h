@@ -5,8 +5,8 @@
 
 #include "agent/net/net.h"
 
-/** net_spec_copy() - all texts and lists; not the descriptor. Return: 0; -1: memory is gone. */
-int net_spec_copy(struct net_attach *to, const struct net_attach *from);
+/** net_spec_copy() - all texts and lists; not the descriptor. */
+void net_spec_copy(struct net_attach *to, const struct net_attach *from);
 void net_spec_free(struct net_attach *a);
 
 #endif

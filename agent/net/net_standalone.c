@@ -13,7 +13,6 @@
  *
  * A container that is restarted or reconnected may find its previous address in the table while the
  * managers are releasing it. The description therefore requests the address that was found. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -47,88 +46,59 @@ void net_standalone_changed(const struct net *net, const struct net_attach *a)
 
 /* ---- reporting to the managers --------------------------------------------------------------- */
 
-static int add_alias(Swarm__V1__StandaloneEndpoint *g, const char *text)
-{
-    char *copy = sw_strdup(text);
-
-    if (copy == NULL || pb_add(&g->n_aliases, &g->aliases, copy) < 0) {
-        sw_free(copy);
-        return -ENOMEM;
-    }
-    return 0;
-}
-
-static int add_standalone(Swarm__V1__NodeDescription *d, const struct net_attach *a,
-                          const struct net_attachment *at)
+static void add_standalone(Swarm__V1__NodeDescription *d, const struct net_attach *a,
+                           const struct net_attachment *at)
 {
     Swarm__V1__StandaloneEndpoint *g = pb_new(&swarm__v1__standalone_endpoint__descriptor);
-    char id[SHORT_ID_LEN + 1];
-    int r = g != NULL ? 0 : -ENOMEM;
 
-    (void)snprintf(id, sizeof(id), "%s", a->container_id);
-    if (r == 0 &&
-        (pb_set_string(&g->container_id, a->container_id) < 0 ||
-         pb_set_string(&g->container_name, a->container_name) < 0 ||
-         pb_set_string(&g->hostname, a->hostname) < 0 || pb_set_string(&g->network, at->name) < 0))
-        r = -ENOMEM;
-    for (size_t i = 0; r == 0 && i < at->n_aliases; i++)
-        r = add_alias(g, at->aliases[i]);
-    if (r == 0)
-        r = add_alias(g, id);
-    if (r == 0) {
-        g->addr = at->addr;
-        r = pb_set_string(&g->addr6, sw_ip_text(at->addr6).s);
-    }
-    if (r < 0 || pb_add(&d->n_standalone_endpoints, &d->standalone_endpoints, g) < 0) {
-        pb_free(g);
-        return -ENOMEM;
-    }
-    return 0;
+    pb_set_string(&g->container_id, a->container_id);
+    pb_set_string(&g->container_name, a->container_name);
+    pb_set_string(&g->hostname, a->hostname);
+    pb_set_string(&g->network, at->name);
+    for (size_t i = 0; i < at->n_aliases; i++)
+        pb_add(&g->n_aliases, &g->aliases, sw_strdup(at->aliases[i]));
+    pb_add(&g->n_aliases, &g->aliases, sw_strndup(a->container_id, SHORT_ID_LEN));
+    g->addr = at->addr;
+    pb_set_string(&g->addr6, sw_ip_text(at->addr6).s);
+    pb_add(&d->n_standalone_endpoints, &d->standalone_endpoints, g);
 }
 
-static int add_standalone_endpoints(const struct net *net, const struct net_attach *a,
-                                    Swarm__V1__NodeDescription *d)
+static void add_standalone_endpoints(const struct net *net, const struct net_attach *a,
+                                     Swarm__V1__NodeDescription *d)
 {
-    int r = 0;
-
-    for (size_t i = 0; r == 0 && i < a->n_attachments; i++)
+    for (size_t i = 0; i < a->n_attachments; i++)
         if (is_standalone(net, &a->attachments[i]))
-            r = add_standalone(d, a, &a->attachments[i]);
-    return r;
+            add_standalone(d, a, &a->attachments[i]);
 }
 
-int net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *d)
+void net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *d)
 {
     const struct net_cont *c;
     size_t it = 0;
-    int r = 0;
 
-    while (r == 0 && (c = sw_map_next(&net->conts, &it)) != NULL) {
+    while ((c = sw_map_next(&net->conts, &it)) != NULL) {
         const struct net_attach *next = net_change_of(net, c->a.container_id);
 
-        r = add_standalone_endpoints(net, next != NULL ? next : &c->a, d);
+        add_standalone_endpoints(net, next != NULL ? next : &c->a, d);
     }
-    return r;
 }
 
 int net_standalone_admit(const struct net *net, const struct net_attach *a, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
-    int r = d != NULL ? add_standalone_endpoints(net, a, d) : -ENOMEM;
     const struct net_cont *c;
     size_t it = 0;
 
-    if (r == 0 && d->n_standalone_endpoints == 0)
+    add_standalone_endpoints(net, a, d);
+    if (d->n_standalone_endpoints == 0)
         return 0;
-    while (r == 0 && (c = sw_map_next(&net->conts, &it)) != NULL) {
+    while ((c = sw_map_next(&net->conts, &it)) != NULL) {
         const struct net_attach *next = net_change_of(net, c->a.container_id);
 
         if (strcmp(c->a.container_id, a->container_id) != 0)
-            r = add_standalone_endpoints(net, next != NULL ? next : &c->a, d);
+            add_standalone_endpoints(net, next != NULL ? next : &c->a, d);
     }
-    if (r < 0)
-        return sw_err_set(err, r, "attach to an overlay network");
     if (d->n_standalone_endpoints <= ENDPOINTS_MAX &&
         protobuf_c_message_get_packed_size(&d->base) <= ENDPOINTS_BYTES_MAX)
         return 0;

@@ -3,7 +3,6 @@
  *
  * A change only goes into the network's replica here. The kernel, the disk and swarm-netd each read
  * it from there when they are ready. */
-#include <errno.h>
 
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
@@ -22,28 +21,24 @@ bool net_has_table(const struct net *net, uint64_t key)
     return t != NULL && !t->creating && net_table_is_usable(net, t);
 }
 
-int net_table_nodes(const struct net *net, uint64_t key, void (*visit)(void *arg, const void *node),
-                    void *arg)
+void net_table_nodes(const struct net *net, uint64_t key,
+                     void (*visit)(void *arg, const void *node), void *arg)
 {
     const struct net_table *t = sw_map_get(&net->tables, key);
 
-    return t != NULL ? replica_each(t->replica, REPLICA_NODES, visit, arg) : 0;
+    if (t != NULL)
+        replica_each(t->replica, REPLICA_NODES, visit, arg);
 }
 
-struct net_table *net_table_add(struct net *net, struct replica *replica)
+void net_table_add(struct net *net, struct replica *replica)
 {
     struct net_table *t = sw_calloc(1, sizeof(*t));
 
-    if (t == NULL)
-        return NULL;
     t->replica = replica;
     t->msg = replica_settings(replica);
     t->key = t->msg->key;
     sw_list_init(&t->to_netd);
-    if (sw_map_put(&net->tables, t->key, t) == 0)
-        return t;
-    sw_free(t);
-    return NULL;
+    sw_map_set(&net->tables, t->key, t);
 }
 
 void net_table_drop(struct net *net, struct net_table *t)
@@ -78,20 +73,13 @@ static int apply_to_copy(struct net *net, const Swarm__V1__NetworkTableDiff *d, 
 
     if (replica == NULL) {
         replica = replica_new_table(d->key);
-        if (replica == NULL || sw_map_put(&net->copies, d->key, replica) < 0) {
-            replica_free(replica);
-            return sw_err_set(err, -ENOMEM, "network table");
-        }
+        sw_map_set(&net->copies, d->key, replica);
     }
     if (replica_apply_table(replica, d, err) < 0)
         return err->code;
-    if (d->more)
-        return 0;
-    (void)sw_map_del(&net->copies, d->key);
-    if (net_table_add(net, replica) != NULL)
-        return 0;
-    replica_free(replica);
-    return sw_err_set(err, -ENOMEM, "network table");
+    if (!d->more)
+        net_table_add(net, sw_map_del(&net->copies, d->key));
+    return 0;
 }
 
 /* @d has completed a change of @t, which is NULL for a new table. */
@@ -180,10 +168,6 @@ void net_remove_network(struct net *net, uint64_t key)
     net_save_remove(net, key);
     net_netd_table_gone(net, key);
     j = sw_calloc(1, sizeof(*j));
-    if (j == NULL) {
-        log_error("network not removed network=%llu error=out of memory", (unsigned long long)key);
-        return;
-    }
     j->key = key;
     net_job_submit(net, &j->job, remove_run, remove_done);
 }
@@ -269,6 +253,5 @@ void net_retain_networks(struct net *net, const uint64_t *keys, size_t n)
         return;
     net_flush_now(net); /* what is known must be in place before the unknown is removed */
     j = sw_calloc(1, sizeof(*j));
-    if (j != NULL)
-        net_job_submit(net, j, sweep_run, sweep_done);
+    net_job_submit(net, j, sweep_run, sweep_done);
 }

@@ -56,10 +56,6 @@ void net_tell_add_key(struct net *net, const Swarm__V1__NetdEpochReply *e)
     if (e->start_key.len != sizeof(made->start_key) || keys_have(d, e->epoch))
         return;
     made = sw_realloc(d->made, (d->n_made + 1) * sizeof(*made));
-    if (made == NULL) {
-        log_error("start key lost error=out of memory");
-        return;
-    }
     d->made = made;
     made[d->n_made] = (struct net_data_key){ .epoch = e->epoch, .suites = e->suites };
     memcpy(made[d->n_made].start_key, e->start_key.data, e->start_key.len);
@@ -255,8 +251,8 @@ int net_apply_keys_diff(struct net *net, const Swarm__V1__DataPlaneKeysDiff *dif
     bool in_copy = d->keys_copying;
     int r;
 
-    if (d->keys == NULL && (d->keys = replica_new_keys()) == NULL)
-        return sw_err_set(err, -ENOMEM, "data plane keys");
+    if (d->keys == NULL)
+        d->keys = replica_new_keys();
     r = replica_apply_keys(d->keys, diff, err);
     d->keys_copying = r == 0 && diff->more;
     if (r < 0 || diff->more)

@@ -97,8 +97,7 @@ static int send_local(struct net *net, struct net_table *t, struct sw_err *err)
 {
     SW_CLEANUP(net_local_names_fini) struct net_local_names names = { 0 };
 
-    if (net_local_names(net, t, &names) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    net_local_names(net, t, &names);
     return send_whole(net, &names.table, err);
 }
 

@@ -68,15 +68,15 @@ static void watch_done(struct net_job *j)
     sw_free(w);
 }
 
-static bool watch_submit(struct net *net, bool all)
+static void watch_submit(struct net *net, bool all)
 {
-    struct watch_job *w = net->closing ? NULL : sw_calloc(1, sizeof(*w));
+    struct watch_job *w;
 
-    if (w == NULL)
-        return false;
+    if (net->closing)
+        return;
+    w = sw_calloc(1, sizeof(*w));
     w->all = all;
     net_job_submit(net, &w->job, watch_run, watch_done);
-    return true;
 }
 
 void net_watch_fire(void *arg)
@@ -86,8 +86,7 @@ void net_watch_fire(void *arg)
     net->guard_soon = false;
     net_problem_limits(net, true);
     net_ports_check_again(net);
-    if (!watch_submit(net, true) && !net->closing)
-        sw_timer_start(&net->guard, WATCH_IDLE_MS);
+    watch_submit(net, true);
 }
 
 /* Schedule a check of the host's firewall, at least WATCH_PAUSE_MS after the previous one. */
@@ -150,7 +149,7 @@ static void watch_on_readable(uv_poll_t *p, int status, int events)
     (void)events;
     if (status < 0) /* an overflow stops libuv's polling; recv() reports it once */
         (void)uv_poll_start(p, UV_READABLE, watch_on_readable);
-    for (unsigned i = 0; buf != NULL && i < WATCH_READS; i++) {
+    for (unsigned i = 0; i < WATCH_READS; i++) {
         n = (int)recv(net->watch_fd, buf, NET_WATCH_BUF, MSG_DONTWAIT);
         if (n < 0 && errno == ENOBUFS) { /* notifications were lost: check everything */
             change = WATCH_OURS;
@@ -168,7 +167,7 @@ static void watch_on_readable(uv_poll_t *p, int status, int events)
         }
     }
     if (change == WATCH_OURS)
-        (void)watch_submit(net, false);
+        watch_submit(net, false);
 }
 
 /* ---- start and stop -------------------------------------------------------------------------- */
@@ -213,7 +212,7 @@ void net_watch_start(struct net *net)
 
     sw_timer_start(&net->guard, WATCH_IDLE_MS);
     net->watch_fd = watch_socket();
-    if (p == NULL || net->watch_fd < 0 || uv_poll_init(net->loop, p, net->watch_fd) < 0) {
+    if (net->watch_fd < 0 || uv_poll_init(net->loop, p, net->watch_fd) < 0) {
         log_warn("cannot monitor nftables, checking it once a minute instead");
         if (net->watch_fd >= 0)
             close(net->watch_fd);

@@ -28,13 +28,10 @@ static void paths_fini(struct paths *p)
     sw_free(p->journal);
 }
 
-static int paths_init(struct paths *p, const char *dir, uint64_t key, struct sw_err *err)
+static struct paths paths_of(const char *dir, uint64_t key)
 {
-    p->snapshot = sw_asprintf("%s/%" PRIu64 ".table", dir, key);
-    p->journal = sw_asprintf("%s/%" PRIu64 ".journal", dir, key);
-    if (p->snapshot == NULL || p->journal == NULL)
-        return sw_err_set(err, -ENOMEM, "saved network table");
-    return 0;
+    return (struct paths){ .snapshot = sw_asprintf("%s/%" PRIu64 ".table", dir, key),
+                           .journal = sw_asprintf("%s/%" PRIu64 ".journal", dir, key) };
 }
 
 /* ---- records --------------------------------------------------------------------------------- */
@@ -149,16 +146,13 @@ static int snapshot_apply(struct replica *r, uint64_t key, const struct sw_buf *
 int table_journal_load(const char *dir, uint64_t key, struct replica **out, bool *has_journal,
                        struct sw_err *err)
 {
-    SW_CLEANUP(paths_fini) struct paths p = { 0 };
+    SW_CLEANUP(paths_fini) struct paths p = paths_of(dir, key);
     SW_CLEANUP(sw_buf_fini) struct sw_buf snapshot = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf journal = SW_BUF_INIT;
     SW_CLEANUP(replica_free_ptr) struct replica *replica = replica_new_table(key);
     int r;
 
-    if (replica == NULL)
-        return sw_err_set(err, -ENOMEM, "saved network table");
-    if (paths_init(&p, dir, key, err) < 0 || snapshot_read(&p, &snapshot, err) < 0 ||
-        snapshot_apply(replica, key, &snapshot, err) < 0)
+    if (snapshot_read(&p, &snapshot, err) < 0 || snapshot_apply(replica, key, &snapshot, err) < 0)
         return err->code;
     r = sw_file_read(p.journal, FILE_BYTES_MAX, &journal, err);
     if (r < 0 || table_journal_replay(replica, &snapshot, &journal, err) < 0)
@@ -173,9 +167,9 @@ int table_journal_load(const char *dir, uint64_t key, struct replica **out, bool
 int table_journal_write(const char *dir, uint64_t key, const struct sw_buf *table,
                         struct sw_err *err)
 {
-    SW_CLEANUP(paths_fini) struct paths p = { 0 };
+    SW_CLEANUP(paths_fini) struct paths p = paths_of(dir, key);
 
-    if (paths_init(&p, dir, key, err) < 0 || sw_dir_make(dir, 0700, err) < 0 ||
+    if (sw_dir_make(dir, 0700, err) < 0 ||
         sw_file_write(p.snapshot, table->data, table->len, 0600, err) < 0 ||
         sw_file_remove(p.journal, err) < 0)
         return err->code;
@@ -184,23 +178,20 @@ int table_journal_write(const char *dir, uint64_t key, const struct sw_buf *tabl
 
 int table_journal_remove(const char *dir, uint64_t key, struct sw_err *err)
 {
-    SW_CLEANUP(paths_fini) struct paths p = { 0 };
+    SW_CLEANUP(paths_fini) struct paths p = paths_of(dir, key);
 
-    if (paths_init(&p, dir, key, err) < 0 || sw_file_remove(p.snapshot, err) < 0 ||
-        sw_file_remove(p.journal, err) < 0)
+    if (sw_file_remove(p.snapshot, err) < 0 || sw_file_remove(p.journal, err) < 0)
         return err->code;
     return 0;
 }
 
 int table_journal_compact(const char *dir, uint64_t key, struct sw_err *err)
 {
-    SW_CLEANUP(paths_fini) struct paths p = { 0 };
+    SW_CLEANUP(paths_fini) struct paths p = paths_of(dir, key);
     SW_CLEANUP(replica_free_ptr) struct replica *replica = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf table = SW_BUF_INIT;
     bool has_journal;
 
-    if (paths_init(&p, dir, key, err) < 0)
-        return err->code;
     if (access(p.journal, F_OK) < 0 && errno == ENOENT)
         return 0;
     if (table_journal_load(dir, key, &replica, &has_journal, err) < 0)
@@ -250,11 +241,11 @@ static int journal_extend(const struct paths *p, const struct sw_buf *diff, stru
 int table_journal_append(const char *dir, uint64_t key, const struct sw_buf *diff,
                          struct sw_err *err)
 {
-    SW_CLEANUP(paths_fini) struct paths p = { 0 };
+    SW_CLEANUP(paths_fini) struct paths p = paths_of(dir, key);
     struct stat snapshot;
     struct stat journal;
 
-    if (paths_init(&p, dir, key, err) < 0 || journal_extend(&p, diff, err) < 0)
+    if (journal_extend(&p, diff, err) < 0)
         return err->code;
     if (stat(p.snapshot, &snapshot) < 0 || stat(p.journal, &journal) < 0)
         return sw_err_errno(err, errno, "size of %s", p.snapshot);

@@ -218,8 +218,6 @@ static int lease_work(const char *work, char **path, struct sw_err *err)
         SW_CLEANUP(sw_free_ptr) char *own = sw_asprintf("%s-%u", work, i);
         SW_CLEANUP(sw_close_ptr) int fd = -1;
 
-        if (own == NULL)
-            return sw_err_set(err, -ENOMEM, "open the container's files");
         if (mkdir(own, 0700) == 0 || errno == EEXIST)
             fd = open(own, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0) {

@@ -203,20 +203,19 @@ static int flush(struct fdio *io)
 /* Return: 0, after taking @fds over; -ENOMEM. */
 static int enqueue(struct fdio *io, const void *p, size_t len, const int *fds, size_t n_fds)
 {
-    SW_CLEANUP(sw_free_ptr) struct attachment *a = n_fds > 0 ? sw_malloc(sizeof(*a)) : NULL;
     uint64_t position = io->sent + io->tx.len;
 
-    if (n_fds > 0 && a == NULL)
-        return -ENOMEM;
     sw_buf_add(&io->tx, p, len);
     if (sw_buf_failed(&io->tx)) {
         io->tx.failed = false;
         return -ENOMEM;
     }
-    if (a != NULL) {
+    if (n_fds > 0) {
+        struct attachment *a = sw_malloc(sizeof(*a));
+
         *a = (struct attachment){ .position = position, .n = n_fds };
         memcpy(a->fds, fds, n_fds * sizeof(*fds));
-        sw_list_push_back(&io->attachments, &sw_steal(a)->link);
+        sw_list_push_back(&io->attachments, &a->link);
     }
     return 0;
 }

@@ -2,7 +2,6 @@
 #include "agent/sandbox/shimlink.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -13,7 +12,6 @@
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/io/unixsock.h"
-#include "common/log/log.h"
 
 struct shimlink {
     struct fdio *io;
@@ -44,14 +42,6 @@ static void shimlink_ended(struct shimlink *l)
         l->events.end(l->events.arg);
 }
 
-/* An event must not be dropped, and ending the link would kill the container as lost. The next
- * swarmd asks the shim for its state. */
-static _Noreturn void out_of_memory(void)
-{
-    log_error("out of memory for an event of swarm-shim");
-    abort();
-}
-
 /* Return: false when the peer does not speak our protocol. */
 static bool take_events(struct shimlink *l)
 {
@@ -63,8 +53,10 @@ static bool take_events(struct shimlink *l)
 
         errno = 0;
         ev = swarm__v1__shim_event__unpack(NULL, (size_t)n, l->rx.data + at + WIRE_HEAD);
+        /* An event must not be dropped, and ending the link would kill the container as lost. The
+         * next swarmd asks the shim for its state. */
         if (ev == NULL && errno == ENOMEM)
-            out_of_memory();
+            sw_out_of_memory();
         if (ev == NULL)
             return false;
         at += WIRE_HEAD + (size_t)n;
@@ -88,7 +80,7 @@ static void on_data(struct fdio *io, const uint8_t *p, size_t len, void *arg)
     l->busy = true;
     sw_buf_add(&l->rx, p, len);
     if (sw_buf_failed(&l->rx))
-        out_of_memory();
+        sw_out_of_memory(); /* see take_events() */
     if (l->rx.len > WIRE_FRAME_MAX || !take_events(l))
         shimlink_ended(l);
     l->busy = false;

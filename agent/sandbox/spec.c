@@ -129,8 +129,6 @@ static int put_files(struct spec_scratch *s, const struct container_spec *spec,
         out->target = spec_text(target);
         out->read_only = true;
         out->file = spec_scratch_keep(s, sw_asprintf(FILES_NAME, i));
-        if (out->file == NULL)
-            return 0;
         m->n_mounts++;
     }
     return 0;
@@ -289,10 +287,9 @@ static int put_isolation(struct spec_scratch *s, const struct container_host *ho
     if (host_isolation(host, spec, &given, err) < 0)
         return err->code;
     m->apparmor = spec_scratch_keep(s, sw_strdup(given.apparmor));
-    if (given.ids.count > 0)
-        m->ids = spec_scratch_keep(s, sw_malloc(sizeof(*m->ids)));
-    if (m->ids == NULL)
+    if (given.ids.count == 0)
         return 0;
+    m->ids = spec_scratch_keep(s, sw_malloc(sizeof(*m->ids)));
     swarm__v1__shim_ids__init(m->ids);
     m->ids->uid = given.ids.uid;
     m->ids->gid = given.ids.gid;
@@ -304,7 +301,7 @@ static void put_hooks(struct spec_scratch *s, const struct container_spec *spec,
                       Swarm__V1__ShimSpec *m)
 {
     m->hooks = spec_scratch_array(s, spec->hooks_len, sizeof(**m->hooks));
-    for (size_t i = 0; m->hooks != NULL && i < spec->hooks_len; i++) {
+    for (size_t i = 0; i < spec->hooks_len; i++) {
         Swarm__V1__ShimHook *h = m->hooks[m->n_hooks++];
 
         swarm__v1__shim_hook__init(h);
@@ -387,10 +384,8 @@ static int put_names(struct spec_scratch *s, const struct container_spec *spec, 
                       ? spec_text(spec->hostname)
                       : spec_scratch_keep(s, sw_strndup(spec->id, 12));
     m->domainname = spec_text(spec->domainname);
-    if (line == NULL && m->hostname != NULL)
+    if (line == NULL)
         line = spec_scratch_keep(s, sw_asprintf("%s\n", m->hostname));
-    if (s->failed || line == NULL)
-        return 0;
     m->inject_hostname = line[0] != '\0';
     m->inject_hosts = spec->hosts != NULL;
     m->inject_resolv_conf = spec->resolv_conf != NULL;
@@ -421,15 +416,13 @@ static int put_all(struct container_host *host, const struct container_spec *spe
         r = put_isolation(s, host, spec, m, err);
     if (r == 0)
         r = put_names(s, spec, dir, m, err);
-    if (r == 0 && s->failed)
-        r = sw_err_set(err, -ENOMEM, "write container specification");
     return r;
 }
 
 /* Lowest comes the skeleton, unless the image is too tall, or its files would be seen: what is not
  * mounted over is to stay as the image has it. */
-static int put_layers(struct spec_scratch *s, const struct container_host *host,
-                      const struct container_spec *spec, Swarm__V1__ShimSpec *m, struct sw_err *err)
+static void put_layers(struct spec_scratch *s, const struct container_host *host,
+                       const struct container_spec *spec, Swarm__V1__ShimSpec *m)
 {
     char **all;
 
@@ -437,15 +430,12 @@ static int put_layers(struct spec_scratch *s, const struct container_host *host,
     if (host->skeleton == NULL || m->n_lower == 0 || m->n_lower >= ROOTFS_LAYERS_MAX ||
         !m->inject_hostname || !m->inject_hosts || !m->inject_resolv_conf ||
         access(host->skeleton, F_OK) < 0)
-        return 0;
+        return;
     all = spec_scratch_keep(s, sw_calloc(m->n_lower + 1, sizeof(*all)));
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "write container specification");
     all[0] = host->skeleton;
     memcpy(all + 1, m->lower, m->n_lower * sizeof(*all));
     m->lower = all;
     m->n_lower++;
-    return 0;
 }
 
 int spec_write(struct container_host *host, const struct container_spec *spec, int dir,
@@ -484,9 +474,8 @@ int spec_write(struct container_host *host, const struct container_spec *spec, i
     r = spec_put_resources(&s, &spec->resources, &res, err);
     if (r == 0)
         r = put_all(host, spec, dir, &s, &program, &m, err);
-    if (r == 0)
-        r = put_layers(&s, host, spec, &m, err);
     if (r == 0) {
+        put_layers(&s, host, spec, &m);
         len = swarm__v1__shim_spec__get_packed_size(&m);
         p = len <= WIRE_SPEC_MAX ? sw_buf_reserve(&out, len) : NULL;
         if (p != NULL) {
@@ -507,7 +496,7 @@ Swarm__V1__ShimSpec *spec_read(const char *bundle)
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct sw_err err;
 
-    if (path == NULL || sw_file_read(path, WIRE_SPEC_MAX, &b, &err) != 0)
+    if (sw_file_read(path, WIRE_SPEC_MAX, &b, &err) != 0)
         return NULL;
     return swarm__v1__shim_spec__unpack(NULL, b.len, b.data);
 }

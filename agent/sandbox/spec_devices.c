@@ -24,8 +24,6 @@ static void add_node(struct nodes *l, const struct container_device *d)
         size_t cap = 2 * l->cap + 32;
         struct container_device *more = spec_scratch_keep(l->s, sw_calloc(cap, sizeof(*more)));
 
-        if (more == NULL)
-            return;
         if (l->n > 0)
             memcpy(more, l->v, l->n * sizeof(*more));
         l->v = more;
@@ -46,7 +44,7 @@ static void add_directory(struct nodes *l, const char *source, const char *targe
     DIR *d = opendir(source);
     const struct dirent *e;
 
-    while (d != NULL && !l->s->failed && (e = readdir(d)) != NULL) {
+    while (d != NULL && (e = readdir(d)) != NULL) {
         char *from;
         char *to;
         struct stat st;
@@ -55,7 +53,7 @@ static void add_directory(struct nodes *l, const char *source, const char *targe
             continue;
         from = spec_scratch_keep(l->s, sw_asprintf("%s/%s", source, e->d_name));
         to = spec_scratch_keep(l->s, sw_asprintf("%s/%s", target, e->d_name));
-        if (from == NULL || to == NULL || lstat(from, &st) < 0)
+        if (lstat(from, &st) < 0)
             continue;
         if (S_ISDIR(st.st_mode) && depth < DEPTH_MAX)
             add_directory(l, from, to, permissions, depth + 1);
@@ -88,7 +86,7 @@ static int find_nodes(struct nodes *l, const struct container_spec *spec, struct
             add_directory(l, d->source, target, permissions, 0);
         else if (e == 0 && is_node(&st))
             add_node(l, &node);
-        if (l->n == before && !l->s->failed)
+        if (l->n == before)
             return sw_err_set(err, SW_E_INVALID,
                               "error gathering device information while adding custom device "
                               "\"%s\": %s",
@@ -125,8 +123,6 @@ int spec_put_devices(struct spec_scratch *s, const struct container_spec *spec,
     rules = spec_scratch_keep(s, sw_calloc(l.n + more + 1, sizeof(*rules)));
     m->devices = spec_scratch_array(s, l.n, sizeof(**m->devices));
     m->device_rules = rules;
-    if (s->failed)
-        return 0;
     if (spec->privileged)
         rules[m->n_device_rules++] = spec_text("a");
     for (size_t i = 0; i < l.n; i++) {
@@ -146,12 +142,9 @@ int spec_put_devices(struct spec_scratch *s, const struct container_spec *spec,
         m->n_devices++;
         if (spec->privileged)
             continue;
-        rules[m->n_device_rules] =
+        rules[m->n_device_rules++] =
             spec_scratch_keep(s, sw_asprintf("%c %u:%u %s", S_ISCHR(st.st_mode) ? 'c' : 'b',
                                              major(st.st_rdev), minor(st.st_rdev), d->permissions));
-        if (rules[m->n_device_rules] == NULL)
-            return 0;
-        m->n_device_rules++;
     }
     for (size_t i = 0; i < more; i++) {
         if (!is_rule(given[i]))
@@ -169,8 +162,6 @@ static int put_block_limits(struct spec_scratch *s, const struct container_resou
                             Swarm__V1__ShimResources *out, struct sw_err *err)
 {
     out->block_limits = spec_scratch_array(s, in->block_limits_len, sizeof(**out->block_limits));
-    if (s->failed || out->block_limits == NULL)
-        return 0;
     for (size_t i = 0; i < in->block_limits_len; i++) {
         const struct container_block_limit *b = &in->block_limits[i];
         Swarm__V1__ShimBlockLimit *to = out->block_limits[i];
@@ -185,8 +176,6 @@ static int put_block_limits(struct spec_scratch *s, const struct container_resou
         to->value = b->value;
         to->device =
             spec_scratch_keep(s, sw_asprintf("%u:%u", major(st.st_rdev), minor(st.st_rdev)));
-        if (to->device == NULL)
-            return 0;
         out->n_block_limits++;
     }
     return 0;

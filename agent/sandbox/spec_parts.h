@@ -13,14 +13,12 @@
 struct spec_scratch {
     void **blocks;
     size_t len, cap;
-    bool failed;
 };
 
-/** spec_scratch_keep() - have @s free @p. Return: @p, or NULL with s->failed set if @p is NULL or
- * memory runs out. */
+/** spec_scratch_keep() - have @s free @p. Return: @p. */
 void *spec_scratch_keep(struct spec_scratch *s, void *p);
 /** spec_scratch_array() - allocate @n pointers to zeroed structs of @size bytes. Return: NULL if @n
- * is 0 or memory runs out. */
+ * is 0. */
 void *spec_scratch_array(struct spec_scratch *s, size_t n, size_t size);
 void spec_scratch_fini(struct spec_scratch *s);
 

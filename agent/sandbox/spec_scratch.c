@@ -4,21 +4,11 @@
 
 void *spec_scratch_keep(struct spec_scratch *s, void *p)
 {
-    if (p != NULL && s->len == s->cap) {
-        void **more = sw_realloc(s->blocks, (s->cap + 64) * sizeof(*more));
-
-        if (more == NULL) {
-            sw_free(p);
-            p = NULL;
-        } else {
-            s->blocks = more;
-            s->cap += 64;
-        }
+    if (s->len == s->cap) {
+        s->cap += 64;
+        s->blocks = sw_realloc(s->blocks, s->cap * sizeof(*s->blocks));
     }
-    if (p == NULL)
-        s->failed = true;
-    else
-        s->blocks[s->len++] = p;
+    s->blocks[s->len++] = p;
     return p;
 }
 
@@ -27,8 +17,6 @@ void *spec_scratch_array(struct spec_scratch *s, size_t n, size_t size)
     void **p = n != 0 ? spec_scratch_keep(s, sw_calloc(n, sizeof(*p))) : NULL;
     char *items = n != 0 ? spec_scratch_keep(s, sw_calloc(n, size)) : NULL;
 
-    if (p == NULL || items == NULL)
-        return NULL;
     for (size_t i = 0; i < n; i++)
         p[i] = items + i * size;
     return p;

@@ -54,16 +54,11 @@ static void stop_one(struct stop_all *h, int dir)
     if (fd < 0)
         return;
     if (h->n == h->cap) {
-        size_t cap = h->cap != 0 ? 2 * h->cap : 16;
-        struct pollfd *more = sw_realloc(h->shims, cap * sizeof(*more));
-
-        if (more != NULL) {
-            h->shims = more;
-            h->cap = cap;
-        }
+        h->cap = h->cap != 0 ? 2 * h->cap : 16;
+        h->shims = sw_realloc(h->shims, h->cap * sizeof(*h->shims));
     }
     h->ran++;
-    if (ask_to_stop(fd, -1) < 0 || h->n == h->cap)
+    if (ask_to_stop(fd, -1) < 0)
         (void)close(fd); /* kill_rest() kills it later */
     else
         h->shims[h->n++] = (struct pollfd){ .fd = fd, .events = POLLIN };

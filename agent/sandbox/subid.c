@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/sandbox/subid.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -73,8 +72,6 @@ int subid_find(const char *remap, const char *etc, struct userns_map *out, struc
     struct range gids = { 0 };
     char *group = user;
 
-    if (user == NULL)
-        return sw_err_set(err, -ENOMEM, "read subordinate ids");
     (void)strsep(&group, ":");
     if (group == NULL)
         group = user;

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/session/content.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
 #include "proto/pb.h"
@@ -44,8 +42,6 @@ int session_ask_content(struct session *s, const Swarm__V1__ContentRequest *req,
                                 .arg = k };
     int r;
 
-    if (k == NULL)
-        return sw_err_set(err, -ENOMEM, "request a secret or config");
     *k = (struct content_request){ done, done_arg };
     r = session_call(s, &call, err);
     if (r < 0)

@@ -1,27 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0
  * managers.c - the list of manager addresses that a session dials, and which of them is the
  * leader. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/session/session_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-int session_keep_managers(struct session *s, const char *const *list, size_t n)
+void session_keep_managers(struct session *s, const char *const *list, size_t n)
 {
     struct sw_strs copy = { 0 };
 
     for (size_t i = 0; i < n; i++)
         sw_strs_add(&copy, list[i]);
-    if (sw_strs_failed(&copy)) {
-        sw_strs_fini(&copy);
-        return -ENOMEM;
-    }
     sw_strs_fini(&s->managers);
     s->managers = copy;
     s->leader = -1;
-    return 0;
 }
 
 /* For this node's own manager, the local address is newer than the one that the cluster reports. */
@@ -68,8 +62,10 @@ void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *inf
     }
     if (n > 0 && n < SW_ARRAY_LEN(list) && lacks_own_manager(s, info, list, n))
         list[n++] = s->o.self(s->o.arg);
-    if (n > 0 && session_keep_managers(s, list, n) == 0)
-        s->leader = leader;
+    if (n == 0)
+        return;
+    session_keep_managers(s, list, n);
+    s->leader = leader;
 }
 
 size_t session_managers(const struct session *s, const char *const **out)

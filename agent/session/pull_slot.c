@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/session/pull_slot.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 
@@ -58,8 +56,7 @@ int pull_slot_wait(struct pull_slot **out, struct session *s, const char *refere
                                 .arg = t };
     Swarm__V1__LocateImageRequest m = SWARM__V1__LOCATE_IMAGE_REQUEST__INIT;
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(reference);
-    int r = t == NULL || copy == NULL ? sw_err_set(err, -ENOMEM, "wait for an image")
-                                      : session_open(s, &t->stream, &open, err);
+    int r = session_open(s, &t->stream, &open, err);
 
     if (r < 0) {
         sw_free(t);

@@ -53,8 +53,6 @@ int report_queue_add(struct report_queue *q, uint64_t task, const Swarm__V1__Tas
         p = sw_list_entry(q->pieces.prev, struct piece, link);
     if (p == NULL || p->update.len >= REPORT_PIECE_BYTES) {
         p = sw_calloc(1, sizeof(*p));
-        if (p == NULL)
-            return -ENOMEM;
         sw_list_push_back(&q->pieces, &p->link);
     }
     report.task = task;

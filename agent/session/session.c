@@ -297,13 +297,10 @@ static void pass_down(struct session *s, const Swarm__V1__SessionDown *down)
 {
     SW_CLEANUP(task_slice_fini) struct task_slice slice = { 0 };
     Swarm__V1__SessionDown with_slice = *down;
-    struct sw_err err;
 
     with_slice.assignments = task_receiver_has_slice(&s->tasks) ? &slice.assignments : NULL;
-    if (with_slice.assignments != NULL && task_receiver_slice(&s->tasks, &slice, &err) < 0) {
-        lost(s, &err);
-        return;
-    }
+    if (with_slice.assignments != NULL)
+        task_receiver_slice(&s->tasks, &slice);
     if (task_receiver_has_slice(&s->tasks)) {
         sw_rpc_stream_pause(s->stream);
         sw_turn_ask(&s->slice);
@@ -416,8 +413,7 @@ static int open_stream(struct session *s, struct sw_err *err)
                                 .arg = s };
     int r;
 
-    if (req == NULL || table_receiver_open(&s->tables, req) < 0)
-        return sw_err_set(err, -ENOMEM, "open a session");
+    table_receiver_open(&s->tables, req);
     req->description = s->o.describe(s->o.arg);
     req->names = names_now(s);
     req->acknowledges = s->o.on_acknowledge != NULL;
@@ -616,10 +612,10 @@ int session_new(struct session **out, const struct session_options *o, struct sw
 
 int session_start(struct session *s, const char *const *managers, size_t n, struct sw_err *err)
 {
+    (void)err;
     session_stop(s);
     table_receiver_reset(&s->tables);
-    if (session_keep_managers(s, managers, n) < 0)
-        return sw_err_set(err, -ENOMEM, "start the session");
+    session_keep_managers(s, managers, n);
     s->down_ns = sw_mono_ns();
     session_again(s);
     return 0;

@@ -63,11 +63,10 @@ void session_move(struct session *s, const Swarm__V1__SessionInfo *info);
 /* managers.c */
 /** session_manager_address() - the address of @m as it appears in the list of managers. */
 const char *session_manager_address(const struct session *s, const Swarm__V1__ManagerPeer *m);
-/** session_keep_managers() - replace the known managers with a copy of @list and forget the leader.
- * Return: 0; -ENOMEM. */
-int session_keep_managers(struct session *s, const char *const *list, size_t n);
+/** session_keep_managers() - replace the known managers with a copy of @list; forget the leader. */
+void session_keep_managers(struct session *s, const char *const *list, size_t n);
 /** session_learn_managers() - replace the known managers and the leader with those in @info. The
- * old list stays if @info has no address or memory runs out. */
+ * old list stays if @info has no address. */
 void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *info);
 
 #endif

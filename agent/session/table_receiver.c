@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/session/table_receiver.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -68,7 +67,7 @@ void table_receiver_reset(struct table_receiver *r)
     r->any_failed = false;
 }
 
-int table_receiver_open(struct table_receiver *r, Swarm__V1__SessionRequest *request)
+void table_receiver_open(struct table_receiver *r, Swarm__V1__SessionRequest *request)
 {
     request->differences = true;
     sw_list_each(l, &r->tables)
@@ -80,64 +79,54 @@ int table_receiver_open(struct table_receiver *r, Swarm__V1__SessionRequest *req
         if (t->state != TABLE_LIVE || t->n_digests == 0)
             continue;
         state = pb_new(&swarm__v1__table_state__descriptor);
-        if (state == NULL || pb_add(&request->n_tables, &request->tables, state) < 0) {
-            pb_free(state);
-            return -ENOMEM;
-        }
+        pb_add(&request->n_tables, &request->tables, state);
         state->key = t->key;
         state->version = t->version;
         state->digests = sw_memdup(t->digests, t->n_digests * sizeof(*t->digests));
-        if (state->digests == NULL)
-            return -ENOMEM;
         state->n_digests = t->n_digests;
     }
-    return 0;
 }
 
 /* ---- peers ----------------------------------------------------------------------------------- */
 
-static int hold_peer(struct table_receiver *r, struct table *t, uint64_t node)
+static void hold_peer(struct table_receiver *r, struct table *t, uint64_t node)
 {
     uintptr_t count = (uintptr_t)sw_map_get(&r->peers, node);
 
-    if (sw_map_get(&t->peers, node) == NULL && sw_map_put(&r->peers, node, (void *)(count + 1)) < 0)
-        return -ENOMEM;
-    return sw_map_put(&t->peers, node, (void *)t->copies);
+    if (sw_map_get(&t->peers, node) == NULL)
+        sw_map_set(&r->peers, node, (void *)(count + 1));
+    sw_map_set(&t->peers, node, (void *)t->copies);
 }
 
-static int release_peer(struct table_receiver *r, struct table *t, uint64_t node,
-                        struct released *gone)
+static void release_peer(struct table_receiver *r, struct table *t, uint64_t node,
+                         struct released *gone)
 {
     uintptr_t count = (uintptr_t)sw_map_get(&r->peers, node);
 
     if (sw_map_del(&t->peers, node) == NULL)
-        return 0;
-    if (count > 1)
-        return sw_map_put(&r->peers, node, (void *)(count - 1));
+        return;
+    if (count > 1) {
+        sw_map_set(&r->peers, node, (void *)(count - 1));
+        return;
+    }
     (void)sw_map_del(&r->peers, node);
     if (gone->n == gone->cap) {
-        uint64_t *nodes = sw_realloc(gone->nodes, (2 * gone->cap + 8) * sizeof(*nodes));
-
-        if (nodes == NULL)
-            return -ENOMEM;
-        gone->nodes = nodes;
         gone->cap = 2 * gone->cap + 8;
+        gone->nodes = sw_realloc(gone->nodes, gone->cap * sizeof(*gone->nodes));
     }
     gone->nodes[gone->n++] = node;
-    return 0;
 }
 
 /* Releases the peers that have not been listed since the table's latest copy began. */
-static int release_unlisted(struct table_receiver *r, struct table *t, struct released *gone)
+static void release_unlisted(struct table_receiver *r, struct table *t, struct released *gone)
 {
     uint64_t node;
     void *copies;
 
     for (size_t it = 0; (copies = sw_map_next_key(&t->peers, &it, &node)) != NULL;) {
-        if ((uintptr_t)copies != t->copies && release_peer(r, t, node, gone) < 0)
-            return -ENOMEM;
+        if ((uintptr_t)copies != t->copies)
+            release_peer(r, t, node, gone);
     }
-    return 0;
 }
 
 /* The first set of peers is one complete copy, which ends with the first epochs after `synced`. */
@@ -163,26 +152,27 @@ static int update_peers(struct table_receiver *r, struct table *t, const Swarm__
     SW_CLEANUP(released_fini) struct released gone = { 0 };
     Swarm__V1__DataPlaneKeysDiff diff = SWARM__V1__DATA_PLANE_KEYS_DIFF__INIT;
     size_t n_peers = 0;
-    int e = 0;
 
-    for (size_t i = 0; e == 0 && i < u->n_removed_nodes; i++)
-        e = release_peer(r, t, u->removed_nodes[i], &gone);
-    for (size_t i = 0; e == 0 && i < u->n_nodes; i++) {
+    for (size_t i = 0; i < u->n_removed_nodes; i++)
+        release_peer(r, t, u->removed_nodes[i], &gone);
+    for (size_t i = 0; i < u->n_nodes; i++) {
         bool has_keys = n_peers < u->n_peers && u->peers[n_peers]->node == u->nodes[i]->key;
 
         n_peers += has_keys;
-        e = has_keys ? hold_peer(r, t, u->nodes[i]->key)
-                     : release_peer(r, t, u->nodes[i]->key, &gone);
+        if (has_keys)
+            hold_peer(r, t, u->nodes[i]->key);
+        else
+            release_peer(r, t, u->nodes[i]->key, &gone);
     }
-    if (e == 0 && n_peers != u->n_peers)
-        e = SW_E_PROTOCOL;
-    if (e == 0 && t->in_copy && !u->more)
-        e = release_unlisted(r, t, &gone);
+    if (n_peers != u->n_peers)
+        return SW_E_PROTOCOL;
+    if (t->in_copy && !u->more)
+        release_unlisted(r, t, &gone);
     diff.n_peers = u->n_peers;
     diff.peers = u->peers;
     diff.n_removed_peers = gone.n;
     diff.removed_peers = gone.nodes;
-    return e < 0 ? e : pass_keys(r, &diff);
+    return pass_keys(r, &diff);
 }
 
 /* ---- tables ---------------------------------------------------------------------------------- */
@@ -193,8 +183,7 @@ static int drop_table(struct table_receiver *r, struct table *t)
     Swarm__V1__DataPlaneKeysDiff diff = SWARM__V1__DATA_PLANE_KEYS_DIFF__INIT;
 
     t->copies++;
-    if (release_unlisted(r, t, &gone) < 0)
-        return -ENOMEM;
+    release_unlisted(r, t, &gone);
     table_free(r, t);
     diff.n_removed_peers = gone.n;
     diff.removed_peers = gone.nodes;
@@ -205,10 +194,7 @@ static struct table *table_new(struct table_receiver *r, uint64_t key)
 {
     struct table *t = sw_calloc(1, sizeof(*t));
 
-    if (t == NULL || sw_map_put(&r->by_key, key, t) < 0) {
-        sw_free(t);
-        return NULL;
-    }
+    sw_map_set(&r->by_key, key, t);
     t->key = key;
     sw_map_init(&t->peers);
     sw_list_push_back(&r->tables, &t->link);
@@ -282,8 +268,6 @@ static int take_update(struct table_receiver *r, const Swarm__V1__TableUpdate *u
         return SW_E_PROTOCOL;
     if (t == NULL)
         t = table_new(r, u->key);
-    if (t == NULL)
-        return -ENOMEM;
     t->mentioned = true;
     t->in_copy |= u->complete;
     t->copies += u->complete != 0;
@@ -299,8 +283,6 @@ static int take_synced(struct table_receiver *r)
     SW_CLEANUP(sw_free_ptr) uint64_t *networks = sw_calloc(r->by_key.len + 1, sizeof(*networks));
     size_t n = 0;
 
-    if (networks == NULL)
-        return -ENOMEM;
     sw_list_each_safe(l, &r->tables)
     {
         struct table *t = sw_list_entry(l, struct table, link);

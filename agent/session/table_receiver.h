@@ -44,11 +44,10 @@ void table_receiver_init(struct table_receiver *r, const struct table_sink *sink
 /** table_receiver_reset() - forget all tables and free all memory. */
 void table_receiver_reset(struct table_receiver *r);
 
-/** table_receiver_open() - a session begins: add the tables that can be resumed to @request.
- * Return: 0 or -ENOMEM. */
-int table_receiver_open(struct table_receiver *r, Swarm__V1__SessionRequest *request);
+/** table_receiver_open() - a session begins: add the tables that can be resumed to @request. */
+void table_receiver_open(struct table_receiver *r, Swarm__V1__SessionRequest *request);
 /** table_receiver_take() - handle the `tables`, `networks_gone`, `synced` and `epochs` of @down.
- * Return: 0; SW_E_PROTOCOL, -ENOMEM or the error of on_keys(). The receiver has then been reset,
+ * Return: 0; SW_E_PROTOCOL or the error of on_keys(). The receiver has then been reset,
  * and the session must end. */
 int table_receiver_take(struct table_receiver *r, const Swarm__V1__SessionDown *down,
                         struct sw_err *err);

@@ -2,7 +2,6 @@
 #include "agent/session/task_receiver.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -56,18 +55,13 @@ void task_receiver_reset(struct task_receiver *r)
 
 /* ---- pieces ---------------------------------------------------------------------------------- */
 
-static int enqueue(struct task_queue *q, struct task_item item)
+static void enqueue(struct task_queue *q, struct task_item item)
 {
     if (q->n == q->cap) {
-        struct task_item *items = sw_realloc(q->items, (2 * q->cap + 4) * sizeof(*items));
-
-        if (items == NULL)
-            return -ENOMEM;
-        q->items = items;
         q->cap = 2 * q->cap + 4;
+        q->items = sw_realloc(q->items, q->cap * sizeof(*q->items));
     }
     q->items[q->n++] = item;
-    return 0;
 }
 
 static int take_common(struct task_receiver *r, Swarm__V1__AssignedTask **fields)
@@ -77,10 +71,7 @@ static int take_common(struct task_receiver *r, Swarm__V1__AssignedTask **fields
     if (sw_map_get(&r->common, (*fields)->key) != NULL)
         return SW_E_PROTOCOL;
     c = sw_malloc(sizeof(*c));
-    if (c == NULL || sw_map_put(&r->common, (*fields)->key, c) < 0) {
-        sw_free(c);
-        return -ENOMEM;
-    }
+    sw_map_set(&r->common, (*fields)->key, c);
     c->refs = 1;
     c->bytes = protobuf_c_message_get_packed_size(&(*fields)->base);
     c->fields = sw_steal(*fields);
@@ -97,8 +88,7 @@ static int take_task(struct task_receiver *r, Swarm__V1__AssignedTask **task)
         if (item.common == NULL)
             return SW_E_PROTOCOL;
     }
-    if (enqueue(&r->queues[stops ? STOPS : OTHERS], item) < 0)
-        return -ENOMEM;
+    enqueue(&r->queues[stops ? STOPS : OTHERS], item);
     if (item.common != NULL)
         item.common->refs++;
     *task = NULL;
@@ -114,12 +104,10 @@ int task_receiver_take(struct task_receiver *r, Swarm__V1__Assignments *a, struc
         e = take_common(r, &a->common[i]);
     for (size_t i = 0; e == 0 && i < a->n_tasks; i++)
         e = take_task(r, &a->tasks[i]);
-    for (size_t i = 0; e == 0 && i < a->n_removed; i++)
-        e = enqueue(&r->queues[REMOVALS], (struct task_item){ .key = a->removed[i] });
-    if (e == SW_E_PROTOCOL)
-        return sw_err_set(err, e, "the leader sent an invalid assignment");
     if (e < 0)
-        return sw_err_set(err, e, "receive an assignment");
+        return sw_err_set(err, e, "the leader sent an invalid assignment");
+    for (size_t i = 0; i < a->n_removed; i++)
+        enqueue(&r->queues[REMOVALS], (struct task_item){ .key = a->removed[i] });
     for (size_t i = 0; i < a->n_common_gone; i++)
         common_unref(sw_map_del(&r->common, a->common_gone[i]));
     r->complete |= a->complete;
@@ -163,19 +151,16 @@ static size_t add_to_slice(struct task_slice *s, struct task_item item)
     return item.common->bytes;
 }
 
-static int list_kept(const struct task_receiver *r, Swarm__V1__Assignments *a)
+static void list_kept(const struct task_receiver *r, Swarm__V1__Assignments *a)
 {
     a->kept = sw_calloc(waiting(r, STOPS) + waiting(r, OTHERS) + 1, sizeof(*a->kept));
-    if (a->kept == NULL)
-        return -ENOMEM;
     for (size_t i = STOPS; i <= OTHERS; i++) {
         for (size_t k = r->queues[i].next; k < r->queues[i].n; k++)
             a->kept[a->n_kept++] = r->queues[i].items[k].key;
     }
-    return 0;
 }
 
-int task_receiver_slice(struct task_receiver *r, struct task_slice *out, struct sw_err *err)
+void task_receiver_slice(struct task_receiver *r, struct task_slice *out)
 {
     Swarm__V1__Assignments *a = &out->assignments;
     size_t bytes = 0;
@@ -192,11 +177,10 @@ int task_receiver_slice(struct task_receiver *r, struct task_slice *out, struct 
     }
     a->complete = r->complete;
     r->complete = false;
-    if (a->complete && list_kept(r, a) < 0)
-        return sw_err_set(err, -ENOMEM, "apply an assignment");
+    if (a->complete)
+        list_kept(r, a);
     if (waiting(r, REMOVALS) + waiting(r, STOPS) + waiting(r, OTHERS) == 0)
         clear_queues(r);
-    return 0;
 }
 
 void task_slice_fini(struct task_slice *slice)

@@ -206,8 +206,6 @@ int socket_holder_new(struct socket_holder **out, const struct socket_holder_opt
 {
     SW_CLEANUP(sw_free_ptr) struct socket_holder *h = sw_calloc(1, sizeof(*h));
 
-    if (h == NULL)
-        return sw_err_set(err, -ENOMEM, "open the API socket");
     if (sw_restart_init(&h->restart, o->loop, &policy, on_restart, h, err) < 0)
         return err->code;
     h->o = *o;

@@ -189,18 +189,12 @@ struct task *task_new(const Swarm__V1__AssignedTask *assigned, const struct task
     static const struct task_adopt nothing = { .found = TASK_FOUND_NOTHING };
     struct task *t = sw_calloc(1, sizeof(*t));
 
-    if (t == NULL)
-        return NULL;
     t->ops = ops;
     t->arg = arg;
     t->backoff_ns = TASK_RETRY_FIRST_NS;
     t->assigned = pb_clone(assigned);
     t->status = a != NULL && a->status != NULL ? pb_clone(a->status)
                                                : pb_new(&swarm__v1__task_status__descriptor);
-    if (t->assigned == NULL || t->status == NULL) {
-        task_free(t);
-        return NULL;
-    }
     if ((a == NULL || a->status == NULL) && assigned->state > STATE(ACCEPTED)) {
         /* The manager knows more than we do: our records are lost, and so is its container. */
         t->status->state = assigned->state;
@@ -366,7 +360,7 @@ bool task_on_probe(struct task *t, int64_t end_ns, int exit_code, const char *ou
                    end_ns - t->probe_reported_ns < TASK_PROBE_REPORT_NS))
         return false;
     pb_free(t->status->probe);
-    t->status->probe = failed && t->probe != NULL ? pb_clone(t->probe) : NULL;
+    t->status->probe = failed ? pb_clone(t->probe) : NULL;
     if (failed)
         t->probe_reported_ns = end_ns;
     t->unreported = true; /* keeps the timestamp, as task_on_warning() does */
@@ -383,9 +377,10 @@ void task_on_broken(struct task *t, const char *why)
 
 void task_on_warning(struct task *t, const char *what)
 {
-    if (!has_ended(t) && strcmp(t->status->err, what) != 0 &&
-        pb_set_string(&t->status->err, what) == 0)
-        t->unreported = true; /* keeps the timestamp, which says since when the task runs */
+    if (has_ended(t) || strcmp(t->status->err, what) == 0)
+        return;
+    pb_set_string(&t->status->err, what);
+    t->unreported = true; /* keeps the timestamp, which says since when the task runs */
 }
 
 void task_on_exited(struct task *t, int exit_code, const char *why)

@@ -74,7 +74,6 @@ struct task_adopt {
  * @adopt:    NULL for a new task; what was found of an old one
  *
  * Gives no order and reports nothing before task_step().
- * Return: NULL when memory is gone.
  */
 struct task *task_new(const Swarm__V1__AssignedTask *assigned, const struct task_exec_ops *ops,
                       void *arg, const struct task_adopt *adopt);
@@ -142,8 +141,7 @@ void task_on_warning(struct task *t, const char *what);
 void task_on_exited(struct task *t, int exit_code, const char *why);
 /** task_is_failing() - its process has exited, and it will be reported as FAILED after the stop. */
 bool task_is_failing(const struct task *t);
-/** task_set_output() - put the last lines of the log into the status. @text: copied, or dropped if
- * there is no memory. */
+/** task_set_output() - put the last lines of the log into the status. @text: copied. */
 void task_set_output(struct task *t, const char *text);
 void task_on_stopped(struct task *t, int result, const struct sw_err *err);
 void task_on_removed(struct task *t, int result, const struct sw_err *err);

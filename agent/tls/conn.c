@@ -216,29 +216,24 @@ static int open_relay(struct conn *c)
 {
     char text[TLS_TEXT_MAX];
     const struct iovec message = { text, describe_client(c, text) };
-    struct relay *r = sw_calloc(1, sizeof(*r));
     int ends[2];
     ssize_t n;
 
-    if (r == NULL || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) < 0) {
-        n = r == NULL ? -ENOMEM : -errno;
-        sw_free(r);
-        return (int)n;
-    }
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) < 0)
+        return -errno;
     n = sw_unix_send(c->g->control, &message, 1, &ends[1], 1);
     (void)close(ends[1]);
     if (n > 0)
         n = uv_poll_init(c->g->loop, &c->daemon.poll, ends[0]);
     if (n < 0) {
         (void)close(ends[0]);
-        sw_free(r);
         return (int)n;
     }
     c->daemon.poll.data = c;
     c->handles++;
-    r->client = c->tls;
-    r->daemon = ends[0];
-    c->relay = r;
+    c->relay = sw_calloc(1, sizeof(*c->relay));
+    c->relay->client = c->tls;
+    c->relay->daemon = ends[0];
     return 0;
 }
 
@@ -361,19 +356,15 @@ void conn_new(struct tls_server *g, int fd, const struct sockaddr_storage *from)
     struct conn *c = sw_calloc(1, sizeof(*c));
     struct sw_err err;
 
-    if (c != NULL)
-        c->tls = SSL_new(g->tls);
-    if (c == NULL || c->tls == NULL || SSL_set_fd(c->tls, fd) != 1 ||
-        sw_timer_init(&c->deadline, g->loop, on_deadline, c, &err) < 0 ||
+    c->tls = SSL_new(g->tls);
+    if (c->tls == NULL || SSL_set_fd(c->tls, fd) != 1 ||
         uv_poll_init(g->loop, &c->client.poll, fd) < 0) {
-        if (c != NULL) {
-            SSL_free(c->tls);
-            sw_timer_fini(&c->deadline);
-        }
+        SSL_free(c->tls);
         sw_free(c);
         (void)close(fd);
         return;
     }
+    (void)sw_timer_init(&c->deadline, g->loop, on_deadline, c, &err);
     c->g = g;
     c->fd = fd;
     c->client.poll.data = c;

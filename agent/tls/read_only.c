@@ -8,6 +8,8 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
+#include "common/base/alloc.h"
+
 #define OPTION "tlscacert-read-only"
 
 static int read_file(struct stack_st_X509 *cas, const char *path, struct sw_err *err)
@@ -71,9 +73,8 @@ static int load(struct stack_st_X509 *cas, X509_STORE *store, const char *path, 
 int tls_read_only_load(struct stack_st_X509 **out, SSL_CTX *ctx, const char *path,
                        struct sw_err *err)
 {
-    struct stack_st_X509 *cas = sk_X509_new_null();
-    int r = cas != NULL ? load(cas, SSL_CTX_get_cert_store(ctx), path, err)
-                        : sw_err_set(err, -ENOMEM, "set up TLS");
+    struct stack_st_X509 *cas = sw_allocated(sk_X509_new_null());
+    int r = load(cas, SSL_CTX_get_cert_store(ctx), path, err);
 
     if (r < 0)
         sk_X509_pop_free(cas, X509_free);

@@ -216,8 +216,6 @@ static int spawn(struct run *r, int theirs, struct sw_err *err)
                                          .on_exit = on_process_exit,
                                          .arg = r };
 
-    if (stream == NULL)
-        return sw_err_errno(err, ENOMEM, "start swarm-tls");
     (void)snprintf(count, sizeof(count), "%zu", d->n_sockets);
     return sw_helper_spawn(&r->process, &o, err);
 }
@@ -230,8 +228,8 @@ static int start(struct tls_supervisor *d, struct sw_err *err)
     int ends[2];
     int rc;
 
-    if (allocated == NULL || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
-        return sw_err_errno(err, allocated == NULL ? ENOMEM : errno, "start swarm-tls");
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+        return sw_err_errno(err, errno, "start swarm-tls");
     theirs = ends[1];
     rc = uv_poll_init(d->o.loop, &allocated->control, ends[0]);
     if (rc < 0) {
@@ -322,23 +320,15 @@ int tls_supervisor_start(struct tls_supervisor **out, const struct tls_superviso
                          const int *sockets, size_t n, struct sw_err *err)
 {
     struct tls_supervisor *d = sw_calloc(1, sizeof(*d));
-    int r = 0;
+    int r;
 
     assert(n > 0 && n <= TLS_SOCKETS_MAX);
-    if (d == NULL) {
-        for (size_t i = 0; i < n; i++)
-            (void)close(sockets[i]);
-        return sw_err_set(err, -ENOMEM, "listen with TLS");
-    }
     d->o = *o;
     memcpy(d->sockets, sockets, n * sizeof(*sockets));
     d->n_sockets = n;
     sw_list_init(&d->runs);
     d->program = sw_strdup(o->program);
-    if (d->program == NULL)
-        r = sw_err_set(err, -ENOMEM, "listen with TLS");
-    if (r == 0)
-        r = sw_timer_init(&d->check, o->loop, on_check, d, err);
+    r = sw_timer_init(&d->check, o->loop, on_check, d, err);
     if (r == 0)
         r = sw_restart_init(&d->restart, o->loop, &policy, on_restart, d, err);
     if (r == 0)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * adopt.c - restores the tasks after a restart of swarmd. Each task claims its container, and its
  * state machine is created only when adoption has found the container's stage. */
-#include <errno.h>
 
 #include "agent/worker/unit.h"
 #include "common/base/alloc.h"
@@ -26,18 +25,12 @@ static Swarm__V1__ContainerRecord *record_of(const struct unit *u, const char *i
 
     /* A template may refer to a service label that has since been removed. It is then left
      * unexpanded. */
-    if (r == NULL || pb_set_string(&r->image, image_id) < 0 ||
-        (translate_task(&r->spec, u->old_task, &node, &err) < 0 &&
-         translate_task(&r->spec, u->old_task, NULL, &err) < 0))
+    if (translate_task(&r->spec, u->old_task, &node, &err) < 0 &&
+        translate_task(&r->spec, u->old_task, NULL, &err) < 0)
         return NULL;
-    for (size_t i = 0; s != NULL && i < s->n_host_ports; i++) {
-        void *copy = pb_clone(s->host_ports[i]);
-
-        if (copy == NULL || pb_add(&r->n_ports, &r->ports, copy) < 0) {
-            pb_free(copy);
-            return NULL;
-        }
-    }
+    pb_set_string(&r->image, image_id);
+    for (size_t i = 0; s != NULL && i < s->n_host_ports; i++)
+        pb_add(&r->n_ports, &r->ports, pb_clone(s->host_ports[i]));
     return sw_steal(r);
 }
 
@@ -45,7 +38,6 @@ static int claim_ctr(struct unit *u, const char *id, const char *image_id)
 {
     Swarm__V1__ContainerRecord *r;
     struct ctr_info info;
-    struct sw_err err;
 
     u->ctr = ctr_table_find(u->w->o.ctr_table, id);
     if (u->ctr == NULL) {
@@ -53,10 +45,11 @@ static int claim_ctr(struct unit *u, const char *id, const char *image_id)
         u->ctr = r != NULL ? ctr_import(u->w->o.ctr_table, id, r) : NULL;
     }
     if (u->ctr == NULL)
-        return -ENOMEM;
+        return SW_E_INVALID;
     ctr_claim(u->ctr, &unit_ctr_ops, u);
     ctr_get_info(u->ctr, &info);
-    return volume_wait_add(u, info.spec, &err);
+    volume_wait_add(u, info.spec);
+    return 0;
 }
 
 static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *s,
@@ -65,12 +58,6 @@ static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *
     struct reading *r = arg;
     struct unit *u = unit_new(r->w, t->key);
 
-    if (u == NULL) {
-        r->complete = false;
-        pb_free(t);
-        pb_free(s);
-        return;
-    }
     u->old_task = t;
     u->signals_due = t->signals_due;
     u->old_status = s;
@@ -115,11 +102,6 @@ static void restore_task(struct unit *u)
         describe_ctr(u, &i, &adopt);
     }
     u->task = task_new(u->old_task, &unit_ops, u, &adopt);
-    if (u->task == NULL) {
-        log_error("no memory for task=%s", u->old_task->id);
-        unit_free(u);
-        return;
-    }
     pb_free(u->old_task);
     pb_free(u->old_status);
     u->old_task = NULL;

@@ -135,8 +135,6 @@ static int fill_env(struct contents *c, struct sw_err *err)
     int r = 0;
 
     c->env = sw_calloc(s->n_env + 1, sizeof(*c->env));
-    if (c->env == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     for (size_t i = 0; r == 0 && i < s->n_env; i++)
         r = template_expand(s->env[i], c->task, &c->o.node, &c->env[i], err);
     return r;
@@ -272,8 +270,6 @@ static int set_target(struct item *it, struct container_file *f, struct sw_err *
     name = it->file->name[0] != '\0' ? it->file->name : it->name;
     it->target = name[0] == '/' ? sw_strdup(name)
                                 : sw_asprintf(it->config ? "/%s" : "/run/secrets/%s", name);
-    if (it->target == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     f->target = it->target;
     f->mode = it->file->mode != 0 ? it->file->mode : DEFAULT_MODE;
     return parse_id(it->file->uid, "UID", &f->uid, err) < 0 ||
@@ -288,8 +284,6 @@ static int list(struct contents *c, struct sw_err *err)
 
     c->items = sw_calloc(s->n_secrets + s->n_configs + 1, sizeof(*c->items));
     c->files = sw_calloc(s->n_secrets + s->n_configs + 1, sizeof(*c->files));
-    if (c->items == NULL || c->files == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     for (size_t i = 0; i < s->n_secrets; i++)
         c->items[c->n++] = (struct item){ .name = s->secrets[i]->name,
                                           .file = s->secrets[i]->file,
@@ -313,11 +307,9 @@ int contents_new(struct contents **out, const struct contents_options *o, struct
     struct contents *c = sw_calloc(1, sizeof(*c));
     int r;
 
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     c->o = *o;
     c->task = pb_clone(o->task);
-    r = c->task != NULL ? list(c, err) : sw_err_set(err, -ENOMEM, "out of memory");
+    r = list(c, err);
     if (r == 0)
         r = sw_timer_init(&c->next, o->worker->loop, on_next, c, err);
     if (r < 0) {

@@ -43,38 +43,29 @@ static int device_of(struct lookup *l, const Swarm__V1__GenericResource *g, cons
 
 /* ---- scheduled devices ----------------------------------------------------------------------- */
 
-static int add_path(Swarm__V1__HostOptions *o, const char *path)
+static void add_path(Swarm__V1__HostOptions *o, const char *path)
 {
     Swarm__V1__ContainerDevice *d;
 
     for (size_t i = 0; i < o->n_devices; i++) {
         if (strcmp(o->devices[i]->source, path) == 0)
-            return 0; /* the service has chosen its target and permissions */
+            return; /* the service has chosen its target and permissions */
     }
     d = pb_new(&swarm__v1__container_device__descriptor);
-    if (d != NULL && pb_set_string(&d->source, path) == 0 && pb_set_string(&d->target, path) == 0 &&
-        pb_set_string(&d->permissions, "rwm") == 0 && pb_add(&o->n_devices, &o->devices, d) == 0)
-        return 0;
-    pb_free(d);
-    return -ENOMEM;
+    pb_set_string(&d->source, path);
+    pb_set_string(&d->target, path);
+    pb_set_string(&d->permissions, "rwm");
+    pb_add(&o->n_devices, &o->devices, d);
 }
 
-static int add_device(Swarm__V1__ContainerSpec *c, const char *device)
+static void add_device(Swarm__V1__ContainerSpec *c, const char *device)
 {
-    char *name;
-
     if (c->host_options == NULL)
         c->host_options = pb_new(&swarm__v1__host_options__descriptor);
-    if (c->host_options == NULL)
-        return -ENOMEM;
     if (device[0] == '/')
-        return add_path(c->host_options, device);
-    name = sw_strdup(device);
-    if (name != NULL &&
-        pb_add(&c->host_options->n_cdi_devices, &c->host_options->cdi_devices, name) == 0)
-        return 0;
-    sw_free(name);
-    return -ENOMEM;
+        add_path(c->host_options, device);
+    else
+        pb_add(&c->host_options->n_cdi_devices, &c->host_options->cdi_devices, sw_strdup(device));
 }
 
 int devices_add_scheduled(Swarm__V1__ContainerSpec *c, const Swarm__V1__AssignedTask *t,
@@ -95,8 +86,8 @@ int devices_add_scheduled(Swarm__V1__ContainerSpec *c, const Swarm__V1__Assigned
         if (device == NULL && strncmp(g->value, "GPU-", 4) == 0)
             log_warn("no CDI device matches the GPU, so the task gets only its name gpu=%s task=%s",
                      g->value, t->id);
-        if (device != NULL && add_device(c, device) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
+        if (device != NULL)
+            add_device(c, device);
     }
     return 0;
 }
@@ -112,7 +103,7 @@ static int add_paths_of(struct lookup *l, const char *device, struct sw_strs *ou
         return err->code;
     else
         cdi_device_nodes(l->cdi, device, out);
-    return sw_strs_failed(out) ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    return 0;
 }
 
 static bool contains(const char *dir, const char *path)

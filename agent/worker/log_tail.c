@@ -63,7 +63,7 @@ struct log_tail *log_tail_read(struct uv_loop_s *loop, const struct ctr *ctr, lo
     struct log_tail *w = sw_calloc(1, sizeof(*w));
     struct sw_err err;
 
-    if (w == NULL || sw_timer_init(&w->deadline, loop, finish, w, &err) < 0 ||
+    if (sw_timer_init(&w->deadline, loop, finish, w, &err) < 0 ||
         ctr_log_open(ctr, &w->log, &o, &err) < 0) {
         log_tail_free(w);
         return NULL;

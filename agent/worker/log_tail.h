@@ -21,7 +21,7 @@ typedef void log_tail_done(void *arg, const char *text);
  * @ctr:  borrowed for the call
  * @done: called once, in a later loop iteration, after LOG_TAIL_MS at the latest
  *
- * Return: the reader, to be released with log_tail_free(); NULL if there is no log or no memory.
+ * Return: the reader, to be released with log_tail_free(); NULL if there is no log.
  */
 struct log_tail *log_tail_read(struct uv_loop_s *loop, const struct ctr *ctr, log_tail_done *done,
                                void *arg);

@@ -30,20 +30,16 @@ static void more(struct reader *r)
     container_log_next(r->log, on_batch, r);
 }
 
-static int fill(Swarm__V1__LogsChunk *c, const struct container_log_entry *entries, size_t n)
+static void fill(Swarm__V1__LogsChunk *c, const struct container_log_entry *entries, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         Swarm__V1__LogMessage *m = pb_new(&swarm__v1__log_message__descriptor);
 
-        if (m == NULL || pb_set_bytes(&m->data, entries[i].p, entries[i].len) < 0 ||
-            pb_add(&c->n_messages, &c->messages, m) < 0) {
-            pb_free(m);
-            return -ENOMEM;
-        }
+        pb_set_bytes(&m->data, entries[i].p, entries[i].len);
+        pb_add(&c->n_messages, &c->messages, m);
         m->stream = entries[i].stream == CONTAINER_STDERR ? 2 : 1;
         m->timestamp_ns = (uint64_t)entries[i].ns;
     }
-    return 0;
 }
 
 static void on_batch(struct container_log *log, int status,
@@ -66,10 +62,10 @@ static void on_batch(struct container_log *log, int status,
         return;
     }
     c = pb_new(&swarm__v1__logs_chunk__descriptor);
-    rc = c != NULL && fill(c, entries, n) == 0 &&
-                 (r->attributes == NULL || pb_set_string(&c->attributes, r->attributes) == 0)
-             ? sw_rpc_stream_send_msg(r->stream, &c->base, &err)
-             : sw_err_set(&err, -ENOMEM, "read the log");
+    fill(c, entries, n);
+    if (r->attributes != NULL)
+        pb_set_string(&c->attributes, r->attributes);
+    rc = sw_rpc_stream_send_msg(r->stream, &c->base, &err);
     if (rc < 0) {
         sw_rpc_stream_fail(r->stream, &err);
         reader_free(r);

@@ -2,7 +2,6 @@
 #include "agent/worker/resources.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,9 +41,8 @@ static int parse_one(const char *item, Swarm__V1__GenericResource *g, struct sw_
     if (equals == NULL || strlen(item) > ITEM_MAX_BYTES || !sw_text_is_utf8(item) ||
         strchr(item, ',') != NULL)
         return sw_err_set(err, SW_E_INVALID, "expected one KIND=COUNT or KIND=NAME");
-    if (pb_set_string(&g->kind, item + strspn(item, " ")) < 0 ||
-        pb_set_string(&g->value, equals + 1 + strspn(equals + 1, " ")) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_set_string(&g->kind, item + strspn(item, " "));
+    pb_set_string(&g->value, equals + 1 + strspn(equals + 1, " "));
     g->kind[strcspn(g->kind, "=")] = '\0';
     cut_trailing_spaces(g->kind);
     cut_trailing_spaces(g->value);
@@ -78,10 +76,7 @@ static int add_item(Swarm__V1__Resources *to, const char *item, struct sw_err *e
 {
     Swarm__V1__GenericResource *g = pb_new(&swarm__v1__generic_resource__descriptor);
 
-    if (g == NULL || pb_add(&to->n_generic, &to->generic, g) < 0) {
-        pb_free(g);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
+    pb_add(&to->n_generic, &to->generic, g);
     if (parse_one(item, g, err) < 0)
         return err->code;
     for (size_t i = 0; i + 1 < to->n_generic; i++) {
@@ -96,8 +91,6 @@ int resources_parse(Swarm__V1__Resources **out, const char *const *items, size_t
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Resources *r = pb_new(&swarm__v1__resources__descriptor);
 
-    if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     for (size_t i = 0; i < n; i++) {
         if (add_item(r, items[i], err) < 0)
             return sw_err_wrap(err, "node-generic-resource \"%.128s\"", items[i]);
@@ -137,20 +130,14 @@ static void put_variable(const Swarm__V1__AssignedTask *t, const char *kind, str
     }
 }
 
-int resources_add_env(Swarm__V1__ContainerSpec *c, const Swarm__V1__AssignedTask *t)
+void resources_add_env(Swarm__V1__ContainerSpec *c, const Swarm__V1__AssignedTask *t)
 {
     for (size_t i = 0; i < t->n_generic; i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-        char *variable;
 
         if (!is_first_of_kind(t, i))
             continue;
         put_variable(t, t->generic[i]->kind, &text);
-        variable = sw_buf_failed(&text) ? NULL : sw_strdup(sw_buf_str(&text));
-        if (variable == NULL || pb_add(&c->n_env, &c->env, variable) < 0) {
-            sw_free(variable);
-            return -ENOMEM;
-        }
+        pb_add(&c->n_env, &c->env, sw_allocated(sw_buf_steal(&text)));
     }
-    return 0;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/worker/translate.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "agent/container/spec/spec.h"
@@ -15,11 +14,6 @@ struct translation {
     const struct template_node *node;
     struct sw_err *err;
 };
-
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
 
 /* ---- templates ------------------------------------------------------------------------------- */
 
@@ -61,30 +55,30 @@ static int fill_all(const struct translation *t, Swarm__V1__ContainerSpec *c)
 
 /* ---- labels and variables from the task ------------------------------------------------------ */
 
-static int add_label(Swarm__V1__ContainerSpec *c, const char *key, const char *value)
+static void add_label(Swarm__V1__ContainerSpec *c, const char *key, const char *value)
 {
     Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
 
-    if (l != NULL && pb_set_string(&l->key, key) == 0 && pb_set_string(&l->value, value) == 0 &&
-        pb_add(&c->n_labels, &c->labels, l) == 0)
-        return 0;
-    pb_free(l);
-    return -ENOMEM;
+    pb_set_string(&l->key, key);
+    pb_set_string(&l->value, value);
+    pb_add(&c->n_labels, &c->labels, l);
 }
 
 /* The label is accepted on the service as well as on its containers. */
-static int inherit_userns(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
+static void inherit_userns(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
 {
     for (size_t i = 0; i < c->n_labels; i++)
         if (strcmp(c->labels[i]->key, SPEC_USERNS_LABEL) == 0)
-            return 0;
-    for (size_t i = 0; i < t->n_service_labels; i++)
-        if (strcmp(t->service_labels[i]->key, SPEC_USERNS_LABEL) == 0)
-            return add_label(c, SPEC_USERNS_LABEL, t->service_labels[i]->value);
-    return 0;
+            return;
+    for (size_t i = 0; i < t->n_service_labels; i++) {
+        if (strcmp(t->service_labels[i]->key, SPEC_USERNS_LABEL) == 0) {
+            add_label(c, SPEC_USERNS_LABEL, t->service_labels[i]->value);
+            return;
+        }
+    }
 }
 
-static int add_task_metadata(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
+static void add_task_metadata(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
 {
     const char *const labels[][2] = {
         { "com.docker.swarm.task", "" },
@@ -94,13 +88,11 @@ static int add_task_metadata(const Swarm__V1__AssignedTask *t, Swarm__V1__Contai
         { "com.docker.swarm.service.id", t->service_id },
         { "com.docker.swarm.service.name", t->service_name },
     };
-    int r = inherit_userns(t, c);
 
-    if (r == 0)
-        r = resources_add_env(c, t);
-    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(labels); i++)
-        r = add_label(c, labels[i][0], labels[i][1]);
-    return r;
+    inherit_userns(t, c);
+    resources_add_env(c, t);
+    for (size_t i = 0; i < SW_ARRAY_LEN(labels); i++)
+        add_label(c, labels[i][0], labels[i][1]);
 }
 
 /* Secrets and configs are fetched separately (contents.h) and are not part of the container's
@@ -116,56 +108,38 @@ static void drop_references(Swarm__V1__ContainerSpec *c)
 /* ---- networks -------------------------------------------------------------------------------- */
 
 /* The options are part of the task's specification; an attachment has only what was allocated. */
-static int copy_driver_opts(const Swarm__V1__TaskSpec *s, Swarm__V1__NetworkAttachment *to)
+static void copy_driver_opts(const Swarm__V1__TaskSpec *s, Swarm__V1__NetworkAttachment *to)
 {
     const Swarm__V1__NetworkAttachmentSpec *from = NULL;
 
     for (size_t i = 0; s != NULL && from == NULL && i < s->n_networks; i++)
         if (s->networks[i]->network == to->network)
             from = s->networks[i];
-    for (size_t i = 0; from != NULL && i < from->n_driver_opts; i++) {
-        void *copy = pb_clone(from->driver_opts[i]);
-
-        if (copy == NULL || pb_add(&to->n_driver_opts, &to->driver_opts, copy) < 0) {
-            pb_free(copy);
-            return -ENOMEM;
-        }
-    }
-    return 0;
+    for (size_t i = 0; from != NULL && i < from->n_driver_opts; i++)
+        pb_add(&to->n_driver_opts, &to->driver_opts, pb_clone(from->driver_opts[i]));
 }
 
-static int copy_networks(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerConfig *b)
+static void copy_networks(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerConfig *b)
 {
     for (size_t i = 0; i < t->n_networks; i++) {
         Swarm__V1__NetworkAttachment *copy = pb_clone(t->networks[i]);
 
-        if (copy == NULL || pb_add(&b->n_networks, &b->networks, copy) < 0) {
-            pb_free(copy);
-            return -ENOMEM;
-        }
-        if (copy_driver_opts(t->spec, copy) < 0)
-            return -ENOMEM;
+        pb_add(&b->n_networks, &b->networks, copy);
+        copy_driver_opts(t->spec, copy);
         if (copy->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__LOCAL) {
             copy->kind = SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY; /* user-defined */
             copy->network = 0; /* the node's instance has a key of its own */
         }
     }
     for (size_t i = 0; i < t->n_ports; i++) {
-        void *copy;
-
         if (t->ports[i]->mode != SWARM__V1__PORT_CONFIG__MODE__HOST)
             continue; /* published by the routing mesh */
-        copy = pb_clone(t->ports[i]);
-        if (copy == NULL || pb_add(&b->n_ports, &b->ports, copy) < 0) {
-            pb_free(copy);
-            return -ENOMEM;
-        }
+        pb_add(&b->n_ports, &b->ports, pb_clone(t->ports[i]));
     }
     b->ports_at_start = t->in_place && b->n_ports > 0;
-    return 0;
 }
 
-static int copy(Swarm__V1__ContainerConfig *b, const Swarm__V1__AssignedTask *t)
+static void copy(Swarm__V1__ContainerConfig *b, const Swarm__V1__AssignedTask *t)
 {
     static const Swarm__V1__TaskSpec nothing = SWARM__V1__TASK_SPEC__INIT;
     const Swarm__V1__TaskSpec *s = t->spec != NULL ? t->spec : &nothing;
@@ -175,12 +149,10 @@ static int copy(Swarm__V1__ContainerConfig *b, const Swarm__V1__AssignedTask *t)
                                         : pb_new(&swarm__v1__container_spec__descriptor);
     b->resources = s->resources != NULL ? pb_clone(s->resources) : NULL;
     b->log_driver = s->log_driver != NULL ? pb_clone(s->log_driver) : NULL;
-    if (b->container == NULL || (s->resources != NULL && b->resources == NULL) ||
-        (s->log_driver != NULL && b->log_driver == NULL) || pb_set_string(&b->name, t->name) < 0 ||
-        pb_set_string(&b->owner, TRANSLATE_OWNER) < 0)
-        return -ENOMEM;
+    pb_set_string(&b->name, t->name);
+    pb_set_string(&b->owner, TRANSLATE_OWNER);
     drop_references(b->container);
-    return copy_networks(t, b);
+    copy_networks(t, b);
 }
 
 int translate_task(Swarm__V1__ContainerConfig **out, const Swarm__V1__AssignedTask *t,
@@ -190,12 +162,10 @@ int translate_task(Swarm__V1__ContainerConfig **out, const Swarm__V1__AssignedTa
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ContainerConfig *b = pb_new(&swarm__v1__container_config__descriptor);
 
-    if (b == NULL || copy(b, t) < 0)
-        return no_memory(err);
+    copy(b, t);
     if (fill_all(&tr, b->container) < 0)
         return err->code;
-    if (add_task_metadata(t, b->container) < 0)
-        return no_memory(err);
+    add_task_metadata(t, b->container);
     *out = sw_steal(b);
     return 0;
 }

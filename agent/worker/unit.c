@@ -72,21 +72,14 @@ struct unit *unit_new(struct worker *w, uint64_t key)
     struct unit *u = sw_calloc(1, sizeof(*u));
     struct sw_err err;
 
-    if (u == NULL)
-        return NULL;
     u->w = w;
     u->key = key;
     sw_list_init(&u->unlisted);
     sw_list_init(&u->resource_link);
     sw_list_init(&u->requests);
-    if (sw_timer_init(&u->step, w->o.loop, on_step, u, &err) < 0 ||
-        sw_timer_init(&u->answer, w->o.loop, on_answer, u, &err) < 0 ||
-        sw_map_put(&w->by_key, key, u) < 0) {
-        sw_timer_fini(&u->step);
-        sw_timer_fini(&u->answer);
-        sw_free(u);
-        return NULL;
-    }
+    (void)sw_timer_init(&u->step, w->o.loop, on_step, u, &err);
+    (void)sw_timer_init(&u->answer, w->o.loop, on_answer, u, &err);
+    sw_map_set(&w->by_key, key, u);
     sw_list_push_back(&w->units, &u->link);
     return u;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * unit_exec.c - the executor of a task (agent/task/exec.h). It passes the state machine's
  * operations to the container, and the container's callbacks back to the state machine. */
-#include <errno.h>
 
 #include "agent/worker/policy.h"
 #include "agent/worker/unit.h"
@@ -30,12 +29,13 @@ static int make_ctr(struct unit *u, struct sw_err *err)
     if (devices_add_scheduled(spec->container, task_assigned(u->task), &devices, err) < 0 ||
         policy_check(u->w->o.policy, spec, err) < 0 ||
         devices_check_requested(task_assigned(u->task), &devices, err) < 0 ||
-        check_expected_volume(u, err) < 0 || volume_wait_add(u, spec, err) < 0) {
+        check_expected_volume(u, err) < 0) {
         pb_free(spec);
         return err->code;
     }
+    volume_wait_add(u, spec);
     u->ctr = ctr_new(u->w->o.ctr_table, spec, &unit_ctr_ops, u);
-    return u->ctr != NULL ? 0 : sw_err_set(err, -ENOMEM, "out of memory");
+    return 0;
 }
 
 static void prepare(void *arg, struct task *t)

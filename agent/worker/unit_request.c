@@ -4,7 +4,6 @@
  * As in Docker, a stop only ends the process. The task then completes or fails by its exit code, and
  * the restart policy of its service applies. A container is removed once its task has ended. The
  * task itself stays until the managers delete it. */
-#include <errno.h>
 #include <signal.h>
 
 #include "agent/worker/unit.h"
@@ -135,10 +134,7 @@ int worker_request(struct worker *w, const char *container_id, const struct work
     if (check(u, &i, r, err) < 0)
         return err->code;
     p = sw_calloc(1, sizeof(*p));
-    if (p == NULL || sw_timer_init(&p->deadline, w->o.loop, on_deadline, p, err) < 0) {
-        sw_free(p);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
+    (void)sw_timer_init(&p->deadline, w->o.loop, on_deadline, p, err);
     if (grace_ms < 0)
         grace_ms = task_stop_grace_ns(u->task) / SW_NS_PER_MS;
     p->r = *r;

@@ -5,7 +5,6 @@
  * is stopping, and an exit wakes only the tasks that wait for it. */
 #include "agent/worker/volume_wait.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "agent/worker/unit.h"
@@ -46,7 +45,7 @@ static bool is_writable(const Swarm__V1__Mount *m)
 }
 
 /* Unrelated services often bind the same path, such as the API socket, so the name of a bind mount
- * includes the service's. Return: returned; NULL if there is no memory. */
+ * includes the service's. Release it with sw_free(). */
 static char *name_of(const struct unit *u, const Swarm__V1__Mount *m)
 {
     const Swarm__V1__AssignedTask *t = u->task != NULL ? task_assigned(u->task) : u->old_task;
@@ -69,31 +68,23 @@ static struct written_volume *volume_get(struct worker *w, const char *name)
     if (v != NULL)
         return v;
     v = sw_calloc(1, sizeof(*v));
-    if (v == NULL)
-        return NULL;
     sw_list_init(&v->mounts);
     sw_list_init(&v->stopping);
     v->name = sw_strdup(name);
-    if (v->name == NULL || sw_strmap_put(&w->volumes, v->name, v) < 0) {
-        volume_free(v);
-        return NULL;
-    }
+    sw_strmap_set(&w->volumes, v->name, v);
     return v;
 }
 
-static int add_mount(struct volume_user *user, const Swarm__V1__Mount *mount)
+static void add_mount(struct volume_user *user, const Swarm__V1__Mount *mount)
 {
     SW_CLEANUP(sw_free_ptr) char *name = name_of(user->unit, mount);
     struct volume_mount *m = &user->mounts[user->n_mounts];
 
-    m->volume = name != NULL ? volume_get(user->unit->w, name) : NULL;
-    if (m->volume == NULL)
-        return -ENOMEM;
+    m->volume = volume_get(user->unit->w, name);
     m->user = user;
     sw_list_init(&m->stopping);
     sw_list_push_back(&m->volume->mounts, &m->link);
     user->n_mounts++;
-    return 0;
 }
 
 static void release_waiters(struct volume_user *user)
@@ -116,34 +107,27 @@ static void on_deadline(void *arg)
     release_waiters(user);
 }
 
-int volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec, struct sw_err *err)
+void volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec)
 {
     const Swarm__V1__ContainerSpec *c = spec->container;
     struct volume_user *user;
+    struct sw_err ignored;
     size_t n = 0;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++)
         n += is_writable(c->mounts[i]);
     if (n == 0)
-        return 0;
+        return;
     user = sw_calloc(1, sizeof(*user) + n * sizeof(user->mounts[0]));
-    if (user == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     user->unit = u;
     sw_list_init(&user->waiters);
     sw_list_init(&user->waiting);
-    if (sw_timer_init(&user->deadline, u->w->o.loop, on_deadline, user, err) < 0) {
-        sw_free(user);
-        return err->code;
-    }
+    (void)sw_timer_init(&user->deadline, u->w->o.loop, on_deadline, user, &ignored);
     u->volumes = user;
     for (size_t i = 0; i < c->n_mounts; i++) {
-        if (is_writable(c->mounts[i]) && add_mount(user, c->mounts[i]) < 0) {
-            volume_wait_remove(u);
-            return sw_err_set(err, -ENOMEM, "out of memory");
-        }
+        if (is_writable(c->mounts[i]))
+            add_mount(user, c->mounts[i]);
     }
-    return 0;
 }
 
 void volume_wait_remove(struct unit *u)

@@ -34,10 +34,8 @@ struct volume_user; /* opaque: the writable volumes of one task */
  * volume_wait_add() - register the writable volumes and bind mounts of a task, once
  * @u:    borrowed; u->volumes is set if there are any. Release with volume_wait_remove()
  * @spec: its container, with templates expanded; the names are copied
- *
- * Return: 0 or -ENOMEM.
  */
-int volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec, struct sw_err *err);
+void volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec);
 
 /** volume_wait_remove() - unregister @u and wake the tasks that wait for it. */
 void volume_wait_remove(struct unit *u);

@@ -31,8 +31,7 @@ int worker_new(struct worker **out, const struct worker_options *o, struct sw_er
     sw_map_init(&w->volumes);
     w->hostname = sw_strdup(o->hostname);
     (void)uname(&w->machine);
-    r = w->hostname == NULL ? sw_err_set(err, -ENOMEM, "create the worker")
-                            : sw_timer_init(&w->forget_limit, o->loop, on_forget_limit, w, err);
+    r = sw_timer_init(&w->forget_limit, o->loop, on_forget_limit, w, err);
     if (r == 0)
         r = sw_timer_init(&w->forget_more, o->loop, forget_some, w, err);
     if (r == 0)
@@ -96,14 +95,7 @@ static void assign_one(struct worker *w, const Swarm__V1__AssignedTask *t)
     /* On a full disk the task is refused, with that reason, before it has a container. */
     (void)db_put(&w->db, t);
     u = unit_new(w, t->key);
-    if (u != NULL)
-        u->task = task_new(t, &unit_ops, u, NULL);
-    if (u == NULL || u->task == NULL) {
-        log_error("no memory for task=%s", t->id);
-        if (u != NULL)
-            unit_free(u);
-        return;
-    }
+    u->task = task_new(t, &unit_ops, u, NULL);
     unit_run(u);
 }
 

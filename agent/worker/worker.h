@@ -79,7 +79,7 @@ struct worker_request {
 };
 /** worker_request() - begin @r, which is copied, for the container with the full ID @container_id.
  * Return: 0; SW_E_NOT_FOUND; SW_E_NOT_MODIFIED for a stop of one that is not running; SW_E_CONFLICT
- * for a removal of one that is, without force; -ENOMEM. */
+ * for a removal of one that is, without force. */
 int worker_request(struct worker *w, const char *container_id, const struct worker_request *r,
                    struct sw_err *err);
 

@@ -26,8 +26,7 @@ char *sw_base64_encode(const uint8_t *p, size_t n)
 {
     char *out = sw_malloc(SW_BASE64_SIZE(n));
 
-    if (out != NULL)
-        sw_base64_format(p, n, out);
+    sw_base64_format(p, n, out);
     return out;
 }
 

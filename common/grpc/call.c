@@ -13,8 +13,6 @@ struct grpc_call *call_new(struct grpc *g)
 {
     struct grpc_call *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL)
-        return NULL;
     c->g = g;
     sw_list_push_back(&g->calls, &c->link);
     sw_list_init(&c->ready);
@@ -55,7 +53,7 @@ void call_over(struct grpc_call *c, int status, const char *text)
     c->ended = true;
     c->status = status;
     sw_free(c->text);
-    c->text = sw_strdup(text); /* if this fails, the user gets only the status */
+    c->text = sw_strdup(text);
     if (c->user)
         call_ready(c);
 }
@@ -124,7 +122,7 @@ void call_answered(struct grpc_call *c)
     long n = status != NULL ? strtol(status, &end, 10) : -1;
 
     if (n >= 0 && n < 100 && end != status && *end == '\0')
-        call_over(c, (int)n, unescaped != NULL ? unescaped : "");
+        call_over(c, (int)n, unescaped);
     else if (http != NULL && strcmp(http, "200") != 0)
         call_over(c, strcmp(http, "404") == 0 ? GRPC_UNIMPLEMENTED : GRPC_UNKNOWN,
                   "the call was refused with an HTTP error status");

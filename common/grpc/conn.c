@@ -165,8 +165,6 @@ static int on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, 
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST)
         return 0;
     c = call_new(g);
-    if (c == NULL)
-        return no_memory(g);
     c->id = frame->hd.stream_id;
     c->open = true;
     c->fresh = true;
@@ -379,8 +377,6 @@ int grpc_new(struct grpc **out, struct uv_loop_s *loop, bool server, const struc
 {
     struct grpc *g = sw_calloc(1, sizeof(*g));
 
-    if (g == NULL)
-        return sw_err_set(err, -ENOMEM, "start gRPC");
     g->ops = ops;
     g->arg = arg;
     g->server = server;

@@ -4,6 +4,7 @@
  * The entries are stored back to back in one buffer: struct record, key, NUL, value, NUL.
  *
  * Source: grpc/doc/PROTOCOL-HTTP2.md, "Custom-Metadata" and "Status-Message". */
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -46,9 +47,7 @@ static void put_binary(struct sw_buf *b, const uint8_t *key, size_t key_len, con
 
         to = comma != NULL ? (size_t)(comma - value) : len;
         text = sw_strndup((const char *)value + from, to - from);
-        if (text == NULL)
-            b->failed = true;
-        else if (sw_base64_decode(text, &bytes, &n, &err) == 0)
+        if (sw_base64_decode(text, &bytes, &n, &err) == 0)
             put(b, key, key_len, bytes != NULL ? (const void *)bytes : "", n);
         else if (err.code != SW_E_INVALID)
             b->failed = true;
@@ -85,15 +84,16 @@ const char *meta_get(const struct sw_buf *b, const char *key, size_t nth, size_t
 
 char *meta_escape(const char *text)
 {
-    struct sw_buf b = SW_BUF_INIT;
+    char *out = sw_malloc(3 * strlen(text) + 1);
+    char *to = out;
 
-    sw_buf_puts(&b, "");
     for (; *text != '\0'; text++)
         if (*text >= ' ' && *text <= '~' && *text != '%')
-            sw_buf_putc(&b, *text);
+            *to++ = *text;
         else
-            sw_buf_printf(&b, "%%%02X", (unsigned)(unsigned char)*text);
-    return sw_buf_steal(&b);
+            to += snprintf(to, sizeof("%FF"), "%%%02X", (unsigned)(unsigned char)*text);
+    *to = '\0';
+    return out;
 }
 
 static int digit(char c)
@@ -109,7 +109,7 @@ char *meta_unescape(const char *text)
     char *out = sw_strdup(text);
     char *to = out;
 
-    for (const char *s = out; s != NULL && *s != '\0'; s++) {
+    for (const char *s = out; *s != '\0'; s++) {
         int high = *s == '%' ? digit(s[1]) : -1;
         int low = high >= 0 ? digit(s[2]) : -1;
 
@@ -120,7 +120,6 @@ char *meta_unescape(const char *text)
         *to++ = (char)(high << 4 | low);
         s += 2;
     }
-    if (to != NULL)
-        *to = '\0';
+    *to = '\0';
     return out;
 }

@@ -131,7 +131,7 @@ const char *meta_get(const struct sw_buf *b, const char *key, size_t nth, size_t
 /** meta_is_binary() - does the key end in "-bin"? */
 bool meta_is_binary(const char *key);
 /** meta_escape() - percent-encode @text for grpc-message. Return: a string to release with
- * sw_free(); NULL if out of memory. */
+ * sw_free(). */
 char *meta_escape(const char *text);
 /** meta_unescape() - the inverse of meta_escape(), with the same result. Invalid escapes are kept
  * unchanged. */

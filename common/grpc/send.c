@@ -155,7 +155,6 @@ void send_status(struct grpc_call *c, int status, const char *text, const void *
     if (!c->open || c->out_end || c->g->broken)
         return;
     c->answer = status;
-    /* if this fails, only the status is sent */
     c->answer_text = meta_escape(text != NULL ? text : "");
     c->details = details != NULL ? sw_base64_encode(details, n) : NULL;
     c->out_end = true;
@@ -203,9 +202,8 @@ static int check(const char *path, const struct grpc_meta *meta, size_t n, struc
     return 0;
 }
 
-/* Converts @meta to headers. @base64 receives the encoded binary values, which the caller frees.
- * Return: false if out of memory. */
-static bool fill(nghttp2_nv *nv, char **base64, const struct grpc_meta *meta, size_t n)
+/* Converts @meta to headers. @base64 receives the encoded binary values, which the caller frees. */
+static void fill(nghttp2_nv *nv, char **base64, const struct grpc_meta *meta, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         if (!meta_is_binary(meta[i].key)) {
@@ -213,11 +211,8 @@ static bool fill(nghttp2_nv *nv, char **base64, const struct grpc_meta *meta, si
             continue;
         }
         base64[i] = sw_base64_encode(meta[i].value, meta[i].len);
-        if (base64[i] == NULL)
-            return false;
         nv[i] = text_header(meta[i].key, base64[i]);
     }
-    return true;
 }
 
 static int32_t submit(struct grpc_call *c, const char *path, const struct grpc_meta *meta, size_t n)
@@ -233,13 +228,12 @@ static int32_t submit(struct grpc_call *c, const char *path, const struct grpc_m
     const nghttp2_data_provider provider = { .read_callback = send_read };
     SW_CLEANUP(sw_free_ptr) nghttp2_nv *nv = sw_malloc((SW_ARRAY_LEN(own) + n) * sizeof(*nv));
     char **base64 = sw_calloc(n + 1, sizeof(*base64));
-    int32_t id = NGHTTP2_ERR_NOMEM;
+    int32_t id;
 
-    if (nv != NULL && base64 != NULL && fill(nv + SW_ARRAY_LEN(own), base64, meta, n)) {
-        memcpy(nv, own, sizeof(own));
-        id = nghttp2_submit_request(c->g->http2, NULL, nv, SW_ARRAY_LEN(own) + n, &provider, c);
-    }
-    for (size_t i = 0; base64 != NULL && i < n; i++)
+    fill(nv + SW_ARRAY_LEN(own), base64, meta, n);
+    memcpy(nv, own, sizeof(own));
+    id = nghttp2_submit_request(c->g->http2, NULL, nv, SW_ARRAY_LEN(own) + n, &provider, c);
+    for (size_t i = 0; i < n; i++)
         sw_free(base64[i]);
     sw_free(base64);
     return id;
@@ -260,8 +254,6 @@ int grpc_call_new(struct grpc_call **out, struct grpc *g, const char *path,
     if (r < 0)
         return r;
     c = call_new(g);
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "call %s", path);
     id = submit(c, path, meta, n_meta);
     if (id < 0) {
         call_free(c);

@@ -35,11 +35,7 @@ void deadline_on_connection(void *cls, struct MHD_Connection *mhd, void **contex
         return;
     }
     t = sw_calloc(1, sizeof(*t));
-    if (t == NULL || sw_timer_init(t, s->loop, shutdown_connection, mhd, &err) < 0) {
-        sw_free(t);
-        shutdown_connection(mhd);
-        return;
-    }
+    (void)sw_timer_init(t, s->loop, shutdown_connection, mhd, &err);
     sw_timer_start(t, s->opt.request_ms);
     *context = t;
 }

@@ -33,9 +33,7 @@ void http_router_observe(struct http_router *r, const struct http_observer *obse
  * @value: copied; NULL only removes the header
  *
  * Call it from begin(): it invalidates what http_header() and http_headers() have returned.
- *
- * Return: 0; -ENOMEM, in which case the header is removed but not added.
  */
-int http_replace_request_header(struct http_request *req, const char *name, const char *value);
+void http_replace_request_header(struct http_request *req, const char *name, const char *value);
 
 #endif

@@ -62,8 +62,6 @@ int peer_remember(struct http_server *s, int fd, const struct http_peer *peer, s
     if (fstat(fd, &st) < 0)
         return sw_err_errno(err, errno, "examine the connection");
     a = sw_malloc(sizeof(*a));
-    if (a == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     peer_forget(s, fd);
     *a = (struct adopted_peer){ .fd = fd, .inode = st.st_ino, .peer = *peer };
     sw_list_push_back(&s->adopted_peers, &a->link);

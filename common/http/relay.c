@@ -121,8 +121,6 @@ int http_relay(struct http_request *req, struct uv_loop_s *loop, const struct ht
     };
     struct relay *r = sw_calloc(1, sizeof(*r));
 
-    if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "relay an answer");
     *r = (struct relay){ .req = req, .ops = ops, .arg = arg };
     if (http_call_start(&r->call, loop, &opt, &call_ops, r, err) < 0) {
         sw_free(r);

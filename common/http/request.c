@@ -411,7 +411,7 @@ bool http_refuse(struct http_request *req)
 
 /* ---- the transport's side ------------------------------------------------------------------ */
 
-static int copy_headers(struct http_request *req, const struct http_exchange_head *head)
+static void copy_headers(struct http_request *req, const struct http_exchange_head *head)
 {
     size_t size = head->n_headers * sizeof(*req->headers);
     char *text;
@@ -419,8 +419,6 @@ static int copy_headers(struct http_request *req, const struct http_exchange_hea
     for (size_t i = 0; i < head->n_headers; i++)
         size += strlen(head->headers[i].name) + strlen(head->headers[i].value) + 2;
     req->headers = sw_malloc(size + 1);
-    if (req->headers == NULL)
-        return -ENOMEM;
     text = (char *)(req->headers + head->n_headers);
     for (size_t i = 0; i < head->n_headers; i++) {
         req->headers[i].name = strcpy(text, head->headers[i].name);
@@ -429,10 +427,9 @@ static int copy_headers(struct http_request *req, const struct http_exchange_hea
         text += strlen(text) + 1;
     }
     req->n_headers = head->n_headers;
-    return 0;
 }
 
-int http_replace_request_header(struct http_request *req, const char *name, const char *value)
+void http_replace_request_header(struct http_request *req, const char *name, const char *value)
 {
     SW_CLEANUP(sw_free_ptr) struct http_header *list = NULL;
     struct http_header *old = req->headers;
@@ -443,20 +440,13 @@ int http_replace_request_header(struct http_request *req, const char *name, cons
             old[n++] = old[i];
     req->n_headers = n;
     if (value == NULL)
-        return 0;
+        return;
     list = sw_calloc(n + 1, sizeof(*list));
-    if (list == NULL)
-        return -ENOMEM;
     /* It comes first, because the next server may ignore headers beyond a limit. */
     list[0] = (struct http_header){ name, value };
     memcpy(list + 1, old, n * sizeof(*list));
-    if (copy_headers(req, &(struct http_exchange_head){ .headers = list, .n_headers = n + 1 }) <
-        0) {
-        req->headers = old;
-        return -ENOMEM;
-    }
+    copy_headers(req, &(struct http_exchange_head){ .headers = list, .n_headers = n + 1 });
     sw_free(old);
-    return 0;
 }
 
 void request_call(struct http_request *req)
@@ -503,10 +493,7 @@ int http_exchange_new(struct http_request **out, struct http_router *router,
         return sw_err_set(err, -ENOMEM, "receive request");
     req->method = sw_strdup(head->method);
     req->target = sw_strdup(head->target);
-    if (req->method == NULL || req->target == NULL || copy_headers(req, head) < 0) {
-        request_free(req);
-        return sw_err_set(err, -ENOMEM, "receive request");
-    }
+    copy_headers(req, head);
     req->router = router;
     req->ops = ops;
     req->transport = transport;

@@ -179,7 +179,7 @@ json_t *codec_write(const struct codec *c, const void *msg)
     if (msg == NULL)
         return NULL;
     o = json_object();
-    if (o != NULL && codec_write_into(c, msg, o) < 0) {
+    if (codec_write_into(c, msg, o) < 0) {
         json_decref(o);
         return NULL;
     }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/json/container.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/json/table.h"
@@ -72,8 +71,8 @@ static int read_subpath(void *msg, const json_t *v, struct sw_err *err)
             err, SW_E_INVALID,
             "invalid mount config: subpath must be a relative path within the volume");
     m->subpath_enabled = m->type == SWARM__V1__MOUNT__TYPE__VOLUME;
-    return pb_set_string(&m->volume_subpath, path) < 0 ? sw_err_set(err, -ENOMEM, "out of memory")
-                                                       : 0;
+    pb_set_string(&m->volume_subpath, path);
+    return 0;
 }
 
 static int write_subpath(const void *msg, json_t *o, const char *name)
@@ -117,8 +116,7 @@ static int read_tmpfs_options(void *msg, const json_t *v, struct sw_err *err)
             (strcmp(name, "exec") != 0 && strcmp(name, "noexec") != 0))
             return sw_err_set(err, SW_E_INVALID,
                               "invalid mount config for type \"tmpfs\": invalid option: %s", name);
-        if (pb_set_string(&m->tmpfs_options, name) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
+        pb_set_string(&m->tmpfs_options, name);
     }
     return 0;
 }

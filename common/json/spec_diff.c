@@ -101,20 +101,19 @@ static bool is_equal(const json_t *a, const json_t *b)
 }
 
 /* Return: a copy of @v without the empty members of its objects. */
-static json_t *without_empty(struct diff *d, const json_t *v)
+static json_t *without_empty(const json_t *v)
 {
     json_t *copy = json_is_object(v) ? json_object() : json_incref(unconst(v));
     const char *name;
     json_t *member;
 
-    d->failed |= copy == NULL;
     json_object_foreach(unconst(v), name, member)
     {
         json_auto_t *kept =
-            rule_of(name)->kind == KIND_MAP ? json_incref(member) : without_empty(d, member);
+            rule_of(name)->kind == KIND_MAP ? json_incref(member) : without_empty(member);
 
         if (!is_empty(kept))
-            d->failed |= json_object_set(copy, name, kept) < 0;
+            (void)json_object_set(copy, name, kept);
     }
     return copy;
 }
@@ -132,17 +131,14 @@ static int by_text(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Return: the sorted keys of both objects, ending with NULL, for sw_free(); NULL on failure. */
-static const char **keys_of(struct diff *d, const json_t *a, const json_t *b)
+/* Return: the sorted keys of both objects, ending with NULL, for sw_free(). */
+static const char **keys_of(const json_t *a, const json_t *b)
 {
     const char **keys = sw_calloc(json_object_size(a) + json_object_size(b) + 1, sizeof(*keys));
     const char *key;
     json_t *value;
     size_t n = 0;
 
-    d->failed |= keys == NULL;
-    if (keys == NULL)
-        return NULL;
     json_object_foreach(unconst(a), key, value) keys[n++] = key;
     json_object_foreach(unconst(b), key, value)
     {
@@ -159,7 +155,7 @@ static void compare(struct diff *d, const char *path, const json_t *a, const jso
 static void compare_members(struct diff *d, const char *path, enum kind kind, const json_t *a,
                             const json_t *b)
 {
-    SW_CLEANUP(sw_free_ptr) const char **keys = keys_of(d, a, b);
+    SW_CLEANUP(sw_free_ptr) const char **keys = keys_of(a, b);
 
     for (const char **key = keys; !d->failed && *key != NULL; key++) {
         const json_t *was = json_object_get(a, *key);
@@ -169,9 +165,7 @@ static void compare_members(struct diff *d, const char *path, enum kind kind, co
                           ? sw_asprintf("%s%s%s", path, path[0] != '\0' ? "." : "", *key)
                           : sw_asprintf("%s[%s]", path, *key);
 
-        if (inner == NULL)
-            d->failed = true;
-        else if (kind == KIND_PLAIN || (json_is_object(was) && json_is_object(is)))
+        if (kind == KIND_PLAIN || (json_is_object(was) && json_is_object(is)))
             compare(d, inner, was, is);
         else
             compare_whole(d, kind == KIND_SET ? path : inner, was, is);
@@ -181,7 +175,7 @@ static void compare_members(struct diff *d, const char *path, enum kind kind, co
 /* Adds one entry of a list to @index under its key. */
 static void index_entry(struct diff *d, json_t *index, const struct rule *r, const json_t *entry)
 {
-    json_auto_t *value = without_empty(d, entry);
+    json_auto_t *value = without_empty(entry);
     SW_CLEANUP(sw_buf_fini) struct sw_buf key = SW_BUF_INIT;
     const json_t *id = r->key != NULL ? json_object_get(value, r->key) : value;
     const char *text = json_string_value(r->subkey != NULL ? json_object_get(id, r->subkey) : id);
@@ -211,24 +205,22 @@ static json_t *index_list(struct diff *d, const struct rule *r, const json_t *li
 {
     json_t *index = json_object();
 
-    d->failed |= index == NULL;
     for (size_t i = 0; i < json_array_size(list); i++)
         index_entry(d, index, r, json_array_get(list, i));
     return index;
 }
 
 /* Return: a new array of the keys of @index that @other has too. */
-static json_t *common_keys(struct diff *d, const json_t *index, const json_t *other)
+static json_t *common_keys(const json_t *index, const json_t *other)
 {
     json_t *keys = json_array();
     const char *key;
     json_t *value;
 
-    d->failed |= keys == NULL;
     json_object_foreach(unconst(index), key, value)
     {
         if (json_object_get(other, key) != NULL)
-            d->failed |= json_array_append_new(keys, json_string(key)) < 0;
+            (void)json_array_append_new(keys, json_string(key));
     }
     return keys;
 }
@@ -240,8 +232,8 @@ static void compare_lists(struct diff *d, const char *path, const struct rule *r
     json_auto_t *is = index_list(d, r, b);
 
     if (r->kind == KIND_SEQUENCE) {
-        json_auto_t *old_order = common_keys(d, was, is);
-        json_auto_t *new_order = common_keys(d, is, was);
+        json_auto_t *old_order = common_keys(was, is);
+        json_auto_t *new_order = common_keys(is, was);
 
         compare_whole(d, path, old_order, new_order);
     }
@@ -269,8 +261,7 @@ json_t *spec_diff(const json_t *before, const json_t *after)
 {
     struct diff d = { .changes = json_array() };
 
-    if (d.changes != NULL)
-        compare(&d, "", before, after);
+    compare(&d, "", before, after);
     if (!d.failed)
         return d.changes;
     json_decref(d.changes);

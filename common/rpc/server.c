@@ -349,11 +349,6 @@ static void enqueue(struct sw_rpc_server *s, struct transport *t, const char *ad
 {
     struct queued *q = sw_malloc(sizeof(*q));
 
-    if (q == NULL) {
-        t->ops->close(t, false);
-        log_warn("connection lost address=%s reason=\"out of memory\"", address);
-        return;
-    }
     q->transport = t;
     (void)snprintf(q->address, sizeof(q->address), "%s", address);
     sw_list_push_back(&s->queue, &q->link);
@@ -583,8 +578,6 @@ static struct budgets *budgets_new(const struct sw_rpc_limits *limits)
     unsigned per_second = limits->per_second != 0 ? limits->per_second : 20;
     struct budgets *b = sw_calloc(1, sizeof(*b));
 
-    if (b == NULL)
-        return NULL;
     b->tokens.max = limits->token_failures != 0 ? limits->token_failures : 10;
     b->tokens.drain_ms = TOKEN_DRAIN_MS;
     b->conns.max = BURST_S * per_second;
@@ -602,8 +595,7 @@ static struct sw_rpc_server *server_new(const struct sw_rpc_listen *o, bool is_u
     if (o->limits != NULL)
         s->limits = *o->limits;
     s->budgets = is_unix ? NULL : budgets_new(&s->limits);
-    if ((!is_unix && s->budgets == NULL) ||
-        sw_timer_init(&s->pause, o->loop, on_pause_over, s, err) < 0 ||
+    if (sw_timer_init(&s->pause, o->loop, on_pause_over, s, err) < 0 ||
         rpc_intake_init(&s->intake, o->loop, err) < 0) {
         sw_timer_fini(&s->pause);
         sw_free(s->budgets);

@@ -5,7 +5,6 @@
  *
  * A whole response ends the tunnel in NO_RESPONSE. An error or the departure of the HTTP client
  * ends it in any state. */
-#include <errno.h>
 #include <string.h>
 #include <strings.h>
 
@@ -225,14 +224,13 @@ static int send_request(struct client *c, struct sw_err *err)
     Swarm__V1__TunnelRequest *m = pb_new(&swarm__v1__tunnel_request__descriptor);
     size_t len;
 
-    if (m == NULL || pb_set_string(&m->method, http_method(c->req)) < 0 ||
-        pb_set_string(&m->target, http_target(c->req)) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_set_string(&m->method, http_method(c->req));
+    pb_set_string(&m->target, http_target(c->req));
     for (const char *const *name = c->o.headers; *name != NULL; name++) {
         const char *value = http_header(c->req, *name);
 
-        if (value != NULL && tunnel_add_header(&m->n_headers, &m->headers, *name, value) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
+        if (value != NULL)
+            tunnel_add_header(&m->n_headers, &m->headers, *name, value);
     }
     (void)http_body(c->req, &len);
     m->body_length = c->whole_body ? (int64_t)len : http_body_length(c->req);
@@ -249,11 +247,6 @@ void tunnel_request(struct http_request *req, const struct tunnel_options *o)
     };
     struct sw_err err;
 
-    if (c == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "out of memory");
-        o->failed(o->arg, req, TUNNEL_NOT_ACCEPTED, &err);
-        return;
-    }
     *c = (struct client){ .o = *o, .req = req, .whole_body = http_has_whole_body(req) };
     if (sw_timer_init(&c->accept_deadline, o->loop, on_accept_deadline, c, &err) < 0 ||
         sw_rpc_stream_open(&c->stream, o->conn, &open, &err) < 0 || send_request(c, &err) < 0) {

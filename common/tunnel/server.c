@@ -3,7 +3,6 @@
  *
  * A struct server lives until the handler has finished its request, which may be long after the
  * stream has closed. */
-#include <errno.h>
 
 #include "common/base/alloc.h"
 #include "common/http/exchange.h"
@@ -50,13 +49,13 @@ static int send_response(struct server *s, const struct http_answer_head *head, 
     Swarm__V1__TunnelResponse *m = pb_new(&swarm__v1__tunnel_response__descriptor);
     /* A long body is streamed, so that the client's back pressure applies to it. */
     const bool whole = head->kind == HTTP_ANSWER_WHOLE && head->len <= TUNNEL_PIECE_MAX;
-    int r = m != NULL ? 0 : -ENOMEM;
+    int r;
 
-    for (size_t i = 0; r == 0 && i < head->n_headers; i++)
-        r = tunnel_add_header(&m->n_headers, &m->headers, head->headers[i].name,
-                              head->headers[i].value);
-    if (r < 0 || (whole && pb_set_bytes(&m->body, head->body, head->len) < 0))
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    for (size_t i = 0; i < head->n_headers; i++)
+        tunnel_add_header(&m->n_headers, &m->headers, head->headers[i].name,
+                          head->headers[i].value);
+    if (whole)
+        pb_set_bytes(&m->body, head->body, head->len);
     m->status = (uint32_t)head->status;
     m->kind = whole                              ? SWARM__V1__TUNNEL_RESPONSE__KIND__WHOLE
               : head->kind == HTTP_ANSWER_HIJACK ? SWARM__V1__TUNNEL_RESPONSE__KIND__HIJACK
@@ -199,12 +198,7 @@ void tunnel_serve(struct sw_rpc_stream *stream, struct uv_loop_s *loop, struct h
     struct server *s = sw_calloc(1, sizeof(*s));
     struct sw_err err;
 
-    if (s == NULL || sw_timer_init(&s->report_gone, loop, on_report_gone, s, &err) < 0) {
-        sw_free(s);
-        (void)sw_err_set(&err, -ENOMEM, "out of memory");
-        sw_rpc_stream_fail(stream, &err);
-        return;
-    }
+    (void)sw_timer_init(&s->report_gone, loop, on_report_gone, s, &err);
     s->router = router;
     s->stream = stream;
     sw_rpc_stream_set_cb(stream, &cb, s);

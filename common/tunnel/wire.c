@@ -1,21 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/tunnel/wire.h"
 
-#include <errno.h>
-
 #include "proto/pb.h"
 
-int tunnel_add_header(size_t *n, Swarm__V1__TunnelHeader ***headers, const char *name,
-                      const char *value)
+void tunnel_add_header(size_t *n, Swarm__V1__TunnelHeader ***headers, const char *name,
+                       const char *value)
 {
     Swarm__V1__TunnelHeader *h = pb_new(&swarm__v1__tunnel_header__descriptor);
 
-    if (h == NULL || pb_set_string(&h->name, name) < 0 || pb_set_string(&h->value, value) < 0 ||
-        pb_add(n, headers, h) < 0) {
-        pb_free(h);
-        return -ENOMEM;
-    }
-    return 0;
+    pb_set_string(&h->name, name);
+    pb_set_string(&h->value, value);
+    pb_add(n, headers, h);
 }
 
 int tunnel_send_data(struct sw_rpc_stream *stream, const void *data, size_t len, struct sw_err *err)

@@ -9,9 +9,9 @@
 #define TUNNEL_HEADERS_MAX 24            /* in a request or a response */
 #define TUNNEL_PIECE_MAX   (64u * 1024u) /* bytes of one raw message */
 
-/** tunnel_add_header() - append a copy of a header to a repeated field. Return: 0; -ENOMEM. */
-int tunnel_add_header(size_t *n, Swarm__V1__TunnelHeader ***headers, const char *name,
-                      const char *value);
+/** tunnel_add_header() - append a copy of a header to a repeated field. */
+void tunnel_add_header(size_t *n, Swarm__V1__TunnelHeader ***headers, const char *name,
+                       const char *value);
 /** tunnel_send_data() - send @data as raw messages; nothing if @len is 0. Return: as
  * sw_rpc_stream_send(). */
 int tunnel_send_data(struct sw_rpc_stream *stream, const void *data, size_t len,

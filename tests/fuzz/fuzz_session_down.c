@@ -31,18 +31,16 @@ static void start_session(struct table_receiver *tables, struct task_receiver *t
 
     task_receiver_reset(tasks);
     if (request != NULL)
-        (void)table_receiver_open(tables, request);
+        table_receiver_open(tables, request);
     pb_free(request);
 }
 
 static void take_slices(struct task_receiver *tasks)
 {
-    struct sw_err err;
-
     while (task_receiver_has_slice(tasks)) {
         struct task_slice slice = { 0 };
 
-        (void)task_receiver_slice(tasks, &slice, &err);
+        task_receiver_slice(tasks, &slice);
         assert(slice.assignments.n_tasks + slice.assignments.n_removed <= TASK_SLICE_MAX);
         pb_free(pb_clone(&slice.assignments)); /* reads every field */
         task_slice_fini(&slice);

@@ -120,10 +120,8 @@ static json_t *peers_json(const struct net *net, uint64_t key)
 {
     json_t *peers = json_array();
 
-    if (net_table_nodes(net, key, add_peer, peers) == 0)
-        return peers;
-    json_decref(peers);
-    return NULL;
+    net_table_nodes(net, key, add_peer, peers);
+    return peers;
 }
 
 void api_overlay_add_members(const struct agent_api *a, json_t *network)

@@ -90,16 +90,10 @@ static int cont_new(struct kern *k, const struct kern_spec *s, struct kern_cont 
     memcpy(c->mac, a->mac, sizeof(c->mac));
     c->id = sw_strdup(a->container_id);
     c->result.ports = sw_memdup(a->ports, a->n_ports * sizeof(*a->ports));
-    if (c->id == NULL || (a->n_ports > 0 && c->result.ports == NULL)) {
-        sw_free(c->id);
-        sw_free(c->result.ports);
-        sw_free(c);
-        return sw_err_set(err, -ENOMEM, "attach");
-    }
     c->result.n_ports = a->n_ports;
     r = cont_networks(k, c, a, err);
-    if (r == 0 && sw_strmap_put(&k->conts, c->id, c) < 0)
-        r = sw_err_set(err, -ENOMEM, "attach");
+    if (r == 0)
+        sw_strmap_set(&k->conts, c->id, c);
     *out = c; /* also after these failures: the caller undoes them */
     return r;
 }
@@ -313,8 +307,7 @@ static int cont_node_rules(struct kern *k, struct sw_err *err)
  * namespace is reused, and adoption would take them for working ones. */
 static bool may_have_detached_links(const struct kern *k, const struct kern_spec *s)
 {
-    return s->adopt || sw_strs_failed(&k->detached) ||
-           sw_strs_has(&k->detached, s->a->container_id);
+    return s->adopt || sw_strs_has(&k->detached, s->a->container_id);
 }
 
 int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, struct sw_err *err)

@@ -4,7 +4,6 @@
  * The requested networks are compared with the current ones. Links to networks that are no longer
  * listed are deleted, missing links are created, and the rest are not touched. If the default
  * gateway changes, published ports are redirected to the container's address on that network. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/net/kernel/ip6.h"
@@ -44,8 +43,6 @@ static int take_ports(struct change *h, struct sw_err *err)
 
     c->ports = sw_calloc(h->a->n_attachments + 1, sizeof(*c->ports));
     c->n_ports = 0;
-    if (c->ports == NULL)
-        return sw_err_set(err, -ENOMEM, "change networks");
     for (size_t i = 0; i < h->a->n_attachments && r == 0; i++) {
         struct kern_port *p = &c->ports[c->n_ports];
         const struct kern_port *was;

@@ -99,7 +99,7 @@ static int firewall_change(const char *program, const struct firewall_step *step
             sw_buf_printf(&text, "%s%c", steps[i].args[k],
                           steps[i].args[k + 1] != NULL ? ' ' : '\n');
     sw_buf_puts(&text, "COMMIT\n");
-    if (restore == NULL || sw_buf_failed(&text))
+    if (sw_buf_failed(&text))
         return -ENOMEM;
     if (in < 0 || write(in, text.data, text.len) != (ssize_t)text.len ||
         lseek(in, 0, SEEK_SET) != 0)

@@ -5,7 +5,6 @@
  * bridge never sends a frame back to the port that it came from, and a network has one uplink, so
  * there are no loops. swarm-netd copies and limits the frames of encrypted networks. For a VXLAN
  * device the kernel does both, with the entries and rules that are made here. */
-#include <errno.h>
 
 #include "agent/net/kernel/kern_priv.h"
 #include "common/base/alloc.h"
@@ -90,7 +89,7 @@ bool flood_has(const struct kern_net *n, struct sw_ip dst)
     return sw_strmap_get(&n->flood_peers, sw_ip_text(dst).s) != NULL;
 }
 
-int flood_add(struct kern *k, struct kern_net *n, const struct table *t)
+void flood_add(struct kern *k, struct kern_net *n, const struct table *t)
 {
     for (size_t i = 0; has_destinations(t) && i < t->n_remotes; i++) {
         struct flood_peer new = { 0, sw_ip_text(t->remotes[i].dst) };
@@ -98,15 +97,11 @@ int flood_add(struct kern *k, struct kern_net *n, const struct table *t)
 
         if (p == NULL) {
             p = sw_memdup(&new, sizeof(new));
-            if (p == NULL || sw_strmap_put(&n->flood_peers, p->text.s, p) < 0) {
-                sw_free(p);
-                return -ENOMEM;
-            }
+            sw_strmap_set(&n->flood_peers, p->text.s, p);
             link_flood_put(&k->over, n->uplink, &t->remotes[i].dst);
         }
         p->remotes++;
     }
-    return 0;
 }
 
 void flood_remove(struct kern *k, struct kern_net *n, const struct table *t)

@@ -377,10 +377,6 @@ size_t flush_backends(struct kern *k, const struct kern_net *net, const struct s
     size_t probes = 0;
     uint64_t addr;
 
-    if (gone == NULL) {
-        log_warn("cannot flush connections to removed endpoints error=out of memory");
-        return 0;
-    }
     for (size_t it = 0; sw_map_next_key(addrs, &it, &addr) != NULL;)
         gone[f.n_gone++] = (struct gone){ .addr = (uint32_t)addr, .mode = mode };
     flush_network(&f);
@@ -424,8 +420,8 @@ static void flush_delta(struct kern *k, const struct inside_delta *d, struct gon
     for (size_t i = 0; i < f.n_gone; i++)
         if (gone[i].mode == FLUSH_RESET && !refuse_has(d->net, gone[i].addr))
             gone[i].mode = FLUSH_DELETE; /* no reset would follow a probe */
-    if (d->new->ingress && flush_ports(d->old, d->new, &ports, &f.n_ports) < 0)
-        log_warn("cannot flush stale conntrack entries error=out of memory");
+    if (d->new->ingress)
+        flush_ports(d->old, d->new, &ports, &f.n_ports);
     f.ports = ports;
     flush_network(&f);
     for (size_t i = 0; i < f.n_gone; i++)
@@ -439,10 +435,6 @@ void flush_conntrack(struct kern *k, const struct inside_delta *d, size_t n)
         size_t capacity = (d[i].old != NULL ? d[i].old->n_addrs : 0) + d[i].new->n_silent;
         SW_CLEANUP(sw_free_ptr) struct gone *gone = sw_calloc(capacity + 1, sizeof(*gone));
 
-        if (gone == NULL) {
-            log_warn("cannot flush connections to removed endpoints error=out of memory");
-            return;
-        }
         flush_delta(k, &d[i], gone);
     }
 }
@@ -462,7 +454,7 @@ void flush_host_ports(struct kern *k, const struct kern_cont *c, bool gone)
         return;
     }
     ports = sw_calloc(c->result.n_ports, sizeof(*ports));
-    for (size_t i = 0; ports != NULL && i < c->result.n_ports; i++)
+    for (size_t i = 0; i < c->result.n_ports; i++)
         if (c->result.ports[i].proto == NET_UDP)
             ports[n++].id = FLUSH_PORT_ID(IPPROTO_UDP, c->result.ports[i].published);
     flush_ports_sort(ports, n);

@@ -17,11 +17,9 @@ struct flush_port {
  * flush_ports() - list the UDP ports of the routing mesh whose conntrack entries are stale
  * @old: the previous table; NULL if nothing was published
  * @out: returned, sorted by id; release with sw_free(), also on failure
- *
- * Return: 0 or -ENOMEM.
  */
-int flush_ports(const struct table *old, const struct table *new, struct flush_port **out,
-                size_t *n);
+void flush_ports(const struct table *old, const struct table *new, struct flush_port **out,
+                 size_t *n);
 void flush_ports_sort(struct flush_port *p, size_t n);
 
 #endif

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 
@@ -53,23 +52,20 @@ static size_t list_ports(const struct table *t, struct published *out)
     return n;
 }
 
-int flush_ports(const struct table *old, const struct table *new, struct flush_port **out,
-                size_t *n)
+void flush_ports(const struct table *old, const struct table *new, struct flush_port **out,
+                 size_t *n)
 {
     size_t cap_old = count_ports(old);
     size_t cap_new = count_ports(new);
     SW_CLEANUP(sw_free_ptr) struct published *a = sw_calloc(cap_old + 1, sizeof(*a));
     SW_CLEANUP(sw_free_ptr) struct published *b = sw_calloc(cap_new + 1, sizeof(*b));
-    size_t n_a, n_b;
+    size_t n_a = list_ports(old, a);
+    size_t n_b = list_ports(new, b);
     size_t i = 0;
     size_t j = 0;
 
     *n = 0;
     *out = sw_calloc(cap_old + cap_new + 1, sizeof(**out));
-    if (a == NULL || b == NULL || *out == NULL)
-        return -ENOMEM;
-    n_a = list_ports(old, a);
-    n_b = list_ports(new, b);
     while (i < n_a || j < n_b) {
         if (j == n_b || (i < n_a && a[i].id < b[j].id)) {
             (*out)[(*n)++] = (struct flush_port){ a[i++].id, true };
@@ -84,5 +80,4 @@ int flush_ports(const struct table *old, const struct table *new, struct flush_p
             j++;
         }
     }
-    return 0;
 }

@@ -107,11 +107,7 @@ static void guard_add_remotes(struct kern *k, const struct table *t, struct sw_b
 
         if (p == NULL) {
             p = sw_memdup(&new, sizeof(new));
-            if (p == NULL || sw_strmap_put(&k->guard_peers, p->text.s, p) < 0) {
-                sw_free(p);
-                b->failed = true;
-                return;
-            }
+            sw_strmap_set(&k->guard_peers, p->text.s, p);
             guard_element(b, "add", t->remotes[i].dst);
         }
         p->remotes++;
@@ -190,10 +186,6 @@ int guard_apply(struct kern *k, const struct inside_delta *d, size_t n_d, struct
     size_t it = 0;
     size_t n = 0;
 
-    if (list == NULL) {
-        k->guard_stale = true;
-        return sw_err_set(err, -ENOMEM, "rules of unencrypted networks");
-    }
     while ((net = sw_map_next(&k->nets, &it)) != NULL) {
         const struct inside_delta *change = inside_delta_of(d, n_d, net);
         const struct table *t = change != NULL ? change->new : net->t;

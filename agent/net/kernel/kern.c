@@ -182,17 +182,13 @@ struct kern_net *kern_net_find(const struct kern *k, uint64_t key)
     return sw_map_get(&k->nets, key);
 }
 
-static struct kern_net *kern_net_get(struct kern *k, uint64_t key, struct sw_err *err)
+static struct kern_net *kern_net_get(struct kern *k, uint64_t key)
 {
     struct kern_net *n = kern_net_find(k, key);
 
     if (n == NULL) {
         n = sw_calloc(1, sizeof(*n));
-        if (n == NULL || sw_map_put(&k->nets, key, n) < 0) {
-            sw_free(n);
-            sw_err_set(err, -ENOMEM, "network %llu", (unsigned long long)key);
-            return NULL;
-        }
+        sw_map_set(&k->nets, key, n);
         n->key = key;
         refuse_forget(n);
         n->dirty = true;
@@ -299,9 +295,7 @@ static int kern_index_replace(struct kern *k, const Swarm__V1__NetworkTableDiff 
     new = table_index_view(index, TABLE_ALL);
     if (new == NULL || (n != NULL && (old = table_index_view(n->index, TABLE_ALL)) == NULL))
         return sw_err_set(err, -ENOMEM, "network %llu", (unsigned long long)diff->key);
-    n = kern_net_get(k, diff->key, err);
-    if (n == NULL)
-        return err->code;
+    n = kern_net_get(k, diff->key);
     if (n->needs_copy)
         kern_net_distrust(k, n);
     n->needs_copy = false;
@@ -398,14 +392,15 @@ int kern_silence(struct kern *k, const uint64_t *nodes, const enum kern_reach *r
     for (size_t i = 0; i < n; i++) {
         (void)sw_map_del(&k->silent, nodes[i]);
         (void)sw_map_del(&k->silent_plain, nodes[i]);
-        if ((reach[i] != KERN_REACHABLE && sw_map_put(&k->silent, nodes[i], k) < 0) ||
-            (reach[i] == KERN_SILENT && sw_map_put(&k->silent_plain, nodes[i], k) < 0))
-            first = sw_err_set(err, -ENOMEM, "unreachable nodes");
+        if (reach[i] != KERN_REACHABLE)
+            sw_map_set(&k->silent, nodes[i], k);
+        if (reach[i] == KERN_SILENT)
+            sw_map_set(&k->silent_plain, nodes[i], k);
     }
     for (size_t it = 0; (net = sw_map_next(&k->nets, &it)) != NULL;) {
         if (net->gone || net->needs_copy)
             continue;
-        if (d == NULL || table_index_silence(net->index, nodes, n, &d[n_d].old, &d[n_d].new) < 0) {
+        if (table_index_silence(net->index, nodes, n, &d[n_d].old, &d[n_d].new) < 0) {
             net->needs_copy = true;
             first = sw_err_set(err, -ENOMEM, "unreachable nodes");
         } else if (d[n_d].new != NULL) {
@@ -597,7 +592,7 @@ static bool overlay_is_pinned(const struct kern *k)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/netns/overlay", k->state_dir);
 
-    return path != NULL && access(path, F_OK) == 0;
+    return access(path, F_OK) == 0;
 }
 
 int kern_sweep(struct kern *k, bool networks, struct sw_err *err)

@@ -56,8 +56,8 @@ int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, st
  * that the uplink is to be. A failure is logged. */
 enum link_port flood_prepare(struct kern *k, const struct table *t);
 /** flood_add(), flood_remove() - count the remotes of @t, and queue in k->over the changes of the
- * VXLAN device's destinations that result. Return: 0 or -ENOMEM. */
-int flood_add(struct kern *k, struct kern_net *n, const struct table *t);
+ * VXLAN device's destinations that result. */
+void flood_add(struct kern *k, struct kern_net *n, const struct table *t);
 void flood_remove(struct kern *k, struct kern_net *n, const struct table *t);
 bool flood_has(const struct kern_net *n, struct sw_ip dst);
 void flood_forget(struct kern_net *n); /* frees the counts and leaves the kernel as it is */

@@ -409,14 +409,10 @@ static int overlay_entries_scan(struct kern *k, struct kern_net *n, const struct
     if (r == 0 && sw_buf_failed(&s.gone))
         r = sw_err_set(err, -ENOMEM, "forwarding entries");
     if (r == 0) {
-        bool complete;
-
         flood_forget(n);
-        complete = flood_add(k, n, t) == 0;
+        flood_add(k, n, t);
         overlay_scan_apply(k, n, &s);
         r = nlk_commit(&k->over, err);
-        if (!complete)
-            r = sw_err_set(err, -ENOMEM, "multicast destinations");
     }
     sw_buf_fini(&s.gone);
     return r;
@@ -453,11 +449,10 @@ static int overlay_entries_all(struct kern *k, struct kern_net *n, struct sw_err
 static int overlay_entries_diff(struct kern *k, struct kern_net *n, const struct table *old,
                                 const struct table *new, struct sw_err *err)
 {
-    bool complete = flood_add(k, n, new) == 0;
     size_t i = 0;
     size_t j = 0;
-    int r;
 
+    flood_add(k, n, new);
     flood_remove(k, n, old);
     overlay_residents(k, n, old, new, false);
     while (i < old->n_remotes || j < new->n_remotes) {
@@ -478,8 +473,7 @@ static int overlay_entries_diff(struct kern *k, struct kern_net *n, const struct
         }
     }
     overlay_residents(k, n, new, old, true);
-    r = nlk_commit(&k->over, err);
-    return complete ? r : sw_err_set(err, -ENOMEM, "multicast destinations");
+    return nlk_commit(&k->over, err);
 }
 
 /* -------------------------------------------------------------------------------------- whole */

@@ -196,18 +196,17 @@ static void forget(struct kern_refuse *r, struct refused *e)
     sw_free(sw_map_del(&r->addrs, e->addr));
 }
 
-/* Return: the entry, which is in no list; NULL without memory or without a port. */
+/* Return: the entry, which is in no list; NULL without a port. */
 static struct refused *add(struct kern *k, struct kern_net *n, uint32_t addr)
 {
     struct refused *e = sw_map_get(&n->refuse.addrs, addr);
 
     if (e != NULL)
         forget(&n->refuse, e);
-    e = has_port(k, n, true) ? sw_calloc(1, sizeof(*e)) : NULL;
-    if (e == NULL || sw_map_put(&n->refuse.addrs, addr, e) < 0) {
-        sw_free(e);
+    if (!has_port(k, n, true))
         return NULL;
-    }
+    e = sw_calloc(1, sizeof(*e));
+    sw_map_set(&n->refuse.addrs, addr, e);
     e->addr = addr;
     sw_list_init(&e->link);
     return e;

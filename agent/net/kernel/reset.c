@@ -94,8 +94,8 @@ static size_t probe_containers(struct kern *k, const struct kern_net *n, const s
     uint64_t addr;
 
     for (size_t it = 0; n->t->ingress && sw_map_next_key(addrs, &it, &addr) != NULL;) {
-        (void)sw_map_put(&s.by_mark, rules_mark((uint32_t)addr), (void *)(uintptr_t)addr);
-        (void)sw_map_put(&s.by_mark, rules_old_mark(n->t, (uint32_t)addr), (void *)(uintptr_t)addr);
+        sw_map_set(&s.by_mark, rules_mark((uint32_t)addr), (void *)(uintptr_t)addr);
+        sw_map_set(&s.by_mark, rules_old_mark(n->t, (uint32_t)addr), (void *)(uintptr_t)addr);
     }
     for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;) {
         for (s.port = c->ports; s.port < c->ports + c->n_ports; s.port++) {
@@ -129,8 +129,6 @@ static struct reset_batch *batch_get(struct kern *k, uint64_t network, enum rese
             return b;
     }
     b = sw_calloc(1, sizeof(*b));
-    if (b == NULL)
-        return NULL;
     b->network = network;
     b->cause = cause;
     b->due_ns = sw_mono_ns() + (cause == RESET_ENDED ? RESET_RETRY_NS : 0);
@@ -142,8 +140,7 @@ void reset_schedule(struct kern *k, const struct kern_net *n, enum reset_cause c
 {
     struct reset_batch *b = batch_get(k, n->key, cause);
 
-    if (b == NULL || sw_map_put(&b->addrs, addr, b) < 0)
-        log_warn("cannot reset connections error=out of memory");
+    sw_map_set(&b->addrs, addr, b);
 }
 
 /* An address may have been reused since the last attempt, or its node may be back. */
@@ -242,8 +239,8 @@ int kern_reset_nodes(struct kern *k, const uint64_t *nodes, size_t n_unreachable
     for (size_t i = 0; i < n_unreachable + n_returned; i++) {
         if (i >= n_unreachable)
             (void)sw_map_del(&k->unreachable, nodes[i]);
-        else if (sw_map_put(&k->unreachable, nodes[i], k) < 0)
-            r = sw_err_set(err, -ENOMEM, "unreachable nodes");
+        else
+            sw_map_set(&k->unreachable, nodes[i], k);
     }
     for (size_t it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;) {
         if (!n->gone && n->uplink != 0 &&

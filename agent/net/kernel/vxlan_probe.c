@@ -105,8 +105,6 @@ int vxlan_probe_new(struct vxlan_probe **out, struct kern *k, struct sw_err *err
     const struct kern_net *n;
     int r = 0;
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "probe the unencrypted networks");
     p->socket = -1;
     for (size_t it = 0; r == 0 && (n = sw_map_next(&k->nets, &it)) != NULL;)
         if (add_network(p, k, n) < 0)

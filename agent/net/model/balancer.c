@@ -151,7 +151,6 @@ static uint32_t picker_take_counter(struct balancer *b, size_t n, struct sw_buf 
     return PICKER_COUNTER | counter;
 }
 
-/* Return: 0 if memory ran out. */
 static uint32_t picker_take_random(struct balancer *b, size_t n, struct sw_buf *out)
 {
     uint32_t picker = PICKER_RANDOM | (uint32_t)n;
@@ -159,11 +158,7 @@ static uint32_t picker_take_random(struct balancer *b, size_t n, struct sw_buf *
 
     if (users == NULL) {
         users = sw_calloc(1, sizeof(*users));
-        if (users == NULL || sw_map_put(&b->random, n, users) < 0) {
-            sw_free(users);
-            out->failed = true;
-            return 0;
-        }
+        sw_map_set(&b->random, n, users);
         picker_add_chain(b, picker, out);
         picker_set_rule(b, picker, n, out);
     }
@@ -253,15 +248,15 @@ static int compare_addrs(const void *a, const void *b)
 }
 
 /* Assign the backends @to to slots. One that has a slot below to->n keeps it. Return: the array of
- * to->n slots; NULL if memory ran out. */
+ * to->n slots. */
 static uint32_t *slots_assign(const struct frontend *f, const struct balancer_backends *to,
                               uint32_t seed)
 {
     SW_CLEANUP(sw_free_ptr) bool *placed = sw_calloc(to->n + 1, sizeof(*placed));
-    uint32_t *slots = placed != NULL ? sw_calloc(to->n + 1, sizeof(*slots)) : NULL;
+    uint32_t *slots = sw_calloc(to->n + 1, sizeof(*slots));
     size_t next = seed;
 
-    for (size_t i = 0; slots != NULL && i < SW_MIN(f->n, to->n); i++) {
+    for (size_t i = 0; i < SW_MIN(f->n, to->n); i++) {
         const uint32_t *kept =
             bsearch(&f->slots[i], to->addrs, to->n, sizeof(*kept), compare_addrs);
 
@@ -270,7 +265,7 @@ static uint32_t *slots_assign(const struct frontend *f, const struct balancer_ba
             slots[i] = *kept;
         }
     }
-    for (size_t i = 0; slots != NULL && i < to->n; i++) {
+    for (size_t i = 0; i < to->n; i++) {
         if (slots[i] != 0)
             continue;
         while (placed[next % to->n])
@@ -284,16 +279,11 @@ static uint32_t *slots_assign(const struct frontend *f, const struct balancer_ba
 static void frontend_change(struct balancer *b, struct frontend *f,
                             const struct balancer_backends *to, struct sw_buf *out)
 {
-    SW_CLEANUP(sw_free_ptr) uint32_t *old = NULL;
+    SW_CLEANUP(sw_free_ptr) uint32_t *old = f->slots;
     uint32_t *new = slots_assign(f, to, b->seed);
     bool rewrite = f->port != to->port || !sw_ip_equal(f->subnet6.ip, to->subnet6.ip);
     size_t n_old = f->n;
 
-    if (new == NULL) {
-        out->failed = true;
-        return;
-    }
-    old = f->slots;
     f->slots = new;
     f->n = to->n;
     f->port = to->port;
@@ -326,14 +316,13 @@ static struct frontend *frontend_get(struct balancer *b, const char *key)
     struct frontend *f = sw_strmap_get(&b->frontends, key);
     size_t size = strlen(key) + 1;
 
-    if (f != NULL || (f = sw_calloc(1, sizeof(*f) + size)) == NULL)
+    if (f != NULL)
         return f;
+    f = sw_calloc(1, sizeof(*f) + size);
     memcpy(f->key, key, size);
     sw_list_init(&f->retired);
-    if (sw_strmap_put(&b->frontends, f->key, f) == 0)
-        return f;
-    frontend_free(f);
-    return NULL;
+    sw_strmap_set(&b->frontends, f->key, f);
+    return f;
 }
 
 void balancer_set(struct balancer *b, const char *key, const struct balancer_backends *backends,
@@ -341,10 +330,6 @@ void balancer_set(struct balancer *b, const char *key, const struct balancer_bac
 {
     struct frontend *f = frontend_get(b, key);
 
-    if (f == NULL) {
-        out->failed = true;
-        return;
-    }
     sw_list_del(&f->retired);
     frontend_change(b, f, backends, out);
     frontend_refuse(b, f, f->n == 0, out);

@@ -62,7 +62,7 @@ bool balancer_is_empty(const struct balancer *b); /* true if it has no frontend 
 bool balancer_is_picker_chain(const char *name);
 
 /** balancer_set() - add the frontend @key, or change its backends. @key is copied; it is a value of
- * the key type in nftables syntax. Sets @out->failed if memory runs out. */
+ * the key type in nftables syntax. */
 void balancer_set(struct balancer *b, const char *key, const struct balancer_backends *backends,
                   struct sw_buf *out);
 /** balancer_retire() - let the next balancer_sweep() remove the frontend @key, unless it is set

@@ -2,7 +2,6 @@
  * local_plan.c - validates the request for a local network and fills in its defaults. Does no I/O.
  *
  * Source of the error messages: moby api/types/network/ipam.go and libnetwork, API 1.44. */
-#include <errno.h>
 #include <linux/if_link.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -166,39 +165,29 @@ static bool overlaps(const struct sw_prefix *p, const struct sw_prefix *list, si
 
 /* ---- choices --------------------------------------------------------------------------------- */
 
-static int put_subnet(Swarm__V1__LocalNetwork *l, const struct sw_prefix *p)
+static void put_subnet(Swarm__V1__LocalNetwork *l, const struct sw_prefix *p, struct sw_ip gateway)
 {
     Swarm__V1__LocalSubnet *s = pb_new(&swarm__v1__local_subnet__descriptor);
 
-    if (s == NULL || pb_set_string(&s->subnet, sw_prefix_text(*p).s) < 0 ||
-        pb_set_string(&s->gateway, sw_ip4_text(sw_ip4_number(p->ip) + 1).s) < 0 ||
-        pb_add(&l->n_subnets, &l->subnets, s) < 0) {
-        pb_free(s);
-        return -ENOMEM;
-    }
-    return 0;
+    pb_set_string(&s->subnet, sw_prefix_text(*p).s);
+    pb_set_string(&s->gateway, sw_ip_text(gateway).s);
+    pb_add(&l->n_subnets, &l->subnets, s);
 }
 
 /* Choose a unique local /64 (RFC 4193) from the network's random ID, so that a collision is
  * unlikely. */
-static int choose_subnet6(const Swarm__V1__NetworkTable *t, struct sw_err *err)
+static void choose_subnet6(const Swarm__V1__NetworkTable *t)
 {
     struct sw_prefix p = { .ip = { .len = 16, .b = { 0xfd } }, .bits = 64 };
-    Swarm__V1__LocalSubnet *s;
+    struct sw_ip gateway;
 
     if (t->local->swarm_scope) /* its ID is not hexadecimal */
         p = sw_prefix_unique_local(t->id);
     else
         (void)sw_hex_parse(t->id, p.ip.b + 1, 7);
-    s = pb_new(&swarm__v1__local_subnet__descriptor);
-    if (s != NULL && pb_set_string(&s->subnet, sw_prefix_text(p).s) == 0) {
-        p.ip.b[15] = 1;
-        if (pb_set_string(&s->gateway, sw_ip_text(p.ip).s) == 0 &&
-            pb_add(&t->local->n_subnets, &t->local->subnets, s) == 0)
-            return 0;
-    }
-    pb_free(s);
-    return sw_err_set(err, -ENOMEM, "create a network");
+    gateway = p.ip;
+    gateway.b[15] = 1;
+    put_subnet(t->local, &p, gateway);
 }
 
 static int choose_subnet(Swarm__V1__LocalNetwork *l, const struct net_local_taken *taken,
@@ -213,7 +202,8 @@ static int choose_subnet(Swarm__V1__LocalNetwork *l, const struct net_local_take
             if (overlaps(out, taken->networks, taken->n_networks) ||
                 overlaps(out, taken->routes, taken->n_routes))
                 continue;
-            return put_subnet(l, out) < 0 ? sw_err_set(err, -ENOMEM, "create a network") : 0;
+            put_subnet(l, out, sw_ip4(sw_ip4_number(out->ip) + 1));
+            return 0;
         }
     }
     return sw_err_set(err, SW_E_EXHAUSTED,
@@ -267,7 +257,7 @@ static int plan_subnets(Swarm__V1__NetworkTable *t, const struct net_local_taken
     if (l->ipv4_disabled)
         t->subnet_len = 32;
     if (r == 0 && l->ipv6 && !has_ip6)
-        r = choose_subnet6(t, err);
+        choose_subnet6(t);
     if (r < 0 || t->subnet_len != 0)
         return r;
     l->chosen = true;
@@ -406,9 +396,10 @@ int net_local_plan(Swarm__V1__NetworkTable *t, const struct net_local_taken *tak
         name_of_net(generated, KERN_LOCAL_LINK, t->key);
         link = generated;
     }
-    if (pb_set_string(&t->local->link, link) < 0 ||
-        (t->local->driver[0] == '\0' && pb_set_string(&t->local->driver, "bridge") < 0) ||
-        (t->local->ipam_driver[0] == '\0' && pb_set_string(&t->local->ipam_driver, "default") < 0))
-        return sw_err_set(err, -ENOMEM, "create a network");
+    pb_set_string(&t->local->link, link);
+    if (t->local->driver[0] == '\0')
+        pb_set_string(&t->local->driver, "bridge");
+    if (t->local->ipam_driver[0] == '\0')
+        pb_set_string(&t->local->ipam_driver, "default");
     return 0;
 }

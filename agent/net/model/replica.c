@@ -120,8 +120,7 @@ static struct value *value_new(const void *message)
     size_t len = protobuf_c_message_get_packed_size(message);
     struct value *v = sw_malloc(sizeof(*v) + len);
 
-    if (v != NULL)
-        v->len = protobuf_c_message_pack(message, v->bytes);
+    v->len = protobuf_c_message_pack(message, v->bytes);
     return v;
 }
 
@@ -134,7 +133,7 @@ static bool value_equal(const struct value *a, const struct value *b)
 
 static void *value_decode(const struct value *v, const ProtobufCMessageDescriptor *type)
 {
-    return protobuf_c_message_unpack(type, &pb_allocator, v->len, v->bytes);
+    return sw_allocated(protobuf_c_message_unpack(type, &pb_allocator, v->len, v->bytes));
 }
 
 static void settings_clear(const struct replica *r, struct settings *s)
@@ -166,19 +165,17 @@ static struct entry *entry_add(struct replica *r, enum replica_list list, const 
     size_t size = strlen(task_id) + 1;
     struct entry *e = sw_calloc(1, sizeof(*e) + size);
 
-    if (e == NULL)
-        return NULL;
     e->list = list;
     e->key = list == REPLICA_ENDPOINTS ? 0 : *(const uint64_t *)key;
     memcpy(e->task_id, task_id, size);
     sw_list_init(&e->link);
     for (size_t i = 0; i < REPLICA_READERS; i++)
         sw_list_init(&e->unread[i]);
-    if ((list == REPLICA_ENDPOINTS ? sw_strmap_put(&r->entries[list], e->task_id, e)
-                                   : sw_map_put(&r->entries[list], e->key, e)) == 0)
-        return e;
-    sw_free(e);
-    return NULL;
+    if (list == REPLICA_ENDPOINTS)
+        sw_strmap_set(&r->entries[list], e->task_id, e);
+    else
+        sw_map_set(&r->entries[list], e->key, e);
+    return e;
 }
 
 static void entry_free_if_unused(struct replica *r, struct entry *e)
@@ -235,56 +232,44 @@ static void entry_commit(struct replica *r, struct entry *e, struct value *v)
 /* ---- changes --------------------------------------------------------------------------------- */
 
 /* Stage the value @v (owned; NULL: removal) for the entry with @key. */
-static int stage(struct replica *r, enum replica_list list, const void *key, struct value *v)
+static void stage(struct replica *r, enum replica_list list, const void *key, struct value *v)
 {
     struct entry *e = entry_find(r, list, key);
 
     if (e == NULL && v == NULL)
-        return 0;
+        return;
     if (e != NULL && !e->is_staged && v != NULL && value_equal(e->value, v)) {
         move_to(&r->stable, &e->link);
         sw_free(v);
-        return 0;
+        return;
     }
     if (e == NULL)
         e = entry_add(r, list, key);
-    if (e == NULL) {
-        sw_free(v);
-        return -ENOMEM;
-    }
     sw_free(e->next);
     e->next = v;
     e->is_staged = true;
     move_to(&r->staged, &e->link);
-    return 0;
 }
 
-static int stage_list(struct replica *r, const struct diff *d, enum replica_list list)
+static void stage_list(struct replica *r, const struct diff *d, enum replica_list list)
 {
     size_t key_size = list == REPLICA_ENDPOINTS ? sizeof(char *) : sizeof(uint64_t);
     const char *const *set = d->lists[list].set;
     const char *removed = d->lists[list].removed;
 
     for (size_t i = 0; i < d->lists[list].n_removed; i++)
-        (void)stage(r, list, removed + i * key_size, NULL); /* a removal allocates nothing */
-    for (size_t i = 0; i < d->lists[list].n_set; i++) {
-        struct value *v = value_new(set[i]);
-
-        if (v == NULL || stage(r, list, set[i] + r->format->lists[list].key_offset, v) < 0)
-            return -ENOMEM;
-    }
-    return 0;
+        stage(r, list, removed + i * key_size, NULL);
+    for (size_t i = 0; i < d->lists[list].n_set; i++)
+        stage(r, list, set[i] + r->format->lists[list].key_offset, value_new(set[i]));
 }
 
-static int stage_settings(struct replica *r, const ProtobufCMessage *settings)
+static void stage_settings(struct replica *r, const ProtobufCMessage *settings)
 {
     struct settings *next = &r->next_settings;
 
     settings_clear(r, next);
     next->value = value_new(settings);
-    if (next->value != NULL)
-        next->message = value_decode(next->value, settings->descriptor);
-    return next->message != NULL ? 0 : -ENOMEM;
+    next->message = value_decode(next->value, settings->descriptor);
 }
 
 static void discard_staged(struct replica *r)
@@ -347,24 +332,19 @@ static int check_sequence(const struct replica *r, const struct diff *d, struct 
 }
 
 /* Apply @d, which has been checked. */
-static int apply(struct replica *r, const struct diff *d, struct sw_err *err)
+static void apply(struct replica *r, const struct diff *d)
 {
-    int result = 0;
-
     if (d->complete) {
         discard_staged(r);
         move_all_to(&r->unseen, &r->stable);
         r->copying = true;
     }
     if (d->settings != NULL)
-        result = stage_settings(r, d->settings);
-    for (enum replica_list i = 0; result == 0 && i < REPLICA_LISTS; i++)
-        result = stage_list(r, d, i);
-    if (result < 0)
-        return sw_err_set(err, result, "cannot store the table: out of memory");
+        stage_settings(r, d->settings);
+    for (enum replica_list i = 0; i < REPLICA_LISTS; i++)
+        stage_list(r, d, i);
     if (!d->more)
         commit(r, d->version);
-    return 0;
 }
 
 /* The stored entries were checked against the subnets of @old, so those must remain. */
@@ -413,8 +393,8 @@ int replica_apply_table(struct replica *r, const Swarm__V1__NetworkTableDiff *d,
     if (result == 0)
         result = table_check_diff(d->settings != NULL ? &settings : before, d, err);
     if (result == 0)
-        result = apply(r, &diff, err);
-    if (result < 0)
+        apply(r, &diff);
+    else
         discard_staged(r);
     return result;
 }
@@ -439,8 +419,8 @@ int replica_apply_keys(struct replica *r, const Swarm__V1__DataPlaneKeysDiff *d,
     }
     result = check_sequence(r, &diff, err);
     if (result == 0)
-        result = apply(r, &diff, err);
-    if (result < 0)
+        apply(r, &diff);
+    else
         discard_staged(r);
     return result;
 }
@@ -451,8 +431,6 @@ static struct replica *replica_new(const struct format *format, uint64_t key)
 {
     struct replica *r = sw_calloc(1, sizeof(*r));
 
-    if (r == NULL)
-        return NULL;
     r->format = format;
     r->key = key;
     for (size_t i = 0; i < REPLICA_LISTS; i++)
@@ -522,8 +500,8 @@ Swarm__V1__DataPeer *replica_peer(const struct replica *r, uint64_t node)
     return value_decode(e->value, &swarm__v1__data_peer__descriptor);
 }
 
-int replica_each(const struct replica *r, enum replica_list list,
-                 void (*visit)(void *arg, const void *entry), void *arg)
+void replica_each(const struct replica *r, enum replica_list list,
+                  void (*visit)(void *arg, const void *entry), void *arg)
 {
     const struct entry *e;
 
@@ -533,12 +511,9 @@ int replica_each(const struct replica *r, enum replica_list list,
         if (e->value == NULL)
             continue;
         message = value_decode(e->value, r->format->lists[list].entry);
-        if (message == NULL)
-            return -ENOMEM;
         visit(arg, message);
         pb_free(message);
     }
-    return 0;
 }
 
 /* ---- encoding -------------------------------------------------------------------------------- */

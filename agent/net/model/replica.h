@@ -29,8 +29,7 @@ enum replica_reader { REPLICA_KERNEL, REPLICA_NETD, REPLICA_DISK, REPLICA_READER
 /* The lists of entries. The peers of the data plane are in REPLICA_NODES. */
 enum replica_list { REPLICA_SERVICES, REPLICA_NODES, REPLICA_ENDPOINTS, REPLICA_LISTS };
 
-/** replica_new_table(), replica_new_keys() - an empty replica that waits for a complete copy.
- * Return: NULL if out of memory. */
+/** replica_new_table(), replica_new_keys() - an empty replica that waits for a complete copy. */
 struct replica *replica_new_table(uint64_t key);
 struct replica *replica_new_keys(void);
 void replica_free(struct replica *r); /* NULL is allowed; wipes the secrets of the epochs */
@@ -43,7 +42,7 @@ SW_DEFINE_CLEANUP(replica_free, struct replica *);
  * A failure leaves the content as it was and discards an unfinished copy.
  *
  * Return: 0; SW_E_CONFLICT if @d does not follow from the stored version, or changes a subnet
- * outside of a complete copy; SW_E_INVALID (see table_check_diff()); -ENOMEM.
+ * outside of a complete copy; SW_E_INVALID (see table_check_diff()).
  */
 int replica_apply_table(struct replica *r, const Swarm__V1__NetworkTableDiff *d,
                         struct sw_err *err);
@@ -57,15 +56,15 @@ void *replica_settings(const struct replica *r);
 /** replica_count() - the number of entries in @list, in constant time. */
 size_t replica_count(const struct replica *r, enum replica_list list);
 /** replica_endpoint() - Return: the endpoint with @task_id, to be released with pb_free(); NULL if
- * there is none or if out of memory. */
+ * there is none. */
 Swarm__V1__NetworkEndpoint *replica_endpoint(const struct replica *r, const char *task_id);
 /** replica_peer() - for a replica from replica_new_keys(). Return: the peer with the key @node, to
- * be released with pb_free(); NULL if there is none or if out of memory. */
+ * be released with pb_free(); NULL if there is none. */
 Swarm__V1__DataPeer *replica_peer(const struct replica *r, uint64_t node);
 /** replica_each() - call @visit for each entry of @list, in no particular order. The message is
- * borrowed for the call. Return: 0 or -ENOMEM. */
-int replica_each(const struct replica *r, enum replica_list list,
-                 void (*visit)(void *arg, const void *entry), void *arg);
+ * borrowed for the call. */
+void replica_each(const struct replica *r, enum replica_list list,
+                  void (*visit)(void *arg, const void *entry), void *arg);
 /** replica_encode() - append the whole NetworkTable or DataPlaneKeys to @out. There must be
  * settings. Return: 0 or -ENOMEM. */
 int replica_encode(const struct replica *r, struct sw_buf *out);

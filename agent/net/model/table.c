@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/net/model/table.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -117,13 +116,11 @@ int table_check_diff(const Swarm__V1__NetworkTable *t, const Swarm__V1__NetworkT
 
 int table_new(struct table **out, const Swarm__V1__NetworkTable *src, struct sw_err *err)
 {
-    SW_CLEANUP(table_free_ptr) struct table *t = NULL;
+    struct table *t;
 
     if (table_check(src, err) < 0)
         return err->code;
     t = sw_calloc(1, sizeof(*t));
-    if (t == NULL)
-        return sw_err_set(err, -ENOMEM, "network table");
     t->key = src->key;
     t->version = src->version;
     t->subnet = src->subnet;
@@ -136,9 +133,9 @@ int table_new(struct table **out, const Swarm__V1__NetworkTable *src, struct sw_
     t->internal = src->internal;
     t->ingress = src->ingress;
     t->mtu = src->mtu;
-    if (src->local != NULL && table_local_fill(t, src, err) < 0)
-        return err->code;
-    *out = sw_steal(t);
+    if (src->local != NULL)
+        table_local_fill(t, src);
+    *out = t;
     return 0;
 }
 

@@ -128,7 +128,7 @@ struct table {
 int table_check_diff(const Swarm__V1__NetworkTable *settings, const Swarm__V1__NetworkTableDiff *d,
                      struct sw_err *err);
 /** table_new() - a table with the settings of @t and empty lists. Release @out with table_free().
- * Return: 0; SW_E_INVALID; -ENOMEM. */
+ * Return: 0; SW_E_INVALID. */
 int table_new(struct table **out, const Swarm__V1__NetworkTable *t, struct sw_err *err);
 /** table_drop_lists() - free the lists and keep the settings. */
 void table_drop_lists(struct table *t);
@@ -136,8 +136,8 @@ void table_free(struct table *t);
 SW_DEFINE_CLEANUP(table_free, struct table *);
 
 /** table_local_fill() - set @out->local and @out->subnet6 from the settings of a local network.
- * table_free() releases them. Return: 0 or -ENOMEM. */
-int table_local_fill(struct table *out, const Swarm__V1__NetworkTable *t, struct sw_err *err);
+ * table_free() releases them. */
+void table_local_fill(struct table *out, const Swarm__V1__NetworkTable *t);
 void table_local_free(struct table_local *l);
 /** table_local_is_assignable() - whether @addr is a host address of the subnet and is neither the
  * gateway nor reserved. Does not check whether a container uses it. */

@@ -15,17 +15,16 @@ static void *add_zeroed(struct sw_map *map, uint64_t key, size_t size)
 {
     void *p = sw_calloc(1, size);
 
-    if (p != NULL && sw_map_put(map, key, p) == 0)
-        return p;
-    sw_free(p);
-    return NULL;
+    sw_map_set(map, key, p);
+    return p;
 }
 
 static struct index_addr *addr_get(struct table_index *x, uint32_t addr)
 {
     struct index_addr *a = sw_map_get(&x->addrs, addr);
 
-    if (a == NULL && (a = add_zeroed(&x->addrs, addr, sizeof(*a))) != NULL) {
+    if (a == NULL) {
+        a = add_zeroed(&x->addrs, addr, sizeof(*a));
         a->addr = addr;
         sw_list_init(&a->endpoints);
         sw_list_init(&a->nodes);
@@ -48,7 +47,8 @@ static struct index_node *node_get(struct table_index *x, uint64_t key)
 {
     struct index_node *n = sw_map_get(&x->nodes, key);
 
-    if (n == NULL && (n = add_zeroed(&x->nodes, key, sizeof(*n))) != NULL) {
+    if (n == NULL) {
+        n = add_zeroed(&x->nodes, key, sizeof(*n));
         n->key = key;
         n->silent = is_silent(x, key);
         sw_list_init(&n->of_addr);
@@ -59,7 +59,7 @@ static struct index_node *node_get(struct table_index *x, uint64_t key)
 
 static void node_release(struct table_index *x, struct index_node *n)
 {
-    if (n != NULL && !n->listed && sw_list_empty(&n->endpoints))
+    if (!n->listed && sw_list_empty(&n->endpoints))
         sw_free(sw_map_del(&x->nodes, n->key));
 }
 
@@ -67,7 +67,8 @@ static struct index_service *service_get(struct table_index *x, uint64_t key)
 {
     struct index_service *s = sw_map_get(&x->services, key);
 
-    if (s == NULL && (s = add_zeroed(&x->services, key, sizeof(*s))) != NULL) {
+    if (s == NULL) {
+        s = add_zeroed(&x->services, key, sizeof(*s));
         s->key = key;
         sw_list_init(&s->endpoints);
     }
@@ -91,26 +92,21 @@ static void claim_remove(struct table_index *x, uint64_t claim, uint64_t service
     sw_free(sw_map_del(&x->claims, claim));
 }
 
-static int claim_add(struct table_index *x, uint64_t claim, uint64_t service)
+static void claim_add(struct table_index *x, uint64_t claim, uint64_t service)
 {
     struct index_claim *c = sw_map_get(&x->claims, claim);
-    uint64_t *services;
 
-    if (c == NULL && (c = add_zeroed(&x->claims, claim, sizeof(*c))) == NULL)
-        return -ENOMEM;
-    services = sw_realloc(c->services, (c->n + 1) * sizeof(*services));
-    if (services == NULL)
-        return -ENOMEM;
-    c->services = services;
+    if (c == NULL)
+        c = add_zeroed(&x->claims, claim, sizeof(*c));
+    c->services = sw_realloc(c->services, (c->n + 1) * sizeof(*c->services));
     c->services[c->n++] = service;
-    return 0;
 }
 
 /* ---- entries --------------------------------------------------------------------------------- */
 
 static void service_release(struct table_index *x, struct index_service *s)
 {
-    if (s == NULL || s->listed || !sw_list_empty(&s->endpoints))
+    if (s->listed || !sw_list_empty(&s->endpoints))
         return;
     claim_remove(x, claim_of_vip(s->vip), s->key);
     sw_free(sw_map_del(&x->services, s->key));
@@ -129,31 +125,21 @@ static void endpoint_free(struct table_index *x, struct index_endpoint *e)
     sw_free(e);
 }
 
-static int endpoint_set(struct table_index *x, const Swarm__V1__NetworkEndpoint *m)
+static void endpoint_set(struct table_index *x, const Swarm__V1__NetworkEndpoint *m)
 {
     size_t size = strlen(m->task_id) + 1;
     struct index_endpoint *e = sw_calloc(1, sizeof(*e) + size);
 
-    if (e == NULL)
-        return -ENOMEM;
     memcpy(e->task_id, m->task_id, size);
     e->serving = m->serving;
-    sw_list_init(&e->of_addr);
-    sw_list_init(&e->of_node);
-    sw_list_init(&e->of_service);
     e->at = addr_get(x, m->addr);
     e->node = node_get(x, m->node);
     e->service = service_get(x, m->service);
-    if (e->at != NULL && e->node != NULL && e->service != NULL) {
-        sw_list_push_back(&e->at->endpoints, &e->of_addr);
-        sw_list_push_back(&e->node->endpoints, &e->of_node);
-        sw_list_push_back(&e->service->endpoints, &e->of_service);
-        endpoint_free(x, sw_strmap_del(&x->endpoints, e->task_id));
-        if (sw_strmap_put(&x->endpoints, e->task_id, e) == 0)
-            return 0;
-    }
-    endpoint_free(x, e);
-    return -ENOMEM;
+    sw_list_push_back(&e->at->endpoints, &e->of_addr);
+    sw_list_push_back(&e->node->endpoints, &e->of_node);
+    sw_list_push_back(&e->service->endpoints, &e->of_service);
+    endpoint_free(x, sw_strmap_del(&x->endpoints, e->task_id));
+    sw_strmap_set(&x->endpoints, e->task_id, e);
 }
 
 static void node_remove(struct table_index *x, uint64_t key)
@@ -169,26 +155,21 @@ static void node_remove(struct table_index *x, uint64_t key)
     node_release(x, n);
 }
 
-static int node_set(struct table_index *x, const Swarm__V1__NetworkNode *m)
+static void node_set(struct table_index *x, const Swarm__V1__NetworkNode *m)
 {
     struct index_node *n;
 
     node_remove(x, m->key);
     n = node_get(x, m->key);
-    if (n == NULL)
-        return -ENOMEM;
     n->listed = true;
     n->down = m->down;
     n->ip6 = m->ipv6;
     if (!sw_ip_parse(m->data_addr, &n->dst))
         n->dst = (struct sw_ip){ 0 };
     if (m->addr == 0)
-        return 0;
+        return;
     n->at = addr_get(x, m->addr);
-    if (n->at == NULL)
-        return -ENOMEM;
     sw_list_push_back(&n->at->nodes, &n->of_addr);
-    return 0;
 }
 
 /* Return: false if @text is neither empty nor an address. */
@@ -247,20 +228,17 @@ static void service_remove(struct table_index *x, uint64_t key)
     service_release(x, s);
 }
 
-static int service_set(struct table_index *x, const Swarm__V1__NetworkService *m)
+static void service_set(struct table_index *x, const Swarm__V1__NetworkService *m)
 {
     struct index_service *s = service_get(x, m->key);
-    int r = 0;
 
-    if (s == NULL)
-        return -ENOMEM;
     service_clear_ports(x, s);
     claim_remove(x, claim_of_vip(s->vip), s->key);
     s->listed = true;
     s->vip = m->vip;
     s->prefer_local = m->prefer_local;
-    if (m->n_ports > 0 && (s->ports = sw_calloc(m->n_ports, sizeof(*s->ports))) == NULL)
-        return -ENOMEM;
+    if (m->n_ports > 0)
+        s->ports = sw_calloc(m->n_ports, sizeof(*s->ports));
     for (size_t i = 0; i < m->n_ports; i++)
         if (port_parse(m->ports[i], &s->ports[s->n_ports]))
             s->n_ports++;
@@ -268,30 +246,26 @@ static int service_set(struct table_index *x, const Swarm__V1__NetworkService *m
         qsort(s->ports, s->n_ports, sizeof(*s->ports), compare_ports);
     s->was_balanced = s->was_balanced || index_service_is_balanced(s);
     if (s->vip != 0)
-        r = claim_add(x, claim_of_vip(s->vip), s->key);
-    for (size_t i = 0; r == 0 && i < s->n_ports; i++)
-        r = claim_add(x, claim_of_port(s->ports[i].proto, s->ports[i].published), s->key);
-    return r;
+        claim_add(x, claim_of_vip(s->vip), s->key);
+    for (size_t i = 0; i < s->n_ports; i++)
+        claim_add(x, claim_of_port(s->ports[i].proto, s->ports[i].published), s->key);
 }
 
-static int apply(struct table_index *x, const Swarm__V1__NetworkTableDiff *d)
+static void apply(struct table_index *x, const Swarm__V1__NetworkTableDiff *d)
 {
-    int r = 0;
-
     for (size_t i = 0; i < d->n_removed_endpoints; i++)
         endpoint_free(x, sw_strmap_del(&x->endpoints, d->removed_endpoints[i]));
     for (size_t i = 0; i < d->n_removed_services; i++)
         service_remove(x, d->removed_services[i]);
     for (size_t i = 0; i < d->n_removed_nodes; i++)
         node_remove(x, d->removed_nodes[i]);
-    for (size_t i = 0; r == 0 && i < d->n_services; i++)
-        r = service_set(x, d->services[i]);
-    for (size_t i = 0; r == 0 && i < d->n_nodes; i++)
-        r = node_set(x, d->nodes[i]);
-    for (size_t i = 0; r == 0 && i < d->n_endpoints; i++)
-        r = endpoint_set(x, d->endpoints[i]);
+    for (size_t i = 0; i < d->n_services; i++)
+        service_set(x, d->services[i]);
+    for (size_t i = 0; i < d->n_nodes; i++)
+        node_set(x, d->nodes[i]);
+    for (size_t i = 0; i < d->n_endpoints; i++)
+        endpoint_set(x, d->endpoints[i]);
     x->settings->version = d->version;
-    return r;
 }
 
 /* ---- what a change can affect ---------------------------------------------------------------- */
@@ -420,7 +394,11 @@ int table_index_change(struct table_index *x, const Swarm__V1__NetworkTableDiff 
 
     select_diff(x, d, &s);
     before = index_view(x, &s);
-    if (before == NULL || apply(x, d) < 0 || (*new = index_view(x, &s)) == NULL)
+    if (before == NULL)
+        return -ENOMEM;
+    apply(x, d);
+    *new = index_view(x, &s);
+    if (*new == NULL)
         return -ENOMEM;
     *old = sw_steal(before);
     return 0;
@@ -463,15 +441,13 @@ struct table *table_index_nodes_view(const struct table_index *x, const uint64_t
 int table_index_new(struct table_index **out, const Swarm__V1__NetworkTableDiff *d,
                     uint64_t node_key, const struct sw_map *silent, struct sw_err *err)
 {
-    SW_CLEANUP(table_index_free_ptr) struct table_index *x = NULL;
+    struct table_index *x;
     Swarm__V1__NetworkTable settings = *d->settings;
 
     settings.n_endpoints = settings.n_services = settings.n_nodes = 0;
     if (table_check_diff(&settings, d, err) < 0)
         return err->code;
     x = sw_calloc(1, sizeof(*x));
-    if (x == NULL)
-        return sw_err_set(err, -ENOMEM, "table of network %s", settings.name);
     sw_map_init(&x->addrs);
     sw_map_init(&x->nodes);
     sw_map_init(&x->services);
@@ -480,9 +456,8 @@ int table_index_new(struct table_index **out, const Swarm__V1__NetworkTableDiff 
     x->node_key = node_key;
     x->silent = silent;
     x->settings = pb_clone(&settings);
-    if (x->settings == NULL || apply(x, d) < 0)
-        return sw_err_set(err, -ENOMEM, "table of network %s", settings.name);
-    *out = sw_steal(x);
+    apply(x, d);
+    *out = x;
     return 0;
 }
 

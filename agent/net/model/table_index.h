@@ -31,7 +31,7 @@ struct table_index; /* opaque */
  * @node_key: this node, whose endpoints are not remotes
  * @silent:   borrowed for the life of the index; its keys are the unreachable nodes. May be NULL.
  *
- * Return: 0; SW_E_INVALID; -ENOMEM.
+ * Return: 0; SW_E_INVALID.
  */
 int table_index_new(struct table_index **out, const Swarm__V1__NetworkTableDiff *d,
                     uint64_t node_key, const struct sw_map *silent, struct sw_err *err);
@@ -42,7 +42,7 @@ SW_DEFINE_CLEANUP(table_index_free, struct table_index *);
  * table_index_change() - apply a difference that has been checked and contains no settings
  * @old, @new: returned on success; release with table_free()
  *
- * Return: 0; -ENOMEM, after which a part of @d may have been applied.
+ * Return: 0; -ENOMEM, after which @d may have been applied.
  */
 int table_index_change(struct table_index *x, const Swarm__V1__NetworkTableDiff *d,
                        struct table **old, struct table **new);

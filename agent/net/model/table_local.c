@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * table_local.c - the settings of a local network and the allocation of its addresses (IPAM). */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,17 +19,12 @@ static void fill_links(struct table_local *l, const Swarm__V1__NetworkTable *t)
         (void)snprintf(l->alt_name, sizeof(l->alt_name), "br-%.12s", t->id);
 }
 
-static int add_reserved(struct table_local *l, const Swarm__V1__LocalSubnet *s)
+static void add_reserved(struct table_local *l, const Swarm__V1__LocalSubnet *s)
 {
-    struct sw_ip *more =
-        sw_realloc(l->reserved, (l->n_reserved + s->n_reserved + 1) * sizeof(*more));
-
-    if (more == NULL)
-        return -ENOMEM;
-    l->reserved = more;
+    l->reserved =
+        sw_realloc(l->reserved, (l->n_reserved + s->n_reserved + 1) * sizeof(*l->reserved));
     for (size_t i = 0; i < s->n_reserved; i++)
-        l->n_reserved += sw_ip_parse(s->reserved[i]->value, &more[l->n_reserved]);
-    return 0;
+        l->n_reserved += sw_ip_parse(s->reserved[i]->value, &l->reserved[l->n_reserved]);
 }
 
 /* The address at offset @n in subnet @p. */
@@ -99,20 +93,19 @@ static void fill_options(struct table_local *l, const Swarm__V1__NetworkTable *t
         l->host_ip6 = host;
 }
 
-int table_local_fill(struct table *out, const Swarm__V1__NetworkTable *t, struct sw_err *err)
+void table_local_fill(struct table *out, const Swarm__V1__NetworkTable *t)
 {
     static const Swarm__V1__LocalSubnet no_range = SWARM__V1__LOCAL_SUBNET__INIT;
     struct table_local *l = sw_calloc(1, sizeof(*l));
     const Swarm__V1__LocalSubnet *subnet4 = &no_range;
     struct sw_prefix p;
-    int r = l != NULL ? 0 : -ENOMEM;
 
-    for (size_t i = 0; r == 0 && i < t->local->n_subnets; i++) {
+    for (size_t i = 0; i < t->local->n_subnets; i++) {
         const Swarm__V1__LocalSubnet *s = t->local->subnets[i];
 
         if (!sw_prefix_parse(s->subnet, &p))
             continue;
-        r = add_reserved(l, s);
+        add_reserved(l, s);
         if (p.ip.len == 4) {
             subnet4 = s;
         } else if (t->local->ipv6) {
@@ -120,16 +113,11 @@ int table_local_fill(struct table *out, const Swarm__V1__NetworkTable *t, struct
             fill_ip6(l, p, s);
         }
     }
-    if (r < 0) {
-        table_local_free(l);
-        return sw_err_set(err, r, "network %s", t->name);
-    }
     fill_links(l, t);
     fill_options(l, t);
     fill_ip4(l, sw_prefix4(t->subnet, t->subnet_len), subnet4);
     out->internal = out->internal || (l->macvlan && l->link[0] == '\0'); /* it leads nowhere */
     out->local = l;
-    return 0;
 }
 
 void table_local_free(struct table_local *l)

@@ -36,7 +36,7 @@ static const struct {
     ENCODED(node_up, "\x12\x02\x0a\x00"),
 };
 
-static void copy_has_the_same_encoding_or_leaks_nothing(void **state)
+static void copy_has_the_same_encoding(void **state)
 {
     struct test_heap heap;
     struct sw_err err;
@@ -45,16 +45,12 @@ static void copy_has_the_same_encoding_or_leaks_nothing(void **state)
     test_heap_init(&heap);
     for (size_t i = 0; i < SW_ARRAY_LEN(messages); i++) {
         struct sw_buf packed = SW_BUF_INIT;
-        void *copy = NULL;
+        void *copy;
         void *msg;
 
         assert_int_equal(
             pb_unpack(messages[i].type, messages[i].bytes, messages[i].len, &msg, &err), 0);
-        for (size_t nth = 1; copy == NULL; nth++) {
-            test_heap_fail_nth(&heap, nth);
-            copy = pb_clone(msg);
-        }
-        test_heap_fail_nth(&heap, 0);
+        copy = pb_clone(msg);
         pb_free(msg);
         assert_int_equal(pb_pack(copy, &packed), 0);
         assert_int_equal(packed.len, messages[i].len);
@@ -86,7 +82,7 @@ static void null_string_and_null_alternative_become_defaults(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(copy_has_the_same_encoding_or_leaks_nothing),
+        cmocka_unit_test(copy_has_the_same_encoding),
         cmocka_unit_test(null_string_and_null_alternative_become_defaults),
     };
 

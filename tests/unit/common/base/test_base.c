@@ -307,7 +307,7 @@ static void the_allocator_refuses_what_overflows(void **state)
     void *p;
 
     (void)state;
-    assert_null(sw_calloc(SIZE_MAX / 2, 3));
+    assert_null(sw_try_calloc(SIZE_MAX / 2, 3));
     p = sw_malloc(0);
     assert_non_null(p);
     sw_free(p);

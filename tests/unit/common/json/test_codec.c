@@ -170,26 +170,19 @@ static void update_replaces_present_members(void **state)
     json_decref(again);
 }
 
-static void nothing_leaks_when_memory_runs_out(void **state)
+static void nothing_leaks_when_a_later_member_is_invalid(void **state)
 {
+    const char *text = "{\"Env\":[\"A\"],\"Limits\":[{\"Name\":\"a\"},{\"Soft\":\"x\"}]}";
     struct test_heap heap;
-    int r = -1;
+    struct sw_err err;
+    Spec *b = NULL;
 
     (void)state;
-    for (size_t nth = 1; r < 0; nth++) {
-        Spec *b = NULL;
-        struct sw_err err;
-
-        test_heap_init(&heap);
-        test_heap_fail_nth(&heap, nth);
-        r = decode(all, NULL, &b, &err);
-        if (r < 0)
-            assert_null(b);
-        pb_free(b);
-        test_heap_check(&heap);
-        test_heap_fini(&heap);
-        assert_true(nth < 100);
-    }
+    test_heap_init(&heap);
+    assert_int_equal(decode(text, NULL, &b, &err), SW_E_INVALID);
+    assert_null(b);
+    test_heap_check(&heap);
+    test_heap_fini(&heap);
 }
 
 int main(void)
@@ -200,7 +193,7 @@ int main(void)
         cmocka_unit_test(former_member_is_accepted_only_if_unchanged),
         cmocka_unit_test(update_keeps_absent_members),
         cmocka_unit_test(update_replaces_present_members),
-        cmocka_unit_test(nothing_leaks_when_memory_runs_out),
+        cmocka_unit_test(nothing_leaks_when_a_later_member_is_invalid),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -44,7 +44,7 @@ static void receive_differences(struct node *n, Swarm__V1__SessionDown *down)
         Swarm__V1__SessionDown only = SWARM__V1__SESSION_DOWN__INIT;
         struct task_slice slice = { 0 };
 
-        assert_int_equal(task_receiver_slice(&n->tasks, &slice, &err), 0);
+        task_receiver_slice(&n->tasks, &slice);
         only.assignments = &slice.assignments;
         replica_on_down(&n->replica, &only);
         task_slice_fini(&slice);
@@ -191,7 +191,7 @@ void cluster_connect(struct cluster *c, struct node *n)
     if (n->whole)
         table_receiver_reset(&n->tables);
     else
-        assert_int_equal(table_receiver_open(&n->tables, request), 0);
+        table_receiver_open(&n->tables, request);
     n->sequence = 0;
     request->acknowledges = n->acknowledges;
     assert_int_equal(sw_rpc_stream_open(&n->stream, n->ends[1], &open, &err), 0);

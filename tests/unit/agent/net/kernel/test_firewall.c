@@ -147,18 +147,18 @@ static void udp_ports_are_flushed_when_their_service_changes(void **state)
     build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__UDP, 514, 514);
     build_endpoint(&b, 0x28, 1, IP(10, 0, 0, 6));
     old = mesh(&b);
-    assert_int_equal(flush_ports(NULL, old, &p, &n), 0);
+    flush_ports(NULL, old, &p, &n);
     assert_int_equal(n, 2);
     assert_int_equal(p[0].id, FLUSH_PORT_ID(IPPROTO_UDP, 53));
     assert_false(p[0].all);
     sw_free(p);
-    assert_int_equal(flush_ports(old, old, &p, &n), 0);
+    flush_ports(old, old, &p, &n);
     assert_int_equal(n, 0);
     sw_free(p);
     b.sv[1].key = 0x30; /* 514 moves to another service, and 53/udp is unpublished */
     b.po[0].protocol = SWARM__V1__PORT_CONFIG__PROTOCOL__SCTP;
     new = mesh(&b);
-    assert_int_equal(flush_ports(old, new, &p, &n), 0);
+    flush_ports(old, new, &p, &n);
     assert_int_equal(n, 2);
     assert_true(p[0].all && p[1].all);
     sw_free(p);
@@ -179,7 +179,7 @@ static void host_routes_skip_defaults_duplicates_and_own_links(void **state)
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
 
     (void)state;
-    assert_int_equal(host_routes_parse(routes, HOST_ROUTES_MAX, d), 0);
+    host_routes_parse(routes, HOST_ROUTES_MAX, d);
     assert_int_equal(d->n_site_subnets, 2);
     assert_int_equal(d->site_subnets[0]->subnet, IP(10, 0, 0, 0));
     assert_int_equal(d->site_subnets[0]->subnet_len, 24);
@@ -199,7 +199,7 @@ static void many_host_routes_are_merged_and_isolated_ones_stay_exact(void **stat
     sw_buf_printf(&routes, "tun0\t0000000A\t0\t0001\t0\t0\t0\t000000FF\n"); /* 10.0.0.0/8 */
     for (unsigned i = 0; i < 200; i++)                                      /* 10.7.i.0/24 */
         sw_buf_printf(&routes, "tun0\t00%02X070A\t0\t0001\t0\t0\t0\t00FFFFFF\n", i);
-    assert_int_equal(host_routes_parse(sw_buf_str(&routes), HOST_ROUTES_MAX, d), 0);
+    host_routes_parse(sw_buf_str(&routes), HOST_ROUTES_MAX, d);
     assert_int_equal(d->n_site_subnets, 52);
     assert_int_equal(d->site_subnets[0]->subnet_len, 8);
     for (unsigned i = 0; i < 50; i++) {

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * test_diff.c - differences give the same state as whole tables, in a replica and in an index. */
-#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,7 +8,6 @@
 
 #include "agent/net/model/replica.h"
 #include "proto/pb.h"
-#include "tests/lib/test_heap.h"
 #include "tests/unit/agent/net/build.h"
 #include "tests/unit/agent/net/random_table.h"
 
@@ -264,37 +262,6 @@ static void refused_difference_changes_nothing(void **state)
     assert_true(has_content(r, &old.t));
 }
 
-static void allocation_failure_leaves_the_replica_unchanged(void **state)
-{
-    struct random_table old, new;
-    struct test_heap heap;
-    struct replica *r;
-    Swarm__V1__NetworkTableDiff d;
-    int result = -ENOMEM;
-
-    (void)state;
-    test_heap_init(&heap);
-    random_table_init(&old, 1, false);
-    random_table_init(&new, 2, false);
-    change_many(&old, 15);
-    change_many(&new, 15);
-    r = replica_new_table(RANDOM_KEY);
-    apply_whole(r, old.whole);
-    d = table_as_diff(new.whole);
-    for (size_t nth = 1; result == -ENOMEM; nth++) {
-        assert_true(has_content(r, old.whole));
-        test_heap_fail_nth(&heap, nth);
-        result = replica_apply_table(r, &d, &err);
-        test_heap_fail_nth(&heap, 0);
-    }
-    assert_true(heap.failures > 20 && has_content(r, new.whole));
-    replica_free(r);
-    random_table_fini(&old);
-    random_table_fini(&new);
-    test_heap_check(&heap);
-    test_heap_fini(&heap);
-}
-
 static void port_of_two_services_goes_to_the_other_when_one_is_removed(void **state)
 {
     SW_CLEANUP(table_index_free_ptr) struct table_index *index = NULL;
@@ -329,7 +296,6 @@ int main(void)
         cmocka_unit_test(differences_give_the_kernel_the_same_state_as_whole_tables),
         cmocka_unit_test(equal_complete_copy_leaves_nothing_to_read),
         cmocka_unit_test(refused_difference_changes_nothing),
-        cmocka_unit_test(allocation_failure_leaves_the_replica_unchanged),
         cmocka_unit_test(port_of_two_services_goes_to_the_other_when_one_is_removed),
     };
 
