@@ -246,7 +246,7 @@ static int request_pack(struct netd_client *c, const Swarm__V1__NetdRequest *req
     int r;
 
     if (n <= NETD_FRAME_MAX)
-        bytes = sw_malloc(n);
+        bytes = sw_try_malloc(n);
     if (bytes == NULL) {
         for (size_t i = 0; i < n_fds; i++)
             (void)close(fds[i]);

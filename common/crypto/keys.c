@@ -35,7 +35,7 @@ void sw_sign_key_seed(const struct sw_sign_key *k, uint8_t seed[SW_KEY_BYTES])
 static uint8_t *with_domain(const char *domain, const void *msg, size_t n, size_t *total)
 {
     size_t d = strlen(domain) + 1;
-    uint8_t *m = sw_malloc(d + n);
+    uint8_t *m = sw_try_malloc(d + n);
 
     if (m == NULL)
         return NULL;

@@ -305,7 +305,7 @@ static int on_error(nghttp2_session *http2, int code, const char *msg, size_t le
 static void *mem_malloc(size_t n, void *arg)
 {
     (void)arg;
-    return sw_malloc(n);
+    return sw_try_malloc(n);
 }
 
 static void mem_free(void *p, void *arg)
@@ -317,13 +317,13 @@ static void mem_free(void *p, void *arg)
 static void *mem_calloc(size_t n, size_t size, void *arg)
 {
     (void)arg;
-    return sw_calloc(n, size);
+    return sw_try_calloc(n, size);
 }
 
 static void *mem_realloc(void *p, size_t n, void *arg)
 {
     (void)arg;
-    return sw_realloc(p, n);
+    return sw_try_realloc(p, n);
 }
 
 static int new_session(struct grpc *g, const nghttp2_session_callbacks *cb,

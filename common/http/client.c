@@ -231,7 +231,7 @@ static void send_bytes(struct http_call *c, const void *data, size_t len)
         make_final(c);
     if (!c->final)
         sw_buf_add(&c->sent, data, len);
-    w = sw_malloc(sizeof(*w) + len);
+    w = sw_try_malloc(sizeof(*w) + len);
     if (w == NULL) {
         call_fail(c, UV_ENOMEM, "write to");
         return;

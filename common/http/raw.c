@@ -262,7 +262,7 @@ size_t raw_write(struct raw *r, const void *data, size_t len)
         sw_buf_add(&r->held, data, len);
         return r->held.len;
     }
-    w = sw_malloc(sizeof(*w) + len);
+    w = sw_try_malloc(sizeof(*w) + len);
     if (w == NULL) {
         shutdown(raw_fd(r), SHUT_RDWR); /* reported by the loop as an error */
         return 0;

@@ -336,7 +336,7 @@ void http_reply(struct http_request *req, int status, const char *content_type, 
     void *copy = NULL;
 
     if (len > 0) {
-        copy = sw_memdup(body, len);
+        copy = sw_try_memdup(body, len);
         if (copy == NULL) {
             http_abort(req);
             return;

@@ -158,7 +158,7 @@ int rpc_stream_credit(struct sw_rpc_stream *s, uint32_t n, struct sw_err *err)
 
 static struct item *item_new(enum item_kind kind, size_t len)
 {
-    struct item *i = sw_malloc(sizeof(*i) + len);
+    struct item *i = sw_try_malloc(sizeof(*i) + len);
 
     if (i == NULL)
         return NULL;

@@ -61,7 +61,7 @@ static void hand_over(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len,
 
 static int keep(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, int fd)
 {
-    struct rx_message *m = sw_malloc(sizeof(*m) + len);
+    struct rx_message *m = sw_try_malloc(sizeof(*m) + len);
 
     if (m == NULL) {
         sw_close_ptr(&fd);
