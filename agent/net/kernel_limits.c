@@ -5,11 +5,11 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/log/log.h"
 
 #define NEIGHBORS_DEFAULT    1024 /* the kernel's default of gc_thresh3 */
@@ -57,7 +57,7 @@ static long sysctl_read(const char *dir, const char *name)
     SW_CLEANUP(sw_close_ptr) int fd = sysctl_open(dir, name, O_RDONLY);
     char text[32] = "";
 
-    return fd >= 0 && read(fd, text, sizeof(text) - 1) > 0 ? strtol(text, NULL, 10) : -1;
+    return fd >= 0 && read(fd, text, sizeof(text) - 1) > 0 ? sw_int_or(text, 0) : -1;
 }
 
 static int sysctl_write(const char *dir, const char *name, long value)

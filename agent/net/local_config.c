@@ -5,12 +5,12 @@
  * is kept apart from the other tables, in memory and in the file <key>.config. */
 #include <dirent.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/local.h"
 #include "agent/net/net_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
 #include "common/rules/config_from.h"
@@ -195,7 +195,7 @@ static int load_one(struct net *net, const char *name, struct sw_err *err)
     if (sw_file_read(path, FILE_BYTES_MAX, &bytes, err) < 0 ||
         pb_unpack(&swarm__v1__network_table__descriptor, bytes.data, bytes.len, &t, err) < 0)
         return err->code;
-    if (t->local == NULL || !t->local->config_only || t->key != strtoull(name, NULL, 10) ||
+    if (t->local == NULL || !t->local->config_only || t->key != sw_uint_or(name, 0) ||
         sw_map_get(&net->configs, t->key) != NULL)
         return sw_err_set(err, SW_E_CORRUPT, "the file is damaged");
     sw_map_set(&net->configs, t->key, t);

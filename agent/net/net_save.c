@@ -5,12 +5,12 @@
  * table_journal.h describes the files, which hold addresses and names but no secrets. Changes are saved
  * after a short delay, so that a burst costs one write. */
 #include <dirent.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/net_priv.h"
 #include "agent/net/table_journal.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/log/log.h"
 
 #define SAVE_DELAY_MS 200
@@ -194,10 +194,11 @@ void net_save_load(struct net *net)
     if (d == NULL)
         return;
     while ((e = readdir(d)) != NULL) {
-        char *suffix;
-        uint64_t key = strtoull(e->d_name, &suffix, 10);
+        const char *suffix = e->d_name;
+        uint64_t key;
 
-        if ((strcmp(suffix, ".table") == 0 || strcmp(suffix, ".journal") == 0) &&
+        if (sw_uint_scan(&suffix, 10, &key) == 0 &&
+            (strcmp(suffix, ".table") == 0 || strcmp(suffix, ".journal") == 0) &&
             sw_map_get(&net->tables, key) == NULL)
             load_one(net, key);
     }

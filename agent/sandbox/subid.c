@@ -3,12 +3,12 @@
 
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/text.h"
 #include "common/io/file.h"
 
@@ -24,7 +24,7 @@ struct range {
 static uint32_t number(char *text)
 {
     const char *digits = text != NULL ? sw_text_trim(text) : "";
-    unsigned long long n = strtoull(digits, NULL, 10);
+    uint64_t n = sw_uint_or(digits, 0);
 
     return digits[strspn(digits, "0123456789")] == '\0' && n <= UINT32_MAX ? (uint32_t)n : 0;
 }

@@ -17,6 +17,7 @@
 
 #include "agent/sandbox/core/process.h"
 #include "agent/shim/shim.h"
+#include "common/base/parse.h"
 
 static void drop_capabilities(void)
 {
@@ -49,7 +50,7 @@ _Noreturn void init_main(const char *main_pid)
     sigset_t all; /* blocked since before the fork */
 
     (void)sigfillset(&all);
-    init_loop((pid_t)strtol(main_pid, NULL, 10), &all);
+    init_loop((pid_t)sw_int_or(main_pid, 0), &all);
 }
 
 /* Execute this program again as INIT_NAME. Returns if that is not possible. A dynamically linked

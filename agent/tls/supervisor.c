@@ -24,6 +24,7 @@
 #include "common/base/alloc.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/io/helper.h"
 #include "common/io/timer.h"
 #include "common/io/unixsock.h"
@@ -121,7 +122,7 @@ static void on_process_exit(void *arg, int64_t status, int sig)
 }
 
 /* @text follows the message type. */
-static void on_ready(struct run *r, char *text)
+static void on_ready(struct run *r, const char *text)
 {
     const struct iovec retire = { (char[]){ TLS_RETIRE }, 1 };
     struct tls_supervisor *d = r->d;
@@ -129,8 +130,8 @@ static void on_ready(struct run *r, char *text)
     if (d->next != r)
         return;
     for (size_t i = 0; i < TLS_CERT_FILES; i++) {
-        r->validity[i].not_before_s = strtoll(text, &text, 10);
-        r->validity[i].not_after_s = strtoll(text, &text, 10);
+        (void)sw_int_scan(&text, 10, &r->validity[i].not_before_s);
+        (void)sw_int_scan(&text, 10, &r->validity[i].not_after_s);
     }
     if (d->serving != NULL)
         (void)sw_unix_send(d->serving->socket, &retire, 1, NULL, 0);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/worker/contents.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/worker/locked_buf.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "common/rules/limit.h"
@@ -247,15 +247,12 @@ static void on_next(void *arg)
 
 static int parse_id(const char *text, const char *what, uint32_t *out, struct sw_err *err)
 {
-    char *rest;
-    unsigned long n;
+    uint64_t n;
 
     *out = 0;
     if (text[0] == '\0')
         return 0;
-    errno = 0;
-    n = strtoul(text, &rest, 10);
-    if (text[0] < '0' || text[0] > '9' || *rest != '\0' || errno != 0 || n >= UINT32_MAX)
+    if (text[0] < '0' || text[0] > '9' || sw_uint_parse(text, UINT32_MAX - 1, &n) < 0)
         return sw_err_set(err, SW_E_INVALID, "invalid %s \"%s\": must be a number", what, text);
     *out = (uint32_t)n;
     return 0;

@@ -2,11 +2,13 @@
 #include "agent/worker/resources.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/parse.h"
 #include "common/base/text.h"
 #include "common/rules/device.h"
 #include "proto/pb.h"
@@ -35,8 +37,7 @@ static void cut_trailing_spaces(char *s)
 static int parse_one(const char *item, Swarm__V1__GenericResource *g, struct sw_err *err)
 {
     const char *equals = strchr(item, '=');
-    long long count;
-    char *end;
+    int r;
 
     if (equals == NULL || strlen(item) > ITEM_MAX_BYTES || !sw_text_is_utf8(item) ||
         strchr(item, ',') != NULL)
@@ -48,12 +49,11 @@ static int parse_one(const char *item, Swarm__V1__GenericResource *g, struct sw_
     cut_trailing_spaces(g->value);
     if (g->kind[0] == '\0' || g->value[0] == '\0')
         return sw_err_set(err, SW_E_INVALID, "expected one KIND=COUNT or KIND=NAME");
-    count = strtoll(g->value, &end, 10);
-    if (*end != '\0')
-        return 0;
-    if (count < 0 || count > COUNT_MAX)
+    r = sw_int_parse(g->value, 0, COUNT_MAX, &g->count);
+    if (r == -EINVAL)
+        return 0; /* a name */
+    if (r < 0)
         return sw_err_set(err, SW_E_INVALID, "the count is out of range");
-    g->count = count;
     g->value[0] = '\0';
     return 0;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 bool sw_ip_parse(const char *s, struct sw_ip *out)
 {
@@ -62,14 +63,12 @@ struct sw_ip_text sw_ip4_text(uint32_t number)
 /* Parses all of @s as a decimal number. Return: false if it is not one or exceeds @max. */
 static bool parse_bits(const char *s, unsigned max, uint8_t *out)
 {
-    unsigned n = 0;
+    uint64_t n;
 
-    if (*s == '\0')
+    if (*s < '0' || *s > '9' || sw_uint_parse(s, max, &n) < 0)
         return false;
-    for (; *s >= '0' && *s <= '9' && n <= max; s++)
-        n = 10 * n + (unsigned)(*s - '0');
     *out = (uint8_t)n;
-    return *s == '\0' && n <= max;
+    return true;
 }
 
 bool sw_prefix_parse(const char *s, struct sw_prefix *out)

@@ -3,9 +3,10 @@
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
+
+#include "common/base/parse.h"
 
 static int64_t read_clock(clockid_t id)
 {
@@ -192,13 +193,12 @@ static bool to_ns(int64_t seconds, int64_t frac, int64_t *ns)
 
 static bool parse_unix_time(const char *s, int64_t *ns)
 {
-    char *end;
-    const long long seconds = strtoll(s, &end, 10);
-    const char *rest = end;
+    const char *rest = s;
+    int64_t seconds;
     int64_t frac;
 
-    return rest != s && *s != '-' && seconds >= 0 && parse_fraction(&rest, &frac) &&
-           *rest == '\0' && to_ns(seconds, frac, ns);
+    return sw_int_scan(&rest, 10, &seconds) == 0 && *s != '-' && seconds >= 0 &&
+           parse_fraction(&rest, &frac) && *rest == '\0' && to_ns(seconds, frac, ns);
 }
 
 /* The strptime(3) @format, then an optional fraction if it has seconds, then an optional zone. */

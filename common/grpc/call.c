@@ -3,10 +3,10 @@
  * it ends. */
 #include <assert.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/grpc/priv.h"
 
 struct grpc_call *call_new(struct grpc *g)
@@ -118,10 +118,9 @@ void call_answered(struct grpc_call *c)
     const char *text = meta_get(&c->meta, "grpc-message", 0, NULL);
     const char *http = meta_get(&c->meta, ":status", 0, NULL);
     SW_CLEANUP(sw_free_ptr) char *unescaped = meta_unescape(text != NULL ? text : "");
-    char *end = NULL;
-    long n = status != NULL ? strtol(status, &end, 10) : -1;
+    uint64_t n;
 
-    if (n >= 0 && n < 100 && end != status && *end == '\0')
+    if (sw_uint_parse(status, 99, &n) == 0)
         call_over(c, (int)n, unescaped);
     else if (http != NULL && strcmp(http, "200") != 0)
         call_over(c, strcmp(http, "404") == 0 ? GRPC_UNIMPLEMENTED : GRPC_UNKNOWN,

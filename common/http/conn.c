@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/http/listener.h"
 #include "common/log/log.h"
 
@@ -447,7 +448,7 @@ static int64_t body_length(struct conn *c)
 
     if (te != NULL)
         return -1;
-    return cl == NULL ? 0 : (int64_t)strtoll(cl, NULL, 10); /* checked by libmicrohttpd */
+    return cl == NULL ? 0 : sw_int_or(cl, INT64_MAX); /* checked by libmicrohttpd */
 }
 
 static enum MHD_Result first_call(struct conn *c, const char *method)

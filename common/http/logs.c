@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/parse.h"
 
 int docker_query_time(const struct http_request *req, const char *name, int64_t *out,
                       struct sw_err *err)
@@ -24,8 +25,9 @@ int docker_query_time(const struct http_request *req, const char *name, int64_t 
     if (text[strspn(text, "0123456789.")] == '\0') {
         /* A double cannot hold nanosecond precision, which clients need to resume after their last
          * line. */
-        *out = strtoll(text, &end, 10) * 1000000000;
-        if (*end == '.')
+        *out = sw_int_or(text, 0) * 1000000000;
+        end = strchr(text, '.');
+        if (end != NULL)
             *out += (int64_t)(strtod(end, NULL) * 1e9 + 0.5);
     }
     return 0;

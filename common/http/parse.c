@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 void http_parser_init(struct http_parser *p)
 {
@@ -35,17 +36,7 @@ static bool is_token(const char *s)
 
 static bool parse_number(const char *s, uint64_t *out)
 {
-    uint64_t n = 0;
-
-    if (*s == '\0' || strlen(s) > 18)
-        return false;
-    for (; *s != '\0'; s++) {
-        if (*s < '0' || *s > '9')
-            return false;
-        n = n * 10 + (uint64_t)(*s - '0');
-    }
-    *out = n;
-    return true;
+    return *s >= '0' && *s <= '9' && strlen(s) <= 18 && sw_uint_parse(s, UINT64_MAX, out) == 0;
 }
 
 /* "HTTP/1.1 200 OK" */

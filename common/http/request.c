@@ -10,6 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
 
@@ -133,18 +134,13 @@ int http_query_int(const struct http_request *req, const char *name, int64_t abs
                    struct sw_err *err)
 {
     const char *v = http_query(req, name);
-    char *end = NULL;
-    long long n;
 
     if (v == NULL || *v == '\0') {
         *out = absent;
         return 0;
     }
-    errno = 0;
-    n = strtoll(v, &end, 10);
-    if (errno != 0 || *end != '\0' || *v == ' ')
+    if (*v == ' ' || sw_int_parse(v, INT64_MIN, INT64_MAX, out) < 0)
         return sw_err_set(err, SW_E_INVALID, "strconv.Atoi: parsing \"%s\": invalid syntax", v);
-    *out = n;
     return 0;
 }
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  * name.c - names of links, the same at every start: what exists is found again by its name. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/kernel/kern_priv.h"
 #include "common/base/id.h"
+#include "common/base/parse.h"
 
 #define NAME_DIGITS 12
 
@@ -30,7 +30,10 @@ void name_of_net(char out[NET_IFNAME_MAX], char kind, uint64_t key)
 
 uint64_t name_net_key(const char *name)
 {
-    return strtoull(name + strlen("swB"), NULL, 36);
+    const char *digits = name + strlen("swB");
+    uint64_t key;
+
+    return sw_uint_scan(&digits, 36, &key) == 0 ? key : 0;
 }
 
 void name_of_port(char out[NET_IFNAME_MAX], const char *id, uint64_t net)

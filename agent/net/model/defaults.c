@@ -2,11 +2,11 @@
 #include "agent/net/model/defaults.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "agent/net/model/table.h"
 #include "common/base/ip.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 #define LEN_MIN 8
 #define LEN_MAX 28 /* the bridge's subnet is split in two; see egress_default_bridge_range() */
@@ -40,7 +40,7 @@ int net_defaults_add_pool(struct net_defaults *d, const char *text, struct sw_er
         return sw_err_set(err, SW_E_INVALID, "\"%s\" is not base=SUBNET,size=LENGTH", text);
     if (read_subnet(base, &whole, err) < 0)
         return err->code;
-    len = strtoul(digits, NULL, 10);
+    len = sw_uint_or(digits, 0);
     if (len < whole.len || len > LEN_MAX)
         return sw_err_set(err, SW_E_INVALID, "size %lu is not between %d and %d", len, whole.len,
                           LEN_MAX);

@@ -6,6 +6,7 @@
 
 #include "agent/net/local.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/rules/endpoint_options.h"
 #include "common/rules/network_options.h"
 
@@ -25,19 +26,10 @@ static int invalid(const char *name, const char *value, const char *why, struct 
 int local_options_bool(const Swarm__V1__LocalNetwork *l, const char *name, bool *value,
                        struct sw_err *err)
 {
-    /* the spellings of Go's strconv.ParseBool(), in pairs of false and true */
-    static const char *const words[] = { "0",     "1",    "f",     "t",    "F",     "T",
-                                         "false", "true", "False", "True", "FALSE", "TRUE" };
     const char *text = net_local_option(l, name);
 
-    if (text == NULL)
+    if (text == NULL || sw_bool_parse(text, SW_BOOL_GO, value) == 0)
         return 0;
-    for (size_t i = 0; i < SW_ARRAY_LEN(words); i++) {
-        if (strcmp(text, words[i]) == 0) {
-            *value = i % 2 == 1;
-            return 0;
-        }
-    }
     return invalid(name, text, "not a boolean", err);
 }
 

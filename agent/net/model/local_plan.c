@@ -4,13 +4,13 @@
  * Source of the error messages: moby api/types/network/ipam.go and libnetwork, API 1.44. */
 #include <linux/if_link.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/local.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
+#include "common/base/parse.h"
 #include "proto/pb.h"
 
 #define LEN_MIN 8 /* IPv4 prefix length; the same limits as in table.c */
@@ -268,13 +268,11 @@ static int plan_subnets(Swarm__V1__NetworkTable *t, const struct net_local_taken
 static int plan_mtu(Swarm__V1__NetworkTable *t, struct sw_err *err)
 {
     const char *text = net_local_option(t->local, NET_LOCAL_MTU);
-    char *end;
-    unsigned long mtu;
+    uint64_t mtu;
 
     if (text == NULL || text[0] == '\0')
         return 0;
-    mtu = strtoul(text, &end, 10);
-    if (*end != '\0' || (mtu != 0 && (mtu < MTU_MIN || mtu > MTU_MAX)))
+    if (sw_uint_parse(text, MTU_MAX, &mtu) < 0 || (mtu != 0 && mtu < MTU_MIN))
         return sw_err_set(err, SW_E_INVALID, "invalid value for " NET_LOCAL_MTU ": %s", text);
     t->mtu = (uint32_t)mtu;
     return 0;

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/log/log.h"
 
 #define NS_SELF      "/proc/thread-self/ns/net"
@@ -182,6 +183,6 @@ int ns_sysctl_get(const char *path, long *out)
     if (n < 0)
         return -errno;
     text[n] = '\0';
-    *out = strtol(text, NULL, 10);
+    *out = sw_int_or(text, 0);
     return 0;
 }

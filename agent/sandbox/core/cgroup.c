@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -16,6 +15,7 @@
 #include "agent/sandbox/core/wire.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 #define CGROUP_DEPTH 64 /* of groups inside a container's; a descriptor each */
 
@@ -164,7 +164,7 @@ uint64_t cgroup_read_u64(const struct cgroup *cg, enum cgroup_controller c, cons
         return dflt;
     if (strncmp(text, "max", 3) == 0)
         return UINT64_MAX;
-    return text[0] >= '0' && text[0] <= '9' ? strtoull(text, NULL, 10) : dflt;
+    return sw_uint_or(text, dflt);
 }
 
 uint64_t cgroup_key_u64(const char *text, const char *key, uint64_t dflt)
@@ -175,7 +175,7 @@ uint64_t cgroup_key_u64(const char *text, const char *key, uint64_t dflt)
         if (*p == '\n')
             p++;
         if (strncmp(p, key, len) == 0 && p[len] == ' ')
-            return strtoull(p + len + 1, NULL, 10);
+            return sw_uint_or(p + len + 1, 0);
     }
     return dflt;
 }

@@ -6,13 +6,13 @@
 #include <errno.h>
 #include <linux/bpf.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "agent/sandbox/core/cgroup.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 #define DEV_RULES_MAX  64
 #define DEV_INSNS_RULE 6
@@ -48,8 +48,6 @@ struct dev_prog {
 
 static bool parse_number(const char **p, long *out)
 {
-    char *end;
-
     if (**p == '*') {
         *out = DEV_ANY;
         (*p)++;
@@ -57,8 +55,8 @@ static bool parse_number(const char **p, long *out)
     }
     if (**p < '0' || **p > '9')
         return false;
-    *out = strtol(*p, &end, 10);
-    *p = end;
+    *out = sw_int_or(*p, INT64_MAX);
+    *p += strspn(*p, "0123456789");
     return true;
 }
 

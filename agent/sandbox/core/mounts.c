@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
@@ -19,6 +18,7 @@
 #include "agent/sandbox/core/rootfs.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 int mounts_new_fs(const char *type, const struct mounts_opt *opts, unsigned attrs)
 {
@@ -219,10 +219,15 @@ static int shift_tmpfs(int fd, const struct mounts_opt *opts, const struct usern
     if (fd < 0 || ids->count == 0)
         return fd;
     for (; opts->key != NULL; opts++) {
-        if (opts->value != NULL && strcmp(opts->key, "uid") == 0)
-            uid = (uint32_t)strtoul(opts->value, NULL, 0);
-        if (opts->value != NULL && strcmp(opts->key, "gid") == 0)
-            gid = (uint32_t)strtoul(opts->value, NULL, 0);
+        const char *value = opts->value;
+        int64_t id;
+
+        if (sw_int_scan(&value, 0, &id) < 0)
+            continue;
+        if (strcmp(opts->key, "uid") == 0)
+            uid = (uint32_t)id;
+        if (strcmp(opts->key, "gid") == 0)
+            gid = (uint32_t)id;
     }
     if (SW_MAX(uid, gid) < ids->count &&
         fchownat(fd, "", userns_uid(ids, uid), userns_gid(ids, gid), AT_EMPTY_PATH) == 0)

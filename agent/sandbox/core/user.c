@@ -6,13 +6,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 
 #define USER_FILE_MAX (4u << 20)
 #define USER_FIELDS   7
@@ -60,14 +60,9 @@ static bool next_line(char **rest, char *field[USER_FIELDS])
 
 static bool parse_id(const char *s, uint32_t *out)
 {
-    char *end;
-    unsigned long v;
+    uint64_t v;
 
-    if (*s < '0' || *s > '9')
-        return false;
-    errno = 0;
-    v = strtoul(s, &end, 10);
-    if (*end != '\0' || errno != 0 || v > INT32_MAX)
+    if (*s < '0' || *s > '9' || sw_uint_parse(s, INT32_MAX, &v) < 0)
         return false;
     *out = (uint32_t)v;
     return true;
