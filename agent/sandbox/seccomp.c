@@ -19,6 +19,7 @@
 
 #include "agent/sandbox/core/caps.h"
 #include "common/base/alloc.h"
+#include "common/base/json_limit.h"
 #include "common/base/macro.h"
 
 #define SECCOMP_ARGS_MAX  6
@@ -584,6 +585,8 @@ int seccomp_compile(const char *json, uint64_t capabilities, struct sw_buf *out,
 
     if (p == NULL)
         return sw_err_set(err, -ENOMEM, "compile seccomp filter");
+    if (json != NULL && sw_json_check_size(json, strlen(json), "the seccomp profile", err) < 0)
+        return err->code;
     p->capabilities = capabilities;
     p->is_default = json == NULL;
     doc = json_loads(text, JSON_REJECT_DUPLICATES, &je);

@@ -40,7 +40,7 @@ size_t http_stream_json(struct http_request *req, json_t *value);
  * http_body_json() - the body as JSON
  * @out: returned, json_decref(); NULL for an empty body when @may_be_empty
  *
- * Return: 0; SW_E_INVALID with Go's wording ("unexpected EOF", ...).
+ * Return: 0; SW_E_INVALID with Go's wording ("unexpected EOF", ...); see also sw_json_check_size().
  */
 int http_body_json(const struct http_request *req, bool may_be_empty, json_t **out,
                    struct sw_err *err);

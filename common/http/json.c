@@ -5,11 +5,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/json_limit.h"
 #include "common/http/docker.h"
 #include "common/http/request.h"
-
-/* jansson needs up to 250 bytes for a value that is two bytes of text. */
-#define VALUES_MAX 150000
 
 void http_reply_json(struct http_request *req, int status, json_t *value)
 {
@@ -44,23 +42,6 @@ size_t http_stream_json(struct http_request *req, json_t *value)
     return waiting;
 }
 
-/* Counts the commas and opening brackets outside of strings, which bounds the number of values. */
-static size_t count_values(const char *text, size_t len)
-{
-    bool in_string = false;
-    size_t n = 0;
-
-    for (size_t i = 0; i < len; i++) {
-        if (text[i] == '"')
-            in_string = !in_string;
-        else if (in_string)
-            i += text[i] == '\\';
-        else
-            n += text[i] == ',' || text[i] == '{' || text[i] == '[';
-    }
-    return n;
-}
-
 int http_body_json(const struct http_request *req, bool may_be_empty, json_t **out,
                    struct sw_err *err)
 {
@@ -73,9 +54,8 @@ int http_body_json(const struct http_request *req, bool may_be_empty, json_t **o
         *out = NULL;
         return 0;
     }
-    if (count_values(body, len) > VALUES_MAX)
-        return sw_err_set(err, SW_E_INVALID, "the request has more than %d JSON values",
-                          VALUES_MAX);
+    if (sw_json_check_size(body, len, "the request", err) < 0)
+        return err->code;
     v = json_loadb(body, len, JSON_DECODE_ANY, &je);
     if (v == NULL && json_error_code(&je) == json_error_out_of_memory)
         return sw_err_set(err, SW_E_INTERNAL, "out of memory");
