@@ -6,12 +6,34 @@
 
 #include "common/base/alloc.h"
 
+/* What pb_unpack() may allocate for one message; README.md gives the reasons. */
+#define BUDGET_BASE_MIB 64
+#define BUDGET_FACTOR   16
+#define BLOCK_OVERHEAD  32 /* the most that malloc() adds to a small block */
+
+struct budget {
+    size_t left_bytes;
+    bool exceeded;
+    bool out_of_memory;
+};
+
 static void *alloc_cb(void *data, size_t size)
 {
-    void *p = sw_try_malloc(size);
+    (void)data;
+    return sw_try_malloc(size);
+}
 
-    if (p == NULL && data != NULL)
-        *(bool *)data = true;
+static void *budget_alloc_cb(void *data, size_t size)
+{
+    struct budget *b = data;
+    void *p;
+
+    b->exceeded |= size + BLOCK_OVERHEAD > b->left_bytes;
+    if (b->exceeded)
+        return NULL;
+    b->left_bytes -= size + BLOCK_OVERHEAD;
+    p = sw_try_malloc(size);
+    b->out_of_memory |= p == NULL;
     return p;
 }
 
@@ -23,30 +45,41 @@ static void free_cb(void *data, void *p)
 
 ProtobufCAllocator pb_allocator = { alloc_cb, free_cb, NULL };
 
-int pb_unpack(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
-              struct sw_err *err)
+static int unpack(const ProtobufCMessageDescriptor *desc, const void *data, size_t len,
+                  size_t budget_bytes, void *out, struct sw_err *err)
 {
-    ProtobufCMessage *m = protobuf_c_message_unpack(desc, &pb_allocator, len, data);
+    struct budget b = { .left_bytes = budget_bytes };
+    ProtobufCAllocator allocator = { budget_alloc_cb, free_cb, &b };
+    ProtobufCMessage *m = protobuf_c_message_unpack(desc, &allocator, len, data);
 
+    if (m == NULL && b.exceeded)
+        return sw_err_set(
+            err, SW_E_PROTOCOL,
+            "decoding %s (%zu bytes) exceeds the limit of %d MiB plus %d times its size",
+            desc->name, len, BUDGET_BASE_MIB, BUDGET_FACTOR);
+    if (m == NULL && b.out_of_memory)
+        return sw_err_set(err, -ENOMEM, "decode %s: out of memory", desc->name);
     if (m == NULL)
         return sw_err_set(err, SW_E_PROTOCOL, "malformed %s (%zu bytes)", desc->name, len);
     *(void **)out = m;
     return 0;
 }
 
+int pb_unpack(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
+              struct sw_err *err)
+{
+    const size_t budget_bytes = ((size_t)BUDGET_BASE_MIB << 20) + BUDGET_FACTOR * len;
+
+    if (unpack(desc, data, len, budget_bytes, out, err) == 0)
+        return 0;
+    err->code = SW_E_PROTOCOL;
+    return err->code;
+}
+
 int pb_unpack_exact(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
                     struct sw_err *err)
 {
-    bool starved = false;
-    ProtobufCAllocator watched = { alloc_cb, free_cb, &starved };
-    ProtobufCMessage *m = protobuf_c_message_unpack(desc, &watched, len, data);
-
-    if (m == NULL && starved)
-        return sw_err_set(err, -ENOMEM, "decode %s", desc->name);
-    if (m == NULL)
-        return sw_err_set(err, SW_E_PROTOCOL, "malformed %s (%zu bytes)", desc->name, len);
-    *(void **)out = m;
-    return 0;
+    return unpack(desc, data, len, SIZE_MAX, out, err);
 }
 
 int pb_pack(const void *msg, struct sw_buf *out)

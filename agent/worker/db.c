@@ -79,11 +79,11 @@ int db_each(struct db *db,
         Swarm__V1__AssignedTask *t = NULL;
         Swarm__V1__TaskStatus *s = NULL;
 
-        if (pb_unpack(&swarm__v1__assigned_task__descriptor, sqlite3_column_blob(db->all, 0),
-                      (size_t)sqlite3_column_bytes(db->all, 0), &t, err) < 0 ||
+        if (pb_unpack_exact(&swarm__v1__assigned_task__descriptor, sqlite3_column_blob(db->all, 0),
+                            (size_t)sqlite3_column_bytes(db->all, 0), &t, err) < 0 ||
             (sqlite3_column_type(db->all, 1) != SQLITE_NULL &&
-             pb_unpack(&swarm__v1__task_status__descriptor, sqlite3_column_blob(db->all, 1),
-                       (size_t)sqlite3_column_bytes(db->all, 1), &s, err) < 0)) {
+             pb_unpack_exact(&swarm__v1__task_status__descriptor, sqlite3_column_blob(db->all, 1),
+                             (size_t)sqlite3_column_bytes(db->all, 1), &s, err) < 0)) {
             log_error("worker database: container=%.12s: %s", sqlite3_column_text(db->all, 2),
                       err->msg);
             pb_free(t);

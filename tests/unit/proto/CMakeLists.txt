@@ -1,1 +1,2 @@
+swarm_test(test_pb SOURCES test_pb.c USES swarm_proto test_lib)
 swarm_test(test_pb_clone SOURCES test_pb_clone.c USES swarm_proto test_lib)
