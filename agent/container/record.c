@@ -57,8 +57,9 @@ int records_each(struct records *r,
         const char *id = (const char *)sqlite3_column_text(r->all, 0);
         Swarm__V1__ContainerRecord *record = NULL;
 
-        if (pb_unpack(&swarm__v1__container_record__descriptor, sqlite3_column_blob(r->all, 1),
-                      (size_t)sqlite3_column_bytes(r->all, 1), &record, err) == 0 &&
+        if (pb_unpack_exact(&swarm__v1__container_record__descriptor,
+                            sqlite3_column_blob(r->all, 1), (size_t)sqlite3_column_bytes(r->all, 1),
+                            &record, err) == 0 &&
             record->spec != NULL && record->spec->container != NULL) {
             visit(arg, id, record);
             continue;

@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/io/timer.h"
+#include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 #include "swarm/v1/node.pb-c.h"
 
@@ -89,7 +90,7 @@ static void answered(struct question *q, Swarm__V1__ImageGetReply *reply)
 static void on_answer(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     struct question *q = arg;
-    Swarm__V1__ImageGetReply *reply;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ImageGetReply *reply = NULL;
     struct sw_err bad;
 
     q->ask = NULL;
@@ -97,15 +98,13 @@ static void on_answer(const uint8_t *bytes, size_t len, const struct sw_err *err
         peer_failed(q, err);
         return;
     }
-    reply = swarm__v1__image_get_reply__unpack(NULL, len, bytes);
-    if (reply == NULL || !image_digest_is_valid(reply->manifest)) {
+    if (pb_unpack(&swarm__v1__image_get_reply__descriptor, bytes, len, &reply, &bad) < 0 ||
+        !image_digest_is_valid(reply->manifest)) {
         sw_err_set(&bad, SW_E_PROTOCOL, "malformed answer");
         peer_failed(q, &bad);
     } else {
         answered(q, reply);
     }
-    if (reply != NULL)
-        swarm__v1__image_get_reply__free_unpacked(reply, NULL);
 }
 
 static void on_up(struct sw_rpc_conn *conn, void *arg)

@@ -18,6 +18,7 @@
 #include "common/base/list.h"
 #include "common/base/macro.h"
 #include "common/log/log.h"
+#include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 #include "swarm/v1/node.pb-c.h"
 
@@ -173,11 +174,12 @@ static void blob_on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_
     (void)s;
     alive(t);
     if (!t->blob_head) {
-        Swarm__V1__BlobHead *head = swarm__v1__blob_head__unpack(NULL, len, bytes);
-        bool good = head != NULL && head->size == t->blob_left;
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__BlobHead *head = NULL;
+        struct sw_err ignored;
+        bool good =
+            pb_unpack(&swarm__v1__blob_head__descriptor, bytes, len, &head, &ignored) == 0 &&
+            head->size == t->blob_left;
 
-        if (head != NULL)
-            swarm__v1__blob_head__free_unpacked(head, NULL);
         t->blob_head = true;
         if (!good)
             blob_refuse(t, "the peer's blob is not of the size that the manifest says");
@@ -334,14 +336,12 @@ static void on_answer(const uint8_t *bytes, size_t len, const struct sw_err *err
         peer_failed(t, err);
         return;
     }
-    reply = swarm__v1__image_get_reply__unpack(NULL, len, bytes);
-    if (reply == NULL) {
-        sw_err_set(&bad, SW_E_PROTOCOL, "malformed answer");
+    if (pb_unpack(&swarm__v1__image_get_reply__descriptor, bytes, len, &reply, &bad) < 0) {
         peer_failed(t, &bad);
         return;
     }
     ingest(t, reply);
-    swarm__v1__image_get_reply__free_unpacked(reply, NULL);
+    pb_free(reply);
 }
 
 static void on_up(struct sw_rpc_conn *conn, void *arg)

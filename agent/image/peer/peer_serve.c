@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/log/log.h"
+#include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 #include "swarm/v1/node.pb-c.h"
 
@@ -70,19 +71,19 @@ static uint64_t index_of(const struct image_store *s, const char *reference,
 static void on_image_get(struct sw_rpc_stream *stream, const uint8_t *bytes, size_t len, void *arg)
 {
     const struct image_store *s = arg;
-    Swarm__V1__ImageGetRequest *m = swarm__v1__image_get_request__unpack(NULL, len, bytes);
+    Swarm__V1__ImageGetRequest *m;
     const struct image *img = NULL;
     struct sw_err err = { 0 };
 
-    if (m == NULL) {
-        fail(stream, SW_E_PROTOCOL, "malformed image request");
+    if (pb_unpack(&swarm__v1__image_get_request__descriptor, bytes, len, &m, &err) < 0) {
+        sw_rpc_stream_fail(stream, &err);
         return;
     }
     if (image_find(s, m->reference, &img, &err) < 0)
         sw_rpc_stream_fail(stream, &err);
     else
         reply_image(stream, img, index_of(s, m->reference, img));
-    swarm__v1__image_get_request__free_unpacked(m, NULL);
+    pb_free(m);
 }
 
 /* ---- a blob -------------------------------------------------------------------------------------
@@ -183,15 +184,15 @@ static void blob_on_close(struct sw_rpc_stream *s, const struct sw_err *err, voi
 
 static int blob_begin(struct blob_send *b, const uint8_t *bytes, size_t len, struct sw_err *err)
 {
-    Swarm__V1__BlobGetRequest *m = swarm__v1__blob_get_request__unpack(NULL, len, bytes);
+    Swarm__V1__BlobGetRequest *m;
     Swarm__V1__BlobHead head = SWARM__V1__BLOB_HEAD__INIT;
     int fd;
 
-    if (m == NULL)
-        return sw_err_set(err, SW_E_PROTOCOL, "malformed blob request");
+    if (pb_unpack(&swarm__v1__blob_get_request__descriptor, bytes, len, &m, err) < 0)
+        return err->code;
     fd = image_open_blob(b->store, m->digest, &b->size, err);
     b->offset = m->offset;
-    swarm__v1__blob_get_request__free_unpacked(m, NULL);
+    pb_free(m);
     if (fd < 0)
         return fd;
     b->fd = fd;
