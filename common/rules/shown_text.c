@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 
@@ -41,4 +42,14 @@ void sw_shown_text(char *s, size_t size)
         at += ESCAPE_LEN;
         s[at + rest] = '\0';
     }
+}
+
+char *sw_shown_copy(const char *s)
+{
+    size_t len = strlen(s);
+    char *copy = sw_calloc(len + 1, ESCAPE_LEN);
+
+    memcpy(copy, s, len + 1);
+    sw_shown_text(copy, (len + 1) * ESCAPE_LEN);
+    return copy;
 }

@@ -10,4 +10,7 @@
  * to fit. A second call changes nothing. */
 void sw_shown_text(char *s, size_t size);
 
+/** sw_shown_copy() - the same for a copy of @s, which is not truncated. Release with sw_free(). */
+char *sw_shown_copy(const char *s);
+
 #endif

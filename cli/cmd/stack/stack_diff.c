@@ -7,6 +7,7 @@
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/stack_deploy.h"
 #include "common/json/spec_diff.h"
+#include "common/rules/shown_text.h"
 
 #define EXIT_CHANGES 2
 
@@ -42,9 +43,11 @@ static void print_changes(const json_t *changes)
     json_array_foreach(changes, i, change)
     {
         SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
+        SW_CLEANUP(sw_free_ptr) char *shown = NULL;
 
         spec_diff_format(&line, change);
-        printf("        %s\n", sw_buf_str(&line));
+        shown = sw_shown_copy(sw_buf_str(&line));
+        printf("        %s\n", shown);
     }
 }
 
