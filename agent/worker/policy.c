@@ -177,7 +177,7 @@ static bool is_confined(const Swarm__V1__ContainerConfig *ctr)
     for (size_t i = 0; i < ctr->container->n_labels; i++) {
         const Swarm__V1__Label *l = ctr->container->labels[i];
 
-        if (strcmp(l->key, SPEC_USERNS_LABEL) == 0 && strcasecmp(l->value, "remap") != 0)
+        if (strcmp(l->key, SPEC_USERNS_LABEL) == 0 && strcasecmp(l->value, "host") == 0)
             return false;
     }
     return p == NULL || (is_default(p->seccomp_mode) && is_default(p->apparmor_mode));

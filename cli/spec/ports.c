@@ -51,17 +51,6 @@ json_t *ports_config(const char *protocol, int target, int published, const char
     return p;
 }
 
-int ports_set_host_ip(json_t *port, const char *text, struct sw_err *err)
-{
-    struct sw_ip ip;
-
-    if (sw_host_ip_parse(text, &ip, err) < 0)
-        return err->code;
-    if (ip.len != 0)
-        js_set_str(port, "HostIP", sw_ip_text(ip).s);
-    return 0;
-}
-
 char *ports_host_text(const json_t *port)
 {
     const char *ip = js_str(port, "HostIP");
@@ -90,7 +79,8 @@ const char *ports_host_ip_of(const json_t *spec, const json_t *port)
 
     if (label == NULL)
         label = json_object_get(js_get(spec, "Labels"), SW_LABEL_HOST_IP);
-    return json_is_string(label) ? json_string_value(label) : js_str(port, "HostIP");
+    return sw_host_ip_choose(json_string_value(label), js_str(port, "HostIP"),
+                             strcmp(js_str(port, "PublishMode"), "host") != 0);
 }
 
 void ports_mark_open(json_t *spec)
@@ -146,10 +136,11 @@ static int check_address(char **ip, struct sw_err *err)
     return 0;
 }
 
-static int append_port(json_t *out, json_t *port, const char *host_ip, struct sw_err *err)
+static void append_port(json_t *out, json_t *port, const char *host_ip)
 {
     json_array_append_new(out, port);
-    return ports_set_host_ip(port, host_ip, err);
+    if (sw_host_ip_of(host_ip).len != 0)
+        js_set_str(port, "HostIP", sw_ip_text(sw_host_ip_of(host_ip)).s);
 }
 
 int ports_parse_short(const char *s, json_t *out, struct sw_err *err)
@@ -161,7 +152,6 @@ int ports_parse_short(const char *s, json_t *out, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *target = NULL;
     const char *slash = text_cut(s, '/', &spec);
     int t0 = 0, t1 = 0, p0 = 0, p1 = 0;
-    int r = 0;
 
     protocol = text_lower(slash != NULL && *slash != '\0' ? slash : "tcp");
     if (!known_protocol(protocol))
@@ -181,14 +171,13 @@ int ports_parse_short(const char *s, json_t *out, struct sw_err *err)
                           "invalid ranges specified for container and host Ports: %s and %s",
                           target, published);
     if (*published == '\0') {
-        for (int t = t0; r == 0 && t <= t1; t++)
-            r = append_port(out, ports_config(protocol, t, 0, "ingress"), ip, err);
-        return r;
+        for (int t = t0; t <= t1; t++)
+            append_port(out, ports_config(protocol, t, 0, "ingress"), ip);
+        return 0;
     }
-    for (int p = p0; r == 0 && p <= p1; p++)
-        r = append_port(out, ports_config(protocol, t0 == t1 ? t0 : t0 + p - p0, p, "ingress"), ip,
-                        err);
-    return r;
+    for (int p = p0; p <= p1; p++)
+        append_port(out, ports_config(protocol, t0 == t1 ? t0 : t0 + p - p0, p, "ingress"), ip);
+    return 0;
 }
 
 static int long_port(const char *what, const char *value, int *out, struct sw_err *err)
@@ -247,7 +236,8 @@ static int parse_long(const char *s, json_t *out, struct sw_err *err)
     }
     if (target == 0)
         return sw_err_set(err, SW_E_INVALID, "missing mandatory field 'target'");
-    return append_port(out, ports_config(protocol, target, published, mode), host_ip, err);
+    append_port(out, ports_config(protocol, target, published, mode), host_ip);
+    return 0;
 }
 
 int ports_parse(const char *s, json_t *out, struct sw_err *err)

@@ -25,9 +25,6 @@ int ports_publish(const char *s, json_t *exposed, json_t *bindings, struct sw_er
 /** ports_expose() - parse --expose ("80", "80-90/udp") and add the ports to @exposed. */
 int ports_expose(const char *s, json_t *exposed, struct sw_err *err);
 json_t *ports_config(const char *protocol, int target, int published, const char *mode);
-/** ports_set_host_ip() - set the HostIP of a PortConfig in canonical form, unless @text is "".
- * Return: 0 or SW_E_INVALID. */
-int ports_set_host_ip(json_t *port, const char *text, struct sw_err *err);
 /** ports_host_text() - the address of a PortConfig as lists show it: "*", "10.0.0.1" or "[::1]".
  * Return: a new string. */
 char *ports_host_text(const json_t *port);

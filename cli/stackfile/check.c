@@ -255,12 +255,12 @@ static const char *host_ip_of(const struct yn *s, const struct yn *p)
     SW_CLEANUP(sw_free_ptr)
     char *key = cli_printf(SW_LABEL_HOST_IP ".%lld", (long long)yn_number(yn_get(p, "published")));
     const struct yn *labels = yn_at(s, "deploy.labels");
+    const struct yn *label = yn_get(labels, yn_get(labels, key) != NULL ? key : SW_LABEL_HOST_IP);
+    const char *own = yn_text(yn_get(p, "host_ip"));
 
-    if (yn_get(labels, key) != NULL)
-        return yn_text(yn_get(labels, key));
-    if (yn_get(labels, SW_LABEL_HOST_IP) != NULL)
-        return yn_text(yn_get(labels, SW_LABEL_HOST_IP));
-    return yn_text(yn_get(p, "host_ip"));
+    if (*own != '\0')
+        own = sw_host_ip_choose(own, "", is_ingress(p));
+    return sw_host_ip_choose(label != NULL ? yn_text(label) : NULL, own, is_ingress(p));
 }
 
 /* The earlier port that publishes the same number and protocol, or NULL. Ports of different
@@ -296,13 +296,7 @@ static int check_port(struct convert *x, const struct yn *services, size_t servi
     int64_t target = yn_number(yn_get(p, "target"));
     int64_t published = yn_number(yn_get(p, "published"));
     const struct yn *other;
-    struct sw_err why;
-    struct sw_ip ip;
 
-    if (sw_host_ip_parse(yn_text(yn_get(p, "host_ip")), &ip, &why) < 0 ||
-        sw_host_ip_parse(host_ip_of(s, p), &ip, &why) < 0 ||
-        (is_ingress(p) && sw_host_ip_check_ingress(ip, &why) < 0))
-        return yn_fail(p, x->err, "%s", why.msg);
     if (target < 1 || target > 65535 || published < 0 || published > 65535)
         return yn_fail(p, x->err, "port %lld:%lld is not between 1 and 65535", (long long)published,
                        (long long)target);

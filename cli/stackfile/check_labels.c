@@ -1,88 +1,77 @@
 /* SPDX-License-Identifier: Apache-2.0
- * check_labels.c - the service settings that are stored as labels (common/rules/service). */
+ * check_labels.c - warnings about the labels that are settings (common/rules/settings). */
 #include "cli/stackfile/check.h"
 
-#include "common/rules/service/autoscale.h"
-#include "common/rules/service/cron.h"
-#include "common/rules/service/labels.h"
+#include "cli/spec/labels.h"
 
-static enum sw_service_mode mode_of(const json_t *spec)
+struct labeled {
+    struct convert *x;
+    const struct yn *labels;
+    const char *service; /* its full name; NULL for other objects */
+};
+
+static char *position_of(const struct yn *at)
 {
-    if (js_get(spec, "Mode.Global") != NULL)
-        return SW_SERVICE_GLOBAL;
-    if (js_get(spec, "Mode.ReplicatedJob") != NULL)
-        return SW_SERVICE_REPLICATED_JOB;
-    if (js_get(spec, "Mode.GlobalJob") != NULL)
-        return SW_SERVICE_GLOBAL_JOB;
-    return SW_SERVICE_REPLICATED;
+    return at != NULL && at->file != NULL ? sw_asprintf("%s:%u", at->file, at->line)
+                                          : sw_strdup("stack file");
 }
 
-static int check_container_labels(struct convert *x, const struct yn *map)
+static json_t *notes_of(struct convert *x, const char *service)
 {
-    struct sw_label_err e;
+    json_t *all = js_obj(x->result, "settings");
 
-    for (size_t i = 0; map != NULL && i < map->n; i++) {
-        if (sw_labels_check_container(map->items[i].key, &e) < 0)
-            return yn_fail(map->items[i].value, x->err, "%s", e.err.msg);
+    if (json_object_get(all, service) == NULL)
+        json_object_set_new(all, service, json_object());
+    return json_object_get(all, service);
+}
+
+static void on_warning(void *arg, const char *key, const char *text)
+{
+    const struct labeled *o = arg;
+    SW_CLEANUP(sw_free_ptr) char *position = position_of(yn_get(o->labels, key));
+
+    compose_warn(o->x->world, "%s: %s", position, text);
+    if (o->service != NULL)
+        js_append_str(js_arr(notes_of(o->x, o->service), "warned"), text);
+}
+
+static void check(struct labeled o, const json_t *spec, enum sw_setting_place place)
+{
+    SW_CLEANUP(labels_fini) struct sw_labels labels = labels_of(spec);
+
+    sw_labels_warn(&labels, place, on_warning, &o);
+}
+
+void check_service_labels(struct convert *x, const struct yn *service, const struct yn *labels,
+                          const json_t *spec)
+{
+    const char *name = js_str(spec, "Name");
+
+    check((struct labeled){ x, labels, name }, spec, SW_ON_SERVICE);
+    check((struct labeled){ x, yn_get(service, "labels"), name },
+          js_get(spec, "TaskTemplate.ContainerSpec"), SW_ON_CONTAINER);
+    for (size_t i = 0; i < labels->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *position = position_of(labels->items[i].value);
+
+        if (sw_setting_find(labels->items[i].key) != NULL)
+            js_put(js_obj(notes_of(x, name), "places"), labels->items[i].key, position);
     }
-    return 0;
 }
 
-static int check_autoscale_targets(const struct sw_labels *labels, const json_t *spec,
-                                   struct sw_label_err *e)
+static void check_section(struct convert *x, const char *name, enum sw_setting_place place)
 {
-    const json_t *r = js_get(spec, "TaskTemplate.Resources");
-    const struct sw_autoscale_resources resources = {
-        .reservation = { js_int(r, "Reservations.NanoCPUs"),
-                         js_int(r, "Reservations.MemoryBytes") },
-        .limit = { js_int(r, "Limits.NanoCPUs"), js_int(r, "Limits.MemoryBytes") },
-    };
-    struct sw_autoscale ignored;
+    const struct yn *section = yn_get(x->c->root, name);
 
-    return sw_autoscale_parse(labels, &resources, &ignored, e) < 0 ? e->err.code : 0;
+    for (size_t i = 0; section != NULL && i < section->n; i++) {
+        const struct yn *labels = yn_get(section->items[i].value, "labels");
+        json_auto_t *spec = json_pack("{s:o}", "Labels", convert_labels(x, labels));
+
+        check((struct labeled){ x, labels, NULL }, spec, place);
+    }
 }
 
-static bool has_zone(const struct compose_world *w, const char *name)
+void check_other_labels(struct convert *x)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/usr/share/zoneinfo/%s", name);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf file = SW_BUF_INIT;
-    struct sw_err ignored;
-
-    return w->read(w->arg, path, &file, &ignored) == 0;
-}
-
-/* The leader checks the zone too, but only when the deploy has begun. A client without a time zone
- * database leaves it to the leader. */
-static int check_zone(const struct compose_world *w, const struct sw_labels *labels,
-                      struct sw_label_err *e)
-{
-    struct sw_cron cron;
-
-    if (sw_label_get(labels, SW_CRON_TIMEZONE) == NULL)
-        return 0;
-    if (sw_cron_parse(labels, &cron, e) < 0)
-        return e->err.code;
-    if (cron.zone_name == NULL || has_zone(w, cron.zone_name) || !has_zone(w, "Etc/UTC"))
-        return 0;
-    return sw_label_fail(e, SW_CRON_TIMEZONE, "this computer's tzdata has no time zone \"%s\"",
-                         cron.zone_name);
-}
-
-int check_labels(struct convert *x, const struct yn *service, const struct yn *labels,
-                 const json_t *spec)
-{
-    SW_CLEANUP(sw_free_ptr) struct sw_label *v = cli_alloc((labels->n + 1) * sizeof(*v));
-    struct sw_labels all = sw_labels_of_array(js_str(spec, "Name"), mode_of(spec), v, labels->n);
-    const struct yn *at;
-    struct sw_label_err e;
-
-    for (size_t i = 0; i < labels->n; i++)
-        v[i] = (struct sw_label){ labels->items[i].key, yn_text(labels->items[i].value) };
-    if (sw_labels_check(&all, NULL, &e) == 0 && check_autoscale_targets(&all, spec, &e) == 0 &&
-        check_zone(x->world, &all, &e) == 0)
-        return check_container_labels(x, yn_get(service, "labels"));
-    at = yn_get(labels, e.key);
-    if (at == NULL || at->line == 0) /* the error is about a missing label */
-        at = labels->line != 0 ? labels : service;
-    return yn_fail(at, x->err, "%s", e.err.msg);
+    check_section(x, "networks", SW_ON_NETWORK);
+    check_section(x, "volumes", SW_ON_VOLUME);
 }

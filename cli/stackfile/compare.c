@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/spec/labels.h"
 #include "cli/spec/ports.h"
 #include "cli/stackfile/compose.h"
 #include "common/base/macro.h"
@@ -108,18 +109,16 @@ static void settle_references(json_t *before, json_t *after, const struct refere
 /* The manager keeps the number that the autoscaler has chosen, within the new limits. */
 static void keep_autoscaled_count(const json_t *before, json_t *after)
 {
-    const json_t *labels = js_get(after, "Labels");
+    SW_CLEANUP(labels_fini) struct sw_labels labels = labels_of(after);
     uint64_t count = (uint64_t)js_int(before, REPLICAS);
-    struct sw_err ignored;
-    uint64_t min, max;
+    struct sw_label_err ignored;
+    struct sw_autoscale a;
 
     if (js_get(before, REPLICAS) == NULL || js_get(after, REPLICAS) == NULL ||
-        text_uint(js_text(json_object_get(labels, SW_LABEL_AUTOSCALE_MAX)), &max, &ignored) < 0)
+        sw_autoscale_parse(&labels, &a, &ignored) != 0)
         return;
-    if (text_uint(js_text(json_object_get(labels, "swarm.autoscale.min")), &min, &ignored) < 0)
-        min = 1;
-    count = SW_MAX(count, min);
-    js_set_int(after, REPLICAS, (int64_t)SW_MIN(count, max));
+    count = SW_MAX(count, a.min);
+    js_set_int(after, REPLICAS, (int64_t)SW_MIN(count, a.max));
 }
 
 json_t *compare_service(const json_t *stored, const json_t *wanted, const json_t *cluster)

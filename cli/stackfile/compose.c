@@ -2,6 +2,8 @@
 #include "cli/stackfile/compose.h"
 
 #include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -13,6 +15,7 @@
 #include "cli/yaml/yaml.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
+#include "common/rules/shown_text.h"
 
 char *compose_scope(const char *stack, const char *name)
 {
@@ -178,4 +181,17 @@ void compose_fini(struct compose *c)
     strv_fini(&c->unsupported);
     strv_fini(&c->deprecated);
     *c = (struct compose){ 0 };
+}
+
+void compose_warn(const struct compose_world *world, const char *fmt, ...)
+{
+    char text[2048];
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    sw_shown_text(text, sizeof(text));
+    if (world->warn != NULL)
+        world->warn(world->arg, text);
 }

@@ -35,7 +35,8 @@ void compose_fini(struct compose *c);
 /** compose_convert() - what a stack of this name consists of.
  * @out: returned, {"networks": [create bodies], "external": [network names], "secrets": [specs],
  *       "configs": [specs], "services": [specs, secrets and configs without ids],
- *       "places": {"service st_web": "stack.yml:3: services.web", ...}}
+ *       "places": {"service st_web": "stack.yml:3: services.web", ...},
+ *       "settings": {"st_web": {"places": {label: "stack.yml:9"}, "warned": [texts]}, ...}}
  * Return: 0; SW_E_INVALID. */
 int compose_convert(const struct compose *c, const char *stack, const struct compose_world *world,
                     json_t **out, struct sw_err *err);
@@ -47,5 +48,9 @@ void compose_dump(const struct compose *c, struct sw_buf *out);
 char *compose_scope(const char *stack, const char *name);
 /** compose_stack_name() - letters, digits, '-' and '_'. Return: 0 or SW_E_INVALID. */
 int compose_stack_name(const char *s, struct sw_err *err);
+
+/** compose_warn() - pass a text to @world->warn, with control characters escaped. */
+void compose_warn(const struct compose_world *world, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
 
 #endif

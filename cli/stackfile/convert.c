@@ -271,9 +271,9 @@ static void put_places(struct convert *x, json_t *places)
 int compose_convert(const struct compose *c, const char *stack, const struct compose_world *world,
                     json_t **out, struct sw_err *err)
 {
-    struct convert x = { c, stack, world, err };
     const struct yn *services = yn_get(c->root, "services");
     json_auto_t *all = json_object();
+    struct convert x = { c, stack, world, err, all };
     json_t *list = js_arr(all, "services");
 
     js_arr(all, "networks");
@@ -289,6 +289,7 @@ int compose_convert(const struct compose *c, const char *stack, const struct com
             return err->code;
         json_array_append_new(list, spec);
     }
+    check_other_labels(&x);
     put_places(&x, js_obj(all, "places"));
     if (check_services(&x) < 0 || check_networks(&x) < 0)
         return err->code;

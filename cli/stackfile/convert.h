@@ -10,6 +10,7 @@ struct convert {
     const char *stack;
     const struct compose_world *world;
     struct sw_err *err;
+    json_t *result; /* of compose_convert() */
 };
 
 /** convert_service() - one service spec. @out: returned. */
@@ -19,8 +20,8 @@ int convert_mounts(struct convert *x, const struct yn *service, json_t *containe
 /** convert_deploy() - mode, resources, restart, placement, update and rollback of a service. */
 int convert_deploy(struct convert *x, const struct yn *service, json_t *spec);
 /** convert_devices() - the devices, GPUs and host options of a service: as labels in the mapping
- * @labels, and as a reservation in @spec. */
-int convert_devices(struct convert *x, const struct yn *service, struct yn *labels, json_t *spec);
+ * @labels, and as a reservation in @spec. What cannot be applied gets a warning. */
+void convert_devices(struct convert *x, const struct yn *service, struct yn *labels, json_t *spec);
 /** convert_labels() - the map @labels and the stack's own label. Returned. */
 json_t *convert_labels(const struct convert *x, const struct yn *labels);
 /** convert_object_name() - "name:" of a top-level thing, or "<stack>_<key>". Returned. */

@@ -3,7 +3,8 @@
  * reservations of a service.
  *
  * A number of GPUs becomes a reservation of the generic resource "gpu". Everything else becomes a
- * label (common/rules/service/host_options.h), which check_labels() validates. */
+ * label (common/rules/service/host_options.h). Docker and earlier releases ignore these keys, so an
+ * item that cannot be applied is left out with a warning. */
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -26,18 +27,29 @@ static void devices_fini(struct devices *d)
     sw_buf_fini(&d->list);
 }
 
+static void warn_ignored(const struct convert *x)
+{
+    compose_warn(x->world, "%s; it is ignored", x->err->msg);
+}
+
+static int check_value(struct convert *x, const char *key, const char *value, const struct yn *at)
+{
+    const struct sw_label label = { key, value };
+    const struct sw_labels alone = sw_labels_of_array("", SW_SERVICE_REPLICATED, &label, 1);
+    struct sw_label_err e;
+
+    return sw_setting_check(&alone, label, &e) < 0 ? yn_fail(at, x->err, "%s", e.err.msg) : 0;
+}
+
 /* @text: owned. */
 static int add(struct convert *x, struct devices *d, const struct yn *at, char *text)
 {
     SW_CLEANUP(sw_free_ptr) char *device = text;
-    const struct sw_label label = { SW_LABEL_DEVICES, device };
-    const struct sw_labels alone = sw_labels_of_array("", SW_SERVICE_REPLICATED, &label, 1);
-    struct sw_label_err e;
 
     if (strchr(device, ',') != NULL)
         return yn_fail(at, x->err, "the device of a service cannot contain a comma");
-    if (sw_host_options_family.check(&alone, &e) < 0) /* here, to report the item's own line */
-        return yn_fail(at, x->err, "%s", e.err.msg);
+    if (check_value(x, SW_LABEL_DEVICES, device, at) < 0)
+        return x->err->code;
     sw_buf_printf(&d->list, "%s%s", d->first != NULL ? "," : "", device);
     if (d->first == NULL)
         d->first = at;
@@ -88,7 +100,7 @@ static int add_device_ids(struct convert *x, struct devices *d, const struct yn 
                 : cli_printf("%s.com/gpu=%s", *driver != '\0' ? driver : "nvidia", yn_text(id));
 
         if (add(x, d, id, name) < 0)
-            return x->err->code;
+            warn_ignored(x);
     }
     return 0;
 }
@@ -123,59 +135,56 @@ static int add_request(struct convert *x, struct devices *d, const struct yn *re
     return 0;
 }
 
-static int add_each(struct convert *x, struct devices *d, const struct yn *list,
-                    int (*add_item)(struct convert *x, struct devices *d, const struct yn *item))
+static void add_each(struct convert *x, struct devices *d, const struct yn *list,
+                     int (*add_item)(struct convert *x, struct devices *d, const struct yn *item))
 {
     for (size_t i = 0; list != NULL && i < list->n; i++) {
         if (add_item(x, d, list->items[i].value) < 0)
-            return x->err->code;
+            warn_ignored(x);
     }
-    return 0;
 }
 
-static int set_label(struct convert *x, struct yn *labels, const char *key, const char *value,
-                     const struct yn *at)
+static void set_label(struct convert *x, struct yn *labels, const char *key, const char *value,
+                      const struct yn *at)
 {
     const struct yn *other = yn_get(labels, key);
+    int r;
 
     if (*value == '\0')
-        return 0;
+        return;
     if (other != NULL && strcmp(yn_text(other), value) != 0)
-        return yn_fail(at, x->err, "conflicts with the label %s on line %u", key, other->line);
-    yn_set(labels, key, yn_string(value, at));
-    return 0;
+        r = yn_fail(at, x->err, "conflicts with the label %s on line %u", key, other->line);
+    else
+        r = check_value(x, key, value, at);
+    if (r < 0)
+        warn_ignored(x);
+    else
+        yn_set(labels, key, yn_string(value, at));
 }
 
-/* A value that is the default sets no label, and so needs no feature level. */
-static int set_host_options(struct convert *x, const struct yn *s, struct yn *labels)
+/* A value that is the default sets no label. */
+static void set_scalar_keys(struct convert *x, const struct yn *service, struct yn *labels)
 {
-    static const struct {
-        const char *key, *label;
-    } keys[] = { { "shm_size", SW_LABEL_SHM_SIZE },
-                 { "ipc", SW_LABEL_IPC },
-                 { "pid", SW_LABEL_PID } };
-    const struct yn *privileged = yn_get(s, "privileged");
+    for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
+        const struct yn *v = s->stack_key != NULL ? yn_get(service, s->stack_key) : NULL;
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
-        const struct yn *v = yn_get(s, keys[i].key);
-
-        if (!yn_is(v, YN_NULL) && strcmp(yn_text(v), "private") != 0 &&
-            set_label(x, labels, keys[i].label, yn_text(v), v) < 0)
-            return x->err->code;
+        if (v == NULL || v->kind == YN_NULL || s->type == SW_SETTING_LIST)
+            continue;
+        if (s->type == SW_SETTING_BOOL)
+            set_label(x, labels, s->key, yn_is_true(v) ? "true" : "", v);
+        else if (s->default_value == NULL || strcmp(yn_text(v), s->default_value) != 0)
+            set_label(x, labels, s->key, yn_text(v), v);
     }
-    return set_label(x, labels, SW_LABEL_PRIVILEGED, yn_is_true(privileged) ? "true" : "",
-                     privileged);
 }
 
-int convert_devices(struct convert *x, const struct yn *s, struct yn *labels, json_t *spec)
+void convert_devices(struct convert *x, const struct yn *s, struct yn *labels, json_t *spec)
 {
     SW_CLEANUP(devices_fini) struct devices d = { .list = SW_BUF_INIT };
 
-    if (add_each(x, &d, yn_get(s, "devices"), add_device) < 0 ||
-        add_each(x, &d, yn_get(s, "gpus"), add_request) < 0 ||
-        add_each(x, &d, yn_at(s, "deploy.resources.reservations.devices"), add_request) < 0 ||
-        set_label(x, labels, SW_LABEL_DEVICES, sw_buf_str(&d.list), d.first) < 0)
-        return x->err->code;
+    add_each(x, &d, yn_get(s, "devices"), add_device);
+    add_each(x, &d, yn_get(s, "gpus"), add_request);
+    add_each(x, &d, yn_at(s, "deploy.resources.reservations.devices"), add_request);
+    set_label(x, labels, SW_LABEL_DEVICES, sw_buf_str(&d.list), d.first);
     if (d.gpus != 0) {
         json_t *g = json_object();
 
@@ -184,5 +193,5 @@ int convert_devices(struct convert *x, const struct yn *s, struct yn *labels, js
         json_array_append_new(js_arr(spec, "TaskTemplate.Resources.Reservations.GenericResources"),
                               g);
     }
-    return set_host_options(x, s, labels);
+    set_scalar_keys(x, s, labels);
 }

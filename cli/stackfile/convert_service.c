@@ -10,6 +10,7 @@
 #include "cli/spec/ports.h"
 #include "cli/stackfile/check.h"
 #include "cli/stackfile/convert.h"
+#include "common/rules/host_ip.h"
 
 static void set_text(json_t *o, const char *key, const struct yn *v)
 {
@@ -322,7 +323,19 @@ static const char *word(const struct yn *map, const char *key, const char *other
     return *s != '\0' ? s : otherwise;
 }
 
-static void set_endpoint(const struct yn *s, json_t *spec)
+static const char *usable_host_ip(struct convert *x, const struct yn *port)
+{
+    const char *text = yn_text(yn_get(port, "host_ip"));
+    SW_CLEANUP(sw_free_ptr) char *place = yn_place(port);
+    struct sw_err why;
+
+    if (sw_host_ip_check(text, strcmp(word(port, "mode", "ingress"), "host") != 0, &why) == 0)
+        return text;
+    compose_warn(x->world, "%s: %s; " SW_HOST_IP_IF_INVALID, place, why.msg);
+    return SW_HOST_IP_FALLBACK;
+}
+
+static void set_endpoint(struct convert *x, const struct yn *s, json_t *spec)
 {
     const struct yn *ports = yn_get(s, "ports");
     size_t n = ports != NULL ? ports->n : 0;
@@ -336,7 +349,7 @@ static void set_endpoint(const struct yn *s, json_t *spec)
         list[i] = ports_config(word(p, "protocol", "tcp"), (int)yn_number(yn_get(p, "target")),
                                (int)yn_number(yn_get(p, "published")), word(p, "mode", "ingress"));
         if (*yn_text(yn_get(p, "host_ip")) != '\0')
-            js_set_str(list[i], "HostIP", yn_text(yn_get(p, "host_ip")));
+            js_set_str(list[i], "HostIP", usable_host_ip(x, p));
     }
     qsort(list, n, sizeof(*list), by_published);
     for (size_t i = 0; i < n; i++)
@@ -371,13 +384,12 @@ int convert_service(struct convert *x, const char *name, const struct yn *s, jso
         labels = yn_new(YN_MAP, NULL);
     yn_set(labels, IMAGE_LABEL, yn_string(yn_text(yn_get(s, "image")), NULL));
     js_set_str(spec, "Name", full);
-    if (convert_devices(x, s, labels, spec) < 0)
-        return x->err->code;
+    convert_devices(x, s, labels, spec);
     json_object_set_new(spec, "Labels", convert_labels(x, labels));
     if (container(x, s, js_obj(spec, "TaskTemplate.ContainerSpec")) < 0 ||
-        convert_deploy(x, s, spec) < 0 || set_networks(x, name, s, spec) < 0 ||
-        check_labels(x, s, labels, spec) < 0)
+        convert_deploy(x, s, spec) < 0 || set_networks(x, name, s, spec) < 0)
         return x->err->code;
+    check_service_labels(x, s, labels, spec);
     if (logging != NULL) {
         js_obj(spec, "TaskTemplate.LogDriver");
         set_text(js_get(spec, "TaskTemplate.LogDriver"), "Name", yn_get(logging, "driver"));
@@ -385,7 +397,7 @@ int convert_service(struct convert *x, const char *name, const struct yn *s, jso
             js_set(spec, "TaskTemplate.LogDriver.Options", convert_map(yn_get(logging, "options")));
     }
     js_set_int(spec, "TaskTemplate.ForceUpdate", 0);
-    set_endpoint(s, spec);
+    set_endpoint(x, s, spec);
     *out = json_incref(spec);
     return 0;
 }

@@ -13,20 +13,22 @@ struct conversion {
     json_t *wanted;
     json_t *specs; /* name in the cluster -> specification */
     json_t *keys;  /* name in the cluster -> key in the file */
-    struct sw_err *err;
+    const struct compose_world *world;
 };
+
+static struct yn *mapping_of(const struct yn *list)
+{
+    struct yn *map = yn_new(YN_MAP, list);
+
+    for (size_t i = 0; i < list->n; i++)
+        yn_set(map, yn_text(list->items[i].value), yn_new(YN_MAP, list->items[i].value));
+    return map;
+}
 
 static void list_to_mapping(struct yn *service)
 {
-    const struct yn *list = yn_get(service, "depends_on");
-    struct yn *map;
-
-    if (!yn_is(list, YN_SEQ))
-        return;
-    map = yn_new(YN_MAP, list);
-    for (size_t i = 0; i < list->n; i++)
-        yn_set(map, yn_text(list->items[i].value), yn_new(YN_MAP, list->items[i].value));
-    yn_set(service, "depends_on", map);
+    if (yn_is(yn_get(service, "depends_on"), YN_SEQ))
+        yn_set(service, "depends_on", mapping_of(yn_get(service, "depends_on")));
 }
 
 void compose_dependencies_prepare_merge(struct yn *base, struct yn *over)
@@ -100,24 +102,48 @@ static void run_once_by_default(json_t *spec)
         js_set_str(spec, "UpdateConfig.FailureAction", "continue");
 }
 
-static int add_entry(struct conversion *x, const char *dependent, const struct yn_item *entry,
-                     struct sw_buf *label)
+static void warn_ignored(const struct conversion *x, const struct sw_err *why)
+{
+    compose_warn(x->world, "%s; the dependency is ignored", why->msg);
+}
+
+/* The label of @spec is unchanged on failure. */
+static int append_to_label(json_t *spec, const char *name, enum sw_condition condition,
+                           bool optional, struct sw_label_err *e)
+{
+    const char *old = js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_DEPENDS_ON));
+    SW_CLEANUP(sw_free_ptr)
+    char *text = sw_asprintf("%s%s%s:%s%s", old, *old != '\0' ? "," : "", name,
+                             sw_condition_name(condition), optional ? ":optional" : "");
+    const struct sw_label label = { SW_LABEL_DEPENDS_ON, text };
+    const struct sw_labels alone =
+        sw_labels_of_array(js_str(spec, "Name"), SW_SERVICE_REPLICATED, &label, 1);
+
+    if (sw_setting_check(&alone, label, e) < 0)
+        return e->err.code;
+    js_put(js_obj(spec, "Labels"), SW_LABEL_DEPENDS_ON, text);
+    return 0;
+}
+
+static int add_entry(struct conversion *x, json_t *spec, const struct yn_item *entry,
+                     struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = compose_scope(x->stack, entry->key);
+    const char *dependent = js_str(spec, "Name");
     const struct yn *required = yn_get(entry->value, "required");
     bool optional = required != NULL && !yn_is_true(required);
     enum sw_condition condition = SW_CONDITION_STARTED;
     json_t *restart_with = js_obj(x->wanted, "restart_with");
+    struct sw_label_err e;
 
     if (yn_get(x->services, entry->key) == NULL && !optional)
-        return yn_fail(
-            entry->value, x->err,
-            "depends on undefined service \"%s\"; for a service outside these files, use "
-            "the label " SW_LABEL_DEPENDS_ON,
-            entry->key);
+        return yn_fail(entry->value, err,
+                       "depends on undefined service \"%s\" (for a service outside these files, "
+                       "use the label " SW_LABEL_DEPENDS_ON ")",
+                       entry->key);
     (void)sw_condition_parse(yn_text(yn_get(entry->value, "condition")), &condition);
-    sw_buf_printf(label, "%s%s:%s%s", label->len > 0 ? "," : "", name, sw_condition_name(condition),
-                  optional ? ":optional" : "");
+    if (append_to_label(spec, name, condition, optional, &e) < 0)
+        return yn_fail(entry->value, err, "%s", e.err.msg);
     if (condition == SW_CONDITION_COMPLETED)
         run_once_by_default(json_object_get(x->specs, name));
     if (!yn_is_true(yn_get(entry->value, "restart")))
@@ -128,31 +154,29 @@ static int add_entry(struct conversion *x, const char *dependent, const struct y
     return 0;
 }
 
-static int set_label(struct conversion *x, const struct yn *service, json_t *spec)
+/* Docker accepts any entry in a stack file, so the rules are those of compose files. */
+static void set_label(struct conversion *x, const struct yn *service, json_t *spec)
 {
-    static const struct compose_world no_world = { 0 };
-    const struct normalizer as_compose = { COMPOSE_FILE, "/", &no_world, x->err };
+    struct sw_err why;
+    const struct normalizer as_compose = { COMPOSE_FILE, "/", x->world, &why };
     const struct schema row = schema_item(schema_member(&schema_root, "services", COMPOSE_FILE));
-    SW_CLEANUP(yn_free_ptr) struct yn *entries = yn_copy(yn_get(service, "depends_on"));
-    SW_CLEANUP(sw_buf_fini) struct sw_buf label = SW_BUF_INIT;
-    struct sw_dependencies parsed;
-    struct sw_label_err e;
+    const struct schema entry = schema_item(schema_member(&row, "depends_on", COMPOSE_FILE));
+    const struct yn *given = yn_get(service, "depends_on");
+    SW_CLEANUP(yn_free_ptr) struct yn *entries = NULL;
 
-    if (entries == NULL)
-        return 0;
-    /* Docker accepts any entry in a stack file, so the rules are those of compose files. */
-    if (normalize(&as_compose, &entries, schema_member(&row, "depends_on", COMPOSE_FILE)) < 0)
-        return x->err->code;
+    if (given == NULL || given->tag == YN_RESET)
+        return;
+    entries = given->kind == YN_SEQ ? mapping_of(given) : yn_copy(given);
     yn_sort_keys(entries);
-    sw_buf_puts(&label, js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_DEPENDS_ON)));
     for (size_t i = 0; i < entries->n; i++) {
-        if (entries->items[i].value->kind != YN_NULL && /* "!reset" */
-            add_entry(x, js_str(spec, "Name"), &entries->items[i], &label) < 0)
-            return x->err->code;
+        struct yn_item *item = &entries->items[i];
+
+        if (item->value->tag == YN_RESET)
+            continue;
+        if ((item->value->kind != YN_NULL && normalize(&as_compose, &item->value, &entry) < 0) ||
+            add_entry(x, spec, item, &why) < 0)
+            warn_ignored(x, &why);
     }
-    if (label.len > 0)
-        js_put(js_obj(spec, "Labels"), SW_LABEL_DEPENDS_ON, sw_buf_str(&label));
-    return parse_label(spec, &parsed, &e) < 0 ? yn_fail(entries, x->err, "%s", e.err.msg) : 0;
 }
 
 /* ---- the order ------------------------------------------------------------------------------- */
@@ -160,52 +184,72 @@ static int set_label(struct conversion *x, const struct yn *service, json_t *spe
 #define DEPTH_MAX 1000
 
 /* @path: the keys of the services that are being visited; the last one depends on @key. */
-static int refuse_cycle(struct conversion *x, const struct strv *path, const char *key)
+static void warn_of_cycle(struct conversion *x, const struct strv *path, const char *key)
 {
     const struct yn *last = yn_get(x->services, path->v[path->n - 1]);
     const struct yn *at = yn_get(last, "depends_on");
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err why;
 
     if (at == NULL)
         at = yn_get(yn_at(last, "deploy.labels"), SW_LABEL_DEPENDS_ON);
-    if (path->n == DEPTH_MAX)
-        return yn_fail(at, x->err, "a chain of more than %d dependencies", DEPTH_MAX);
     for (size_t i = sw_strs_index(path, key); i < path->n; i++)
         sw_buf_printf(&text, "%s -> ", path->v[i]);
-    return yn_fail(at, x->err, "dependency cycle: %s%s", sw_buf_str(&text), key);
+    if (path->n == DEPTH_MAX)
+        (void)yn_fail(at, &why, "a chain of more than %d dependencies", DEPTH_MAX);
+    else
+        (void)yn_fail(at, &why, "dependency cycle: %s%s", sw_buf_str(&text), key);
+    warn_ignored(x, &why);
 }
 
-/* Moves the service @name from x->specs to the end of @ordered, after its dependencies. */
-static int visit(struct conversion *x, const char *name, struct strv *path, json_t *ordered)
+/* Not inlined, because its array would be on the stack at each level of visit(). */
+__attribute__((noinline)) static void remove_from_label(json_t *spec, const char *name)
 {
-    SW_CLEANUP(strv_fini) struct strv dependencies = { 0 };
+    struct sw_dependencies all;
+    struct sw_label_err ignored;
+
+    (void)parse_label(spec, &all, &ignored);
+    json_object_del(js_get(spec, "Labels"), SW_LABEL_DEPENDS_ON);
+    for (const struct sw_dependency *d = all.v; d < all.v + all.n; d++) {
+        if (strcmp(d->service, name) != 0)
+            (void)append_to_label(spec, d->service, d->condition, d->optional, &ignored);
+    }
+}
+
+/* Moves the service @name from x->specs to the end of @ordered, after its dependencies.
+ * Return: false if the last service of @path cannot depend on it. */
+static bool visit(struct conversion *x, const char *name, struct sw_strs *path, json_t *ordered)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs dependencies = { 0 };
     const char *key = js_text(json_object_get(x->keys, name));
     json_t *spec = json_object_get(x->specs, name);
 
     if (spec == NULL)
-        return 0;
-    if (path->n > 0 && (strv_has(path, key) || path->n == DEPTH_MAX))
-        return refuse_cycle(x, path, key);
-    strv_add(path, key);
+        return true;
+    if (path->n > 0 && (sw_strs_has(path, key) || path->n == DEPTH_MAX)) {
+        warn_of_cycle(x, path, key);
+        return false;
+    }
+    sw_strs_add(path, key);
     compose_dependency_names(spec, false, &dependencies);
     for (size_t i = 0; i < dependencies.n; i++) {
-        if (visit(x, dependencies.v[i], path, ordered) < 0)
-            return x->err->code;
+        if (!visit(x, dependencies.v[i], path, ordered))
+            remove_from_label(spec, dependencies.v[i]);
     }
-    strv_remove(path, path->n - 1);
+    sw_strs_remove(path, path->n - 1);
     json_array_append(ordered, spec);
     json_object_del(x->specs, name);
-    return 0;
+    return true;
 }
 
-int compose_dependencies(const struct compose *c, const char *stack, json_t *wanted,
-                         struct sw_err *err)
+void compose_dependencies(const struct compose *c, const char *stack,
+                          const struct compose_world *world, json_t *wanted)
 {
     const json_t *list = js_get(wanted, "services"); /* in the order of the file */
     json_auto_t *specs = json_object();
     json_auto_t *keys = json_object();
     json_auto_t *ordered = json_array();
-    struct conversion x = { yn_get(c->root, "services"), stack, wanted, specs, keys, err };
+    struct conversion x = { yn_get(c->root, "services"), stack, wanted, specs, keys, world };
     SW_CLEANUP(strv_fini) struct strv path = { 0 };
     json_t *spec;
     size_t i;
@@ -215,16 +259,7 @@ int compose_dependencies(const struct compose *c, const char *stack, json_t *wan
         json_object_set(specs, js_str(spec, "Name"), spec);
         js_put(keys, js_str(spec, "Name"), x.services->items[i].key);
     }
-    json_array_foreach(list, i, spec)
-    {
-        if (set_label(&x, x.services->items[i].value, spec) < 0)
-            return err->code;
-    }
-    json_array_foreach(list, i, spec)
-    {
-        if (visit(&x, js_str(spec, "Name"), &path, ordered) < 0)
-            return err->code;
-    }
+    json_array_foreach(list, i, spec) set_label(&x, x.services->items[i].value, spec);
+    json_array_foreach(list, i, spec) visit(&x, js_str(spec, "Name"), &path, ordered);
     json_object_set(wanted, "services", ordered);
-    return 0;
 }

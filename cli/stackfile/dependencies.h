@@ -13,10 +13,11 @@
  * For a service whose completion is awaited, the restart condition defaults to "on-failure" and the
  * failure action of updates to "continue".
  *
- * Return: 0; SW_E_INVALID for an invalid entry, an undefined service or a cycle.
+ * An entry that is invalid, names an undefined service or closes a cycle is left out, with a warning
+ * to @world.
  */
-int compose_dependencies(const struct compose *c, const char *stack, json_t *wanted,
-                         struct sw_err *err);
+void compose_dependencies(const struct compose *c, const char *stack,
+                          const struct compose_world *world, json_t *wanted);
 
 /** compose_dependency_names() - append the services that @spec depends on to @out, with
  * @required_only except the optional ones. */

@@ -58,3 +58,24 @@ bool sw_host_ip_text_overlap(const char *a, const char *b)
 {
     return sw_host_ip_overlap(sw_host_ip_of(a), sw_host_ip_of(b));
 }
+
+int sw_host_ip_check(const char *text, bool ingress, struct sw_err *err)
+{
+    struct sw_ip ip = { 0 };
+
+    if (text[0] == '\0')
+        return sw_err_set(err, SW_E_INVALID,
+                          "must be an IP address, or \"" SW_HOST_IP_ALL "\" for all addresses");
+    if (sw_host_ip_parse(text, &ip, err) < 0)
+        return err->code;
+    return ingress ? sw_host_ip_check_ingress(ip, err) : 0;
+}
+
+const char *sw_host_ip_choose(const char *label, const char *own, bool ingress)
+{
+    struct sw_err ignored;
+
+    if (label != NULL && sw_host_ip_check(label, ingress, &ignored) == 0)
+        return label;
+    return label == NULL || sw_host_ip_of(own).len != 0 ? own : SW_HOST_IP_FALLBACK;
+}

@@ -15,6 +15,11 @@
  * present one, because Docker's client does not send the field. */
 #define SW_HOST_IP_ALL "*"
 
+/* Replaces an unusable address, so that a mistake does not open the port on all addresses. */
+#define SW_HOST_IP_FALLBACK "127.0.0.1"
+#define SW_HOST_IP_IF_INVALID                                                                      \
+    "a port that has no other address is published on " SW_HOST_IP_FALLBACK " only"
+
 /** sw_host_ip_parse() - read @text, which may be "" or SW_HOST_IP_ALL. Return: 0; SW_E_INVALID if it
  * is no address or none that a node can have. */
 int sw_host_ip_parse(const char *text, struct sw_ip *out, struct sw_err *err);
@@ -30,5 +35,13 @@ struct sw_ip sw_host_ip_of(const char *text);
 bool sw_host_ip_overlap(struct sw_ip a, struct sw_ip b);
 /** sw_host_ip_text_overlap() - the same for the results of sw_host_ip_of(). */
 bool sw_host_ip_text_overlap(const char *a, const char *b);
+
+/** sw_host_ip_check() - check that @text is SW_HOST_IP_ALL or an address on which a port can be
+ * published, with @ingress by the routing mesh. Return: 0; SW_E_INVALID. */
+int sw_host_ip_check(const char *text, bool ingress, struct sw_err *err);
+
+/** sw_host_ip_choose() - the address of a port, given the value of its @label (NULL if there is
+ * none) and its @own address. Return: one of these two, or SW_HOST_IP_FALLBACK. */
+const char *sw_host_ip_choose(const char *label, const char *own, bool ingress);
 
 #endif

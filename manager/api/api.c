@@ -212,6 +212,7 @@ struct api_write {
     struct http_request *req; /* NULL: already answered */
     struct sw_timer deadline;
     void (*ok)(struct http_request *req, const char *id);
+    json_t *warnings; /* may be NULL */
 };
 
 static void on_deadline(void *arg)
@@ -244,19 +245,35 @@ struct api_write *api_write_new(struct api *a, struct http_request *req,
     return w;
 }
 
+void api_write_warn(struct api_write *w, json_t *warnings)
+{
+    w->warnings = warnings;
+}
+
+static void reply_committed(const struct api_write *w, const char *id)
+{
+    if (json_array_size(w->warnings) == 0)
+        w->ok(w->req, id);
+    else if (w->ok == api_ok_created)
+        http_reply_json(w->req, 201, json_pack("{s:s,s:O}", "ID", id, "Warnings", w->warnings));
+    else
+        http_reply_json(w->req, 200, json_pack("{s:O}", "Warnings", w->warnings));
+}
+
 void api_done(void *arg, const char *id, const struct sw_err *err)
 {
     struct api_write *w = arg;
 
     if (w->req != NULL) {
         if (err->code == 0)
-            w->ok(w->req, id);
+            reply_committed(w, id);
         else if (err->code == SW_E_NO_LEADER) /* leadership is being handed over */
             api_put_off(w->a, w->req, err);
         else
             http_reply_err(w->req, err);
     }
     sw_timer_fini(&w->deadline);
+    json_decref(w->warnings);
     sw_free(w);
 }
 

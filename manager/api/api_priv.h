@@ -50,6 +50,9 @@ struct api_write;
 #define API_DEADLINE_MS 20000
 struct api_write *api_write_new(struct api *a, struct http_request *req,
                                 void (*ok)(struct http_request *req, const char *id));
+/** api_write_warn() - add the array @warnings (owned) to the response of api_ok_created() or
+ * api_ok_warnings(), unless it is empty. */
+void api_write_warn(struct api_write *w, json_t *warnings);
 control_done api_done; /* control's callback; its arg is the api_write */
 /** api_create_done() - api_done() for a new object that may raise the feature level. If that lost a
  * race with another change of the cluster object, the handler runs again. */

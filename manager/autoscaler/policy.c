@@ -9,40 +9,12 @@ static bool is_replicated(const Swarm__V1__ServiceSpec *spec)
     return spec != NULL && spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED;
 }
 
-static void read_resources(const Swarm__V1__Resources *r, int64_t out[SW_AUTOSCALE_METRICS])
-{
-    out[SW_AUTOSCALE_CPU] = r != NULL ? r->nano_cpus : 0;
-    out[SW_AUTOSCALE_MEMORY] = r != NULL ? r->memory_bytes : 0;
-}
-
-static int parse(const Swarm__V1__ServiceSpec *spec, struct sw_autoscale *out,
-                 struct sw_label_err *e)
-{
-    const Swarm__V1__ResourceRequirements *r = spec->task != NULL ? spec->task->resources : NULL;
-    const struct sw_labels labels = service_labels(spec);
-    struct sw_autoscale_resources resources;
-
-    read_resources(r != NULL ? r->reservations : NULL, resources.reservation);
-    read_resources(r != NULL ? r->limits : NULL, resources.limit);
-    return sw_autoscale_parse(&labels, &resources, out, e);
-}
-
 bool autoscale_policy(const Swarm__V1__ServiceSpec *spec, struct sw_autoscale *out)
 {
+    const struct sw_labels labels = service_labels(spec);
     struct sw_label_err ignored;
 
-    return is_replicated(spec) && parse(spec, out, &ignored) == 0;
-}
-
-int autoscale_check(const Swarm__V1__ServiceSpec *spec, struct sw_err *err)
-{
-    struct sw_autoscale policy;
-    struct sw_label_err e;
-
-    if (parse(spec, &policy, &e) >= 0)
-        return 0;
-    return sw_err_set(err, e.err.code, "rpc error: code = InvalidArgument desc = %.400s",
-                      e.err.msg);
+    return is_replicated(spec) && sw_autoscale_parse(&labels, out, &ignored) == 0;
 }
 
 /* Return: false if @next is not autoscaled. */

@@ -8,12 +8,8 @@
 #include "manager/view/view.h"
 
 /** autoscale_policy() - read the settings of @spec into @out. Return: false if it is not autoscaled,
- * which includes invalid labels that an earlier build has stored. */
+ * which includes invalid labels. */
 bool autoscale_policy(const Swarm__V1__ServiceSpec *spec, struct sw_autoscale *out);
-
-/** autoscale_check() - validate the targets of @spec against its resources.
- * Return: 0; SW_E_INVALID. */
-int autoscale_check(const Swarm__V1__ServiceSpec *spec, struct sw_err *err);
 
 /** autoscale_keep_count() - if @next is autoscaled, give it the number of replicas of @current,
  * within its own bounds. For a new service, pass @next as @current. */

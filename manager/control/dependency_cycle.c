@@ -16,7 +16,7 @@ struct visit {
     size_t from; /* the index of the service that depends on it */
 };
 
-static int refuse(const struct visit *visits, size_t last, struct sw_err *err)
+static int describe(const struct visit *visits, size_t last, struct sw_err *err)
 {
     const char *name = visits[0].spec->annotations->name;
     SW_CLEANUP(sw_free_ptr) char *path = sw_strdup(name);
@@ -30,9 +30,8 @@ static int refuse(const struct visit *visits, size_t last, struct sw_err *err)
     if (path == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     return sw_err_set(err, SW_E_INVALID,
-                      "rpc error: code = InvalidArgument desc = label " SW_LABEL_DEPENDS_ON
-                      ": dependency cycle: %.63s -> %.350s",
-                      name, path);
+                      "label " SW_LABEL_DEPENDS_ON ": dependency cycle: %.63s -> %.350s", name,
+                      path);
 }
 
 static int search(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_err *err)
@@ -55,7 +54,7 @@ static int search(const struct view *v, const Swarm__V1__ServiceSpec *spec, stru
             struct view_object *o = view_by_name(v, VIEW_SERVICE, all.v[k].service);
 
             if (strcasecmp(all.v[k].service, spec->annotations->name) == 0)
-                return refuse(visits, i, err);
+                return describe(visits, i, err);
             if (o == NULL || sw_map_get(&seen, o->key) != NULL)
                 continue;
             if (sw_map_put(&seen, o->key, o) < 0)

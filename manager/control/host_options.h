@@ -9,8 +9,8 @@
 
 #include "manager/view/level.h"
 
-/** host_options_resolve() - derive the host options of @spec from its labels, which
- * label_settings_check() has accepted, and check its generic resources unless they are those of
+/** host_options_resolve() - derive the host options of @spec from its labels, unless one of them
+ * is invalid, and check its generic resources unless they are those of
  * @was, which may be NULL. Return: 0; SW_E_INVALID; -ENOMEM. */
 int host_options_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
                          struct sw_err *err);

@@ -4,42 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/rules/service/volume.h"
-#include "manager/control/host_options.h"
+#include "common/rules/service/depends_on.h"
+#include "manager/control/dependency_cycle.h"
 #include "manager/scheduler/policy/affinity_names.h"
 #include "manager/view/service_labels.h"
+#include "proto/pb.h"
 
-static bool has_container_label(const Swarm__V1__ServiceSpec *spec, const char *key)
-{
-    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->task->container : NULL;
-
-    for (size_t i = 0; c != NULL && i < c->n_labels; i++) {
-        if (strcmp(c->labels[i]->key, key) == 0)
-            return true;
-    }
-    return false;
-}
-
-int label_settings_check(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
-                         struct sw_err *err)
-{
-    const Swarm__V1__ContainerSpec *c = spec->task->container;
-    struct sw_labels next = service_labels(spec);
-    struct sw_labels stored = service_labels(was);
-    struct sw_label_err e;
-    int r = sw_labels_check(&next, &stored, &e);
-
-    for (size_t i = 0; r == 0 && i < c->n_labels; i++) {
-        if (sw_labels_check_container(c->labels[i]->key, &e) < 0 &&
-            !has_container_label(was, c->labels[i]->key))
-            r = e.err.code;
-    }
-    if (r < 0)
-        return sw_err_set(err, r, "rpc error: code = InvalidArgument desc = %.460s", e.err.msg);
-    return 0;
-}
-
-/* An unchanged label is not checked, so that a cycle that exists does not block other updates. */
+/* An unchanged label is not checked, so that an update never removes one that is stored. */
 static int check_affinity(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                           const Swarm__V1__ServiceSpec *was, struct sw_err *err)
 {
@@ -51,26 +22,49 @@ static int check_affinity(const struct view *v, const Swarm__V1__ServiceSpec *sp
     return affinity_names_check(v, spec, err);
 }
 
+static void drop(Swarm__V1__Annotations *a, const char *key, const struct sw_err *why,
+                 struct sw_strs *warnings)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < a->n_labels; i++) {
+        if (strcmp(a->labels[i]->key, key) == 0)
+            pb_free(a->labels[i]);
+        else
+            a->labels[kept++] = a->labels[i];
+    }
+    a->n_labels = kept;
+    if (warnings != NULL)
+        sw_strs_take(warnings, sw_asprintf("%s; the label is removed", why->msg));
+}
+
+void label_settings_drop_cycles(const struct view *v, Swarm__V1__ServiceSpec *spec,
+                                const Swarm__V1__ServiceSpec *was, struct sw_strs *warnings)
+{
+    struct sw_err why;
+
+    if (dependency_cycle_check(v, spec, &why) == SW_E_INVALID)
+        drop(spec->annotations, SW_LABEL_DEPENDS_ON, &why, warnings);
+    if (check_affinity(v, spec, was, &why) == SW_E_INVALID)
+        drop(spec->annotations, SW_LABEL_AFFINITY, &why, warnings);
+}
+
 int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                        const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err)
 {
-    struct sw_labels next = service_labels(spec);
-    struct sw_labels stored = service_labels(was);
-    char name[96];
-    struct level_feature feature = { name, SW_LEVEL_SERVICES, false };
-    const char *key = sw_labels_new_setting(&next, &stored, &feature.workers);
+    const struct sw_labels next = service_labels(spec);
+    const struct sw_labels stored = service_labels(was);
 
-    if (key == NULL)
-        return host_options_use(v, spec, x, err);
-    if (check_affinity(v, spec, was, err) < 0)
-        return err->code;
-    if (sw_drain_moves_volumes(&next) && !sw_drain_moves_volumes(&stored)) {
-        static const struct level_feature drain = { "the label " SW_LABEL_DRAIN_VOLUME,
-                                                    SW_LEVEL_OPERATIONS, false };
+    for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
+        char name[96];
+        const struct level_feature feature = { name, s->level, s->workers };
+        bool raises = x != NULL && s->level_rule == SW_LEVEL_RULE_RAISE;
 
-        if (level_use(v, &drain, x, err) < 0)
+        if (!sw_setting_needs_level(s, &next, &stored))
+            continue;
+        (void)snprintf(name, sizeof(name), "the label %.80s", s->key);
+        if ((raises ? level_use(v, &feature, x, err) : level_check(v, &feature, err)) < 0)
             return err->code;
     }
-    (void)snprintf(name, sizeof(name), "the label %.80s", key);
-    return level_use(v, &feature, x, err);
+    return 0;
 }

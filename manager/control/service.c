@@ -9,7 +9,6 @@
 #include "common/rules/host_ip.h"
 #include "common/rules/predefined.h"
 #include "manager/autoscaler/policy.h"
-#include "manager/control/dependency_cycle.h"
 #include "manager/control/host_ip.h"
 #include "manager/control/host_options.h"
 #include "manager/control/label_settings.h"
@@ -21,7 +20,6 @@
 #include "manager/control/rotate.h"
 #include "manager/control/submit.h"
 #include "manager/control/templates.h"
-#include "manager/scheduler/local_volume.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/level.h"
 #include "manager/view/rollout.h"
@@ -219,30 +217,16 @@ void control_fini(struct control *c)
     port_index_free(sw_steal(c->ports));
 }
 
-static bool waits_for_volume(const Swarm__V1__ServiceSpec *s)
-{
-    struct local_volume_policy policy;
-    struct sw_err err;
-
-    return s != NULL && local_volume_policy(s->annotations, &policy, &err) == 0 && policy.wait;
-}
-
 /* @was is the current specification of service @self, or NULL for a new service. */
 static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
                  uint64_t self, struct sw_err *err)
 {
-    static const struct level_feature waiting = { LOCAL_VOLUME_LOST "=wait", SW_LEVEL_ROTATION,
-                                                  false };
     int r = control_validate_service(spec, was, err);
 
     if (r == 0)
-        r = label_settings_check(spec, was, err);
-    if (r == 0)
-        r = dependency_cycle_check(c->view, spec, err);
+        label_settings_drop_cycles(c->view, spec, was, NULL);
     if (r == 0)
         r = host_options_resolve(spec, was, err);
-    if (r == 0 && waits_for_volume(spec) && !waits_for_volume(was))
-        r = level_check(c->view, &waiting, err); /* an older leader would ignore the label */
     if (r == 0)
         r = resolve_networks(c, spec->task, err);
     if (r == 0)
@@ -338,6 +322,7 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
     if (x != NULL && ((host_ip_is_used(spec) && level_use(c->view, &host_ip_feature, x, err) < 0) ||
                       network_settings_use(c->view, spec, NULL, x, err) < 0 ||
                       label_settings_use(c->view, spec, NULL, x, err) < 0 ||
+                      host_options_use(c->view, spec, x, err) < 0 ||
                       templates_use(c->view, spec, NULL, x, err) < 0 ||
                       mount_options_use(c->view, spec, x, err) < 0)) {
         txn_free(x);
@@ -538,6 +523,8 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
         r = templates_use(c->view, next, vs->s->spec, x, err);
     if (r == 0 && !u->rollback)
         r = label_settings_use(c->view, next, vs->s->spec, x, err);
+    if (r == 0 && !u->rollback)
+        r = host_options_use(c->view, next, x, err);
     if (r < 0)
         return r;
     autoscale_keep_count(vs->s->spec, next);

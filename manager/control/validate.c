@@ -4,22 +4,17 @@
  * Order and texts: SwarmKit manager/controlapi/service.go; clients match them. */
 #include <errno.h>
 #include <string.h>
-#include <strings.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/host_ip.h"
-#include "common/rules/label.h"
 #include "common/rules/limit.h"
 #include "common/rules/log_driver.h"
 #include "common/rules/name.h"
-#include "manager/autoscaler/policy.h"
 #include "manager/control/control.h"
 #include "manager/control/network_settings.h"
 #include "manager/control/templates.h"
 #include "manager/scheduler/constraint.h"
-#include "manager/scheduler/local_volume.h"
-#include "manager/scheduler/preference.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
 
@@ -73,10 +68,6 @@ static int check_constraint(char *const *expr, struct sw_err *err)
 
 static int check_placement(const Swarm__V1__Placement *p, struct sw_err *err)
 {
-    if (p != NULL && p->n_spread > PLACE_PREFERENCES_MAX)
-        return sw_err_set(err, SW_E_INVALID,
-                          INVALID "Placement: at most %d preferences are supported",
-                          PLACE_PREFERENCES_MAX);
     for (size_t i = 0; p != NULL && i < p->n_constraints; i++) {
         int r = check_constraint(&p->constraints[i], err);
 
@@ -350,76 +341,12 @@ static int check_log(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
     return with_grpc_prefix(sw_log_driver_check(d->name, o, d->n_options, err), err);
 }
 
-static int check_volume_labels(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
-{
-    struct local_volume_policy policy;
-
-    return with_grpc_prefix(local_volume_policy(s->annotations, &policy, err), err);
-}
-
-static int check_prefer_local(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
-{
-    const char *value = view_label(s->annotations, SW_LABEL_PREFER_LOCAL);
-
-    if (value == NULL || strcasecmp(value, "true") == 0 || strcasecmp(value, "false") == 0)
-        return 0;
-    return sw_err_set(
-        err, SW_E_INVALID,
-        INVALID "label " SW_LABEL_PREFER_LOCAL " must be true or false, not \"%.64s\"", value);
-}
-
-/* Whether @key is @name or begins with @name and a dot, ignoring case, hyphens and underscores. */
-static bool resembles(const char *key, const char *name)
-{
-    for (;; key++, name++) {
-        key += strspn(key, "-_");
-        name += strspn(name, "-");
-        if (*name == '\0')
-            return *key == '\0' || *key == '.';
-        if (strncasecmp(key, name, 1) != 0)
-            return false;
-    }
-}
-
-static int check_label_name(const Swarm__V1__ServiceSpec *s, const char *name, struct sw_err *err)
-{
-    const Swarm__V1__ContainerSpec *c = s->task->container;
-
-    for (size_t i = 0; i < s->annotations->n_labels; i++) {
-        const char *key = s->annotations->labels[i]->key;
-
-        if (resembles(key, name) && strncmp(key, name, strlen(name)) != 0)
-            return sw_err_set(err, SW_E_INVALID, INVALID "unknown label %.80s; did you mean %s?",
-                              key, name);
-    }
-    for (size_t i = 0; i < c->n_labels; i++)
-        if (resembles(c->labels[i]->key, name))
-            return sw_err_set(err, SW_E_INVALID,
-                              INVALID "%s must be a service label (--label, or deploy.labels in a "
-                                      "stack file), not a container label",
-                              name);
-    return 0;
-}
-
-/* A misspelled or misplaced label would have no effect, and could leave a port open to everybody. */
-static int check_label_names(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
-{
-    int r = check_label_name(s, SW_LABEL_HOST_IP, err);
-
-    return r < 0 ? r : check_label_name(s, SW_LABEL_PREFER_LOCAL, err);
-}
-
 /* The order matters: clients expect a particular error when several parts are invalid. */
 static int (*const parts[])(const Swarm__V1__ServiceSpec *s, struct sw_err *err) = {
-    check_endpoint,      check_mode,
-    check_limits,        check_reservations,
-    check_swap,          check_task,
-    check_image,         check_mounts,
-    check_container,     templates_check_fields,
-    check_update,        check_log,
-    check_volume_labels, check_prefer_local,
-    check_label_names,   network_settings_check,
-    autoscale_check,
+    check_endpoint, check_mode,  check_limits,           check_reservations, check_swap,
+    check_task,     check_image, check_mounts,           check_container,    templates_check_fields,
+    check_update,   check_log,   network_settings_check,
+
 };
 
 int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,

@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/label.h"
+#include "common/rules/settings/settings.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
 #include "manager/view/subnets.h"
@@ -144,7 +145,7 @@ Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64
         pb_set_string(&out->stack, stack);
     out->key = svc->o->key;
     out->vip = vip_on(svc->s, network);
-    out->prefer_local = prefer_local != NULL && strcasecmp(prefer_local, "true") == 0;
+    out->prefer_local = sw_setting_value(SW_LABEL_PREFER_LOCAL, prefer_local) != 0;
     if (as != NULL)
         copy_strings(as->n_aliases, as->aliases, &out->n_aliases, &out->aliases);
     for (size_t i = 0; ingress && svc->s->endpoint != NULL && i < svc->s->endpoint->n_ports; i++) {

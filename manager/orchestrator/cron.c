@@ -231,7 +231,7 @@ void cron_step(struct orch_step *x, struct svc *s)
     /* A run gets its tasks before the next one may start, however late it is. */
     if (k.edited == NULL && current != NULL && current->state == CRON_RUN(RUNNING))
         job_step(x, s);
-    if (k.edited == NULL && txn_len(x->txn) == changes)
+    if (k.edited == NULL && txn_len(x->txn) == changes && !k.job->suspended)
         follow_schedule(&k);
     if (k.edited == NULL)
         return;

@@ -9,7 +9,6 @@
 #include "common/rules/service/placement.h"
 #include "manager/orchestrator/dependency.h"
 #include "manager/orchestrator/step.h"
-#include "manager/view/service_labels.h"
 
 struct move {
     struct entry *old;
@@ -41,12 +40,9 @@ static struct move find_move(struct slot_eval *v)
  * two tasks in a slot. Rebalancing is an explicit choice of start-first. */
 static bool is_start_first(const struct slot_eval *v)
 {
-    struct sw_labels labels = service_labels(v->msg->spec);
-    struct sw_label_err ignored;
-    bool rebalance = false;
+    const char *rebalance = view_label(v->msg->spec->annotations, SW_LABEL_REBALANCE);
 
-    (void)sw_label_bool(&labels, SW_LABEL_REBALANCE, &rebalance, &ignored);
-    return rebalance || update_start_first(v->svc);
+    return sw_setting_value(SW_LABEL_REBALANCE, rebalance) || update_start_first(v->svc);
 }
 
 static bool is_live(const struct slot_eval *v, const struct entry *e)

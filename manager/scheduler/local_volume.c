@@ -4,34 +4,18 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/settings/settings.h"
 #include "common/template/service.h"
 #include "proto/pb.h"
 
-/* Return: 0 if the label is absent or @usual; 1 if it is @other; SW_E_INVALID. */
-static int choice(const Swarm__V1__Annotations *a, const char *label, const char *usual,
-                  const char *other, struct sw_err *err)
+struct local_volume_policy local_volume_policy(const Swarm__V1__Annotations *service)
 {
-    const char *value = view_label(a, label);
-
-    if (value == NULL || strcasecmp(value, usual) == 0)
-        return 0;
-    if (strcasecmp(value, other) == 0)
-        return 1;
-    return sw_err_set(err, SW_E_INVALID, "label %s must be %s or %s, not \"%.64s\"", label, usual,
-                      other, value);
-}
-
-int local_volume_policy(const Swarm__V1__Annotations *service, struct local_volume_policy *out,
-                        struct sw_err *err)
-{
-    int stay = choice(service, LOCAL_VOLUME_FOLLOW, "true", "false", err);
-    int lost = choice(service, LOCAL_VOLUME_LOST, "new", "wait", err);
-
-    *out = (struct local_volume_policy){ .follow = stay != 1, .wait = lost == 1 };
-    return stay < 0 || lost < 0 ? SW_E_INVALID : 0;
+    return (struct local_volume_policy){
+        .follow = sw_setting_value(LOCAL_VOLUME_FOLLOW, view_label(service, LOCAL_VOLUME_FOLLOW)),
+        .wait = sw_setting_value(LOCAL_VOLUME_LOST, view_label(service, LOCAL_VOLUME_LOST)),
+    };
 }
 
 static bool is_local(const Swarm__V1__Mount *m)

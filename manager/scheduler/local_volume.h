@@ -6,19 +6,16 @@
 
 #include "manager/view/view.h"
 
-#define LOCAL_VOLUME_LOST   "swarm.lost-volume"   /* service label: "new" (default) or "wait" */
-#define LOCAL_VOLUME_FOLLOW "swarm.follow-volume" /* service label: "true" (default) or "false" */
+#define LOCAL_VOLUME_LOST   "swarm.lost-volume"
+#define LOCAL_VOLUME_FOLLOW "swarm.follow-volume"
 
 struct local_volume_policy {
     bool follow; /* schedule tasks on the node that has their data */
     bool wait;   /* wait for that node even if it is down, drained or removed */
 };
 
-/** local_volume_policy() - read the policy from the labels of @service, which may be NULL.
- * Return: 0; SW_E_INVALID for an unknown value, in which case @out has the default for that
- * label. */
-int local_volume_policy(const Swarm__V1__Annotations *service, struct local_volume_policy *out,
-                        struct sw_err *err);
+/** local_volume_policy() - read the policy from the labels of @service, which may be NULL. */
+struct local_volume_policy local_volume_policy(const Swarm__V1__Annotations *service);
 
 /** local_volume_any() - true if @spec mounts a named volume of the "local" driver without driver
  * options. @spec may be NULL. */

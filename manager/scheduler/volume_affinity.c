@@ -253,12 +253,11 @@ void volume_affinity_find(const struct filter_run *f, const struct view_task *t,
                           struct volume_affinity *out)
 {
     struct local_volume_policy policy;
-    struct sw_err ignored; /* earlier versions accepted any label value */
 
     *out = (struct volume_affinity){ 0 };
     if (t->t->node != 0 || !local_volume_any(f->spec->task))
         return;
-    (void)local_volume_policy(view_task_service(t), &policy, &ignored);
+    policy = local_volume_policy(view_task_service(t));
     local_volumes_of(t, &out->volumes);
     if (policy.follow)
         last_used(out, f->view, t);

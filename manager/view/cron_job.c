@@ -8,14 +8,13 @@
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
 
-bool cron_job_read(const Swarm__V1__ServiceSpec *spec, struct cron_job *out)
+static bool read_schedule(const Swarm__V1__ServiceSpec *spec, struct cron_job *out)
 {
     const struct sw_labels labels = service_labels(spec);
     const Swarm__V1__TimeZone *z;
     struct sw_label_err ignored;
 
-    if (sw_label_get(&labels, SW_CRON) == NULL ||
-        sw_cron_parse(&labels, &out->settings, &ignored) < 0)
+    if (sw_cron_parse(&labels, &out->settings, &ignored) < 0)
         return false;
     out->zone = (struct sw_zone){ .rule = out->settings.rule };
     if (out->settings.zone_name == NULL)
@@ -27,6 +26,23 @@ bool cron_job_read(const Swarm__V1__ServiceSpec *spec, struct cron_job *out)
     out->zone.transitions_s = z->transitions_s;
     out->zone.offsets_s = z->offsets_s;
     return sw_zone_rule_parse(z->rule, &out->zone.rule);
+}
+
+/* Without a schedule a job runs at once, which a mistake in a label must not cause. */
+bool cron_job_read(const Swarm__V1__ServiceSpec *spec, struct cron_job *out)
+{
+    const struct sw_labels labels = service_labels(spec);
+
+    if ((labels.mode != SW_SERVICE_REPLICATED_JOB && labels.mode != SW_SERVICE_GLOBAL_JOB) ||
+        sw_label_get(&labels, SW_CRON) == NULL)
+        return false;
+    out->suspended = false;
+    if (!read_schedule(spec, out)) {
+        int64_t history = sw_setting_value(SW_CRON_HISTORY, sw_label_get(&labels, SW_CRON_HISTORY));
+
+        *out = (struct cron_job){ .settings.history = (uint64_t)history, .suspended = true };
+    }
+    return true;
 }
 
 int64_t cron_job_next(const struct cron_job *job, const Swarm__V1__CronStatus *status,
@@ -61,7 +77,7 @@ void cron_job_respecify(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *was
         return;
     }
     if (s->cron != NULL && was != NULL && same_label(s->spec, was, SW_CRON) &&
-        same_label(s->spec, was, SW_CRON_TIMEZONE))
+        same_label(s->spec, was, SW_CRON_TIMEZONE) && read_schedule(was, &job))
         return; /* a firing that is due stays due */
     if (s->cron == NULL)
         s->cron = pb_new(&swarm__v1__cron_status__descriptor);
@@ -78,6 +94,10 @@ void cron_job_explain(const struct view *v, const struct view_service *s, int64_
     (void)v;
     if (s->s->cron == NULL || s->s->stopped_ns != 0 || !cron_job_read(s->s->spec, &job))
         return;
+    if (job.suspended) {
+        sw_buf_puts(out, "The job does not run, because a swarm.cron label is invalid.");
+        return;
+    }
     next_ns = cron_job_next(&job, s->s->cron, s->s->cron->cursor_s) * SW_NS_PER_S;
     sw_rfc3339(next_ns, text);
     if (next_ns <= now_ns && job.settings.overlap == SW_CRON_WAIT)

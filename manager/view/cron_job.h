@@ -16,14 +16,15 @@
 struct cron_job {
     struct sw_cron settings;
     struct sw_zone zone;
+    bool suspended; /* a label is invalid or the zone is unknown: there are no firings */
 };
 
 /** cron_job_read() - the schedule of @spec, which @out borrows. Allocates nothing.
- * Return: false if @spec has no valid one. */
+ * Return: false if @spec is not a job with the label swarm.cron. */
 bool cron_job_read(const Swarm__V1__ServiceSpec *spec, struct cron_job *out);
 
 /** cron_job_next() - the first scheduled time after @after_s that has not fired according to
- * @status. Both times are seconds since 1970. */
+ * @status. Both times are seconds since 1970. @job must not be suspended. */
 int64_t cron_job_next(const struct cron_job *job, const Swarm__V1__CronStatus *status,
                       int64_t after_s);
 

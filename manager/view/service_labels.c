@@ -19,11 +19,25 @@ static enum sw_service_mode mode_of(const Swarm__V1__ServiceSpec *spec)
     return SW_SERVICE_REPLICATED;
 }
 
+static struct sw_task_resources resources_of(const Swarm__V1__Resources *r)
+{
+    return (struct sw_task_resources){ r != NULL ? r->nano_cpus : 0,
+                                       r != NULL ? r->memory_bytes : 0 };
+}
+
 struct sw_labels service_labels(const Swarm__V1__ServiceSpec *spec)
 {
     const Swarm__V1__Annotations *a = spec != NULL ? spec->annotations : NULL;
+    const Swarm__V1__ResourceRequirements *r;
 
     if (a == NULL)
         return (struct sw_labels){ .service = "", .at = label_at };
-    return (struct sw_labels){ a->name, mode_of(spec), a->n_labels, label_at, a };
+    r = spec->task != NULL ? spec->task->resources : NULL;
+    return (struct sw_labels){ .service = a->name,
+                               .mode = mode_of(spec),
+                               .n = a->n_labels,
+                               .at = label_at,
+                               .source = a,
+                               .reservation = resources_of(r != NULL ? r->reservations : NULL),
+                               .limit = resources_of(r != NULL ? r->limits : NULL) };
 }

@@ -6,7 +6,7 @@
 #include "common/rules/service/labels.h"
 #include "manager/view/view.h"
 
-/** service_labels() - the name, mode and labels of @spec, which the result borrows. Allocates
+/** service_labels() - the labels and their context of @spec, which the result borrows. Allocates
  * nothing. If @spec is NULL, the result has no labels. */
 struct sw_labels service_labels(const Swarm__V1__ServiceSpec *spec);
 

@@ -31,9 +31,8 @@ static void survey_fini(struct survey *s)
 static bool waits_for_data(const Swarm__V1__Service *service)
 {
     struct local_volume_policy policy;
-    struct sw_err ignored;
 
-    (void)local_volume_policy(service->spec->annotations, &policy, &ignored);
+    policy = local_volume_policy(service->spec->annotations);
     return policy.follow && policy.wait;
 }
 

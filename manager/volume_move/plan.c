@@ -215,13 +215,12 @@ static int check_user(const struct move_plan *p, const struct move_user *u, stru
 {
     const Swarm__V1__Annotations *service = u->service->s->spec->annotations;
     struct local_volume_policy policy;
-    struct sw_err ignored;
 
     if (is_global(u->service))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the global service %s uses the volume, and its task cannot leave %s",
                           service->name, hostname(p->source));
-    (void)local_volume_policy(service, &policy, &ignored);
+    policy = local_volume_policy(service);
     if (!policy.follow)
         return sw_err_set(
             err, SW_E_PRECONDITION,

@@ -46,7 +46,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct sw_buf out = SW_BUF_INIT;
 
         if (compose_convert(&c, "st", &world, &all, &err) == 0)
-            (void)compose_dependencies(&c, "st", all, &err);
+            compose_dependencies(&c, "st", &world, all);
         json_decref(all);
         compose_dump(&c, &out);
         sw_buf_fini(&out);

@@ -334,6 +334,12 @@ def rules_ignore() -> Seeds:
 
 
 @generator
+def rules_settings() -> Seeds:
+    yield b"swarm.cron=@daily\ncron.timezone=utc\nlost_volume=wait\nHostIP.80=::1"
+    yield b"\x05=4\n\x07=70%\nswarm.userns=true"
+
+
+@generator
 def rules_tzif() -> Seeds:
     for name in ("Europe/Berlin", "Africa/Casablanca", "Asia/Kolkata"):
         yield Path("/usr/share/zoneinfo", name).read_bytes()

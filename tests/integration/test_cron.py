@@ -7,7 +7,7 @@ import zoneinfo
 import pytest
 
 from clocks import Clocks
-from conftest import ApiError, make_lab, wait_for
+from conftest import make_lab, wait_for
 from task_files import swarm
 
 STACK = """\
@@ -70,16 +70,21 @@ def test_clients_return_before_the_first_run_and_updates_start_none(lab, tmp_pat
     assert lab.tasks("yearly") == [] and lab.tasks("books_report") == []
 
 
-def test_wrong_schedule_and_unknown_zone_are_refused(lab, tmp_path):
-    with pytest.raises(ApiError) as refused:
-        create(lab, "lost", "@daily", timezone="Europe/Atlantis")
-    assert refused.value.status == 400 and 'swarm.cron.timezone: time zone "Europe/Atlantis"' in refused.value.message
-    (tmp_path / "stack.yml").write_text(STACK % "0 25 * * *")
-    message = swarm(lab, "stack", "deploy", "-c", str(tmp_path / "stack.yml"), "wrong", check=False).stderr
-    assert "stack.yml:8" in message and 'swarm.cron: invalid hour "25"' in message
-    (tmp_path / "stack.yml").write_text((STACK % "@daily").replace("New_York", "New_Yrok"))
-    message = swarm(lab, "stack", "deploy", "-c", str(tmp_path / "stack.yml"), "wrong", check=False).stderr
-    assert "stack.yml:9" in message and 'no time zone "America/New_Yrok"' in message
+def test_job_with_an_invalid_schedule_does_not_run_until_it_is_corrected(lab, tmp_path):
+    file = tmp_path / "stack.yml"
+    for text, line, message in ((STACK % "0 25 * * *", 8, 'swarm.cron: invalid hour "25"'),
+                                ((STACK % "* * * * * *").replace("York", "Yrok"), 9, 'zone "America/New_Yrok"')):
+        file.write_text(text)
+        warnings = swarm(lab, "stack", "deploy", "-c", str(file), "wrong").stderr
+        assert f"stack.yml:{line}: label" in warnings and warnings.count(message) == 1, warnings
+    name = swarm(lab, "stack", "services", "--format", "{{.Name}}", "wrong").stdout.strip()
+    assert "does not run" in swarm(lab, "service", "why", name).stdout
+    refused = swarm(lab, "service", "update", "--cron-timezone", "utc", name, check=False)
+    assert refused.returncode == 1 and 'write "UTC"' in refused.stderr
+    assert lab.service(name)["CronStatus"] == {"Runs": []} and not lab.tasks(name)
+    swarm(lab, "service", "update", "--cron-timezone", "UTC", name)
+    wait_for("a run", lambda: runs(lab, name, "complete"))
+    swarm(lab, "stack", "rm", "wrong")
 
 
 def test_next_run_gets_the_new_content_of_a_secret(lab):

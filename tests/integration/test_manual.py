@@ -195,7 +195,8 @@ def test_examples_work_as_shown(page, tmp_path):
     join = all(step.action != "no-join" for step in steps)
     steps = [step for step in steps if step.action != "no-join"]
     if not steps:
-        assert page.name in ("compatibility.md", "performance.md", "reference.md"), "a topic page needs an example"
+        assert page.name in ("compatibility.md", "performance.md", "reference.md", "settings.md", "upgrading.md"), \
+            "a topic page needs an example"
         return
     with contextlib.ExitStack() as cleanup:
         lab = make_lab("manual", 3, join=join, images=("web", "redis"))

@@ -67,7 +67,7 @@ def test_stack_follows_its_affinities(lab):
     wait_layout(lab, "shop_web", lambda n: n == {2: 2})
     wait_layout(lab, "shop_batch", lambda n: set(n) <= {1, 3})
     assert "needs a task of service shop_db, has none" in swarm(lab, "service", "why", "shop_web").stdout
-    r = swarm(lab, "service", "update", "-d", "--affinity", "web", "shop_db", check=False)
+    r = swarm(lab, "service", "update", "-d", "--affinity", "web", "shop_db")
     assert "forms a cycle, because service shop_web has an affinity to shop_db" in r.stderr
 
     def place_db(spec):

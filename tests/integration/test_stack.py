@@ -104,8 +104,9 @@ def test_tasks_start_in_the_order_of_depends_on_after_the_client_has_exited(lab,
     assert "Err" not in lab.wait_running("order_app", 1)[0]["Status"]
     assert [t["Status"]["State"] for t in lab.tasks("order_migrate")] == ["complete"]
 
-    r = swarm(lab, "service", "update", "-d", "--depends-on", "order_sidecar", "order_db", check=False)
-    assert r.returncode == 1 and "dependency cycle: order_db -> order_sidecar -> order_db" in r.stderr, r.stderr
+    r = swarm(lab, "service", "update", "-d", "--depends-on", "order_sidecar", "order_db")
+    assert "swarm.depends-on" not in lab.service("order_db")["Spec"]["Labels"]
+    assert "dependency cycle: order_db -> order_sidecar -> order_db" in r.stderr, r.stderr
     swarm(lab, "stack", "rm", "order")
 
 
@@ -157,8 +158,8 @@ remove  service shop_old
                                "cannot be changed (Internal: false -> true)"),
                               ("10.77.", "10.78.", "networks.front: network shop_front exists and cannot be changed"),
                               ("size=1m", "size=2m", "volumes.data: volume shop_data exists with other driver_opts")):
-        r = stack(lab, "deploy", "shop", text.replace(old, new).replace("RELEASE=1", "RELEASE=2"), check=False)
-        assert r.returncode == 1 and message in r.stderr, r.stderr
+        r = stack(lab, "deploy" if "internal" in old else "diff", "shop", text.replace(old, new))
+        assert message in r.stderr, r.stderr
     assert lab.service("shop_web")["Spec"] == spec
     stack(lab, "deploy", "shop", text.replace("internal: false", "internal: true, name: shop_private"))
     assert lab.api("GET", "/networks/shop_private")["Internal"]
@@ -194,3 +195,50 @@ secrets:
     (tmp_path / "app/page").write_text("two")
     assert deploy("--build").returncode == 0
     wait_content(lab, "Site_web", "/page", "two", "two")
+
+
+OLD_STACK = """version: "3.8"
+services:
+  app:
+    image: busybox:1
+    labels: {swarm.lost-volume: wait}
+    privileged: true
+    ipc: service:db
+    depends_on: [elsewhere]
+    ports: ["10.9.9.9:8203:80"]
+    deploy:
+      replicas: 0
+      labels:
+        - swarm.drain_volume=move
+        - swarm.autoscale.max=4
+"""
+
+
+def test_file_that_docker_deploys_gets_each_warning_once(lab):
+    lab.docker("stack", "deploy", "--resolve-image", "never", "-c", "-", "old", stdin=OLD_STACK)
+    warnings = stack(lab, "deploy", "old", OLD_STACK).stderr.splitlines()
+    for line, text in ((5, "deploy.labels"), (7, "service:db"), (8, "undefined service"),
+                       (13, 'did you mean "swarm.drain-volume"'), (14, "needs a target")):
+        assert [f":{line}: " in w for w in warnings if text in w] == [True], warnings
+    for text in ('without "privileged: true"', "no node is known to have the address 10.9.9.9"):
+        assert sum(text in w for w in warnings) == 1, warnings
+    swarm(lab, "service", "scale", "--detach", "old_app=0")
+    assert 'did you mean "swarm.drain-volume"' in lab.docker("service", "update", "--detach", "old_app").stderr
+    assert "has run without" not in stack(lab, "deploy", "old", OLD_STACK).stderr
+    swarm(lab, "stack", "rm", "old")
+
+
+def test_labels_of_containers_and_nodes_get_warnings(lab):
+    assert "must be remap or host" in swarm(lab, "run", "--rm", "--pull", "never", "-l", "swarm.userns=true",
+                                            "busybox:1", "true").stderr
+    assert '"swarm.read-only-api"?' in swarm(lab, "node", "update", "--label-add", "swarm.readonly_api", "node1").stderr
+
+
+def test_tables_escape_control_characters(lab):
+    swarm(lab, "service", "create", "--detach", "--no-resolve-image", "--name", "escapes", "--restart-condition",
+          "none", "--entrypoint", "/a\x9bb", "busybox:1")
+    swarm(lab, "service", "update", "--detach", "--label-add", "com.docker.stack.namespace=a\x9bb\n\x1b", "escapes")
+    wait_for("the error", lambda: "a\\xc2\\x9bb" in swarm(lab, "service", "ps", "--no-trunc", "escapes").stdout)
+    assert "a\\xc2\\x9bb" in swarm(lab, "service", "history", "escapes").stdout
+    assert "a\\xc2\\x9bb\\x0a\\x1b" in swarm(lab, "stack", "ls").stdout
+    swarm(lab, "service", "rm", "escapes")

@@ -181,7 +181,6 @@ def test_service_selects_remapping_with_a_label(lab, port, node, option, value):
 def test_incompatible_options_are_rejected_with_a_reason(lab):
     assert "privileged mode is incompatible with user namespaces" in refusal(lab, "--privileged")
     assert "cannot share the host PID namespace" in refusal(lab, "--pid=host")
-    assert 'swarm.userns: "yes" is neither remap nor host' in refusal(lab, "-l", "swarm.userns=yes")
     assert "beyond the ids of the user namespace" in refusal(lab, "-u", "2000000000")
 
 

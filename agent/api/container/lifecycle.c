@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/api/create/label_warnings.h"
 #include "agent/api/create/priv.h"
 #include "agent/api/network/links.h"
 #include "agent/container/spec/spec.h"
@@ -153,7 +154,7 @@ static int create(struct http_request *req, const struct agent_api *n, json_t *b
 
     c->api = n;
     c->req = req;
-    c->warnings = json_array();
+    c->warnings = create_label_warnings(body);
     if (image_resolve(n->images, wanted_image(body), &image, err) < 0)
         (void)snprintf(c->image, sizeof(c->image), "%s", wanted_image(body));
     r = decode(n, body, image, c, &s, err);

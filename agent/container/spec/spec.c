@@ -119,7 +119,7 @@ static int build_limits(struct spec *s, const struct spec_input *in, struct sw_e
 }
 
 /* The image's labels are ignored, because an image must not be able to turn off remapping. */
-static int build_userns(struct spec *s, const Swarm__V1__ContainerSpec *c, struct sw_err *err)
+static void build_userns(struct spec *s, const Swarm__V1__ContainerSpec *c)
 {
     for (size_t i = 0; i < c->n_labels; i++) {
         const char *value = c->labels[i]->value;
@@ -130,12 +130,7 @@ static int build_userns(struct spec *s, const Swarm__V1__ContainerSpec *c, struc
             s->c.userns = CONTAINER_USERNS_REMAP;
         else if (strcasecmp(value, "host") == 0)
             s->c.userns = CONTAINER_USERNS_HOST;
-        else
-            return sw_err_set(err, SW_E_INVALID,
-                              "label " SPEC_USERNS_LABEL ": \"%s\" is neither remap nor host",
-                              value);
     }
-    return 0;
 }
 
 static const char *apparmor_of(const char *mode)
@@ -252,7 +247,7 @@ static int build_all(struct spec *s, const struct spec_input *in, struct sw_err 
     if (r == 0)
         r = log_options_read(in->ctr, &s->c, err);
     if (r == 0)
-        r = build_userns(s, in->ctr->container, err);
+        build_userns(s, in->ctr->container);
     if (r == 0)
         build_confinement(s, in->ctr->container);
     if (r == 0 && in->ctr->options != NULL)

@@ -9,7 +9,7 @@
 /* Options create and update have in common. STD(x): the default its help shows, create only. */
 /* clang-format off */
 #define SERVICE_OPTIONS(STD)                                                                       \
-    SERVICE_LABELS(SERVICE_LABEL_OPTION)                                                           \
+    SERVICE_LABEL_OPTIONS                                                                          \
     { "cap-add", 0, OPT_LIST, NULL, "Add Linux capabilities", NULL, NULL, false },                 \
     { "cap-drop", 0, OPT_LIST, NULL, "Drop Linux capabilities", NULL, NULL, false },               \
     { "detach", 'd', OPT_BOOL, NULL, "Exit immediately instead of waiting for the service to converge", NULL, NULL, false }, \
@@ -82,6 +82,10 @@ char *service_auth(const json_t *spec);
  * NULL */
 int service_send(struct cli *cli, const char *path, const json_t *spec, const char *auth, char **id,
                  struct sw_err *err);
+/** service_post() - like service_send(), but does not print the warnings. @answer: the response,
+ * returned; it is also set if the service was stored without its host addresses, which is an error. */
+int service_post(struct cli *cli, const char *path, const json_t *spec, const char *auth,
+                 json_t **answer, struct sw_err *err);
 
 /** service_explain_missing_route() - @err is the failure of a request of "service @command" for the
  * service @name. If an earlier version has answered that it has no such route, say so in @err.

@@ -282,7 +282,7 @@ static int build(struct cli *cli, const struct args *args, json_t *spec, struct 
         set_parsed(spec, args, "generic-resource", TASK "Resources.Reservations.GenericResources",
                    generic_parse, err) < 0 ||
         service_flags(spec, args, err) < 0 || set_mode(spec, args, err) < 0 ||
-        set_ports(spec, args, err) < 0)
+        set_ports(spec, args, err) < 0 || service_label_check(spec, args, err) < 0)
         return err->code;
     if (set_networks(cli, spec, args, err) < 0 || set_refs(cli, spec, args, "Secret", err) < 0 ||
         set_refs(cli, spec, args, "Config", err) < 0)

@@ -144,24 +144,30 @@ static int confirm_host_ip(struct cli *cli, const char *service, struct sw_err *
                       js_str(stored, "Spec.Name"));
 }
 
-int service_send(struct cli *cli, const char *path, const json_t *spec, const char *auth, char **id,
-                 struct sw_err *err)
+int service_post(struct cli *cli, const char *path, const json_t *spec, const char *auth,
+                 json_t **answer, struct sw_err *err)
 {
     struct client_stream s = {
         .method = "POST", .path = path, .upload_fd = -1, .json = spec, .registry_auth = auth
     };
-    json_auto_t *answer = NULL;
     struct client *c = NULL;
 
-    if (cli_client(cli, &c, err) < 0 || client_call_auth(c, &s, &answer, err) < 0)
+    if (cli_client(cli, &c, err) < 0 || client_call_auth(c, &s, answer, err) < 0)
         return err->code;
+    if (!ports_have_host_ip(spec) || has_host_ip_label(spec))
+        return 0;
+    return confirm_host_ip(
+        cli, *js_str(*answer, "ID") != '\0' ? js_str(*answer, "ID") : js_str(spec, "Name"), err);
+}
+
+int service_send(struct cli *cli, const char *path, const json_t *spec, const char *auth, char **id,
+                 struct sw_err *err)
+{
+    json_auto_t *answer = NULL;
+    int r = service_post(cli, path, spec, auth, &answer, err);
+
     cmd_warnings(answer);
-    if (ports_have_host_ip(spec) && !has_host_ip_label(spec) &&
-        confirm_host_ip(cli,
-                        *js_str(answer, "ID") != '\0' ? js_str(answer, "ID") : js_str(spec, "Name"),
-                        err) < 0)
-        return err->code;
-    if (id != NULL)
+    if (r == 0 && id != NULL)
         *id = cli_strdup(js_str(answer, "ID"));
-    return 0;
+    return r;
 }

@@ -8,6 +8,7 @@
 #include "cli/cmd/service/service_edit.h"
 #include "cli/cmd/service/wait.h"
 #include "cli/spec/imageref.h"
+#include "cli/spec/labels.h"
 #include "cli/spec/mounts.h"
 #include "cli/spec/parts.h"
 #include "cli/spec/ports.h"
@@ -158,7 +159,8 @@ static int update_once(struct cli *cli, const struct args *args, char **unresolv
         return err->code;
     spec = js_obj(service, "Spec");
     if (new_command(spec, args, err) < 0 || service_flags(spec, args, err) < 0 ||
-        new_mode(spec, args, err) < 0 || service_edit(cli, spec, args, err) < 0)
+        new_mode(spec, args, err) < 0 || service_edit(cli, spec, args, err) < 0 ||
+        service_label_check(spec, args, err) < 0)
         return err->code;
     if (args_bool(args, "with-registry-auth"))
         auth = service_auth(spec);
@@ -240,13 +242,22 @@ int service_run_rollback(struct cli *cli, const struct args *args, struct sw_err
     return wait_service(cli, name, args_bool(args, "quiet"), err);
 }
 
+static bool is_autoscaled(const json_t *spec)
+{
+    SW_CLEANUP(labels_fini) struct sw_labels labels = labels_of(spec);
+    struct sw_label_err ignored;
+    struct sw_autoscale settings;
+
+    return sw_autoscale_parse(&labels, &settings, &ignored) == 0;
+}
+
 static int scale_once(struct cli *cli, const char *name, uint64_t n, struct sw_err *err)
 {
     json_auto_t *service = NULL;
 
     if (cmd_get(cli, "/services/", name, &service, err) < 0)
         return sw_err_wrap(err, "%s", name);
-    if (json_object_get(js_get(service, "Spec.Labels"), SW_LABEL_AUTOSCALE_MAX) != NULL)
+    if (is_autoscaled(js_get(service, "Spec")))
         return sw_err_set(err, SW_E_INVALID,
                           "%s: the service is autoscaled; change its bounds with \"service update "
                           "--autoscale-min\" or \"--autoscale-max\"",

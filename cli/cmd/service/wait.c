@@ -120,7 +120,7 @@ static void say_scheduled(struct wait *w, const json_t *service)
     const char *next = js_str(service, "CronStatus.NextRunAt");
     SW_CLEANUP(sw_free_ptr) char *text = cli_printf("job scheduled, next run at %s", next);
 
-    progress_message(&w->progress, "", *next != '\0' ? text : "job stopped");
+    progress_message(&w->progress, "", *next != '\0' ? text : "job has no next run");
 }
 
 /* After a step: start, show or reset the clock. Return: 1 when a job is complete. */

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stack_conflicts.c - changes in a stack file that cannot be applied to the objects that exist. */
+ * stack_conflicts.c - changes in a stack file that cannot be applied to the objects that exist,
+ * and keys that change an existing service although the file may be the same. */
 #include <string.h>
 
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/spec/labels.h"
+#include "cli/spec/ports.h"
 #include "cli/stackfile/compare.h"
 #include "common/json/spec_diff.h"
 
@@ -41,7 +44,7 @@ static void check_network(struct deploy *d, const json_t *wanted, struct stack_c
         spec_diff_format(&text, change);
     }
     if (text.len > 0)
-        report(d, &out->errors, "network", name,
+        report(d, &out->warnings, "network", name,
                cli_printf("exists and cannot be changed (%s). Give it another \"name\" to move the "
                           "services to a new network, or remove the stack and deploy it again",
                           sw_buf_str(&text)));
@@ -88,7 +91,7 @@ static int check_volume(struct deploy *d, const json_t *mount, struct stack_conf
     if (r < 0 && r != SW_E_NOT_FOUND)
         return r;
     if (changed && (!known || local_differs))
-        report(d, &out->errors, "volume", name,
+        report(d, &out->warnings, "volume", name,
                cli_strdup("exists with other driver_opts and cannot be changed. Give it another "
                           "\"name\", or remove the stack and then the volume on every node that "
                           "has it"));
@@ -111,6 +114,44 @@ static const char *mode_of(const json_t *spec)
     return js_get(spec, "Mode.ReplicatedJob") != NULL ? "replicated-job" : "replicated";
 }
 
+static bool reserves_gpus(const json_t *spec)
+{
+    const json_t *resource;
+    size_t i;
+
+    json_array_foreach(js_get(spec, "TaskTemplate.Resources.Reservations.GenericResources"), i,
+                       resource)
+    {
+        if (strcmp(js_str(resource, "DiscreteResourceSpec.Kind"), "gpu") == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Docker's client and earlier releases ignore these keys. */
+static void check_first_effect(struct deploy *d, const json_t *spec, const json_t *stored,
+                               struct stack_conflicts *out)
+{
+    SW_CLEANUP(labels_fini) struct sw_labels next = labels_of(spec);
+    SW_CLEANUP(labels_fini) struct sw_labels was = labels_of(stored);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs keys = { 0 };
+
+    for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
+        if (s->stack_key != NULL && sw_label_get(&was, s->key) == NULL &&
+            sw_setting_needs_level(s, &next, &was))
+            sw_strs_take(&keys,
+                         sw_asprintf("\"%s: %.200s\"", s->stack_key, sw_label_get(&next, s->key)));
+    }
+    if (reserves_gpus(spec) && !reserves_gpus(stored))
+        sw_strs_add(&keys, "a reservation of GPUs");
+    if (ports_have_host_ip(spec) && !ports_have_host_ip(stored) &&
+        js_len(stored, "EndpointSpec.Ports") > 0)
+        sw_strs_add(&keys, "a host address in \"ports\"");
+    for (size_t i = 0; i < keys.n; i++)
+        report(d, &out->warnings, "service", js_str(spec, "Name"),
+               sw_asprintf("has run without %s, which takes effect with this deploy", keys.v[i]));
+}
+
 /* @volumes: the names that have been checked. */
 static int check_service(struct deploy *d, const json_t *spec, struct strv *volumes,
                          struct stack_conflicts *out, struct sw_err *err)
@@ -119,6 +160,8 @@ static int check_service(struct deploy *d, const json_t *spec, struct strv *volu
     const json_t *mount;
     size_t i;
 
+    if (stored != NULL)
+        check_first_effect(d, spec, stored, out);
     if (stored != NULL && strcmp(mode_of(stored), mode_of(spec)) != 0)
         report(d, &out->errors, "service", js_str(spec, "Name"),
                cli_printf("is %s: service mode change is not allowed. Remove the service first",

@@ -185,6 +185,41 @@ void stack_pin_image(struct deploy *d, json_t *spec, const json_t *old, const ch
         service_warn_unresolved(image);
 }
 
+/* A warning about a label begins with "label KEY:", and gets the position of that label. */
+static void print_warning(const struct deploy *d, const char *service, const char *text)
+{
+    const json_t *settings = json_object_get(js_get(d->wanted, "settings"), service);
+    const char *subject = text_prefix(text, "label ") ? text + strlen("label ") : "";
+    SW_CLEANUP(sw_free_ptr) char *label = sw_strndup(subject, strcspn(subject, ":"));
+    SW_CLEANUP(sw_free_ptr) char *object = sw_asprintf("service %s", service);
+    const json_t *place = json_object_get(js_get(settings, "places"), label);
+
+    if (js_array_has(js_get(settings, "warned"), text))
+        return;
+    if (place == NULL)
+        place = json_object_get(js_get(d->wanted, "places"), object);
+    if (d->as_docker)
+        fprintf(stderr, "%s\n", text);
+    else
+        compose_warn(&stack_world, "%s: %s", js_text(place), text);
+}
+
+/* As service_send(). */
+static int send_service(const struct deploy *d, const char *path, const json_t *spec,
+                        const char *auth, char **id, struct sw_err *err)
+{
+    json_auto_t *answer = NULL;
+    int r = service_post(d->cli, path, spec, auth, &answer, err);
+    const json_t *warning;
+    size_t i;
+
+    json_array_foreach(js_get(answer, "Warnings"), i, warning)
+        print_warning(d, js_str(spec, "Name"), js_text(warning));
+    if (r == 0 && id != NULL)
+        *id = sw_strdup(js_str(answer, "ID"));
+    return r;
+}
+
 /* The whole spec is ours: when the service changed meanwhile only its version has to be new. */
 static int update_service(struct deploy *d, json_t *spec, const json_t *old, const char *auth,
                           struct sw_err *err)
@@ -205,7 +240,7 @@ static int update_service(struct deploy *d, json_t *spec, const json_t *old, con
             ports_mark_open(spec);
         url_path(&url, "/services/", js_str(old, "ID"), "/update");
         url_query(&url, "version", version);
-        r = service_send(d->cli, sw_buf_str(&url), spec, auth, NULL, err);
+        r = send_service(d, sw_buf_str(&url), spec, auth, NULL, err);
         if (!cmd_lost_race(r, err, &tries))
             return r;
         json_decref(now);
@@ -229,7 +264,7 @@ static int put_service(struct deploy *d, json_t *spec, struct sw_err *err)
         printf("Creating service %s\n", name);
         fflush(stdout);
         stack_pin_image(d, spec, NULL, auth);
-        if (service_send(d->cli, "/services/create", spec, auth, &id, err) < 0)
+        if (send_service(d, "/services/create", spec, auth, &id, err) < 0)
             return stack_fail(d, "service", name, "create", err);
         strv_add(&d->ids, id);
         return 0;

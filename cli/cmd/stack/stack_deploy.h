@@ -52,12 +52,12 @@ int stack_place(const struct deploy *d, const char *kind, const char *name, stru
 /* ---- stack_conflicts.c ----------------------------------------------------------------------- */
 
 struct stack_conflicts {  /* messages; release with stack_conflicts_fini() */
-    struct strv errors;   /* the services would not get what the file says */
-    struct strv warnings; /* only labels differ, or the difference is older than this deploy */
+    struct strv errors;   /* the managers would refuse the change */
+    struct strv warnings; /* the deploy can continue */
 };
 
 /** stack_find_conflicts() - add the changes of networks, volumes and service modes that cannot be
- * applied to @out. */
+ * applied to @out, and the keys that take effect in an existing service for the first time. */
 int stack_find_conflicts(struct deploy *d, struct stack_conflicts *out, struct sw_err *err);
 void stack_conflicts_fini(struct stack_conflicts *c);
 

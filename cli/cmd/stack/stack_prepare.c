@@ -90,13 +90,14 @@ static int convert(struct deploy *d, struct compose *c, struct stack_files *file
     say_ignored(c);
     say_detached(d->cli, d->args);
     if (stack_name_built_images(d, c, err) < 0 ||
-        compose_convert(c, d->stack, &world, &d->wanted, err) < 0 ||
-        (!d->as_docker && compose_dependencies(c, d->stack, d->wanted, err) < 0))
+        compose_convert(c, d->stack, &world, &d->wanted, err) < 0)
         return err->code;
+    if (!d->as_docker)
+        compose_dependencies(c, d->stack, &world, d->wanted);
     return build ? stack_read_builds(d, c, files, err) : 0;
 }
 
-/* Docker's client deploys such a file and drops the changes, so "docker" only warns.
+/* Docker's client leaves these errors to the manager, so "docker" only warns.
  * Return: 0; 1 if errors have been printed; an error of the client. */
 static int report_conflicts(struct deploy *d, struct sw_err *err)
 {
@@ -105,7 +106,7 @@ static int report_conflicts(struct deploy *d, struct sw_err *err)
     if (stack_find_conflicts(d, &found, err) < 0)
         return err->code;
     for (size_t i = 0; i < found.warnings.n; i++)
-        fprintf(stderr, "WARNING: %s\n", found.warnings.v[i]);
+        compose_warn(&stack_world, "%s", found.warnings.v[i]);
     for (size_t i = 0; i < found.errors.n; i++)
         fprintf(stderr, "%s%s\n", d->as_docker ? "WARNING: " : "", found.errors.v[i]);
     return found.errors.n > 0 && !d->as_docker;

@@ -144,6 +144,9 @@ int sw_schedule_parse(const char *text, struct sw_schedule *out, struct sw_err *
     for (size_t i = 0; i < SW_ARRAY_LEN(words); i++) {
         if (strcmp(text, words[i].word) == 0)
             text = words[i].meaning;
+        else if (strcasestr(text, words[i].word) != NULL)
+            return sw_err_set(err, SW_E_INVALID, "write \"%s\", not \"%.64s\"", words[i].word,
+                              text);
     }
     n = split(text, given + 1);
     if (n != FIELDS && n != FIELDS - 1)

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/base/macro.h"
-#include "common/base/time.h"
 #include "common/base/units.h"
 
 #define KEY_MIN       "swarm.autoscale.min"
@@ -15,12 +14,8 @@
 #define KEY_WINDOW    "swarm.autoscale.window"
 #define KEY_UP_WINDOW "swarm.autoscale.up-window"
 
-#define WINDOW_MIN_NS  (3 * SW_NS_PER_S) /* three samples at the shortest interval */
-#define WINDOW_MAX_NS  (24 * 3600 * SW_NS_PER_S)
-#define DOWN_WINDOW_NS (300 * SW_NS_PER_S)
-#define UP_WINDOW_NS   (15 * SW_NS_PER_S)
-#define PERCENT_MAX    1000
-#define AMOUNT_MIN     1000000 /* a thousandth of a CPU, or about a megabyte */
+#define PERCENT_MAX 1000
+#define AMOUNT_MIN  1000000 /* a thousandth of a CPU, or about a megabyte */
 
 static const struct {
     const char *key, *resource, *example;
@@ -51,32 +46,29 @@ static bool read_target(enum sw_autoscale_metric metric, const char *text, doubl
     return *value >= AMOUNT_MIN && *value <= (double)SW_AUTOSCALE_AMOUNT_MAX;
 }
 
-/* Without @r, this checks only the syntax. */
-static int parse_target(const struct sw_labels *l, enum sw_autoscale_metric metric,
-                        const struct sw_autoscale_resources *r, uint64_t *out,
+static int parse_target(const struct sw_labels *l, enum sw_autoscale_metric metric, uint64_t *out,
                         struct sw_label_err *e)
 {
     const char *key = metrics[metric].key;
     const char *text = sw_label_get(l, key);
+    bool cpu = metric == SW_AUTOSCALE_CPU;
+    int64_t reserved = cpu ? l->reservation.nano_cpus : l->reservation.memory_bytes;
+    int64_t limit = cpu ? l->limit.nano_cpus : l->limit.memory_bytes;
+    int64_t base = reserved > 0 ? reserved : limit;
     bool is_percent;
     double value;
-    int64_t base;
 
     if (text == NULL)
         return 0;
     if (!read_target(metric, text, &value, &is_percent))
         return sw_label_fail(e, key, "must be a percentage such as 70%% or %s, not \"%.64s\"",
                              metrics[metric].example, text);
-    if (r == NULL)
-        return 0;
-    base = r->reservation[metric] > 0 ? r->reservation[metric] : r->limit[metric];
     if (is_percent && base <= 0)
         return sw_label_fail(e, key, "a percentage needs a %s reservation or limit; or give %s",
                              metrics[metric].resource, metrics[metric].example);
     if (is_percent)
         value = value * (double)base / 100;
-    if (r->limit[metric] > 0 &&
-        value * (100 + SW_AUTOSCALE_TOLERANCE) >= (double)r->limit[metric] * 100)
+    if (limit > 0 && value * (100 + SW_AUTOSCALE_TOLERANCE) >= (double)limit * 100)
         return sw_label_fail(e, key,
                              "must be at most 90%% of the %s limit, or tasks can never exceed it "
                              "by enough to scale up",
@@ -87,47 +79,47 @@ static int parse_target(const struct sw_labels *l, enum sw_autoscale_metric metr
     return 0;
 }
 
-static int parse(const struct sw_labels *l, const struct sw_autoscale_resources *resources,
-                 struct sw_autoscale *out, struct sw_label_err *e)
+static int parse(const struct sw_labels *l, struct sw_autoscale *out, struct sw_label_err *e)
 {
-    struct sw_autoscale a = { .min = 1, .down_window_ns = DOWN_WINDOW_NS };
+    struct sw_autoscale a = { 0 };
+    int64_t min = 0, max = 0;
 
     if (sw_label_get(l, SW_LABEL_AUTOSCALE_MAX) == NULL)
         return sw_label_fail(e, SW_LABEL_AUTOSCALE_MAX, "is required for autoscaling");
     if (l->mode != SW_SERVICE_REPLICATED)
         return sw_label_fail(e, SW_LABEL_AUTOSCALE_MAX, "only a replicated service can be scaled");
-    if (sw_label_uint(l, SW_LABEL_AUTOSCALE_MAX, 1, SW_AUTOSCALE_REPLICAS_MAX, &a.max, e) < 0 ||
-        sw_label_uint(l, KEY_MIN, 1, a.max, &a.min, e) < 0 ||
-        sw_label_duration(l, KEY_WINDOW, WINDOW_MIN_NS, WINDOW_MAX_NS, &a.down_window_ns, e) < 0)
+    if (sw_setting_read(l, SW_LABEL_AUTOSCALE_MAX, &max, e) < 0 ||
+        sw_setting_read(l, KEY_MIN, &min, e) < 0 ||
+        sw_setting_read(l, KEY_WINDOW, &a.down_window_ns, e) < 0)
         return e->err.code;
-    a.up_window_ns = SW_MIN(a.down_window_ns, UP_WINDOW_NS);
-    if (sw_label_duration(l, KEY_UP_WINDOW, WINDOW_MIN_NS, WINDOW_MAX_NS, &a.up_window_ns, e) < 0 ||
-        parse_target(l, SW_AUTOSCALE_CPU, resources, &a.target[SW_AUTOSCALE_CPU], e) < 0 ||
-        parse_target(l, SW_AUTOSCALE_MEMORY, resources, &a.target[SW_AUTOSCALE_MEMORY], e) < 0)
+    if (min > max)
+        return sw_label_fail(e, KEY_MIN, "must be a number from 1 to %lld, not \"%lld\"",
+                             (long long)max, (long long)min);
+    if (sw_setting_read(l, KEY_UP_WINDOW, &a.up_window_ns, e) < 0 ||
+        parse_target(l, SW_AUTOSCALE_CPU, &a.target[SW_AUTOSCALE_CPU], e) < 0 ||
+        parse_target(l, SW_AUTOSCALE_MEMORY, &a.target[SW_AUTOSCALE_MEMORY], e) < 0)
         return e->err.code;
     if (sw_label_get(l, KEY_CPU) == NULL && sw_label_get(l, KEY_MEMORY) == NULL)
         return sw_label_fail(e, SW_LABEL_AUTOSCALE_MAX,
                              "needs a target: " KEY_CPU " or " KEY_MEMORY);
+    if (sw_label_get(l, KEY_UP_WINDOW) == NULL)
+        a.up_window_ns = SW_MIN(a.down_window_ns, a.up_window_ns);
+    a.min = (uint64_t)min;
+    a.max = (uint64_t)max;
     *out = a;
     return 0;
 }
 
-int sw_autoscale_parse(const struct sw_labels *l, const struct sw_autoscale_resources *resources,
-                       struct sw_autoscale *out, struct sw_label_err *e)
+int sw_autoscale_parse(const struct sw_labels *l, struct sw_autoscale *out, struct sw_label_err *e)
 {
-    return sw_label_get(l, SW_LABEL_AUTOSCALE_MAX) != NULL ? parse(l, resources, out, e)
-                                                           : SW_AUTOSCALE_OFF;
+    return sw_label_get(l, SW_LABEL_AUTOSCALE_MAX) != NULL ? parse(l, out, e) : SW_AUTOSCALE_OFF;
 }
 
 static int check(const struct sw_labels *l, struct sw_label_err *e)
 {
     struct sw_autoscale ignored;
 
-    return parse(l, NULL, &ignored, e);
+    return parse(l, &ignored, e);
 }
 
-static const char *const keys[] = { KEY_MIN,    SW_LABEL_AUTOSCALE_MAX, KEY_CPU, KEY_MEMORY,
-                                    KEY_WINDOW, KEY_UP_WINDOW,          NULL };
-
-/* An earlier node reports no usage. */
-const struct sw_label_family sw_autoscale_family = { keys, check, true };
+const struct sw_setting_group sw_autoscale_group = { check, "swarm does not scale the service" };

@@ -3,7 +3,7 @@
 #ifndef SWARM_COMMON_RULES_SERVICE_AUTOSCALE_H
 #define SWARM_COMMON_RULES_SERVICE_AUTOSCALE_H
 
-#include "common/rules/service/labels.h"
+#include "common/rules/settings/settings.h"
 
 #define SW_LABEL_AUTOSCALE_MAX "swarm.autoscale.max" /* every autoscaled service has it */
 
@@ -25,23 +25,12 @@ struct sw_autoscale {
     int64_t up_window_ns, down_window_ns;
 };
 
-/* The resources of one task, with 0 for what is not set. */
-struct sw_autoscale_resources {
-    int64_t reservation[SW_AUTOSCALE_METRICS];
-    int64_t limit[SW_AUTOSCALE_METRICS];
-};
-
-extern const struct sw_label_family sw_autoscale_family;
+extern const struct sw_setting_group sw_autoscale_group;
 
 #define SW_AUTOSCALE_OFF 1
 
-/**
- * sw_autoscale_parse() - read the settings, and convert a percentage with @resources
- *
- * The family's check has no resources, so whoever validates a service calls this too.
- * Return: 0; SW_AUTOSCALE_OFF if the service has no maximum; SW_E_INVALID.
- */
-int sw_autoscale_parse(const struct sw_labels *l, const struct sw_autoscale_resources *resources,
-                       struct sw_autoscale *out, struct sw_label_err *e);
+/** sw_autoscale_parse() - read the settings. A percentage refers to the resources in @l.
+ * Return: 0; SW_AUTOSCALE_OFF if the service has no maximum; SW_E_INVALID. */
+int sw_autoscale_parse(const struct sw_labels *l, struct sw_autoscale *out, struct sw_label_err *e);
 
 #endif

@@ -1,23 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/service/cron.h"
 
+#include <ctype.h>
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
-#include "common/base/time.h"
-#include "common/rules/calendar/date.h"
+#include "common/base/text.h"
 #include "common/rules/calendar/tzif.h"
 
-#define HISTORY_DEFAULT 5
-#define HISTORY_MAX     100
-#define DEADLINE_MAX_NS (SW_NS_PER_S * 366 * SW_S_PER_DAY)
+/* Other spellings are not accepted, because a leader of an earlier release would take the job for
+ * one without a schedule and run it. */
+static int fail_zone(const char *value, struct sw_label_err *e)
+{
+    char copy[65];
+    char *name;
 
-static const char *const keys[] = { SW_CRON,          SW_CRON_TIMEZONE, SW_CRON_OVERLAP,
-                                    SW_CRON_DEADLINE, SW_CRON_HISTORY,  NULL };
-static const char *const overlaps[] = { [SW_CRON_SKIP] = "skip",
-                                        [SW_CRON_WAIT] = "wait",
-                                        [SW_CRON_REPLACE] = "replace",
-                                        [SW_CRON_ALLOW] = "allow",
-                                        NULL };
+    (void)snprintf(copy, sizeof(copy), "%.64s", value);
+    name = sw_text_trim(copy);
+    for (char *c = name; *c != '\0'; c++) {
+        if (c == name || c[-1] == '/' || c[-1] == '_' || strcasecmp(name, "UTC") == 0)
+            *c = (char)toupper((unsigned char)*c);
+    }
+    if (sw_tzif_is_name(name) && (strchr(name, '/') != NULL || strcmp(name, "UTC") == 0))
+        return sw_label_fail(e, SW_CRON_TIMEZONE, "write \"%s\", not \"%.64s\"", name, value);
+    return sw_label_fail(e, SW_CRON_TIMEZONE,
+                         "must be a time zone such as Europe/Berlin, not \"%.64s\"", value);
+}
 
 /* A TZ string is accepted only with the dates of daylight saving time. Without them it would be
  * taken for an offset, and "UTC+2" is two hours west of Greenwich. */
@@ -29,8 +38,7 @@ static int parse_zone(const struct sw_labels *l, struct sw_cron *c, struct sw_la
         (strchr(value, ',') != NULL && sw_zone_rule_parse(value, &c->rule)))
         return 0;
     if (!sw_tzif_is_name(value))
-        return sw_label_fail(e, SW_CRON_TIMEZONE,
-                             "must be a time zone such as Europe/Berlin, not \"%.64s\"", value);
+        return fail_zone(value, e);
     c->zone_name = value;
     return 0;
 }
@@ -38,8 +46,8 @@ static int parse_zone(const struct sw_labels *l, struct sw_cron *c, struct sw_la
 int sw_cron_parse(const struct sw_labels *l, struct sw_cron *out, struct sw_label_err *e)
 {
     const char *schedule = sw_label_get(l, SW_CRON);
-    struct sw_cron c = { .history = HISTORY_DEFAULT };
-    unsigned overlap = SW_CRON_SKIP;
+    struct sw_cron c = { 0 };
+    int64_t overlap = 0, history = 0;
     struct sw_err err;
 
     if (schedule == NULL)
@@ -48,13 +56,12 @@ int sw_cron_parse(const struct sw_labels *l, struct sw_cron *out, struct sw_labe
         return sw_label_fail(e, SW_CRON, "needs the mode replicated-job or global-job");
     if (sw_schedule_parse(schedule, &c.schedule, &err) < 0)
         return sw_label_fail(e, SW_CRON, "%s", err.msg);
-    if (parse_zone(l, &c, e) < 0 ||
-        sw_label_choice(l, SW_CRON_OVERLAP, overlaps, &overlap, e) < 0 ||
-        sw_label_duration(l, SW_CRON_DEADLINE, SW_NS_PER_S, DEADLINE_MAX_NS, &c.deadline_ns, e) <
-            0 ||
-        sw_label_uint(l, SW_CRON_HISTORY, 1, HISTORY_MAX, &c.history, e) < 0)
+    if (parse_zone(l, &c, e) < 0 || sw_setting_read(l, SW_CRON_OVERLAP, &overlap, e) < 0 ||
+        sw_setting_read(l, SW_CRON_DEADLINE, &c.deadline_ns, e) < 0 ||
+        sw_setting_read(l, SW_CRON_HISTORY, &history, e) < 0)
         return e->err.code;
     c.overlap = (enum sw_cron_overlap)overlap;
+    c.history = (uint64_t)history;
     *out = c;
     return 0;
 }
@@ -66,4 +73,6 @@ static int check(const struct sw_labels *l, struct sw_label_err *e)
     return sw_cron_parse(l, &ignored, e);
 }
 
-const struct sw_label_family sw_cron_family = { keys, check, false };
+const struct sw_setting_group sw_cron_group = {
+    check, "the schedule is not applied, and a job with " SW_CRON " does not run"
+};

@@ -4,7 +4,7 @@
 #define SWARM_COMMON_RULES_SERVICE_CRON_H
 
 #include "common/rules/calendar/schedule.h"
-#include "common/rules/service/labels.h"
+#include "common/rules/settings/settings.h"
 
 #define SW_CRON          "swarm.cron"
 #define SW_CRON_TIMEZONE "swarm.cron.timezone"
@@ -12,7 +12,7 @@
 #define SW_CRON_DEADLINE "swarm.cron.deadline"
 #define SW_CRON_HISTORY  "swarm.cron.history"
 
-/* What a firing does while an earlier run has not ended. */
+/* What a firing does while an earlier run has not ended, in the order of the label's choices. */
 enum sw_cron_overlap {
     SW_CRON_SKIP,    /* it does not run */
     SW_CRON_WAIT,    /* it runs afterwards */
@@ -29,7 +29,7 @@ struct sw_cron {
     uint64_t history;    /* how many ended runs are kept */
 };
 
-extern const struct sw_label_family sw_cron_family;
+extern const struct sw_setting_group sw_cron_group;
 
 /** sw_cron_parse() - read the schedule of a job. It does not check that the zone exists.
  * Return: 0; SW_E_INVALID, also if there is no schedule. */

@@ -97,13 +97,10 @@ int sw_dependencies_parse(const struct sw_labels *l, struct sw_dependencies *out
     return 0;
 }
 
-static int check(const struct sw_labels *l, struct sw_label_err *e)
+int sw_dependencies_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
 {
     struct sw_dependencies ignored;
 
+    (void)label;
     return sw_dependencies_parse(l, &ignored, e);
 }
-
-static const char *const keys[] = { SW_LABEL_DEPENDS_ON, NULL };
-
-const struct sw_label_family sw_depends_on_family = { keys, check, false };

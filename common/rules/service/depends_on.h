@@ -7,7 +7,7 @@
 #ifndef SWARM_COMMON_RULES_SERVICE_DEPENDS_ON_H
 #define SWARM_COMMON_RULES_SERVICE_DEPENDS_ON_H
 
-#include "common/rules/service/labels.h"
+#include "common/rules/settings/settings.h"
 
 #define SW_LABEL_DEPENDS_ON    "swarm.depends-on"
 #define SW_DEPENDENCIES_MAX    128
@@ -26,7 +26,8 @@ struct sw_dependencies {
     struct sw_dependency v[SW_DEPENDENCIES_MAX];
 };
 
-extern const struct sw_label_family sw_depends_on_family;
+/** sw_dependencies_check() - the check of the label's row. Return: 0; SW_E_INVALID. */
+int sw_dependencies_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
 
 /** sw_dependencies_parse() - read the label. @out is empty if it is absent or invalid.
  * Return: 0; SW_E_INVALID. */

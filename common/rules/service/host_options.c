@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/service/host_options.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/units.h"
 #include "common/rules/device.h"
 
 static char *trim(char *s)
@@ -56,8 +54,6 @@ static int parse_devices(const char *list, struct sw_host_options *out, struct s
 {
     char *rest = out->text = sw_strdup(list);
 
-    if (rest == NULL)
-        return sw_err_set(&e->err, -ENOMEM, "out of memory");
     while (rest != NULL) {
         struct sw_device d;
         size_t i = 0;
@@ -77,14 +73,12 @@ static int parse_devices(const char *list, struct sw_host_options *out, struct s
 static int parse_namespaces(const struct sw_labels *l, struct sw_host_options *out,
                             struct sw_label_err *e)
 {
-    enum { PRIVATE, HOST, SHAREABLE, NONE };
-    static const char *const ipc_modes[] = { "private", "host", "shareable", "none", NULL };
-    static const char *const pid_modes[] = { "private", "host", NULL };
-    unsigned ipc = PRIVATE;
-    unsigned pid = PRIVATE;
+    enum { PRIVATE, HOST, SHAREABLE, NONE }; /* in the order of the choices */
+    int64_t ipc = PRIVATE;
+    int64_t pid = PRIVATE;
 
-    if (sw_label_choice(l, SW_LABEL_IPC, ipc_modes, &ipc, e) < 0 ||
-        sw_label_choice(l, SW_LABEL_PID, pid_modes, &pid, e) < 0)
+    if (sw_setting_read(l, SW_LABEL_IPC, &ipc, e) < 0 ||
+        sw_setting_read(l, SW_LABEL_PID, &pid, e) < 0)
         return e->err.code;
     out->host_pid = pid == HOST;
     out->host_ipc = ipc == HOST;
@@ -97,15 +91,14 @@ int sw_host_options_parse(const struct sw_labels *l, struct sw_host_options *out
                           struct sw_label_err *e)
 {
     const char *devices = sw_label_get(l, SW_LABEL_DEVICES);
-    const char *shm = sw_label_get(l, SW_LABEL_SHM_SIZE);
+    int64_t privileged = 0;
 
     *out = (struct sw_host_options){ 0 };
-    if (sw_label_bool(l, SW_LABEL_PRIVILEGED, &out->privileged, e) < 0 ||
+    if (sw_setting_read(l, SW_LABEL_PRIVILEGED, &privileged, e) < 0 ||
+        sw_setting_read(l, SW_LABEL_SHM_SIZE, &out->shm_bytes, e) < 0 ||
         parse_namespaces(l, out, e) < 0)
         return e->err.code;
-    if (shm != NULL && sw_size_parse(shm, &out->shm_bytes) < 0)
-        return sw_label_fail(e, SW_LABEL_SHM_SIZE, "must be a size such as 256m, not \"%.64s\"",
-                             shm);
+    out->privileged = privileged != 0;
     return devices != NULL ? parse_devices(devices, out, e) : 0;
 }
 
@@ -122,8 +115,6 @@ static int check(const struct sw_labels *l, struct sw_label_err *e)
     return sw_host_options_parse(l, &o, e);
 }
 
-static const char *const keys[] = { SW_LABEL_DEVICES, SW_LABEL_PRIVILEGED, SW_LABEL_SHM_SIZE,
-                                    SW_LABEL_IPC,     SW_LABEL_PID,        NULL };
-
-/* Workers may be older, because the scheduler uses only those that support these options. */
-const struct sw_label_family sw_host_options_family = { keys, check, false };
+const struct sw_setting_group sw_host_options_group = {
+    check, "the labels for devices and host options are ignored"
+};

@@ -4,7 +4,7 @@
 #ifndef SWARM_COMMON_RULES_SERVICE_HOST_OPTIONS_H
 #define SWARM_COMMON_RULES_SERVICE_HOST_OPTIONS_H
 
-#include "common/rules/service/labels.h"
+#include "common/rules/settings/settings.h"
 
 /* A comma-separated list of PATH[:PATH][:PERMISSIONS] and names of CDI devices. */
 #define SW_LABEL_DEVICES    "swarm.devices"
@@ -31,11 +31,11 @@ struct sw_host_options { /* {0}: none */
     char *text; /* what @devices point into */
 };
 
-extern const struct sw_label_family sw_host_options_family;
+extern const struct sw_setting_group sw_host_options_group;
 
 /** sw_host_options_parse() - read the labels of @l. A later device replaces an earlier one with the
  * same path in the container. @out: release with sw_host_options_fini(), also on failure.
- * Return: 0; SW_E_INVALID; -ENOMEM. */
+ * Return: 0; SW_E_INVALID. */
 int sw_host_options_parse(const struct sw_labels *l, struct sw_host_options *out,
                           struct sw_label_err *e);
 void sw_host_options_fini(struct sw_host_options *o);

@@ -7,29 +7,14 @@
 #include <strings.h>
 
 #include "common/base/macro.h"
-#include "common/base/time.h"
 #include "common/rules/label.h"
 #include "common/rules/name.h"
-
-#define DELAY_DEFAULT_NS (10 * SW_NS_PER_S)
-#define DELAY_MIN_NS     SW_NS_PER_S
-#define DELAY_MAX_NS     (24 * 3600 * SW_NS_PER_S)
-
-static const char *const keys[] = {
-    SW_LABEL_AFFINITY,
-    SW_LABEL_ANTI_AFFINITY,
-    SW_LABEL_PLACEMENT_STRATEGY,
-    SW_LABEL_REBALANCE,
-    SW_LABEL_REBALANCE_PARALLELISM,
-    SW_LABEL_REBALANCE_DELAY,
-    NULL,
-};
 
 static void set_defaults(struct sw_placement *p)
 {
     memset(p, 0, sizeof(*p));
-    p->parallelism = 1;
-    p->delay_ns = DELAY_DEFAULT_NS;
+    p->parallelism = (uint64_t)sw_setting_value(SW_LABEL_REBALANCE_PARALLELISM, NULL);
+    p->delay_ns = sw_setting_value(SW_LABEL_REBALANCE_DELAY, NULL);
 }
 
 /* @out is zeroed. Return: false if the @len bytes at @text do not fit. */
@@ -110,22 +95,20 @@ static int check_combination(const struct sw_labels *l, const struct sw_placemen
 
 static int parse(const struct sw_labels *l, struct sw_placement *p, struct sw_label_err *e)
 {
-    static const char *const strategies[] = { "spread", "pack", NULL };
     const char *stack = sw_label_get(l, SW_LABEL_STACK);
-    unsigned strategy = 0;
+    int64_t strategy = 0, rebalance = 0, parallelism = 0;
 
     if (parse_names(l, SW_LABEL_AFFINITY, &p->affinity, e) < 0 ||
         parse_names(l, SW_LABEL_ANTI_AFFINITY, &p->anti_affinity, e) < 0 ||
-        sw_label_choice(l, SW_LABEL_PLACEMENT_STRATEGY, strategies, &strategy, e) < 0 ||
-        sw_label_bool(l, SW_LABEL_REBALANCE, &p->rebalance, e) < 0 ||
-        sw_label_uint(l, SW_LABEL_REBALANCE_PARALLELISM, 1, SW_REBALANCE_PARALLELISM_MAX,
-                      &p->parallelism, e) < 0 ||
-        sw_label_duration(l, SW_LABEL_REBALANCE_DELAY, DELAY_MIN_NS, DELAY_MAX_NS, &p->delay_ns,
-                          e) < 0)
+        sw_setting_read(l, SW_LABEL_PLACEMENT_STRATEGY, &strategy, e) < 0 ||
+        sw_setting_read(l, SW_LABEL_REBALANCE, &rebalance, e) < 0 ||
+        sw_setting_read(l, SW_LABEL_REBALANCE_PARALLELISM, &parallelism, e) < 0 ||
+        sw_setting_read(l, SW_LABEL_REBALANCE_DELAY, &p->delay_ns, e) < 0)
         return SW_E_INVALID;
     p->pack = strategy == 1;
-    if (!p->rebalance)
-        p->parallelism = 1;
+    p->rebalance = rebalance != 0;
+    if (p->rebalance)
+        p->parallelism = (uint64_t)parallelism;
     if (stack != NULL) /* no service can have a longer one as its prefix */
         (void)copy_lower(p->stack, stack, strlen(stack));
     return check_affinity(l, p, e) < 0 ? SW_E_INVALID : check_combination(l, p, e);
@@ -161,4 +144,4 @@ static int check(const struct sw_labels *l, struct sw_label_err *e)
     return sw_placement_parse(l, &p, e);
 }
 
-const struct sw_label_family sw_placement_family = { keys, check, false };
+const struct sw_setting_group sw_placement_group = { check, "the placement labels are ignored" };

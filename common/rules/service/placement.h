@@ -4,7 +4,7 @@
 #ifndef SWARM_COMMON_RULES_SERVICE_PLACEMENT_H
 #define SWARM_COMMON_RULES_SERVICE_PLACEMENT_H
 
-#include "common/rules/service/labels.h"
+#include "common/rules/settings/settings.h"
 
 #define SW_LABEL_AFFINITY              "swarm.affinity"
 #define SW_LABEL_ANTI_AFFINITY         "swarm.anti-affinity"
@@ -33,7 +33,7 @@ struct sw_placement {
     int64_t delay_ns;     /* from a change to the moves that follow from it */
 };
 
-extern const struct sw_label_family sw_placement_family;
+extern const struct sw_setting_group sw_placement_group;
 
 /** sw_placement_parse() - read the settings from @l, which is borrowed for the call.
  * Return: 0; SW_E_INVALID, in which case @out has the defaults. */

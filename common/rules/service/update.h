@@ -4,14 +4,14 @@
 #ifndef SWARM_COMMON_RULES_SERVICE_UPDATE_H
 #define SWARM_COMMON_RULES_SERVICE_UPDATE_H
 
-#include "common/rules/service/labels.h"
+#include "common/rules/settings/settings.h"
 
 struct sw_update_settings {
     int64_t deadline_ns;  /* 0: none */
     uint64_t pause_after; /* tasks that are updated before a promotion is needed; 0: no pause */
 };
 
-extern const struct sw_label_family sw_update_family;
+extern const struct sw_setting_group sw_update_group;
 
 /** sw_update_settings() - the settings in @l; all zero if one of them is invalid. */
 struct sw_update_settings sw_update_settings(const struct sw_labels *l);

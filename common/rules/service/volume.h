@@ -3,11 +3,13 @@
 #ifndef SWARM_COMMON_RULES_SERVICE_VOLUME_H
 #define SWARM_COMMON_RULES_SERVICE_VOLUME_H
 
-#include "common/rules/service/labels.h"
+#include "common/rules/settings/settings.h"
 
-#define SW_LABEL_DRAIN_VOLUME "swarm.drain-volume" /* "leave" (default) or "move" */
+#define SW_LABEL_DRAIN_VOLUME  "swarm.drain-volume"
+#define SW_LABEL_FOLLOW_VOLUME "swarm.follow-volume"
 
-extern const struct sw_label_family sw_volume_family;
+/** sw_drain_volume_check() - the check of the label's row. Return: 0; SW_E_INVALID. */
+int sw_drain_volume_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e);
 
 /** sw_drain_moves_volumes() - true if @l asks a drain to move the volumes; false if the label is
  * invalid. */

@@ -66,7 +66,7 @@ void cron_json_add(json_t *service, const Swarm__V1__Service *s)
     for (size_t i = 0; i < s->cron->n_runs; i++)
         (void)json_array_append_new(runs, run_json(s->cron->runs[i]));
     status = json_pack("{s:o}", "Runs", runs);
-    if (s->stopped_ns == 0)
+    if (s->stopped_ns == 0 && !job.suspended)
         set_seconds(status, "NextRunAt", cron_job_next(&job, s->cron, s->cron->cursor_s));
     (void)json_object_set_new(service, "CronStatus", status);
     (void)json_object_set_new(service, "UpdateStatus", completed_update_json(s));

@@ -5,14 +5,13 @@
 
 #include "common/base/alloc.h"
 #include "common/http/peer.h"
-#include "common/io/hostport.h"
-#include "common/rules/host_ip.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
+#include "manager/api/service/warnings.h"
 #include "manager/api/service/zones.h"
-#include "manager/autoscaler/policy.h"
 #include "manager/control/host_ip.h"
 #include "manager/control/host_options.h"
+#include "manager/control/label_settings.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/why/why.h"
@@ -243,63 +242,6 @@ static int one_replica(Swarm__V1__ServiceSpec *s, struct sw_err *err)
     return 0;
 }
 
-#define VISUALIZER_WARNING                                                                         \
-    "The service publishes the port of the visualizer, which it hides on the managers. Publish "   \
-    "another port, or move the visualizer with \"visualizer-addr\" in swarmd.conf."
-#define AUTOSCALE_WARNING                                                                          \
-    "The service is autoscaled, so it keeps its number of replicas, within swarm.autoscale.min "   \
-    "and swarm.autoscale.max."
-
-/* @current is the specification that @spec replaces, or NULL. */
-static bool hides_visualizer(const struct api *a, const Swarm__V1__ServiceSpec *spec,
-                             const Swarm__V1__ServiceSpec *current)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *resolved = NULL;
-    struct sw_hostport page;
-    struct sw_err ignored;
-
-    if (spec == NULL || spec->endpoint == NULL || a->o.visualizer_addr == NULL ||
-        sw_hostport_parse(a->o.visualizer_addr(a->o.arg), 0, &page, &ignored) < 0)
-        return false;
-    for (size_t i = 0; i < spec->endpoint->n_ports; i++) {
-        const Swarm__V1__PortConfig *p = spec->endpoint->ports[i];
-
-        if (p->published != page.port || p->protocol != SWARM__V1__PORT_CONFIG__PROTOCOL__TCP ||
-            p->mode != SWARM__V1__PORT_CONFIG__MODE__INGRESS)
-            continue;
-        if (resolved == NULL && ((resolved = pb_clone(spec)) == NULL ||
-                                 host_ip_resolve(resolved, current, &ignored) < 0))
-            return false;
-        if (sw_host_ip_text_overlap(resolved->endpoint->ports[i]->host_ip, page.host))
-            return true;
-    }
-    return false;
-}
-
-static void ok_created_with_warning(struct http_request *req, const char *id)
-{
-    http_reply_json(req, 201, json_pack("{s:s,s:[s]}", "ID", id, "Warnings", VISUALIZER_WARNING));
-}
-
-static void ok_updated_with_warning(struct http_request *req, const char *id)
-{
-    (void)id;
-    http_reply_json(req, 200, json_pack("{s:[s]}", "Warnings", VISUALIZER_WARNING));
-}
-
-static void ok_updated_with_count_kept(struct http_request *req, const char *id)
-{
-    (void)id;
-    http_reply_json(req, 200, json_pack("{s:[s]}", "Warnings", AUTOSCALE_WARNING));
-}
-
-static void ok_updated_with_both_warnings(struct http_request *req, const char *id)
-{
-    (void)id;
-    http_reply_json(req, 200,
-                    json_pack("{s:[s,s]}", "Warnings", VISUALIZER_WARNING, AUTOSCALE_WARNING));
-}
-
 /* An earlier leader would ignore host addresses and publish the ports on all addresses, so a
  * follower must not forward such a request to it. Return: true if @req has been answered. */
 static bool refuse_for_earlier_leader(struct api *a, struct http_request *req)
@@ -321,22 +263,20 @@ static bool refuse_for_earlier_leader(struct api *a, struct http_request *req)
  * misread a reservation of all or a named generic resource. */
 static bool refuse_settings_for_earlier_leader(struct api *a, struct http_request *req)
 {
-    struct level_feature feature = { "", SW_LEVEL_SERVICES, false };
+    static const struct level_feature feature = { "", SW_LEVEL_OWN, false };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
     const struct level_feature *needed;
-    struct sw_labels next, stored;
     const struct view_object *o;
     struct sw_err err;
 
     if (a->o.is_leader(a->o.arg) || level_check(a->view, &feature, &err) == 0 ||
         read_spec(req, NULL, &spec, &err) < 0)
         return false;
-    next = service_labels(spec);
-    o = view_by_name(a->view, VIEW_SERVICE, next.service);
-    stored = service_labels(o != NULL ? view_as_service(o)->s->spec : NULL);
-    feature.name = sw_labels_new_setting(&next, &stored, &feature.workers);
-    needed = feature.name != NULL ? &feature : host_options_reservation_feature(spec);
-    if (needed == NULL || level_check(a->view, needed, &err) == 0)
+    o = view_by_name(a->view, VIEW_SERVICE, service_labels(spec).service);
+    needed = host_options_reservation_feature(spec);
+    if (label_settings_use(a->view, spec, o != NULL ? view_as_service(o)->s->spec : NULL, NULL,
+                           &err) == 0 &&
+        (needed == NULL || level_check(a->view, needed, &err) == 0))
         return false;
     http_reply_err(req, &err);
     return true;
@@ -366,8 +306,9 @@ static void create(struct http_request *req, void *arg)
         pb_free(spec);
         return;
     }
-    w = api_write_new(a, req,
-                      hides_visualizer(a, spec, NULL) ? ok_created_with_warning : api_ok_created);
+    w = api_write_new(a, req, api_ok_created);
+    if (w != NULL)
+        api_write_warn(w, api_service_warnings(a, spec, NULL));
     if (w == NULL)
         pb_free(spec);
     else if (control_service_create_by(a->control, spec, http_author(req), api_create_done, w,
@@ -383,8 +324,6 @@ static void update(struct http_request *req, void *arg)
     struct view_object *o = NULL;
     struct api_write *w;
     struct sw_err err;
-    bool keeps_count;
-    bool warn;
     int r;
 
     if (refuse_for_earlier_leader(a, req) || refuse_settings_for_earlier_leader(a, req) ||
@@ -406,14 +345,9 @@ static void update(struct http_request *req, void *arg)
         pb_free(u.spec);
         return;
     }
-    warn = !u.rollback && hides_visualizer(a, u.spec, view_as_service(o)->s->spec) &&
-           !hides_visualizer(a, view_as_service(o)->s->spec, NULL);
-    keeps_count = o != NULL && autoscale_overrides_count(view_as_service(o)->s->spec, u.spec);
-    w = api_write_new(a, req,
-                      warn && keeps_count ? ok_updated_with_both_warnings
-                      : warn              ? ok_updated_with_warning
-                      : keeps_count       ? ok_updated_with_count_kept
-                                          : api_ok_warnings);
+    w = api_write_new(a, req, api_ok_warnings);
+    if (w != NULL && u.spec != NULL)
+        api_write_warn(w, api_service_warnings(a, u.spec, view_as_service(o)->s->spec));
     if (w == NULL)
         pb_free(u.spec);
     else if (control_service_update(a->control, &u, api_done, w, &err) < 0)

@@ -121,23 +121,24 @@ static int attach(const struct zone *z, Swarm__V1__ServiceSpec *spec,
         spec->time_zone = to_message(&z->rules);
     else if (stored != NULL && strcmp(stored, z->name) == 0 && was->time_zone != NULL)
         spec->time_zone = pb_clone(was->time_zone);
-    else
+    else if (z->err.code != SW_E_INVALID) /* an unknown zone only gets a warning */
         return sw_err_set(err, z->err.code,
                           "rpc error: code = InvalidArgument desc = label " SW_CRON_TIMEZONE
                           ": time zone \"%.64s\": %.300s",
                           z->name, z->err.msg);
-    return spec->time_zone != NULL ? 0 : sw_err_set(err, -ENOMEM, "out of memory");
+    return 0;
 }
 
 bool api_zones_attach(struct api *a, struct http_request *req, Swarm__V1__ServiceSpec *spec,
                       const Swarm__V1__ServiceSpec *was)
 {
-    const struct sw_labels labels = service_labels(spec);
+    struct sw_labels labels = service_labels(spec);
     const struct zone *z;
     struct sw_label_err e;
     struct sw_cron cron;
 
-    /* manager/control reports an invalid label. */
+    if (was != NULL) /* an update may leave out the mode */
+        labels.mode = service_labels(was).mode;
     if (sw_cron_parse(&labels, &cron, &e) < 0 || cron.zone_name == NULL)
         return true;
     z = find_or_read(a, cron.zone_name);

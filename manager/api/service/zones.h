@@ -10,7 +10,7 @@
 #include "manager/api/api_priv.h"
 
 /**
- * api_zones_attach() - set @spec->time_zone, if its labels name a zone
+ * api_zones_attach() - set @spec->time_zone, if its labels name a zone that the database has
  * @was: the specification that @spec replaces, or NULL. If it names the same zone and this manager
  *       cannot read that, its rules are kept.
  *

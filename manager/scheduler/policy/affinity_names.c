@@ -47,11 +47,10 @@ int affinity_names_check(const struct view *v, const Swarm__V1__ServiceSpec *spe
             const struct view_object *o = affinity_names_find(v, &p, p.affinity.v[i]);
 
             if (refers_to(v, &p, p.affinity.v[i], self))
-                return sw_err_set(
-                    err, SW_E_INVALID,
-                    "rpc error: code = InvalidArgument desc = label " SW_LABEL_AFFINITY
-                    ": forms a cycle, because service %s has an affinity to %s",
-                    labels.service, self);
+                return sw_err_set(err, SW_E_INVALID,
+                                  "label " SW_LABEL_AFFINITY
+                                  ": forms a cycle, because service %s has an affinity to %s",
+                                  labels.service, self);
             if (o != NULL && sw_map_get(&seen, o->key) == NULL) {
                 sw_map_set(&seen, o->key, &seen);
                 keys_push(&queue, o->key);

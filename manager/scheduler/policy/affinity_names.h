@@ -15,7 +15,7 @@
 const struct view_object *affinity_names_find(const struct view *v, const struct sw_placement *p,
                                               const char *name);
 
-/** affinity_names_check() - refuse @spec, of a new or an existing service, if its affinities lead
+/** affinity_names_check() - fail for @spec, of a new or an existing service, if its affinities lead
  * back to it. No service in such a cycle could be placed first.
  * Return: 0; SW_E_INVALID. */
 int affinity_names_check(const struct view *v, const Swarm__V1__ServiceSpec *spec,

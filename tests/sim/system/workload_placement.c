@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * workload_placement.c - an operator who sets affinities, the strategy and rebalancing. */
+#include <string.h>
+
 #include "tests/sim/system/cluster.h"
 
 static void set_label(json_t *labels, const char *key, const char *value)
@@ -10,10 +12,11 @@ static void set_label(json_t *labels, const char *key, const char *value)
         sim_fail("cannot set the label %s", key);
 }
 
-/* The managers refuse the affinities that would form a cycle. */
+/* The managers remove the affinities that would form a cycle. */
 void workload_choose_placement_labels(json_t *spec)
 {
     const struct view_object *o;
+    const char *self = json_string_value(json_object_get(spec, "Name"));
     const char *other = NULL;
     json_t *labels;
     uint64_t rule;
@@ -30,6 +33,8 @@ void workload_choose_placement_labels(json_t *spec)
     if (o != NULL && view_as_service(o)->s->job_status == NULL && !cluster.plan.calm)
         other = o->name;
     rule = sim_below(6);
+    if (rule < 2 && other != NULL && self != NULL && strcmp(other, self) == 0)
+        other = NULL; /* an affinity to itself would make all these labels invalid */
     rebalance = sim_chance(70);
     set_label(labels, "swarm.affinity", rule < 2 ? other : NULL);
     set_label(labels, "swarm.anti-affinity", rule == 2 ? other : NULL);

@@ -55,8 +55,7 @@ static void forms(void **state)
         { "[FD00:0::1]::80-81", "fd00::1 0:80/tcp ingress, fd00::1 0:81/tcp ingress" },
         { "target=80,host_ip=::1,mode=host", "::1 0:80/tcp host" },
         { "node1:8080:80", "error: invalid IP address: node1" },
-        { "224.0.0.1:8080:80",
-          "error: cannot publish a port on 224.0.0.1, which is in 224.0.0.0/3" },
+        { "224.0.0.1:8080:80", "224.0.0.1 8080:80/tcp ingress" }, /* the managers check it */
         { "8000-8001:80-82",
           "error: invalid ranges specified for container and host Ports: 80-82 and 8000-8001" },
         { "x", "error: invalid containerPort: x" },

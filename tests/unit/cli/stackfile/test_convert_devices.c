@@ -9,7 +9,7 @@
 
 #include "tests/unit/cli/stackfile/world.h"
 
-static struct sw_err err;
+static struct sw_err err, warning;
 
 /* @lines begin on line 4. Return: the service's spec, or NULL with err. */
 static json_t *convert(const char *lines)
@@ -17,12 +17,13 @@ static json_t *convert(const char *lines)
     SW_CLEANUP(sw_free_ptr) char *text = cli_printf("services:\n  web:\n    image: a\n%s", lines);
     const char *texts[] = { text };
     json_auto_t *all = NULL;
+    const struct compose_world w = world_with_warnings(&warning);
     struct compose c;
 
     if (world_load(&c, &err, 1, texts) < 0)
         return NULL;
     assert_int_equal(c.unsupported.n, 0);
-    (void)compose_convert(&c, "st", &world, &all, &err);
+    (void)compose_convert(&c, "st", &w, &all, &err);
     compose_fini(&c);
     return json_incref(json_array_get(js_get(all, "services"), 0));
 }
@@ -50,11 +51,13 @@ static void expect_gpus(const char *lines, int64_t want)
     assert_int_equal(js_int(json_array_get(list, 0), "DiscreteResourceSpec.Value"), want);
 }
 
-static void expect_error(const char *lines, const char *want)
+static void expect_warning(const char *lines, const char *want)
 {
-    assert_null(convert(lines));
-    if (strstr(err.msg, want) == NULL)
-        fail_msg("%s got %s\nwant %s", lines, err.msg, want);
+    json_auto_t *spec = convert(lines);
+
+    assert_non_null(spec);
+    if (strstr(warning.msg, want) == NULL)
+        fail_msg("%s got %s\nwant %s", lines, warning.msg, want);
 }
 
 #define RESERVE(request) "    deploy: {resources: {reservations: {devices: [" request "]}}}\n"
@@ -96,22 +99,26 @@ static void device_ids_are_cdi_devices(void **state)
                  "swarm.devices", "a.com/b=c");
 }
 
-static void errors_have_the_line_and_the_key(void **state)
+static void unusable_values_get_a_warning_with_line_and_key(void **state)
 {
     (void)state;
-    expect_error("    devices:\n      - /dev/a\n      - b\n", ":6: services.web.devices.1: ");
-    expect_error("    devices: ['/dev/a,b']\n", "cannot contain a comma");
-    expect_error("    ipc: service:db\n", ":4: services.web.ipc: ");
-    expect_error("    pid: container:x\n", ":4: services.web.pid: ");
-    expect_error("    shm_size: large\n", ":4: services.web.shm_size: ");
-    expect_error("    gpus: some\n", ":4: services.web.gpus");
-    expect_error("    ipc: host\n    deploy: {labels: {swarm.ipc: none}}\n",
-                 ":4: services.web.ipc: conflicts with the label swarm.ipc on line 5");
-    expect_error(RESERVE("{count: -2}"), "devices.0.count: must be \"all\" or a number");
-    expect_error(RESERVE("{count: 1, device_ids: ['0']}"), "cannot be used together");
-    expect_error(RESERVE("{capabilities: [tpu]}"), "\"tpu\" is not a capability of GPUs");
-    expect_error(RESERVE("{driver: other}"), "\"other\" is not one of nvidia, amd, cdi");
-    expect_error(RESERVE("{options: {a: b}}"), "options of a device driver are not supported");
+    expect_warning("    devices:\n      - /dev/a\n      - b\n", ":6: services.web.devices.1: ");
+    expect_warning("    devices: ['/dev/a,b']\n", "cannot contain a comma");
+    expect_warning("    ipc: service:db\n", ":4: services.web.ipc: ");
+    expect_warning("    pid: container:x\n", ":4: services.web.pid: ");
+    expect_warning("    shm_size: large\n", ":4: services.web.shm_size: ");
+    expect_label("    ipc: service:db\n", "swarm.ipc", NULL);
+    expect_label("    devices: [b, /dev/a]\n", "swarm.devices", "/dev/a");
+    expect_warning("    ports: ['[::1]:80:80']\n", "published on 127.0.0.1 only");
+    expect_warning("    ports: ['224.0.0.1:80:80']\n", ":4: services.web.ports.0: cannot publish");
+    assert_null(convert("    gpus: some\n"));
+    expect_warning("    ipc: host\n    deploy: {labels: {swarm.ipc: none}}\n",
+                   ":4: services.web.ipc: conflicts with the label swarm.ipc on line 5");
+    expect_warning(RESERVE("{count: -2}"), "devices.0.count: must be \"all\" or a number");
+    expect_warning(RESERVE("{count: 1, device_ids: ['0']}"), "cannot be used together");
+    expect_warning(RESERVE("{capabilities: [tpu]}"), "\"tpu\" is not a capability of GPUs");
+    expect_warning(RESERVE("{driver: other}"), "\"other\" is not one of nvidia, amd, cdi");
+    expect_warning(RESERVE("{options: {a: b}}"), "options of a device driver are not supported");
 }
 
 int main(void)
@@ -120,7 +127,7 @@ int main(void)
         cmocka_unit_test(keys_become_labels),
         cmocka_unit_test(number_of_gpus_is_reserved),
         cmocka_unit_test(device_ids_are_cdi_devices),
-        cmocka_unit_test(errors_have_the_line_and_the_key),
+        cmocka_unit_test(unusable_values_get_a_warning_with_line_and_key),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,20 +10,20 @@
 #include "common/base/macro.h"
 #include "tests/unit/cli/stackfile/world.h"
 
-/* Return: the converted stack, or NULL with @err set. @second may be NULL. */
-static json_t *convert(const char *first, const char *second, struct sw_err *err)
+/* Return: the converted stack. @warning gets the last one. @second may be NULL. */
+static json_t *convert(const char *first, const char *second, struct sw_err *warning)
 {
+    const struct compose_world w = world_with_warnings(warning);
     const char *texts[] = { first, second };
     json_auto_t *wanted = NULL;
     struct compose c;
-    int r;
+    struct sw_err err;
 
-    assert_int_equal(world_load(&c, err, second != NULL ? 2 : 1, texts), 0);
-    r = compose_convert(&c, "st", &world, &wanted, err);
-    if (r == 0)
-        r = compose_dependencies(&c, "st", wanted, err);
+    assert_int_equal(world_load(&c, &err, second != NULL ? 2 : 1, texts), 0);
+    assert_int_equal(compose_convert(&c, "st", &w, &wanted, &err), 0);
+    compose_dependencies(&c, "st", &w, wanted);
     compose_fini(&c);
-    return r == 0 ? json_incref(wanted) : NULL;
+    return json_incref(wanted);
 }
 
 static const json_t *service(const json_t *wanted, size_t i)
@@ -75,23 +75,22 @@ static void list_and_mapping_of_two_files_are_merged(void **state)
     assert_string_equal(label(service(wanted, 2)), "st_a:started,st_b:healthy");
 }
 
-static void errors_have_file_line_and_key(void **state)
+static void unusable_entries_are_ignored_with_a_warning(void **state)
 {
     static const char *const cases[][2] = {
         { "depends_on: [b]\n  b: {image: x, depends_on: [a]}",
           "one.yml:5: services.b.depends_on: dependency cycle: a -> b -> a" },
-        { "depends_on: [a]", "one.yml:4: services.a.depends_on: label swarm.depends-on: dependency "
-                             "cycle: st_a -> st_a" },
+        { "depends_on: [a]",
+          "one.yml:4: services.a.depends_on.0: label swarm.depends-on: dependency "
+          "cycle: st_a -> st_a" },
         { "depends_on:\n      - dbb",
-          "one.yml:5: services.a.depends_on.0: depends on undefined service \"dbb\"; for a service "
-          "outside these files, use the label swarm.depends-on" },
+          "one.yml:5: services.a.depends_on.0: depends on undefined service \"dbb\"" },
         { "depends_on:\n      b: {condition: healthy}\n  b: {image: x}",
           "one.yml:5: services.a.depends_on.b.condition: \"healthy\" is not supported; valid "
           "values: "
           "service_started, service_healthy, service_completed_successfully" },
         { "deploy:\n      labels:\n        swarm.depends-on: a b",
-          "one.yml:6: services.a.deploy.labels.swarm.depends-on: label swarm.depends-on: \"a b\" "
-          "is "
+          "one.yml:6: label swarm.depends-on: \"a b\" is "
           "not a valid service name" },
     };
     struct sw_err err;
@@ -100,9 +99,13 @@ static void errors_have_file_line_and_key(void **state)
     for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
         SW_CLEANUP(sw_free_ptr)
         char *text = cli_printf("services:\n  a:\n    image: x\n    %s\n", cases[i][0]);
+        json_auto_t *wanted = convert(text, NULL, &err);
+        SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
 
-        assert_null(convert(text, NULL, &err));
-        assert_string_equal(err.msg, cases[i][1]);
+        if (strstr(err.msg, cases[i][1]) == NULL)
+            fail_msg("%s", err.msg);
+        compose_dependency_names(service(wanted, 0), false, &names);
+        assert_int_equal(names.n, 0);
     }
 }
 
@@ -111,7 +114,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(services_follow_their_dependencies_and_get_the_label),
         cmocka_unit_test(list_and_mapping_of_two_files_are_merged),
-        cmocka_unit_test(errors_have_file_line_and_key),
+        cmocka_unit_test(unusable_entries_are_ignored_with_a_warning),
     };
 
     js_setup();

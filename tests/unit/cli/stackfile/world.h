@@ -46,6 +46,18 @@ static int world_read(void *arg, const char *path, struct sw_buf *out, struct sw
 
 static const struct compose_world world = { world_getenv, world_read, NULL, NULL, NULL };
 
+static inline void world_keep_warning(void *last, const char *text)
+{
+    (void)sw_err_set(last, SW_E_INVALID, "%s", text);
+}
+
+/* A world that leaves its last warning in @last. */
+static inline struct compose_world world_with_warnings(struct sw_err *last)
+{
+    *last = (struct sw_err){ 0 };
+    return (struct compose_world){ world_getenv, world_read, world_keep_warning, NULL, last };
+}
+
 static inline int world_load(struct compose *c, struct sw_err *err, size_t n,
                              const char *const *texts)
 {

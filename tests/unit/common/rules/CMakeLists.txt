@@ -13,3 +13,7 @@ add_executable(next_firings next_firings.c)
 target_link_libraries(next_firings PRIVATE swarm_rules)
 add_test(NAME test_calendar COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_calendar.py $<TARGET_FILE:next_firings>)
 set_tests_properties(test_calendar PROPERTIES TIMEOUT 300)
+
+add_executable(print_settings print_settings.c)
+target_link_libraries(print_settings PRIVATE swarm_rules)
+add_test(NAME test_settings_page COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_settings_page.py $<TARGET_FILE:print_settings>)

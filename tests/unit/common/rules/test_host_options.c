@@ -9,6 +9,7 @@
 
 #include "common/base/macro.h"
 #include "common/rules/service/host_options.h"
+#include "tests/unit/common/rules/first_warning.h"
 
 static struct sw_host_options o;
 static struct sw_label_err e;
@@ -19,7 +20,7 @@ static int parse(const char *key, const char *value)
     const struct sw_labels l = sw_labels_of_array("web", SW_SERVICE_REPLICATED, &label, 1);
 
     sw_host_options_fini(&o);
-    return sw_labels_check(&l, NULL, &e) < 0 ? e.err.code : sw_host_options_parse(&l, &o, &e);
+    return first_warning(&l, &e) < 0 ? e.err.code : sw_host_options_parse(&l, &o, &e);
 }
 
 static int teardown(void **state)
@@ -70,7 +71,7 @@ static void each_label_sets_its_option(void **state)
     assert_true(parse("swarm.ipc", "shareable") == 0 && o.ipc_shareable);
 }
 
-static void wrong_values_are_refused_with_their_label(void **state)
+static void wrong_values_are_reported_with_their_label(void **state)
 {
     static const char *const cases[][3] = {
         { "swarm.devices", "dev/a", "\"dev/a\" is neither an absolute path nor a CDI device" },
@@ -100,7 +101,7 @@ int main(void)
         cmocka_unit_test(devices_have_the_forms_of_docker_run),
         cmocka_unit_test(later_device_replaces_one_with_the_same_target),
         cmocka_unit_test(each_label_sets_its_option),
-        cmocka_unit_test(wrong_values_are_refused_with_their_label),
+        cmocka_unit_test(wrong_values_are_reported_with_their_label),
     };
 
     return cmocka_run_group_tests(tests, NULL, teardown);

@@ -8,6 +8,7 @@
 
 #include "common/base/macro.h"
 #include "common/rules/service/placement.h"
+#include "tests/unit/common/rules/first_warning.h"
 
 static void values_and_defaults_are_read(void **state)
 {
@@ -40,7 +41,7 @@ static void values_and_defaults_are_read(void **state)
     assert_false(sw_placement_stack_name(&p, "db", full));
 }
 
-static void wrong_values_are_refused_with_their_key(void **state)
+static void wrong_values_are_reported_with_their_key(void **state)
 {
     static const struct {
         enum sw_service_mode mode;
@@ -76,7 +77,7 @@ static void wrong_values_are_refused_with_their_key(void **state)
                                                 cases[i].v[1].key != NULL ? 2 : 1);
         struct sw_label_err e;
 
-        assert_int_equal(sw_labels_check(&l, NULL, &e), SW_E_INVALID);
+        assert_int_equal(first_warning(&l, &e), SW_E_INVALID);
         assert_string_equal(e.key, cases[i].v[0].key);
     }
 }
@@ -85,7 +86,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_and_defaults_are_read),
-        cmocka_unit_test(wrong_values_are_refused_with_their_key),
+        cmocka_unit_test(wrong_values_are_reported_with_their_key),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

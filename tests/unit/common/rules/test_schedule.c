@@ -11,6 +11,7 @@
 #include "common/base/time.h"
 #include "common/rules/calendar/tzif.h"
 #include "common/rules/service/cron.h"
+#include "tests/unit/common/rules/first_warning.h"
 
 #define BERLIN "CET-1CEST,M3.5.0,M10.5.0/3"
 
@@ -88,7 +89,7 @@ static void rules_with_day_numbers_count_the_leap_day_as_posix_says(void **state
             "2028-01-01T00:30:00-04:00");
 }
 
-static void wrong_labels_are_refused_by_key(void **state)
+static void wrong_labels_are_reported_by_key(void **state)
 {
     static const struct {
         const char *key, *value, *message;
@@ -108,6 +109,9 @@ static void wrong_labels_are_refused_by_key(void **state)
         { SW_CRON_TIMEZONE, "Europe/../../x", "must be a time zone" },
         { SW_CRON_TIMEZONE, "localtime", "must be a time zone" },
         { SW_CRON_TIMEZONE, "CET-1CEST,M3.5.0", "must be a time zone" },
+        { SW_CRON, "@daily ", "write \"@daily\"" },
+        { SW_CRON_TIMEZONE, "utc", "write \"UTC\"" },
+        { SW_CRON_TIMEZONE, "america/new_york", "write \"America/New_York\"" },
         { SW_CRON_OVERLAP, "forbid", "skip, wait, replace or allow" },
         { SW_CRON_DEADLINE, "10ms", "at least 1s" },
         { SW_CRON_HISTORY, "0", "from 1 to 100" },
@@ -119,7 +123,7 @@ static void wrong_labels_are_refused_by_key(void **state)
         struct sw_labels l = sw_labels_of_array("job", SW_SERVICE_GLOBAL_JOB, v, 2);
         struct sw_label_err e;
 
-        assert_int_equal(sw_labels_check(&l, NULL, &e), SW_E_INVALID);
+        assert_int_equal(first_warning(&l, &e), SW_E_INVALID);
         assert_string_equal(e.key, cases[i].key);
         if (strstr(e.err.msg, cases[i].message) == NULL)
             fail_msg("%s: %s", cases[i].value, e.err.msg);
@@ -134,10 +138,10 @@ static void schedule_needs_a_job_and_the_other_labels_need_a_schedule(void **sta
     struct sw_label_err e;
 
     (void)state;
-    assert_int_equal(sw_labels_check(&service, NULL, &e), SW_E_INVALID);
-    assert_int_equal(sw_labels_check(&job, NULL, &e), SW_E_INVALID);
+    assert_int_equal(first_warning(&service, &e), SW_E_INVALID);
+    assert_int_equal(first_warning(&job, &e), SW_E_INVALID);
     job.n = 2;
-    assert_int_equal(sw_labels_check(&job, NULL, &e), 0);
+    assert_int_equal(first_warning(&job, &e), 0);
 }
 
 static void truncated_zone_file_is_refused(void **state)
@@ -170,7 +174,7 @@ int main(void)
         cmocka_unit_test(repeated_local_time_fires_in_its_first_pass),
         cmocka_unit_test(hourly_schedule_keeps_its_interval_at_both_transitions),
         cmocka_unit_test(rules_with_day_numbers_count_the_leap_day_as_posix_says),
-        cmocka_unit_test(wrong_labels_are_refused_by_key),
+        cmocka_unit_test(wrong_labels_are_reported_by_key),
         cmocka_unit_test(schedule_needs_a_job_and_the_other_labels_need_a_schedule),
         cmocka_unit_test(truncated_zone_file_is_refused),
     };

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The table of service labels, with swarm.depends-on as the example of a family. */
+ * The table of service labels, its warnings and its feature levels. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <string.h>
 
 #include <cmocka.h>
 
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/service/depends_on.h"
+#include "tests/unit/common/rules/first_warning.h"
 
 #define LABELS(...)                                                                                \
     sw_labels_of_array("web", SW_SERVICE_REPLICATED, (const struct sw_label[]){ __VA_ARGS__ },     \
@@ -30,89 +33,123 @@ static void dependencies_have_a_condition_and_may_be_optional(void **state)
     assert_true(!all.v[1].optional && all.v[2].optional);
 }
 
-static void wrong_values_and_unknown_keys_are_refused_by_name(void **state)
+static void expect_warning(struct sw_labels l, const char *part)
+{
+    struct sw_label_err e;
+
+    if (first_warning(&l, &e) == 0 || strstr(e.err.msg, part) == NULL)
+        fail_msg("%s: got '%s', want '%s'", l.at(l.source, 0).key, e.err.msg, part);
+}
+
+static void invalid_value_gets_a_warning_with_its_consequence(void **state)
 {
     static const char *const cases[][3] = {
-        { "swarm.depends-on", "", "label swarm.depends-on: \"\" is not a valid service name" },
-        { "swarm.depends-on", "a b",
-          "label swarm.depends-on: \"a b\" is not a valid service name" },
+        { "swarm.depends-on", "", "\"\" is not a valid service name; it is ignored" },
         { "swarm.depends-on", "a,WEB", "label swarm.depends-on: dependency cycle: web -> web" },
-        { "swarm.depends-on", "a:ready",
-          "label swarm.depends-on: unexpected \"ready\" after a: the form is "
-          "SERVICE[:started|healthy|completed][:optional]" },
-        { "swarm.depends-on.db", "healthy",
-          "label swarm.depends-on.db: unknown setting (known: swarm.depends-on)" },
+        { "swarm.depends-on", "a:ready", "unexpected \"ready\" after a" },
+        { "swarm.lost-volume", "weight", "new or wait, not \"weight\"; tasks wait" },
+        { "swarm.prefer-local", "\x1b", "must be true or false, not \"\\x1b\"" },
+        { "swarm.userns", "true", "must be remap or host" },
+        { "swarm.host-ip.80", "eth0", "published on 127.0.0.1 only" },
+        { "swarm.update.pause-after", "+1", "must be a number from 1 to 4294967295" },
+        { "swarm.restart.max-delay", "25h", "must be at most 24h" },
+        { "swarm.update-notify", "", "unknown setting; it is stored and has no effect" },
+        { "swarm.cronjob.enable", "", "unknown setting; it is stored and has no effect" },
+        { "swarm.ssh", "a", "must be a node label, not a service label" },
     };
-    struct sw_label_err e;
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++)
+        expect_warning(LABELS({ cases[i][0], cases[i][1] }), cases[i][2]);
+}
+
+static void near_miss_gets_the_right_spelling(void **state)
+{
+    static const char *const cases[][2] = {
+        { "swarm.lost_volume", "lost-volume" },
+        { "SWARM_LOST_VOLUMES", "lost-volume" },
+        { "swarm.lost-volume:wait", "lost-volume" },
+        { "swarm.lost-volmue", "lost-volume" },
+        { "swarm.cron ", "cron" },
+        { "\xc2\xa0swarm.cron", "cron" },
+        { "swarm.crontab", "cron" },
+        { "swarm.cron-timezone", "cron.timezone" },
+        { "swarm.anti_affinity", "anti-affinity" },
+        { "swarm.device", "devices" },
+        { "swarm.user-ns", "userns" },
+        { "Swarm.Rebalance", "rebalance" },
+        { "swarm.host_ip", "host-ip" },
+        { "swarm.HostIP.80", "host-ip.80" },
+    };
 
     (void)state;
     for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
-        struct sw_labels l = LABELS({ "team", "shop" }, { cases[i][0], cases[i][1] });
+        SW_CLEANUP(sw_free_ptr) char *want = sw_asprintf("did you mean \"swarm.%s\"?", cases[i][1]);
 
-        assert_int_equal(sw_labels_check(&l, NULL, &e), SW_E_INVALID);
-        assert_string_equal(e.key, cases[i][0]);
-        assert_string_equal(e.err.msg, cases[i][2]);
+        expect_warning(LABELS({ cases[i][0], "x" }), want);
     }
-    assert_int_equal(sw_labels_check_container("swarm.depends-on", &e), SW_E_INVALID);
 }
 
-static void labels_of_other_tools_are_not_settings(void **state)
+static void count(void *n, const char *key, const char *text)
 {
-    struct sw_labels l = LABELS({ "swarm.cronjob.enable", "true" }, { "swarm.autoscaler", "true" },
-                                { "swarm.", "" }, { "depends-on", ":" });
-    struct sw_label_err e;
-    bool workers;
-
-    (void)state;
-    assert_int_equal(sw_labels_check(&l, NULL, &e), 0);
-    assert_null(sw_labels_new_setting(&l, NULL, &workers));
+    (void)key;
+    (void)text;
+    ++*(int *)n;
 }
 
-static void stored_label_that_is_unchanged_does_not_block_an_update(void **state)
+static void group_gets_one_warning_and_other_labels_get_none(void **state)
 {
-    struct sw_labels stored = LABELS({ "swarm.depends-on", "a:ready" });
-    struct sw_labels same = LABELS({ "team", "shop" }, { "swarm.depends-on", "a:ready" });
-    struct sw_labels changed = LABELS({ "swarm.depends-on", "b:ready" });
-    struct sw_labels removed = LABELS({ "team", "shop" });
-    struct sw_label_err e;
-    bool workers;
+    struct sw_labels l =
+        LABELS({ "swarm.autoscale.min", "1" }, { "swarm.autoscale.max", "4" },
+               { "swarm.lost-volume", "WAIT" }, { "swarm_id", "" }, { "swarmpit.service", "" },
+               { "depends-on", ":" }, { "swarm.adopt.ran", "" });
+    int n = 0;
 
     (void)state;
-    assert_int_equal(sw_labels_check(&same, &stored, &e), 0);
-    assert_int_equal(sw_labels_check(&removed, &stored, &e), 0);
-    assert_int_equal(sw_labels_check(&changed, &stored, &e), SW_E_INVALID);
-    assert_null(sw_labels_new_setting(&same, &stored, &workers));
-    assert_null(sw_labels_new_setting(&removed, &stored, &workers));
-    assert_string_equal(sw_labels_new_setting(&changed, &stored, &workers), "swarm.depends-on");
+    sw_labels_warn(&l, SW_ON_SERVICE, count, &n);
+    assert_int_equal(n, 1);
 }
 
-static void values_are_checked_against_their_range(void **state)
+static void level_is_needed_when_a_value_comes_into_effect(void **state)
 {
-    static const char *const choices[] = { "a", "b", "c", NULL };
-    struct sw_labels l = LABELS({ "n", "-1" }, { "t", "2s" }, { "word", "d" });
-    struct sw_label_err e;
-    uint64_t n = 7;
-    unsigned index;
-    int64_t ns;
+    const struct sw_setting *max = sw_setting_find("swarm.autoscale.max");
+    struct sw_labels defaults = LABELS({ "swarm.drain-volume", "leave" });
+    struct sw_labels foreign = LABELS({ "swarm.autoscale.max", "4" });
+    struct sw_labels ours = LABELS({ "swarm.autoscale.max", "4" }, { "swarm.autoscale.cpu", "1" });
 
     (void)state;
-    assert_int_equal(sw_label_uint(&l, "absent", 0, 9, &n, &e), 0);
-    assert_int_equal(sw_label_uint(&l, "n", 0, UINT64_MAX, &n, &e), SW_E_INVALID);
-    assert_int_equal(n, 7);
-    assert_int_equal(sw_label_duration(&l, "t", 0, 1000000000, &ns, &e), SW_E_INVALID);
-    assert_string_equal(e.err.msg, "label t: must be at most 1s, not \"2s\"");
-    assert_int_equal(sw_label_choice(&l, "word", choices, &index, &e), SW_E_INVALID);
-    assert_string_equal(e.err.msg, "label word: must be a, b or c, not \"d\"");
+    assert_false(sw_setting_needs_level(max, &foreign, &defaults));
+    assert_true(sw_setting_needs_level(max, &ours, &defaults));
+    assert_true(sw_setting_needs_level(max, &ours, &foreign));
+    assert_false(sw_setting_needs_level(max, &ours, &ours));
+    assert_false(sw_setting_needs_level(sw_setting_find("swarm.drain-volume"), &defaults, &ours));
+}
+
+static void rows_are_unique_and_have_valid_defaults(void **state)
+{
+    struct sw_labels none = LABELS({ "team", "shop" });
+    struct sw_label_err e;
+    int64_t n;
+
+    (void)state;
+    for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
+        assert_ptr_equal(sw_setting_find(s->key), s);
+        assert_int_equal(sw_setting_read(&none, s->key, &n, &e), 0);
+    }
+    assert_int_equal(sw_setting_value("swarm.lost-volume", NULL), 0);
+    assert_int_equal(sw_setting_value("swarm.lost-volume", "weight"), 1);
+    assert_int_equal(sw_setting_value("swarm.follow-volume", "no"), 1);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(dependencies_have_a_condition_and_may_be_optional),
-        cmocka_unit_test(wrong_values_and_unknown_keys_are_refused_by_name),
-        cmocka_unit_test(labels_of_other_tools_are_not_settings),
-        cmocka_unit_test(stored_label_that_is_unchanged_does_not_block_an_update),
-        cmocka_unit_test(values_are_checked_against_their_range),
+        cmocka_unit_test(invalid_value_gets_a_warning_with_its_consequence),
+        cmocka_unit_test(near_miss_gets_the_right_spelling),
+        cmocka_unit_test(group_gets_one_warning_and_other_labels_get_none),
+        cmocka_unit_test(level_is_needed_when_a_value_comes_into_effect),
+        cmocka_unit_test(rows_are_unique_and_have_valid_defaults),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -16,6 +16,7 @@
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
+#include "tests/unit/common/rules/first_warning.h"
 
 #define CPU       1000000000ull
 #define MIB       (1ull << 20)
@@ -51,13 +52,12 @@ static Swarm__V1__Service *with_settings(Swarm__V1__Service *s, const char *sett
 
 static int parse(const char *settings, struct sw_autoscale *out, struct sw_label_err *e)
 {
-    static const struct sw_autoscale_resources resources = { .reservation = { CPU / 2, 0 },
-                                                             .limit = { 2 * CPU, 0 } };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = with_settings(build_service("s", 1), settings);
-    const struct sw_labels labels = service_labels(s->spec);
-    int r = sw_labels_check(&labels, NULL, e);
+    struct sw_labels labels = service_labels(s->spec);
 
-    return r < 0 ? r : sw_autoscale_parse(&labels, &resources, out, e);
+    labels.reservation.nano_cpus = CPU / 2;
+    labels.limit.nano_cpus = 2 * CPU;
+    return first_warning(&labels, e) < 0 ? SW_E_INVALID : sw_autoscale_parse(&labels, out, e);
 }
 
 static void settings_have_defaults_and_percentages_refer_to_the_reservation(void **state)
@@ -80,21 +80,21 @@ static void settings_have_defaults_and_percentages_refer_to_the_reservation(void
     assert_int_equal(autoscale_interval_ns(&a), MODEL_S(1));
 }
 
-static void wrong_settings_are_refused_by_name(void **state)
+static void wrong_settings_are_reported_by_name(void **state)
 {
     static const char *const rows[][2] = {
         { "cpu=1", "autoscale.max: is required" },
         { "max=5", "autoscale.max: needs a target" },
         { "max=10001 cpu=1", "autoscale.max: must be a number from 1 to 10000" },
         { "max=5 min=6 cpu=1", "autoscale.min: must be a number from 1 to 5" },
-        { "max=5 min=0 cpu=1", "autoscale.min: must be a number from 1 to 5" },
+        { "max=5 min=0 cpu=1", "autoscale.min: must be a number from 1 to" },
         { "max=5 cpu=nan", "autoscale.cpu: must be a percentage" },
         { "max=5 cpu=0%", "autoscale.cpu: must be a percentage" },
         { "max=5 cpu=1.9", "autoscale.cpu: must be at most 90% of the CPU limit" },
         { "max=5 memory=70", "autoscale.memory: must be a percentage" },
         { "max=5 memory=70%", "autoscale.memory: a percentage needs a memory reservation" },
         { "max=5 cpu=1 window=1s", "autoscale.window: " },
-        { "max=5 cpu=1 target=1", "autoscale.target: unknown setting" },
+        { "max=5 cpu=1 target=1", "autoscale.target\" is an unknown setting" },
     };
     struct sw_autoscale a;
     struct sw_label_err e;
@@ -312,7 +312,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(settings_have_defaults_and_percentages_refer_to_the_reservation),
-        cmocka_unit_test(wrong_settings_are_refused_by_name),
+        cmocka_unit_test(wrong_settings_are_reported_by_name),
         cmocka_unit_test(update_keeps_the_count_within_its_bounds),
         cmocka_unit_test(recommendation_follows_the_busiest_metric_beyond_the_tolerance),
         cmocka_unit_test(missing_samples_count_against_a_change),

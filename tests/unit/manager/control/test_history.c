@@ -242,7 +242,7 @@ static void rollback_to_an_unpromoted_version_pauses_again(void **state)
                      SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_COMPLETED);
 }
 
-static void wrong_settings_are_refused(void **state)
+static void wrong_settings_are_stored_and_need_no_feature_level(void **state)
 {
     static const char *const wrong[][2] = {
         { "swarm.update.pause-after", "0" },    { "swarm.update.deadline", "10" },
@@ -252,8 +252,9 @@ static void wrong_settings_are_refused(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof(wrong) / sizeof(*wrong); i++) {
-        assert_int_equal(set_label(wrong[i][0], wrong[i][1]), SW_E_INVALID);
-        assert_non_null(strstr(err.msg, wrong[i][0]));
+        accepted(set_label(wrong[i][0], wrong[i][1]));
+        assert_string_equal(view_label(stored()->spec->annotations, wrong[i][0]), wrong[i][1]);
+        assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_FIRST);
     }
 }
 
@@ -336,7 +337,7 @@ int main(void)
         T(rollback_restores_a_version_with_the_current_credentials),
         T(promotion_holds_for_the_update_that_got_it),
         T(rollback_to_an_unpromoted_version_pauses_again),
-        T(wrong_settings_are_refused),
+        T(wrong_settings_are_stored_and_need_no_feature_level),
         T(secret_cannot_be_removed_while_an_update_may_roll_back_to_it),
         T(rollback_uses_the_newest_content_if_its_own_is_gone),
     };

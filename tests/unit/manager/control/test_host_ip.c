@@ -61,12 +61,11 @@ static void address_comes_from_label_then_field_then_current_port(void **state)
         { "", "1:80@::1", NULL, NULL,
           ARG "EndpointSpec: the routing mesh cannot publish a port on ::1; use 127.0.0.1 or host "
               "mode" },
-        { "", "1:80", "swarm.host-ip.80", "10.0.0.1",
-          ARG "label swarm.host-ip.80 does not name a published port of the service" },
-        { "", "1:80", "swarm.host-ip", "",
-          ARG "label swarm.host-ip is empty; use \"*\" for all addresses" },
-        { "", "1:80", "swarm.host-ip", "fe80::1",
-          ARG "label swarm.host-ip: cannot publish a port on fe80::1, which is in fe80::/10" },
+        { "", "1:80", "swarm.host-ip.80", "10.0.0.1", "[]" },
+        { "1:80@10.0.0.1", "1:80", "swarm.host-ip", "eth0", "[10.0.0.1]" },
+        { "", "1:80", "swarm.host-ip", "::1", "[127.0.0.1]" },
+        { "", "1:80", "swarm.host-ip", "", "[127.0.0.1]" },
+        { "", "1:80", "swarm.host-ip", "fe80::1", "[127.0.0.1]" },
     };
 
     (void)state;

@@ -52,17 +52,7 @@ static void names_and_images(void **state)
 {
     static const struct row rows[] = {
         { NAMED("web"), 0, NULL },
-        { REST("\"Labels\":{\"swarm.prefer-local\":\"True\"}"), 0, NULL },
-        { REST("\"Labels\":{\"swarm.prefer-local\":\"yes\"}"), SW_E_INVALID,
-          ARG "label swarm.prefer-local must be true or false, not \"yes\"" },
-        { REST("\"Labels\":{\"swarm.prefer_local\":\"true\"}"), SW_E_INVALID,
-          ARG "unknown label swarm.prefer_local; did you mean swarm.prefer-local?" },
-        { REST("\"Labels\":{\"swarm.HostIP.8081\":\"127.0.0.1\"}"), SW_E_INVALID,
-          ARG "unknown label swarm.HostIP.8081; did you mean swarm.host-ip?" },
-        { REST("\"Labels\":{\"swarm.host\":\"a\",\"swarm.host_ips\":\"b\"}"), 0, NULL },
-        { BOX("\"Labels\":{\"swarm.host-ip\":\"127.0.0.1\"}"), SW_E_INVALID,
-          ARG "swarm.host-ip must be a service label (--label, or deploy.labels in a stack file), "
-              "not a container label" },
+        { REST("\"Labels\":{\"swarm.prefer-local\":\"yes\",\"swarm.host_ip\":\"\"}"), 0, NULL },
         { NAMED(""), SW_E_INVALID, ARG "meta: name must be provided" },
         { NAMED("a b"), SW_E_INVALID, ARG "name must be valid as a DNS name component" },
         { NAMED("0123456789012345678901234567890123456789012345678901234567890123"), SW_E_INVALID,
@@ -202,9 +192,7 @@ static void placement(void **state)
           NULL },
         { TASK("\"Placement\":{\"Preferences\":[" SPREAD_5 "," SPREAD_5 "," SPREAD_5 "," SPREAD
                "]}"),
-          SW_E_INVALID,
-          "rpc error: code = InvalidArgument desc = Placement: at most 15 preferences are "
-          "supported" },
+          0, NULL },
     };
 
     (void)state;

@@ -259,7 +259,7 @@ static void invalid_label_of_an_earlier_build_is_ignored(void **state)
     assert_int_equal(running(f, web), 1);
 }
 
-static void cycle_is_refused_with_its_path(void **state)
+static void cycle_is_found_with_its_path(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__Service *c = depending(build_service("c", 1), "other,a");
@@ -293,7 +293,7 @@ int main(void)
         TEST(reason_follows_a_dependency_that_is_no_longer_met),
         TEST(order_applies_again_after_services_were_stopped),
         TEST(invalid_label_of_an_earlier_build_is_ignored),
-        TEST(cycle_is_refused_with_its_path),
+        TEST(cycle_is_found_with_its_path),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

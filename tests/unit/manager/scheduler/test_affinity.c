@@ -168,7 +168,7 @@ static void drain_places_the_follower_in_the_same_round(void **state)
     assert_string_equal(layout(web), "010");
 }
 
-static void cycle_of_affinities_is_refused(void **state)
+static void cycle_of_affinities_is_found(void **state)
 {
     Swarm__V1__Service *s = labeled("c", 1, "swarm.affinity", "a");
     struct sw_err err;
@@ -178,7 +178,7 @@ static void cycle_of_affinities_is_refused(void **state)
     assert_int_equal(affinity_names_check(m.view, s->spec, &err), 0);
     (void)create(labeled("b", 0, "swarm.affinity", "c"));
     assert_int_equal(affinity_names_check(m.view, s->spec, &err), SW_E_INVALID);
-    assert_string_equal(err.msg, "rpc error: code = InvalidArgument desc = label swarm.affinity: "
+    assert_string_equal(err.msg, "label swarm.affinity: "
                                  "forms a cycle, because service b has an affinity to c");
     pb_free(s);
 }
@@ -196,7 +196,7 @@ int main(void)
         TEST(task_follows_in_the_update_order_and_stays_if_no_node_fits),
         TEST(replacement_stays_with_the_tasks_that_follow_it),
         TEST(drain_places_the_follower_in_the_same_round),
-        TEST(cycle_of_affinities_is_refused),
+        TEST(cycle_of_affinities_is_found),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

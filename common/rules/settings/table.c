@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "common/rules/settings/table.h"
+
+#include "common/base/time.h"
+#include "common/rules/host_ip.h"
+#include "common/rules/service/autoscale.h"
+#include "common/rules/service/cron.h"
+#include "common/rules/service/depends_on.h"
+#include "common/rules/service/host_options.h"
+#include "common/rules/service/placement.h"
+#include "common/rules/service/restart.h"
+#include "common/rules/service/update.h"
+#include "common/rules/service/volume.h"
+
+#define DAY INT64_C(86400) /* seconds */
+
+#define SERVICE(since)     .places = SW_ON_SERVICE, .level = SW_LEVEL_##since
+#define INTERNAL(where)    .places = (where), .internal = true
+#define WORKERS            .workers = true
+#define ANY_CASE           .any_case = true
+#define GROUP(name)        .group = &sw_##name##_group
+#define RANGE(low, high)   .min = (low), .max = (high)
+#define SECONDS(low, high) RANGE(SW_NS_PER_S *(low), SW_NS_PER_S *(high))
+#define CHOICES(...)       .choices = ((const char *const[]){ __VA_ARGS__, NULL })
+#define HOST_IP                                                                                    \
+    SERVICE(NETWORK), WORKERS, .level_rule = SW_LEVEL_RULE_DERIVED, .check = check_host_ip,        \
+                               .if_invalid = SW_HOST_IP_IF_INVALID
+
+#define LABEL(name, kind, value, text, ...)                                                        \
+    { .key = (name),                                                                               \
+      .type = SW_SETTING_##kind,                                                                   \
+      .default_value = (value),                                                                    \
+      .help = (text),                                                                              \
+      __VA_ARGS__ },
+#define FLAG(name, kind, value, option, arg, text, ...)                                            \
+    LABEL(name, kind, value, text, .flag = (option), __VA_ARGS__)
+
+static int check_host_ip(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
+{
+    struct sw_err why;
+
+    (void)l;
+    return sw_host_ip_check(label.value, false, &why) < 0
+               ? sw_label_fail(e, label.key, "%s", why.msg)
+               : 0;
+}
+
+const struct sw_setting sw_settings[] = { SW_SETTINGS(FLAG, LABEL){ 0 } };

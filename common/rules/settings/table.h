@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * table.h - every label under "swarm.", one row each.
+ *
+ *   FLAG(key, type, default, flag, name of the flag's value, help, options...)
+ *   LABEL(key, type, default, help, options...)
+ *
+ * FLAG also declares an option of "service create" and "service update". The options of a row are
+ * members of struct sw_setting, or their abbreviations in table.c. After a change, regenerate
+ * deploy/docs/settings.md as that page says. */
+#ifndef SWARM_COMMON_RULES_SETTINGS_TABLE_H
+#define SWARM_COMMON_RULES_SETTINGS_TABLE_H
+
+/* clang-format off */
+#define SW_SETTINGS(FLAG, LABEL)                                                                   \
+    /* scheduled jobs */                                                                           \
+    FLAG("swarm.cron", TEXT, NULL, "cron", "schedule",                                             \
+         "Run as a job on a crontab schedule, such as \"30 2 * * *\"", SERVICE(SERVICES), GROUP(cron)) \
+    FLAG("swarm.cron.timezone", TEXT, "UTC", "cron-timezone", "zone",                              \
+         "Time zone of the schedule", SERVICE(SERVICES), GROUP(cron))                              \
+    FLAG("swarm.cron.overlap", CHOICE, "skip", "cron-overlap", NULL,                               \
+         "Action if the previous run has not ended (\"skip\", \"wait\", \"replace\", \"allow\")",  \
+         SERVICE(SERVICES), GROUP(cron), CHOICES("skip", "wait", "replace", "allow"))              \
+    FLAG("swarm.cron.deadline", DURATION, NULL, "cron-deadline", "duration",                       \
+         "How late a scheduled run may start (default no limit)",                                  \
+         SERVICE(SERVICES), GROUP(cron), SECONDS(1, 366 * DAY))                                    \
+    FLAG("swarm.cron.history", NUMBER, "5", "cron-history", "uint",                                \
+         "Number of ended runs to keep", SERVICE(SERVICES), GROUP(cron), RANGE(1, 100))            \
+    /* autoscaling; an earlier worker reports no usage, and a window needs three samples */        \
+    FLAG("swarm.autoscale.max", NUMBER, NULL, "autoscale-max", "uint",                             \
+         "Scale automatically up to this number of replicas",                                      \
+         SERVICE(SERVICES), WORKERS, GROUP(autoscale), RANGE(1, SW_AUTOSCALE_REPLICAS_MAX))        \
+    FLAG("swarm.autoscale.min", NUMBER, "1", "autoscale-min", "uint",                              \
+         "Scale automatically down to this number of replicas",                                    \
+         SERVICE(SERVICES), WORKERS, GROUP(autoscale), RANGE(1, SW_AUTOSCALE_REPLICAS_MAX))        \
+    FLAG("swarm.autoscale.cpu", TEXT, NULL, "autoscale-cpu", "target",                             \
+         "CPU usage of a task to scale to (70% or 0.5)",                                           \
+         SERVICE(SERVICES), WORKERS, GROUP(autoscale))                                             \
+    FLAG("swarm.autoscale.memory", TEXT, NULL, "autoscale-memory", "target",                       \
+         "Memory usage of a task to scale to (70% or 256M)",                                       \
+         SERVICE(SERVICES), WORKERS, GROUP(autoscale))                                             \
+    FLAG("swarm.autoscale.window", DURATION, "5m", "autoscale-window", "duration",                 \
+         "How long usage must stay low before scaling down",                                       \
+         SERVICE(SERVICES), WORKERS, GROUP(autoscale), SECONDS(3, DAY))                            \
+    FLAG("swarm.autoscale.up-window", DURATION, "15s", "autoscale-up-window", "duration",          \
+         "How long usage must stay high before scaling up",                                        \
+         SERVICE(SERVICES), WORKERS, GROUP(autoscale), SECONDS(3, DAY))                            \
+    /* start order, restarts and updates */                                                        \
+    FLAG("swarm.depends-on", LIST, NULL, "depends-on", "service",                                  \
+         "Start tasks only after this service (NAME[:started|healthy|completed][:optional])",      \
+         SERVICE(SERVICES), .check = sw_dependencies_check, .stack_key = "depends_on")             \
+    FLAG("swarm.restart.max-delay", DURATION, NULL, "restart-max-delay", "duration",               \
+         "Double the restart delay after each exit, up to this limit",                             \
+         SERVICE(SERVICES), GROUP(restart), SECONDS(1, DAY))                                       \
+    FLAG("swarm.restart.reset-after", DURATION, "1m", "restart-reset-after", "duration",           \
+         "Return to the initial restart delay after a task has run this long",                     \
+         SERVICE(SERVICES), GROUP(restart), SECONDS(1, DAY))                                       \
+    FLAG("swarm.update.deadline", DURATION, NULL, "update-deadline", "duration",                   \
+         "Fail an update that takes longer than this",                                             \
+         SERVICE(SERVICES), GROUP(update), SECONDS(1, 365 * DAY))                                  \
+    FLAG("swarm.update.pause-after", NUMBER, NULL, "update-pause-after", "uint",                   \
+         "Pause an update after this many tasks until it is promoted",                             \
+         SERVICE(SERVICES), GROUP(update), RANGE(1, UINT32_MAX))                                   \
+    /* placement */                                                                                \
+    FLAG("swarm.affinity", LIST, NULL, "affinity", "service",                                      \
+         "Run tasks only on nodes that have a task of this service",                               \
+         SERVICE(SERVICES), GROUP(placement))                                                      \
+    FLAG("swarm.anti-affinity", LIST, NULL, "anti-affinity", "service",                            \
+         "Keep tasks on other nodes than the tasks of this service",                               \
+         SERVICE(SERVICES), GROUP(placement))                                                      \
+    FLAG("swarm.placement.strategy", CHOICE, "spread", "placement-strategy", NULL,                 \
+         "Prefer the emptiest or the fullest node (\"spread\", \"pack\")",                         \
+         SERVICE(SERVICES), GROUP(placement), CHOICES("spread", "pack"))                           \
+    FLAG("swarm.rebalance", BOOL, NULL, "rebalance", NULL,                                         \
+         "Move running tasks to nodes that join or return", SERVICE(SERVICES), GROUP(placement))   \
+    FLAG("swarm.rebalance.delay", DURATION, "10s", "rebalance-delay", "duration",                  \
+         "Time from a change until tasks are moved",                                               \
+         SERVICE(SERVICES), GROUP(placement), SECONDS(1, DAY))                                     \
+    FLAG("swarm.rebalance.parallelism", NUMBER, "1", "rebalance-parallelism", "uint",              \
+         "Maximum number of tasks moved simultaneously",                                           \
+         SERVICE(SERVICES), GROUP(placement), RANGE(1, SW_REBALANCE_PARALLELISM_MAX))              \
+    /* host options; the scheduler avoids workers that do not support them */                      \
+    FLAG("swarm.devices", LIST, NULL, "device", "device",                                          \
+         "Add a device of the node (PATH[:PATH][:rwm] or a CDI name); an update replaces the list", \
+         SERVICE(SERVICES), GROUP(host_options), .stack_key = "devices")                           \
+    FLAG("swarm.privileged", BOOL, NULL, "privileged", NULL,                                       \
+         "Give the tasks all capabilities and devices",                                            \
+         SERVICE(SERVICES), GROUP(host_options), .stack_key = "privileged")                        \
+    FLAG("swarm.shm-size", SIZE, NULL, "shm-size", "bytes",                                        \
+         "Size of /dev/shm", SERVICE(SERVICES), GROUP(host_options), .stack_key = "shm_size")      \
+    FLAG("swarm.ipc", CHOICE, "private", "ipc", "mode",                                            \
+         "IPC namespace (\"private\", \"shareable\", \"host\", \"none\")", SERVICE(SERVICES),      \
+         GROUP(host_options), CHOICES("private", "host", "shareable", "none"), .stack_key = "ipc") \
+    FLAG("swarm.pid", CHOICE, "private", "pid", "mode",                                            \
+         "PID namespace (\"private\", \"host\")",                                                  \
+         SERVICE(SERVICES), GROUP(host_options), CHOICES("private", "host"), .stack_key = "pid")   \
+    /* local volumes */                                                                            \
+    LABEL("swarm.follow-volume", BOOL, "true",                                                     \
+          "Run a task on the node that has its local volumes", SERVICE(FIRST))                     \
+    LABEL("swarm.lost-volume", CHOICE, "new",                                                      \
+          "Start with an empty volume, or wait, if the node with the data is unavailable",         \
+          SERVICE(ROTATION), .level_rule = SW_LEVEL_RULE_CHECK, CHOICES("new", "wait"), ANY_CASE,  \
+          .safe_value = "wait", .if_invalid = "tasks wait for their volumes")                      \
+    LABEL("swarm.drain-volume", CHOICE, "leave",                                                   \
+          "What a drain does with the local volumes of the tasks",                                 \
+          SERVICE(OPERATIONS), CHOICES("leave", "move"), .check = sw_drain_volume_check)           \
+    /* networking */                                                                               \
+    LABEL("swarm.host-ip", TEXT, "*", "Address on which all ports are published", HOST_IP)         \
+    LABEL("swarm.host-ip.*", TEXT, NULL,                                                           \
+          "Address of one published port, whose number ends the key", HOST_IP)                     \
+    LABEL("swarm.prefer-local", BOOL, NULL,                                                        \
+          "Send new connections to tasks on the same node if it has any", SERVICE(FIRST))          \
+    /* containers and nodes */                                                                     \
+    LABEL("swarm.userns", CHOICE, NULL,                                                            \
+          "Run with or without a user namespace, whatever the node's default is",                  \
+          .places = SW_ON_CONTAINER | SW_ON_SERVICE, CHOICES("remap", "host"), ANY_CASE,           \
+          .if_invalid = "the node's default applies")                                              \
+    LABEL("swarm.read-only-api", CHOICE, "false",                                                  \
+          "Let this worker serve the read-only API", .places = SW_ON_NODE, CHOICES("false", "true")) \
+    LABEL("swarm.ssh", TEXT, NULL,                                                                 \
+          "SSH destination for \"node upgrade\", as [USER@]HOST[:PORT]", .places = SW_ON_NODE)     \
+    /* internal */                                                                                 \
+    LABEL("swarm.adopt.draft", TEXT, NULL, "Marks an object whose adoption has not finished",      \
+          INTERNAL(SW_ON_SERVICE | SW_ON_CONTAINER | SW_ON_NETWORK | SW_ON_VOLUME))                \
+    LABEL("swarm.adopt.held", TEXT, NULL, "Fields to restore when the adoption finishes",          \
+          INTERNAL(SW_ON_SERVICE))                                                                 \
+    LABEL("swarm.adopt.ran", TEXT, NULL, "Start the container when its adoption finishes",         \
+          INTERNAL(SW_ON_CONTAINER))                                                               \
+    LABEL("swarm.adopt.carrier", TEXT, NULL, "Marks a container that copies an adopted volume",    \
+          INTERNAL(SW_ON_CONTAINER))                                                               \
+    LABEL("swarm.cache_key", TEXT, NULL, "Build cache key in an entry of the history",             \
+          INTERNAL(SW_ON_IMAGE))                                                                   \
+    LABEL("swarm.image.original-manifest", TEXT, NULL, "Annotation for the original manifest",     \
+          INTERNAL(SW_ON_IMAGE))
+/* clang-format on */
+
+#endif

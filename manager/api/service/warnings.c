@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/service/warnings.h"
+
+#include "common/io/hostport.h"
+#include "common/rules/host_ip.h"
+#include "common/rules/service/cron.h"
+#include "common/rules/settings/warnings.h"
+#include "common/rules/shown_text.h"
+#include "manager/autoscaler/policy.h"
+#include "manager/control/host_ip.h"
+#include "manager/control/label_settings.h"
+#include "manager/scheduler/preference.h"
+#include "manager/view/service_labels.h"
+#include "proto/pb.h"
+
+#define VISUALIZER_WARNING                                                                         \
+    "The service publishes the port of the visualizer, which it hides on the managers. Publish "   \
+    "another port, or move the visualizer with \"visualizer-addr\" in swarmd.conf."
+#define AUTOSCALE_WARNING                                                                          \
+    "The service is autoscaled, so it keeps its number of replicas, within swarm.autoscale.min "   \
+    "and swarm.autoscale.max."
+
+static bool hides_visualizer(const struct api *a, const Swarm__V1__ServiceSpec *spec)
+{
+    struct sw_hostport page;
+    struct sw_err ignored;
+
+    if (spec == NULL || spec->endpoint == NULL || a->o.visualizer_addr == NULL ||
+        sw_hostport_parse(a->o.visualizer_addr(a->o.arg), 0, &page, &ignored) < 0)
+        return false;
+    for (size_t i = 0; i < spec->endpoint->n_ports; i++) {
+        const Swarm__V1__PortConfig *p = spec->endpoint->ports[i];
+
+        if (p->published == page.port && p->protocol == SWARM__V1__PORT_CONFIG__PROTOCOL__TCP &&
+            p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS &&
+            sw_host_ip_text_overlap(p->host_ip, page.host))
+            return true;
+    }
+    return false;
+}
+
+static void collect(void *list, const char *key, const char *text)
+{
+    (void)key;
+    sw_strs_add(list, text);
+}
+
+static struct sw_label container_label(const void *source, size_t i)
+{
+    const Swarm__V1__ContainerSpec *c = source;
+
+    return (struct sw_label){ c->labels[i]->key, c->labels[i]->value };
+}
+
+static void warn_of_labels(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
+                           struct sw_strs *out)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const struct sw_labels container = { .n = c->n_labels, .at = container_label, .source = c };
+    struct sw_labels labels = service_labels(spec);
+    struct sw_label_err ignored;
+    struct sw_cron cron;
+
+    if (was != NULL) /* an update may leave out the mode, and cannot change it */
+        labels.mode = service_labels(was).mode;
+    sw_labels_warn(&labels, SW_ON_SERVICE, collect, out);
+    sw_labels_warn(&container, SW_ON_CONTAINER, collect, out);
+    if (sw_cron_parse(&labels, &cron, &ignored) == 0 && cron.zone_name != NULL &&
+        spec->time_zone == NULL)
+        sw_strs_take(out, sw_asprintf("label " SW_CRON_TIMEZONE
+                                      ": the leader's tzdata has no time zone \"%s\"; %s",
+                                      cron.zone_name, sw_cron_group.if_invalid));
+}
+
+json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *request,
+                             const Swarm__V1__ServiceSpec *was)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(request);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+    json_t *list = json_array();
+    struct sw_err refused;
+
+    if (host_ip_resolve(spec, was, &refused) < 0)
+        return list;
+    if (hides_visualizer(a, spec) && !hides_visualizer(a, was))
+        sw_strs_add(&found, VISUALIZER_WARNING);
+    if (autoscale_overrides_count(was, spec))
+        sw_strs_add(&found, AUTOSCALE_WARNING);
+    if (spec->task->placement != NULL && spec->task->placement->n_spread > PLACE_PREFERENCES_MAX)
+        sw_strs_take(&found, sw_asprintf("Only the first %d placement preferences are used.",
+                                         PLACE_PREFERENCES_MAX));
+    host_ip_warn(a->view, spec, was, &found);
+    label_settings_drop_cycles(a->view, spec, was, &found);
+    warn_of_labels(spec, was, &found);
+    for (size_t i = 0; i < found.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *text = sw_shown_copy(found.v[i]);
+
+        (void)json_array_append_new(list, json_string(text));
+    }
+    return list;
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * warnings.h - the "Warnings" in the response to creating or updating a service. */
+#ifndef SWARM_MANAGER_API_SERVICE_WARNINGS_H
+#define SWARM_MANAGER_API_SERVICE_WARNINGS_H
+
+#include "manager/api/api_priv.h"
+
+/** api_service_warnings() - what will not work as @request, after api_zones_attach(), says. It has a
+ * container but need not be valid. @was: the specification that it replaces, or NULL.
+ * Return: an array of strings, which may be empty; release with json_decref(). */
+json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *request,
+                             const Swarm__V1__ServiceSpec *was);
+
+#endif
