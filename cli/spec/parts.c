@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "common/base/parse.h"
 #include "common/base/text.h"
 #include "common/rules/device.h"
 
@@ -104,13 +105,13 @@ int endpoint_check(const char *s, struct sw_err *err)
 
 static int file_mode(const char *value, json_t *ref, struct sw_err *err)
 {
-    char *end = NULL;
-    unsigned long mode;
+    bool octal = text_prefix(value, "0o");
+    const char *at = octal ? value + 2 : value;
+    uint64_t mode = 0; /* also for "0o" without digits */
 
-    errno = 0;
-    mode = strtoul(text_prefix(value, "0o") ? value + 2 : value, &end,
-                   text_prefix(value, "0o") ? 8 : 0);
-    if (!isdigit((unsigned char)*value) || *end != '\0' || errno != 0 || mode > UINT32_MAX)
+    if (!isdigit((unsigned char)*value) ||
+        (*at != '\0' && sw_uint_scan(&at, octal ? 8 : 0, &mode) < 0) || *at != '\0' ||
+        mode > UINT32_MAX)
         return sw_err_set(
             err, SW_E_INVALID,
             "invalid mode specified: strconv.ParseUint: parsing \"%s\": invalid syntax", value);

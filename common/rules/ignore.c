@@ -60,7 +60,7 @@ static bool part_matches(const char *pattern, struct part part)
 
 static int add(struct sw_ignore *g, char *line)
 {
-    struct pattern *v = sw_realloc(g->v, (g->n + 1) * sizeof(*v));
+    struct pattern *v = sw_try_realloc(g->v, (g->n + 1) * sizeof(*v));
     struct path p;
 
     if (v == NULL)
@@ -70,14 +70,15 @@ static int add(struct sw_ignore *g, char *line)
     split(sw_text_trim(line + (*line == '!')), &p);
     for (size_t i = 0; i < p.n; i++)
         sw_strs_add_n(&v[g->n].parts, p.parts[i].s, p.parts[i].len);
-    return sw_strs_failed(&v[g->n++].parts) ? -ENOMEM : 0;
+    g->n++;
+    return 0;
 }
 
 int sw_ignore_parse(struct sw_ignore **out, struct sw_buf *text, struct sw_err *err)
 {
     struct sw_ignore *g = sw_calloc(1, sizeof(*g));
     char *rest;
-    int r = g != NULL ? sw_text_clean(text, err) : sw_err_set(err, -ENOMEM, "read patterns");
+    int r = sw_text_clean(text, err);
 
     rest = r == 0 ? (char *)text->data : NULL;
     for (char *line = strsep(&rest, "\n"); r == 0 && line != NULL; line = strsep(&rest, "\n")) {
@@ -180,8 +181,10 @@ int sw_ignore_lines(const struct sw_ignore *g, struct sw_strs *out)
 
         for (size_t k = 0; k < p->parts.n; k++)
             sw_buf_printf(&line, "%s%s", k > 0 ? "/" : p->negated ? "!" : "", p->parts.v[k]);
+        if (sw_buf_failed(&line))
+            return -ENOMEM;
         if (line.len > 0)
-            sw_strs_take(out, sw_buf_steal(&line));
+            sw_strs_add(out, sw_buf_str(&line));
     }
-    return sw_strs_failed(out) ? -ENOMEM : 0;
+    return 0;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 
 #define LEVEL_MAX 9 /* highest zlib compression level */
@@ -80,8 +81,7 @@ int sw_log_facility(const char *name)
                                          "authpriv", "ftp",    NULL,     NULL,     NULL,
                                          NULL,       "local0", "local1", "local2", "local3",
                                          "local4",   "local5", "local6", "local7" };
-    char *end;
-    long n;
+    int64_t n;
 
     if (name[0] == '\0')
         return 3;
@@ -89,22 +89,14 @@ int sw_log_facility(const char *name)
         if (names[i] != NULL && strcmp(names[i], name) == 0)
             return (int)i;
     }
-    n = strtol(name, &end, 10);
-    return *end == '\0' && n >= 0 && n < (long)SW_ARRAY_LEN(names) ? (int)n : -1;
+    return sw_int_parse(name, 0, (int64_t)SW_ARRAY_LEN(names) - 1, &n) == 0 ? (int)n : -1;
 }
 
 /* ---- addresses ------------------------------------------------------------------------------- */
 
 static bool is_port(const char *s, size_t n)
 {
-    unsigned long v = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        if (s[i] < '0' || s[i] > '9')
-            return false;
-        v = v * 10 + (unsigned long)(s[i] - '0');
-    }
-    return n > 0 && n < 6 && v < 65536;
+    return n > 0 && n < 6 && strspn(s, "0123456789") == n && sw_uint_or(s, 0) <= UINT16_MAX;
 }
 
 /* Parses "name", "name:514", "[fd00::1]:514" or ":514", with @host and @port as defaults.
@@ -250,7 +242,7 @@ static int check_gelf(const struct sw_log_option *o, size_t n, const char *schem
             if (strcmp(scheme, "udp") != 0)
                 return sw_err_set(err, SW_E_INVALID, "compression is only supported on UDP");
             if (level ? strcmp(value, "-1") != 0 &&
-                            (!is_number(value) || strtol(value, NULL, 10) > LEVEL_MAX)
+                            (!is_number(value) || sw_int_or(value, 0) > LEVEL_MAX)
                       : !is_in(types, value))
                 return sw_err_set(err, SW_E_INVALID,
                                   "unknown value \"%s\" for log opt \"%s\" for gelf log driver",

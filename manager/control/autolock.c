@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * autolock.c - turn autolock on or off and rotate the unlock key. manager/keys/keyring.h describes
  * how the managers use that key. */
-#include <errno.h>
 
 #include "common/crypto/secret.h"
 #include "common/crypto/token.h"
@@ -26,8 +25,6 @@ int control_autolock(struct control *c, const struct control_cluster_update *u, 
         c->prepare_lock(c->arg, &next.generation, err) < 0)
         return err->code;
     copy = txn_edit(x, view_object(c->view, now->meta->key));
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (on) {
         sw_unlock_key_make(key);
         next.key = (ProtobufCBinaryData){ sizeof(key), key };
@@ -35,5 +32,5 @@ int control_autolock(struct control *c, const struct control_cluster_update *u, 
     pb_free(copy->unlock_key);
     copy->unlock_key = pb_clone(&next);
     sw_wipe(key, sizeof(key));
-    return copy->unlock_key != NULL ? 0 : sw_err_set(err, -ENOMEM, "out of memory");
+    return 0;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/control/dependency_cycle.h"
 
-#include <errno.h>
 #include <string.h>
 #include <strings.h>
 
@@ -21,14 +20,12 @@ static int describe(const struct visit *visits, size_t last, struct sw_err *err)
     const char *name = visits[0].spec->annotations->name;
     SW_CLEANUP(sw_free_ptr) char *path = sw_strdup(name);
 
-    for (size_t i = last; i != 0 && path != NULL; i = visits[i].from) {
+    for (size_t i = last; i != 0; i = visits[i].from) {
         char *longer = sw_asprintf("%s -> %.400s", visits[i].spec->annotations->name, path);
 
         sw_free(path);
         path = longer;
     }
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     return sw_err_set(err, SW_E_INVALID,
                       "label " SW_LABEL_DEPENDS_ON ": dependency cycle: %.63s -> %.350s", name,
                       path);
@@ -41,8 +38,6 @@ static int search(const struct view *v, const Swarm__V1__ServiceSpec *spec, stru
     SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
     size_t n = 1;
 
-    if (visits == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     visits[0].spec = spec;
     for (size_t i = 0; i < n; i++) {
         struct sw_labels labels = service_labels(visits[i].spec);
@@ -57,8 +52,7 @@ static int search(const struct view *v, const Swarm__V1__ServiceSpec *spec, stru
                 return describe(visits, i, err);
             if (o == NULL || sw_map_get(&seen, o->key) != NULL)
                 continue;
-            if (sw_map_put(&seen, o->key, o) < 0)
-                return sw_err_set(err, -ENOMEM, "out of memory");
+            sw_map_set(&seen, o->key, o);
             visits[n++] = (struct visit){ view_as_service(o)->s->spec, i };
         }
     }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/control/host_ip.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -48,15 +47,12 @@ static bool matches(const Swarm__V1__PortConfig *new, const Swarm__V1__PortConfi
 
 /* Each current port is paired with at most one new port, because a port may be listed once for each
  * of several addresses. */
-static int inherit(Swarm__V1__EndpointSpec *next, const Swarm__V1__EndpointSpec *current)
+static void inherit(Swarm__V1__EndpointSpec *next, const Swarm__V1__EndpointSpec *current)
 {
     SW_CLEANUP(sw_free_ptr)
     bool *paired = sw_calloc(next->n_ports + current->n_ports, sizeof(bool));
-    bool *taken;
+    bool *taken = paired + next->n_ports;
 
-    if (paired == NULL)
-        return -ENOMEM;
-    taken = paired + next->n_ports;
     for (enum match how = 0; how < MATCHES; how++) {
         for (size_t i = 0; i < next->n_ports; i++) {
             Swarm__V1__PortConfig *p = next->ports[i];
@@ -65,13 +61,11 @@ static int inherit(Swarm__V1__EndpointSpec *next, const Swarm__V1__EndpointSpec 
                 if (taken[k] || !matches(p, current->ports[k], how))
                     continue;
                 paired[i] = taken[k] = true;
-                if (p->host_ip[0] == '\0' &&
-                    pb_set_string(&p->host_ip, current->ports[k]->host_ip) < 0)
-                    return -ENOMEM;
+                if (p->host_ip[0] == '\0')
+                    pb_set_string(&p->host_ip, current->ports[k]->host_ip);
             }
         }
     }
-    return 0;
 }
 
 /* ---- labels ---------------------------------------------------------------------------------- */
@@ -112,9 +106,8 @@ static int resolve_port(Swarm__V1__PortConfig *p, const Swarm__V1__Annotations *
 
     if (sw_host_ip_parse(text, &ip, err) < 0 || (ingress && sw_host_ip_check_ingress(ip, err) < 0))
         return sw_err_wrap(err, INVALID "EndpointSpec");
-    if (strcmp(p->host_ip, sw_ip_text(ip).s) != 0 &&
-        pb_set_string(&p->host_ip, sw_ip_text(ip).s) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (strcmp(p->host_ip, sw_ip_text(ip).s) != 0)
+        pb_set_string(&p->host_ip, sw_ip_text(ip).s);
     return 0;
 }
 
@@ -126,8 +119,8 @@ int host_ip_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *
 
     if (e == NULL)
         return 0;
-    if (current != NULL && host_ip_is_used(current) && inherit(e, current->endpoint) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (current != NULL && host_ip_is_used(current))
+        inherit(e, current->endpoint);
     for (size_t i = 0; r == 0 && i < e->n_ports; i++)
         r = resolve_port(e->ports[i], spec->annotations, err);
     return r;

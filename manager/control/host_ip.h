@@ -26,7 +26,7 @@ extern const struct level_feature host_ip_feature;
  * host_ip_resolve() - set the address of each port of @spec, in canonical form
  * @current: the specification that @spec replaces; NULL for a new service
  *
- * Return: 0; SW_E_INVALID for a bad address in the field HostIP; -ENOMEM. @spec may then be
+ * Return: 0; SW_E_INVALID for a bad address in the field HostIP. @spec may then be
  * partly changed.
  */
 int host_ip_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *current,

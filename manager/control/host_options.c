@@ -1,46 +1,35 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/control/host_options.h"
 
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/rules/device.h"
 #include "common/rules/service/host_options.h"
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
 
-static int add_device(Swarm__V1__HostOptions *to, const struct sw_device *d)
+static void add_device(Swarm__V1__HostOptions *to, const struct sw_device *d)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerDevice *node = NULL;
+    Swarm__V1__ContainerDevice *node;
 
     if (d->target == NULL) {
-        char *name = sw_strdup(d->source);
-
-        if (name != NULL && pb_add(&to->n_cdi_devices, &to->cdi_devices, name) == 0)
-            return 0;
-        sw_free(name);
-        return -ENOMEM;
+        pb_add(&to->n_cdi_devices, &to->cdi_devices, sw_strdup(d->source));
+        return;
     }
     node = pb_new(&swarm__v1__container_device__descriptor);
-    if (node == NULL || pb_set_string(&node->source, d->source) < 0 ||
-        pb_set_string(&node->target, d->target) < 0 ||
-        pb_set_string(&node->permissions, d->permissions) < 0 ||
-        pb_add(&to->n_devices, &to->devices, node) < 0)
-        return -ENOMEM;
-    node = NULL;
-    return 0;
+    pb_set_string(&node->source, d->source);
+    pb_set_string(&node->target, d->target);
+    pb_set_string(&node->permissions, d->permissions);
+    pb_add(&to->n_devices, &to->devices, node);
 }
 
-static int store(Swarm__V1__ContainerSpec *c, const struct sw_host_options *o)
+static void store(Swarm__V1__ContainerSpec *c, const struct sw_host_options *o)
 {
     Swarm__V1__HostOptions *to;
 
     if (!o->privileged && !o->host_pid && !o->host_ipc && !o->ipc_shareable && !o->no_shm &&
         o->shm_bytes == 0 && o->n_devices == 0)
-        return 0;
+        return;
     to = c->host_options = pb_new(&swarm__v1__host_options__descriptor);
-    if (to == NULL)
-        return -ENOMEM;
     to->privileged = o->privileged;
     to->host_pid = o->host_pid;
     to->host_ipc = o->host_ipc;
@@ -48,10 +37,8 @@ static int store(Swarm__V1__ContainerSpec *c, const struct sw_host_options *o)
     to->no_shm = o->no_shm;
     to->shm_bytes = o->shm_bytes;
     for (size_t i = 0; i < o->n_devices; i++) {
-        if (add_device(to, &o->devices[i]) < 0)
-            return -ENOMEM;
+        add_device(to, &o->devices[i]);
     }
-    return 0;
 }
 
 static const Swarm__V1__Resources *reservations_of(const Swarm__V1__ServiceSpec *spec)
@@ -82,12 +69,10 @@ int host_options_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceS
     Swarm__V1__ContainerSpec *c = spec->task->container;
     struct sw_labels labels = service_labels(spec);
     struct sw_label_err e;
-    int r = sw_host_options_parse(&labels, &o, &e);
 
     pb_free(sw_steal(c->host_options));
-    /* Labels that are invalid here were stored by an earlier build, and have no effect. */
-    if (r == -ENOMEM || (r == 0 && store(c, &o) < 0))
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (sw_host_options_parse(&labels, &o, &e) == 0)
+        store(c, &o);
     return check_generic(reservations_of(spec), reservations_of(was), err);
 }
 

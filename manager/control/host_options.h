@@ -11,7 +11,7 @@
 
 /** host_options_resolve() - derive the host options of @spec from its labels, unless one of them
  * is invalid, and check its generic resources unless they are those of
- * @was, which may be NULL. Return: 0; SW_E_INVALID; -ENOMEM. */
+ * @was, which may be NULL. Return: 0; SW_E_INVALID. */
 int host_options_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
                          struct sw_err *err);
 

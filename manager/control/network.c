@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/rules/config_from.h"
 #include "common/rules/name.h"
 #include "common/rules/network_options.h"
@@ -37,10 +38,9 @@ static int check_options(Swarm__V1__NetworkSpec *spec, struct sw_err *err)
     spec->encrypted = enc == NULL || (strcmp(enc, "false") != 0 && strcmp(enc, "0") != 0 &&
                                       strcmp(enc, "no") != 0);
     if (mtu != NULL) {
-        char *end;
-        unsigned long n = strtoul(mtu, &end, 10);
+        uint64_t n;
 
-        if (end == mtu || *end != '\0' || n < 576 || n > 65000)
+        if (sw_uint_parse(mtu, 65000, &n) < 0 || n < 576)
             return sw_err_set(err, SW_E_INVALID,
                               INVALID "invalid MTU \"%s\": 576 to 65000 is wanted", mtu);
         spec->mtu = (uint32_t)n;
@@ -105,8 +105,8 @@ int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, cont
         return sw_err_set(err, SW_E_INVALID, INVALID "meta: name must be provided");
     if (sw_name_network(spec->annotations->name, &why) < 0)
         return sw_err_set(err, why.code, INVALID "%.400s", why.msg);
-    if (spec->node_local && spec->driver[0] == '\0' && pb_set_string(&spec->driver, "bridge") < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (spec->node_local && spec->driver[0] == '\0')
+        pb_set_string(&spec->driver, "bridge");
     if (!is_known_driver(spec))
         return sw_err_set(err, SW_E_INVALID, "plugin \"%s\" not found", spec->driver);
     if (view_by_name(c->view, VIEW_NETWORK, spec->annotations->name) != NULL)
@@ -298,7 +298,5 @@ int control_network_enlarge(struct control *c, const char *what, const char *sub
     static const struct control_change how = { VIEW_NETWORK, enlarge_make, sw_free };
     char *copy = sw_strdup(subnet);
 
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     return control_change(c, &how, what, copy, done, arg, err);
 }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/control/port_index.h"
 
-#include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 
 struct publishers {
     size_t n;
@@ -36,22 +35,15 @@ size_t port_index_ports(const Swarm__V1__Service *s, Swarm__V1__PortConfig ***po
     return spec != NULL ? spec->n_ports : 0;
 }
 
-static int add_publisher(struct port_index *index, uint64_t id, uint64_t key)
+static void add_publisher(struct port_index *index, uint64_t id, uint64_t key)
 {
     struct publishers *old = sw_map_get(&index->services, id);
     size_t n = old != NULL ? old->n : 0;
-    struct publishers *p = sw_malloc(sizeof(*p) + (n + 1) * sizeof(*p->keys));
+    struct publishers *p = sw_realloc(old, sizeof(*p) + (n + 1) * sizeof(*p->keys));
 
-    if (p == NULL || sw_map_put(&index->services, id, p) < 0) {
-        sw_free(p);
-        return -ENOMEM;
-    }
-    if (old != NULL)
-        memcpy(p->keys, old->keys, n * sizeof(*p->keys));
-    sw_free(old);
+    sw_map_set(&index->services, id, p);
     p->keys[n] = key;
     p->n = n + 1;
-    return 0;
 }
 
 static void remove_publisher(struct port_index *index, uint64_t id, uint64_t key)
@@ -78,8 +70,8 @@ static void count_service(struct port_index *index, const Swarm__V1__Service *s,
             continue;
         if (!present)
             remove_publisher(index, id_of(ports[i]), s->meta->key);
-        else if (add_publisher(index, id_of(ports[i]), s->meta->key) < 0)
-            index->complete = false;
+        else
+            add_publisher(index, id_of(ports[i]), s->meta->key);
     }
 }
 
@@ -87,13 +79,13 @@ static void count_listener(struct port_index *index, enum port_listener who, con
                            bool present)
 {
     const char *colon = strrchr(address, ':');
-    uint64_t port = colon != NULL ? strtoul(colon + 1, NULL, 10) : 0;
+    uint64_t port = colon != NULL ? sw_uint_or(colon + 1, 0) : 0;
     uintptr_t n = (uintptr_t)sw_map_get(&index->listeners[who], port);
 
     if (!present && n <= 1)
         (void)sw_map_del(&index->listeners[who], port);
-    else if (sw_map_put(&index->listeners[who], port, (void *)(present ? n + 1 : n - 1)) < 0)
-        index->complete = false;
+    else
+        sw_map_set(&index->listeners[who], port, (void *)(present ? n + 1 : n - 1));
 }
 
 static void count_node(struct port_index *index, const Swarm__V1__Node *n, bool present)
@@ -138,14 +130,12 @@ static void clear(struct port_index *index)
     sw_map_fini(&index->listeners[PORT_OF_NODES]);
 }
 
-int port_index_update(struct port_index **index, struct view *view)
+void port_index_update(struct port_index **index, struct view *view)
 {
     struct port_index *x = *index;
 
     if (x == NULL) {
         x = sw_calloc(1, sizeof(*x));
-        if (x == NULL)
-            return -ENOMEM;
         x->observer.on_change = on_change;
         x->observer.on_reset = on_reset;
         x->observer.arg = x;
@@ -153,14 +143,13 @@ int port_index_update(struct port_index **index, struct view *view)
         *index = x;
     }
     if (x->complete)
-        return 0;
+        return;
     clear(x);
     x->complete = true;
     sw_list_each(l, view_list(view, VIEW_SERVICE))
         count_service(x, sw_list_entry(l, struct view_object, link)->msg, true);
     sw_list_each(l, view_list(view, VIEW_NODE))
         count_node(x, sw_list_entry(l, struct view_object, link)->msg, true);
-    return x->complete ? 0 : -ENOMEM;
 }
 
 void port_index_free(struct port_index *index)

@@ -17,10 +17,8 @@ enum port_listener { PORT_OF_MANAGERS, PORT_OF_NODES };
  * port_index_update() - make sure that the index exists and is complete
  * @index: NULL at first; returned, release with port_index_free()
  * @view:  borrowed, must outlive the index
- *
- * Return: 0 or -ENOMEM.
  */
-int port_index_update(struct port_index **index, struct view *view);
+void port_index_update(struct port_index **index, struct view *view);
 void port_index_free(struct port_index *index);
 
 /** port_index_ports() - the ports that count as @s's: the allocated ones, or else those of its

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/control/rollback.h"
 
-#include <errno.h>
-
 #include "manager/view/rollout.h"
 #include "proto/pb.h"
 
@@ -22,8 +20,8 @@ int rollback_check_removal(const struct view *v, const struct view_object *o, st
     return 0;
 }
 
-int rollback_restore_revisions(const struct view *v, const Swarm__V1__Service *s,
-                               Swarm__V1__TaskSpec *t, struct sw_err *err)
+void rollback_restore_revisions(const struct view *v, const Swarm__V1__Service *s,
+                                Swarm__V1__TaskSpec *t)
 {
     for (size_t i = 0; i < revision_refs(t); i++) {
         struct revision_ref ref = revision_ref_at(t, i);
@@ -32,9 +30,6 @@ int rollback_restore_revisions(const struct view *v, const Swarm__V1__Service *s
             continue;
         pb_free(*ref.revision);
         *ref.revision = pb_new(&swarm__v1__revision__descriptor);
-        if (*ref.revision == NULL)
-            return sw_err_set(err, -ENOMEM, "out of memory");
         (*ref.revision)->number = revision_held(view_object(v, ref.key));
     }
-    return 0;
 }

@@ -11,8 +11,8 @@
 int rollback_check_removal(const struct view *v, const struct view_object *o, struct sw_err *err);
 
 /** rollback_restore_revisions() - in @t, an earlier specification of @s whose secrets and configs all
- * exist, replace each revision that is no longer kept by the newest. Return: 0; -ENOMEM. */
-int rollback_restore_revisions(const struct view *v, const Swarm__V1__Service *s,
-                               Swarm__V1__TaskSpec *t, struct sw_err *err);
+ * exist, replace each revision that is no longer kept by the newest. */
+void rollback_restore_revisions(const struct view *v, const Swarm__V1__Service *s,
+                                Swarm__V1__TaskSpec *t);
 
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/control/rotate.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -19,14 +18,9 @@
 static const struct level_feature feature = { "new content for a secret or config",
                                               SW_LEVEL_ROTATION, false };
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
-
 /* Points every reference of @t to @key at revision @to. Revision 1 is left implicit, as earlier
  * versions store it. */
-static int set_revision(Swarm__V1__TaskSpec *t, uint64_t key, const Swarm__V1__Revision *to)
+static void set_revision(Swarm__V1__TaskSpec *t, uint64_t key, const Swarm__V1__Revision *to)
 {
     for (size_t i = 0; i < revision_refs(t); i++) {
         struct revision_ref ref = revision_ref_at(t, i);
@@ -38,10 +32,7 @@ static int set_revision(Swarm__V1__TaskSpec *t, uint64_t key, const Swarm__V1__R
         if (to == NULL || to->number == 1)
             continue;
         *ref.revision = pb_clone(to);
-        if (*ref.revision == NULL)
-            return -ENOMEM;
     }
-    return 0;
 }
 
 /* ---- creating or updating a service ---------------------------------------------------------- */
@@ -56,8 +47,7 @@ static bool wants_newest(const Swarm__V1__Service *was, const Swarm__V1__TaskSpe
            was->spec->task->force_update != next->force_update;
 }
 
-int rotate_settle(const struct view *v, const Swarm__V1__Service *was, Swarm__V1__TaskSpec *next,
-                  struct sw_err *err)
+void rotate_settle(const struct view *v, const Swarm__V1__Service *was, Swarm__V1__TaskSpec *next)
 {
     for (size_t i = 0; i < revision_refs(next); i++) {
         const struct view_object *o = view_object(v, revision_ref_at(next, i).key);
@@ -68,10 +58,8 @@ int rotate_settle(const struct view *v, const Swarm__V1__Service *was, Swarm__V1
         newest.number = revision_held(o);
         stays = was != NULL && had.number != 0 &&
                 (had.number == newest.number || !wants_newest(was, next, o));
-        if (set_revision(next, o->key, stays ? *had.revision : &newest) < 0)
-            return no_memory(err);
+        set_revision(next, o->key, stays ? *had.revision : &newest);
     }
-    return 0;
 }
 
 /* ---- updating the services that use new content ---------------------------------------------- */
@@ -107,26 +95,21 @@ static int check_nodes(const struct view_service *s, struct sw_err *err)
 
 /* With a signal, the specifications of the existing tasks are changed along with the service's. The
  * orchestrator then has nothing to replace, and the nodes see that their tasks have new files. */
-static int update_service(const struct view_service *s, uint64_t key, const Swarm__V1__Revision *to,
-                          const char *author, struct txn *x)
+static void update_service(const struct view_service *s, uint64_t key,
+                           const Swarm__V1__Revision *to, const char *author, struct txn *x)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(s->s->spec);
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
     Swarm__V1__Service *edit;
 
-    if (next == NULL || set_revision(next->task, key, to) < 0)
-        return -ENOMEM;
+    set_revision(next->task, key, to);
     change.action = SPEC_ACTION(NEW_CONTENT);
     if (author != NULL)
         change.author = (char *)(uintptr_t)author;
     edit = control_respecify(x, s, sw_steal(next), &change);
-    if (edit == NULL)
-        return -ENOMEM;
     for (size_t i = 0; to->signal != 0 && i < edit->n_history; i++) {
-        if (set_revision(edit->history[i]->task, key, to) < 0)
-            return -ENOMEM;
+        set_revision(edit->history[i]->task, key, to);
     }
-    return 0;
 }
 
 /* ---- new content ----------------------------------------------------------------------------- */
@@ -141,7 +124,7 @@ bool control_data_is_new(const struct view_object *o, const struct control_data_
 }
 
 /* Creates the object that keeps the old content. It is proposed empty; see revision_expand(). */
-static int keep_earlier(const struct view_object *o, struct txn *x)
+static void keep_earlier(const struct view_object *o, struct txn *x)
 {
     Swarm__V1__Lineage lineage = SWARM__V1__LINEAGE__INIT;
     Swarm__V1__Secret secret = SWARM__V1__SECRET__INIT;
@@ -156,25 +139,22 @@ static int keep_earlier(const struct view_object *o, struct txn *x)
     config.spec = &config_spec;
     secret.lineage = config.lineage = &lineage;
     kept = pb_clone(o->kind == VIEW_SECRET ? &secret.base : &config.base);
-    return kept != NULL && txn_create(x, o->kind, kept) != 0 ? 0 : -ENOMEM;
+    txn_create(x, o->kind, kept);
 }
 
-static int replace(const struct view_object *o, const struct control_data_update *u, struct txn *x)
+static void replace(const struct view_object *o, const struct control_data_update *u, struct txn *x)
 {
     void *edit = txn_edit(x, o);
     struct revision_fields f;
 
-    if (edit == NULL)
-        return -ENOMEM;
     f = revision_fields(o->kind, edit);
     sw_wipe(f.data->data, f.data->len);
     if (*f.lineage == NULL)
         *f.lineage = pb_new(&swarm__v1__lineage__descriptor);
-    if (*f.lineage == NULL || pb_set_bytes(f.data, u->data.data, u->data.len) < 0 ||
-        pb_set_string(f.templating, u->templating) < 0)
-        return -ENOMEM;
+    pb_set_bytes(f.data, u->data.data, u->data.len);
+    pb_set_string(f.templating, u->templating);
     (*f.lineage)->revision = revision_held(o) + 1;
-    return keep_earlier(o, x);
+    keep_earlier(o, x);
 }
 
 int rotate_content(const struct view *v, const struct view_object *o,
@@ -188,8 +168,7 @@ int rotate_content(const struct view *v, const struct view_object *o,
         if (templates_check_content(v, u->templating, u->data, x, err) < 0 ||
             level_use(v, &feature, x, err) < 0)
             return err->code;
-        if (replace(o, u, x) < 0)
-            return no_memory(err);
+        replace(o, u, x);
         to.number++;
     } else if (!u->all_users) {
         return 0;
@@ -203,8 +182,7 @@ int rotate_content(const struct view *v, const struct view_object *o,
             continue;
         if (to.signal != 0 && check_nodes(s, err) < 0)
             return err->code;
-        if (update_service(s, o->key, &to, u->author, x) < 0)
-            return no_memory(err);
+        update_service(s, o->key, &to, u->author, x);
     }
     return 0;
 }

@@ -12,7 +12,7 @@
  *
  * The changes are added to @x without txn_mark(), so they are applied atomically.
  *
- * Return: 0; SW_E_PRECONDITION if a manager or node is too old to support it; -ENOMEM.
+ * Return: 0; SW_E_PRECONDITION if a manager or node is too old to support it.
  */
 int rotate_content(const struct view *v, const struct view_object *o,
                    const struct control_data_update *u, struct txn *x, struct sw_err *err);
@@ -21,10 +21,7 @@ int rotate_content(const struct view *v, const struct view_object *o,
  * rotate_settle() - fill in the revisions in a specification that a user has submitted
  * @was:  the service being updated, or NULL for a new one
  * @next: its secret and config references must already be resolved to keys
- *
- * Return: 0; -ENOMEM.
  */
-int rotate_settle(const struct view *v, const Swarm__V1__Service *was, Swarm__V1__TaskSpec *next,
-                  struct sw_err *err);
+void rotate_settle(const struct view *v, const Swarm__V1__Service *was, Swarm__V1__TaskSpec *next);
 
 #endif

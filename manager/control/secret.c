@@ -84,8 +84,6 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Annotations *next = pb_clone(u->annotations);
     void *edit = txn_edit(x, o);
 
-    if (next == NULL || edit == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (control_version(o, u->version, err) < 0 ||
         (u->has_data && check_size(o->kind, u->data.len, err) < 0))
         return err->code;
@@ -116,18 +114,12 @@ int control_data_update(struct control *c, const char *what, const struct contro
     static const struct control_change config = { VIEW_CONFIG, update_make, update_free };
     struct control_data_update *op = sw_malloc(sizeof(*op));
 
-    if (op == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     *op = *u;
     op->data = (ProtobufCBinaryData){ 0 };
     op->annotations = pb_clone(u->annotations);
     op->templating = sw_strdup(u->has_data ? u->templating : "");
     op->author = sw_strdup(u->author != NULL ? u->author : "");
-    if (op->annotations == NULL || op->templating == NULL || op->author == NULL ||
-        pb_set_bytes(&op->data, u->data.data, u->data.len) < 0) {
-        update_free(op);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
+    pb_set_bytes(&op->data, u->data.data, u->data.len);
     return control_change(c, u->kind == VIEW_SECRET ? &secret : &config, what, op, done, arg, err);
 }
 

@@ -195,8 +195,7 @@ static int check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, u
 {
     if (want == NULL || want->n_ports == 0)
         return 0;
-    if (port_index_update(&c->ports, c->view) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    port_index_update(&c->ports, c->view);
     if (check_own_ports(c, want, self, err) < 0)
         return err->code;
     for (size_t i = 0; i < want->n_ports; i++) {
@@ -290,10 +289,8 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
     struct txn *x;
     int r;
 
-    if (s == NULL || (author != NULL && pb_set_string(&s->created_by, author) < 0)) {
-        pb_free(spec);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
+    if (author != NULL)
+        pb_set_string(&s->created_by, author);
     s->spec = spec;
     s->spec_version = 1;
     s->spec_base = 1; /* below every version a client can have read of it */
@@ -303,7 +300,7 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
     if (r == 0)
         r = check(c, spec, NULL, 0, err);
     if (r == 0)
-        r = rotate_settle(c->view, NULL, spec->task, err);
+        rotate_settle(c->view, NULL, spec->task);
     if (r < 0)
         return r;
     if (view_by_name(c->view, VIEW_SERVICE, spec->annotations->name) != NULL)
@@ -319,12 +316,12 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
             s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
     }
     x = control_txn(c);
-    if (x != NULL && ((host_ip_is_used(spec) && level_use(c->view, &host_ip_feature, x, err) < 0) ||
-                      network_settings_use(c->view, spec, NULL, x, err) < 0 ||
-                      label_settings_use(c->view, spec, NULL, x, err) < 0 ||
-                      host_options_use(c->view, spec, x, err) < 0 ||
-                      templates_use(c->view, spec, NULL, x, err) < 0 ||
-                      mount_options_use(c->view, spec, x, err) < 0)) {
+    if ((host_ip_is_used(spec) && level_use(c->view, &host_ip_feature, x, err) < 0) ||
+        network_settings_use(c->view, spec, NULL, x, err) < 0 ||
+        label_settings_use(c->view, spec, NULL, x, err) < 0 ||
+        host_options_use(c->view, spec, x, err) < 0 ||
+        templates_use(c->view, spec, NULL, x, err) < 0 ||
+        mount_options_use(c->view, spec, x, err) < 0) {
         txn_free(x);
         return err->code;
     }
@@ -356,22 +353,20 @@ static void replace_spec(Swarm__V1__Service *s, Swarm__V1__ServiceSpec *next)
 
 /* A stopped service has nothing to update. Its status says so, because "docker service update" would
  * otherwise wait for its tasks. */
-static int set_first_status(Swarm__V1__Service *s, bool rollback)
+static void set_first_status(Swarm__V1__Service *s, bool rollback)
 {
     bool stopped = s->stopped_ns != 0 && s->job_status == NULL;
     Swarm__V1__UpdateStatus *u;
 
     if (!stopped && !rollback)
-        return 0;
+        return;
     u = s->update_status = pb_new(&swarm__v1__update_status__descriptor);
-    if (u == NULL)
-        return -ENOMEM;
     u->state = stopped ? SWARM__V1__UPDATE_STATUS__STATE__COMPLETED
                        : SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED;
     u->started_ns = (uint64_t)sw_now_ns();
     u->completed_ns = stopped ? u->started_ns : 0;
-    return pb_set_string(&u->message, stopped ? "update completed; the service is stopped"
-                                              : "manually requested rollback");
+    pb_set_string(&u->message, stopped ? "update completed; the service is stopped"
+                                       : "manually requested rollback");
 }
 
 Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *s,
@@ -381,16 +376,11 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
     Swarm__V1__Service *copy = txn_edit_service(x, s);
     Swarm__V1__SpecChange dated = *change;
 
-    if (copy == NULL) {
-        pb_free(next);
-        return NULL;
-    }
     replace_spec(copy, next);
     copy->spec_base = s->s->meta->version;
     dated.time_ns = (uint64_t)sw_now_ns();
     rollout_record(copy, s, &dated);
-    if (set_first_status(copy, change->action == SPEC_ACTION(ROLLBACK)) < 0)
-        return NULL;
+    set_first_status(copy, change->action == SPEC_ACTION(ROLLBACK));
     return copy;
 }
 
@@ -408,13 +398,10 @@ static int keep_digest(const Swarm__V1__TaskSpec *old, Swarm__V1__TaskSpec *next
 }
 
 /* An update without registry credentials keeps the stored ones. */
-static int keep_auth(const Swarm__V1__ServiceSpec *old, Swarm__V1__ServiceSpec *next,
-                     struct sw_err *err)
+static void keep_auth(const Swarm__V1__ServiceSpec *old, Swarm__V1__ServiceSpec *next)
 {
-    return next->registry_auth[0] == '\0' &&
-                   pb_set_string(&next->registry_auth, old->registry_auth) < 0
-               ? sw_err_set(err, -ENOMEM, "out of memory")
-               : 0;
+    if (next->registry_auth[0] == '\0')
+        pb_set_string(&next->registry_auth, old->registry_auth);
 }
 
 static int check_update(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *next,
@@ -432,17 +419,14 @@ static int check_update(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpe
 }
 
 /* An update without a mode keeps the current mode and number of replicas. */
-static int keep_mode(const Swarm__V1__ServiceSpec *old, Swarm__V1__ServiceSpec *next)
+static void keep_mode(const Swarm__V1__ServiceSpec *old, Swarm__V1__ServiceSpec *next)
 {
     if (next->mode_case != SWARM__V1__SERVICE_SPEC__MODE__NOT_SET ||
         old->mode_case == SWARM__V1__SERVICE_SPEC__MODE__NOT_SET)
-        return 0;
+        return;
     /* all members of the union are message pointers */
     next->replicated = pb_clone(old->replicated);
-    if (next->replicated == NULL)
-        return -ENOMEM;
     next->mode_case = old->mode_case;
-    return 0;
 }
 
 struct update {
@@ -480,7 +464,7 @@ static int requested_spec(const struct update *u, const struct view_object *o,
                           "a previous spec",
                           o->id);
     *out = pb_clone(u->rollback ? s->previous_spec : u->spec);
-    return *out != NULL ? 0 : sw_err_set(err, -ENOMEM, "out of memory");
+    return 0;
 }
 
 static int update_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
@@ -496,9 +480,10 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
 
     if (r < 0)
         return r;
-    if ((u->rollback && (restored = pb_clone(next)) == NULL) || keep_mode(vs->s->spec, next) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    if (!u->rollback)
+    keep_mode(vs->s->spec, next);
+    if (u->rollback)
+        restored = pb_clone(next);
+    else
         mount_options_inherit(next, vs->s->spec);
     r = u->rollback ? 0 : host_ip_resolve(next, vs->s->spec, err);
     if (r == 0)
@@ -508,11 +493,11 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     if (r == 0 && !u->rollback)
         r = keep_digest(vs->s->spec->task, next->task, err);
     if (r == 0 && !u->rollback)
-        r = rotate_settle(c->view, vs->s, next->task, err);
+        rotate_settle(c->view, vs->s, next->task);
     if (r == 0 && u->rollback)
-        r = rollback_restore_revisions(c->view, vs->s, next->task, err);
+        rollback_restore_revisions(c->view, vs->s, next->task);
     if (r == 0)
-        r = keep_auth(vs->s->spec, next, err);
+        keep_auth(vs->s->spec, next);
     if (r == 0)
         r = network_settings_use(c->view, next, vs->s->spec, x, err);
     if (r == 0 && host_ip_is_used(next) && !host_ip_is_used(vs->s->spec))
@@ -532,8 +517,6 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     change.restored = u->to;
     change.author = u->author;
     copy = control_respecify(x, vs, sw_steal(next), &change);
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (copy->stopped_ns != 0 && copy->job_status != NULL && copy->cron == NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "service %s is stopped, and a job without a schedule runs at once: start "
@@ -546,14 +529,10 @@ int control_service_update(struct control *c, const struct control_service_updat
                            control_done *done, void *arg, struct sw_err *err)
 {
     static const struct control_change how = { VIEW_SERVICE, update_make, update_free };
-    SW_CLEANUP(sw_free_ptr) char *author = sw_strdup(u->author != NULL ? u->author : "");
-    struct update *op = author != NULL ? sw_calloc(1, sizeof(*op)) : NULL;
+    char *author = sw_strdup(u->author != NULL ? u->author : "");
+    struct update *op = sw_malloc(sizeof(*op));
 
-    if (op == NULL) {
-        pb_free(u->spec);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
-    *op = (struct update){ u->version, u->rollback, u->spec, u->to, sw_steal(author) };
+    *op = (struct update){ u->version, u->rollback, u->spec, u->to, author };
     return control_change(c, &how, u->what, op, done, arg, err);
 }
 

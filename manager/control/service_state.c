@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * service_state.c - stop, start, restart and promote a service. These requests carry no
  * specification, and so no version: they apply to the service as it is. */
-#include <errno.h>
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -10,11 +9,6 @@
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
 #include "proto/pb.h"
-
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
 
 static int refuse_job(const Swarm__V1__Service *s, struct sw_err *err)
 {
@@ -51,8 +45,6 @@ static int start_make(struct control *c, void *op, const struct view_object *o, 
     if (refuse_job(o->msg, err) < 0)
         return err->code;
     edit = txn_edit(x, o);
-    if (edit == NULL)
-        return no_memory(err);
     if (edit->stopped_ns != 0)
         rollout_start(edit);
     return 0;
@@ -78,12 +70,11 @@ static int restart_make(struct control *c, void *op, const struct view_object *o
                           "apply it to all tasks: promote it or roll it back first",
                           s->s->spec->annotations->name);
     next = pb_clone(s->s->spec);
-    if (next == NULL)
-        return no_memory(err);
     next->task->force_update++;
     change.action = SPEC_ACTION(RESTART);
     change.author = op;
-    return control_respecify(x, s, next, &change) != NULL ? 0 : no_memory(err);
+    control_respecify(x, s, next, &change);
+    return 0;
 }
 
 static int promote_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
@@ -114,7 +105,5 @@ int control_service_act(struct control *c, const struct control_service_request 
     };
     char *author = sw_strdup(r->author != NULL ? r->author : "");
 
-    if (author == NULL)
-        return no_memory(err);
     return control_change(c, &how[r->action], r->what, author, done, arg, err);
 }

@@ -5,7 +5,7 @@
 
 #include "manager/control/control.h"
 
-/** control_txn() - an empty collection with fresh keys. NULL: memory is gone. */
+/** control_txn() - an empty collection with fresh keys. */
 struct txn *control_txn(struct control *c);
 
 /* How an object that exists is changed or removed. The system itself changes objects all the time
@@ -43,7 +43,7 @@ int control_version(const struct view_object *o, uint64_t version, struct sw_err
 
 /** control_respecify() - make @next (owned) the specification of @s, and keep the current one as
  * the previous specification. @change (copied) is recorded in the history with the present time.
- * Return: the edited copy in @x, borrowed; NULL if out of memory. */
+ * Return: the edited copy in @x, borrowed. */
 Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *s,
                                       Swarm__V1__ServiceSpec *next,
                                       const Swarm__V1__SpecChange *change);

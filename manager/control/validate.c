@@ -2,7 +2,6 @@
  * validate.c - a service specification on its own, without looking at the cluster.
  *
  * Order and texts: SwarmKit manager/controlapi/service.go; clients match them. */
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -334,8 +333,6 @@ static int check_log(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
     if (d == NULL || d->name[0] == '\0')
         return 0;
     o = sw_calloc(d->n_options + 1, sizeof(*o));
-    if (o == NULL)
-        return sw_err_set(err, -ENOMEM, "check a log driver");
     for (size_t i = 0; i < d->n_options; i++)
         o[i] = (struct sw_log_option){ d->options[i]->key, d->options[i]->value };
     return with_grpc_prefix(sw_log_driver_check(d->name, o, d->n_options, err), err);

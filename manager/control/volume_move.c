@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/control/volume_move.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -59,8 +58,6 @@ int control_volume_move(struct control *c, struct volume_moves *moves,
     size_t size = strlen(request->volume) + 1;
     struct operation *op = sw_calloc(1, sizeof(*op) + size);
 
-    if (op == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     *op = (struct operation){ .moves = moves, .request = *request, .done = done, .arg = arg };
     op->request.volume = memcpy(op->volume, request->volume, size);
     return submit(c, &how, op, err);
@@ -79,8 +76,6 @@ int control_volume_move_cancel(struct control *c, uint64_t id, control_done *don
     static const struct control_change how = { VIEW_CLUSTER, make_cancel, sw_free };
     struct operation *op = sw_calloc(1, sizeof(*op));
 
-    if (op == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     *op = (struct operation){ .id = id, .done = done, .arg = arg };
     return submit(c, &how, op, err);
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/control/webhook.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -62,21 +61,20 @@ static int build(const struct control_webhook *from, Swarm__V1__AlertWebhook *w,
     sw_id_random(&id);
     w->type = (Swarm__V1__AlertWebhook__Type)type;
     w->created_ms = sw_now_ns() / SW_NS_PER_MS;
-    if (pb_set_bytes(&w->id, id.b, sizeof(id.b)) < 0 || pb_set_string(&w->name, from->name) < 0 ||
-        pb_set_string(&w->url, from->url) < 0 || pb_set_string(&w->token, from->token) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_set_bytes(&w->id, id.b, sizeof(id.b));
+    pb_set_string(&w->name, from->name);
+    pb_set_string(&w->url, from->url);
+    pb_set_string(&w->token, from->token);
     return 0;
 }
 
 static int add_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
                     struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__AlertWebhook *w = pb_clone(op);
+    Swarm__V1__AlertWebhook *w = op;
     const Swarm__V1__Cluster *cur = o->msg;
     Swarm__V1__Cluster *copy;
 
-    if (w == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (alert_webhook_by_name(cur->alerts, w->name) != NULL)
         return sw_err_set(err, SW_E_CONFLICT, "webhook %s already exists", w->name);
     if (cur->alerts != NULL && cur->alerts->n_webhooks >= ALERT_WEBHOOKS_MAX)
@@ -85,13 +83,11 @@ static int add_make(struct control *c, void *op, const struct view_object *o, st
     if (level_use(c->view, &feature, x, err) < 0)
         return err->code;
     copy = txn_edit(x, o);
-    if (copy != NULL && copy->alerts == NULL)
+    if (copy->alerts == NULL)
         copy->alerts = pb_new(&swarm__v1__alerts__descriptor);
-    if (copy == NULL || copy->alerts == NULL ||
-        pb_add(&copy->alerts->n_webhooks, &copy->alerts->webhooks, w) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    w = pb_clone(w);
+    pb_add(&copy->alerts->n_webhooks, &copy->alerts->webhooks, w);
     w->finished = copy->alerts->sequence;
-    w = NULL;
     /* Alerts change the object at any time, which must not make "swarm update" out of sequence. */
     if (copy->spec_base == 0)
         copy->spec_base = cur->meta->version;
@@ -118,8 +114,6 @@ int control_webhook_add(struct control *c, const struct control_webhook *w, cont
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__AlertWebhook *op = pb_new(&swarm__v1__alert_webhook__descriptor);
 
-    if (op == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (build(w, op, err) < 0)
         return err->code;
     return change_cluster(c, &how, sw_steal(op), done, arg, err);
@@ -145,8 +139,6 @@ static int remove_make(struct control *c, void *op, const struct view_object *o,
     if (control_webhook_find(c->view, op, err) == NULL)
         return err->code;
     copy = txn_edit(x, o);
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     alert_webhook_remove(copy->alerts, alert_webhook_by_name(copy->alerts, op));
     if (copy->alerts->n_webhooks == 0)
         pb_free(sw_steal(copy->alerts));
@@ -159,7 +151,5 @@ int control_webhook_remove(struct control *c, const char *name, control_done *do
     static const struct control_change how = { VIEW_CLUSTER, remove_make, sw_free };
     char *op = sw_strdup(name);
 
-    if (op == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     return change_cluster(c, &how, op, done, arg, err);
 }

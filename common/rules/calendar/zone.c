@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/rules/calendar/date.h"
 
 #define LETTERS          "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
@@ -23,11 +24,12 @@ static bool take(const char **s, char c)
 
 static bool take_number(const char **s, int min, int max, int *out)
 {
-    const char *first = *s;
+    int64_t n;
 
-    for (*out = 0; **s >= '0' && **s <= '9' && *out <= max; (*s)++)
-        *out = *out * 10 + (**s - '0');
-    return *s != first && *out >= min && *out <= max;
+    if (**s < '0' || **s > '9' || sw_int_scan(s, 10, &n) < 0 || n < min || n > max)
+        return false;
+    *out = (int)n;
+    return true;
 }
 
 /* "CET" or "<+0530>" */

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  * history_routes.c - the history of a service, the rollback to one of its versions, and the requests
  * to stop, start, restart and promote it. Docker has none of these routes. */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/http/peer.h"
 #include "common/json/spec_diff.h"
 #include "manager/api/api_priv.h"
@@ -52,7 +52,7 @@ static json_t *comparable_json(const Swarm__V1__ServiceSpec *spec)
     return j;
 }
 
-/* Return: NULL if out of memory. */
+/* Return: NULL if it cannot be encoded. */
 static json_t *changes_json(const Swarm__V1__ServiceSpec *was, const Swarm__V1__ServiceSpec *is)
 {
     json_auto_t *before = comparable_json(was);
@@ -66,7 +66,7 @@ static json_t *changes_json(const Swarm__V1__ServiceSpec *was, const Swarm__V1__
     return before != NULL && after != NULL ? spec_diff(before, after) : NULL;
 }
 
-/* @was is the specification of the entry before, or NULL. Return: NULL if out of memory. */
+/* @was is the specification of the entry before, or NULL. Return: NULL if it cannot be encoded. */
 static json_t *entry_json(const Swarm__V1__SpecHistoryEntry *e, const Swarm__V1__ServiceSpec *was,
                           const Swarm__V1__ServiceSpec *spec)
 {
@@ -89,7 +89,7 @@ static json_t *entry_json(const Swarm__V1__SpecHistoryEntry *e, const Swarm__V1_
     return j;
 }
 
-/* Return: NULL if out of memory. */
+/* Return: NULL if it cannot be encoded. */
 static json_t *history_json(const Swarm__V1__Service *stored)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_clone(stored);
@@ -120,7 +120,7 @@ static void history(struct http_request *req, void *arg)
     if (list != NULL)
         http_reply_json(req, 200, list);
     else
-        http_reply_error(req, 500, "out of memory");
+        http_reply_error(req, 500, "the history of the service cannot be read");
 }
 
 /* ---- rollback -------------------------------------------------------------------------------- */
@@ -137,13 +137,10 @@ static void ok_with_newer_content(struct http_request *req, const char *id)
 static int read_target(struct http_request *req, uint64_t *out, struct sw_err *err)
 {
     const char *text = http_query(req, "to");
-    char *end;
 
     if (text == NULL)
         text = "";
-    errno = 0;
-    *out = strtoull(text, &end, 10);
-    if (text[0] < '1' || text[0] > '9' || *end != '\0' || errno != 0)
+    if (text[0] < '1' || text[0] > '9' || sw_uint_parse(text, UINT64_MAX, out) < 0)
         return sw_err_set(err, SW_E_INVALID,
                           "invalid version '%s': \"to\" must be a number from the history", text);
     return 0;

@@ -49,19 +49,12 @@ static void heap_replace_top(struct log_order *o, struct log_queue *q)
     o->heap[i] = q;
 }
 
-static int heap_reserve(struct log_order *o)
+static void heap_reserve(struct log_order *o)
 {
-    size_t cap = o->cap != 0 ? 2 * o->cap : 16;
-    struct log_queue **grown;
-
     if (o->n < o->cap)
-        return 0;
-    grown = sw_realloc(o->heap, cap * sizeof(struct log_queue *));
-    if (grown == NULL)
-        return -ENOMEM;
-    o->heap = grown;
-    o->cap = cap;
-    return 0;
+        return;
+    o->cap = o->cap != 0 ? 2 * o->cap : 16;
+    o->heap = sw_realloc(o->heap, o->cap * sizeof(struct log_queue *));
 }
 
 static void queue_clear(struct log_queue *q)
@@ -79,7 +72,8 @@ int log_order_push(struct log_order *o, struct log_queue *q, const struct log_li
         sw_buf_consume(&q->buf, q->at);
         q->at = 0;
     }
-    if (heap_reserve(o) < 0 || sw_buf_reserve(&q->buf, HEAD_BYTES + line->len) == NULL)
+    heap_reserve(o);
+    if (sw_buf_reserve(&q->buf, HEAD_BYTES + line->len) == NULL)
         return -ENOMEM;
     sw_buf_add(&q->buf, line, HEAD_BYTES);
     if (line->len > 0)

@@ -382,8 +382,6 @@ static void add_source(struct merge *m, const struct view_task *t, bool is_new)
     if (followed && m->truncated && m->n_followed >= FOLLOWED_MAX)
         return;
     s = sw_calloc(1, sizeof(*s));
-    if (s == NULL)
-        return;
     s->m = m;
     s->task = s->queue.rank = t->o->key;
     s->node = t->node->o->key;
@@ -574,8 +572,6 @@ static struct merge *merge_new(struct api *a)
     struct merge *m = sw_calloc(1, sizeof(*m));
     struct sw_err err;
 
-    if (m == NULL)
-        return NULL;
     m->a = a;
     sw_list_init(&m->link);
     sw_list_init(&m->sources);

@@ -202,8 +202,8 @@ static int take_auth(const struct http_request *req, Swarm__V1__ServiceSpec *s, 
         return 0;
     if (strlen(auth) > AUTH_MAX)
         return sw_err_set(err, SW_E_INVALID, "the registry credentials are too long");
-    return pb_set_string(&s->registry_auth, auth) < 0 ? sw_err_set(err, -ENOMEM, "out of memory")
-                                                      : 0;
+    pb_set_string(&s->registry_auth, auth);
+    return 0;
 }
 
 /* @was is the specification being replaced, or NULL for a new service. */
@@ -230,16 +230,13 @@ static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was
     return r;
 }
 
-static int one_replica(Swarm__V1__ServiceSpec *s, struct sw_err *err)
+static void one_replica(Swarm__V1__ServiceSpec *s)
 {
     if (s->mode_case != SWARM__V1__SERVICE_SPEC__MODE__NOT_SET)
-        return 0;
+        return;
     s->replicated = pb_new(&swarm__v1__replicated_mode__descriptor);
-    if (s->replicated == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     s->mode_case = SWARM__V1__SERVICE_SPEC__MODE_REPLICATED;
     s->replicated->replicas = 1;
-    return 0;
 }
 
 /* An earlier leader would ignore host addresses and publish the ports on all addresses, so a
@@ -297,11 +294,7 @@ static void create(struct http_request *req, void *arg)
         return;
     }
     api_report_name(req, spec->annotations);
-    if (one_replica(spec, &err) < 0) {
-        pb_free(spec);
-        http_reply_err(req, &err);
-        return;
-    }
+    one_replica(spec);
     if (!api_zones_attach(a, req, spec, NULL)) {
         pb_free(spec);
         return;

@@ -126,8 +126,6 @@ static int resolve_next(struct task_list *l, enum view_kind kind, struct owners 
         return 0;
     if (o->keys == NULL)
         o->keys = sw_calloc(n, sizeof(*o->keys));
-    if (o->keys == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     r = kind == VIEW_NODE ? api_find_node(v, values[o->n], true, &found, err)
                           : view_find(v, kind, values[o->n], &found, err);
     if (r < 0)

@@ -35,8 +35,7 @@ static void read_zone(void *arg)
     struct zone *z = arg;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf(DATABASE "/%s", z->name);
     SW_CLEANUP(sw_buf_fini) struct sw_buf file = SW_BUF_INIT;
-    int r = path != NULL ? sw_file_read(path, FILE_MAX_BYTES, &file, &z->err)
-                         : sw_err_set(&z->err, -ENOMEM, "out of memory");
+    int r = sw_file_read(path, FILE_MAX_BYTES, &file, &z->err);
 
     if (r == SW_FILE_ABSENT || r == -EISDIR || r == -ENOTDIR)
         (void)sw_err_set(&z->err, SW_E_INVALID,
@@ -90,8 +89,6 @@ static const struct zone *find_or_read(struct api *a, const char *name)
         drop(z);
     }
     z = sw_calloc(1, sizeof(*z) + strlen(name) + 1);
-    if (z == NULL)
-        return NULL;
     memcpy(z->name, name, strlen(name));
     z->reading = true;
     sw_list_push_back(&a->zones, &z->link);

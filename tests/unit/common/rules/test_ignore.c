@@ -10,7 +10,6 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/rules/ignore.h"
-#include "tests/lib/test_heap.h"
 
 /* @out lists the paths that must be excluded and @in those that must not, one per line. */
 static void check(const char *patterns, const char *out, const char *in)
@@ -105,25 +104,6 @@ static void patterns_are_exported_in_normal_form(void **state)
     sw_ignore_free(g);
 }
 
-static void file_stays_excluded_when_memory_runs_out(void **state)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    struct sw_ignore *g = NULL;
-    struct test_heap heap;
-    struct sw_err err;
-    bool excluded;
-
-    (void)state;
-    sw_buf_puts(&text, "**/.env\n");
-    assert_int_equal(sw_ignore_parse(&g, &text, &err), 0);
-    test_heap_init(&heap);
-    test_heap_fail_nth(&heap, 1);
-    excluded = sw_ignore_has(g, "app/.env");
-    test_heap_fini(&heap);
-    assert_true(excluded);
-    sw_ignore_free(g);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -133,7 +113,6 @@ int main(void)
         cmocka_unit_test(file_may_have_a_bom_crlf_and_blanks),
         cmocka_unit_test(excluded_directory_is_entered_only_for_exceptions),
         cmocka_unit_test(patterns_are_exported_in_normal_form),
-        cmocka_unit_test(file_stays_excluded_when_memory_runs_out),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
