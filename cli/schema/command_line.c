@@ -38,11 +38,35 @@ static const char *copy_until(const char *s, char end, struct sw_buf *word)
     return *s == end ? s + 1 : NULL;
 }
 
-/* Return: the position after the word; NULL as for copy_until(). */
-static const char *read_word(const char *s, struct sw_buf *word)
+static bool ends_word(const char *s)
 {
-    while (s != NULL && *s != '\0' && blank_len(s) == 0 && strchr(OPERATORS, *s) == NULL) {
-        if (*s == '\'' || *s == '"') {
+    return *s == '\0' || blank_len(s) > 0;
+}
+
+/* Whether the operator at @s is inside the word that begins at @start. */
+static bool is_inside_word(const char *start, const char *s)
+{
+    const bool redirects = (*s == '>' || *s == '<') && start + strspn(start, "0123456789") == s;
+
+    return !redirects && !ends_word(s + strspn(s, OPERATORS));
+}
+
+/* A word with an operator inside also keeps one at its end, as in "host=a;port=1;".
+ * Return: the position after the word; NULL as for copy_until(). */
+static const char *read_word(const char *s, struct sw_buf *word, char *kept)
+{
+    const char *start = s;
+    bool has_operator = false;
+
+    while (s != NULL && !ends_word(s)) {
+        if (strchr(OPERATORS, *s) != NULL) {
+            if (!has_operator && !is_inside_word(start, s))
+                break;
+            has_operator = true;
+            if (*kept == '\0')
+                *kept = *s;
+            sw_buf_putc(word, *s++);
+        } else if (*s == '\'' || *s == '"') {
             s = copy_until(s + 1, *s, word);
         } else if (*s == '`') {
             sw_buf_putc(word, '`');
@@ -56,12 +80,15 @@ static const char *read_word(const char *s, struct sw_buf *word)
     return s;
 }
 
-int command_line_split(const char *text, struct strv *out, const char **rest, struct sw_err *err)
+int command_line_split(const char *text, struct strv *out, struct command_line_operators *found,
+                       struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf word = SW_BUF_INIT;
 
+    found->kept = '\0';
     while (*text != '\0' && strchr(OPERATORS, *text) == NULL) {
-        const char *end = blank_len(text) > 0 ? text + blank_len(text) : read_word(text, &word);
+        const char *end =
+            blank_len(text) > 0 ? text + blank_len(text) : read_word(text, &word, &found->kept);
 
         if (end == NULL)
             return sw_err_set(err, SW_E_INVALID, "EOF found when expecting closing quote");
@@ -71,6 +98,6 @@ int command_line_split(const char *text, struct strv *out, const char **rest, st
             strv_take(out, cli_take(&word));
         text = end;
     }
-    *rest = text;
+    found->rest = text;
     return 0;
 }

@@ -44,16 +44,21 @@ static int expand_items(const struct normalizer *x, struct yn **n,
     return 0;
 }
 
-static int split_command(const struct normalizer *x, const struct yn *n, struct strv *words)
+static void warn_of_operators(const struct normalizer *x, const struct yn *n,
+                              const struct command_line_operators *found)
 {
-    const char *rest = "";
-    struct sw_err why;
+    SW_CLEANUP(sw_free_ptr) char *place = yn_place(n);
+    const char *rest = found->rest;
 
-    if ((x->format == STACK_FILE ? text_words(n->text, words, &why)
-                                 : command_line_split(n->text, words, &rest, &why)) < 0)
-        return yn_fail(n, x->err, "%s", why.msg);
-    if (rest[strspn(rest, "; \n")] != '\0' && x->world->warn != NULL) {
-        SW_CLEANUP(sw_free_ptr) char *place = yn_place(n);
+    if (found->kept != '\0') {
+        SW_CLEANUP(sw_free_ptr)
+        char *text = cli_printf("%s: \"%c\" is passed as part of an argument, but Docker Compose "
+                                "ends the command there; use quotes, or sh -c '...'",
+                                place, found->kept);
+
+        x->world->warn(x->world->arg, text);
+    }
+    if (rest[strspn(rest, "; \n")] != '\0') {
         SW_CLEANUP(sw_free_ptr)
         char *text = cli_printf("%s: no shell runs the command, so it ends before \"%.*s\"; use "
                                 "quotes, or sh -c '...'",
@@ -61,6 +66,18 @@ static int split_command(const struct normalizer *x, const struct yn *n, struct 
 
         x->world->warn(x->world->arg, text);
     }
+}
+
+static int split_command(const struct normalizer *x, const struct yn *n, struct strv *words)
+{
+    struct command_line_operators found = { .rest = "" };
+    struct sw_err why;
+
+    if ((x->format == STACK_FILE ? text_words(n->text, words, &why)
+                                 : command_line_split(n->text, words, &found, &why)) < 0)
+        return yn_fail(n, x->err, "%s", why.msg);
+    if (x->world->warn != NULL)
+        warn_of_operators(x, n, &found);
     return 0;
 }
 

@@ -33,7 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct strv vars = { 0 };
     struct sw_err err;
     int64_t n;
-    const char *rest;
+    struct command_line_operators operators;
     char *text;
     bool changed;
 
@@ -48,7 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sw_free(text);
     text = mounts_clean_path(s);
     sw_free(text);
-    (void)command_line_split(s, &vars, &rest, &err);
+    (void)command_line_split(s, &vars, &operators, &err);
     if (platform_to_json(s, "amd64", &text, &err) == 0)
         sw_free(text);
     if (interp_string(s, &x, &text, &changed, &err) == 0)

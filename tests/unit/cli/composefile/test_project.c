@@ -222,6 +222,12 @@ static void a_command_is_split_as_by_docker_compose(void **state)
         { "a --b=1;", "[a,--b=1]", 0 },
         { "a b && c", "[a,b]", 1 },
         { "a 2>&1", "[a]", 1 },
+        { "a > log", "[a]", 1 },
+        { "a >log", "[a]", 1 },
+        { "a b; c", "[a,b]", 1 },
+        { "a --dsn db://h/x?a=1&b=2 --safe", "[a,--dsn,db://h/x?a=1&b=2,--safe]", 1 },
+        { "a host=h;port=1; --safe", "[a,host=h;port=1;,--safe]", 1 },
+        { "a x||y | b", "[a,x||y]", 2 },
     };
 
     (void)state;
