@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/client/config.h"
+#include "cli/cmd/output_file.h"
 #include "cli/render/human.h"
 #include "cli/spec/mounts.h"
 #include "cli/spec/parts.h"
@@ -153,12 +154,7 @@ char *cmd_labels(const json_t *labels)
 
 int cmd_write(const char *path, const char *text, struct sw_err *err)
 {
-    FILE *f = fopen(path, "we");
-    bool done = f != NULL && fputs(text, f) >= 0;
-
-    if (f != NULL && fclose(f) != 0)
-        done = false;
-    return done ? 0 : sw_err_errno(err, errno, "write %s", path);
+    return output_file_save(path, 0, text, strlen(text), err);
 }
 
 char *cmd_absolute(const char *path)

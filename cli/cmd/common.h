@@ -102,7 +102,7 @@ char *cmd_ago(int64_t then_ns);
 char *cmd_labels(const json_t *labels);
 /** cmd_read() - a whole file; "-" is standard input. At most @max bytes. */
 int cmd_read(const char *path, size_t max, struct sw_buf *out, struct sw_err *err);
-/** cmd_write() - create or overwrite the file @path with @text. Return: 0; -errno. */
+/** cmd_write() - save @text with output_file_save(), without flags. Return: 0; -errno. */
 int cmd_write(const char *path, const char *text, struct sw_err *err);
 /** cmd_absolute() - @path as an absolute path without "." and ".." components. Symbolic links are
  * not resolved. Release with sw_free(). */

@@ -8,11 +8,11 @@
 /**
  * download() - save the response to GET @path
  * @file:   "" for standard output, which must not be a terminal
- * @failed: prefix of the error message if the file cannot be written
+ * @failed: prefix of the error message if the file cannot be opened
  */
 int download(struct cli *cli, const char *path, const char *file, const char *failed,
              struct sw_err *err);
-/** download_fd() - write the response to GET @path to @fd. */
-int download_fd(struct cli *cli, const char *path, int fd, struct sw_err *err);
+/** download_to_stdout() - write the response to GET @path to standard output, even to a terminal. */
+int download_to_stdout(struct cli *cli, const char *path, struct sw_err *err);
 
 #endif

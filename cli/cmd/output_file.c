@@ -3,78 +3,244 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
+#include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
-#include "cli/base/mem.h"
-#include "common/base/alloc.h"
+#include "cli/base/text.h"
+#include "common/base/fd.h"
+#include "common/base/macro.h"
+#include "common/base/parse.h"
+#include "common/base/time.h"
 
-static int open_parent(const char *path, int flags)
+#define SYMLINKS_MAX 40 /* path_resolution(7) */
+
+/* ---- paths ---- */
+
+static const char *last_component(const char *path)
 {
-    SW_CLEANUP(sw_free_ptr) char *copy = cli_strdup(path);
+    const char *slash = strrchr(path, '/');
 
-    return open(dirname(copy), flags | O_CLOEXEC, 0600);
+    return slash != NULL ? slash + 1 : path;
 }
 
-static int open_temporary(struct output_file *f, const char *path)
+/* Return: the path of @name in the directory of @path; release with sw_free(). */
+static char *sibling(const char *path, const char *name)
 {
-    int fd = access("/proc/self/fd", X_OK) == 0 ? open_parent(path, O_TMPFILE | O_WRONLY) : -1;
+    return sw_asprintf("%.*s%s", (int)(last_component(path) - path), path, name);
+}
 
-    f->path = path;
-    f->temporary = cli_printf("%s.part-%ld", path, (long)getpid());
-    if (fd < 0) {
-        fd = open(f->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        f->linked = fd >= 0;
-    }
+static int open_parent(const char *path, int flags, mode_t mode)
+{
+    SW_CLEANUP(sw_free_ptr) char *parent = sibling(path, ".");
+
+    return open(parent, flags | O_CLOEXEC, mode);
+}
+
+/* Return: N if @path is /proc/PID/fd/N or a symbolic link that leads there, otherwise -1. stat(2)
+ * cannot tell: with redirected output, /dev/stderr appears to be a regular file. */
+static int descriptor_of(const char *path, unsigned depth)
+{
+    SW_CLEANUP(sw_close_ptr) int parent = open_parent(path, O_PATH, 0);
+    SW_CLEANUP(sw_free_ptr) char *next = NULL;
+    char target[PATH_MAX] = "";
+    struct statfs fs;
+    uint64_t n;
+
+    if (parent >= 0 && fstatfs(parent, &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC)
+        return sw_uint_parse(last_component(path), INT_MAX, &n) == 0 ? (int)n : -1;
+    if (depth == SYMLINKS_MAX || readlink(path, target, sizeof(target) - 1) < 0)
+        return -1;
+    next = *target == '/' ? sw_strdup(target) : sibling(path, target);
+    return descriptor_of(next, depth + 1);
+}
+
+/* ---- opening; these functions return a descriptor, or -1 with errno set ---- */
+
+static int duplicate(int fd)
+{
+    (void)fflush(stdout);
+    return fcntl(fd, F_DUPFD_CLOEXEC, 3);
+}
+
+static int open_in_place(const char *path, int flags)
+{
+    return open(path, O_WRONLY | O_NOCTTY | O_CLOEXEC | flags, 0666);
+}
+
+/* One of our own descriptors is duplicated, because opening it again would lose its offset. */
+static int open_descriptor(const char *path, int fd)
+{
+    struct stat named, own;
+
+    if (stat(path, &named) == 0 && fstat(fd, &own) == 0 && named.st_dev == own.st_dev &&
+        named.st_ino == own.st_ino)
+        return duplicate(fd);
+    return open_in_place(path, O_TRUNC);
+}
+
+static int open_exclusive(struct output_file *f, const char *path, mode_t mode)
+{
+    const int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+
+    if (fd >= 0)
+        f->partial = path;
     return fd;
 }
 
-int output_file_open(struct output_file *f, const char *path, struct sw_err *err)
+static int open_temporary(struct output_file *f, mode_t mode)
 {
+    const int fd =
+        access("/proc/self/fd", X_OK) == 0 ? open_parent(f->path, O_TMPFILE | O_RDWR, mode) : -1;
+    char name[64];
+
+    (void)snprintf(name, sizeof(name), "swarm.part-%ld-%lld", (long)getpid(),
+                   (long long)sw_now_ns());
+    f->temporary = sibling(f->path, name);
+    return fd >= 0 ? fd : open_exclusive(f, f->temporary, mode);
+}
+
+static void discard(struct output_file *f)
+{
+    if (f->partial != NULL)
+        (void)unlink(sw_steal(f->partial));
+    sw_free(sw_steal(f->temporary));
+}
+
+static bool is_replaceable(const char *path, const struct statx *st)
+{
+    return S_ISREG(st->stx_mode) && st->stx_nlink == 1 &&
+           (st->stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0 && access(path, W_OK) == 0 &&
+           getxattr(path, "system.posix_acl_access", NULL, 0) < 0;
+}
+
+static int open_preserving(struct output_file *f)
+{
+    struct statx st;
+
+    if (statx(AT_FDCWD, f->path, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS, &st) < 0)
+        return errno == ENOENT ? open_temporary(f, 0666) : -1;
+    if (is_replaceable(f->path, &st)) {
+        SW_CLEANUP(sw_close_ptr) int fd = open_temporary(f, 0600);
+
+        if (fd < 0 && errno != EACCES && errno != EPERM)
+            return -1;
+        if (fd >= 0 && fchown(fd, st.stx_uid, st.stx_gid) == 0 &&
+            fchmod(fd, st.stx_mode & 0777) == 0)
+            return sw_steal_fd(&fd);
+        discard(f);
+    }
+    return open_in_place(f->path, O_CREAT | O_TRUNC);
+}
+
+static int open_path(struct output_file *f, unsigned flags)
+{
+    const bool is_private = (flags & OUTPUT_PRIVATE) != 0;
+    const int descriptor = descriptor_of(f->path, 0);
     struct stat st;
 
-    if (*path == '\0' || strcmp(path, "-") == 0 || strcmp(path, "/dev/stdout") == 0)
-        f->fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
-    else if (stat(path, &st) == 0 && !S_ISREG(st.st_mode))
-        f->fd = open(path, O_WRONLY | O_NOCTTY | O_CLOEXEC);
-    else
-        f->fd = open_temporary(f, path);
+    if ((flags & OUTPUT_EXCLUSIVE) != 0)
+        return open_exclusive(f, f->path, is_private ? 0600 : 0666);
+    if (descriptor >= 0)
+        return open_descriptor(f->path, descriptor);
+    if (stat(f->path, &st) == 0 && !S_ISREG(st.st_mode))
+        return open_in_place(f->path, 0);
+    return is_private ? open_temporary(f, 0600) : open_preserving(f);
+}
+
+/* ---- the file ---- */
+
+int output_file_open(struct output_file *f, const char *path, unsigned flags, struct sw_err *err)
+{
+    const bool is_stdout = *path == '\0' || strcmp(path, "/dev/stdout") == 0 ||
+                           ((flags & OUTPUT_DASH) != 0 && strcmp(path, "-") == 0);
+
+    f->path = is_stdout ? "standard output" : path;
+    f->fd = is_stdout ? duplicate(STDOUT_FILENO) : open_path(f, flags);
     if (f->fd < 0)
-        return sw_err_errno(err, errno, "open %s", *path != '\0' ? path : "standard output");
-    if (isatty(f->fd))
+        return sw_err_errno(err, errno, "open %s", f->path);
+    if ((flags & OUTPUT_PRIVATE) != 0 && isatty(f->fd))
         return sw_err_set(err, SW_E_INVALID,
                           "cowardly refusing to save to a terminal. Use the -o flag or redirect");
     return 0;
 }
 
+int output_file_write(struct output_file *f, const void *data, size_t len, struct sw_err *err)
+{
+    const int r = sw_write_all(f->fd, data, len);
+
+    return r < 0 ? sw_err_errno(err, -r, "write %s", f->path) : 0;
+}
+
+/* Pipes, most devices and some file systems cannot be synced. */
+static bool sync_if_supported(int fd)
+{
+    return fsync(fd) == 0 || errno == EINVAL || errno == ENOTSUP;
+}
+
+int output_file_sync(struct output_file *f, struct sw_err *err)
+{
+    return sync_if_supported(f->fd) ? 0 : sw_err_errno(err, errno, "write %s", f->path);
+}
+
+static int rename_temporary(struct output_file *f, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *unnamed = sw_asprintf("/proc/self/fd/%d", f->fd);
+
+    if (f->partial == NULL &&
+        linkat(AT_FDCWD, unnamed, AT_FDCWD, f->temporary, AT_SYMLINK_FOLLOW) < 0)
+        return sw_err_errno(err, errno, "create %s", f->path);
+    f->partial = f->temporary;
+    return rename(f->temporary, f->path) < 0 ? sw_err_errno(err, errno, "create %s", f->path) : 0;
+}
+
 int output_file_commit(struct output_file *f, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *open_file = cli_printf("/proc/self/fd/%d", f->fd);
     SW_CLEANUP(sw_close_ptr) int parent = -1;
 
-    if (fsync(f->fd) < 0 && errno != EINVAL && errno != EROFS) /* those are for a pipe or device */
-        return sw_err_errno(err, errno, "write %s", f->path != NULL ? f->path : "the output");
-    if (f->path == NULL)
+    if (output_file_sync(f, err) < 0 || (f->temporary != NULL && rename_temporary(f, err) < 0))
+        return err->code;
+    if (f->partial == NULL) /* written in place */
         return 0;
-    if (!f->linked && linkat(AT_FDCWD, open_file, AT_FDCWD, f->temporary, AT_SYMLINK_FOLLOW) < 0)
-        return sw_err_errno(err, errno, "create %s", f->temporary);
-    f->linked = true;
-    if (rename(f->temporary, f->path) < 0)
-        return sw_err_errno(err, errno, "rename %s to %s", f->temporary, f->path);
-    f->linked = false;
-    parent = open_parent(f->path, O_RDONLY | O_DIRECTORY); /* it need not be readable */
-    if (parent >= 0 && fsync(parent) < 0 && errno != EINVAL)
+    f->partial = NULL;
+    parent = open_parent(f->path, O_RDONLY | O_DIRECTORY, 0); /* it need not be readable */
+    if (parent >= 0 && !sync_if_supported(parent))
         return sw_err_errno(err, errno, "sync the directory of %s", f->path);
     return 0;
 }
 
 void output_file_fini(struct output_file *f)
 {
-    if (f->linked)
-        (void)unlink(f->temporary);
-    sw_close_ptr(&f->fd);
-    sw_free(f->temporary);
+    discard(f);
+    if (f->path != NULL)
+        sw_close_ptr(&f->fd);
+}
+
+int output_file_save(const char *path, unsigned flags, const void *data, size_t len,
+                     struct sw_err *err)
+{
+    SW_CLEANUP(output_file_fini) struct output_file f = { 0 };
+
+    if (output_file_open(&f, path, flags, err) < 0 || output_file_write(&f, data, len, err) < 0)
+        return err->code;
+    return output_file_commit(&f, err);
+}
+
+void output_file_check_tar_name(const char *path)
+{
+    static const char *const suffixes[] = { ".gz",  ".tgz", ".bz2",  ".tbz2", ".xz",
+                                            ".txz", ".zst", ".tzst", ".zip" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(suffixes); i++) {
+        if (text_suffix(path, suffixes[i]))
+            fprintf(stderr,
+                    "WARNING: %s will be an uncompressed tar archive; to compress it, pipe "
+                    "standard output through a program such as gzip\n",
+                    path);
+    }
 }

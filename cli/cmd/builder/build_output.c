@@ -3,8 +3,6 @@
  *
  * Files are always requested as a tar archive. For "type=local" the archive is extracted by the
  * same code as for "cp", which never writes outside the destination. */
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -26,11 +24,10 @@ static int on_archive(void *arg, const char *data, size_t n, struct sw_err *err)
 {
     struct build_output *out = arg;
 
-    if (out->file == NULL)
-        out->file = strcmp(out->dest.folder, "-") == 0 ? stdout : fopen(out->dest.folder, "we");
-    if (out->file == NULL || fwrite(data, 1, n, out->file) != n)
-        return sw_err_errno(err, errno, "write %s", out->dest.folder);
-    return 0;
+    if (out->file.path == NULL &&
+        output_file_open(&out->file, out->dest.folder, OUTPUT_DASH, err) < 0)
+        return err->code;
+    return output_file_write(&out->file, data, n, err);
 }
 
 static int to_files(struct build_output *out, struct solve_request *o, bool folder,
@@ -41,6 +38,8 @@ static int to_files(struct build_output *out, struct solve_request *o, bool fold
     if (piped && (folder || isatty(STDOUT_FILENO)))
         return sw_err_set(err, SW_E_INVALID, "dest is required for the output %s",
                           folder ? "local" : "tar");
+    if (!folder)
+        output_file_check_tar_name(dest);
     out->dest.folder = cli_strdup(piped ? "-" : dest);
     o->exporter = "tar";
     o->on_output = folder ? on_folder : on_archive;
@@ -101,15 +100,14 @@ int build_output_open(struct build_output *out, struct solve_request *o, const s
 
 int build_output_end(struct build_output *out, struct sw_err *err)
 {
-    if (out->file != NULL && fflush(out->file) != 0)
-        return sw_err_errno(err, errno, "write %s", out->dest.folder);
+    if (out->file.path != NULL)
+        return output_file_commit(&out->file, err);
     return out->unpack != NULL ? unpack_end(out->unpack, err) : 0;
 }
 
 void build_output_fini(struct build_output *out)
 {
-    if (out->file != NULL && out->file != stdout)
-        (void)fclose(out->file);
+    output_file_fini(&out->file);
     unpack_close(out->unpack);
     copy_plan_fini(&out->dest);
 }

@@ -6,6 +6,7 @@
 
 #include "cli/buildkit/solve.h"
 #include "cli/cmd/builder/build.h"
+#include "cli/cmd/output_file.h"
 #include "cli/cmd/pack.h"
 
 /** build_fields() - parse "id=a,src=b" and add the fields to the object @out. @known is the
@@ -33,7 +34,7 @@ struct build_output {
     bool push;
     struct copy_plan dest; /* dest.folder may also be a file, or "-" for stdout */
     struct unpack *unpack;
-    FILE *file;
+    struct output_file file;
 };
 /** build_output_open() - apply --output, --tag and --push. Call build_output_fini() even after a
  * failure. */

@@ -166,7 +166,7 @@ static int copy_out(struct copying *k, struct sw_err *err)
     r.named = named;
     url = archive_url(k, r.from);
     if (strcmp(k->to, "-") == 0)
-        return download_fd(k->cli, url, STDOUT_FILENO, err);
+        return download_to_stdout(k->cli, url, err);
     if (check_folder_of(to, err) < 0)
         return err->code;
     r.to.exists = stat(to, &st) == 0;

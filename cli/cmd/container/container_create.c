@@ -3,8 +3,6 @@
 #include "cli/cmd/container/container_create.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -14,7 +12,7 @@
 #include "cli/cmd/container/container_body.h"
 #include "cli/cmd/container/container_socket.h"
 #include "cli/cmd/image/image.h"
-#include "common/base/fd.h"
+#include "cli/cmd/output_file.h"
 
 int container_print_error(const struct cli *cli, const char *command, int status,
                           const struct sw_err *err)
@@ -27,26 +25,24 @@ int container_print_error(const struct cli *cli, const char *command, int status
 
 /* ---- --cidfile ------------------------------------------------------------------------------- */
 
-static int open_id_file(const char *path, int *fd, struct sw_err *err)
+static int open_id_file(const char *path, struct output_file *f, struct sw_err *err)
 {
-    if (*path == '\0')
+    if (*path == '\0' || output_file_open(f, path, OUTPUT_EXCLUSIVE, err) == 0)
         return 0;
-    *fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    if (*fd >= 0)
-        return 0;
-    if (errno == EEXIST)
+    if (err->code == -EEXIST)
         return sw_err_set(err, SW_E_CONFLICT,
                           "container ID file found, make sure the other container isn't running or "
                           "delete %s",
                           path);
-    return sw_err_errno(err, errno, "failed to create the container ID file: open %s", path);
+    return sw_err_wrap(err, "failed to create the container ID file");
 }
 
-static int write_id_file(const char *path, int fd, const char *id, struct sw_err *err)
+static int write_id_file(struct output_file *f, const char *id, struct sw_err *err)
 {
-    int r = fd < 0 ? 0 : sw_write_all(fd, id, strlen(id));
-
-    return r < 0 ? sw_err_errno(err, -r, "failed to write the container ID to %s", path) : 0;
+    if (f->path != NULL &&
+        (output_file_write(f, id, strlen(id), err) < 0 || output_file_commit(f, err) < 0))
+        return sw_err_wrap(err, "failed to write the container ID");
+    return 0;
 }
 
 /* ---- the request ----------------------------------------------------------------------------- */
@@ -137,10 +133,9 @@ static bool is_id(const char *image)
 int container_create(struct cli *cli, const struct args *args, json_t *body, char **id,
                      struct sw_err *err)
 {
-    const char *id_file = args_str(args, "cidfile");
     const char *image = args->pos.v[0];
     SW_CLEANUP(imageref_fini) struct imageref ref = { 0 };
-    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    SW_CLEANUP(output_file_fini) struct output_file id_file = { 0 };
     json_auto_t *answer = NULL;
     json_auto_t *auths = NULL;
     int r;
@@ -148,7 +143,7 @@ int container_create(struct cli *cli, const struct args *args, json_t *body, cha
     container_proxies(cli, body);
     if (args_bool(args, "use-api-socket") && socket_prepare(cli, body, &auths, err) < 0)
         return err->code;
-    if (open_id_file(id_file, &fd, err) < 0)
+    if (open_id_file(args_str(args, "cidfile"), &id_file, err) < 0)
         return err->code;
     if (!is_id(image) && !imageref_parse(image, &ref)) {
         r = image_bad_name(image, err);
@@ -158,17 +153,14 @@ int container_create(struct cli *cli, const struct args *args, json_t *body, cha
         set_console(body);
         r = create_or_pull(cli, args, body, &ref, &answer, err);
     }
-    if (r == 0) {
+    if (r == 0)
         warn(body, answer);
-        r = write_id_file(id_file, fd, js_str(answer, "Id"), err);
-    }
     if (r == 0 && auths != NULL)
         r = socket_put_credentials(cli->client, js_str(answer, "Id"), auths, err);
-    if (r < 0) {
-        if (fd >= 0)
-            (void)unlink(id_file);
+    if (r == 0)
+        r = write_id_file(&id_file, js_str(answer, "Id"), err);
+    if (r < 0)
         return r;
-    }
     *id = cli_strdup(js_str(answer, "Id"));
     return 0;
 }

@@ -141,11 +141,12 @@ static int export_to(struct cli *cli, const char *path, int fd, struct sw_err *e
 int volume_export_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    SW_CLEANUP(output_file_fini) struct output_file out = OUTPUT_FILE_INIT;
+    SW_CLEANUP(output_file_fini) struct output_file out = { 0 };
 
-    if (output_file_open(&out, args_str(args, "output"), err) < 0 ||
+    if (output_file_open(&out, args_str(args, "output"), OUTPUT_PRIVATE | OUTPUT_DASH, err) < 0 ||
         locate(cli, args->pos.v[0], false, &url, err) < 0)
         return err->code;
+    output_file_check_tar_name(out.path);
     sw_buf_puts(&url, args_bool(args, "pause") ? "/export?pause=1" : "/export");
     return export_to(cli, sw_buf_str(&url), out.fd, err) < 0 ? err->code
                                                              : output_file_commit(&out, err);

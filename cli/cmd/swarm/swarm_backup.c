@@ -2,15 +2,13 @@
  * swarm_backup.c - "swarm backup" and "swarm restore". */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/cmd/output_file.h"
 #include "cli/cmd/swarm/key_input.h"
 #include "cli/cmd/swarm/swarm.h"
-#include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/crypto/backup.h"
 #include "common/crypto/secret.h"
@@ -72,16 +70,13 @@ static int request(struct cli *cli, const char *path, struct backup *b, struct s
     return r;
 }
 
-/* @path: "-" for standard input. */
-static int read_file(const char *path, struct backup *b, struct sw_err *err)
+static int read_and_check(int fd, const char *path, struct backup *b, struct sw_err *err)
 {
-    SW_CLEANUP(sw_close_ptr)
-    int fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
     struct stat st;
     int r;
 
-    if (fd < 0 || fstat(fd, &st) < 0)
-        return sw_err_errno(err, errno, "open %s", path);
+    if (fstat(fd, &st) < 0)
+        return sw_err_errno(err, errno, "read %s", path);
     r = st.st_size > (off_t)SW_BACKUP_MAX_BYTES ? -EFBIG
                                                 : sw_fd_read(fd, SW_BACKUP_MAX_BYTES, &b->file);
     if (r == -EFBIG)
@@ -89,6 +84,15 @@ static int read_file(const char *path, struct backup *b, struct sw_err *err)
     if (r < 0)
         return sw_err_errno(err, -r, "read %s", path);
     return sw_backup_check(b->file.data, b->file.len, err) < 0 ? sw_err_wrap(err, "%s", path) : 0;
+}
+
+/* @path: "-" for standard input. */
+static int read_file(const char *path, struct backup *b, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr)
+    int fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
+
+    return fd < 0 ? sw_err_errno(err, errno, "open %s", path) : read_and_check(fd, path, b, err);
 }
 
 /* ---- backup ---- */
@@ -127,49 +131,31 @@ static int print_key(FILE *to, const struct backup *b, struct sw_err *err)
     return fflush(to) != 0 ? sw_err_errno(err, errno, "print the key") : 0;
 }
 
-static int sync_folder(const char *path, struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *copy = cli_printf("%s", path);
-    SW_CLEANUP(sw_close_ptr) int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    return fd >= 0 && fsync(fd) < 0 && errno != EINVAL ? sw_err_errno(err, errno, "write %s", path)
-                                                       : 0;
-}
-
 /* An existing file at @path is replaced only after the new backup has been read back and verified,
  * and its key has been printed. */
 static int write_file(const char *path, struct backup *b, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *part = cli_printf("%s.part-XXXXXX", path);
-    SW_CLEANUP(sw_close_ptr) int fd = mkostemp(part, O_CLOEXEC);
-    int r;
+    SW_CLEANUP(output_file_fini) struct output_file f = { 0 };
 
-    if (fd < 0)
-        return sw_err_errno(err, errno, "write %s", path);
-    r = sw_write_all(fd, b->answer.data, b->answer.len);
-    if (r < 0 || fsync(fd) < 0)
-        r = sw_err_errno(err, r < 0 ? -r : errno, "write %s", path);
+    if (output_file_open(&f, path, OUTPUT_PRIVATE, err) < 0 ||
+        output_file_write(&f, b->answer.data, b->answer.len, err) < 0 ||
+        output_file_sync(&f, err) < 0)
+        return err->code;
     /* verify what is on disk, not the page cache */
-    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-    if (r == 0)
-        r = read_file(part, b, err);
-    if (r == 0)
-        r = print_key(stdout, b, err);
-    if (r == 0 && rename(part, path) < 0)
-        r = sw_err_errno(err, errno, "write %s", path);
-    if (r < 0)
-        (void)unlink(part);
-    return r < 0 ? r : sync_folder(path, err);
+    (void)posix_fadvise(f.fd, 0, 0, POSIX_FADV_DONTNEED);
+    if (lseek(f.fd, 0, SEEK_SET) < 0)
+        return sw_err_errno(err, errno, "read %s", path);
+    if (read_and_check(f.fd, path, b, err) < 0 || print_key(stdout, b, err) < 0)
+        return err->code;
+    return output_file_commit(&f, err);
 }
 
 static int write_output(struct backup *b, struct sw_err *err)
 {
-    int r = sw_backup_check(b->answer.data, b->answer.len, err);
-
-    if (r < 0)
-        return r;
-    r = sw_write_all(STDOUT_FILENO, b->answer.data, b->answer.len);
-    return r < 0 ? sw_err_errno(err, -r, "write the backup") : print_key(stderr, b, err);
+    if (sw_backup_check(b->answer.data, b->answer.len, err) < 0 ||
+        output_file_save("", OUTPUT_PRIVATE, b->answer.data, b->answer.len, err) < 0)
+        return err->code;
+    return print_key(stderr, b, err);
 }
 
 static int check_target(const char *path, const char *key_file, struct sw_err *err)
@@ -183,6 +169,8 @@ static int check_target(const char *path, const char *key_file, struct sw_err *e
                          err, SW_E_INVALID,
                          "refusing to write a backup to a terminal: specify a file or redirect")
                    : 0;
+    if (*path == '\0')
+        return sw_err_set(err, SW_E_INVALID, "the file path is empty");
     if (lstat(path, &st) < 0)
         return 0;
     if (!S_ISREG(st.st_mode))

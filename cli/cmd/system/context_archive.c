@@ -2,7 +2,6 @@
  * context_archive.c - "context export" and "context import". The archive is a tar file that
  * contains meta.json and tls/ENDPOINT/FILE. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,9 +10,9 @@
 #include "cli/base/text.h"
 #include "cli/client/context.h"
 #include "cli/cmd/common.h"
+#include "cli/cmd/output_file.h"
 #include "cli/cmd/system/context.h"
 #include "cli/render/gojson.h"
-#include "common/base/fd.h"
 #include "common/base/macro.h"
 
 #define ARCHIVE_MAX (10u << 20)
@@ -66,26 +65,23 @@ int context_run_export(struct cli *cli, const struct args *args, struct sw_err *
     SW_CLEANUP(sw_free_ptr)
     char *path =
         args->pos.n > 1 ? cli_strdup(args->pos.v[1]) : cli_printf("%s.dockercontext", name);
-    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    const bool to_stdout = strcmp(path, "-") == 0;
     int r;
 
     if (bundle_load(cli, name, &b, err) < 0)
         return err->code;
     pack(&b, &out);
-    if (strcmp(path, "-") == 0) {
-        if (isatty(STDOUT_FILENO))
-            return sw_err_set(err, SW_E_INVALID,
-                              "cowardly refusing to export to a terminal, specify a file path");
-        r = sw_write_all(STDOUT_FILENO, out.data, out.len);
-        return r < 0 ? sw_err_errno(err, -r, "write") : 0;
-    }
-    fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return sw_err_set(err, -errno, "open %s: %s", path,
-                          errno == EEXIST ? "file exists" : strerror(errno));
-    r = sw_write_all(fd, out.data, out.len);
-    if (r < 0)
-        return sw_err_errno(err, -r, "write %s", path);
+    if (to_stdout && isatty(STDOUT_FILENO))
+        return sw_err_set(err, SW_E_INVALID,
+                          "cowardly refusing to export to a terminal, specify a file path");
+    if (*path == '\0') /* do not print a TLS key because a variable is unset */
+        return sw_err_set(err, SW_E_INVALID, "the file path is empty");
+    r = output_file_save(path, OUTPUT_PRIVATE | OUTPUT_EXCLUSIVE | OUTPUT_DASH, out.data, out.len,
+                         err);
+    if (r == -EEXIST)
+        return sw_err_set(err, r, "open %s: file exists", path);
+    if (r < 0 || to_stdout)
+        return r;
     fprintf(stderr, "Written file \"%s\"\n", path);
     return 0;
 }
