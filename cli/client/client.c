@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <grp.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -366,7 +365,7 @@ int client_prepare(struct client *c, struct transfer *t, const struct client_str
     t->c = c;
     if (client_negotiate(c, err) < 0)
         return err->code;
-    prefix = cli_printf("/v%s", c->version);
+    prefix = cli_printf("/v%s", s->version != NULL ? s->version : c->version);
     prepare(c, t, s, prefix, err);
     return 0;
 }

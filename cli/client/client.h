@@ -81,7 +81,8 @@ struct client_stream {
     const json_t *json;          /* body, instead of upload_fd */
     /* Called for each piece of a successful answer. Return: 0, or < 0 with @err filled to stop. */
     int (*on_data)(void *arg, const char *data, size_t n, struct sw_err *err);
-    void *arg; /* passed to both callbacks */
+    void *arg;           /* passed to both callbacks */
+    const char *version; /* of the API, for this request only; NULL: the negotiated one */
 };
 
 /** client_stream() - Return: 0 when the answer ended; else as client_call(). */

@@ -3,6 +3,8 @@
  * info: one template over /info, a few numbers turned into text before. */
 #include <string.h>
 
+#include "cli/client/api_fields.h"
+#include "cli/client/auth.h"
 #include "cli/cmd/pretty.h"
 #include "cli/cmd/system/system.h"
 #include "cli/render/human.h"
@@ -189,6 +191,23 @@ static void warn(const json_t *info)
     }
 }
 
+/* API 1.49 and 1.50 removed fields, such as BridgeNfIptables, that existing templates use. They are
+ * taken from the response for 1.44, if the daemon still supports that version. */
+static int format_info(struct cli *cli, const char *format, json_t *info, struct sw_err *err)
+{
+    struct client_stream s = {
+        .method = "GET", .path = "/info", .upload_fd = -1, .version = "1.44"
+    };
+    json_auto_t *merged = NULL;
+    struct sw_err ignored;
+
+    if (!api_version_less(client_api_version(cli->client), "1.49") &&
+        client_call_auth(cli->client, &s, &merged, &ignored) == 0 &&
+        json_object_update_recursive(merged, info) == 0)
+        return system_format(format, merged, err);
+    return system_format(format, info, err);
+}
+
 int system_run_info(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     const char *format = args_str(args, "format");
@@ -199,7 +218,7 @@ int system_run_info(struct cli *cli, const struct args *args, struct sw_err *err
     int r = cli_get(cli, "/info", &info, err);
 
     if (*format != '\0')
-        return r < 0 ? r : system_format(format, info, err);
+        return r < 0 ? r : format_info(cli, format, info, err);
     printf("Client:\n Version:    %s\n Context:    %s\n Debug Mode: false\n", sw_version,
            cli->context);
     if (r < 0) {
