@@ -186,6 +186,9 @@ int cmd_read(const char *path, size_t max, struct sw_buf *out, struct sw_err *er
         if (n < 0)
             return sw_err_errno(err, errno, "read %s", path);
         sw_buf_commit(out, (size_t)n);
+        if (out->len > max && max % (1u << 20) == 0)
+            return sw_err_set(err, -EFBIG, "%s is larger than the limit of %zu MiB", path,
+                              max >> 20);
         if (out->len > max)
             return sw_err_set(err, -EFBIG, "%s is larger than %zu bytes", path, max);
     } while (n != 0);

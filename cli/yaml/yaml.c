@@ -57,6 +57,15 @@ static int fail(struct load *l, const struct yn *at, const char *what)
                       path, *path != '\0' ? ": " : "", what);
 }
 
+static int fail_too_many_nodes(struct load *l, const struct yn *at)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *what = cli_printf("document is too large: more than %d keys and values, with its aliases",
+                            YAML_NODES_MAX);
+
+    return fail(l, at, what);
+}
+
 /* Appends @key to the current path. Return: the previous length, for path_truncate(). */
 static size_t path_append(struct load *l, const char *key)
 {
@@ -124,7 +133,7 @@ static int merge_in(struct load *l, struct yn *into, const struct yn *from)
         l->nodes++;
         yn_set(into, from->items[i].key, yn_copy(from->items[i].value));
     }
-    return l->nodes > YAML_NODES_MAX ? fail(l, from, "document is too large") : 0;
+    return l->nodes > YAML_NODES_MAX ? fail_too_many_nodes(l, from) : 0;
 }
 
 static int fail_duplicate_key(struct load *l, const struct yn *key, const struct yn *first)
@@ -209,7 +218,7 @@ static int build(struct load *l, struct fy_node *f, unsigned depth, struct yn **
         return fail(l, n, "nested too deeply, or an anchor contains itself");
     }
     if (++l->nodes > YAML_NODES_MAX)
-        return fail(l, n, "document is too large");
+        return fail_too_many_nodes(l, n);
     if (fy_node_is_alias(f)) {
         struct fy_node *target = fy_node_resolve_alias(f);
 
@@ -245,8 +254,21 @@ static void silent(struct fy_diag *diag, void *user, const char *buf, size_t len
     (void)len;
 }
 
-/* Whether the line contains a character that looks like a space but is not one to the parser. */
-static bool line_has_hidden_space(const char *text, int line)
+/* Whether a value begins with a character that YAML reserves, as cron schedules and wildcards do. */
+static bool needs_quotes(const char *line)
+{
+    for (const char *p = line; (p = strpbrk(p, ":-[,")) != NULL; p++) {
+        const char *value = p + 1 + strspn(p + 1, " ");
+
+        if ((*p == '[' || p[1] == ' ') &&
+            (*value == '@' || (*value == '*' && strchr(" /.,]", value[1]) != NULL)))
+            return true;
+    }
+    return false;
+}
+
+/* Return: advice to append to a syntax error on that line, or "". */
+static const char *hint_for_line(const char *text, int line)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = NULL;
 
@@ -256,7 +278,9 @@ static bool line_has_hidden_space(const char *text, int line)
         text = end != NULL ? end + 1 : NULL;
     }
     copy = cli_strndup(text != NULL ? text : "", text != NULL ? strcspn(text, "\n") : 0);
-    return sw_text_hides(copy);
+    if (sw_text_hides(copy))
+        return " (" YN_HIDDEN ")";
+    return needs_quotes(copy) ? " (put quotes around a value that begins with * or @)" : "";
 }
 
 /* Return: 0 when there was nothing to complain about. */
@@ -268,7 +292,7 @@ static int report(const char *file, const char *text, struct fy_diag *diag, stru
     if (e == NULL)
         return 0;
     return sw_err_set(err, SW_E_INVALID, "%s:%d: yaml: %.300s%s", file, SW_MAX(e->line, 1), e->msg,
-                      line_has_hidden_space(text, e->line) ? " (" YN_HIDDEN ")" : "");
+                      hint_for_line(text, e->line));
 }
 
 /* What the parser is not given: it does not return from a directive that it does not know and that

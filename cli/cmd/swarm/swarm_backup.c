@@ -34,9 +34,9 @@ static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
     struct backup *b = arg;
 
     sw_buf_add(&b->answer, data, n);
-    if (b->answer.len > SW_BACKUP_MAX_BYTES || sw_buf_failed(&b->answer))
-        return sw_err_set(err, -EFBIG, "the backup is too large");
-    return 0;
+    if (b->answer.len > SW_BACKUP_MAX_BYTES)
+        return sw_err_set(err, -EFBIG, "the backup is too large (the limit is 1 GiB)");
+    return sw_buf_failed(&b->answer) ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 }
 
 static ssize_t on_upload(void *arg, char *out, size_t room)

@@ -104,7 +104,8 @@ static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
     if (e->type != TAR_FILE)
         return 0;
     if (e->size > ARCHIVE_MAX)
-        return sw_err_set(err, -EFBIG, "%s is too large", e->path);
+        return sw_err_set(err, -EFBIG, "%s is too large (the limit is %u MiB)", e->path,
+                          ARCHIVE_MAX >> 20);
     in->path = cli_strdup(e->path);
     return 0;
 }

@@ -8,7 +8,6 @@
 #include <cmocka.h>
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "cli/yaml/print.h"
 #include "cli/yaml/yaml.h"
@@ -143,7 +142,7 @@ static void a_file_cannot_blow_up(void **state)
         sw_buf_printf(&b, "a%d: &a%d [*a%d,*a%d,*a%d,*a%d,*a%d,*a%d,*a%d,*a%d,*a%d]\n", i, i, i - 1,
                       i - 1, i - 1, i - 1, i - 1, i - 1, i - 1, i - 1, i - 1);
     assert_int_equal(yaml_parse("f", sw_buf_str(&b), b.len, &n, &err), SW_E_INVALID);
-    assert_non_null(strstr(err.msg, "document is too large"));
+    assert_non_null(strstr(err.msg, "document is too large: more than "));
     sw_buf_clear(&b);
     for (int i = 0; i < 5000; i++)
         sw_buf_putc(&b, '[');
@@ -249,6 +248,21 @@ static void printed_values_keep_their_type_under_yaml_1_1(void **state)
     }
 }
 
+static void unquoted_schedule_gets_a_hint(void **state)
+{
+    static const char *const texts[] = { "a: 1\ncron: */5 * * * *\nb: 2", "cron: * * * * *",
+                                         "cron: @daily", "- */5 * * * *" };
+    struct yn *n = NULL;
+    struct sw_err err;
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(texts); i++) {
+        assert_int_equal(yaml_parse("f.yml", texts[i], strlen(texts[i]), &n, &err), SW_E_INVALID);
+        if (strstr(err.msg, "put quotes around a value") == NULL)
+            fail_msg("%s", err.msg);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -263,6 +277,7 @@ int main(void)
         cmocka_unit_test(mistakes_name_their_line),
         cmocka_unit_test(a_file_cannot_blow_up),
         cmocka_unit_test(nothing_is_null),
+        cmocka_unit_test(unquoted_schedule_gets_a_hint),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
