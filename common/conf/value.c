@@ -1,46 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0
  * From the text of one value to the member it belongs to. */
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/base/units.h"
 #include "common/conf/conf.h"
 
-static int parse_bool(const char *s, bool *out)
+/* White space and a plus sign are refused. A percentage may end with "%". */
+static bool read_int(const struct sw_opt *row, const char *s, int64_t *out)
 {
-    static const char *const yes[] = { "true", "1", "yes", "on" };
-    static const char *const no[] = { "false", "0", "no", "off" };
+    const bool is_percentage = row->arg != NULL && strcmp(row->arg, "PERCENT") == 0;
 
-    for (size_t i = 0; i < 4; i++) {
-        if (strcasecmp(s, yes[i]) == 0) {
-            *out = true;
-            return 0;
-        }
-        if (strcasecmp(s, no[i]) == 0) {
-            *out = false;
-            return 0;
-        }
-    }
-    return -1;
-}
-
-static int parse_int(const char *s, int64_t *out)
-{
-    char *end;
-    long long v;
-
-    if (*s != '-' && (*s < '0' || *s > '9')) /* strtoll would skip white space and take a plus */
-        return -1;
-    errno = 0;
-    v = strtoll(s, &end, 10);
-    if (errno != 0 || end == s || *end != '\0')
-        return -1;
-    *out = v;
-    return 0;
+    if ((*s != '-' && (*s < '0' || *s > '9')) || sw_int_scan(&s, 10, out) < 0)
+        return false;
+    return *s == '\0' || (is_percentage && strcmp(s + strspn(s, " "), "%") == 0);
 }
 
 static void range_text(const struct sw_opt *row, char *out, size_t room)
@@ -72,7 +48,7 @@ static int set_number(const struct sw_opt *row, const char *value, const char *f
     bool ok;
 
     if (row->type == SW_OPT_INT)
-        ok = parse_int(value, &v) == 0;
+        ok = read_int(row, value, &v);
     else if (row->type == SW_OPT_DURATION)
         ok = sw_duration_parse(value, &v);
     else
@@ -121,7 +97,7 @@ int sw_conf_set(const struct sw_opt *row, const char *value, const char *from, v
 
     switch (row->type) {
     case SW_OPT_FLAG:
-        if (parse_bool(value, at) < 0)
+        if (sw_bool_parse(value, SW_BOOL_ANY, at) < 0)
             return sw_err_set(err, SW_E_INVALID, "%s: \"%s\" is neither true nor false", from,
                               value);
         return 0;

@@ -270,6 +270,20 @@ static void help_survives_any_failing_allocation(void **state)
     }
 }
 
+static void only_a_percentage_may_have_a_percent_sign(void **state)
+{
+    struct sw_opt row = { .type = SW_OPT_INT, .arg = "PERCENT", .max = 100 };
+    int64_t value = 0;
+
+    (void)state;
+    assert_int_equal(sw_conf_set(&row, "80%", "x", &value, &err), 0);
+    assert_int_equal(value, 80);
+    assert_int_equal(sw_conf_set(&row, "101%", "x", &value, &err), SW_E_INVALID);
+    assert_int_equal(sw_conf_set(&row, "8%0", "x", &value, &err), SW_E_INVALID);
+    row.arg = "PORT";
+    assert_int_equal(sw_conf_set(&row, "80%", "x", &value, &err), SW_E_INVALID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +296,7 @@ int main(void)
         cmocka_unit_test(help_comes_from_the_rows),
         cmocka_unit_test(long_help_is_wrapped),
         cmocka_unit_test(help_survives_any_failing_allocation),
+        cmocka_unit_test(only_a_percentage_may_have_a_percent_sign),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
