@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/adopt/item.h"
+#include "cli/render/escape.h"
 #include "cli/render/tabs.h"
 
 /* Returns the text for the PLAN column. */
@@ -41,9 +42,9 @@ void adopt_show(const struct adopt *a)
                       plan_text(it), it->why != NULL ? it->why : "");
     }
     tabs_align(&table, sw_buf_str(&rows), TABS_MIN, TABS_PAD);
-    printf("%s\n", sw_buf_str(&table));
+    escape_printf(stdout, "%s\n", sw_buf_str(&table));
     for (size_t i = 0; i < a->notes.n; i++)
-        printf("%s\n%s", a->notes.v[i], i + 1 == a->notes.n ? "\n" : "");
+        escape_printf(stdout, "%s\n%s", a->notes.v[i], i + 1 == a->notes.n ? "\n" : "");
 }
 
 static bool needs_stop(const struct item *it)
@@ -82,7 +83,7 @@ void adopt_apply(struct adopt *a)
                 item_fail(it, cli_strdup(err.msg));
         }
         if (it->step == STEP_FAILED)
-            (void)fprintf(stderr, "%s %s is not adopted: %s\n", it->kind->name, it->name, it->why);
+            escape_printf(stderr, "%s %s is not adopted: %s\n", it->kind->name, it->name, it->why);
     }
 }
 

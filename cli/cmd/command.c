@@ -12,6 +12,7 @@
 #include "cli/cmd/complete.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/root.h"
+#include "cli/render/escape.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
 
@@ -246,7 +247,7 @@ const char *cli_error(const struct cli *cli, const struct sw_err *err)
 void cli_report(const struct cli *cli, const struct sw_err *err)
 {
     if (*err->msg != '\0')
-        fprintf(stderr, "%s\n", cli_error(cli, err));
+        escape_printf(stderr, "%s\n", cli_error(cli, err));
 }
 
 static int run_leaf(struct cli *cli, const struct path *p, char **argv, size_t argc)

@@ -9,6 +9,7 @@
 
 #include "cli/client/config.h"
 #include "cli/cmd/output_file.h"
+#include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/spec/mounts.h"
 #include "cli/spec/parts.h"
@@ -217,7 +218,7 @@ void cmd_warnings(const json_t *answer)
 
     json_array_foreach(js_get(answer, "Warnings"), i, w)
     {
-        fprintf(stderr, "%s\n", json_string_value(w));
+        escape_printf(stderr, "%s\n", json_string_value(w));
     }
 }
 

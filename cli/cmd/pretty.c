@@ -5,6 +5,7 @@
 
 #include "cli/base/base64.h"
 #include "cli/cmd/common.h"
+#include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "cli/render/human.h"
 #include "cli/render/template.h"
@@ -14,10 +15,12 @@ void pretty_print(struct sw_buf *out, const char *template, json_t *context)
 {
     static const struct tmpl_options opt = { .lax = true };
     SW_CLEANUP(tmpl_free_ptr) struct tmpl *t = NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_err err;
 
-    if (tmpl_parse(&t, template, &err) < 0 || tmpl_exec(t, context, &opt, out, &err) < 0)
-        sw_buf_puts(out, err.msg);
+    if (tmpl_parse(&t, template, &err) < 0 || tmpl_exec(t, context, &opt, &text, &err) < 0)
+        sw_buf_puts(&text, err.msg);
+    escape_lines(out, sw_buf_str(&text));
     json_decref(context);
 }
 
@@ -127,12 +130,12 @@ void node_pretty(struct cli *cli, struct sw_buf *out, const json_t *node)
     (void)cli;
     js_set_str(c, "ID", js_str(node, "ID"));
     js_set_str(c, "Name", js_str(node, "Spec.Name"));
-    json_object_set(c, "Labels", js_get(node, "Spec.Labels"));
+    json_object_set_new(c, "Labels", escape_json(js_get(node, "Spec.Labels")));
     js_set_str(c, "Hostname", js_str(node, "Description.Hostname"));
     pretty_time(c, "CreatedAt", node, "CreatedAt");
     capital(c, "State", node, "Status.State");
     capital(c, "Message", node, "Status.Message");
-    json_object_set(c, "Problems", js_get(node, "Status.Problems"));
+    json_object_set_new(c, "Problems", escape_json(js_get(node, "Status.Problems")));
     capital(c, "Availability", node, "Spec.Availability");
     js_set_str(c, "Addr", js_str(node, "Status.Addr"));
     json_object_set(c, "Manager", js_get(node, "ManagerStatus"));
@@ -146,7 +149,7 @@ void node_pretty(struct cli *cli, struct sw_buf *out, const json_t *node)
     pretty_bytes(c, "Memory", node, "Description.Resources.MemoryBytes");
     json_object_set_new(c, "Plugins", plugins(node));
     js_set_str(c, "Engine", js_str(node, "Description.Engine.EngineVersion"));
-    json_object_set(c, "EngineLabels", js_get(node, "Description.Engine.Labels"));
+    json_object_set_new(c, "EngineLabels", escape_json(js_get(node, "Description.Engine.Labels")));
     json_object_set(c, "TLS", js_get(node, "Description.TLSInfo"));
     pretty_print(out, node_template, c);
 }
@@ -157,7 +160,7 @@ static json_t *file_context(const json_t *object)
 
     js_set_str(c, "ID", js_str(object, "ID"));
     js_set_str(c, "Name", js_str(object, "Spec.Name"));
-    json_object_set(c, "Labels", js_get(object, "Spec.Labels"));
+    json_object_set_new(c, "Labels", escape_json(js_get(object, "Spec.Labels")));
     js_set_str(c, "Driver", js_str(object, "Spec.Driver.Name"));
     pretty_time(c, "CreatedAt", object, "CreatedAt");
     pretty_time(c, "UpdatedAt", object, "UpdatedAt");
@@ -184,8 +187,6 @@ void config_pretty(struct cli *cli, struct sw_buf *out, const json_t *config)
     json_t *c = file_context(config);
 
     (void)cli;
-    if (base64_decode(js_str(config, "Spec.Data"), &data))
-        js_set_str(c, "Data", sw_buf_str(&data));
     pretty_print(out,
                  "ID:\t\t\t{{.ID}}\n"
                  "Name:\t\t\t{{.Name}}\n"
@@ -193,6 +194,12 @@ void config_pretty(struct cli *cli, struct sw_buf *out, const json_t *config)
                  "$v}}={{$v}}{{end}}{{end}}{{end}}\n"
                  "Created at:            \t{{.CreatedAt}}\n"
                  "Updated at:            \t{{.UpdatedAt}}\n"
-                 "Data:\n{{.Data}}\n",
+                 "Data:\n",
                  c);
+    if (base64_decode(js_str(config, "Spec.Data"), &data)) { /* the content is not escaped */
+        json_auto_t *text = js_string(sw_buf_str(&data));
+
+        sw_buf_puts(out, js_text(text));
+    }
+    sw_buf_putc(out, '\n');
 }

@@ -5,6 +5,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "cli/render/escape.h"
+
 #define BAR_CELLS     50
 #define WIDTH_FOR_BAR 110 /* narrower terminals get no bar */
 
@@ -75,6 +77,7 @@ static size_t place(struct progress *p, const char *id)
 void progress_put(struct progress *p, const char *id, const char *action, long current, long total)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf bar = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
     size_t up;
 
     if (p->quiet)
@@ -82,11 +85,14 @@ void progress_put(struct progress *p, const char *id, const char *action, long c
     if (current > 0 && total > 0 && p->width > WIDTH_FOR_BAR)
         progress_bar(&bar, current, total);
     up = place(p, id);
+    escape_value(&line, id);
+    sw_buf_puts(&line, ": ");
+    escape_value(&line, action);
     if (p->terminal)
-        fprintf(p->out, "\033[%zuA\033[2K\r%s: %s %s\r\033[%zuB", up, id, action, sw_buf_str(&bar),
-                up);
+        fprintf(p->out, "\033[%zuA\033[2K\r%s %s\r\033[%zuB", up, sw_buf_str(&line),
+                sw_buf_str(&bar), up);
     else if (bar.len == 0 && !(p->once && repeats(p, id, action)))
-        fprintf(p->out, "%s: %s\n", id, action);
+        fprintf(p->out, "%s\n", sw_buf_str(&line));
     fflush(p->out);
 }
 
@@ -95,6 +101,6 @@ void progress_message(struct progress *p, const char *id, const char *text)
     if (p->quiet)
         return;
     strv_fini(&p->ids);
-    fprintf(p->out, *id != '\0' ? "%s: %s\n" : "%s%s\n", id, text);
+    escape_printf(p->out, *id != '\0' ? "%s: %s\n" : "%s%s\n", id, text);
     fflush(p->out);
 }

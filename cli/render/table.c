@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/render/escape.h"
 #include "cli/render/tabs.h"
 #include "cli/render/template.h"
 
@@ -58,7 +59,9 @@ int table_print(struct sw_buf *out, const struct table *t, const json_t *rows, c
         return err->code;
     json_array_foreach(rows, i, row)
     {
-        if (tmpl_exec(tm, row, &opt, &text, err) < 0)
+        json_auto_t *shown = is_table ? escape_json(row) : json_incref(row);
+
+        if (tmpl_exec(tm, shown, &opt, &text, err) < 0)
             return sw_err_wrap(err, "template parsing error");
         sw_buf_putc(&text, '\n');
     }

@@ -11,6 +11,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/image/image.h"
+#include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "cli/spec/parts.h"
 #include "common/base/macro.h"
@@ -193,6 +194,6 @@ int build_run_session(struct cli *cli, const struct args *args, struct sw_err *e
 {
     if (build_session(cli, args, NULL, err) == 0)
         return 0;
-    fprintf(stderr, "ERROR: %s\n", err->msg);
+    escape_printf(stderr, "ERROR: %s\n", err->msg);
     return err->code == SW_E_CANCELED ? EXIT_INTERRUPTED : 1;
 }

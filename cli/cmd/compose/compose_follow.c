@@ -17,6 +17,7 @@
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/since.h"
+#include "cli/render/escape.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -196,7 +197,7 @@ static void close_log(struct tail *t)
     if (t->line.len > 0)
         print_line(t);
     if (t->request.code < 0 && t->request.code != SW_E_NOT_FOUND)
-        fprintf(stderr, "WARNING: cannot get the logs of %s: %s\n", t->name, t->request.msg);
+        escape_printf(stderr, "WARNING: cannot get the logs of %s: %s\n", t->name, t->request.msg);
     sw_buf_clear(&t->frames.pending);
     t->requested = false;
 }

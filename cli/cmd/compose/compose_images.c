@@ -6,6 +6,7 @@
 #include "cli/base/text.h"
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/image/image.h"
+#include "cli/render/escape.h"
 
 char *compose_image_name(const struct composing *x, const char *service)
 {
@@ -144,7 +145,7 @@ int compose_pull(struct composing *x, struct sw_err *err)
         strv_add(&tried, image);
         if (pull(x, service, image, err) == 0)
             continue;
-        fprintf(stderr, "%s%s\n", err->msg, builds ? " (it can be built)" : "");
+        escape_printf(stderr, "%s%s\n", err->msg, builds ? " (it can be built)" : "");
         if (!builds && !args_bool(x->args, "ignore-pull-failures"))
             status = 1;
     }

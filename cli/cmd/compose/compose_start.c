@@ -6,6 +6,7 @@
 
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/container/container.h"
+#include "cli/render/escape.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -102,8 +103,8 @@ static int check_dependencies(struct composing *x, const char *service, const st
             continue;
         r = strv_has(started, other) ? check(x, other, js_str(how, "condition"), err) : NOT_YET;
         if (r == SW_E_PRECONDITION && !js_bool(how, "required")) {
-            fprintf(stderr, "WARNING: optional dependency \"%s\" failed to start: %s\n", other,
-                    err->msg);
+            escape_printf(stderr, "WARNING: optional dependency \"%s\" failed to start: %s\n",
+                          other, err->msg);
             js_set_str(how, "condition", "service_started"); /* so that we warn only once */
         } else if (r != 0) {
             return r < 0 ? sw_err_wrap(err, "dependency failed to start") : r;

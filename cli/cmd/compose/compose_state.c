@@ -9,6 +9,7 @@
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/natural.h"
+#include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "common/base/version.h"
 
@@ -169,7 +170,7 @@ static void begin(struct composing *x, const struct action *a, const json_t *c,
     if (a->before != NULL && strcmp(js_str(c, "State"), "running") == 0 &&
         compose_hooks(x, c, a->before, outcome) < 0)
         /* a failing hook must not prevent the stop */
-        fprintf(stderr, "WARNING: %s\n", outcome->msg);
+        escape_printf(stderr, "WARNING: %s\n", outcome->msg);
     url_path(&url, "/containers/", js_str(c, "Id"), a->path);
     if (args_set(x->args, a->option))
         url_query(&url, a->parameter, args_str(x->args, a->option));

@@ -13,13 +13,14 @@
 #include "cli/cmd/container/container_socket.h"
 #include "cli/cmd/image/image.h"
 #include "cli/cmd/output_file.h"
+#include "cli/render/escape.h"
 
 int container_print_error(const struct cli *cli, const char *command, int status,
                           const struct sw_err *err)
 {
     (void)fflush(stdout);
-    fprintf(stderr, "%s: %s\n\nRun '%s %s --help' for more information\n", cli->program,
-            cli_error(cli, err), cli->program, command);
+    escape_printf(stderr, "%s: %s\n\nRun '%s %s --help' for more information\n", cli->program,
+                  cli_error(cli, err), cli->program, command);
     return status;
 }
 
@@ -75,7 +76,7 @@ static void warn(const json_t *body, const json_t *answer)
 
     json_array_foreach(js_get(answer, "Warnings"), i, text)
     {
-        fprintf(stderr, "WARNING: %s\n", json_string_value(text));
+        escape_printf(stderr, "WARNING: %s\n", json_string_value(text));
     }
     json_array_foreach(js_get(body, "HostConfig.Dns"), i, text)
     {

@@ -7,6 +7,7 @@
 #include "cli/cmd/download.h"
 #include "cli/cmd/image/image.h"
 #include "cli/cmd/natural.h"
+#include "cli/render/escape.h"
 #include "cli/spec/ports.h"
 
 int container_run_diff(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -24,7 +25,8 @@ int container_run_diff(struct cli *cli, const struct args *args, struct sw_err *
     {
         int64_t kind = js_int(change, "Kind");
 
-        printf("%s %s\n", kind >= 0 && kind < 3 ? kinds[kind] : "", js_str(change, "Path"));
+        escape_print_line(stdout, "%s %s", kind >= 0 && kind < 3 ? kinds[kind] : "",
+                          js_str(change, "Path"));
     }
     return 0;
 }

@@ -4,6 +4,7 @@
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/container/container_body.h"
 #include "cli/cmd/option_map.h"
+#include "cli/render/escape.h"
 #include "cli/spec/hostconfig.h"
 #include "common/base/macro.h"
 
@@ -78,7 +79,7 @@ int container_run_update(struct cli *cli, const struct args *args, struct sw_err
         if (js_len(answer, "Warnings") > 0)
             json_array_extend(warnings, js_get(answer, "Warnings"));
     }
-    json_array_foreach(warnings, i, text) printf("%s\n", json_string_value(text));
+    json_array_foreach(warnings, i, text) escape_printf(stdout, "%s\n", json_string_value(text));
     return status;
 }
 

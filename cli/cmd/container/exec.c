@@ -9,6 +9,7 @@
 #include "cli/cmd/container/container_options.h"
 #include "cli/cmd/container/foreground.h"
 #include "cli/cmd/terminal.h"
+#include "cli/render/escape.h"
 #include "cli/render/tabs.h"
 #include "cli/spec/parts.h"
 
@@ -178,7 +179,7 @@ static void add_line(struct sw_buf *text, const json_t *cells)
     {
         if (i > 0)
             sw_buf_putc(text, '\t');
-        sw_buf_puts(text, json_string_value(cell));
+        escape_value(text, json_string_value(cell));
     }
     sw_buf_putc(text, '\n');
 }

@@ -10,6 +10,7 @@
 #include "cli/client/config.h"
 #include "cli/client/logins.h"
 #include "cli/cmd/common.h"
+#include "cli/render/escape.h"
 #include "common/base/text.h"
 
 #define PASSWORD_MAX (32u << 10) /* the tokens of cloud registries are several KiB long */
@@ -120,7 +121,7 @@ static int log_in(struct cli *cli, json_t *login, struct sw_err *err)
                 "\nWARNING! Your credentials are stored unencrypted in '%s'.\n"
                 "Configure a credential helper (\"credsStore\") to remove this warning.\n\n",
                 path);
-    puts(js_str(answer, "Status"));
+    escape_printf(stdout, "%s\n", js_str(answer, "Status"));
     return 0;
 }
 
@@ -137,7 +138,7 @@ int login_run(struct cli *cli, const struct args *args, struct sw_err *err)
         puts("Authenticating with existing credentials...");
         if (log_in(cli, stored, err) == 0)
             return 0;
-        fprintf(stderr, "Login did not succeed, error: %s\n", cli_error(cli, err));
+        escape_printf(stderr, "Login did not succeed, error: %s\n", cli_error(cli, err));
     }
     js_set_str(login, "serveraddress", server);
     if ((*js_str(login, "username") == '\0' || *js_str(login, "password") == '\0') &&

@@ -8,6 +8,7 @@
 #include "cli/base/base64.h"
 #include "cli/base/text.h"
 #include "cli/cmd/service/wait.h"
+#include "cli/render/escape.h"
 #include "common/rules/limit.h"
 
 const struct option file_update_options[] = {
@@ -121,7 +122,7 @@ static bool follow(struct cli *cli, const struct args *args, const char *service
         wait_for_content(cli, service, quiet, &err) == 0)
         return true;
     fflush(stdout);
-    fprintf(stderr, "%s: %s\n", service, err.msg);
+    escape_printf(stderr, "%s: %s\n", service, err.msg);
     return false;
 }
 

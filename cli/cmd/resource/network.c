@@ -6,6 +6,7 @@
 #include "cli/cmd/option_map.h"
 #include "cli/cmd/resource/network.h"
 #include "cli/cmd/system/prune.h"
+#include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/spec/hostconfig.h"
 #include "cli/spec/parts.h"
@@ -110,7 +111,7 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
         client_call(c, "POST", "/networks/create", b, &answer, err) < 0)
         return err->code;
     if (*js_str(answer, "Warning") != '\0')
-        fprintf(stderr, "WARNING: %s\n", js_str(answer, "Warning"));
+        escape_printf(stderr, "WARNING: %s\n", js_str(answer, "Warning"));
     printf("%s\n", js_str(answer, "Id"));
     return 0;
 }

@@ -7,6 +7,7 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/names.h"
+#include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/render/progress.h"
 #include "common/base/macro.h"
@@ -256,7 +257,7 @@ static int cancel(struct cli *cli, const char *what, struct sw_err *err)
     url_path(&url, MOVES_PATH "/", id, "/cancel");
     if (cmd_post(cli, sw_buf_str(&url), NULL, err) < 0)
         return err->code;
-    printf("%s\n", what);
+    escape_printf(stdout, "%s\n", what);
     return 0;
 }
 
@@ -361,7 +362,8 @@ void volume_move_warn_drain(struct cli *cli, const char *node)
         return;
     warning = text_of(object, "Status.DrainWarning");
     if (warning[0] != '\0')
-        fprintf(stderr, "WARNING: %s. See \"%s volume move --help\".\n", warning, cli->program);
+        escape_printf(stderr, "WARNING: %s. See \"%s volume move --help\".\n", warning,
+                      cli->program);
 }
 
 const struct option volume_move_options[] = {

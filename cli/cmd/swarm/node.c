@@ -10,6 +10,7 @@
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/swarm/node_ping.h"
 #include "cli/cmd/swarm/setup.h"
+#include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/spec/labels.h"
 #include "common/base/macro.h"
@@ -104,8 +105,8 @@ static void print_problems(const json_t *nodes)
         json_array_foreach(js_get(node, "Status.Problems"), k, p)
         {
             if (count++ < PROBLEMS_PRINTED)
-                fprintf(stderr, "WARNING: %s: %s\n", js_str(node, "Description.Hostname"),
-                        js_str(p, "Message"));
+                escape_print_line(stderr, "WARNING: %s: %s", js_str(node, "Description.Hostname"),
+                                  js_str(p, "Message"));
         }
     }
     if (count > PROBLEMS_PRINTED)

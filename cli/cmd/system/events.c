@@ -5,6 +5,7 @@
 #include "cli/cmd/since.h"
 #include "cli/cmd/stream.h"
 #include "cli/cmd/system/system.h"
+#include "cli/render/escape.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
@@ -41,7 +42,7 @@ static void event_line(struct sw_buf *out, const json_t *event)
     for (size_t i = 0; i < keys.n; i++)
         sw_buf_printf(out, "%s%s=%s", i > 0 ? ", " : " (", keys.v[i],
                       json_string_value(json_object_get(attributes, keys.v[i])));
-    sw_buf_puts(out, keys.n > 0 ? ")\n" : "\n");
+    sw_buf_puts(out, keys.n > 0 ? ")" : "");
 }
 
 /* A field that only some events have must not be a template error in the others. */
@@ -109,7 +110,7 @@ static int on_event(void *arg, const json_t *event, struct sw_err *err)
             return err->code;
     } else {
         event_line(&out, event);
-        fputs(sw_buf_str(&out), stdout);
+        escape_print_line(stdout, "%s", sw_buf_str(&out));
     }
     fflush(stdout);
     return 0;

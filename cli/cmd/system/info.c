@@ -7,6 +7,7 @@
 #include "cli/client/auth.h"
 #include "cli/cmd/pretty.h"
 #include "cli/cmd/system/system.h"
+#include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
@@ -183,11 +184,11 @@ static void warn(const json_t *info)
             "         Swarm for fault-tolerance.\n\n");
     json_array_foreach(js_get(info, "Swarm.Warnings"), i, w)
     {
-        fprintf(stderr, "%s\n", json_string_value(w));
+        escape_printf(stderr, "%s\n", json_string_value(w));
     }
     json_array_foreach(js_get(info, "Warnings"), i, w)
     {
-        fprintf(stderr, "%s\n", json_string_value(w));
+        escape_printf(stderr, "%s\n", json_string_value(w));
     }
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cmd/common.h"
+#include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "cli/render/template.h"
 #include "common/base/macro.h"
@@ -172,7 +173,7 @@ int cmd_inspect_names(struct cli *cli, const struct strv *names, const char *for
     fflush(stdout);
     sw_buf_fini(&x.out);
     for (size_t i = 0; i < failures.n; i++)
-        fprintf(stderr, "%s\n", failures.v[i]);
+        escape_printf(stderr, "%s\n", failures.v[i]);
     return failures.n > 0;
 }
 

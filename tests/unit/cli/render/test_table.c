@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "cli/render/escape.h"
 #include "cli/render/table.h"
 
 static const struct table_column columns[] = { { "ID", "ID" },
@@ -45,9 +46,36 @@ static void formats(void **state)
     expect("{{", false, "template parsing error: template: :1: unclosed action");
 }
 
+static void control_characters_are_escaped_in_tables_only(void **state)
+{
+    json_auto_t *rows = json_pack("[{s:s,s:s}]", "ID", "1", "Name", "\033[m\n\t\302\233é");
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct sw_err err;
+
+    (void)state;
+    assert_int_equal(table_print(&b, &table, rows, "", false, &err), 0);
+    assert_string_equal(sw_buf_str(&b), "ID        NAME\n1         \\x1b[m\\x0a\\x09\\xc2\\x9bé\n");
+    sw_buf_clear(&b);
+    assert_int_equal(table_print(&b, &table, rows, "{{.Name}}", false, &err), 0);
+    assert_string_equal(sw_buf_str(&b), "\033[m\n\t\302\233é\n");
+}
+
+static void messages_keep_tabs_and_line_endings(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+
+    (void)state;
+    escape_lines(&b, "a\tb\r\nc\r\033\377\n");
+    assert_string_equal(sw_buf_str(&b), "a\tb\r\nc\\x0d\\x1b\\xff\n");
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(formats) };
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(formats),
+        cmocka_unit_test(control_characters_are_escaped_in_tables_only),
+        cmocka_unit_test(messages_keep_tabs_and_line_endings),
+    };
 
     js_setup();
     return cmocka_run_group_tests(tests, NULL, NULL);
