@@ -250,13 +250,30 @@ static void wait_for_key(struct manager_process *p)
         report(p, NULL, &err);
 }
 
-/* Decide the next step from the status that the process reported. */
-static void handle_status(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st)
+/* Return: why the process must be replaced, or NULL. */
+static const char *why_outdated(const struct manager_process *p,
+                                const Swarm__V1__ManagerLocalStatus *st)
 {
-    struct sw_err local = { 0 };
     char program[512];
 
     (void)snprintf(program, sizeof(program), "%s/swarm-manager", p->o.libexec_dir);
+    if (sw_exe_is_replaced(sw_rpc_conn_peer(p->conn)->pid, program))
+        return "runs an earlier version";
+    if (p->child != NULL || st->log_level[0] == '\0') /* it has our options, or reports none */
+        return NULL;
+    if (strcmp(st->log_level, p->o.log_level) != 0)
+        return "has another log-level";
+    if (st->running && strcmp(st->visualizer_addr, p->o.visualizer_addr) != 0)
+        return "has another visualizer-addr";
+    return NULL;
+}
+
+/* Decide the next step from the status that the process reported. */
+static void handle_status(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st)
+{
+    const char *outdated = st->running || st->unlock_key.len > 0 ? why_outdated(p, st) : NULL;
+    struct sw_err local = { 0 };
+
     if (st->running && p->setup != NULL &&
         p->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW) {
         /* This process was not connected yet when --force-new-cluster was requested. Its state is
@@ -267,9 +284,8 @@ static void handle_status(struct manager_process *p, const Swarm__V1__ManagerLoc
                p->setup->mode != SWARM__V1__MANAGER_SETUP__MODE__OPEN) {
         if (!end_process(p)) /* left over from an init or join that a crash interrupted */
             sw_timer_start(&p->retry.timer, TRY_MS);
-    } else if ((st->running || st->unlock_key.len > 0) &&
-               sw_exe_is_replaced(sw_rpc_conn_peer(p->conn)->pid, program)) {
-        log_info("replacing the manager process, which runs an earlier version");
+    } else if (outdated != NULL) {
+        log_info("replacing the manager process, which %s", outdated);
         p->leaving = true;
         p->leaving_since_ms = uv_now(p->o.loop);
         restart_process(p, SIGTERM); /* it transfers leadership first */

@@ -6,7 +6,8 @@
  *
  * The process has its own session and outlives swarmd; the next swarmd finds it by its control
  * socket. While it is wanted, it is restarted after an exit. It is also restarted if it fails to
- * open its state, because the cause may be temporary, such as a port in use. Loop thread only. */
+ * open its state, because the cause may be temporary, such as a port in use. A process of an earlier
+ * version, or with another log level or visualizer address, is replaced. Loop thread only. */
 #ifndef SWARM_AGENT_MEMBER_MANAGER_PROCESS_H
 #define SWARM_AGENT_MEMBER_MANAGER_PROCESS_H
 
@@ -29,6 +30,7 @@ struct manager_process_options { /* all borrowed */
     const char *libexec_dir; /* contains swarm-manager */
     const char *user;        /* NULL or "": the same user as swarmd */
     const char *log_level;
+    const char *visualizer_addr;
     struct visualizer_options visualizer;
     struct event_swarm *events; /* notified when the manager is started or ended; may be NULL */
     struct sw_rpc_method webhook_method; /* served to the manager */

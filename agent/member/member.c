@@ -49,6 +49,7 @@ static int new_manager(struct member *m, struct sw_err *err)
                                                .libexec_dir = m->o.libexec_dir,
                                                .user = m->o.manager_user,
                                                .log_level = m->o.log_level,
+                                               .visualizer_addr = m->o.visualizer_addr,
                                                .visualizer = m->o.visualizer,
                                                .events = m->o.events,
                                                .webhook_method = m->o.webhook_method,

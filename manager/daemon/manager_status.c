@@ -24,7 +24,9 @@ static int fill_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *s
     s->leader = m->leading;
     s->has_leader = m->leader_id != 0;
     s->voter = manager_votes(m);
+    pb_set_string(&s->log_level, sw_log_levels[sw_log_threshold()]);
     if (m->file != NULL) {
+        pb_set_string(&s->visualizer_addr, m->file->visualizer_addr);
         s->raft_id = m->file->raft_id;
         if (pb_set_string(&s->advertise_addr, m->file->advertise_addr) < 0)
             return -ENOMEM;

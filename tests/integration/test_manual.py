@@ -190,7 +190,9 @@ class Reader:
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(TOP)))
-def test_examples_work_as_shown(page, tmp_path):
+def test_examples_work_as_shown(page, tmp_path, monkeypatch):
+    if page.name == "visualizer.md":  # it shows how to open the port
+        monkeypatch.setenv("LAB_OPEN_VISUALIZER", "0")
     steps = parse(page.read_text())
     join = all(step.action != "no-join" for step in steps)
     steps = [step for step in steps if step.action != "no-join"]
