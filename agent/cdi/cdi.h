@@ -31,9 +31,12 @@ int cdi_add(struct cdi_registry *r, const char *path, const char *text, size_t l
 
 /** cdi_names() - append the qualified names of the usable devices to @out, in sorted order. */
 void cdi_names(const struct cdi_registry *r, struct sw_strs *out);
-/** cdi_warnings() - one line for each invalid file and each name that two files of one directory
- * define. Borrowed from @r. */
+/** cdi_warnings() - one line for each invalid or .yml file, each unknown key, and each name that two
+ * files of one directory define. Borrowed from @r. */
 const struct sw_strs *cdi_warnings(const struct cdi_registry *r);
+/** cdi_explain_missing() - @err says that a device was not found. Append the first file that was
+ * skipped and the reason, if there is one. Return: the code of @err. */
+int cdi_explain_missing(const struct cdi_registry *r, struct sw_err *err);
 
 struct cdi_gpu_request {    /* docker run --gpus */
     const char *driver;     /* "nvidia", "amd", or "" for any vendor */

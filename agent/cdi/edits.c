@@ -322,9 +322,11 @@ int cdi_resolve(const struct cdi_registry *r, char *const *names, size_t n, stru
     for (size_t i = 0; i < n; i++) {
         const json_t *entry = json_object_get(r->devices, names[i]);
 
-        if (json_object_get(entry, "device") == NULL)
-            return sw_err_set(err, SW_E_INVALID,
-                              "CDI device injection failed: unresolvable CDI devices %s", names[i]);
+        if (json_object_get(entry, "device") == NULL) {
+            (void)sw_err_set(err, SW_E_INVALID,
+                             "CDI device injection failed: unresolvable CDI devices %s", names[i]);
+            return cdi_explain_missing(r, err);
+        }
         for (size_t k = 0; k < SW_ARRAY_LEN(owners); k++)
             if (!came_earlier(r, names, i, entry, owners[k]) &&
                 add_edits(out, json_object_get(entry, owners[k]), err) < 0)

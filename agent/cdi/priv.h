@@ -12,7 +12,11 @@ struct cdi_registry {
      * member "device" is missing if two files of one directory define the name. */
     json_t *devices;
     struct sw_strs warnings;
+    const char *skipped; /* the first of @warnings that made devices unavailable, or NULL */
 };
+
+/** cdi_check_keys() - append a warning for each unknown key in @file, up to a limit. */
+void cdi_check_keys(json_t *file, const char *path, struct sw_strs *warnings);
 
 /** cdi_yaml_load() - parse one YAML document. Every scalar other than null becomes a string.
  * @out: returned; release with json_decref(). Return: 0; SW_E_INVALID, also for aliases; -ENOMEM. */

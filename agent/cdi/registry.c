@@ -2,7 +2,6 @@
  * registry.c - finds the CDI files and indexes their devices by qualified name. */
 #include <dirent.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -57,6 +56,14 @@ static bool is_same_directory(const char *a, const char *b)
     return strncmp(a, b, len) == 0 && strchr(b + len, '/') == NULL;
 }
 
+/* @text: owned. */
+static void warn_skipped(struct cdi_registry *r, char *text)
+{
+    sw_strs_take(&r->warnings, text);
+    if (r->skipped == NULL)
+        r->skipped = text;
+}
+
 static int add_device(struct cdi_registry *r, const char *path, json_t *file, json_t *device)
 {
     SW_CLEANUP(sw_free_ptr)
@@ -66,8 +73,7 @@ static int add_device(struct cdi_registry *r, const char *path, json_t *file, js
     const char *other = json_string_value(json_object_get(earlier, "path"));
 
     if (other != NULL && is_same_directory(other, path)) {
-        sw_strs_take(&r->warnings,
-                     sw_asprintf("conflicting device %s in %s and %s", name, other, path));
+        warn_skipped(r, sw_asprintf("conflicting device %s in %s and %s", name, other, path));
         (void)json_object_del(earlier, "device");
         return 0;
     }
@@ -89,6 +95,7 @@ int cdi_add(struct cdi_registry *r, const char *path, const char *text, size_t l
     } else if ((file = json_loadb(text, len, 0, &where)) == NULL) {
         return sw_err_set(err, SW_E_INVALID, "invalid JSON at line %d", where.line);
     }
+    cdi_check_keys(file, path, &r->warnings);
     if (check(file, err) < 0)
         return err->code;
     json_array_foreach(json_object_get(file, "devices"), i, device)
@@ -111,7 +118,11 @@ static int add_file(struct cdi_registry *r, const char *dir, const char *name, s
         return sw_err_set(err, -ENOMEM, "read the CDI files");
     if (stat(path, &st) < 0 || !S_ISREG(st.st_mode)) /* reading a FIFO would block */
         return 0;
-    result = sw_file_read(path, CDI_FILE_MAX_BYTES, &text, &why);
+    if (has_suffix(name, ".yml")) /* Docker does not read it either */
+        result =
+            sw_err_set(&why, SW_E_INVALID, "ignored, because the name must end in .yaml or .json");
+    else
+        result = sw_file_read(path, CDI_FILE_MAX_BYTES, &text, &why);
     sw_text_repair(path);
     if (result == 0)
         result = cdi_add(r, path, sw_buf_str(&text), text.len, &why);
@@ -119,7 +130,7 @@ static int add_file(struct cdi_registry *r, const char *dir, const char *name, s
         return sw_err_set(err, -ENOMEM, "read the CDI files");
     if (result < 0) {
         sw_text_repair(why.msg);
-        sw_strs_take(&r->warnings, sw_asprintf("%s: %s", path, why.msg));
+        warn_skipped(r, sw_asprintf("%s: %s", path, why.msg));
     }
     return 0;
 }
@@ -132,11 +143,12 @@ static int add_directory(struct cdi_registry *r, const char *dir, struct sw_err 
 
     if (d == NULL) {
         if (errno != ENOENT)
-            sw_strs_take(&r->warnings, sw_asprintf("%s: %s", dir, strerror(errno)));
+            warn_skipped(r, sw_asprintf("%s: %s", dir, strerror(errno)));
         return 0;
     }
     while (result == 0 && (e = readdir(d)) != NULL)
-        if (has_suffix(e->d_name, ".json") || has_suffix(e->d_name, ".yaml"))
+        if (has_suffix(e->d_name, ".json") || has_suffix(e->d_name, ".yaml") ||
+            has_suffix(e->d_name, ".yml"))
             result = add_file(r, dir, e->d_name, err);
     (void)closedir(d);
     return result;
@@ -182,4 +194,15 @@ void cdi_names(const struct cdi_registry *r, struct sw_strs *out)
 const struct sw_strs *cdi_warnings(const struct cdi_registry *r)
 {
     return &r->warnings;
+}
+
+int cdi_explain_missing(const struct cdi_registry *r, struct sw_err *err)
+{
+    const struct sw_err missing = *err;
+
+    if (r->skipped != NULL) {
+        (void)sw_err_set(err, missing.code, "%s (%s)", missing.msg, r->skipped);
+        sw_text_repair(err->msg); /* it may have been truncated */
+    }
+    return err->code;
 }

@@ -135,7 +135,7 @@ static int decode(const struct agent_api *n, json_t *body, const struct image_co
     if (r == 0)
         r = create_mount_options((*out)->container, n->images, http_api_version(c->req), err);
     if (r == 0)
-        r = create_device_requests((*out)->options, host, &n->cdi_dirs, err);
+        r = create_device_requests((*out)->options, host, &n->cdi_dirs, c->warnings, err);
     if (r == 0)
         create_hostname(n, *out);
     for (size_t i = 0; r == 0 && i < (*out)->n_networks; i++)

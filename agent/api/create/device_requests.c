@@ -115,13 +115,14 @@ static int add_request(const struct cdi_registry *cdi, const json_t *request, st
     if (r != CDI_NO_GPUS)
         return r;
     capabilities_text(capabilities, text, sizeof(text));
-    return sw_err_set(err, SW_E_UNSUPPORTED,
-                      "could not select device driver \"%s\" with capabilities: %s", wanted.driver,
-                      text);
+    (void)sw_err_set(err, SW_E_UNSUPPORTED,
+                     "could not select device driver \"%s\" with capabilities: %s", wanted.driver,
+                     text);
+    return cdi_explain_missing(cdi, err);
 }
 
 int create_device_requests(Swarm__V1__StandaloneOptions *o, const json_t *host,
-                           const struct cdi_dirs *dirs, struct sw_err *err)
+                           const struct cdi_dirs *dirs, json_t *warnings, struct sw_err *err)
 {
     const json_t *requests = docker_json_get(host, "DeviceRequests");
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
@@ -131,6 +132,8 @@ int create_device_requests(Swarm__V1__StandaloneOptions *o, const json_t *host,
     if (r < 0 || json_array_size(requests) == 0)
         return r;
     r = cdi_load(&cdi, dirs, err);
+    for (size_t i = 0; r == 0 && i < cdi_warnings(cdi)->n; i++)
+        (void)json_array_append_new(warnings, json_sprintf("CDI: %s", cdi_warnings(cdi)->v[i]));
     for (size_t i = 0; r == 0 && i < json_array_size(requests); i++)
         r = add_request(cdi, json_array_get(requests, i), &names, err);
     cdi_free(cdi);

@@ -15,9 +15,9 @@ int create_limits(Swarm__V1__ContainerConfig *s, const json_t *host, struct sw_e
 int create_devices(Swarm__V1__StandaloneOptions *o, const json_t *host, struct sw_err *err);
 struct cdi_dirs;
 /** create_device_requests() - translate DeviceRequests into names of CDI devices. If there are any,
- * it reads the files in @dirs. */
+ * it reads the files in @dirs and appends their problems to the array @warnings. */
 int create_device_requests(Swarm__V1__StandaloneOptions *o, const json_t *host,
-                           const struct cdi_dirs *dirs, struct sw_err *err);
+                           const struct cdi_dirs *dirs, json_t *warnings, struct sw_err *err);
 /** create_namespaces() - decode PidMode, IpcMode and the other modes, and refuse conflicting
  * options. */
 int create_namespaces(Swarm__V1__StandaloneOptions *o, const json_t *config, const json_t *host,

@@ -171,6 +171,23 @@ static void gpu_requests_become_qualified_names(void **state)
     assert_int_equal(select_gpus("", INT64_MAX, NULL), SW_E_INVALID);
 }
 
+static void unknown_keys_are_reported_once(void **state)
+{
+    const struct sw_strs *warnings = cdi_warnings(t.r);
+
+    (void)state;
+    assert_int_equal(add("/a.yaml",
+                         HEAD("a.com/x") "annotations: {any: key}\ndevices:\n"
+                                         "- {name: a, containeredits: {}}\n"
+                                         "- {name: b, containeredits: {mounts: [{from: /a}]}}\n"),
+                     0);
+    assert_int_equal(warnings->n, 2);
+    assert_string_equal(
+        warnings->v[0],
+        "/a.yaml: unknown key \"containeredits\"; did you mean \"containerEdits\"?");
+    assert_string_equal(warnings->v[1], "/a.yaml: unknown key \"from\"");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +197,7 @@ int main(void)
         T(invalid_files_are_refused),
         T(unsupported_and_invalid_edits_are_named),
         T(gpu_requests_become_qualified_names),
+        T(unknown_keys_are_reported_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
