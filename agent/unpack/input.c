@@ -355,7 +355,11 @@ struct archive *input_tar(struct input *in)
         (void)archive_read_set_format_option(in->tar, "tar", "read_concatenated_archives", "1");
     if (archive_read_open(in->tar, in, NULL, on_tar_read, NULL) == ARCHIVE_OK)
         return in->tar;
-    (void)fail(in, archive_error_string(in->tar));
+    if (archive_errno(in->tar) == EILSEQ) /* libarchive's code for an unrecognized format */
+        (void)fail(in,
+                   "unrecognized archive format: a tar archive is needed; zip is not supported");
+    else
+        (void)fail(in, archive_error_string(in->tar));
     job_fail("%s", input_error(in));
     return NULL;
 }
