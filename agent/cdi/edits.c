@@ -3,13 +3,13 @@
  *
  * A later device node or mount replaces an earlier one with the same path in the container. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 
 #include "agent/cdi/priv.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 #define ENTRIES_MAX 1024 /* device nodes, mounts or hooks of one container */
 
@@ -68,13 +68,19 @@ static int read_path(struct cdi_edits *e, const json_t *o, const char *member, c
 static bool to_number(const json_t *v, uint32_t *out)
 {
     const char *text = json_string_value(v);
-    long long n = json_is_integer(v) ? json_integer_value(v) : -1;
-    char *end = NULL;
+    int64_t n = json_is_integer(v) ? json_integer_value(v) : -1;
 
-    if (text != NULL && text[0] != '\0')
-        n = strncmp(text, "0o", 2) == 0 ? strtoll(text + 2, &end, 8) : strtoll(text, &end, 0);
+    if (text != NULL) {
+        const bool is_octal = strncmp(text, "0o", 2) == 0;
+
+        text += is_octal ? 2 : 0;
+        if (is_octal && *text == '\0')
+            n = 0;
+        else if (sw_int_scan(&text, is_octal ? 8 : 0, &n) < 0 || *text != '\0')
+            return false;
+    }
     *out = (uint32_t)n;
-    return n >= 0 && n <= UINT32_MAX && (end == NULL || *end == '\0');
+    return n >= 0 && n <= UINT32_MAX;
 }
 
 /* @given: may be NULL. */

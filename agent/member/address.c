@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -12,6 +11,7 @@
 #include "agent/member/member.h"
 #include "agent/net/net.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/io/hostport.h"
 #include "common/json/member.h"
 #include "common/log/log.h"
@@ -95,10 +95,9 @@ static int refuse_own_bridge(const char *address, const char *option, struct sw_
 
 static int parse_port(const char *s, uint16_t *port, struct sw_err *err)
 {
-    char *end;
-    unsigned long n = strtoul(s, &end, 10);
+    int64_t n;
 
-    if (end == s || *end != '\0' || n == 0 || n > 65535)
+    if (sw_int_parse(s, 1, UINT16_MAX, &n) < 0)
         return sw_err_set(err, SW_E_INVALID, "invalid port \"%s\" in an address", s);
     *port = (uint16_t)n;
     return 0;
@@ -325,7 +324,7 @@ static int replace_host(char **address, const char *old, const char *new)
         return 0;
     if (port_colon(*address) == NULL)
         return pb_set_string(address, new);
-    address_join(new, (uint16_t)strtoul(port_colon(*address) + 1, NULL, 10), text, sizeof(text));
+    address_join(new, (uint16_t)sw_uint_or(port_colon(*address) + 1, 0), text, sizeof(text));
     return pb_set_string(address, text);
 }
 

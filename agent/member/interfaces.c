@@ -4,11 +4,11 @@
 #include <ifaddrs.h>
 #include <linux/if_addr.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/net.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/io/hostport.h"
 
 bool interfaces_is_own_bridge(const char *link)
@@ -34,17 +34,17 @@ static bool is_for_containers(const char *link)
 static bool is_stable6(struct sw_ip ip)
 {
     FILE *f = fopen("/proc/net/if_inet6", "re");
-    unsigned long flags = 0;
+    uint64_t flags = 0;
     char line[128];
     char hex[33];
 
     for (size_t i = 0; i < ip.len; i++)
         (void)snprintf(hex + 2 * i, 3, "%02x", ip.b[i]);
     while (f != NULL && fgets(line, sizeof(line), f) != NULL) {
-        char *at = line + strlen(hex);
+        const char *at = line + strlen(hex);
 
         for (int field = 0; field < 4 && strncmp(line, hex, strlen(hex)) == 0; field++)
-            flags = strtoul(at, &at, 16);
+            (void)sw_uint_scan(&at, 16, &flags);
     }
     if (f != NULL)
         (void)fclose(f);

@@ -2,11 +2,11 @@
 #include "cli/base/tar.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/base/text.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 #define EXTRA_MAX (1u << 20)
 
@@ -200,16 +200,16 @@ static void take_record(struct tar_reader *r, const char *key, const char *value
     else if (strcmp(key, "linkpath") == 0)
         keep(r, &r->next.link, GIVEN_LINK, value, n);
     else if (strcmp(key, "size") == 0) {
-        r->next.size = strtoull(value, NULL, 10);
+        r->next.size = sw_uint_or(value, 0);
         r->given |= GIVEN_SIZE;
     } else if (strcmp(key, "uid") == 0) {
-        r->next.uid = (uint32_t)strtoul(value, NULL, 10);
+        r->next.uid = (uint32_t)sw_int_or(value, 0);
         r->given |= GIVEN_UID;
     } else if (strcmp(key, "gid") == 0) {
-        r->next.gid = (uint32_t)strtoul(value, NULL, 10);
+        r->next.gid = (uint32_t)sw_int_or(value, 0);
         r->given |= GIVEN_GID;
     } else if (strcmp(key, "mtime") == 0) {
-        r->next.mtime_s = strtoll(value, NULL, 10);
+        r->next.mtime_s = sw_int_or(value, 0);
         r->given |= GIVEN_MTIME;
     }
 }
@@ -221,8 +221,9 @@ static int take_records(struct tar_reader *r, struct sw_err *err)
     const char *end = p + r->extra.len;
 
     while (p < end) {
-        char *blank = NULL;
-        size_t n = strtoul(p, &blank, 10);
+        const char *blank = p;
+        uint64_t len = 0;
+        size_t n = sw_uint_scan(&blank, 10, &len) == 0 && len <= r->extra.len ? (size_t)len : 0;
         const char *equals = memchr(p, '=', (size_t)(end - p));
         SW_CLEANUP(sw_free_ptr) char *key = NULL;
 

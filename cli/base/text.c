@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/base/ip.h"
-#include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "common/base/units.h"
@@ -140,32 +140,16 @@ static int bad_number(const char *func, const char *s, int why, struct sw_err *e
 
 int text_uint(const char *s, uint64_t *out, struct sw_err *err)
 {
-    char *end = NULL;
-    unsigned long long v;
+    int r = isdigit((unsigned char)*s) ? sw_uint_parse(s, UINT64_MAX, out) : -EINVAL;
 
-    errno = 0;
-    v = strtoull(s, &end, 10);
-    if (!isdigit((unsigned char)*s) || *end != '\0')
-        return bad_number("ParseUint", s, EINVAL, err);
-    if (errno == ERANGE)
-        return bad_number("ParseUint", s, ERANGE, err);
-    *out = v;
-    return 0;
+    return r < 0 ? bad_number("ParseUint", s, -r, err) : 0;
 }
 
 int text_int(const char *s, int64_t *out, struct sw_err *err)
 {
-    char *end = NULL;
-    long long v;
+    int r = isspace((unsigned char)*s) ? -EINVAL : sw_int_parse(s, INT64_MIN, INT64_MAX, out);
 
-    errno = 0;
-    v = strtoll(s, &end, 10);
-    if (*s == '\0' || isspace((unsigned char)*s) || *end != '\0' || end == s)
-        return bad_number("ParseInt", s, EINVAL, err);
-    if (errno == ERANGE)
-        return bad_number("ParseInt", s, ERANGE, err);
-    *out = v;
-    return 0;
+    return r < 0 ? bad_number("ParseInt", s, -r, err) : 0;
 }
 
 int text_float(const char *s, double *out, struct sw_err *err)
@@ -181,16 +165,7 @@ int text_float(const char *s, double *out, struct sw_err *err)
 
 int text_bool(const char *s, bool *out, struct sw_err *err)
 {
-    static const char *const yes[] = { "1", "t", "T", "TRUE", "true", "True" };
-    static const char *const no[] = { "0", "f", "F", "FALSE", "false", "False" };
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(yes); i++) {
-        if (strcmp(s, yes[i]) == 0 || strcmp(s, no[i]) == 0) {
-            *out = strcmp(s, yes[i]) == 0;
-            return 0;
-        }
-    }
-    return bad_number("ParseBool", s, EINVAL, err);
+    return sw_bool_parse(s, SW_BOOL_GO, out) < 0 ? bad_number("ParseBool", s, EINVAL, err) : 0;
 }
 
 int text_duration(const char *s, int64_t *ns, struct sw_err *err)

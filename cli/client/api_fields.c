@@ -1,23 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/client/api_fields.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "common/base/parse.h"
 
 #define ENDPOINT_OPTION "com.docker.network.endpoint."
 
 bool api_version_less(const char *a, const char *b)
 {
-    char *end_a, *end_b;
-    long major_a = strtol(a, &end_a, 10);
-    long major_b = strtol(b, &end_b, 10);
+    int64_t major_a = 0, major_b = 0;
 
+    (void)sw_int_scan(&a, 10, &major_a);
+    (void)sw_int_scan(&b, 10, &major_b);
     if (major_a != major_b)
         return major_a < major_b;
-    return strtol(*end_a == '.' ? end_a + 1 : end_a, NULL, 10) <
-           strtol(*end_b == '.' ? end_b + 1 : end_b, NULL, 10);
+    return sw_int_or(a + (*a == '.'), 0) < sw_int_or(b + (*b == '.'), 0);
 }
 
 int api_require(const char *version, const char *needed, const char *what, struct sw_err *err)

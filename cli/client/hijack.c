@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -12,6 +11,7 @@
 
 #include "cli/client/client_priv.h"
 #include "cli/render/gojson.h"
+#include "common/base/parse.h"
 
 #define HEAD_MAX (64u << 10)
 
@@ -120,7 +120,7 @@ static size_t read_head(struct hijack *h, struct sw_buf *in)
 static void read_body(struct hijack *h, struct sw_buf *in, size_t head)
 {
     const char *length = strcasestr(sw_buf_str(in), "\r\nContent-Length:");
-    size_t want = length != NULL ? strtoul(length + 17, NULL, 10) : 0;
+    size_t want = length != NULL ? (size_t)sw_uint_or(length + 17, 0) : 0;
 
     while (in->len < head + want && want < HEAD_MAX) {
         char block[4096];
@@ -156,7 +156,7 @@ static int send_request(struct hijack *h, const char *path, const char *headers,
     head = send_all(h, &out) ? read_head(h, &in) : 0;
     if (head == 0)
         return sw_err_set(err, SW_E_UNAVAILABLE, "the daemon closed the connection");
-    status = strtol(sw_buf_str(&in) + strcspn(sw_buf_str(&in), " "), NULL, 10);
+    status = (long)sw_int_or(sw_buf_str(&in) + strcspn(sw_buf_str(&in), " "), 0);
     if (status >= 400) {
         read_body(h, &in, head);
         return client_fail_status(h->c, status, &in, err);

@@ -2,10 +2,10 @@
 #include "cli/client/url.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/render/gojson.h"
+#include "common/base/parse.h"
 
 static void escape(struct sw_buf *b, const char *s, const char *keep)
 {
@@ -42,8 +42,12 @@ void url_unescape(char *s)
         char hex[3] = { s[0] == '%' ? s[1] : '\0', '\0', '\0' };
 
         if (isxdigit((unsigned char)hex[0]) && isxdigit((unsigned char)s[2])) {
+            const char *at = hex;
+            uint64_t byte = 0;
+
             hex[1] = s[2];
-            *out++ = (char)strtoul(hex, NULL, 16);
+            (void)sw_uint_scan(&at, 16, &byte);
+            *out++ = (char)byte;
             s += 2;
         } else {
             *out++ = *s == '+' ? ' ' : *s;

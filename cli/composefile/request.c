@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/composefile/request.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include <math.h>
@@ -10,6 +9,7 @@
 #include "cli/spec/hostconfig.h"
 #include "cli/spec/ports.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/rules/device.h"
 
@@ -103,7 +103,7 @@ json_t *request_copy(json_t *to, const json_t *from, const struct request_field 
         if (f->unit == SENT_AS_IS)
             js_set(to, f->to, json_deep_copy(v));
         else if (f->unit == SENT_BYTES)
-            js_set_int(to, f->to, strtoll(js_text(v), NULL, 10));
+            js_set_int(to, f->to, sw_int_or(js_text(v), 0));
         else if (f->unit == SENT_BILLIONTHS)
             js_set_int(to, f->to, js_truncate(round(json_number_value(v) * 1e9)));
         else if (sw_duration_parse(js_text(v), &ns))

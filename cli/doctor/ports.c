@@ -3,15 +3,15 @@
  *
  * A failed connection is attributed to its target, unless the source filters its output and either
  * the target has no input filter or other nodes reach it. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/doctor/judge.h"
+#include "common/base/parse.h"
 
 unsigned addr_port(const char *addr)
 {
     const char *colon = strrchr(addr, ':');
-    unsigned long port = colon != NULL ? strtoul(colon + 1, NULL, 10) : 0;
+    uint64_t port = colon != NULL ? sw_uint_or(colon + 1, 0) : 0;
 
     return port <= UINT16_MAX ? (unsigned)port : 0;
 }

@@ -2,7 +2,6 @@
 #include "cli/yaml/tree.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +10,7 @@
 #include "cli/base/text.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/base/parse.h"
 #include "common/base/text.h"
 
 #define PATH_SHOWN_MAX 200
@@ -294,14 +294,11 @@ static bool one_of(const char *s, const char *const *list)
 
 bool yn_cast_bool(struct yn *n)
 {
-    static const char *const yes[] = { "y", "yes", "true", "on", NULL };
-    static const char *const no[] = { "n", "no", "false", "off", NULL };
-    SW_CLEANUP(sw_free_ptr) char *word = text_lower(yn_text(n));
+    const char *word = yn_text(n);
+    const bool is_yaml_word = strlen(word) != 1 || strchr("yYnN", *word) != NULL; /* not 1 or t */
 
-    if (n->kind == YN_STRING && (one_of(word, yes) || one_of(word, no))) {
+    if (n->kind == YN_STRING && is_yaml_word && sw_bool_parse(word, SW_BOOL_ANY, &n->flag) == 0)
         n->kind = YN_BOOL;
-        n->flag = one_of(word, yes);
-    }
     return n->kind == YN_BOOL;
 }
 
@@ -312,7 +309,7 @@ static bool parse_int(const char *s, int64_t *out)
     size_t n = 0;
     const char *p = s + (*s == '-' || *s == '+');
     int base = 10;
-    char *end = NULL;
+    const char *end = digits;
 
     if (!isdigit((unsigned char)*p))
         return false;
@@ -330,9 +327,7 @@ static bool parse_int(const char *s, int64_t *out)
         digits[n++] = *p;
     }
     digits[n] = '\0';
-    errno = 0;
-    *out = strtoll(digits, &end, base);
-    return errno == 0 && *end == '\0' && end != digits && isalnum((unsigned char)digits[n - 1]);
+    return sw_int_scan(&end, base, out) == 0 && *end == '\0';
 }
 
 static bool parse_float(const char *s, double *out)
@@ -361,16 +356,13 @@ static bool parse_float(const char *s, double *out)
 void yn_type_scalar(struct yn *n)
 {
     static const char *const nulls[] = { "", "~", "null", "Null", "NULL", NULL };
-    static const char *const yes[] = { "true", "True", "TRUE", NULL };
-    static const char *const no[] = { "false", "False", "FALSE", NULL };
     const char *s = n->text;
 
     n->kind = YN_STRING;
     if (one_of(s, nulls)) {
         n->kind = YN_NULL;
-    } else if (one_of(s, yes) || one_of(s, no)) {
+    } else if (strlen(s) > 1 && sw_bool_parse(s, SW_BOOL_GO, &n->flag) == 0) {
         n->kind = YN_BOOL;
-        n->flag = one_of(s, yes);
     } else if (parse_int(s, &n->number)) {
         n->kind = YN_INT;
     } else if (parse_float(s, &n->real)) {

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/template/tree.h"
 
 #define DEPTH_MAX  64           /* of blocks and parentheses */
@@ -274,13 +275,22 @@ static int parse_string(struct parser *p, struct sw_tmpl_value *out)
 static int parse_number(struct parser *p, struct sw_tmpl_value *out)
 {
     char text[QUOTED_MAX] = "";
+    const char *rest = text;
     char *end;
+    int r;
 
     if (p->token.len >= sizeof(text))
         return fail(p, p->token.at, "number too long");
     memcpy(text, p->source.bytes + p->token.at, p->token.len);
-    *out = (struct sw_tmpl_value){ .type = SW_TMPL_INT, .integer = strtoll(text, &end, 0) };
-    if (*end == '\0')
+    *out = (struct sw_tmpl_value){ .type = SW_TMPL_INT };
+    r = sw_int_scan(&rest, 0, &out->integer);
+    if (r == -ERANGE) { /* saturate, unless the digits begin a float */
+        out->integer = *text == '-' ? INT64_MIN : INT64_MAX;
+        rest += *text == '-' || *text == '+';
+        rest +=
+            strspn(rest, strpbrk(text, "xX") != NULL ? "0123456789abcdefABCDEFxX" : "0123456789");
+    }
+    if (*rest == '\0')
         return 0;
     *out = (struct sw_tmpl_value){ .type = SW_TMPL_FLOAT, .real = strtod(text, &end) };
     return *end == '\0' && isfinite(out->real) ? 0 : fail_quoting(p, "number", "has bad", "syntax");

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/err.h"
+#include "common/base/parse.h"
 
 /* thinning frees memory down to this, so that it runs rarely */
 #define BYTES_LOW   (PAST_BYTES_MAX / 4 * 3)
@@ -209,12 +210,11 @@ void past_save(const struct past *p, struct sw_buf *out)
 /* Reads a time and the space after it. */
 static bool read_time(const char **at, int64_t *out)
 {
-    char *end;
+    const char *end = *at;
 
     if (**at < '0' || **at > '9')
         return false;
-    *out = strtoll(*at, &end, 10);
-    if (*end != ' ' || !past_is_time(*out))
+    if (sw_int_scan(&end, 10, out) < 0 || *end != ' ' || !past_is_time(*out))
         return false;
     *at = end + 1;
     return true;

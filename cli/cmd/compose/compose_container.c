@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * compose_container.c - create one container of a compose service. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -10,6 +9,7 @@
 #include "cli/cmd/container/container_socket.h"
 #include "cli/spec/mounts.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 
 /* Returns the ID of the service's first container (borrowed). If there is none, returns the service
@@ -238,8 +238,8 @@ static int write_files(struct composing *x, const json_t *service, const char *s
         if (compose_content(x, section, js_str(use, "source"), &content, err) < 0 ||
             (js_get(use, "mode") != NULL && text_mode(js_str(use, "mode"), &e.mode, err) < 0))
             return err->code;
-        e.uid = (uint32_t)strtoul(js_str(use, "uid"), NULL, 10);
-        e.gid = (uint32_t)strtoul(js_str(use, "gid"), NULL, 10);
+        e.uid = (uint32_t)sw_int_or(js_str(use, "uid"), 0);
+        e.gid = (uint32_t)sw_int_or(js_str(use, "gid"), 0);
         e.size = strlen(content);
         if (container_put_file(x->client, id, &e, content, err) < 0)
             return sw_err_wrap(err, "write %s", target);

@@ -2,7 +2,6 @@
  * compose_state.c - list a project's containers, and apply an action to many of them
  * concurrently. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/client/digest.h"
@@ -11,6 +10,7 @@
 #include "cli/cmd/natural.h"
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
+#include "common/base/parse.h"
 #include "common/base/version.h"
 
 #define MAX_CONCURRENT 64
@@ -83,7 +83,7 @@ int compose_refresh(struct composing *x, struct sw_err *err)
             continue; /* not ours: it inherited the project label from its image */
         js_set_str(c, "Name", js_str(row, "Names"));
         js_set_str(c, "Service", compose_label(c, "service"));
-        js_set_int(c, "Number", strtol(compose_label(c, "container-number"), NULL, 10));
+        js_set_int(c, "Number", sw_int_or(compose_label(c, "container-number"), 0));
         js_set_bool(c, "OneOff", strcmp(compose_label(c, "oneoff"), "True") == 0);
         json_array_append(x->containers, c);
     }
