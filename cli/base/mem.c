@@ -6,33 +6,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void *must(void *p)
-{
-    if (p == NULL) {
-        fputs("out of memory\n", stderr);
-        exit(1);
-    }
-    return p;
-}
-
 void *cli_alloc(size_t n)
 {
-    return must(sw_calloc(1, n > 0 ? n : 1));
+    return sw_calloc(1, n > 0 ? n : 1);
 }
 
 void *cli_grow(void *p, size_t n)
 {
-    return must(sw_realloc(p, n > 0 ? n : 1));
+    return sw_realloc(p, n > 0 ? n : 1);
 }
 
 char *cli_strdup(const char *s)
 {
-    return must(sw_strdup(s != NULL ? s : ""));
+    return sw_strdup(s != NULL ? s : "");
 }
 
 char *cli_strndup(const char *s, size_t n)
 {
-    return must(sw_strndup(s, n));
+    return sw_strndup(s, n);
 }
 
 char *cli_printf(const char *fmt, ...)
@@ -57,13 +48,12 @@ char *cli_take(struct sw_buf *b)
 {
     if (b->len == 0 && !b->failed)
         return cli_strdup("");
-    return must(sw_buf_steal(b));
+    return sw_allocated(sw_buf_steal(b));
 }
 
 void strv_take(struct strv *l, char *s)
 {
     sw_strs_take(l, s);
-    (void)must(sw_strs_failed(l) ? NULL : l);
 }
 
 void strv_add(struct strv *l, const char *s)

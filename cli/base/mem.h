@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * mem.h - memory of the command line: strings, string lists.
  *
- * The command line lives for one command. When memory is gone it says so and exits with status 1,
- * hence nothing below returns NULL for want of memory and callers need not check. Memory comes
- * from sw_malloc() and goes back with sw_free(). This rule holds in cli/ only. */
+ * A failed allocation ends the process (common/base/alloc.h), so nothing below returns NULL.
+ * Release the results with sw_free(). */
 #ifndef SWARM_CLI_BASE_MEM_H
 #define SWARM_CLI_BASE_MEM_H
 
@@ -22,8 +21,7 @@ char *cli_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /** cli_take() - the text of @b, which is empty afterwards; returned, release with sw_free(). */
 char *cli_take(struct sw_buf *b);
 
-/* The client's list of strings is struct sw_strs. Append with strv_add() and strv_take(), which exit
- * when memory runs out, so that callers need not check sw_strs_failed(). */
+/* The client's list of strings is struct sw_strs. Unlike sw_strs_add(), strv_add() accepts NULL. */
 #define strv        sw_strs
 #define strv_fini   sw_strs_fini
 #define strv_has    sw_strs_has

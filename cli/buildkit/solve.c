@@ -109,15 +109,13 @@ static void on_interrupt(uv_signal_t *handle, int number)
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
-static int add_pair(size_t *n, Buildkit__Pair ***pairs, const char *key, const char *value)
+static void add_pair(size_t *n, Buildkit__Pair ***pairs, const char *key, const char *value)
 {
     Buildkit__Pair *pair = pb_new(&buildkit__pair__descriptor);
 
-    if (pair != NULL && pb_set_string(&pair->key, key) == 0 &&
-        pb_set_string(&pair->value, value) == 0 && pb_add(n, pairs, pair) == 0)
-        return 0;
-    pb_free(pair);
-    return -ENOMEM;
+    pb_set_string(&pair->key, key);
+    pb_set_string(&pair->value, value);
+    pb_add(n, pairs, pair);
 }
 
 static int encode_request(const struct solve_request *o, const char *id, struct sw_buf *out)
@@ -128,20 +126,17 @@ static int encode_request(const struct solve_request *o, const char *id, struct 
     const char *key;
     json_t *value;
 
-    if (m == NULL ||
-        (*names != '\0' && add_pair(&m->n_exporter_attrs, &m->exporter_attrs, "name", names) < 0))
-        return -ENOMEM;
-    if (o->rewrite_timestamps &&
-        add_pair(&m->n_exporter_attrs, &m->exporter_attrs, "rewrite-timestamp", "true") < 0)
-        return -ENOMEM;
+    if (*names != '\0')
+        add_pair(&m->n_exporter_attrs, &m->exporter_attrs, "name", names);
+    if (o->rewrite_timestamps)
+        add_pair(&m->n_exporter_attrs, &m->exporter_attrs, "rewrite-timestamp", "true");
     m->ref = cli_strdup(id);
     m->session = cli_strdup(id);
     m->exporter = cli_strdup(o->exporter);
     m->frontend = cli_strdup("dockerfile.v0");
     json_object_foreach(o->attrs, key, value)
     {
-        if (add_pair(&m->n_frontend_attrs, &m->frontend_attrs, key, js_text(value)) < 0)
-            return -ENOMEM;
+        add_pair(&m->n_frontend_attrs, &m->frontend_attrs, key, js_text(value));
     }
     return pb_pack(m, out);
 }

@@ -72,8 +72,7 @@ static void drop_index(struct yn *map)
     sw_free(sw_steal(map->index));
 }
 
-/* Adds the keys from the position @first on. The index maps a key to its position plus one. If
- * memory runs out, the mapping does without an index. */
+/* Adds the keys from the position @first on. The index maps a key to its position plus one. */
 static void index_keys(struct yn *map, size_t first)
 {
     if (map->index == NULL) {
@@ -83,10 +82,8 @@ static void index_keys(struct yn *map, size_t first)
         sw_map_init(map->index);
         first = 0;
     }
-    for (size_t i = first; i < map->n && map->index != NULL; i++) {
-        if (sw_strmap_put(map->index, map->items[i].key, (void *)(uintptr_t)(i + 1)) < 0)
-            drop_index(map);
-    }
+    for (size_t i = first; i < map->n; i++)
+        sw_strmap_set(map->index, map->items[i].key, (void *)(uintptr_t)(i + 1));
 }
 
 struct yn *yn_copy(const struct yn *n)

@@ -343,17 +343,17 @@ static int parse_text(struct load *l, const char *text, struct fy_diag *diag, st
     const struct fy_parse_cfg cfg = {
         .flags = FYPCF_QUIET | FYPCF_COLLECT_DIAG | FYPCF_ALLOW_DUPLICATE_KEYS, .diag = diag
     };
-    struct fy_parser *parser = fy_parser_create(&cfg);
-    int r = parser != NULL && fy_parser_set_string(parser, text, strlen(text)) == 0
-                ? build_documents(l, parser, list)
-                : sw_err_set(l->err, -ENOMEM, "%s: out of memory", l->file);
+    struct fy_parser *parser = sw_allocated(fy_parser_create(&cfg));
+    int r;
 
+    if (fy_parser_set_string(parser, text, strlen(text)) != 0)
+        sw_out_of_memory();
+    r = build_documents(l, parser, list);
     if (r == 0)
         r = report(l->file, text, diag, l->err);
     if (r == 0 && fy_parser_get_stream_error(parser))
         r = fail(l, NULL, "syntax error");
-    if (parser != NULL)
-        fy_parser_destroy(parser);
+    fy_parser_destroy(parser);
     return r;
 }
 

@@ -21,8 +21,8 @@ static bool add_chunk(struct sw_tmpl_arena *a, size_t len)
 {
     size_t usual = SW_MIN(a->used_bytes + CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
     size_t cap = SW_MAX(len, usual);
-    struct sw_tmpl_chunk *c =
-        a->allocator != NULL ? a->allocator->alloc(sizeof(*c) + cap) : sw_malloc(sizeof(*c) + cap);
+    struct sw_tmpl_chunk *c = a->allocator != NULL ? a->allocator->alloc(sizeof(*c) + cap)
+                                                   : sw_try_malloc(sizeof(*c) + cap);
 
     if (c == NULL)
         return false;

@@ -200,7 +200,6 @@ int sw_template_expand(const char *text, const struct sw_template *t, char **out
                        struct sw_err *err)
 {
     SW_CLEANUP(sw_template_result_fini) struct sw_template_result result = { 0 };
-    char *copy;
 
     if (strstr(text, "{{") != NULL) {
         if (fill_field(text, t, &result, err) < 0)
@@ -209,10 +208,7 @@ int sw_template_expand(const char *text, const struct sw_template *t, char **out
             return SW_TEMPLATE_UNKNOWN;
         text = result.text.bytes;
     }
-    copy = sw_strdup(text);
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    *out = copy;
+    *out = sw_strdup(text);
     return 0;
 }
 

@@ -193,14 +193,16 @@ static void failed_allocation_is_reported(void **state)
     struct sw_err err;
     char *got = NULL;
     int r = -ENOMEM;
+    unsigned nth;
 
     (void)state;
     test_heap_init(&heap);
-    for (unsigned nth = 1; r == -ENOMEM; nth++) {
+    for (nth = 1; r == -ENOMEM; nth++) {
         test_heap_fail_nth(&heap, nth);
         r = sw_template_expand(text, &task, &got, &err);
     }
     assert_int_equal(r, 0);
+    assert_true(nth > 2);
     assert_int_equal(strlen(got), 9000);
     sw_free(got);
     test_heap_check(&heap);
