@@ -21,11 +21,12 @@ struct cdi_registry; /* the devices of all files; opaque */
 
 /** cdi_load() - read the .json and .yaml files in @dirs. A missing directory is skipped, and an
  * invalid file is reported by cdi_warnings(). @out: returned; release with cdi_free().
- * Return: 0; -ENOMEM. */
+ * Return: 0; -ENOMEM if a file does not fit in memory. */
 int cdi_load(struct cdi_registry **out, const struct cdi_dirs *dirs, struct sw_err *err);
 void cdi_free(struct cdi_registry *r);
 /** cdi_add() - add the devices of one file. It is JSON if @path ends in ".json", otherwise YAML.
- * Return: 0; SW_E_INVALID; -ENOMEM. */
+ * @path must be valid UTF-8.
+ * Return: 0; SW_E_INVALID. */
 int cdi_add(struct cdi_registry *r, const char *path, const char *text, size_t len,
             struct sw_err *err);
 
@@ -46,7 +47,7 @@ struct cdi_gpu_request {    /* docker run --gpus */
 };
 #define CDI_NO_GPUS 1
 /** cdi_select_gpus() - append the qualified names that @request stands for to @out. Return: 0;
- * CDI_NO_GPUS if no file has devices of the class "gpu" from that vendor; SW_E_INVALID; -ENOMEM. */
+ * CDI_NO_GPUS if no file has devices of the class "gpu" from that vendor; SW_E_INVALID. */
 int cdi_select_gpus(const struct cdi_registry *r, const struct cdi_gpu_request *request,
                     struct sw_strs *out, struct sw_err *err);
 
@@ -71,7 +72,7 @@ struct cdi_edits { /* {0}: none */
  * @out: zeroed by the caller; release with cdi_edits_fini(), also on failure. It does not refer to @r
  *
  * Return: 0; SW_E_INVALID for an unknown device or an invalid edit; SW_E_UNSUPPORTED, naming the
- * edit; -ENOMEM.
+ * edit.
  */
 int cdi_resolve(const struct cdi_registry *r, char *const *names, size_t n, struct cdi_edits *out,
                 struct sw_err *err);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/cdi/discover.h"
 
-#include <errno.h>
 #include <stdatomic.h>
 
 #include "common/base/alloc.h"
@@ -57,8 +56,6 @@ static int discover(void *data, struct sw_err *err)
     for (size_t i = 0; i < warnings->n; i++)
         sw_strs_add(&d->warnings, warnings->v[i]);
     cdi_free(registry);
-    if (sw_strs_failed(&d->names) || sw_strs_failed(&d->warnings))
-        return sw_err_set(err, -ENOMEM, WHAT ": out of memory");
     return 0;
 }
 
@@ -78,13 +75,9 @@ int cdi_discover(struct sw_work **out, struct uv_loop_s *loop, const struct cdi_
     };
     int r;
 
-    if (d == NULL)
-        return sw_err_set(err, -ENOMEM, WHAT ": out of memory");
     for (size_t i = 0; i < dirs->n; i++)
         sw_strs_add(&d->dirs, dirs->paths[i]);
-    if (sw_strs_failed(&d->dirs))
-        r = sw_err_set(err, -ENOMEM, WHAT ": out of memory");
-    else if (readers_are_blocked())
+    if (readers_are_blocked())
         r = sw_err_set(err, SW_E_UNAVAILABLE, WHAT ": a file system is not responding");
     else
         r = sw_work_start(out, loop, &job, err);

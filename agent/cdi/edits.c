@@ -2,7 +2,6 @@
  * edits.c - translates the "containerEdits" of CDI devices into the types of agent/sandbox.
  *
  * A later device node or mount replaces an earlier one with the same path in the container. */
-#include <errno.h>
 #include <string.h>
 #include <sys/mount.h>
 
@@ -12,11 +11,6 @@
 #include "common/base/parse.h"
 
 #define ENTRIES_MAX 1024 /* device nodes, mounts or hooks of one container */
-
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "out of memory");
-}
 
 static int invalid(const char *member, struct sw_err *err)
 {
@@ -35,11 +29,11 @@ static bool is_absent(const json_t *v)
     return v == NULL || json_is_null(v);
 }
 
-/* @block: owned. Return: @block; NULL if memory ran out, which cdi_resolve() reports. */
+/* @block: owned. Return: @block. */
 static void *keep(struct cdi_edits *e, void *block)
 {
     sw_strs_take(&e->owned, block);
-    return sw_strs_failed(&e->owned) ? NULL : block;
+    return block;
 }
 
 /* Leaves *@out unchanged if the member is absent or empty. */
@@ -53,7 +47,7 @@ static int read_text(struct cdi_edits *e, const json_t *o, const char *member, c
     if (json_string_length(v) == 0)
         return 0;
     *out = keep(e, sw_strdup(json_string_value(v)));
-    return *out != NULL ? 0 : no_memory(err);
+    return 0;
 }
 
 static int read_path(struct cdi_edits *e, const json_t *o, const char *member, const char **out,
@@ -101,8 +95,6 @@ static int read_texts(struct cdi_edits *e, const json_t *o, const char *member,
     const json_t *v = json_object_get(o, member);
     const char **list = keep(e, sw_calloc(json_array_size(v) + 1, sizeof(*list)));
 
-    if (list == NULL)
-        return no_memory(err);
     if (!is_absent(v) && !json_is_array(v))
         return invalid(member, err);
     for (size_t i = 0; i < json_array_size(v); i++) {
@@ -113,19 +105,16 @@ static int read_texts(struct cdi_edits *e, const json_t *o, const char *member,
         list[i] = keep(e, sw_strdup(text));
     }
     *out = list;
-    return sw_strs_failed(&e->owned) ? no_memory(err) : 0;
+    return 0;
 }
 
 /* Return: @array, reallocated for one more element; NULL with @err. */
 static void *grow(void *array, size_t n, size_t size, struct sw_err *err)
 {
-    void *grown = n < ENTRIES_MAX ? sw_realloc(array, (n + 1) * size) : NULL;
-
-    if (n >= ENTRIES_MAX)
-        (void)sw_err_set(err, SW_E_INVALID, "more than %d edits of one kind", ENTRIES_MAX);
-    else if (grown == NULL)
-        (void)no_memory(err);
-    return grown;
+    if (n < ENTRIES_MAX)
+        return sw_realloc(array, (n + 1) * size);
+    (void)sw_err_set(err, SW_E_INVALID, "more than %d edits of one kind", ENTRIES_MAX);
+    return NULL;
 }
 
 /* ---- the kinds of edit ---- */
@@ -339,7 +328,7 @@ int cdi_resolve(const struct cdi_registry *r, char *const *names, size_t n, stru
                 return sw_err_wrap(err, "CDI device %s in %s", names[i],
                                    json_string_value(json_object_get(entry, "path")));
     }
-    return sw_strs_failed(&out->env) || sw_strs_failed(&out->groups) ? no_memory(err) : 0;
+    return 0;
 }
 
 void cdi_device_nodes(const struct cdi_registry *r, const char *name, struct sw_strs *out)

@@ -2,7 +2,6 @@
  * gpus.c - translates docker run --gpus into CDI devices of the class "gpu".
  *
  * Source: moby daemon/devices_nvidia_linux.go and devices_amd_linux.go. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/cdi/priv.h"
@@ -54,11 +53,9 @@ int cdi_select_gpus(const struct cdi_registry *r, const struct cdi_gpu_request *
     gpu = request->driver[0] == '\0' ? first_gpu(&names, "nvidia") : NULL;
     if (gpu == NULL)
         gpu = first_gpu(&names, request->driver);
-    if (gpu == NULL && !sw_strs_failed(&names))
+    if (gpu == NULL)
         return CDI_NO_GPUS;
-    prefix = gpu != NULL ? sw_strndup(gpu, strcspn(gpu, "=") + 1) : NULL;
-    if (prefix == NULL || sw_strs_failed(&names))
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    prefix = sw_strndup(gpu, strcspn(gpu, "=") + 1);
     if (request->count > (int64_t)names.n)
         return sw_err_set(err, SW_E_INVALID, "this node has fewer than %lld GPUs",
                           (long long)request->count);
@@ -71,7 +68,7 @@ int cdi_select_gpus(const struct cdi_registry *r, const struct cdi_gpu_request *
 
         sw_strs_take(out, sw_asprintf("%s%s", strchr(id, '=') != NULL ? "" : prefix, id));
     }
-    return sw_strs_failed(out) ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    return 0;
 }
 
 const char *cdi_find_gpu(const struct cdi_registry *r, const char *name)

@@ -19,7 +19,7 @@ struct cdi_registry {
 void cdi_check_keys(json_t *file, const char *path, struct sw_strs *warnings);
 
 /** cdi_yaml_load() - parse one YAML document. Every scalar other than null becomes a string.
- * @out: returned; release with json_decref(). Return: 0; SW_E_INVALID, also for aliases; -ENOMEM. */
+ * @out: returned; release with json_decref(). Return: 0; SW_E_INVALID, also for aliases. */
 int cdi_yaml_load(json_t **out, const char *text, size_t len, struct sw_err *err);
 
 #endif

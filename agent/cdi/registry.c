@@ -64,20 +64,20 @@ static void warn_skipped(struct cdi_registry *r, char *text)
         r->skipped = text;
 }
 
-static int add_device(struct cdi_registry *r, const char *path, json_t *file, json_t *device)
+static void add_device(struct cdi_registry *r, const char *path, json_t *file, json_t *device)
 {
     SW_CLEANUP(sw_free_ptr)
     char *name =
         sw_asprintf("%s=%s", json_string_value(json_object_get(file, "kind")), name_of(device));
-    json_t *earlier = name != NULL ? json_object_get(r->devices, name) : NULL;
+    json_t *earlier = json_object_get(r->devices, name);
     const char *other = json_string_value(json_object_get(earlier, "path"));
 
     if (other != NULL && is_same_directory(other, path)) {
         warn_skipped(r, sw_asprintf("conflicting device %s in %s and %s", name, other, path));
         (void)json_object_del(earlier, "device");
-        return 0;
+        return;
     }
-    return json_object_set_new(
+    (void)json_object_set_new(
         r->devices, name, json_pack("{s:s,s:O,s:O}", "path", path, "file", file, "device", device));
 }
 
@@ -100,8 +100,7 @@ int cdi_add(struct cdi_registry *r, const char *path, const char *text, size_t l
         return err->code;
     json_array_foreach(json_object_get(file, "devices"), i, device)
     {
-        if (add_device(r, path, file, device) < 0)
-            return sw_err_set(err, -ENOMEM, "out of memory");
+        add_device(r, path, file, device);
     }
     return 0;
 }
@@ -114,8 +113,6 @@ static int add_file(struct cdi_registry *r, const char *dir, const char *name, s
     struct stat st;
     int result;
 
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "read the CDI files");
     if (stat(path, &st) < 0 || !S_ISREG(st.st_mode)) /* reading a FIFO would block */
         return 0;
     if (has_suffix(name, ".yml")) /* Docker does not read it either */
@@ -159,8 +156,7 @@ int cdi_load(struct cdi_registry **out, const struct cdi_dirs *dirs, struct sw_e
     struct cdi_registry *r = sw_calloc(1, sizeof(*r));
     int result = 0;
 
-    if (r == NULL || (r->devices = json_object()) == NULL)
-        result = sw_err_set(err, -ENOMEM, "read the CDI files");
+    r->devices = json_object();
     for (size_t i = 0; result == 0 && i < dirs->n; i++)
         result = add_directory(r, dirs->paths[i], err);
     if (result < 0)
@@ -186,8 +182,8 @@ void cdi_names(const struct cdi_registry *r, struct sw_strs *out)
 
     json_object_foreach(r->devices, name, entry)
     {
-        if (json_object_get(entry, "device") != NULL && sw_strs_insert(out, name) < 0)
-            out->failed = true;
+        if (json_object_get(entry, "device") != NULL)
+            sw_strs_insert(out, name);
     }
 }
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * yaml.c - converts a YAML document to JSON values. It reads the parser's events and not its
  * document tree, so that the depth is limited before anything recurses. */
-#include <errno.h>
 #include <libfyaml.h>
 #include <string.h>
 
@@ -26,7 +25,7 @@ static void discard_message(struct fy_diag *diag, void *user, const char *text, 
     (void)len;
 }
 
-/* Return: NULL if the text is not UTF-8 or memory runs out. */
+/* Return: NULL if the text is not UTF-8. */
 static json_t *scalar(struct fy_token *token)
 {
     size_t len = 0;
@@ -43,23 +42,22 @@ static json_t *scalar(struct fy_token *token)
 static int add(struct builder *b, json_t *value, struct sw_err *err)
 {
     json_t *parent = b->depth > 0 ? b->open[b->depth - 1] : NULL;
-    int r = 0;
 
     if (value == NULL)
         return sw_err_set(err, SW_E_INVALID, "invalid YAML value");
     if (parent == NULL) {
         b->root = value;
     } else if (json_is_array(parent)) {
-        r = json_array_append_new(parent, value);
+        (void)json_array_append_new(parent, value);
     } else if (b->key == NULL) {
         b->key = value;
         if (!json_is_string(value))
             return sw_err_set(err, SW_E_INVALID, "a YAML key is not a string");
     } else {
-        r = json_object_set_new(parent, json_string_value(b->key), value);
+        (void)json_object_set_new(parent, json_string_value(b->key), value);
         json_decref(sw_steal(b->key));
     }
-    return r < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    return 0;
 }
 
 static int begin(struct builder *b, json_t *collection, struct sw_err *err)
@@ -116,27 +114,23 @@ int cdi_yaml_load(json_t **out, const char *text, size_t len, struct sw_err *err
     /* libfyaml 0.7 needs a final line break */
     SW_CLEANUP(sw_free_ptr) char *whole = sw_asprintf("%.*s\n", (int)len, text);
     struct fy_parse_cfg cfg = { .flags = FYPCF_QUIET };
-    struct fy_parser *parser = NULL;
+    struct fy_parser *parser;
     struct fy_diag_cfg diag;
     struct builder b = { 0 };
     int r;
 
-    if (whole != NULL && check_text(whole, err) < 0)
+    if (check_text(whole, err) < 0)
         return err->code;
     fy_diag_cfg_default(&diag);
     diag.fp = NULL;
     diag.output_fn = discard_message;
-    cfg.diag = whole != NULL ? fy_diag_create(&diag) : NULL;
-    if (cfg.diag != NULL)
-        parser = fy_parser_create(&cfg);
-    if (parser == NULL || fy_parser_set_string(parser, whole, strlen(whole)) != 0)
-        r = sw_err_set(err, -ENOMEM, "out of memory");
-    else
-        r = parse(parser, &b, err);
-    if (parser != NULL)
-        fy_parser_destroy(parser);
-    if (cfg.diag != NULL)
-        fy_diag_destroy(cfg.diag);
+    cfg.diag = sw_allocated(fy_diag_create(&diag));
+    parser = sw_allocated(fy_parser_create(&cfg));
+    if (fy_parser_set_string(parser, whole, strlen(whole)) != 0)
+        sw_out_of_memory();
+    r = parse(parser, &b, err);
+    fy_parser_destroy(parser);
+    fy_diag_destroy(cfg.diag);
     json_decref(b.key);
     if (r == 0)
         *out = b.root;
