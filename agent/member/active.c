@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * active.c - the node while it is in a swarm: passes the leader's session messages to the other
  * modules, and serves other nodes on the peer port (7946). */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/member/address.h"
@@ -31,12 +30,8 @@ static void save_managers(struct member *m)
     for (size_t i = 0; i < m->node->n_managers; i++)
         sw_free(m->node->managers[i]);
     m->node->n_managers = 0;
-    for (size_t i = 0; i < n; i++) {
-        char *copy = sw_strdup(managers[i]);
-
-        if (copy == NULL || pb_add(&m->node->n_managers, &m->node->managers, copy) < 0)
-            sw_free(copy);
-    }
+    for (size_t i = 0; i < n; i++)
+        pb_add(&m->node->n_managers, &m->node->managers, sw_strdup(managers[i]));
     if (member_files_save(&m->files, m->identity, m->node, &err) < 0)
         log_error("%s", err.msg);
 }
@@ -71,10 +66,6 @@ static void retain_networks_of(struct member *m, const Swarm__V1__SessionDown *d
 {
     SW_CLEANUP(sw_free_ptr) uint64_t *keys = sw_calloc(down->n_networks + 1, sizeof(*keys));
 
-    if (keys == NULL) {
-        log_error("cannot remove stale networks: out of memory");
-        return;
-    }
     for (size_t i = 0; i < down->n_networks; i++)
         keys[i] = down->networks[i]->key;
     net_retain_networks(m->with.net, keys, down->n_networks);

@@ -236,16 +236,16 @@ int address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body, struct sw_er
 }
 
 /* Clients send "0.0.0.0:2377" unless told otherwise, and dockerd then listens on both families. */
-static int widen_listen(Swarm__V1__NodeFile *n, struct sw_err *err)
+static void widen_listen(Swarm__V1__NodeFile *n)
 {
     char host[256];
     char text[300];
 
     address_host(n->listen_addr, host, sizeof(host));
     if (strcmp(host, "0.0.0.0") != 0)
-        return 0;
+        return;
     address_join(address_any(n), address_listen_port(n), text, sizeof(text));
-    return pb_set_string(&n->listen_addr, text) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+    pb_set_string(&n->listen_addr, text);
 }
 
 static int remember_interface(Swarm__V1__NodeFile *n, struct sw_err *err)
@@ -304,7 +304,8 @@ int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err 
     if (pb_set_string(&n->data_addr, host) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     avoid_dockerd_ports(n, port != 0);
-    if (widen_listen(n, err) < 0 || remember_interface(n, err) < 0 ||
+    widen_listen(n);
+    if (remember_interface(n, err) < 0 ||
         address_port_is_free(host, (uint16_t)n->data_port, true, err) < 0 ||
         address_port_is_free(address_any(n), address_peer_port(n), false, err) < 0)
         return err->code;
@@ -383,7 +384,8 @@ int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
     if (pb_set_string(&n->advertise_addr, addr) < 0 || replace_host(&n->data_addr, old, new) < 0 ||
         replace_host(&n->listen_addr, old, new) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    return widen_listen(n, err) < 0 ? err->code : remember_interface(n, err);
+    widen_listen(n);
+    return remember_interface(n, err);
 }
 
 const char *address_to_dial(const Swarm__V1__NodeFile *n, const char *address)

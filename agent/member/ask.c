@@ -130,8 +130,6 @@ int ask_start(struct ask **out, const struct ask_options *o, struct sw_err *err)
 {
     struct ask *k = sw_calloc(1, sizeof(*k));
 
-    if (k == NULL)
-        return sw_err_set(err, -ENOMEM, "ask the managers");
     k->o = *o;
     k->o.msg = NULL;
     k->identity = sw_identity_ref(o->identity);

@@ -29,14 +29,12 @@ int bootstrap_availability(const json_t *body, Swarm__V1__NodeAvailability *out,
 }
 
 /* The specification is passed on as JSON, because only the manager can validate it. */
-static int fill_spec(const json_t *spec, Swarm__V1__Bootstrap *b, struct sw_err *err)
+static void fill_spec(const json_t *spec, Swarm__V1__Bootstrap *b)
 {
-    char *text = spec != NULL ? json_dumps(spec, JSON_COMPACT) : NULL;
-    int r = text != NULL ? pb_set_string(&b->spec_json, text) : 0;
+    char *text = sw_allocated(json_dumps(spec, JSON_COMPACT | JSON_ENCODE_ANY));
 
+    pb_set_string(&b->spec_json, text);
     free(text);
-    return r < 0 || (spec != NULL && text == NULL) ? sw_err_set(err, -ENOMEM, "make the cluster")
-                                                   : 0;
 }
 
 static int fill_pools(const json_t *pools, Swarm__V1__Bootstrap *b, struct sw_err *err)
@@ -62,10 +60,7 @@ static int fill_pools(const json_t *pools, Swarm__V1__Bootstrap *b, struct sw_er
             continue;
         }
         more = pb_new(&swarm__v1__subnet__descriptor);
-        if (more == NULL || pb_add(&b->n_more_pools, &b->more_pools, more) < 0) {
-            pb_free(more);
-            return sw_err_set(err, -ENOMEM, "make the cluster");
-        }
+        pb_add(&b->n_more_pools, &b->more_pools, more);
         more->addr = addr;
         more->len = len;
     }
@@ -89,9 +84,8 @@ int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_ke
                           (long long)subnet);
     b->subnet_len = (uint32_t)subnet;
     b->data_path_port = m->node->data_port;
-    r = fill_spec(spec, b, err);
-    if (r < 0)
-        return r;
+    if (spec != NULL)
+        fill_spec(spec, b);
     b->description = describe_node(m);
     if (b->description == NULL ||
         pb_set_bytes(&b->root_record, root->root.record, root->root.record_len) < 0 ||

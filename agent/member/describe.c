@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * describe.c - build the NodeDescription that this node reports to the managers: resources,
  * addresses, labels, plugins, images and volumes. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/sysinfo.h>
@@ -32,46 +31,36 @@ static size_t size_of(const Swarm__V1__NodeDescription *d)
     return protobuf_c_message_get_packed_size(&d->base);
 }
 
-static int add_plugin(Swarm__V1__NodeDescription *d, const char *type, const char *name)
+static void add_plugin(Swarm__V1__NodeDescription *d, const char *type, const char *name)
 {
     Swarm__V1__Plugin *p = pb_new(&swarm__v1__plugin__descriptor);
 
-    if (p == NULL || pb_set_string(&p->type, type) < 0 || pb_set_string(&p->name, name) < 0 ||
-        pb_add(&d->n_plugins, &d->plugins, p) < 0) {
-        pb_free(p);
-        return -ENOMEM;
-    }
-    return 0;
+    pb_set_string(&p->type, type);
+    pb_set_string(&p->name, name);
+    pb_add(&d->n_plugins, &d->plugins, p);
 }
 
-static int add_image(Swarm__V1__NodeDescription *d, const char *name)
+static void add_image(Swarm__V1__NodeDescription *d, const char *name)
 {
-    char *copy = sw_strdup(name);
-
-    if (copy != NULL && pb_add(&d->n_images, &d->images, copy) == 0)
-        return 0;
-    sw_free(copy);
-    return -ENOMEM;
+    pb_add(&d->n_images, &d->images, sw_strdup(name));
 }
 
 /* Report each image by its tags and by its digests. Services refer to an image, tagged or not, by
  * the digest of its manifest or of an index that contains it. */
-static int add_images(const struct member *m, Swarm__V1__NodeDescription *d)
+static void add_images(const struct member *m, Swarm__V1__NodeDescription *d)
 {
     for (size_t i = 0; i < image_count(m->with.images); i++) {
         const struct image *img = image_at(m->with.images, i);
-        int r = add_image(d, img->manifest);
 
-        for (size_t k = 0; r == 0 && k < img->names.n; k++)
-            r = add_image(d, img->names.v[k]);
-        for (size_t k = 0; r == 0 && k < img->digests.n; k++) {
+        add_image(d, img->manifest);
+        for (size_t k = 0; k < img->names.n; k++)
+            add_image(d, img->names.v[k]);
+        for (size_t k = 0; k < img->digests.n; k++) {
             const char *at = strchr(img->digests.v[k], '@');
 
             if (at != NULL && strcmp(at + 1, img->manifest) != 0)
-                r = add_image(d, at + 1);
+                add_image(d, at + 1);
         }
-        if (r < 0)
-            return r;
     }
     if (size_of(d) > DESCRIPTION_BYTES_MAX) /* the leader drops the end of the list */
         problem_set("image-list", 0, PROBLEM_WARNING,
@@ -79,7 +68,6 @@ static int add_images(const struct member *m, Swarm__V1__NodeDescription *d)
                     "its oldest ones: remove some, for example with \"swarm image prune --all\"");
     else
         problem_clear("image-list", 0);
-    return 0;
 }
 
 static bool is_anonymous(const struct volume *v)
@@ -93,7 +81,7 @@ static bool is_anonymous(const struct volume *v)
 
 /* The scheduler places a task on the node that has its named volume. If a volume does not fit in
  * the list, the scheduler still finds it through the node on which the task last ran. */
-static int add_volumes(const struct member *m, Swarm__V1__NodeDescription *d)
+static void add_volumes(const struct member *m, Swarm__V1__NodeDescription *d)
 {
     size_t bytes = size_of(d);
     size_t limit = SW_MIN(bytes + VOLUMES_BYTES, (size_t)DESCRIPTION_BYTES_MAX);
@@ -110,11 +98,8 @@ static int add_volumes(const struct member *m, Swarm__V1__NodeDescription *d)
         if (bytes > limit)
             continue;
         entry = pb_new(&swarm__v1__node_volume__descriptor);
-        if (entry == NULL || pb_set_string(&entry->name, v->name) < 0 ||
-            pb_add(&d->n_volumes, &d->volumes, entry) < 0) {
-            pb_free(entry);
-            return -ENOMEM;
-        }
+        pb_set_string(&entry->name, v->name);
+        pb_add(&d->n_volumes, &d->volumes, entry);
         entry->mounted = v->record->n_options > 0;
     }
     if (named > d->n_volumes)
@@ -124,38 +109,29 @@ static int add_volumes(const struct member *m, Swarm__V1__NodeDescription *d)
                     d->n_volumes, named);
     else
         problem_clear("volume-list", 0);
-    return 0;
 }
 
 /* The scheduler places a task only on nodes that have its log driver. */
-static int add_log_drivers(Swarm__V1__NodeDescription *d)
+static void add_log_drivers(Swarm__V1__NodeDescription *d)
 {
-    int r = 0;
-
-    for (const char *const *name = sw_log_drivers; r == 0 && *name != NULL; name++)
-        r = add_plugin(d, "Log", *name);
-    return r;
+    for (const char *const *name = sw_log_drivers; *name != NULL; name++)
+        add_plugin(d, "Log", *name);
 }
 
-static int add_labels(const struct member *m, Swarm__V1__NodeDescription *d)
+static void add_labels(const struct member *m, Swarm__V1__NodeDescription *d)
 {
     for (size_t i = 0; i < m->o.n_labels; i++) {
         const char *text = m->o.labels[i];
         size_t n = strcspn(text, "=");
         Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
 
-        if (l == NULL || pb_set_string(&l->key, text) < 0 ||
-            pb_set_string(&l->value, text + n + 1) < 0 ||
-            pb_add(&d->n_engine_labels, &d->engine_labels, l) < 0) {
-            pb_free(l);
-            return -ENOMEM;
-        }
-        l->key[n] = '\0';
+        l->key = sw_strndup(text, n);
+        pb_set_string(&l->value, text + n + 1);
+        pb_add(&d->n_engine_labels, &d->engine_labels, l);
     }
-    return 0;
 }
 
-static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
+static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
 {
     const Swarm__V1__NodeFile *node = m->node != NULL ? m->node : m->member_request.entering;
     struct sysinfo si;
@@ -166,8 +142,6 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     (void)sysinfo(&si);
     (void)uname(&un);
     d->resources = pb_clone(worker_resources(m->with.worker));
-    if (d->resources == NULL)
-        return -ENOMEM;
     d->resources->nano_cpus = (int64_t)get_nprocs() * SW_NS_PER_S;
     d->resources->memory_bytes = (int64_t)si.totalram * si.mem_unit;
     d->data_workers = net_data_workers(m->with.net);
@@ -179,34 +153,37 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         address_host(node->advertise_addr, host, sizeof(host));
         address_join(host, address_peer_port(node), peer, sizeof(peer));
         d->data_port = node->data_port;
-        if (pb_set_string(&d->data_addr, node->data_addr[0] != '\0' ? node->data_addr : host) < 0)
-            return -ENOMEM;
+        pb_set_string(&d->data_addr, node->data_addr[0] != '\0' ? node->data_addr : host);
     }
-    if (pb_set_string(&d->hostname, m->o.hostname) < 0 || pb_set_string(&d->os, "linux") < 0 ||
-        pb_set_string(&d->arch, un.machine) < 0 || pb_set_string(&d->kernel, un.release) < 0 ||
-        pb_set_string(&d->engine_version, sw_version) < 0 ||
-        pb_set_string(&d->peer_addr, peer) < 0 || add_log_drivers(d) < 0 ||
-        add_plugin(d, "Network", "overlay") < 0 || add_plugin(d, "Network", "bridge") < 0 ||
-        add_plugin(d, "Network", "host") < 0 || add_plugin(d, "Volume", "local") < 0 ||
-        add_labels(m, d) < 0 || host_routes_describe(d) < 0)
-        return -ENOMEM;
+    pb_set_string(&d->hostname, m->o.hostname);
+    pb_set_string(&d->os, "linux");
+    pb_set_string(&d->arch, un.machine);
+    pb_set_string(&d->kernel, un.release);
+    pb_set_string(&d->engine_version, sw_version);
+    pb_set_string(&d->peer_addr, peer);
+    add_log_drivers(d);
+    add_plugin(d, "Network", "overlay");
+    add_plugin(d, "Network", "bridge");
+    add_plugin(d, "Network", "host");
+    add_plugin(d, "Volume", "local");
+    add_labels(m, d);
+    (void)host_routes_describe(d); /* unknown routes must not keep the node from joining */
     net_standalone_endpoints(m->with.net, d);
     problem_describe(d);
-    if (m->o.metrics_addr != NULL && pb_set_string(&d->metrics_addr, m->o.metrics_addr) < 0)
-        return -ENOMEM;
-    if (m->identity != NULL && pb_set_bytes(&d->trust_root, m->identity->roots[0].record,
-                                            m->identity->roots[0].record_len) < 0)
-        return -ENOMEM;
-    return add_volumes(m, d) < 0 ? -ENOMEM : add_images(m, d); /* these get the room that is left */
+    if (m->o.metrics_addr != NULL)
+        pb_set_string(&d->metrics_addr, m->o.metrics_addr);
+    if (m->identity != NULL)
+        pb_set_bytes(&d->trust_root, m->identity->roots[0].record,
+                     m->identity->roots[0].record_len);
+    /* These get the room that is left. */
+    add_volumes(m, d);
+    add_images(m, d);
 }
 
 Swarm__V1__NodeDescription *describe_node(void *arg)
 {
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
 
-    if (d != NULL && fill_description(arg, d) < 0) {
-        pb_free(d);
-        return NULL;
-    }
+    fill_description(arg, d);
     return d;
 }

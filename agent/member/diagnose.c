@@ -58,8 +58,6 @@ static int start(struct member *m, const Swarm__V1__DiagnoseRequest *request,
                   sw_version, "Time", (json_int_t)sw_now_ns(), "Swarm", swarm_json(m));
     const struct diagnosis_options o = { m->o.loop, m->with.net, request, facts, done, arg };
 
-    if (facts == NULL)
-        return sw_err_set(err, -ENOMEM, "diagnose the node");
     return diagnosis_start(out, &o, err);
 }
 
@@ -102,7 +100,7 @@ static void on_diagnosed(void *arg, json_t *facts)
     size_t len = json_dumpb(facts, NULL, 0, JSON_COMPACT);
     struct sw_err err;
 
-    text = len > 0 ? sw_malloc(len) : NULL;
+    text = len > 0 ? sw_try_malloc(len) : NULL;
     if (text == NULL || json_dumpb(facts, text, len, JSON_COMPACT) != len) {
         (void)sw_err_set(&err, -ENOMEM, "diagnose the node");
         sw_rpc_stream_fail(c->stream, &err);
@@ -132,8 +130,6 @@ static int accept_call(struct member *m, struct sw_rpc_stream *s, const uint8_t 
     SW_CLEANUP(pb_free_ptr) Swarm__V1__DiagnoseRequest *request = NULL;
     SW_CLEANUP(sw_free_ptr) struct call *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "diagnose the node");
     c->stream = s;
     c->received_ns = sw_now_ns();
     if (pb_unpack(&swarm__v1__diagnose_request__descriptor, bytes, len, &request, err) < 0 ||

@@ -4,7 +4,6 @@
  * The manager process is replaced by one that makes itself the only Raft member
  * (manager/daemon/manager_force_new_cluster.c). The request is answered when this node has a
  * session with it. */
-#include <errno.h>
 
 #include "agent/member/address.h"
 #include "agent/member/files.h"
@@ -20,15 +19,11 @@
 static int only_this_manager(struct member *m, struct sw_err *err)
 {
     const char *const own[] = { m->node->advertise_addr };
-    char *copy = sw_strdup(own[0]);
 
     for (size_t i = 0; i < m->node->n_managers; i++)
         sw_free(m->node->managers[i]);
     m->node->n_managers = 0;
-    if (copy == NULL || pb_add(&m->node->n_managers, &m->node->managers, copy) < 0) {
-        sw_free(copy);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
+    pb_add(&m->node->n_managers, &m->node->managers, sw_strdup(own[0]));
     if (member_files_save(&m->files, m->identity, m->node, err) < 0)
         return err->code;
     return session_start(m->session, own, 1, err);

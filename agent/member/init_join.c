@@ -8,7 +8,6 @@
  *
  * If a join fails after the cluster has admitted the node, the files are removed again and the node
  * withdraws from the cluster (withdraw.c). */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -138,12 +137,9 @@ static void on_bootstrapped(void *arg, const Swarm__V1__ManagerLocalStatus *st,
 int enter_as_first(struct member *m, const json_t *body, struct sw_err *err)
 {
     char addr[300];
-    char *first;
     int r;
 
     m->node = pb_new(&swarm__v1__node_file__descriptor);
-    if (m->node == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     m->node->manager = true;
     r = address_fill_listen(m->node, body, err);
     if (r == 0)
@@ -151,10 +147,8 @@ int enter_as_first(struct member *m, const json_t *body, struct sw_err *err)
                          sizeof(addr), err);
     if (r < 0)
         return r;
-    first = sw_strdup(addr);
-    if (pb_set_string(&m->node->advertise_addr, addr) < 0 || first == NULL ||
-        pb_add(&m->node->n_managers, &m->node->managers, first) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
+    pb_set_string(&m->node->advertise_addr, addr);
+    pb_add(&m->node->n_managers, &m->node->managers, sw_strdup(addr));
     return address_fill_data(m->node, body, err);
 }
 
@@ -176,8 +170,7 @@ static int begin_init(struct member *m, const json_t *body, struct sw_err *err)
         r = promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__BOOTSTRAP, &setup, err);
     if (r == 0) {
         setup->bootstrap = pb_new(&swarm__v1__bootstrap__descriptor);
-        r = setup->bootstrap == NULL ? sw_err_set(err, -ENOMEM, "out of memory")
-                                     : bootstrap_fill(m, body, &root, setup->bootstrap, err);
+        r = bootstrap_fill(m, body, &root, setup->bootstrap, err);
     }
     sw_wipe(&root, sizeof(root));
     if (r < 0) {
@@ -219,7 +212,7 @@ static void on_raft_joined(void *arg, const Swarm__V1__ManagerLocalStatus *st,
     enter(m);
 }
 
-static int apply_join_reply(struct member *m, const Swarm__V1__JoinReply *reply, struct sw_err *err)
+static void apply_join_reply(struct member *m, const Swarm__V1__JoinReply *reply)
 {
     m->node = m->member_request.entering;
     m->member_request.entering = NULL;
@@ -228,15 +221,8 @@ static int apply_join_reply(struct member *m, const Swarm__V1__JoinReply *reply,
     if (reply->data_path_port != 0 && reply->data_path_port < UINT16_MAX)
         m->node->data_port = reply->data_path_port;
     m->node->manager = reply->role == SWARM__V1__NODE_ROLE__MANAGER;
-    for (size_t i = 0; i < reply->n_managers; i++) {
-        char *copy = sw_strdup(reply->managers[i]->addr);
-
-        if (copy == NULL || pb_add(&m->node->n_managers, &m->node->managers, copy) < 0) {
-            sw_free(copy);
-            return sw_err_set(err, -ENOMEM, "out of memory");
-        }
-    }
-    return 0;
+    for (size_t i = 0; i < reply->n_managers; i++)
+        pb_add(&m->node->n_managers, &m->node->managers, sw_strdup(reply->managers[i]->addr));
 }
 
 static int start_manager(struct member *m, const Swarm__V1__JoinReply *reply, struct sw_err *err)
@@ -244,17 +230,10 @@ static int start_manager(struct member *m, const Swarm__V1__JoinReply *reply, st
     Swarm__V1__ManagerSetup *setup;
     int r = promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__JOIN, &setup, err);
 
-    for (size_t i = 0; r == 0 && i < reply->n_managers; i++) {
-        void *copy = pb_clone(reply->managers[i]);
-
-        if (copy == NULL || pb_add(&setup->n_managers, &setup->managers, copy) < 0) {
-            pb_free(copy);
-            pb_free(setup);
-            return sw_err_set(err, -ENOMEM, "out of memory");
-        }
-    }
     if (r < 0)
         return r;
+    for (size_t i = 0; i < reply->n_managers; i++)
+        pb_add(&setup->n_managers, &setup->managers, pb_clone(reply->managers[i]));
     manager_process_end(m->manager, NULL);
     manager_process_start(m->manager, setup, on_raft_joined);
     return 0;
@@ -273,10 +252,9 @@ static void on_joined(void *arg, struct sw_identity *identity, const Swarm__V1__
         return;
     }
     renew_set_identity(m, identity);
-    r = apply_join_reply(m, reply, &local);
+    apply_join_reply(m, reply);
     /* Do everything that can fail before this node joins Raft and is needed for quorum. */
-    if (r == 0)
-        r = member_files_save(&m->files, m->identity, m->node, &local);
+    r = member_files_save(&m->files, m->identity, m->node, &local);
     if (r == 0)
         r = member_active_listen(m, &local);
     if (r == 0 && m->node->manager) {
@@ -303,9 +281,8 @@ static int fill_advertise(struct member *m, struct sw_err *err)
         known = address_for_remote(m->member_request.remotes[i], port, text, sizeof(text));
     if (!known && address_pick(NULL, port, text, sizeof(text), err) < 0)
         return err->code;
-    return pb_set_string(&m->member_request.entering->advertise_addr, text) < 0
-               ? sw_err_set(err, -ENOMEM, "out of memory")
-               : 0;
+    pb_set_string(&m->member_request.entering->advertise_addr, text);
+    return 0;
 }
 
 static void try_next(struct member *m, const struct sw_err *last)
@@ -338,17 +315,11 @@ static int read_remotes(struct member *m, const json_t *body, struct sw_err *err
     for (size_t i = 0; i < json_array_size(list); i++) {
         const char *s = json_string_value(json_array_get(list, i));
         char text[300];
-        char *copy;
 
         if (s == NULL || s[0] == '\0')
             continue;
         address_with_port(s, MEMBER_MANAGER_PORT, text, sizeof(text));
-        copy = sw_strdup(text);
-        if (copy == NULL ||
-            pb_add(&m->member_request.n_remotes, &m->member_request.remotes, copy) < 0) {
-            sw_free(copy);
-            return sw_err_set(err, -ENOMEM, "out of memory");
-        }
+        pb_add(&m->member_request.n_remotes, &m->member_request.remotes, sw_strdup(text));
     }
     if (m->member_request.n_remotes == 0)
         return sw_err_set(err, SW_E_INVALID, "at least 1 RemoteAddr is required to join");
@@ -365,9 +336,6 @@ static int begin_join(struct member *m, const json_t *body, struct sw_err *err)
     m->member_request.entering = pb_new(&swarm__v1__node_file__descriptor);
     m->member_request.request = pb_new(&swarm__v1__join_request__descriptor);
     m->member_request.token = sw_strdup(token != NULL ? token : "");
-    if (m->member_request.entering == NULL || m->member_request.request == NULL ||
-        m->member_request.token == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     r = read_remotes(m, body, err);
     if (r == 0)
         r = bootstrap_availability(body, &m->member_request.request->availability, err);
@@ -376,20 +344,16 @@ static int begin_join(struct member *m, const json_t *body, struct sw_err *err)
     if (r == 0 && wish != NULL && wish[0] != '\0') {
         r = address_pick(wish, address_listen_port(m->member_request.entering), addr, sizeof(addr),
                          err);
-        if (r == 0 && pb_set_string(&m->member_request.entering->advertise_addr, addr) < 0)
-            r = sw_err_set(err, -ENOMEM, "out of memory");
+        if (r == 0)
+            pb_set_string(&m->member_request.entering->advertise_addr, addr);
     }
     if (r == 0)
         r = fill_advertise(m, err);
     if (r == 0)
         r = address_fill_data(m->member_request.entering, body, err);
-    if (r == 0) {
-        m->member_request.request->description = describe_node(m);
-        if (m->member_request.request->description == NULL)
-            r = sw_err_set(err, -ENOMEM, "out of memory");
-    }
     if (r < 0)
         return r;
+    m->member_request.request->description = describe_node(m);
     (void)sw_err_set(err, SW_E_UNAVAILABLE, "no manager answered");
     try_next(m, err);
     return 0;

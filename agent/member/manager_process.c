@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/member/manager_process.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -506,8 +505,6 @@ int manager_process_new(struct manager_process **out, const struct manager_proce
 {
     struct manager_process *p = sw_calloc(1, sizeof(*p));
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "supervise the manager process");
     p->o = *o;
     p->exit_pidfd = -1;
     manager_unlock_init(p);

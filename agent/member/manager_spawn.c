@@ -50,7 +50,7 @@ static int prepare_dirs(const struct manager_process *p, struct sw_helper_option
 }
 
 /* Return: this process's environment with TUNABLES, unless it sets GLIBC_TUNABLES itself. Only the
- * array is returned; release it with sw_free(). NULL without memory. */
+ * array is returned; release it with sw_free(). */
 static const char **environment(void)
 {
     const char **env;
@@ -59,8 +59,6 @@ static const char **environment(void)
     while (environ[n] != NULL)
         n++;
     env = sw_calloc(n + 2, sizeof(*env));
-    if (env == NULL)
-        return NULL;
     memcpy(env, environ, n * sizeof(*env));
     if (getenv("GLIBC_TUNABLES") == NULL)
         env[n] = TUNABLES;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/member/member.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "agent/member/address.h"
@@ -72,8 +71,6 @@ int member_new(struct member **out, const struct member_options *o, struct sw_er
     struct member *m = sw_calloc(1, sizeof(*m));
     int r;
 
-    if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "load the swarm membership");
     m->o = *o;
     (void)snprintf(m->manager_socket, sizeof(m->manager_socket), "%s/manager/manager.sock",
                    o->run_dir);

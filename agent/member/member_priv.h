@@ -158,7 +158,7 @@ void member_request_clear(struct member *m); /* does not answer */
 
 /** describe_node() - implements session_options.describe; @arg is the member.
  *
- * Return: the description, to be released with pb_free(); NULL if out of memory. */
+ * Return: the description, to be released with pb_free(). */
 Swarm__V1__NodeDescription *describe_node(void *arg);
 
 /* ---- promote.c: promotion and demotion ---- */

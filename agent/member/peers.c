@@ -8,7 +8,6 @@
  * A manager whose key has been replaced is treated as unlisted rather than revoked, because it may
  * have been restored from a backup. This gives an attacker nothing: anyone who has a manager's old
  * state also has the root CA's key, until that is rotated. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/member/files.h"
@@ -90,18 +89,14 @@ static void disconnect_if_unlisted(struct sw_rpc_conn *conn, void *arg)
 void peers_set_revoked(struct member *m, const Swarm__V1__NodeList *list)
 {
     Swarm__V1__NodeList removed = SWARM__V1__NODE_LIST__INIT;
-    Swarm__V1__NodeList *copy;
     struct sw_err err;
 
     removed.n_removed = list->n_removed;
     removed.removed = list->removed;
     if (m->node->revoked != NULL ? pb_equal(&removed, m->node->revoked) : removed.n_removed == 0)
         return;
-    copy = pb_clone(&removed);
-    if (copy == NULL)
-        return; /* retried with the next node list */
     pb_free(m->node->revoked);
-    m->node->revoked = copy;
+    m->node->revoked = pb_clone(&removed);
     if (member_files_save(&m->files, m->identity, m->node, &err) < 0)
         log_error("%s", err.msg);
 }
@@ -115,17 +110,12 @@ static void clear(struct sw_map *entries)
     sw_map_fini(entries);
 }
 
-static int put(struct sw_map *entries, const Swarm__V1__NodeListEntry *e)
+static void put(struct sw_map *entries, const Swarm__V1__NodeListEntry *e)
 {
     void *old = sw_map_get(entries, key_of(&e->node_id));
-    void *copy = pb_clone(e);
 
-    if (copy == NULL || sw_map_put(entries, key_of(&e->node_id), copy) < 0) {
-        pb_free(copy);
-        return -ENOMEM;
-    }
+    sw_map_set(entries, key_of(&e->node_id), pb_clone(e));
     pb_free(old);
-    return 0;
 }
 
 int peers_on_node_list(void *arg, const Swarm__V1__TableUpdate *update)
@@ -139,10 +129,8 @@ int peers_on_node_list(void *arg, const Swarm__V1__TableUpdate *update)
     m->node_list_copying = update->more;
     for (size_t i = 0; i < update->n_unlisted; i++)
         pb_free(sw_map_del(entries, key_of(&update->unlisted[i])));
-    for (size_t i = 0; i < update->n_listed; i++) {
-        if (put(entries, update->listed[i]) < 0)
-            return -ENOMEM;
-    }
+    for (size_t i = 0; i < update->n_listed; i++)
+        put(entries, update->listed[i]);
     if (update->more)
         return 0;
     if (in_copy) {
@@ -168,7 +156,7 @@ void peers_set_node_list(struct member *m, const Swarm__V1__NodeList *node_list)
     copy.complete = true;
     copy.n_listed = node_list->n_nodes;
     copy.listed = node_list->nodes;
-    (void)peers_on_node_list(m, &copy); /* if out of memory, every node is treated as unlisted */
+    (void)peers_on_node_list(m, &copy);
 }
 
 void peers_forget(struct member *m)

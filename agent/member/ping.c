@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * ping.c - serves METHOD_PING_PEERS: has swarm-netd probe its peers, waits, and returns its report. */
-#include <errno.h>
 
 #include "agent/member/member_priv.h"
 #include "agent/net/net_paths.h"
@@ -63,11 +62,6 @@ void ping_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, voi
     struct member *m = arg;
     struct sw_err err;
 
-    if (p == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "ping the node's peers");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
     p->m = m;
     p->stream = s;
     if (pb_unpack(&swarm__v1__paths_request__descriptor, bytes, len, &p->request, &err) < 0 ||

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * promote.c - promotion and demotion: build the setup for swarm-manager, and start or end it when
  * the node's role changes. */
-#include <errno.h>
 #include <string.h>
 
 #include "agent/member/files.h"
@@ -14,22 +13,21 @@
 
 #define REJOIN_MS 3000 /* a manager that could not join is tried again */
 
+static void add_manager(Swarm__V1__ManagerSetup *s, const char *addr)
+{
+    Swarm__V1__ManagerPeer *p = pb_new(&swarm__v1__manager_peer__descriptor);
+
+    pb_set_string(&p->addr, addr);
+    pb_add(&s->n_managers, &s->managers, p);
+}
+
 /* Whom to ask when it turns out that it never joined. */
-static int add_managers(const struct member *m, Swarm__V1__ManagerSetup *s)
+static void add_managers(const struct member *m, Swarm__V1__ManagerSetup *s)
 {
     for (size_t i = 0; i < m->node->n_managers; i++) {
-        Swarm__V1__ManagerPeer *p;
-
-        if (strcmp(m->node->managers[i], m->node->advertise_addr) == 0)
-            continue;
-        p = pb_new(&swarm__v1__manager_peer__descriptor);
-        if (p == NULL || pb_set_string(&p->addr, m->node->managers[i]) < 0 ||
-            pb_add(&s->n_managers, &s->managers, p) < 0) {
-            pb_free(p);
-            return -ENOMEM;
-        }
+        if (strcmp(m->node->managers[i], m->node->advertise_addr) != 0)
+            add_manager(s, m->node->managers[i]);
     }
-    return 0;
 }
 
 int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
@@ -40,19 +38,18 @@ int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
     Swarm__V1__ManagerSetup *s = pb_new(&swarm__v1__manager_setup__descriptor);
     int r;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "set up the manager");
     s->mode = mode;
     s->feature_level = m->node->feature_level;
-    if (m->node->revoked != NULL && (s->revoked = pb_clone(m->node->revoked)) == NULL)
-        return sw_err_set(err, -ENOMEM, "set up the manager");
+    if (m->node->revoked != NULL)
+        s->revoked = pb_clone(m->node->revoked);
+    pb_set_string(&s->visualizer_addr, m->o.visualizer_addr);
+    pb_set_string(&s->listen_addr, m->node->listen_addr);
+    pb_set_string(&s->advertise_addr, m->node->advertise_addr);
+    if (mode == SWARM__V1__MANAGER_SETUP__MODE__OPEN)
+        add_managers(m, s);
     r = sw_identity_encode(m->identity, &id, err);
-    if (r == 0 && (pb_set_bytes(&s->identity, id.data, id.len) < 0 ||
-                   pb_set_string(&s->visualizer_addr, m->o.visualizer_addr) < 0 ||
-                   pb_set_string(&s->listen_addr, m->node->listen_addr) < 0 ||
-                   pb_set_string(&s->advertise_addr, m->node->advertise_addr) < 0 ||
-                   (mode == SWARM__V1__MANAGER_SETUP__MODE__OPEN && add_managers(m, s) < 0)))
-        r = sw_err_set(err, -ENOMEM, "set up the manager");
+    if (r == 0)
+        pb_set_bytes(&s->identity, id.data, id.len);
     if (id.data != NULL)
         sw_wipe(id.data, id.len);
     if (r == 0)
@@ -98,16 +95,8 @@ static int join_setup(struct member *m, Swarm__V1__ManagerSetup **out, struct sw
     size_t n = session_managers(m->session, &managers);
     int r = promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__JOIN, out, err);
 
-    for (size_t i = 0; r == 0 && i < n; i++) {
-        Swarm__V1__ManagerPeer *p = pb_new(&swarm__v1__manager_peer__descriptor);
-
-        if (p == NULL || pb_set_string(&p->addr, managers[i]) < 0 ||
-            pb_add(&(*out)->n_managers, &(*out)->managers, p) < 0) {
-            pb_free(p);
-            pb_free(*out);
-            return sw_err_set(err, -ENOMEM, "become a manager");
-        }
-    }
+    for (size_t i = 0; r == 0 && i < n; i++)
+        add_manager(*out, managers[i]);
     return r;
 }
 

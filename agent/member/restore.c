@@ -64,9 +64,8 @@ static int begin(struct member *m, const json_t *body, struct sw_err *err)
         promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__RESTORE, &setup, err) < 0)
         return err->code;
     path_of_copy(m, path);
-    if (pb_set_string(&setup->backup_path, path) < 0 ||
-        pb_set_bytes(&setup->backup_key, m->restore->key, sizeof(m->restore->key)) < 0)
-        return sw_err_set(err, -ENOMEM, "restore the backup");
+    pb_set_string(&setup->backup_path, path);
+    pb_set_bytes(&setup->backup_key, m->restore->key, sizeof(m->restore->key));
     enter_start_first(m, sw_steal(setup));
     return 0;
 }

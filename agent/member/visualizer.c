@@ -20,18 +20,13 @@ static int add_hosts(Swarm__V1__VisualizerSetup *s, const char *list, struct sw_
     for (const char *p = list + strspn(list, SEPARATORS); *p != '\0'; p += strspn(p, SEPARATORS)) {
         size_t len = *p == '*' ? 1 : strspn(p, NAME_CHARS);
         size_t port = p[len] == ':' ? 1 + strspn(p + len + 1, DIGITS) : 0;
-        char *name;
 
         if (len == 0 || len + port != strcspn(p, SEPARATORS))
             return sw_err_set(err, SW_E_INVALID,
                               "--visualizer-host \"%s\": give a name such as swarm.example.com, "
                               "or * for any",
                               list);
-        name = sw_asprintf("%.*s", (int)len, p);
-        if (name == NULL || pb_add(&s->n_hosts, &s->hosts, name) < 0) {
-            sw_free(name);
-            return sw_err_set(err, -ENOMEM, "set up the visualizer");
-        }
+        pb_add(&s->n_hosts, &s->hosts, sw_strndup(p, len));
         p += len + port;
     }
     return 0;
@@ -77,7 +72,8 @@ static int read_password(Swarm__V1__VisualizerSetup *s, const char *path, struct
     if (strlen(password) < VISUALIZER_PASSWORD_MIN || strlen(password) > VISUALIZER_PASSWORD_MAX)
         return sw_err_set(err, SW_E_INVALID, "the password must have %d to %d bytes",
                           VISUALIZER_PASSWORD_MIN, VISUALIZER_PASSWORD_MAX);
-    return pb_set_string(&s->password, password) < 0 ? sw_err_set(err, -ENOMEM, "read it") : 0;
+    pb_set_string(&s->password, password);
+    return 0;
 }
 
 int visualizer_setup_new(Swarm__V1__VisualizerSetup **out, const struct visualizer_options *o,
@@ -86,8 +82,6 @@ int visualizer_setup_new(Swarm__V1__VisualizerSetup **out, const struct visualiz
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__VisualizerSetup *s = pb_new(&swarm__v1__visualizer_setup__descriptor);
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "set up the visualizer");
     s->output = o->output;
     for (size_t i = 0; i < o->n_hosts; i++) {
         if (add_hosts(s, o->hosts[i], err) < 0)
