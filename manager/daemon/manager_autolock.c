@@ -3,8 +3,6 @@
  *
  * A manager that finds its keys locked reports that in its status and waits. swarmd sends the key
  * that a user has entered, and only then the setup. */
-#include <errno.h>
-
 #include "common/crypto/secret.h"
 #include "common/crypto/token.h"
 #include "common/log/log.h"
@@ -64,18 +62,18 @@ void manager_on_unlock(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     manager_reply_status(m, s);
 }
 
-int manager_autolock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st)
+void manager_autolock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st)
 {
     const Swarm__V1__ManagerSecrets *s = m->keys.secrets;
     const Swarm__V1__UnlockKey *shown;
 
     st->locked = m->keys.locked;
     if (s == NULL)
-        return 0;
+        return;
     shown = s->keyring->shown;
-    if (keyring_locks(shown) && pb_set_bytes(&st->unlock_key, shown->key.data, shown->key.len) < 0)
-        return -ENOMEM;
-    return pb_set_bytes(&st->identity_key, s->identity_key.data, s->identity_key.len);
+    if (keyring_locks(shown))
+        pb_set_bytes(&st->unlock_key, shown->key.data, shown->key.len);
+    pb_set_bytes(&st->identity_key, s->identity_key.data, s->identity_key.len);
 }
 
 enum api_lock manager_autolock_state(void *arg)

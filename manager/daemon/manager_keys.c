@@ -6,8 +6,6 @@
  * manager/keys/keyring.h). Pending work is derived only from the keyring, the store and the Raft
  * membership, so manager_keys_update() finishes whatever a crash interrupted, here or on the next
  * leader. */
-#include <errno.h>
-
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
@@ -18,10 +16,9 @@
 
 static const struct level_feature rotation = { "a new data key", SW_LEVEL_ROTATION, false };
 
-static int copy_ring(const struct manager *m, Swarm__V1__Keyring **out, struct sw_err *err)
+static Swarm__V1__Keyring *copy_ring(const struct manager *m)
 {
-    *out = pb_clone(m->keys.secrets->keyring);
-    return *out != NULL ? 0 : sw_err_set(err, -ENOMEM, "update the keyring");
+    return pb_clone(m->keys.secrets->keyring);
 }
 
 static void ignore_result(void *arg, int status, uint64_t index, int result)
@@ -93,21 +90,20 @@ static bool is_member(const struct manager *m, uint64_t member)
 
 int manager_keys_follow(struct manager *m, struct sw_err *err)
 {
-    SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *next = NULL;
+    SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *next = copy_ring(m);
     const Swarm__V1__Cluster *c = view_cluster(m->view);
-    int r = copy_ring(m, &next, err);
 
-    if (r == 0 && c != NULL) {
+    if (c != NULL) {
         next->feature_level = SW_MAX(next->feature_level, c->feature_level);
         keyring_commit(next, c->unlock_key);
     }
-    if (r == 0 && m->keys.fetched == keyring_generation(next->latest))
+    if (m->keys.fetched == keyring_generation(next->latest))
         keyring_show(next);
     /* A follower may not know of a removal yet, so it takes the holders from the leader's keyring.
      * At feature level 0 keyrings are not exchanged. */
-    if (r == 0 && m->consensus != NULL && (m->leading || next->feature_level == SW_LEVEL_FIRST))
+    if (m->consensus != NULL && (m->leading || next->feature_level == SW_LEVEL_FIRST))
         add_members(m, next);
-    return r != 0 ? r : commit_ring(m, &next, err);
+    return commit_ring(m, &next, err);
 }
 
 /* ---- the leader ---- */
@@ -118,8 +114,10 @@ int manager_keys_rotate(struct manager *m, struct sw_err *err)
 
     if (!m->leading)
         return sw_err_set(err, SW_E_NO_LEADER, "this manager does not lead");
-    if (level_check(m->view, &rotation, err) < 0 || copy_ring(m, &next, err) < 0 ||
-        keyring_rotate(next, err) < 0)
+    if (level_check(m->view, &rotation, err) < 0)
+        return err->code;
+    next = copy_ring(m);
+    if (keyring_rotate(next, err) < 0)
         return err->code;
     add_members(m, next);
     return commit_ring(m, &next, err);
@@ -145,17 +143,16 @@ static void on_written(void *arg, uint64_t index, const struct sw_err *err)
     manager_keys_update_soon(m, err->code == 0 || err->code == SW_E_SEQUENCE ? 0 : AGAIN_MS);
 }
 
-static int fill_cluster(const struct manager *m, Swarm__V1__Cluster *c)
+static void fill_cluster(const struct manager *m, Swarm__V1__Cluster *c)
 {
     const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
 
     c->feature_level = SW_MAX(c->feature_level, ring->feature_level);
     if (keyring_generation(ring->latest) <= keyring_generation(c->unlock_key))
-        return 0;
+        return;
     pb_free(c->unlock_key);
     c->unlock_key = pb_clone(ring->latest);
     c->spec->autolock = keyring_locks(ring->latest);
-    return c->unlock_key != NULL ? 0 : -ENOMEM;
 }
 
 /* Updates the cluster object if the keyring is ahead of it. That happens after the first data key
@@ -164,7 +161,6 @@ static int write_cluster(struct manager *m, struct sw_err *err)
 {
     const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
     const Swarm__V1__Cluster *c = view_cluster(m->view);
-    Swarm__V1__Cluster *copy;
     struct txn *x;
     int r;
 
@@ -173,11 +169,7 @@ static int write_cluster(struct manager *m, struct sw_err *err)
          keyring_generation(c->unlock_key) >= keyring_generation(ring->latest)))
         return 0;
     x = txn_new(proposer_keys(m->proposer), sw_now_ns(), proposer_random());
-    copy = x != NULL ? txn_edit(x, view_object(m->view, c->meta->key)) : NULL;
-    if (copy == NULL || fill_cluster(m, copy) < 0) {
-        txn_free(x);
-        return sw_err_set(err, -ENOMEM, "record the keys in the cluster object");
-    }
+    fill_cluster(m, txn_edit(x, view_object(m->view, c->meta->key)));
     r = proposer_propose_all(m->proposer, x, on_written, m, err);
     m->keys.writing = r == 0;
     return r;
@@ -243,8 +235,9 @@ int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct 
     struct manager *m = arg;
 
     if (pb_unpack(&swarm__v1__keyring__descriptor, bytes, len, &theirs, err) < 0 ||
-        keyring_check(theirs, err) < 0 || copy_ring(m, &next, err) < 0)
+        keyring_check(theirs, err) < 0)
         return err->code;
+    next = copy_ring(m);
     keyring_merge(next, theirs);
     return commit_ring(m, &next, err);
 }
@@ -254,13 +247,15 @@ int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply)
     const Swarm__V1__SealKey *key;
     struct sw_err err;
 
-    if (manager_keys_follow(m, &err) < 0 || copy_ring(m, &reply->keyring, &err) < 0)
+    if (manager_keys_follow(m, &err) < 0)
         return err.code;
+    reply->keyring = copy_ring(m);
     if (reply->keyring->feature_level > SW_LEVEL_FIRST)
         return 0;
     key = keyring_sealing(reply->keyring);
     reply->data_key_id = key->id;
-    return pb_set_bytes(&reply->data_key, key->key.data, key->key.len);
+    pb_set_bytes(&reply->data_key, key->key.data, key->key.len);
+    return 0;
 }
 
 /* ---- initial keys ---- */

@@ -175,7 +175,7 @@ int manager_autolock_open(struct manager *m, const uint8_t *key, struct sw_err *
  * lose, so it is locked before the key has been shown, and no key is ever written to disk
  * unencrypted. */
 int manager_autolock_first(struct manager *m, struct sw_err *err);
-int manager_autolock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st);
+void manager_autolock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st);
 void manager_on_unlock(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /* For api_options and struct control. */
 enum api_lock manager_autolock_state(void *arg);

@@ -23,13 +23,11 @@ static int raise_serial(struct manager *m, const struct view_node *self, uint64_
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Transaction *t = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     struct txn *x = txn_new(view_next_key(m->view), sw_now_ns(), proposer_random());
-    Swarm__V1__Node *copy = x != NULL ? txn_edit_node(x, self) : NULL;
+    Swarm__V1__Node *copy = txn_edit_node(x, self);
     struct sw_err refusal;
 
-    if (copy != NULL) {
-        copy->certificate->serial += gap;
-        (void)txn_take(x, &t);
-    }
+    copy->certificate->serial += gap;
+    (void)txn_take(x, &t);
     txn_free(x);
     if (t == NULL || pb_pack(t, &bytes) < 0)
         return sw_err_set(err, -ENOMEM, "restore the backup");

@@ -205,7 +205,7 @@ static void on_find_leader(struct sw_rpc_stream *s, const uint8_t *bytes, size_t
 
     (void)bytes;
     (void)len;
-    if (info == NULL || manager_list_managers(arg, &info->n_managers, &info->managers) < 0) {
+    if (manager_list_managers(arg, &info->n_managers, &info->managers) < 0) {
         (void)sw_err_set(&err, -ENOMEM, "list the managers");
         sw_rpc_stream_fail(s, &err);
         return;

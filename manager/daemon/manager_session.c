@@ -3,8 +3,6 @@
  *
  * A leader that has been replaced without knowing it would send a complete assignment that lacks
  * the tasks which the node got from its successor, and the node would remove their containers. */
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "manager/daemon/manager_priv.h"
 
@@ -52,11 +50,6 @@ void manager_on_session(struct sw_rpc_stream *stream, void *arg)
         return;
     }
     h = sw_malloc(sizeof(*h));
-    if (h == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "open a session");
-        sw_rpc_stream_fail(stream, &err);
-        return;
-    }
     *h = (struct held_session){ m, stream };
     sw_rpc_stream_set_cb(stream, &waiting, h);
     sw_rpc_stream_pause(stream);

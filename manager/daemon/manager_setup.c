@@ -187,8 +187,6 @@ static int read_spec(Swarm__V1__Bootstrap *b, struct sw_err *err)
 
     if (b->spec == NULL)
         b->spec = bootstrap_spec();
-    if (b->spec == NULL)
-        return sw_err_set(err, -ENOMEM, "set up the manager");
     if (b->spec_json[0] != '\0')
         r = api_read_swarm(b->spec, b->spec_json, err);
     b->spec->autolock |= b->autolock;
@@ -245,8 +243,6 @@ static int keep_reply(struct manager *m, const Swarm__V1__RaftJoinReply *r, stru
     if (r->managers != NULL) {
         m->file->members_ns = r->managers->time_ns;
         m->file->managers = pb_clone(r->managers);
-        if (m->file->managers == NULL)
-            return sw_err_set(err, -ENOMEM, "join raft");
     }
     for (size_t i = 0; i < r->n_members; i++) {
         void *copy = pb_clone(r->members[i]);
@@ -410,8 +406,8 @@ static int reopen(struct manager *m, struct sw_err *err)
         else
             r = manager_file_save(m->state_dir, m->file, err);
     }
-    if (r == 0 && pb_set_string(&m->file->visualizer_addr, m->setup->visualizer_addr) < 0)
-        r = sw_err_set(err, -ENOMEM, "open the manager");
+    if (r == 0)
+        pb_set_string(&m->file->visualizer_addr, m->setup->visualizer_addr);
     if (r == 0)
         r = manager_serve(m, err);
     if (r == 0 && m->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW)
@@ -490,10 +486,10 @@ void manager_on_identity(struct sw_rpc_stream *s, const uint8_t *bytes, size_t l
     struct sw_err err;
     int r = pb_unpack(&swarm__v1__manager_identity__descriptor, bytes, len, &msg, &err);
 
-    if (r == 0)
-        r = visualizer_configure(m->visualizer, msg->visualizer, &err);
-    if (r == 0)
+    if (r == 0) {
+        visualizer_configure(m->visualizer, msg->visualizer);
         r = sw_identity_decode(&id, msg->identity.data, msg->identity.len, &err);
+    }
     if (r < 0) {
         sw_rpc_stream_fail(s, &err);
         return;

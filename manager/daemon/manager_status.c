@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * manager_status.c - the status that the manager reports to swarmd. */
-#include <errno.h>
-
 #include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
 #include "proto/pb.h"
@@ -16,7 +14,7 @@ bool manager_votes(const struct manager *m)
     return st.voter;
 }
 
-static int fill_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *s)
+static void fill_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *s)
 {
     const struct view_node *n;
 
@@ -28,31 +26,24 @@ static int fill_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *s
     if (m->file != NULL) {
         pb_set_string(&s->visualizer_addr, m->file->visualizer_addr);
         s->raft_id = m->file->raft_id;
-        if (pb_set_string(&s->advertise_addr, m->file->advertise_addr) < 0)
-            return -ENOMEM;
+        pb_set_string(&s->advertise_addr, m->file->advertise_addr);
     }
     if (m->identity != NULL && m->view != NULL) {
         n = view_node_by_id(m->view, m->identity->cert.node_id.b);
         s->node_key = n != NULL ? n->o->key : 0;
     }
-    if (m->state == MANAGER_FAILED && pb_set_string(&s->failure, m->setup_err.msg) < 0)
-        return -ENOMEM;
-    if (manager_autolock_status(m, s) < 0)
-        return -ENOMEM;
-    return pb_set_string(&s->leader_addr, m->leader_addr);
+    if (m->state == MANAGER_FAILED)
+        pb_set_string(&s->failure, m->setup_err.msg);
+    manager_autolock_status(m, s);
+    pb_set_string(&s->leader_addr, m->leader_addr);
 }
 
 void manager_reply_status(const struct manager *m, struct sw_rpc_stream *s)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ManagerLocalStatus *st = pb_new(&swarm__v1__manager_local_status__descriptor);
-    struct sw_err err;
 
-    if (st == NULL || fill_status(m, st) < 0) {
-        (void)sw_err_set(&err, -ENOMEM, "report the status");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
+    fill_status(m, st);
     sw_rpc_reply_msg(s, &st->base);
 }
 
@@ -83,13 +74,12 @@ static void send_status(struct sw_rpc_conn *conn, void *arg)
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ManagerLocalStatus *st = pb_new(&swarm__v1__manager_local_status__descriptor);
     struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_LOCAL_NEWS,
+                                .msg = &st->base,
                                 .done = on_status_sent };
     struct sw_err err;
 
-    (void)sw_err_set(&err, -ENOMEM, "report the status");
-    if (st != NULL && fill_status(arg, st) == 0)
-        call.msg = &st->base;
-    if (call.msg == NULL || sw_rpc_call(conn, &call, &err) < 0)
+    fill_status(arg, st);
+    if (sw_rpc_call(conn, &call, &err) < 0)
         on_status_sent(NULL, 0, &err, NULL);
 }
 

@@ -73,8 +73,6 @@ struct changes *changes_new(const struct failures *failures)
 {
     struct changes *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL)
-        return NULL;
     c->failures = failures;
     for (size_t i = 0; i < CHANGES_MAX; i++)
         c->list[i].e = &c->entries[i];

@@ -27,7 +27,7 @@
 
 struct changes; /* opaque */
 
-/** changes_new() - @failures: borrowed; it must see each change first. Return: NULL if out of memory. */
+/** changes_new() - @failures: borrowed; it must see each change first. */
 struct changes *changes_new(const struct failures *failures);
 void changes_free(struct changes *c);
 /** changes_add() - look at one applied change. @now_ms: for a deletion, which carries no time. */

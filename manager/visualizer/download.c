@@ -74,10 +74,6 @@ void downloads_add(struct downloads *all, struct http_request *req, int64_t at_m
 {
     struct download *d = sw_calloc(1, sizeof(*d));
 
-    if (d == NULL) {
-        http_reply_error(req, 503, "out of memory");
-        return;
-    }
     d->req = req;
     feed_dump_init(&d->dump, at_ms);
     sw_list_push_back(&all->queue, &d->link);

@@ -245,12 +245,11 @@ int feed_restore(struct feed *f, const struct sw_buf *text, int64_t alive_ms, st
 
     forget_history(f);
     r = history_decode(&h, text, alive_ms, now_ms, err);
-    if (r == 0 && spans_add_gap(&f->spans, h.saved_ms, now_ms) < 0)
-        r = sw_err_set(err, -ENOMEM, "out of memory");
     if (r < 0) {
         forget_history(f);
         return r;
     }
+    spans_add_gap(&f->spans, h.saved_ms, now_ms);
     keep_leader(f, h.leader, h.leader_ms, h.saved_ms);
     keep_leader(f, 0, h.saved_ms, f->leader_ms);
     if (h.output && !f->output)
@@ -478,10 +477,8 @@ static json_t *dump_head(const struct feed *f, int64_t at_ms)
         return j;
     }
     (void)json_object_del(j, "cut");
-    if (past_fill(&f->past, at_ms, j) == 0)
-        return j;
-    json_decref(j);
-    return NULL;
+    past_fill(&f->past, at_ms, j);
+    return j;
 }
 
 /* Ends the current part and begins the next. */
@@ -569,12 +566,6 @@ int feed_new(struct feed **out, const struct feed_options *o, struct sw_err *err
     f->o = *o;
     f->changes = changes_new(&f->failures);
     f->problems = problems_new(o->view, &f->failures);
-    if (f->changes == NULL || f->problems == NULL) {
-        changes_free(f->changes);
-        problems_free(f->problems);
-        sw_free(f);
-        return sw_err_set(err, -ENOMEM, "create the visualizer's feed");
-    }
     sw_map_init(&f->usage);
     sw_map_init(&f->is_dirty);
     failures_reset(&f->failures, o->view);

@@ -47,5 +47,5 @@ int history_decode(struct history *h, const struct sw_buf *text, int64_t alive_m
         r = spans_restore(h->spans, spans, h->saved_ms);
     if (r == 0)
         r = changes_restore(h->changes, changes);
-    return r < 0 ? sw_err_set(err, r, r == -ENOMEM ? "out of memory" : "invalid contents") : 0;
+    return r < 0 ? sw_err_set(err, r, "invalid contents") : 0;
 }

@@ -30,7 +30,7 @@ int history_encode(const struct history *h, struct sw_buf *out);
  * @alive_ms: the history was still complete at this time; 0 if unknown. @h->saved_ms is raised to
  *            it, and the problems that were current end there.
  *
- * Return: 0; SW_E_CORRUPT, also for a history that ends after @now_ms; -ENOMEM. After an error the
+ * Return: 0; SW_E_CORRUPT, also for a history that ends after @now_ms. After an error the
  * past, spans and changes are partly filled.
  */
 int history_decode(struct history *h, const struct sw_buf *text, int64_t alive_ms, int64_t now_ms,

@@ -43,7 +43,7 @@ struct history_file {
 static int write_file(const struct job *j, struct sw_err *err)
 {
     const struct visualizer_storage *s = &j->storage;
-    SW_CLEANUP(sw_free_ptr) uint8_t *sealed = sw_malloc(j->text.len + s->overhead);
+    SW_CLEANUP(sw_free_ptr) uint8_t *sealed = sw_try_malloc(j->text.len + s->overhead);
     size_t len;
 
     if (sealed == NULL)
@@ -151,7 +151,7 @@ static int64_t *map_alive(const char *run_dir)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/visualizer-alive", run_dir);
     SW_CLEANUP(sw_close_ptr)
-    int fd = path != NULL ? open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600) : -1;
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     void *p = fd >= 0 && posix_fallocate(fd, 0, sizeof(int64_t)) == 0
                   ? mmap(NULL, sizeof(int64_t), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0)
                   : MAP_FAILED;
@@ -189,8 +189,6 @@ int history_file_open(struct history_file **out, struct uv_loop_s *loop, struct 
     SW_CLEANUP(sw_free_ptr) struct history_file *h = sw_calloc(1, sizeof(*h));
     struct sw_err cause;
 
-    if (h == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     if (sw_timer_init(&h->timer, loop, on_timer, h, err) < 0)
         return err->code;
     h->loop = loop;

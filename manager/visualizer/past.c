@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/visualizer/past.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,19 +106,15 @@ void past_restart(struct past *p, int64_t to_ms)
     p->begin_ms = SW_MAX(p->begin_ms, to_ms);
 }
 
-/* Return: false if out of memory. */
-static bool add(struct past *p, const struct version *head, const char *json, size_t len)
+static void add(struct past *p, const struct version *head, const char *json, size_t len)
 {
     struct version *k = sw_malloc(sizeof(*k) + len + 1);
 
-    if (k == NULL)
-        return false;
     *k = *head;
     memcpy(k->json, json, len);
     k->json[len] = '\0';
     sw_list_push_back(&p->versions, &k->link);
     p->bytes += cost(k);
-    return true;
 }
 
 void past_keep(struct past *p, const char *field, const json_t *version, int64_t from_ms,
@@ -131,7 +126,9 @@ void past_keep(struct past *p, const char *field, const json_t *version, int64_t
     if (!past_wants(p, from_ms, to_ms))
         return;
     json = json_dumps(version, JSON_COMPACT | JSON_ENCODE_ANY);
-    if (json == NULL || !add(p, &head, json, strlen(json)))
+    if (json != NULL)
+        add(p, &head, json, strlen(json));
+    else
         past_restart(p, to_ms);
     free(json); /* jansson's allocator */
     if (p->bytes > PAST_BYTES_MAX)
@@ -148,7 +145,7 @@ void past_expire(struct past *p, int64_t now_ms)
     drop_unwanted(p);
 }
 
-int past_fill(const struct past *p, int64_t moment_ms, json_t *state)
+void past_fill(const struct past *p, int64_t moment_ms, json_t *state)
 {
     sw_list_each(l, &p->versions)
     {
@@ -162,11 +159,11 @@ int past_fill(const struct past *p, int64_t moment_ms, json_t *state)
         if (list == NULL)
             continue;
         version = json_loads(k->json, JSON_DECODE_ANY, NULL);
-        if ((json_is_array(list) ? json_array_append_new(list, version)
-                                 : json_object_set_new(state, k->field, version)) < 0)
-            return -ENOMEM;
+        if (json_is_array(list))
+            (void)json_array_append_new(list, version);
+        else
+            (void)json_object_set_new(state, k->field, version);
     }
-    return 0;
 }
 
 void past_write(const struct past *p, int64_t moment_ms, const char *field, struct sw_buf *out,
@@ -250,8 +247,7 @@ static int restore_version(struct past *p, const char **at)
     if ((*at)[len] != '\n' ||
         !(strcmp(head.field, "leader") == 0 ? json_is_string(value) : json_is_object(value)))
         return SW_E_CORRUPT;
-    if (!add(p, &head, *at, len))
-        return -ENOMEM;
+    add(p, &head, *at, len);
     *at += len + 1;
     return p->bytes <= PAST_BYTES_MAX ? 0 : SW_E_CORRUPT;
 }

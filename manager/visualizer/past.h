@@ -40,7 +40,7 @@ bool past_wants(const struct past *p, int64_t from_ms, int64_t to_ms);
 /**
  * past_keep() - store a version that was valid from @from_ms up to @to_ms
  * @field:   the member of the state that it belongs to; a static string
- * @version: copied. If it is NULL or memory runs out, the history restarts at @to_ms, so that it
+ * @version: copied. If it is NULL, the history restarts at @to_ms, so that it
  *           never shows a wrong state.
  */
 void past_keep(struct past *p, const char *field, const json_t *version, int64_t from_ms,
@@ -54,9 +54,8 @@ void past_expire(struct past *p, int64_t now_ms);
 int64_t past_moment(const struct past *p, int64_t at_ms);
 /** past_fill() - add the versions valid at @moment_ms, a result of past_moment(), to @state. A
  * version is appended if its field is an array, and replaces the field otherwise. Fields that
- * @state does not have are left out.
- * Return: 0; -ENOMEM. */
-int past_fill(const struct past *p, int64_t moment_ms, json_t *state);
+ * @state does not have are left out. */
+void past_fill(const struct past *p, int64_t moment_ms, json_t *state);
 /** past_write() - append the text of each version of @field that was valid at @moment_ms to @out.
  * @n counts the elements of the JSON array that is being written, for the commas. */
 void past_write(const struct past *p, int64_t moment_ms, const char *field, struct sw_buf *out,
@@ -68,7 +67,7 @@ bool past_is_time(int64_t ms);
  * "FIELD FROM TO JSON" for each version. */
 void past_save(const struct past *p, struct sw_buf *out);
 /** past_restore() - replace @p by @text from past_save().
- * Return: 0; SW_E_CORRUPT or -ENOMEM, and @p is partly filled. */
+ * Return: 0; SW_E_CORRUPT, and @p is partly filled. */
 int past_restore(struct past *p, const char *text);
 
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/visualizer/spans.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -46,14 +45,11 @@ void spans_fini(struct spans *s)
     sw_list_each_safe(l, &s->list) drop(s, sw_list_entry(l, struct span, link));
 }
 
-/* Return: a new span at the end of the list; NULL if out of memory. @named has its kind, key and
- * name. */
+/* Return: a new span at the end of the list. @named has its kind, key and name. */
 static struct span *add(struct spans *s, const json_t *named, int64_t from_ms)
 {
     struct span *span = sw_calloc(1, sizeof(*span));
 
-    if (span == NULL)
-        return NULL;
     span->key = json_integer_value(json_object_get(named, "key"));
     span->from_ms = from_ms;
     (void)snprintf(span->kind, sizeof(span->kind), "%s", text_of(named, "kind"));
@@ -63,7 +59,7 @@ static struct span *add(struct spans *s, const json_t *named, int64_t from_ms)
     return span;
 }
 
-/* Return: the open span of @problem, which is created if necessary; NULL if out of memory. */
+/* Return: the open span of @problem, which is created if necessary. */
 static struct span *span_of(struct spans *s, const json_t *problem, int64_t now_ms)
 {
     json_int_t key = json_integer_value(json_object_get(problem, "key"));
@@ -99,8 +95,6 @@ void spans_update(struct spans *s, const json_t *problems, int64_t now_ms)
         json_t *problem = json_array_get(problems, i);
         struct span *span = span_of(s, problem, now_ms);
 
-        if (span == NULL)
-            continue;
         span->found = true;
         if (!json_equal(span->problem, problem))
             change(s, span, problem, now_ms);
@@ -186,8 +180,6 @@ static int restore_span(struct spans *s, const json_t *saved, int64_t end_ms)
         (problem != NULL && !json_is_object(problem)))
         return SW_E_CORRUPT;
     span = add(s, saved, from_ms);
-    if (span == NULL)
-        return -ENOMEM;
     span->changed_ms = problem != NULL ? end_ms : changed_ms;
     if (problem != NULL)
         past_keep(s->past, "problems", problem, changed_ms, end_ms);
@@ -203,13 +195,10 @@ int spans_restore(struct spans *s, const json_t *saved, int64_t end_ms)
     return r;
 }
 
-int spans_add_gap(struct spans *s, int64_t from_ms, int64_t to_ms)
+void spans_add_gap(struct spans *s, int64_t from_ms, int64_t to_ms)
 {
     struct span *span = add(s, NULL, from_ms);
 
-    if (span == NULL)
-        return -ENOMEM;
     strcpy(span->kind, "gap");
     span->changed_ms = to_ms;
-    return 0;
 }

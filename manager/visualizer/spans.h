@@ -25,8 +25,7 @@ struct spans {
 /** spans_init() - @past is borrowed and receives the old versions of problems that change. */
 void spans_init(struct spans *s, struct past *past);
 void spans_fini(struct spans *s);
-/** spans_update() - set the current @problems, taking a reference to each. If memory runs out, a
- * span starts at a later call instead. */
+/** spans_update() - set the current @problems, taking a reference to each. */
 void spans_update(struct spans *s, const json_t *problems, int64_t now_ms);
 /** spans_expire() - discard spans that ended more than an hour ago. spans_update() does so too. */
 void spans_expire(struct spans *s, int64_t now_ms);
@@ -41,9 +40,9 @@ json_t *spans_problems(const struct spans *s, int64_t at_ms);
 json_t *spans_save(const struct spans *s);
 /** spans_restore() - add the spans of @saved (borrowed), a result of spans_save(). The open ones end
  * at @end_ms, and their problems go into the history.
- * Return: 0; SW_E_CORRUPT or -ENOMEM, and some may have been added. */
+ * Return: 0; SW_E_CORRUPT, and some may have been added. */
 int spans_restore(struct spans *s, const json_t *saved, int64_t end_ms);
-/** spans_add_gap() - add a span of the kind "gap". Return: 0; -ENOMEM. */
-int spans_add_gap(struct spans *s, int64_t from_ms, int64_t to_ms);
+/** spans_add_gap() - add a span of the kind "gap". */
+void spans_add_gap(struct spans *s, int64_t from_ms, int64_t to_ms);
 
 #endif

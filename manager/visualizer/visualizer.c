@@ -325,8 +325,8 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
         sw_err_set(err, -ENOMEM, "create the visualizer");
         goto fail;
     }
-    if (visualizer_configure(v, o->setup, err) < 0 ||
-        http_server_new(&v->http, o->loop, v->router, &server, err) < 0 ||
+    visualizer_configure(v, o->setup);
+    if (http_server_new(&v->http, o->loop, v->router, &server, err) < 0 ||
         http_server_listen_tcp(v->http, o->address, &v->port, err) < 0)
         goto fail;
     sw_timer_start(&v->beat, BEAT_MS);
@@ -338,25 +338,19 @@ fail:
     return err->code;
 }
 
-int visualizer_configure(struct visualizer *v, const Swarm__V1__VisualizerSetup *setup,
-                         struct sw_err *err)
+void visualizer_configure(struct visualizer *v, const Swarm__V1__VisualizerSetup *setup)
 {
     static const Swarm__V1__VisualizerSetup none = SWARM__V1__VISUALIZER_SETUP__INIT;
-    Swarm__V1__VisualizerSetup *copy;
 
     if (setup == NULL)
         setup = &none;
     if (v == NULL || pb_equal(v->setup, setup))
-        return 0;
-    copy = pb_clone(setup);
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "configure the visualizer");
+        return;
     pb_free(v->setup);
-    v->setup = copy;
+    v->setup = pb_clone(setup);
     hub_clear(v->hub);
     why_refuse_all(v->why); /* they were admitted under the previous options */
-    feed_set_output(v->feed, copy->output);
-    return 0;
+    feed_set_output(v->feed, setup->output);
 }
 
 void visualizer_keep_history(struct visualizer *v, const struct visualizer_storage *storage)

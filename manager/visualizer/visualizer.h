@@ -43,11 +43,8 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
  * @v:     may be NULL
  * @setup: copied; NULL for the defaults. If it differs from the current one, all viewers are
  *         disconnected and must authenticate again.
- *
- * Return: 0; -ENOMEM, in which case nothing changes.
  */
-int visualizer_configure(struct visualizer *v, const Swarm__V1__VisualizerSetup *setup,
-                         struct sw_err *err);
+void visualizer_configure(struct visualizer *v, const Swarm__V1__VisualizerSetup *setup);
 
 /* Where the history is saved, and how it is encrypted. The last four members are those of struct
  * consensus_seal; @arg must stay valid until the loop has ended. */

@@ -178,11 +178,10 @@ static void a_password_guards_every_route(void **state)
                                          "/events" };
     Swarm__V1__VisualizerSetup s = SWARM__V1__VISUALIZER_SETUP__INIT;
     struct fixture *f = *state;
-    struct sw_err err;
     char text[256];
 
     s.password = (char[]){ "open sesame" };
-    assert_int_equal(visualizer_configure(f->v, &s, &err), 0);
+    visualizer_configure(f->v, &s);
     for (size_t i = 0; i < SW_ARRAY_LEN(paths); i++) {
         (void)snprintf(text, sizeof(text), "GET %s HTTP/1.1\r\n" END, paths[i]);
         assert_non_null(strstr(ask(f, text, NULL), "HTTP/1.1 401"));
@@ -197,13 +196,12 @@ static void why_json_is_guarded_and_requires_a_service(void **state)
 {
     Swarm__V1__VisualizerSetup s = SWARM__V1__VISUALIZER_SETUP__INIT;
     struct fixture *f = *state;
-    struct sw_err err;
 
     assert_non_null(strstr(ask(f, "GET /why.json HTTP/1.1\r\n" END, NULL), "1.1 400"));
     assert_non_null(strstr(ask(f, "GET /why.json?service=-1 HTTP/1.1\r\n" END, NULL), "1.1 400"));
     assert_non_null(strstr(ask(f, "GET /why.json?service=9 HTTP/1.1\r\n" END, NULL), "1.1 404"));
     s.password = (char[]){ "open sesame" };
-    assert_int_equal(visualizer_configure(f->v, &s, &err), 0);
+    visualizer_configure(f->v, &s);
     assert_non_null(strstr(ask(f, "GET /why.json?service=9 HTTP/1.1\r\n" END, NULL), "1.1 401"));
 }
 

@@ -33,7 +33,7 @@ static int64_t check(const struct past *p, int64_t at_ms, size_t things, int64_t
     const json_t *list = json_object_get(state, "things");
     int64_t moment = past_moment(p, at_ms);
 
-    assert_int_equal(past_fill(p, moment, state), 0);
+    past_fill(p, moment, state);
     assert_int_equal(json_array_size(list), things);
     assert_in_range(moment - strtoll(json_string_value(json_array_get(list, 0)), NULL, 10), 0,
                     every_ms - 1);
