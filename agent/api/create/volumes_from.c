@@ -62,6 +62,13 @@ static void inherit_mount(struct inheritance *t, const struct container_mount *m
 
     if (m->type == CONTAINER_MOUNT_TMPFS || is_taken(t->to, m->target))
         return;
+    if (anonymous && strchr(m->source, '/') == NULL) { /* such as device=tmpfs */
+        t->result = sw_err_set(t->err, SW_E_INVALID,
+                               "cannot share the anonymous volume at %s of container %.12s, "
+                               "because it has driver options: use a named volume",
+                               m->target, t->id);
+        return;
+    }
     mine = anonymous ? pb_new(&swarm__v1__mount__descriptor) : pb_clone(from);
     if (anonymous)
         set_anonymous(mine, m, t->id);
