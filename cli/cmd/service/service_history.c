@@ -3,7 +3,6 @@
  * service history: the versions of a service, and what changed in each. */
 #include <string.h>
 
-#include "cli/cmd/service/escape_rows.h"
 #include "cli/cmd/service/service.h"
 #include "common/base/macro.h"
 #include "common/json/spec_diff.h"
@@ -118,6 +117,5 @@ int service_run_history(struct cli *cli, const struct args *args, struct sw_err 
     if (cmd_list(cli, sw_buf_str(&url), NULL, &entries, err) < 0)
         return service_explain_missing_route(cli, args->pos.v[0], "history", err);
     json_array_foreach(entries, i, entry) add_rows(rows, entry, args);
-    escape_rows(rows, args);
     return cmd_table(&history_table, rows, args, err);
 }

@@ -3,7 +3,6 @@
  * earlier ones. */
 #include <time.h>
 
-#include "cli/cmd/service/escape_rows.h"
 #include "cli/cmd/service/service.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -80,6 +79,5 @@ int service_run_runs(struct cli *cli, const struct args *args, struct sw_err *er
     runs = js_get(service, "CronStatus.Runs");
     for (size_t i = json_array_size(runs); i-- > 0;)
         json_array_append_new(rows, row_of(json_array_get(runs, i)));
-    escape_rows(rows, args);
     return cmd_table(&table, rows, args, err);
 }

@@ -7,7 +7,6 @@
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/natural.h"
-#include "cli/cmd/service/escape_rows.h"
 #include "cli/cmd/service/service.h"
 #include "cli/render/human.h"
 #include "cli/spec/imageref.h"
@@ -187,7 +186,6 @@ int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args, b
         sw_free(previous);
         previous = sw_steal(name);
     }
-    escape_rows(rows, args);
     return volumes ? print_with_volumes(rows, args, err)
                    : cmd_table_configured(&task_table, rows, args, "tasksFormat", err);
 }

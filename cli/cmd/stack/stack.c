@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "cli/cmd/natural.h"
-#include "cli/cmd/service/escape_rows.h"
 #include "cli/cmd/service/service.h"
 #include "common/base/macro.h"
 
@@ -59,7 +58,6 @@ static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
         json_array_append_new(rows, row);
     }
     natural_sort(rows, "Name");
-    escape_rows(rows, args);
     return cmd_table(&stack_table, rows, args, err);
 }
 
