@@ -673,7 +673,7 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     if (r == 0)
         r = take_over_sockets(a, err);
     if (r == 0)
-        r = sw_syncer_new(&a->syncer, loop, o->state_dir, err);
+        a->syncer = sw_syncer_new(loop);
     if (r == 0)
         build_events(a);
     if (r == 0)

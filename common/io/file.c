@@ -176,7 +176,7 @@ int sw_dir_names(int dir, struct sw_strs *out)
         return -failed;
     if (out->n > before + 1)
         qsort(out->v + before, out->n - before, sizeof(*out->v), by_name);
-    return sw_strs_failed(out) ? -ENOMEM : 0;
+    return 0;
 }
 
 int sw_dir_make(const char *path, mode_t mode, struct sw_err *err)

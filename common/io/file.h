@@ -33,7 +33,7 @@ int sw_file_read(const char *path, size_t max, struct sw_buf *out, struct sw_err
 int sw_fd_read(int fd, size_t max, struct sw_buf *out);
 /** sw_dir_names() - append the names in the directory @dir, sorted bytewise. @dir is borrowed and
  * may be an O_PATH descriptor.
- * Return: 0; -errno; -ENOMEM. */
+ * Return: 0; -errno. */
 int sw_dir_names(int dir, struct sw_strs *out);
 /** sw_dir_make() - create @path and its missing parents with @mode; an existing folder is fine.
  * Return: 0 or -errno (-ENOTDIR when a file is in the way). */

@@ -76,8 +76,6 @@ int sw_helper_spawn(struct sw_helper **slot, const struct sw_helper_options *o, 
     int r;
 
     assert(*slot == NULL && o->n_fds <= SW_HELPER_FDS_MAX);
-    if (h == NULL)
-        return sw_err_set(err, -ENOMEM, "start %s: out of memory", o->argv[0]);
     for (size_t i = 0; i < o->n_fds; i++)
         io[3 + i] = (uv_stdio_container_t){ .flags = UV_INHERIT_FD, .data.fd = o->fds[i] };
     if (o->user != NULL) {

@@ -22,7 +22,7 @@ struct sw_sizes; /* opaque */
  * @done:  called once, on the loop, never from inside this call. @bytes has one entry per path and
  *         is borrowed for the call.
  *
- * Return: 0; -ENOMEM.
+ * Return: always 0.
  */
 int sw_sizes_start(struct sw_sizes **out, struct uv_loop_s *loop, const char *const *paths,
                    size_t n, void (*done)(void *arg, const uint64_t *bytes), void *arg,

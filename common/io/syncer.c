@@ -26,15 +26,9 @@ struct waiter {
     void *arg;
 };
 
-struct batch {
-    struct sw_strs paths;
-    bool whole; /* a path could not be stored, so the whole file system is synced */
-};
-
 struct sw_syncer {
     uv_loop_t *loop;
-    char *root;
-    struct batch next;
+    struct sw_strs next;
     uint64_t started; /* the number of batches so far */
     struct sw_list waiters;
     int64_t failed_ns; /* when @failure was reported; 0: never */
@@ -42,13 +36,13 @@ struct sw_syncer {
 
     /* While @busy, the thread has the following. */
     bool busy;
-    struct batch current;
+    struct sw_strs current;
     struct sw_err result;
 };
 
 /* ---- on a worker thread ---------------------------------------------------------------------- */
 
-static void sync_path(const char *path, bool whole, struct sw_err *err)
+static void sync_path(const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_CLOEXEC);
     struct stat st;
@@ -58,8 +52,6 @@ static void sync_path(const char *path, bool whole, struct sw_err *err)
         return;
     if (fd < 0 || fstat(fd, &st) < 0)
         r = -1;
-    else if (whole)
-        r = syncfs(fd);
     else
         r = S_ISDIR(st.st_mode) ? fsync(fd) : fdatasync(fd);
     if (r < 0)
@@ -70,10 +62,8 @@ static void sync_batch(void *arg)
 {
     struct sw_syncer *s = arg;
 
-    if (s->current.whole)
-        sync_path(s->root, true, &s->result);
-    for (size_t i = 0; i < s->current.paths.n; i++)
-        sync_path(s->current.paths.v[i], false, &s->result);
+    for (size_t i = 0; i < s->current.n; i++)
+        sync_path(s->current.v[i], &s->result);
 }
 
 /* ---- on the loop ----------------------------------------------------------------------------- */
@@ -82,7 +72,7 @@ static void on_synced(void *arg);
 
 static bool has_next(const struct sw_syncer *s)
 {
-    return s->next.paths.n > 0 || s->next.whole;
+    return s->next.n > 0;
 }
 
 static void start_next(struct sw_syncer *s)
@@ -90,7 +80,7 @@ static void start_next(struct sw_syncer *s)
     if (s->busy || !has_next(s))
         return;
     s->current = s->next;
-    s->next = (struct batch){ 0 };
+    s->next = (struct sw_strs){ 0 };
     s->result.code = 0;
     s->busy = true;
     s->started++;
@@ -112,7 +102,7 @@ static void on_synced(void *arg)
         s->failure = s->result;
         s->failed_ns = sw_mono_ns();
     }
-    sw_strs_fini(&s->current.paths);
+    sw_strs_fini(&s->current);
     s->busy = false;
     start_next(s);
     while (!sw_list_empty(&s->waiters)) {
@@ -126,21 +116,13 @@ static void on_synced(void *arg)
     }
 }
 
-int sw_syncer_new(struct sw_syncer **out, struct uv_loop_s *loop, const char *root,
-                  struct sw_err *err)
+struct sw_syncer *sw_syncer_new(struct uv_loop_s *loop)
 {
     struct sw_syncer *s = sw_calloc(1, sizeof(*s));
 
-    if (s != NULL)
-        s->root = sw_strdup(root);
-    if (s == NULL || s->root == NULL) {
-        sw_free(s);
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    }
     s->loop = loop;
     sw_list_init(&s->waiters);
-    *out = s;
-    return 0;
+    return s;
 }
 
 void sw_syncer_free(struct sw_syncer *s)
@@ -148,7 +130,6 @@ void sw_syncer_free(struct sw_syncer *s)
     if (s == NULL)
         return;
     assert(!s->busy);
-    sw_free(s->root);
     sw_free(s);
 }
 
@@ -156,9 +137,8 @@ void sw_syncer_add(struct sw_syncer *s, const char *path)
 {
     if (s == NULL)
         return;
-    if (path != NULL && !sw_strs_has(&s->next.paths, path))
-        sw_strs_add(&s->next.paths, path);
-    s->next.whole |= path == NULL || sw_strs_failed(&s->next.paths);
+    if (!sw_strs_has(&s->next, path))
+        sw_strs_add(&s->next, path);
     start_next(s);
 }
 
@@ -174,8 +154,6 @@ int sw_syncer_wait(struct sw_syncer *s, int64_t since_ns,
     if (!s->busy)
         return SW_SYNCER_CLEAN;
     w = sw_malloc(sizeof(*w));
-    if (w == NULL)
-        return sw_err_set(err, -ENOMEM, "out of memory");
     *w = (struct waiter){
         .batch = s->started + (has_next(s) ? 1 : 0), .since_ns = since_ns, .done = done, .arg = arg
     };

@@ -18,26 +18,18 @@ struct uv_loop_s;
 
 #define SW_SYNCER_CLEAN 1
 
-/**
- * sw_syncer_new() - create a syncer for the files below the directory @root
- * @out:  returned; release with sw_syncer_free()
- * @loop: borrowed; it keeps running while a sync is in progress
- * @root: copied
- *
- * Return: 0; -ENOMEM.
- */
-int sw_syncer_new(struct sw_syncer **out, struct uv_loop_s *loop, const char *root,
-                  struct sw_err *err);
+/** sw_syncer_new() - create a syncer; release it with sw_syncer_free(). @loop is borrowed, and keeps
+ * running while a sync is in progress. */
+struct sw_syncer *sw_syncer_new(struct uv_loop_s *loop);
 /** sw_syncer_free() - call it after the loop has ended. @s may be NULL. */
 void sw_syncer_free(struct sw_syncer *s);
 
 /**
  * sw_syncer_add() - begin to sync the content of a file, or the entries of a directory
  * @s:    NULL does nothing
- * @path: copied; it may be removed meanwhile. NULL, which a caller passes if it has no memory for
- *        the path, syncs the whole file system of the root.
+ * @path: copied; it may be removed meanwhile
  *
- * syscalls: fdatasync, fsync, syncfs
+ * syscalls: fdatasync, fsync
  */
 void sw_syncer_add(struct sw_syncer *s, const char *path);
 
@@ -47,7 +39,7 @@ void sw_syncer_add(struct sw_syncer *s, const char *path);
  *            is reported, because the kernel reports a write error only once.
  * @done:     called once, on the loop, never inside this call; @err is NULL on success
  *
- * Return: 0 if @done will be called; SW_SYNCER_CLEAN if there is nothing to wait for; -ENOMEM; the
+ * Return: 0 if @done will be called; SW_SYNCER_CLEAN if there is nothing to wait for; the
  * error of a failed sync.
  */
 int sw_syncer_wait(struct sw_syncer *s, int64_t since_ns,

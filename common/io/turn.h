@@ -22,7 +22,7 @@ struct sw_turn {
  * sw_turn_init() - prepare; does not run yet
  * @loop: borrowed, must outlive the turn by one turn
  * @run:  runs on the loop thread, once for each ask; may ask again or end it
- * Return: 0, -ENOMEM.
+ * Return: always 0.
  */
 int sw_turn_init(struct sw_turn *t, struct uv_loop_s *loop, void (*run)(void *arg), void *arg,
                  struct sw_err *err);

@@ -192,22 +192,13 @@ static void names_of_a_folder_are_sorted(void **state)
     (void)close(dir);
 }
 
-static void any_allocation_may_fail(void **state)
+static void reading_reports_a_failed_allocation(void **state)
 {
     struct fixture *f = *state;
-    int r = -ENOMEM;
 
     assert_int_equal(sw_file_write(f->path, "old", 3, 0600, &f->err), 0);
-    for (size_t nth = 1; r == -ENOMEM; nth++) {
-        test_heap_fail_nth(&f->heap, nth);
-        r = sw_file_write(f->path, "new", 3, 0600, &f->err);
-    }
-    assert_int_equal(r, 0);
     test_heap_fail_nth(&f->heap, 1);
     assert_int_equal(sw_file_read(f->path, 10, &f->buf, &f->err), -ENOMEM);
-    sw_buf_clear(&f->buf);
-    test_heap_fail_nth(&f->heap, 1);
-    assert_int_equal(sw_dir_make(f->dir, 0700, &f->err), -ENOMEM);
 }
 
 /* ------------------------------------------------------------------ Unix sockets */
@@ -306,7 +297,7 @@ int main(void)
         T(removing_tells_whether_it_was_there),
         T(folders_are_made_with_their_parents),
         T(names_of_a_folder_are_sorted),
-        T(any_allocation_may_fail),
+        T(reading_reports_a_failed_allocation),
         T(a_socket_file_never_has_more_rights_than_asked),
         T(a_file_that_is_no_socket_is_not_removed),
         T(a_path_that_does_not_fit_is_said),

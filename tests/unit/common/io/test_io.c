@@ -159,16 +159,6 @@ static void a_turn_that_asks_again_lets_others_run_in_between(void **state)
     assert_int_equal(f->ran, 3);
 }
 
-static void without_memory_there_is_no_timer(void **state)
-{
-    struct fixture *f = *state;
-
-    test_heap_fail_nth(&f->heap, 1);
-    assert_int_equal(sw_timer_init(&f->timer, &f->loop, on_fire, f, &f->err), -ENOMEM);
-    test_heap_fail_nth(&f->heap, 1);
-    assert_int_equal(sw_turn_init(&f->turn, &f->loop, on_run, f, &f->err), -ENOMEM);
-}
-
 static void backoff_doubles_up_to_its_ceiling(void **state)
 {
     static const uint64_t low[] = { 50, 100, 200, 400, 500, 500 };
@@ -288,7 +278,6 @@ int main(void)
         T(an_unreferenced_timer_does_not_hold_the_loop),
         T(a_turn_runs_later_and_once),
         T(a_turn_that_asks_again_lets_others_run_in_between),
-        T(without_memory_there_is_no_timer),
         cmocka_unit_test(backoff_doubles_up_to_its_ceiling),
         cmocka_unit_test(backoff_survives_absurd_ceilings),
         cmocka_unit_test(addresses_are_split),

@@ -20,7 +20,7 @@
 static struct {
     uv_loop_t loop;
     struct sw_syncer *syncer;
-    char calls[16]; /* f: fdatasync, d: fsync, w: syncfs */
+    char calls[16]; /* f: fdatasync, d: fsync */
     int fail_with;  /* the errno of the next call; 0: it succeeds */
     struct sw_err err;
 } t;
@@ -52,12 +52,6 @@ int fsync(int fd)
     return record('d');
 }
 
-int syncfs(int fd)
-{
-    (void)fd;
-    return record('w');
-}
-
 static void on_done(void *arg, const struct sw_err *err)
 {
     struct result *r = arg;
@@ -77,7 +71,8 @@ static int setup(void **state)
     (void)state;
     memset(&t, 0, sizeof(t));
     assert_int_equal(uv_loop_init(&t.loop), 0);
-    return sw_syncer_new(&t.syncer, &t.loop, A_DIRECTORY, &t.err);
+    t.syncer = sw_syncer_new(&t.loop);
+    return 0;
 }
 
 static int teardown(void **state)
@@ -124,16 +119,16 @@ static void failure_is_reported_for_earlier_changes_only(void **state)
     assert_int_equal(wait_since(sw_mono_ns() + 1, &r), SW_SYNCER_CLEAN);
 }
 
-static void removed_file_is_skipped_and_unknown_path_syncs_everything(void **state)
+static void removed_file_is_skipped(void **state)
 {
     struct result r = { 0 };
 
     (void)state;
     sw_syncer_add(t.syncer, "/proc/self/no-such-file");
-    sw_syncer_add(t.syncer, NULL);
+    sw_syncer_add(t.syncer, A_FILE);
     assert_int_equal(wait_since(0, &r), 0);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
-    assert_string_equal(t.calls, "w");
+    assert_string_equal(t.calls, "f");
     assert_int_equal(r.calls, 1);
     assert_int_equal(r.code, 0);
 }
@@ -144,8 +139,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(changes_during_a_sync_share_the_next_one, setup, teardown),
         cmocka_unit_test_setup_teardown(failure_is_reported_for_earlier_changes_only, setup,
                                         teardown),
-        cmocka_unit_test_setup_teardown(removed_file_is_skipped_and_unknown_path_syncs_everything,
-                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(removed_file_is_skipped, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
