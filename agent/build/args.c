@@ -70,15 +70,14 @@ static int read_epoch(struct build *b, struct sw_err *err)
 }
 
 /* Replaces the string @field, which the build owns, if the argument @name has a value. */
-static int replace(const struct build *b, const char *name, char **field, struct sw_err *err)
+static void replace(const struct build *b, const char *name, char **field)
 {
     const char *value = build_arg(b, name);
 
     if (value == NULL || *value == '\0')
-        return 0;
+        return;
     sw_free(*field);
     *field = sw_strdup(value);
-    return *field != NULL ? 0 : sw_err_set(err, -ENOMEM, "build an image");
 }
 
 int build_apply_args(struct build *b, struct sw_err *err)
@@ -93,9 +92,8 @@ int build_apply_args(struct build *b, struct sw_err *err)
     if (build_arg_is_true(b, "BUILDKIT_MULTI_PLATFORM"))
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "BUILDKIT_MULTI_PLATFORM is not supported by swarmd");
-    if (replace(b, "BUILDKIT_DOCKERFILE_CHECK", &b->file.check, err) < 0 ||
-        replace(b, "BUILDKIT_SANDBOX_HOSTNAME", (char **)(uintptr_t)&b->o.hostname, err) < 0)
-        return err->code;
+    replace(b, "BUILDKIT_DOCKERFILE_CHECK", &b->file.check);
+    replace(b, "BUILDKIT_SANDBOX_HOSTNAME", (char **)(uintptr_t)&b->o.hostname);
     b->o.inline_cache = b->o.inline_cache || build_arg_is_true(b, "BUILDKIT_INLINE_CACHE");
     return read_epoch(b, err);
 }

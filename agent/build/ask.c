@@ -53,17 +53,12 @@ static struct question *add(struct build *b, enum build_ask_kind kind, const cha
 {
     struct question *q = sw_calloc(1, sizeof(*q));
 
-    if (q == NULL)
-        return NULL;
     q->ask.kind = kind;
     q->ask.name = sw_strdup(name);
     for (size_t i = 0; paths != NULL && i < paths->n; i++)
         sw_strs_add(&q->ask.paths, paths->v[i]);
     sw_list_push_back(&b->questions, &q->link);
-    if (q->ask.name != NULL && !sw_strs_failed(&q->ask.paths))
-        return q;
-    question_free(q);
-    return NULL;
+    return q;
 }
 
 int build_need(struct build *b, enum build_ask_kind kind, const char *name,
@@ -73,8 +68,6 @@ int build_need(struct build *b, enum build_ask_kind kind, const char *name,
 
     if (q == NULL) {
         q = add(b, kind, name, paths);
-        if (q == NULL)
-            return sw_err_set(err, -ENOMEM, "build an image");
         if (b->events->ask != NULL)
             b->events->ask(b->arg, &q->ask);
         else

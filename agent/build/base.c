@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "agent/build/priv.h"
+#include "agent/dockerfile/config.h"
 #include "agent/registry/registry.h"
 #include "agent/sandbox/container.h"
 #include "common/base/alloc.h"
@@ -32,11 +33,6 @@ void stage_work_fini(struct stage_work *w)
     *w = (struct stage_work){ .b = w->b }; /* pending callbacks pass w->b to build_waited() */
 }
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "build an image");
-}
-
 const struct platform *build_asked_platform(const struct build *b)
 {
     return b->o.platform != NULL ? &b->platform : NULL;
@@ -51,7 +47,7 @@ int build_set_platform(json_t *image, const struct platform *p)
         json_object_set_new(image, "os", json_string(p->os)) < 0 ||
         (p->variant[0] != '\0' &&
          json_object_set_new(image, "variant", json_string(p->variant)) < 0))
-        return -ENOMEM;
+        return SW_E_INVALID;
     return 0;
 }
 
@@ -167,8 +163,6 @@ static int fetch(struct stage_work *w, const char *name, const struct platform *
     if (r != 0)
         return r;
     w->fetching = sw_strdup(name);
-    if (w->fetching == NULL)
-        return no_memory(err);
     w->b->waiting++;
     w->fetched = true; /* do not pull again if the image is still missing afterwards */
     r = is_foreign(platform)
@@ -220,9 +214,9 @@ static int take_triggers(struct stage_work *w, struct sw_err *err)
 
     if (n == 0)
         return 0;
-    w->triggers = sw_calloc(n, sizeof(*w->triggers));
+    w->triggers = sw_try_calloc(n, sizeof(*w->triggers));
     if (w->triggers == NULL)
-        return no_memory(err);
+        return sw_err_set(err, -ENOMEM, "read the ONBUILD triggers");
     for (; w->n_triggers < n; w->n_triggers++) {
         const char *text = json_string_value(json_array_get(list, w->n_triggers));
         struct instruction *in = &w->triggers[w->n_triggers];
@@ -243,13 +237,11 @@ static int take_triggers(struct stage_work *w, struct sw_err *err)
 
 /* ---- the three kinds of base: a stage, scratch, an image ------------------------------------- */
 
-static int from_stage(struct stage_work *w, const struct stage_work *parent, struct sw_err *err)
+static void from_stage(struct stage_work *w, const struct stage_work *parent)
 {
     w->image = json_deep_copy(parent->image);
     for (size_t i = 0; i < parent->args.n; i++)
         sw_strs_add(&w->args, parent->args.v[i]);
-    if (w->image == NULL || sw_strs_failed(&w->args))
-        return no_memory(err);
     memcpy(w->base, parent->base, sizeof(w->base));
     memcpy(w->key, parent->key, sizeof(w->key));
     cache_key_add(w->key, "FROM"); /* after FROM, ENTRYPOINT clears the inherited CMD */
@@ -257,7 +249,6 @@ static int from_stage(struct stage_work *w, const struct stage_work *parent, str
     w->base_history = parent->base_history;
     w->metadata_bytes = parent->metadata_bytes;
     w->b->metadata_bytes += parent->metadata_bytes;
-    return 0;
 }
 
 /* If @files names a context, a synthetic trigger copies its files into the empty image. */
@@ -274,11 +265,11 @@ static int from_nothing(struct stage_work *w, const struct platform *platform, c
     cache_key_begin(w->key, "scratch");
     cache_key_add(w->key, text);
     config = json_object_get(w->image, "config");
-    if (config == NULL || build_set_platform(w->image, platform) < 0 ||
+    if (build_set_platform(w->image, platform) < 0 ||
         (files != NULL &&
          json_object_set_new(config, "OnBuild",
                              json_pack("[o]", json_sprintf("COPY --from=%s . /", files))) < 0))
-        return no_memory(err);
+        return config_invalid(err);
     return 0;
 }
 
@@ -295,10 +286,11 @@ static int add_default_path(struct stage_work *w, struct sw_err *err)
             return 0;
     }
     if (!json_is_array(env) && json_object_set_new(config, "Env", json_array()) < 0)
-        return no_memory(err);
+        return config_invalid(err);
     cache_key_add(w->key, CONTAINER_PATH);
     env = json_object_get(config, "Env");
-    return json_array_append_new(env, json_string("PATH=" CONTAINER_PATH)) < 0 ? no_memory(err) : 0;
+    (void)json_array_append_new(env, json_string("PATH=" CONTAINER_PATH));
+    return 0;
 }
 
 static int from_image(struct stage_work *w, const char *name, const struct platform *platform,
@@ -324,8 +316,10 @@ static int find_base(struct stage_work *w, struct sw_err *err)
 
     if (has_own && platform_parse(&platform, st->platform, err) < 0)
         return err->code;
-    if (named == NULL && st->parent != STAGE_NONE)
-        return from_stage(w, &w->b->works[st->parent], err);
+    if (named == NULL && st->parent != STAGE_NONE) {
+        from_stage(w, &w->b->works[st->parent]);
+        return 0;
+    }
     if (named != NULL ? *named == '\0' : strcasecmp(st->base, "scratch") == 0)
         return from_nothing(w, &platform, named != NULL ? st->base : NULL, err);
     return from_image(w, named != NULL ? named : st->base,

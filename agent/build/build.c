@@ -75,10 +75,7 @@ static void remove_old(struct builds *all)
 int builds_new(struct builds **out, const struct builds_options *o, struct sw_err *err)
 {
     struct builds *all = sw_calloc(1, sizeof(*all));
-    int r;
 
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "builds");
     all->o = *o;
     all->processors = uv_available_parallelism();
     sw_list_init(&all->list);
@@ -86,18 +83,8 @@ int builds_new(struct builds **out, const struct builds_options *o, struct sw_er
     sw_list_init(&all->holds);
     all->dir = sw_asprintf("%s/work", o->dir);
     all->caches = sw_asprintf("%s/caches", o->dir);
-    r = all->dir != NULL && all->caches != NULL
-            ? sw_turn_init(&all->turn, o->loop, builds_schedule, all, err)
-            : sw_err_set(err, -ENOMEM, "builds");
-    if (r == 0)
-        r = usage_new(&all->usage, all, err);
-    if (r < 0) {
-        sw_turn_fini(&all->turn);
-        sw_free(all->dir);
-        sw_free(all->caches);
-        sw_free(all);
-        return r;
-    }
+    (void)sw_turn_init(&all->turn, o->loop, builds_schedule, all, err);
+    all->usage = usage_new(all);
     remove_old(all);
     *out = all;
     return 0;
@@ -281,51 +268,37 @@ int build_begin_context(struct build *b, struct sw_err *err)
 /* ---- starting a build ------------------------------------------------------------------------ */
 
 /* An empty string becomes NULL. */
-static const char *copy_text(const char *s, bool *failed)
+static const char *copy_text(const char *s)
 {
-    const char *copy;
-
-    if (s == NULL || *s == '\0')
-        return NULL;
-    copy = sw_strdup(s);
-    *failed = *failed || copy == NULL;
-    return copy;
+    return s != NULL && *s != '\0' ? sw_strdup(s) : NULL;
 }
 
-static struct sw_strs copy_list(const struct sw_strs *from, bool *failed)
+static struct sw_strs copy_list(const struct sw_strs *from)
 {
     struct sw_strs to = { 0 };
 
     for (size_t i = 0; i < from->n; i++)
         sw_strs_add(&to, from->v[i]);
-    *failed = *failed || sw_strs_failed(&to);
     return to;
 }
 
-/* Return: 0; -ENOMEM. */
-static int copy_options(struct build_options *to, const struct build_options *o)
+static void copy_options(struct build_options *to, const struct build_options *o)
 {
-    bool failed = false;
-
     *to = *o;
-    to->dockerfile = copy_text(o->dockerfile, &failed);
+    to->dockerfile = copy_text(o->dockerfile);
     /* The text is not a C string: UTF-16, for example, contains zero bytes. */
     to->text = o->text != NULL ? sw_memdup(o->text, o->text_len) : NULL;
-    to->remote = copy_text(o->remote, &failed);
-    to->target = copy_text(o->target, &failed);
-    to->platform = copy_text(o->platform, &failed);
-    to->hostname = copy_text(o->hostname, &failed);
-    to->epoch = copy_text(o->epoch, &failed);
-    to->args = copy_list(&o->args, &failed);
-    to->labels = copy_list(&o->labels, &failed);
-    to->contexts = copy_list(&o->contexts, &failed);
-    to->no_cache_stages = copy_list(&o->no_cache_stages, &failed);
-    to->cache_from = copy_list(&o->cache_from, &failed);
+    to->remote = copy_text(o->remote);
+    to->target = copy_text(o->target);
+    to->platform = copy_text(o->platform);
+    to->hostname = copy_text(o->hostname);
+    to->epoch = copy_text(o->epoch);
+    to->args = copy_list(&o->args);
+    to->labels = copy_list(&o->labels);
+    to->contexts = copy_list(&o->contexts);
+    to->no_cache_stages = copy_list(&o->no_cache_stages);
+    to->cache_from = copy_list(&o->cache_from);
     to->host_config = json_deep_copy(o->host_config);
-    return failed || (o->text != NULL && to->text == NULL) ||
-                   (o->host_config != NULL && to->host_config == NULL)
-               ? -ENOMEM
-               : 0;
 }
 
 static int read_platform(struct build *b, struct sw_err *err)
@@ -346,9 +319,7 @@ static int read_host_config(struct build *b, struct sw_err *err)
     if (b->o.host_config == NULL)
         return 0;
     b->warnings = json_array();
-    return b->warnings != NULL
-               ? o->decode_host_config(o->arg, b->o.host_config, b->warnings, &b->run_base, err)
-               : sw_err_set(err, -ENOMEM, "build an image");
+    return o->decode_host_config(o->arg, b->o.host_config, b->warnings, &b->run_base, err);
 }
 
 int build_start(struct build **out, struct builds *all, const struct build_options *o,
@@ -358,8 +329,6 @@ int build_start(struct build **out, struct builds *all, const struct build_optio
     bool sent;
     int r;
 
-    if (b == NULL)
-        return sw_err_set(err, -ENOMEM, "build an image");
     b->all = all;
     b->events = events;
     b->arg = arg;
@@ -368,16 +337,12 @@ int build_start(struct build **out, struct builds *all, const struct build_optio
     sw_list_push_back(&all->list, &b->link);
     sw_list_init(&b->questions);
     sw_list_init(&b->remotes);
-    r = copy_options(&b->o, o);
+    copy_options(&b->o, o);
     b->tags = sw_memdup(o->tags, o->n_tags * sizeof(*o->tags));
     b->dir = sw_asprintf("%s/%u", all->dir, b->number);
     sent = !o->ask_for_files && b->o.remote == NULL;
     b->context_dir = !sent ? NULL : sw_asprintf("%s/%u/context", all->dir, b->number);
-    if (r < 0 || (b->tags == NULL && o->n_tags > 0) || b->dir == NULL ||
-        (b->context_dir == NULL && sent))
-        r = sw_err_set(err, -ENOMEM, "build an image");
-    if (r == 0)
-        r = read_platform(b, err);
+    r = read_platform(b, err);
     if (r == 0)
         r = read_host_config(b, err);
     if (r == 0 && sent)

@@ -73,7 +73,7 @@ struct build_record {
  * within the requesting call, and not after builds_free(). */
 typedef void build_records(void *arg, const struct build_record *v, size_t n);
 
-/** builds_usage() - list the build cache. Return: 0, and @done runs later; -ENOMEM. */
+/** builds_usage() - list the build cache. Return: 0, and @done runs later; -EAGAIN. */
 int builds_usage(struct builds *all, build_records *done, void *arg, struct sw_err *err);
 
 struct build_prune {
@@ -90,7 +90,7 @@ struct build_prune {
     void *arg;
 };
 /** builds_prune() - remove cache entries. @what is copied.
- * Return: 0, and done() runs later; -ENOMEM. */
+ * Return: 0, and done() runs later; -EAGAIN. */
 int builds_prune(struct builds *all, const struct build_prune *what, struct sw_err *err);
 
 /** builds_use() - whether a build or a hold is using the files of the image @id. */

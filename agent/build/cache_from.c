@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "agent/build/priv.h"
+#include "agent/dockerfile/config.h"
 #include "common/base/alloc.h"
 
 static void warn(const struct build *b, const char *why)
@@ -16,8 +17,7 @@ static void warn(const struct build *b, const char *why)
     char *text = sw_asprintf("--cache-from %s is not used: %s",
                              b->o.cache_from.v[b->cache_from.loaded], why);
 
-    if (text != NULL)
-        b->events->warning(b->arg, text, 0);
+    b->events->warning(b->arg, text, 0);
 }
 
 static void advance(struct cache_from *c)
@@ -48,10 +48,9 @@ static int index_layers(struct build *b, const char *id, struct sw_err *err)
         if (key == NULL)
             continue;
         found++;
-        if (json_object_get(b->cache_from.layers, key) == NULL &&
-            json_object_set_new(b->cache_from.layers, key, json_pack("[sI]", id, (json_int_t)n)) <
-                0)
-            return sw_err_set(err, -ENOMEM, "read cache keys");
+        if (json_object_get(b->cache_from.layers, key) == NULL)
+            (void)json_object_set_new(b->cache_from.layers, key,
+                                      json_pack("[sI]", id, (json_int_t)n));
     }
     return found > 0 ? 0
                      : sw_err_set(err, SW_E_INVALID,
@@ -96,15 +95,13 @@ static int load_next(struct build *b, struct sw_err *err)
     return BUILD_WAIT;
 }
 
-/* Return: 0; BUILD_WAIT; -ENOMEM. */
-static int load_all(struct build *b, struct sw_err *err)
+/* Return: 0; BUILD_WAIT. */
+static int load_all(struct build *b)
 {
     struct cache_from *c = &b->cache_from;
 
     if (c->layers == NULL)
         c->layers = json_object();
-    if (c->layers == NULL)
-        return sw_err_set(err, -ENOMEM, "read cache keys");
     while (c->loaded < b->o.cache_from.n) {
         struct sw_err why;
         const int r = c->pulling ? BUILD_WAIT : load_next(b, &why);
@@ -156,7 +153,7 @@ int cache_from_take(struct stage_work *w, const char *created_by, struct sw_err 
     const json_t *entry;
     struct sw_err gone;
     size_t index;
-    int r = load_all(w->b, err);
+    int r = load_all(w->b);
 
     if (r != 0)
         return r;
@@ -169,7 +166,7 @@ int cache_from_take(struct stage_work *w, const char *created_by, struct sw_err 
         return BUILD_MISS;
     }
     if (json_array_append(ours, json_array_get(build_layers(image), index)) < 0)
-        return sw_err_set(err, -ENOMEM, "reuse a layer");
+        return config_invalid(err);
     layer.n_layers = index + 1;
     w->making = true;
     if (step_add_layer_history(w, created_by, err) < 0 ||

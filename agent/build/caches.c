@@ -45,22 +45,16 @@ bool cache_is_taken(const struct builds *all, const char *name)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", all->caches, name);
 
-    return path == NULL || state_of(all, path, NULL) != FREE;
+    return state_of(all, path, NULL) != FREE;
 }
 
-static int add(struct stage_work *w, const char *path, bool alone)
+static void add(struct stage_work *w, const char *path, bool alone)
 {
-    struct taken *v = sw_realloc(w->taken, (w->n_taken + 1) * sizeof(*v));
-
-    if (v == NULL)
-        return -ENOMEM;
-    w->taken = v;
-    v[w->n_taken] = (struct taken){ sw_strdup(path), alone };
-    return v[w->n_taken].path != NULL ? (w->n_taken++, 0) : -ENOMEM;
+    w->taken = sw_realloc(w->taken, (w->n_taken + 1) * sizeof(*w->taken));
+    w->taken[w->n_taken++] = (struct taken){ sw_strdup(path), alone };
 }
 
-int cache_take(struct stage_work *w, const char *id, enum cache_sharing how, char **path,
-               struct sw_err *err)
+int cache_take(struct stage_work *w, const char *id, enum cache_sharing how, char **path)
 {
     const struct builds *all = w->b->all;
     char key[BUILD_KEY_CHARS + 1];
@@ -70,12 +64,10 @@ int cache_take(struct stage_work *w, const char *id, enum cache_sharing how, cha
         SW_CLEANUP(sw_free_ptr)
         char *at = i == 0 ? sw_asprintf("%s/%s", all->caches, key)
                           : sw_asprintf("%s/%s-%u", all->caches, key, i);
-        int state = at != NULL ? state_of(all, at, w) : FREE;
+        int state = state_of(all, at, w);
 
-        if (at == NULL || (state == FREE && add(w, at, how != CACHE_SHARED) < 0) ||
-            (state == TAKEN && how == CACHE_SHARED && add(w, at, false) < 0))
-            return sw_err_set(err, -ENOMEM, "run a command");
         if (state == FREE || (state == TAKEN && how == CACHE_SHARED)) {
+            add(w, at, how != CACHE_SHARED);
             usage_note(all->usage, at + strlen(all->caches), w->written->text);
             *path = sw_steal(at);
             return 0;

@@ -59,8 +59,6 @@ int file_stream_start(struct file_stream **out, uv_loop_t *loop, int dir, const 
 {
     struct file_stream *p = sw_malloc(sizeof(*p));
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "read an archive");
     *p = (struct file_stream){ .loop = loop, .events = *events };
     p->req.data = p;
     p->fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);

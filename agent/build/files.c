@@ -44,7 +44,7 @@ const struct image *build_cached_image(const struct stage_work *w)
     return uses_cache(w) ? image_by_step(w->b->all->o.images, w->key) : NULL;
 }
 
-/* The history entry of the current step. Return: a string for sw_free(); NULL if out of memory. */
+/* The history entry of the current step. Return: a string for sw_free(). */
 static char *created_by(const struct stage_work *w)
 {
     SW_CLEANUP(sw_free_ptr) char *command = NULL;
@@ -52,7 +52,7 @@ static char *created_by(const struct stage_work *w)
     if (w->in.kind != INSTRUCTION_RUN)
         return sw_strdup(w->in.text);
     command = run_command_text(w);
-    return command != NULL ? sw_asprintf("RUN %s", command) : NULL;
+    return sw_asprintf("RUN %s", command);
 }
 
 /* Return: 0 on a cache hit; BUILD_LATER if a layer of another image is being reused; BUILD_WAIT if
@@ -71,7 +71,7 @@ static int try_cache(struct stage_work *w, struct sw_err *err)
     if (!cache_from_may_have(w))
         return BUILD_MISS;
     text = created_by(w);
-    return text != NULL ? cache_from_take(w, text, err) : sw_err_set(err, -ENOMEM, "reuse a layer");
+    return cache_from_take(w, text, err);
 }
 
 /* ---- the container of RUN afterwards --------------------------------------------------------- */
@@ -136,18 +136,17 @@ static void commit_files(struct stage_work *w, const char *upper, const struct s
         stage_fail(w, &failed, 0);
 }
 
-/* @upper is owned; NULL means that its allocation failed. */
+/* @upper is owned. */
 static void keep_files(struct stage_work *w, char *upper)
 {
     SW_CLEANUP(sw_free_ptr) char *text = created_by(w);
     struct sw_err err;
-    int r = upper != NULL && text != NULL ? step_add_layer_history(w, text, &err)
-                                          : sw_err_set(&err, -ENOMEM, "keep a layer");
+    int r = step_add_layer_history(w, text, &err);
 
     if (r < 0 || !timestamps_are_clamped(w))
         commit_files(w, upper, r < 0 ? &err : NULL);
-    else if (timestamps_clamp(w, upper, commit_files, &err) < 0)
-        stage_fail(w, &err, 0);
+    else
+        timestamps_clamp(w, upper, commit_files);
     sw_free(upper);
 }
 
@@ -175,15 +174,13 @@ static void on_ran(void *arg, int code, const struct sw_err *err)
         stage_fail(w, err, 0);
     } else if (code != 0) {
         (void)sw_err_set(&failed, SW_E_INTERNAL,
-                         "The command '%.400s' returned a non-zero code: %d",
-                         command != NULL ? command : "", code);
+                         "The command '%.400s' returned a non-zero code: %d", command, code);
         end_run(w, true);
         stage_fail(w, &failed, code);
     } else {
         char *layer = run_layer(w->run);
 
-        if (layer != NULL)
-            run_mounts_tidy(w, layer);
+        run_mounts_tidy(w, layer);
         keep_files(w, layer);
     }
 }
@@ -197,7 +194,9 @@ static int begin_run(struct stage_work *w, struct sw_err *err)
                              .all = &w->b->all->runs };
     int r = run_spec(w, &o.spec, err);
 
-    return r == 0 ? run_start(&w->run, &o, &events, w, err) : r;
+    if (r == 0)
+        run_start(&w->run, &o, &events, w);
+    return r;
 }
 
 static int take_or_run(struct stage_work *w, struct sw_err *err)
@@ -281,8 +280,7 @@ static bool on_mounts_found(void *arg, const char *sum)
     return false; /* nothing is to be copied */
 }
 
-static int digest_folder(struct stage_work *w, const struct origin *from, struct instruction *in,
-                         struct sw_err *err)
+static int digest_folder(struct stage_work *w, const struct origin *from, struct instruction *in)
 {
     static const struct copy_step_events events = { on_mounts_found, on_copied };
     const struct copy_step_options o = { .loop = w->b->all->o.loop,
@@ -291,13 +289,10 @@ static int digest_folder(struct stage_work *w, const struct origin *from, struct
                                          .context = from->folder,
                                          .in = in,
                                          .workdir = "/" };
-    int r;
 
     sw_strs_add(&in->args, "/");
-    if (sw_strs_failed(&in->args))
-        return sw_err_set(err, -ENOMEM, "run a command");
-    r = copy_step_start(&w->copy_step, &o, &events, w, err);
-    return r < 0 ? r : BUILD_LATER;
+    w->copy_step = copy_step_start(&o, &events, w);
+    return BUILD_LATER;
 }
 
 /* Adds the digest of each mounted client directory to the cache key, then runs the command. */
@@ -314,7 +309,7 @@ static int digest_mounts(struct stage_work *w, struct sw_err *err)
         if (r < 0)
             return r;
         if (in.args.n > 0)
-            return digest_folder(w, from, &in, err);
+            return digest_folder(w, from, &in);
     }
     return take_or_run(w, err);
 }
@@ -360,10 +355,9 @@ static int begin_copy(struct stage_work *w, struct sw_err *err)
                                    .workdir = *workdir != '\0' ? workdir : "/",
                                    .workdir_owner = workdir_owner(w),
                                    .buildkit_rules = w->b->buildkit_rules };
-    int r = dir != NULL ? find_origin(w, &o, &from, err) : sw_err_set(err, -ENOMEM, "copy files");
+    int r = find_origin(w, &o, &from, err);
 
-    if (r == 0)
-        r = remotes_add(w, &remotes, err);
+    remotes_add(w, &remotes);
     if (r == 0 && w->base[0] != '\0')
         r = image_resolve(w->b->all->o.images, w->base, &base, err);
     if (r == 0 && base != NULL) {
@@ -371,7 +365,7 @@ static int begin_copy(struct stage_work *w, struct sw_err *err)
         o.n_lower = base->n_lower;
     }
     if (r == 0)
-        r = copy_step_start(&w->copy_step, &o, &events, w, err);
+        w->copy_step = copy_step_start(&o, &events, w);
     image_config_free(base);
     image_config_free(from);
     w->making = step_is_metadata(w); /* a COPY's key is known only in on_found() */

@@ -9,6 +9,7 @@
 #include "agent/build/priv.h"
 #include "agent/container/changes.h"
 #include "agent/container/commit.h"
+#include "agent/dockerfile/config.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 
@@ -103,7 +104,7 @@ int build_commit(struct stage_work *w, const struct build_layer *layer,
 
     r = text != NULL
             ? commit_start(&w->commit, b->all->o.loop, b->all->o.images, &what, &events, err)
-            : sw_err_set(err, -ENOMEM, "keep an image");
+            : config_invalid(err);
     free(text); /* allocated by jansson */
     return r == 0 && layer->copy ? commit_layer(w->commit, layer->upper, err) : r;
 }
@@ -117,7 +118,7 @@ static int add_labels(struct stage_work *w)
     if (b->o.labels.n == 0 || b->o.classic) /* classic: see build.labels */
         return 0;
     if (!json_is_object(labels) && json_object_set_new(config, "Labels", json_object()) < 0)
-        return -ENOMEM;
+        return SW_E_INVALID;
     labels = json_object_get(config, "Labels");
     for (size_t i = 0; i < b->o.labels.n; i++) {
         char *pair = b->o.labels.v[i];
@@ -126,7 +127,7 @@ static int add_labels(struct stage_work *w)
         cache_key_add(w->key, pair);
         *equals = '\0';
         if (json_object_set_new(labels, pair, json_string(equals + 1)) < 0)
-            return -ENOMEM;
+            return SW_E_INVALID;
     }
     w->changed = true;
     return 0;
@@ -145,7 +146,7 @@ static int set_epoch(struct stage_work *w)
     r = json_object_set_new(w->image, "created", json_string(created));
     for (size_t i = w->base_history; i < json_array_size(history); i++)
         r |= json_object_set_new(json_array_get(history, i), "created", json_string(created));
-    return r < 0 ? -ENOMEM : 0;
+    return r < 0 ? SW_E_INVALID : 0;
 }
 
 /* Gives the history entries of this build the form that BuildKit exports. The image then differs
@@ -160,7 +161,7 @@ static int export_history(struct stage_work *w)
         json_t *entry = json_array_get(history, i);
 
         if (json_object_set_new(entry, "comment", json_string("buildkit.dockerfile.v0")) < 0)
-            return -ENOMEM;
+            return SW_E_INVALID;
         if (!b->o.inline_cache)
             (void)json_object_del(entry, BUILD_HISTORY_KEY);
     }
@@ -189,7 +190,7 @@ static int export_document(struct stage_work *w)
 {
     if (w->b->o.classic || w->b->o.no_image)
         return 0;
-    return export_history(w) < 0 ? -ENOMEM : export_platform(w);
+    return export_history(w) < 0 ? SW_E_INVALID : export_platform(w);
 }
 
 static int take_or_keep(struct stage_work *w, struct sw_err *err)
@@ -226,11 +227,11 @@ static int forget_layers(struct stage_work *w, struct sw_err *err)
     for (; n < json_array_size(history); n++)
         (void)json_object_set_new(json_array_get(history, n), "empty_layer", json_true());
     if (r == 0 && json_object_set_new(w->image, "rootfs", rootfs) < 0)
-        r = sw_err_set(err, -ENOMEM, "squash layers");
+        r = config_invalid(err);
     json_decref(base);
     if (r == 0)
         r = build_add_history(w, "squash", true, err);
-    return r == 0 && set_epoch(w) < 0 ? sw_err_set(err, -ENOMEM, "squash layers") : r;
+    return r == 0 && set_epoch(w) < 0 ? config_invalid(err) : r;
 }
 
 static void on_squashed(struct stage_work *w, const char *upper, const struct sw_err *err)
@@ -260,7 +261,7 @@ static int take_or_squash(struct stage_work *w, struct sw_err *err)
 int build_finish(struct stage_work *w, struct sw_err *err)
 {
     if (add_labels(w) < 0 || export_document(w) < 0)
-        return sw_err_set(err, -ENOMEM, "build an image");
+        return config_invalid(err);
     if (w->b->o.classic)
         build_warn_unused_args(w->b);
     build_report_export(w->b, NULL);

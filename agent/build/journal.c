@@ -35,7 +35,7 @@ void uses_fini(struct uses *u)
 int uses_add(struct uses *u, const struct use *one)
 {
     size_t cap = u->cap > 0 ? 2 * u->cap : 32;
-    struct use *v = u->n == u->cap ? sw_realloc(u->v, cap * sizeof(*v)) : u->v;
+    struct use *v = u->n == u->cap ? sw_try_realloc(u->v, cap * sizeof(*v)) : u->v;
 
     if (v == NULL)
         return -ENOMEM;
@@ -44,14 +44,9 @@ int uses_add(struct uses *u, const struct use *one)
     v[u->n] = *one;
     v[u->n].key = sw_strdup(one->key);
     v[u->n].text = sw_strndup(one->text, TEXT_MAX);
-    if (v[u->n].key != NULL && v[u->n].text != NULL) {
-        sw_text_repair(v[u->n].text); /* truncation may have split a UTF-8 sequence */
-        u->n++;
-        return 0;
-    }
-    sw_free(v[u->n].key);
-    sw_free(v[u->n].text);
-    return -ENOMEM;
+    sw_text_repair(v[u->n].text); /* truncation may have split a UTF-8 sequence */
+    u->n++;
+    return 0;
 }
 
 static void write_lines(const struct uses *u, struct sw_buf *out)

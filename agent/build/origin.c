@@ -29,31 +29,24 @@ const struct origin *origin_of(const struct stage_work *w, const char *name)
 
 /* ---- listing the inputs of a step ------------------------------------------------------------ */
 
-static int add(struct stage_work *w, const char *name)
+static void add(struct stage_work *w, const char *name)
 {
     struct origin *v;
 
     if (origin_of(w, name) != NULL)
-        return 0;
+        return;
     v = sw_realloc(w->origins, (w->n_origins + 1) * sizeof(*v));
-    if (v == NULL)
-        return -ENOMEM;
     w->origins = v;
-    v[w->n_origins] = (struct origin){ .name = sw_strdup(name) };
-    return v[w->n_origins++].name != NULL ? 0 : -ENOMEM;
+    v[w->n_origins++] = (struct origin){ .name = sw_strdup(name) };
 }
 
-static int add_of_mount(struct stage_work *w, const char *flag)
+static void add_of_mount(struct stage_work *w, const char *flag)
 {
-    SW_CLEANUP(sw_free_ptr) char *type = NULL;
-    SW_CLEANUP(sw_free_ptr) char *from = NULL;
-    int r = mount_option(flag, "type", &type);
+    SW_CLEANUP(sw_free_ptr) char *type = mount_option(flag, "type");
+    SW_CLEANUP(sw_free_ptr) char *from = mount_option(flag, "from");
 
-    if (r == 0)
-        r = mount_option(flag, "from", &from);
-    if (r == 0 && (from != NULL || type == NULL || strcmp(type, "bind") == 0))
-        r = add(w, from != NULL ? from : "");
-    return r;
+    if (from != NULL || type == NULL || strcmp(type, "bind") == 0)
+        add(w, from != NULL ? from : "");
 }
 
 /* "COPY <<EOF /x" needs no context, so it should not cause a transfer from the client. */
@@ -66,21 +59,19 @@ static bool reads_context(const struct stage_work *w)
     return all || paths.n > 0 || w->b->context_dir != NULL;
 }
 
-int origins_begin(struct stage_work *w, struct sw_err *err)
+void origins_begin(struct stage_work *w)
 {
     const struct instruction *in = &w->in;
     const char *from = instruction_flag(in, "from");
-    int r = 0;
 
     origins_fini(w);
     if ((in->kind == INSTRUCTION_COPY || in->kind == INSTRUCTION_ADD) &&
         (from != NULL || reads_context(w)))
-        r = add(w, from != NULL ? from : "");
-    for (size_t i = 0; r == 0 && in->kind == INSTRUCTION_RUN && i < in->flags.n; i++) {
+        add(w, from != NULL ? from : "");
+    for (size_t i = 0; in->kind == INSTRUCTION_RUN && i < in->flags.n; i++) {
         if (strncmp(in->flags.v[i], "--mount=", 8) == 0)
-            r = add_of_mount(w, in->flags.v[i]);
+            add_of_mount(w, in->flags.v[i]);
     }
-    return r < 0 ? sw_err_set(err, r, "build an image") : 0;
 }
 
 /* ---- locating the inputs --------------------------------------------------------------------- */
@@ -97,19 +88,17 @@ static int ask_for(struct stage_work *w, const char *name, struct origin *o, str
 
     if (w->at <= w->n_triggers)
         step_paths(&w->in, NULL, name, &paths, &all);
-    else if (build_paths(w->b, name, &paths) < 0)
-        what = NULL;
+    else
+        build_paths(w->b, name, &paths);
     if (all)
         sw_strs_fini(&paths);
-    if (what == NULL || sw_strs_failed(&paths))
-        return sw_err_set(err, -ENOMEM, "build an image");
     r = build_need(w->b, BUILD_ASK_FILES, what, &paths, &q, err);
     if (r != 0)
         return r;
     if (q->answer == NULL)
         return sw_err_set(err, SW_E_INVALID, "the client sent no files for %s", what);
     o->folder = sw_strdup(q->answer);
-    return o->folder != NULL ? 0 : sw_err_set(err, -ENOMEM, "build an image");
+    return 0;
 }
 
 static int find(struct stage_work *w, struct origin *o, struct sw_err *err)
@@ -120,7 +109,7 @@ static int find(struct stage_work *w, struct origin *o, struct sw_err *err)
 
     if (*o->name == '\0' && b->context_dir != NULL) {
         o->folder = sw_strdup(b->context_dir);
-        return o->folder != NULL ? 0 : sw_err_set(err, -ENOMEM, "build an image");
+        return 0;
     }
     if (*o->name == '\0' || (named != NULL && *named == '\0'))
         return ask_for(w, o->name, o, err);

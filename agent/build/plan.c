@@ -17,11 +17,6 @@
 #include "common/io/file.h"
 #include "common/rules/ignore.h"
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "build an image");
-}
-
 /* ---- reading the Dockerfile ------------------------------------------------------------------ */
 
 /* Return: 0, also if @name is not a file of the context; -errno. */
@@ -31,7 +26,7 @@ static int remove_file(int root, const char *name)
     SW_CLEANUP(sw_free_ptr)
     char *parent = slash != NULL ? sw_strndup(name, (size_t)(slash - name) + 1) : sw_strdup(".");
     SW_CLEANUP(sw_close_ptr)
-    int dir = parent != NULL ? inroot_open(root, parent, O_PATH | O_DIRECTORY, 0) : -ENOMEM;
+    int dir = inroot_open(root, parent, O_PATH | O_DIRECTORY, 0);
 
     if (dir < 0)
         return dir;
@@ -94,7 +89,7 @@ static int read_text(const struct build *b, struct sw_buf *out, struct sw_err *e
     if (b->o.text == NULL)
         return read_file(b, out, err);
     sw_buf_add(out, b->o.text, b->o.text_len);
-    return sw_buf_failed(out) ? no_memory(err) : 0;
+    return sw_buf_failed(out) ? sw_err_set(err, -ENOMEM, "read the Dockerfile") : 0;
 }
 
 /* ---- stages ---------------------------------------------------------------------------------- */
@@ -121,8 +116,6 @@ static int plan_stages(struct build *b, struct sw_err *err)
     add_platform(&given, "BUILD", &here);
     for (size_t i = 0; i < b->o.args.n; i++)
         sw_strs_add(&given, b->o.args.v[i]);
-    if (sw_strs_failed(&given))
-        return no_memory(err);
     return stages_plan(&b->file, &b->o.contexts, &given, b->o.target, &b->stages, err);
 }
 
@@ -132,13 +125,11 @@ static int by_text(const void *a, const void *b)
 }
 
 /* The classic builder executes each --label as a LABEL instruction. */
-static int plan_labels(struct build *b, struct sw_err *err)
+static void plan_labels(struct build *b)
 {
     if (!b->o.classic || b->o.labels.n == 0)
-        return 0;
+        return;
     b->labels = sw_calloc(b->o.labels.n, sizeof(*b->labels));
-    if (b->labels == NULL)
-        return no_memory(err);
     while (b->n_labels < b->o.labels.n) {
         const char *pair = b->o.labels.v[b->n_labels];
         const size_t n = strcspn(pair, "=");
@@ -149,11 +140,8 @@ static int plan_labels(struct build *b, struct sw_err *err)
         in->text = sw_asprintf("LABEL %s", pair);
         sw_strs_add_n(&in->args, pair, n);
         sw_strs_add(&in->args, pair + n + 1);
-        if (in->word == NULL || in->text == NULL || sw_strs_failed(&in->args))
-            return no_memory(err);
     }
     qsort(b->labels, b->n_labels, sizeof(*b->labels), by_text);
-    return 0;
 }
 
 /* Counts the instructions of all needed stages. */
@@ -179,11 +167,9 @@ int build_add_stage(struct build *b, size_t stage, struct sw_err *err)
     return r == 0 ? BUILD_WAIT : r;
 }
 
-static int begin_works(struct build *b, struct sw_err *err)
+static void begin_works(struct build *b)
 {
     b->works = sw_calloc(b->stages.n, sizeof(*b->works));
-    if (b->works == NULL)
-        return no_memory(err);
     for (size_t i = 0; i < b->stages.n; i++) {
         const struct stage *st = &b->stages.v[i];
         struct stage_work *w = &b->works[i];
@@ -192,11 +178,8 @@ static int begin_works(struct build *b, struct sw_err *err)
         w->stage = i;
         w->next = step_begin_stage;
         w->name = st->name[0] != '\0' ? sw_strdup(st->name) : sw_asprintf("stage-%zu", i);
-        if (w->name == NULL)
-            return no_memory(err);
     }
     b->steps = count_steps(b) + (unsigned)b->n_labels;
-    return 0;
 }
 
 static void report_warnings(const struct build *b)
@@ -226,9 +209,10 @@ int build_plan(struct build *b, struct sw_err *err)
         return err->code;
     b->age = dockerfile_age(&b->file);
     b->buildkit_rules = !b->o.classic || b->age != DOCKERFILE_CLASSIC;
-    if (plan_stages(b, err) < 0 || build_apply_args(b, err) < 0 || plan_labels(b, err) < 0 ||
-        begin_works(b, err) < 0)
+    if (plan_stages(b, err) < 0 || build_apply_args(b, err) < 0)
         return err->code;
+    plan_labels(b);
+    begin_works(b);
     report_warnings(b);
     r = dockerfile_lint(&b->file, b->events->warning, b->arg, err);
     if (r == 0 && b->o.classic)
@@ -266,15 +250,13 @@ static bool is_local(const char *word)
 
 static void mount_paths(const char *flag, const char *from, struct sw_strs *out, bool *all)
 {
-    SW_CLEANUP(sw_free_ptr) char *type = NULL;
-    SW_CLEANUP(sw_free_ptr) char *of = NULL;
-    SW_CLEANUP(sw_free_ptr) char *source = NULL;
+    SW_CLEANUP(sw_free_ptr) char *type = mount_option(flag, "type");
+    SW_CLEANUP(sw_free_ptr) char *of = mount_option(flag, "from");
+    SW_CLEANUP(sw_free_ptr) char *source = mount_option(flag, "source");
 
-    if (mount_option(flag, "type", &type) < 0 || mount_option(flag, "from", &of) < 0 ||
-        mount_option(flag, "source", &source) < 0 ||
-        (source == NULL && mount_option(flag, "src", &source) < 0))
-        *all = true;
-    else if ((type == NULL || strcmp(type, "bind") == 0) && strcmp(of != NULL ? of : "", from) == 0)
+    if (source == NULL)
+        source = mount_option(flag, "src");
+    if ((type == NULL || strcmp(type, "bind") == 0) && strcmp(of != NULL ? of : "", from) == 0)
         add_path(source != NULL ? source : "", out, all);
 }
 
@@ -305,7 +287,7 @@ void step_paths(const struct instruction *in, const struct expand *x, const char
     }
 }
 
-int build_paths(const struct build *b, const char *from, struct sw_strs *out)
+void build_paths(const struct build *b, const char *from, struct sw_strs *out)
 {
     static const struct sw_strs nothing;
     const struct expand x = { &nothing, b->file.escape, EXPAND_KEEP_UNSET };
@@ -317,9 +299,6 @@ int build_paths(const struct build *b, const char *from, struct sw_strs *out)
         for (size_t i = st->first; st->needed && i < st->end; i++)
             step_paths(&b->file.v[i], &x, from, out, &all);
     }
-    if (sw_strs_failed(out))
-        return -ENOMEM;
     if (all)
         sw_strs_fini(out);
-    return 0;
 }

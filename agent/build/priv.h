@@ -191,9 +191,8 @@ int build_plan(struct build *b, struct sw_err *err);
 /** build_add_stage() - schedule a stage that turned out to be needed. Return: BUILD_WAIT; < 0. */
 int build_add_stage(struct build *b, size_t stage, struct sw_err *err);
 /** build_paths() - the paths that the needed stages read from a context, written as in COPY. An
- * empty @out means everything. @from is the value of --from, or "" for the build context.
- * Return: 0; -ENOMEM. */
-int build_paths(const struct build *b, const char *from, struct sw_strs *out);
+ * empty @out means everything. @from is the value of --from, or "" for the build context. */
+void build_paths(const struct build *b, const char *from, struct sw_strs *out);
 /** step_paths() - like build_paths(), for one instruction. @x expands its arguments; NULL if they
  * are already expanded. @all is set if the instruction may read any path. */
 void step_paths(const struct instruction *in, const struct expand *x, const char *from,
@@ -207,7 +206,7 @@ bool build_arg_is_true(const struct build *b, const char *name);
 /** build_arg_is_proxy() - whether @pair ("NAME=value") sets HTTP_PROXY or a similar variable. */
 bool build_arg_is_proxy(const char *pair);
 /** build_apply_args() - apply SOURCE_DATE_EPOCH and BUILDKIT_*, once the stages are planned.
- * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED; -ENOMEM. */
+ * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED. */
 int build_apply_args(struct build *b, struct sw_err *err);
 /** build_warn_unused_args() - report the arguments that no ARG declares, as the classic builder
  * does. */
@@ -228,10 +227,8 @@ bool timestamps_are_clamped(const struct stage_work *w);
 /** timestamps_done() - @upper is borrowed; @err is NULL on success. */
 typedef void timestamps_done(struct stage_work *w, const char *upper, const struct sw_err *err);
 /** timestamps_clamp() - do that to the layer @upper (copied) on a worker thread. @done runs unless
- * the build ends first.
- * Return: 0; -ENOMEM. */
-int timestamps_clamp(struct stage_work *w, const char *upper, timestamps_done *done,
-                     struct sw_err *err);
+ * the build ends first. */
+void timestamps_clamp(struct stage_work *w, const char *upper, timestamps_done *done);
 
 /* finish.c */
 struct build_layer {
@@ -247,7 +244,7 @@ int build_commit(struct stage_work *w, const struct build_layer *layer,
                  void (*done)(void *arg, const char *image, const struct sw_err *err),
                  struct sw_err *err);
 /** build_finish() - the target stage is complete: schedule the commit and tagging of its image.
- * Return: 0; -ENOMEM. */
+ * Return: 0; SW_E_INVALID. */
 int build_finish(struct stage_work *w, struct sw_err *err);
 
 /* squash.c */
@@ -295,8 +292,8 @@ int build_need(struct build *b, enum build_ask_kind kind, const char *name,
 void questions_fini(struct build *b);
 
 /* origin.c */
-/** origins_begin() - list the inputs of the current step. Return: 0; -ENOMEM. */
-int origins_begin(struct stage_work *w, struct sw_err *err);
+/** origins_begin() - list the inputs of the current step. */
+void origins_begin(struct stage_work *w);
 /** origins_find() - make those inputs available. Return: 0; BUILD_WAIT; BUILD_LATER; < 0. */
 int origins_find(struct stage_work *w, struct sw_err *err);
 /** origin_of() - look up an input by its --from value; NULL means the build context. */
@@ -306,8 +303,8 @@ void origins_fini(struct stage_work *w);
 /* remote.c: ADD from a URL, and remote contexts */
 /** remotes_find() - download the current step's remote sources. Return: 0; BUILD_WAIT; < 0. */
 int remotes_find(struct stage_work *w, struct sw_err *err);
-/** remotes_add() - fill @out for copy_step_options.remotes. Return: 0; -ENOMEM. */
-int remotes_add(const struct stage_work *w, struct sw_strs *out, struct sw_err *err);
+/** remotes_add() - fill @out for copy_step_options.remotes. */
+void remotes_add(const struct stage_work *w, struct sw_strs *out);
 void remotes_fini(struct build *b);
 /** remote_context() - download the context if it is remote. Return: 0; BUILD_WAIT; < 0. */
 int remote_context(struct build *b, struct sw_err *err);
@@ -327,13 +324,13 @@ int step_complete(struct stage_work *w, const char *image, enum build_step_state
 void step_complete_and_resume(struct stage_work *w, const char *image, enum build_step_state state);
 /** step_add_layer_history() - record in the history that the current step adds a layer.
  * @created_by is not used for a metadata instruction, which already has its entry.
- * Return: 0; -ENOMEM. */
+ * Return: 0; SW_E_INVALID. */
 int step_add_layer_history(struct stage_work *w, const char *created_by, struct sw_err *err);
 /** build_add_history() - append a history entry. @files: the step creates a layer. */
 int build_add_history(struct stage_work *w, const char *created_by, bool files, struct sw_err *err);
 /** build_variables() - append the stage's variables as "NAME=value". A later entry overrides an
  * earlier one. */
-int build_variables(const struct stage_work *w, struct sw_strs *out);
+void build_variables(const struct stage_work *w, struct sw_strs *out);
 
 /* base.c: FROM */
 /** base_begin() - execute FROM. Return: 0; BUILD_WAIT; BUILD_LATER; < 0. */
@@ -345,7 +342,8 @@ int build_find_image(struct stage_work *w, const char *name, const struct platfo
                      bool newest, char id[IMAGE_DIGEST_LEN + 1], struct sw_err *err);
 /** build_asked_platform() - the target platform if the client specified one, otherwise NULL. */
 const struct platform *build_asked_platform(const struct build *b);
-/** build_set_platform() - write @p into the configuration document @image. Return: 0; -ENOMEM. */
+/** build_set_platform() - write @p into the configuration document @image.
+ * Return: 0; SW_E_INVALID. */
 int build_set_platform(json_t *image, const struct platform *p);
 /** build_layers() - the array of diff IDs in the configuration document @image; borrowed. */
 json_t *build_layers(const json_t *image);
@@ -369,7 +367,7 @@ void files_cancel(struct stage_work *w);
 /** run_command() - set w->command and add it to the cache key. Return: 0; < 0. */
 int run_command(struct stage_work *w, struct sw_err *err);
 /** run_command_text() - the command's arguments joined by spaces.
- * Return: a string for sw_free(); NULL if out of memory. */
+ * Return: a string for sw_free(). */
 char *run_command_text(const struct stage_work *w);
 /** run_spec() - build the container configuration and fill w->files. Release @out with pb_free().
  * Return: 0; BUILD_WAIT; < 0. */
@@ -385,16 +383,15 @@ enum cache_sharing { CACHE_SHARED, CACHE_PRIVATE, CACHE_LOCKED };
  * @path: returned, sw_free(); the directory may not exist yet
  *
  * Return: 0; BUILD_WAIT if it is locked, after which the caller must call caches_release() and
- * retry; -ENOMEM.
+ * retry.
  */
-int cache_take(struct stage_work *w, const char *id, enum cache_sharing how, char **path,
-               struct sw_err *err);
+int cache_take(struct stage_work *w, const char *id, enum cache_sharing how, char **path);
 void caches_release(struct stage_work *w);
 /** cache_is_taken() - whether a command is using the directory @name in builds.caches. */
 bool cache_is_taken(const struct builds *all, const char *name);
 
 /* usage.c: accounting and eviction of the build cache */
-int usage_new(struct usage **out, struct builds *all, struct sw_err *err);
+struct usage *usage_new(struct builds *all);
 void usage_free(struct usage *u);
 /** usage_note() - record a use. @key is a step's cache key, or "/NAME" for a cache mount. @text is
  * the instruction. */

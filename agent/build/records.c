@@ -49,7 +49,7 @@ static void add_step(struct records *rs, const struct builds *all, const struct 
         r->r.shared = r->r.shared || stays;
         if (at != 0)
             continue;
-        (void)sw_strmap_put(&rs->layers, l->diff_id, (void *)(uintptr_t)rs->n);
+        sw_strmap_set(&rs->layers, l->diff_id, (void *)(uintptr_t)rs->n);
         *(stays ? &named : &r->r.bytes) += l->disk_size;
     }
     if (has_more)
@@ -101,8 +101,8 @@ static int by_use(const void *a, const void *b)
     return x->r.created_ns > y->r.created_ns ? -1 : x->r.created_ns < y->r.created_ns;
 }
 
-int records_make(const struct builds *all, const struct uses *uses, const struct sw_strs *folders,
-                 struct records *rs)
+void records_make(const struct builds *all, const struct uses *uses, const struct sw_strs *folders,
+                  struct records *rs)
 {
     size_t n = image_count(all->o.images);
 
@@ -110,16 +110,14 @@ int records_make(const struct builds *all, const struct uses *uses, const struct
     sw_map_init(&rs->uses);
     sw_map_init(&rs->layers);
     sw_map_init(&rs->named);
-    if (rs->v == NULL)
-        return -ENOMEM;
     for (size_t i = 0; i < uses->n; i++)
-        (void)sw_strmap_put(&rs->uses, uses->v[i].key, &uses->v[i]);
+        sw_strmap_set(&rs->uses, uses->v[i].key, &uses->v[i]);
     for (size_t i = 0; i < n; i++) {
         const struct image *img = image_at(all->o.images, i);
 
         for (size_t k = 0; !image_is_step(img) && k < img->n_layers; k++)
-            (void)sw_strmap_put(img->step != NULL ? &rs->named : &rs->layers,
-                                img->layers[k].diff_id, (void *)ELSEWHERE);
+            sw_strmap_set(img->step != NULL ? &rs->named : &rs->layers, img->layers[k].diff_id,
+                          (void *)ELSEWHERE);
     }
     for (size_t i = n; i-- > 0;) { /* oldest first, so a layer is charged to its creator */
         const struct image *img = image_at(all->o.images, i);
@@ -137,7 +135,6 @@ int records_make(const struct builds *all, const struct uses *uses, const struct
         if (rs->v[i].image[0] != '\0')
             rs->v[i].r.id = rs->v[i].image + strlen("sha256:"); /* qsort() has moved the record */
     }
-    return 0;
 }
 
 uint64_t records_bytes_to_keep(const struct build_prune *what, uint64_t used_bytes,

@@ -26,10 +26,9 @@ struct records {
 };
 
 /** records_make() - @uses and @folders ("/NAME" of each cache mount) are borrowed until
- * records_fini(), which is required even after a failure.
- * Return: 0; -ENOMEM. */
-int records_make(const struct builds *all, const struct uses *uses, const struct sw_strs *folders,
-                 struct records *out);
+ * records_fini(). */
+void records_make(const struct builds *all, const struct uses *uses, const struct sw_strs *folders,
+                  struct records *out);
 void records_fini(struct records *rs);
 
 /** records_bytes_to_keep() - the size to which @what shrinks a cache of @used_bytes, on a file

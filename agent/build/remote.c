@@ -58,8 +58,6 @@ static void on_fetched(void *arg, const json_t *answer, const struct sw_err *err
     m->got = sw_strdup(got != NULL ? got : "");
     if (err != NULL)
         m->err = *err;
-    else if (m->got == NULL)
-        (void)sw_err_set(&m->err, -ENOMEM, "fetch files");
     sw_turn_ask(&m->b->all->turn);
 }
 
@@ -89,22 +87,16 @@ static struct remote *find(const struct build *b, const char *word)
     return NULL;
 }
 
-static struct remote *add(struct build *b, const char *word, struct sw_err *err)
+static struct remote *add(struct build *b, const char *word)
 {
     struct remote *m = sw_calloc(1, sizeof(*m));
 
-    if (m == NULL) {
-        (void)sw_err_set(err, -ENOMEM, "fetch files");
-        return NULL;
-    }
     m->b = b;
     sw_list_push_back(&b->remotes, &m->link);
     m->word = sw_strdup(word);
     m->dir = sw_asprintf("%s/remote-%p", b->dir, (void *)m);
-    if (m->word == NULL || m->dir == NULL)
-        (void)sw_err_set(&m->err, -ENOMEM, "fetch files");
-    else if (address_parse(word, &m->address, &m->err) == 0)
-        (void)start(m, &m->err);
+    address_parse(word, &m->address);
+    (void)start(m, &m->err);
     return m;
 }
 
@@ -130,9 +122,7 @@ static int need(struct stage_work *w, const char *word, struct sw_err *err)
     struct remote *m = find(w->b, word);
 
     if (m == NULL)
-        m = add(w->b, word, err);
-    if (m == NULL)
-        return err->code;
+        m = add(w->b, word);
     return m->ask != NULL ? BUILD_WAIT : check(w, m, err);
 }
 
@@ -157,7 +147,7 @@ int remotes_find(struct stage_work *w, struct sw_err *err)
     return r;
 }
 
-int remotes_add(const struct stage_work *w, struct sw_strs *out, struct sw_err *err)
+void remotes_add(const struct stage_work *w, struct sw_strs *out)
 {
     for (size_t i = 0; w->in.kind == INSTRUCTION_ADD && i + 1 < w->in.args.n; i++) {
         const struct remote *m = find(w->b, w->in.args.v[i]);
@@ -168,7 +158,6 @@ int remotes_add(const struct stage_work *w, struct sw_strs *out, struct sw_err *
         sw_strs_add(out, m->dir);
         sw_strs_add(out, m->address.kind == ADDRESS_FILE ? m->address.name : m->address.folder);
     }
-    return sw_strs_failed(out) ? sw_err_set(err, -ENOMEM, "copy files") : 0;
 }
 
 /* ---- the context ------------------------------------------------------------------------------ */
@@ -199,8 +188,8 @@ static int take_repository(struct build *b, const struct remote *m, struct sw_er
     char path[4096];
     ssize_t n;
 
-    if (git == NULL || root < 0)
-        return sw_err_errno(err, git == NULL ? ENOMEM : errno, "read the build context");
+    if (root < 0)
+        return sw_err_errno(err, errno, "read the build context");
     if (!keep_git && renameat(root, ".git", AT_FDCWD, git) < 0)
         return sw_err_errno(err, errno, "move .git out of the build context");
     fd = inroot_open(root, folder, O_PATH | O_DIRECTORY, 0);
@@ -208,8 +197,10 @@ static int take_repository(struct build *b, const struct remote *m, struct sw_er
         return sw_err_errno(err, -fd, "%s in the repository", folder);
     (void)snprintf(name, sizeof(name), "/proc/self/fd/%d", fd);
     n = readlink(name, path, sizeof(path) - 1);
-    b->context_dir = n > 0 ? sw_strndup(path, (size_t)n) : NULL;
-    return b->context_dir != NULL ? 0 : sw_err_set(err, -ENOMEM, "read the build context");
+    if (n < 0)
+        return sw_err_errno(err, errno, "read the build context");
+    b->context_dir = sw_strndup(path, (size_t)n);
+    return 0;
 }
 
 static void on_data(void *arg, const void *data, size_t len)
@@ -244,13 +235,12 @@ static int take_file(struct build *b, const struct remote *m, struct sw_err *err
         b->context_dir = sw_strdup(m->dir);
         sw_free((char *)(uintptr_t)b->o.dockerfile);
         b->o.dockerfile = NULL;
-        return renameat(dir, FETCH_URL_FILE, dir, "Dockerfile") < 0 || b->context_dir == NULL
+        return renameat(dir, FETCH_URL_FILE, dir, "Dockerfile") < 0
                    ? sw_err_errno(err, errno, "read the Dockerfile")
                    : 0;
     }
     b->context_dir = sw_asprintf("%s/context", b->dir);
-    r = b->context_dir != NULL ? build_begin_context(b, err)
-                               : sw_err_set(err, -ENOMEM, "read the build context");
+    r = build_begin_context(b, err);
     if (r == 0)
         r = file_stream_start(&b->file_stream, b->all->o.loop, dir, FETCH_URL_FILE, &ev, err);
     return r == 0 ? BUILD_WAIT : r;
@@ -264,14 +254,12 @@ int remote_context(struct build *b, struct sw_err *err)
     if (b->o.remote == NULL || b->context_dir != NULL)
         return 0;
     word = context_address(b->o.remote);
-    if (word != NULL && address_kind(word) == ADDRESS_NONE)
+    if (address_kind(word) == ADDRESS_NONE)
         return sw_err_set(err, SW_E_INVALID, "the remote context is not a URL: %s",
                           sw_shown_url(word).s);
-    m = word != NULL ? find(b, word) : NULL;
+    m = find(b, word);
     if (m == NULL)
-        m = word != NULL ? add(b, word, err) : NULL;
-    if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "read the build context");
+        m = add(b, word);
     if (m->ask != NULL)
         return BUILD_WAIT;
     if (m->err.code != 0) {

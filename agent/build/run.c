@@ -173,8 +173,8 @@ static void drop_files(void *arg)
     sw_turn_fini(&r->turn);
 }
 
-int run_start(struct run **out, const struct run_options *o, const struct run_events *events,
-              void *arg, struct sw_err *err)
+void run_start(struct run **out, const struct run_options *o, const struct run_events *events,
+               void *arg)
 {
     static const struct ctr_ops ops = { .done = on_done,
                                         .ended = on_exit,
@@ -182,35 +182,24 @@ int run_start(struct run **out, const struct run_options *o, const struct run_ev
                                         .files = files,
                                         .drop_files = drop_files };
     struct run *r = sw_calloc(1, sizeof(*r));
+    struct sw_err unused;
 
-    if (r != NULL)
-        sw_list_init(&r->link);
-    if (r == NULL || sw_turn_init(&r->turn, o->loop, on_files, r, err) < 0) {
-        pb_free(o->spec);
-        run_files_fini(o->files);
-        sw_free(r);
-        return sw_err_set(err, -ENOMEM, "run a command");
-    }
+    (void)sw_turn_init(&r->turn, o->loop, on_files, r, &unused);
     r->events = events;
     r->arg = arg;
     r->files = *o->files;
     *o->files = (struct run_files){ 0 };
     r->ctr = ctr_new(o->ctr_table, o->spec, &ops, r);
-    if (r->ctr == NULL) {
-        run_free(r);
-        return sw_err_set(err, -ENOMEM, "run a command");
-    }
     sw_list_push_back(o->all, &r->link);
     *out = r;
     ctr_prepare(r->ctr);
-    return 0;
 }
 
 char *run_layer(const struct run *r)
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(r->ctr);
 
-    return bundle != NULL ? sw_asprintf("%s/upper", bundle) : NULL;
+    return sw_asprintf("%s/upper", bundle);
 }
 
 void run_end(struct run *r)

@@ -32,12 +32,11 @@ struct run_options {
     struct sw_list *all;     /* list that holds the run until it is freed; see runs_free() */
 };
 
-/** run_start() - takes ownership of @o->spec and @o->files, even on failure.
- * Return: 0; -ENOMEM. */
-int run_start(struct run **out, const struct run_options *o, const struct run_events *events,
-              void *arg, struct sw_err *err);
+/** run_start() - takes ownership of @o->spec and @o->files. */
+void run_start(struct run **out, const struct run_options *o, const struct run_events *events,
+               void *arg);
 /** run_layer() - the path of the container's upper directory.
- * Return: a string for sw_free(); NULL if out of memory. */
+ * Return: a string for sw_free(). */
 char *run_layer(const struct run *r);
 void run_pause(struct run *r, bool pause); /* pauses output() */
 /** run_end() - stop the container if necessary and remove it. No further event is delivered. */

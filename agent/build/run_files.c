@@ -10,21 +10,15 @@
 
 int run_files_add(struct run_files *f, const struct container_file *file, struct sw_err *err)
 {
-    struct container_file *v = sw_realloc(f->v, (f->n + 1) * sizeof(*v));
-    char *target = sw_strdup(file->target);
     void *data = sw_secret_alloc(file->len + 1);
 
-    if (v != NULL)
-        f->v = v;
-    if (v == NULL || target == NULL || data == NULL) {
-        sw_free(target);
-        sw_secret_free(data);
+    if (data == NULL)
         return sw_err_set(err, -ENOMEM, "run a command");
-    }
     memcpy(data, file->data, file->len);
-    v[f->n] = *file;
-    v[f->n].target = target;
-    v[f->n++].data = data;
+    f->v = sw_realloc(f->v, (f->n + 1) * sizeof(*f->v));
+    f->v[f->n] = *file;
+    f->v[f->n].target = sw_strdup(file->target);
+    f->v[f->n++].data = data;
     return 0;
 }
 

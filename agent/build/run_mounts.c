@@ -28,11 +28,6 @@ struct mounting {
     unsigned agents;
 };
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "run a command");
-}
-
 /* ---- directories ----------------------------------------------------------------------------- */
 
 /* Resolves @source to a host path, following symbolic links only within the client's @folder. */
@@ -75,15 +70,13 @@ static enum cache_sharing sharing_of(const struct run_mount *o)
     return o->sharing == RUN_MOUNT_LOCKED || o->from != NULL ? CACHE_LOCKED : CACHE_SHARED;
 }
 
-static int add_driver_option(Swarm__V1__Mount *m, const char *key, const char *value)
+static void add_driver_option(Swarm__V1__Mount *m, const char *key, const char *value)
 {
     Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
 
-    if (l != NULL && pb_set_string(&l->key, key) == 0 && pb_set_string(&l->value, value) == 0 &&
-        pb_add(&m->n_volume_driver_opts, &m->volume_driver_opts, l) == 0)
-        return 0;
-    pb_free(l);
-    return -ENOMEM;
+    pb_set_string(&l->key, key);
+    pb_set_string(&l->value, value);
+    pb_add(&m->n_volume_driver_opts, &m->volume_driver_opts, l);
 }
 
 static bool is_folder(const char *path)
@@ -95,27 +88,25 @@ static bool is_folder(const char *path)
 
 /* With @forget, the command's writes are discarded, so later steps see the client's files
  * unchanged. */
-static int mount_path(const char *path, bool read_only, bool forget, Swarm__V1__Mount *m,
-                      struct sw_err *err)
+static void mount_path(const char *path, bool read_only, bool forget, Swarm__V1__Mount *m)
 {
     bool as_layer = !read_only && forget && is_folder(path);
 
     m->type = as_layer ? SWARM__V1__MOUNT__TYPE__IMAGE : SWARM__V1__MOUNT__TYPE__BIND;
     m->read_only = read_only || (forget && !as_layer);
-    return pb_set_string(&m->source, path) < 0 ? no_memory(err) : 0;
+    pb_set_string(&m->source, path);
 }
 
 /* @upper is the directory that keeps the writes, or NULL to discard them. */
-static int mount_image(const struct run_mount *o, const char *image, const char *upper,
-                       Swarm__V1__Mount *m, struct sw_err *err)
+static void mount_image(const struct run_mount *o, const char *image, const char *upper,
+                        Swarm__V1__Mount *m)
 {
     m->type = SWARM__V1__MOUNT__TYPE__IMAGE;
     m->read_only = o->read_only;
-    if (pb_set_string(&m->source, image) < 0 ||
-        pb_set_string(&m->volume_subpath, o->source != NULL ? o->source : ".") < 0 ||
-        (upper != NULL && add_driver_option(m, "upper", upper) < 0))
-        return no_memory(err);
-    return 0;
+    pb_set_string(&m->source, image);
+    pb_set_string(&m->volume_subpath, o->source != NULL ? o->source : ".");
+    if (upper != NULL)
+        add_driver_option(m, "upper", upper);
 }
 
 /* ---- mount types ----------------------------------------------------------------------------- */
@@ -130,12 +121,16 @@ static int add_bind(const struct stage_work *w, const struct run_mount *o, Swarm
     if (from == NULL)
         return sw_err_set(err, SW_E_INVALID, "RUN --mount: %s has no files",
                           o->from != NULL ? o->from : "the build context");
-    if (from->folder == NULL && from->image[0] != '\0')
-        return mount_image(o, from->image, NULL, m, err);
+    if (from->folder == NULL && from->image[0] != '\0') {
+        mount_image(o, from->image, NULL, m);
+        return 0;
+    }
     r = from->folder == NULL
             ? sw_err_set(err, SW_E_INVALID, "RUN --mount: %s has no files", o->from)
             : path_in(from->folder, o->source != NULL ? o->source : ".", path, sizeof(path), err);
-    return r == 0 ? mount_path(path, o->read_only, true, m, err) : r;
+    if (r == 0)
+        mount_path(path, o->read_only, true, m);
+    return r;
 }
 
 /* A cache that is seeded with from= stores only the differences from that image. */
@@ -148,7 +143,7 @@ static int add_cache(struct stage_work *w, const struct run_mount *o, Swarm__V1_
     const char *own = o->id != NULL ? o->id : m->target;
     SW_CLEANUP(sw_free_ptr)
     char *id = space != NULL && *space != '\0' ? sw_asprintf("%s/%s", space, own) : sw_strdup(own);
-    int r = id != NULL ? cache_take(w, id, sharing_of(o), &path, err) : no_memory(err);
+    int r = cache_take(w, id, sharing_of(o), &path);
 
     if (r == 0)
         r = make_cache(path, o, err);
@@ -157,7 +152,8 @@ static int add_cache(struct stage_work *w, const struct run_mount *o, Swarm__V1_
     if (from != NULL && from->image[0] != '\0') {
         SW_CLEANUP(sw_free_ptr) char *upper = sw_asprintf("%s/%.32s", path, from->image + 7);
 
-        return upper != NULL ? mount_image(o, from->image, upper, m, err) : no_memory(err);
+        mount_image(o, from->image, upper, m);
+        return 0;
     }
     if (from != NULL && from->folder != NULL)
         return sw_err_set(
@@ -165,7 +161,8 @@ static int add_cache(struct stage_work *w, const struct run_mount *o, Swarm__V1_
             "RUN --mount=type=cache,from=%s is not supported by swarmd: a client directory "
             "cannot seed a cache",
             o->from);
-    return mount_path(path, o->read_only, false, m, err);
+    mount_path(path, o->read_only, false, m);
+    return 0;
 }
 
 static const char *last_name(const char *path)
@@ -195,8 +192,7 @@ static int add_secret(struct mounting *a, const struct run_mount *o, const char 
     SW_CLEANUP(sw_free_ptr)
     char *path = target != NULL ? sw_strdup(target) : sw_asprintf("/run/secrets/%s", last_name(id));
     const struct question *q = NULL;
-    int r =
-        path != NULL ? build_need(a->w->b, BUILD_ASK_SECRET, id, NULL, &q, err) : no_memory(err);
+    int r = build_need(a->w->b, BUILD_ASK_SECRET, id, NULL, &q, err);
 
     if (r != 0)
         return r;
@@ -218,11 +214,9 @@ static int add_agent(struct mounting *a, const struct run_mount *o, const char *
     const char *id = o->id != NULL ? o->id : (o->source != NULL ? o->source : "default");
     SW_CLEANUP(sw_free_ptr)
     char *path = target != NULL ? sw_strdup(target) : sw_asprintf(AGENT_SOCKET "%u", a->agents);
-    SW_CLEANUP(sw_free_ptr) char *variable = sw_asprintf("SSH_AUTH_SOCK=%s", path);
     Swarm__V1__Mount *m = NULL;
     const struct question *q = NULL;
-    int r = path != NULL && variable != NULL ? build_need(a->w->b, BUILD_ASK_SSH, id, NULL, &q, err)
-                                             : no_memory(err);
+    int r = build_need(a->w->b, BUILD_ASK_SSH, id, NULL, &q, err);
 
     if (r != 0)
         return r;
@@ -233,19 +227,13 @@ static int add_agent(struct mounting *a, const struct run_mount *o, const char *
     if (chown(q->answer, o->uid, o->gid) < 0 || chmod(q->answer, o->mode) < 0)
         return sw_err_errno(err, errno, "RUN --mount=type=ssh");
     m = pb_new(&swarm__v1__mount__descriptor);
-    if (m == NULL || pb_add(&a->c->n_mounts, &a->c->mounts, m) < 0) {
-        pb_free(m);
-        return no_memory(err);
-    }
+    pb_add(&a->c->n_mounts, &a->c->mounts, m);
     sw_strs_add(&a->w->stubs, path);
     m->type = SWARM__V1__MOUNT__TYPE__BIND;
-    if (pb_set_string(&m->source, q->answer) < 0 || pb_set_string(&m->target, path) < 0)
-        return no_memory(err);
-    if (a->agents++ > 0)
-        return 0;
-    if (pb_add(&a->c->n_env, &a->c->env, variable) < 0)
-        return no_memory(err);
-    variable = NULL;
+    pb_set_string(&m->source, q->answer);
+    pb_set_string(&m->target, path);
+    if (a->agents++ == 0)
+        pb_add(&a->c->n_env, &a->c->env, sw_asprintf("SSH_AUTH_SOCK=%s", path));
     return 0;
 }
 
@@ -254,12 +242,8 @@ static int add_folder(struct mounting *a, const struct run_mount *o, const char 
 {
     Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
 
-    if (m == NULL || pb_add(&a->c->n_mounts, &a->c->mounts, m) < 0) {
-        pb_free(m);
-        return no_memory(err);
-    }
-    if (pb_set_string(&m->target, target) < 0)
-        return no_memory(err);
+    pb_add(&a->c->n_mounts, &a->c->mounts, m);
+    pb_set_string(&m->target, target);
     if (!run_mounts_keep_stubs(a->w->b))
         sw_strs_add(&a->w->stubs, target);
     if (o->type == RUN_MOUNT_BIND)
@@ -281,8 +265,6 @@ static int add_one(struct mounting *a, const struct run_mount *o, struct sw_err 
                                             : sw_asprintf("%s/%s", workdir != NULL ? workdir : "",
                                                           strcmp(to, ".") == 0 ? "" : to);
 
-    if (target == NULL && to != NULL)
-        return no_memory(err);
     if (o->type == RUN_MOUNT_SECRET)
         return add_secret(a, o, target, err);
     if (o->type == RUN_MOUNT_SSH)
@@ -303,7 +285,7 @@ static bool exists_in_base(const struct image_config *base, const char *path)
         SW_CLEANUP(sw_free_ptr) char *full = sw_asprintf("%s%s", base->lower[i], path);
         struct stat st;
 
-        if (full == NULL || lstat(full, &st) == 0)
+        if (lstat(full, &st) == 0)
             return true;
     }
     return false;
@@ -366,7 +348,7 @@ int run_mounts_sources(const struct stage_work *w, const char *from, struct sw_s
             sw_strs_add(out, o.source != NULL ? o.source : ".");
         run_mount_fini(&o);
     }
-    return r == 0 && sw_strs_failed(out) ? no_memory(err) : r;
+    return r;
 }
 
 int run_mounts(struct stage_work *w, Swarm__V1__ContainerSpec *c, struct sw_err *err)

@@ -14,11 +14,6 @@
 #include "common/base/time.h"
 #include "proto/pb.h"
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "run a command");
-}
-
 /* ---- the command ----------------------------------------------------------------------------- */
 
 #define PROGRAMS "/dev/pipes/" /* where BuildKit puts here-document scripts */
@@ -38,7 +33,7 @@ static char *with_documents(const struct instruction *in)
     sw_buf_puts(&b, line);
     for (size_t i = 0; i < in->n_docs; i++)
         sw_buf_printf(&b, "\n%s%s", in->docs[i].text, in->docs[i].name);
-    return sw_buf_steal(&b);
+    return sw_allocated(sw_buf_steal(&b));
 }
 
 /* The value of RUN --network, or NULL if the step uses the network of the build. */
@@ -77,8 +72,6 @@ int run_command(struct stage_work *w, struct sw_err *err)
     if (w->in.n_docs > 0) {
         char *whole = with_documents(&w->in);
 
-        if (whole == NULL)
-            return no_memory(err);
         if (!sw_text_is_utf8(whole)) {
             sw_free(whole);
             return sw_err_set(err, SW_E_INVALID, "RUN: its here-document is " SW_TEXT_NOT_UTF8);
@@ -90,7 +83,7 @@ int run_command(struct stage_work *w, struct sw_err *err)
     w->command = config_command(w->image, &w->in);
     text = json_dumps(w->command, JSON_COMPACT);
     if (text == NULL)
-        return no_memory(err);
+        return config_invalid(err);
     cache_key_add(w->key, text);
     free(text); /* allocated by jansson */
     add_settings_to_key(w);
@@ -114,26 +107,17 @@ char *run_command_text(const struct stage_work *w)
     for (size_t i = 0; i < json_array_size(w->command); i++)
         sw_buf_printf(&text, i > 0 ? " %s" : "%s",
                       json_string_value(json_array_get(w->command, i)));
-    return sw_buf_steal(&text);
+    return sw_allocated(sw_buf_steal(&text));
 }
 
 /* ---- the container --------------------------------------------------------------------------- */
 
-static int add_string(size_t *n, char ***list, const char *s)
-{
-    char *copy = sw_strdup(s);
-
-    if (copy != NULL && pb_add(n, list, copy) == 0)
-        return 0;
-    sw_free(copy);
-    return -ENOMEM;
-}
-
-static int set_text(char **field, const json_t *config, const char *key)
+static void set_text(char **field, const json_t *config, const char *key)
 {
     const char *value = json_string_value(json_object_get(config, key));
 
-    return value != NULL ? pb_set_string(field, value) : 0;
+    if (value != NULL)
+        pb_set_string(field, value);
 }
 
 /* Proxy build arguments reach every command without an ARG and are not part of the cache key. Both
@@ -144,7 +128,7 @@ static void add_proxies(const struct sw_strs *args, struct sw_strs *out)
         for (int upper = 1; upper >= 0 && build_arg_is_proxy(args->v[i]); upper--) {
             char *pair = sw_strdup(args->v[i]);
 
-            for (char *c = pair; c != NULL && *c != '='; c++)
+            for (char *c = pair; *c != '='; c++)
                 *c = (char)(upper ? toupper((unsigned char)*c) : tolower((unsigned char)*c));
             sw_strs_take(out, pair);
         }
@@ -152,105 +136,91 @@ static void add_proxies(const struct sw_strs *args, struct sw_strs *out)
 }
 
 /* Sets each variable once, to its last value. */
-static int set_env(const struct stage_work *w, Swarm__V1__ContainerSpec *c)
+static void set_env(const struct stage_work *w, Swarm__V1__ContainerSpec *c)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
-    int r;
 
     add_proxies(&w->b->o.args, &all);
-    r = build_variables(w, &all);
+    build_variables(w, &all);
 
-    for (size_t i = 0; r == 0 && i < all.n; i++) {
+    for (size_t i = 0; i < all.n; i++) {
         size_t n = strcspn(all.v[i], "=") + 1;
         bool later = false;
 
         for (size_t k = i + 1; k < all.n && !later; k++)
             later = strncmp(all.v[i], all.v[k], n) == 0;
         if (!later)
-            r = add_string(&c->n_env, &c->env, all.v[i]);
+            pb_add(&c->n_env, &c->env, sw_strdup(all.v[i]));
     }
-    return r;
 }
 
-static int fill_container(const struct stage_work *w, Swarm__V1__ContainerSpec *c)
+static int fill_container(const struct stage_work *w, Swarm__V1__ContainerSpec *c,
+                          struct sw_err *err)
 {
     const json_t *config = json_object_get(w->image, "config");
-    int r = pb_set_string(&c->image, w->base);
 
-    for (size_t i = 0; r == 0 && i < json_array_size(w->command); i++)
-        r = add_string(&c->n_command, &c->command,
-                       json_string_value(json_array_get(w->command, i)));
-    if (r == 0 && w->b->o.hostname != NULL)
-        r = pb_set_string(&c->hostname, w->b->o.hostname);
-    if (r == 0)
-        r = set_env(w, c);
-    if (r == 0)
-        r = set_text(&c->dir, config, "WorkingDir");
-    if (r == 0)
-        r = set_text(&c->user, config, "User");
-    if (r == 0)
-        c->health = pb_new(&swarm__v1__health_config__descriptor);
-    if (r == 0 && c->health != NULL)
-        r = add_string(&c->health->n_test, &c->health->test, "NONE");
-    return r == 0 && c->health == NULL ? -ENOMEM : r;
+    pb_set_string(&c->image, w->base);
+    for (size_t i = 0; i < json_array_size(w->command); i++) {
+        const char *word = json_string_value(json_array_get(w->command, i));
+
+        if (word == NULL) /* from the "Shell" of the base image */
+            return config_invalid(err);
+        pb_add(&c->n_command, &c->command, sw_strdup(word));
+    }
+    if (w->b->o.hostname != NULL)
+        pb_set_string(&c->hostname, w->b->o.hostname);
+    set_env(w, c);
+    set_text(&c->dir, config, "WorkingDir");
+    set_text(&c->user, config, "User");
+    c->health = pb_new(&swarm__v1__health_config__descriptor);
+    pb_add(&c->health->n_test, &c->health->test, sw_strdup("NONE"));
+    return 0;
 }
 
-static int join_network(const struct stage_work *w, Swarm__V1__ContainerConfig *s)
+static void join_network(const struct stage_work *w, Swarm__V1__ContainerConfig *s)
 {
     const char *name = own_network(w);
     Swarm__V1__NetworkAttachment *a;
 
     if (name == NULL)
-        return 0;
+        return;
     while (s->n_networks > 0)
         pb_free(s->networks[--s->n_networks]);
     a = pb_new(&swarm__v1__network_attachment__descriptor);
-    if (a == NULL || pb_add(&s->n_networks, &s->networks, a) < 0) {
-        pb_free(a);
-        return -ENOMEM;
-    }
+    pb_add(&s->n_networks, &s->networks, a);
     a->kind = strcmp(name, "host") == 0 ? SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST
                                         : SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE;
-    return 0;
 }
 
 /* With the classic builder, the VOLUME directories exist while a command runs. */
-static int add_folders(const struct stage_work *w, Swarm__V1__StandaloneOptions *o)
+static void add_folders(const struct stage_work *w, Swarm__V1__StandaloneOptions *o)
 {
     json_t *volumes = json_object_get(json_object_get(w->image, "config"), "Volumes");
     const char *path;
     json_t *ignored;
-    int r = 0;
 
     json_object_foreach(volumes, path, ignored)
     {
-        if (r == 0 && *path == '/' && w->b->age == DOCKERFILE_CLASSIC)
-            r = add_string(&o->n_folders, &o->folders, path);
+        if (*path == '/' && w->b->age == DOCKERFILE_CLASSIC)
+            pb_add(&o->n_folders, &o->folders, sw_strdup(path));
     }
-    return r;
 }
 
-/* Starts from the limits and the network of the build. Return: NULL if out of memory. */
+/* Starts from the limits and the network of the build. */
 static Swarm__V1__ContainerConfig *new_config(const struct build *b)
 {
     Swarm__V1__ContainerConfig *s = b->run_base != NULL
                                         ? pb_clone(b->run_base)
                                         : pb_new(&swarm__v1__container_config__descriptor);
 
-    if (s == NULL)
-        return NULL;
     if (s->container == NULL)
         s->container = pb_new(&swarm__v1__container_spec__descriptor);
     if (s->options == NULL)
         s->options = pb_new(&swarm__v1__standalone_options__descriptor);
     if (s->log_driver == NULL)
         s->log_driver = pb_new(&swarm__v1__log_driver__descriptor);
-    if (s->container == NULL || s->options == NULL || s->log_driver == NULL ||
-        pb_set_string(&s->log_driver->name, "none") < 0 ||
-        pb_set_string(&s->owner, "build") < 0) { /* no owner claims it after a restart */
-        pb_free(s);
-        return NULL;
-    }
+    pb_set_string(&s->log_driver->name, "none");
+    pb_set_string(&s->owner, "build"); /* no owner claims it after a restart */
     pb_free(sw_steal(s->restart));
     s->options->no_entrypoint = true; /* "commit" of a kept container takes the command as CMD */
     s->options->without_volumes = true;
@@ -263,15 +233,13 @@ int run_spec(struct stage_work *w, Swarm__V1__ContainerConfig **out, struct sw_e
     Swarm__V1__ContainerConfig *s = new_config(w->b);
     SW_CLEANUP(sw_free_ptr)
     char *name = sw_asprintf("build_%llx_%u", (unsigned long long)sw_now_ns(), w->report.id);
-    int r = s != NULL && name != NULL ? pb_set_string(&s->name, name) : -ENOMEM;
+    int r = fill_container(w, s->container, err);
 
+    pb_set_string(&s->name, name);
+    add_folders(w, s->options);
+    join_network(w, s);
     if (r == 0)
-        r = fill_container(w, s->container);
-    if (r == 0)
-        r = add_folders(w, s->options);
-    if (r == 0)
-        r = join_network(w, s);
-    r = r < 0 ? no_memory(err) : run_mounts(w, s->container, err);
+        r = run_mounts(w, s->container, err);
     if (r == 0 && w->in.n_docs == 1 &&
         strncmp(w->in.args.v[0], PROGRAMS, strlen(PROGRAMS)) == 0) /* set by with_documents() */
         r = keep_program(w, err);

@@ -60,8 +60,6 @@ static int drop(const struct squash *s, const char *path, struct sw_err *err)
     SW_CLEANUP(sw_close_ptr) int dir = -1;
     char full[64 + 256];
 
-    if (parent == NULL)
-        return sw_err_set(err, -ENOMEM, "squash layers");
     if (is_there(s->whole, path))
         return 0;
     dir = inroot_open(s->to, parent, O_PATH | O_DIRECTORY, 0);
@@ -93,7 +91,7 @@ static int on_hidden(void *arg, const struct tree_walk_entry *e, struct sw_err *
     const struct hidden *in = arg;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", in->folder, e->path);
 
-    return path != NULL ? drop(in->s, path, err) : sw_err_set(err, -ENOMEM, "squash layers");
+    return drop(in->s, path, err);
 }
 
 /* Handles an opaque directory: removes from the base every entry below it that the image lacks. */
@@ -145,8 +143,6 @@ static int merge(struct squash *s, struct sw_err *err)
         sw_strs_add(&all, s->base.v[i]);
     for (size_t i = 0; i < s->more.n; i++)
         sw_strs_add(&all, s->more.v[i]);
-    if (sw_strs_failed(&all))
-        return sw_err_set(err, -ENOMEM, "squash layers");
     s->whole = copy_step_open_layers(s->dir, &all, "whole", err);
     from = s->whole < 0 ? s->whole : copy_step_open_layers(s->dir, &s->more, "more", err);
     s->to = from < 0 ? from : copy_step_open_layers(s->dir, &s->base, "upper", err);
@@ -174,11 +170,8 @@ static void on_merged(void *arg)
     struct squash *s = arg;
     SW_CLEANUP(sw_free_ptr) char *upper = sw_asprintf("%s/upper", s->dir);
 
-    if (build_waited(s->w->b)) {
-        if (s->result == 0 && upper == NULL)
-            s->result = sw_err_set(&s->err, -ENOMEM, "squash layers");
+    if (build_waited(s->w->b))
         s->done(s->w, upper, s->result < 0 ? &s->err : NULL);
-    }
     squash_free(s);
 }
 
@@ -191,7 +184,7 @@ static int add_layers(const struct build *b, const char *id, size_t skip, struct
     for (size_t i = skip; image != NULL && i < image->n_lower; i++)
         sw_strs_add(out, image->lower[i]);
     image_config_free(image);
-    return r == 0 && sw_strs_failed(out) ? sw_err_set(err, -ENOMEM, "squash layers") : r;
+    return r;
 }
 
 int squash_start(struct stage_work *w, squash_done *done, struct sw_err *err)
@@ -199,14 +192,11 @@ int squash_start(struct stage_work *w, squash_done *done, struct sw_err *err)
     struct squash *s = sw_calloc(1, sizeof(*s));
     int r;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "squash layers");
     s->w = w;
     s->done = done;
     s->whole = s->to = -1;
     s->dir = sw_asprintf("%s/squashed", w->b->dir);
-    r = s->dir != NULL ? add_layers(w->b, w->from, 0, &s->base, err)
-                       : sw_err_set(err, -ENOMEM, "squash layers");
+    r = add_layers(w->b, w->from, 0, &s->base, err);
     if (r == 0)
         r = add_layers(w->b, w->base, s->base.n, &s->more, err);
     if (r < 0) {

@@ -37,7 +37,7 @@ static int add_instruction_to_key(struct stage_work *w, const struct instruction
     text = r == 0 ? json_dumps(a, JSON_COMPACT) : NULL;
     json_decref(a);
     if (text == NULL)
-        return -ENOMEM;
+        return SW_E_INVALID;
     cache_key_add(w->key, text);
     free(text); /* allocated by jansson */
     for (size_t i = 0; i < in->n_docs; i++)
@@ -69,7 +69,7 @@ int build_add_history(struct stage_work *w, const char *created_by, bool files, 
         (void)json_object_set_new(h, "empty_layer", json_true());
     if (json_array_append_new(json_object_get(w->image, "history"), h) < 0 ||
         json_object_set_new(w->image, "created", json_string(now)) < 0)
-        return sw_err_set(err, -ENOMEM, "build an image");
+        return config_invalid(err);
     return 0;
 }
 
@@ -89,12 +89,12 @@ int step_add_layer_history(struct stage_work *w, const char *created_by, struct 
     last = json_array_get(history, json_array_size(history) - 1);
     (void)json_object_del(last, "empty_layer");
     return json_object_set_new(last, BUILD_HISTORY_KEY, json_string(w->key)) < 0
-               ? sw_err_set(err, -ENOMEM, "build an image")
+               ? config_invalid(err)
                : 0;
 }
 
 /* ARG values come first, so that the image's ENV overrides them. */
-int build_variables(const struct stage_work *w, struct sw_strs *out)
+void build_variables(const struct stage_work *w, struct sw_strs *out)
 {
     const json_t *env = json_object_get(json_object_get(w->image, "config"), "Env");
 
@@ -106,7 +106,6 @@ int build_variables(const struct stage_work *w, struct sw_strs *out)
         if (pair != NULL)
             sw_strs_add(out, pair);
     }
-    return sw_strs_failed(out) ? -ENOMEM : 0;
 }
 
 static int expand_step(struct stage_work *w, const struct instruction *in, struct sw_err *err)
@@ -115,33 +114,31 @@ static int expand_step(struct stage_work *w, const struct instruction *in, struc
     const struct expand x = { &env, w->b->file.escape, 0 };
 
     instruction_fini(&w->in);
-    if (w->at > w->n_triggers && in->line == 0) /* from --label, which is literal */
-        return instruction_copy(in, &w->in, err);
-    if (build_variables(w, &env) < 0)
-        return sw_err_set(err, -ENOMEM, "build an image");
+    if (w->at > w->n_triggers && in->line == 0) { /* from --label, which is literal */
+        instruction_copy(in, &w->in);
+        return 0;
+    }
+    build_variables(w, &env);
     return instruction_expand(in, &x, &w->in, err);
 }
 
 /* ---- metadata instructions ------------------------------------------------------------------- */
 
 /* In the classic builder, the platform arguments are not defined. */
-static int take_args(struct stage_work *w, struct sw_err *err)
+static void take_args(struct stage_work *w)
 {
     const struct build *b = w->b;
 
     for (size_t i = 0; i < w->in.args.n; i++) {
-        char *pair = NULL;
+        char *pair = args_value(w->in.args.v[i], &b->o.args, &b->stages.args);
 
-        if (args_value(w->in.args.v[i], &b->o.args, &b->stages.args, &pair) < 0 ||
-            (pair == NULL && b->buildkit_rules &&
-             args_value(w->in.args.v[i], NULL, &b->stages.platform, &pair) < 0))
-            return sw_err_set(err, -ENOMEM, "build an image");
+        if (pair == NULL && b->buildkit_rules)
+            pair = args_value(w->in.args.v[i], NULL, &b->stages.platform);
         if (pair != NULL) {
             cache_key_add(w->key, pair);
             sw_strs_take(&w->args, pair);
         }
     }
-    return 0;
 }
 
 /* Limits the total size of metadata; expand.c limits only single words. A NULL @text means that its
@@ -169,9 +166,9 @@ static int configure(struct stage_work *w, struct sw_err *err)
     if (r == 0 && w->in.kind == INSTRUCTION_STOPSIGNAL && sw_signal(w->in.args.v[0]) == 0)
         r = sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", w->in.args.v[0]);
     if (r == 0 && w->in.kind == INSTRUCTION_ARG)
-        r = take_args(w, err);
+        take_args(w);
     if (r == 0 && add_instruction_to_key(w, &w->in) < 0)
-        r = sw_err_set(err, -ENOMEM, "build an image");
+        r = config_invalid(err);
     if (r == 0)
         r = build_add_history(w, text, false, err);
     w->changed = true;
@@ -260,8 +257,7 @@ static bool creates_workdir(const struct stage_work *w)
 static int execute(struct stage_work *w, struct sw_err *err)
 {
     if (!step_is_metadata(w))
-        return add_instruction_to_key(w, &w->in) < 0 ? sw_err_set(err, -ENOMEM, "build an image")
-                                                     : files_begin(w, err);
+        return add_instruction_to_key(w, &w->in) < 0 ? config_invalid(err) : files_begin(w, err);
     if (configure(w, err) < 0)
         return err->code;
     return creates_workdir(w) ? files_begin(w, err) : step_end_metadata(w, err);
@@ -308,7 +304,7 @@ int step_next(struct stage_work *w, struct sw_err *err)
     }
     r = expand_step(w, in, err);
     if (r == 0)
-        r = origins_begin(w, err);
+        origins_begin(w);
     if (r < 0)
         build_report_begin(w, in);
     w->written = in;

@@ -65,19 +65,13 @@ static void on_clamped(void *arg)
     sw_free(c);
 }
 
-int timestamps_clamp(struct stage_work *w, const char *upper, timestamps_done *done,
-                     struct sw_err *err)
+void timestamps_clamp(struct stage_work *w, const char *upper, timestamps_done *done)
 {
     struct clamping *c = sw_calloc(1, sizeof(*c));
-    char *copy = sw_strdup(upper);
 
-    if (c == NULL || copy == NULL) {
-        sw_free(c);
-        sw_free(copy);
-        return sw_err_set(err, -ENOMEM, "set file times");
-    }
-    *c = (struct clamping){ .w = w, .done = done, .upper = copy, .epoch_s = w->b->epoch_s };
+    *c = (struct clamping){
+        .w = w, .done = done, .upper = sw_strdup(upper), .epoch_s = w->b->epoch_s
+    };
     w->b->waiting++;
     sw_work_queue(w->b->all->o.loop, SW_WORK_BULK, on_thread, on_clamped, c);
-    return 0;
 }

@@ -102,8 +102,7 @@ static int scan(void *data, struct sw_err *err)
         s->free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
     }
     find_folders(s);
-    return r == 0 && sw_strs_failed(&s->folders) ? sw_err_set(err, -ENOMEM, "list the cache mounts")
-                                                 : r;
+    return r;
 }
 
 /* ---- removing -------------------------------------------------------------------------------- */
@@ -126,8 +125,7 @@ static void remove_folder(struct builds *all, const char *name)
     char *dir = sw_asprintf("%s/cache-%u", all->dir, ++all->next);
     struct sw_err ignored;
 
-    if (old != NULL && dir != NULL && sw_dir_make(all->dir, 0700, &ignored) == 0 &&
-        rename(old, dir) == 0)
+    if (sw_dir_make(all->dir, 0700, &ignored) == 0 && rename(old, dir) == 0)
         builds_remove_dir(all, dir);
     else
         sw_free(dir);
@@ -172,14 +170,15 @@ static void prune(struct builds *all, const struct records *rs, const struct ask
     for (size_t i = 0; i < rs->n; i++)
         left += rs->v[i].r.shared || rs->v[i].gone ? 0 : rs->v[i].r.bytes;
     keep = records_bytes_to_keep(what, left, free_bytes);
-    for (size_t i = 0; gone != NULL && i < rs->n; i++) {
+    for (size_t i = 0; i < rs->n; i++) {
         struct record *r = &rs->v[i];
 
         if (!all_of_it && left <= keep)
             break;
-        if (is_spared(r, what, a->limit) ||
-            (r->image[0] != '\0' && sw_strmap_put(&steps, r->image, r) < 0))
+        if (is_spared(r, what, a->limit))
             continue;
+        if (r->image[0] != '\0')
+            sw_strmap_set(&steps, r->image, r);
         r->gone = true;
         left -= r->r.shared ? 0 : r->r.bytes;
         gone[n++] = r->r;
@@ -202,7 +201,7 @@ static void report_records(const struct records *rs, const struct build_prune *w
     SW_CLEANUP(sw_free_ptr) struct build_record *v = sw_calloc(rs->n + 1, sizeof(*v));
     size_t n = 0;
 
-    for (size_t i = 0; v != NULL && i < rs->n; i++) {
+    for (size_t i = 0; i < rs->n; i++) {
         if (!rs->v[i].gone)
             v[n++] = rs->v[i].r;
     }
@@ -236,8 +235,7 @@ static void serve_all(struct usage *u, const struct scan *s)
     struct records rs;
     struct sw_list *l;
 
-    if (records_make(u->all, &s->uses, &s->folders, &rs) < 0)
-        log_warn("cannot list the build cache: out of memory");
+    records_make(u->all, &s->uses, &s->folders, &rs);
     while ((l = sw_list_pop_front(&u->asked)) != NULL) {
         struct asked *a = sw_list_entry(l, struct asked, link);
 
@@ -303,8 +301,6 @@ static int size_folders(struct usage *u, const struct uses *noted, struct sw_err
         if (*noted->v[i].key == '/')
             sw_strs_take(&folders, sw_asprintf("%s%s", u->all->caches, noted->v[i].key));
     }
-    if (sw_strs_failed(&folders))
-        return sw_err_set(err, -ENOMEM, "measure the cache mounts");
     return folders.n == 0
                ? start_scan(u, err)
                : sw_sizes_start(&u->sizes, u->all->o.loop, (const char *const *)folders.v,
@@ -320,8 +316,6 @@ static int start_if_requested(struct usage *u, struct sw_err *err)
     if (u->next != NULL || u->scan != NULL || sw_list_empty(&u->asked))
         return 0;
     s = sw_calloc(1, sizeof(*s));
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "read the build cache journal");
     *s = (struct scan){ .dir = sw_strndup(u->path, (size_t)(strrchr(u->path, '/') - u->path)),
                         .path = sw_strdup(u->path),
                         .caches = sw_strdup(u->all->caches),
@@ -330,9 +324,7 @@ static int start_if_requested(struct usage *u, struct sw_err *err)
     u->noted = (struct uses){ 0 };
     u->live = (struct uses){ 0 };
     u->next = s;
-    r = s->dir != NULL && s->path != NULL && s->caches != NULL
-            ? size_folders(u, &s->noted, err)
-            : sw_err_set(err, -ENOMEM, "read the build cache journal");
+    r = size_folders(u, &s->noted, err);
     if (r < 0 && u->next != NULL) {
         scan_free(u->next);
         u->next = NULL;
@@ -345,8 +337,6 @@ static int ask(struct usage *u, const struct asked *what, struct sw_err *err)
     struct asked *a = sw_memdup(what, sizeof(*what));
     int r;
 
-    if (a == NULL)
-        return sw_err_set(err, -ENOMEM, "read the build cache journal");
     sw_list_push_back(&u->asked, &a->link);
     r = start_if_requested(u, err);
     if (r < 0) {
@@ -388,21 +378,14 @@ void usage_note(struct usage *u, const char *key, const char *text)
 
 /* ---- lifecycle ------------------------------------------------------------------------------- */
 
-int usage_new(struct usage **out, struct builds *all, struct sw_err *err)
+struct usage *usage_new(struct builds *all)
 {
     struct usage *u = sw_calloc(1, sizeof(*u));
 
-    if (u == NULL)
-        return sw_err_set(err, -ENOMEM, "builds");
     u->all = all;
     u->path = sw_asprintf("%s/uses", all->o.dir);
     sw_list_init(&u->asked);
-    if (u->path == NULL) {
-        sw_free(u);
-        return sw_err_set(err, -ENOMEM, "builds");
-    }
-    *out = u;
-    return 0;
+    return u;
 }
 
 void usage_free(struct usage *u)

@@ -161,15 +161,12 @@ static struct ask *ask_new(ask_done *done, void *arg)
 {
     struct ask *a = sw_calloc(1, sizeof(*a));
 
-    if (a != NULL) {
-        a->done = done;
-        a->arg = arg;
-    }
+    a->done = done;
+    a->arg = arg;
     return a;
 }
 
-/* Every request consists of one string, @what. @a is owned; NULL means that its allocation
- * failed. */
+/* Every request consists of one string, @what. @a is owned. */
 static int start(struct ask **out, struct ask *a, struct session *s, const char *method,
                  const char *what, struct sw_err *err)
 {
@@ -178,8 +175,6 @@ static int start(struct ask **out, struct ask *a, struct session *s, const char 
     struct grpc *g = session_grpc(s);
     int r;
 
-    if (a == NULL)
-        return sw_err_set(err, -ENOMEM, "ask the client");
     field_put(&b, 1, what, strlen(what));
     if (g == NULL)
         r = sw_err_set(err, SW_E_UNAVAILABLE, "the client is gone");
@@ -207,12 +202,7 @@ int ask_login(struct ask **out, struct session *s, const char *reference, ask_do
         return err->code;
     ref.name[strcspn(ref.name, "/")] = '\0';
     a = ask_new(done, arg);
-    if (a != NULL)
-        a->host = sw_strdup(strcmp(ref.name, HUB) == 0 ? HUB_REGISTRY : ref.name);
-    if (a == NULL || a->host == NULL) {
-        sw_free(a);
-        return sw_err_set(err, -ENOMEM, "ask the client");
-    }
+    a->host = sw_strdup(strcmp(ref.name, HUB) == 0 ? HUB_REGISTRY : ref.name);
     return start(out, a, s, "/moby.filesync.v1.Auth/Credentials", a->host, err);
 }
 
@@ -228,8 +218,7 @@ int ask_agent(struct ask **out, struct session *s, const char *id, ask_done *don
 {
     struct ask *a = ask_new(done, arg);
 
-    if (a != NULL)
-        a->presence_check = true;
+    a->presence_check = true;
     return start(out, a, s, "/moby.sshforward.v1.SSH/CheckAgent", id, err);
 }
 
@@ -238,8 +227,7 @@ int ask_no_policy(struct ask **out, struct session *s, ask_done *done, void *arg
 {
     struct ask *a = ask_new(done, arg);
 
-    if (a != NULL)
-        a->policy = true;
+    a->policy = true;
     return start(out, a, s,
                  "/moby.buildkit.v1.sourcepolicy.policysession.PolicyVerifier/CheckPolicy", "",
                  err);

@@ -98,7 +98,7 @@ static void update_idle_timer(struct job *j)
         sw_timer_stop(&j->idle);
 }
 
-/* Returns the job for @ref, which is created if necessary, or NULL if out of memory. */
+/* Returns the job for @ref, which is created if necessary. */
 static struct job *job_find(struct control *all, const char *ref)
 {
     struct job *j;
@@ -111,17 +111,12 @@ static struct job *job_find(struct control *all, const char *ref)
             return j;
     }
     j = sw_calloc(1, sizeof(*j));
-    if (j == NULL)
-        return NULL;
     j->all = all;
     j->selected = REQUESTS_MAX;
     sw_list_init(&j->watchers);
     sw_list_push_back(&all->jobs, &j->link);
     j->ref = sw_strdup(ref);
-    if (j->ref == NULL || sw_timer_init(&j->idle, all->host->loop, on_idle, j, &ignored) < 0) {
-        job_free(j);
-        return NULL;
-    }
+    (void)sw_timer_init(&j->idle, all->host->loop, on_idle, j, &ignored);
     update_idle_timer(j);
     return j;
 }
@@ -134,8 +129,6 @@ static struct job *job_of(struct control_call *c)
 
     if (ref == NULL)
         control_refuse(c, GRPC_INVALID_ARGUMENT, "the call has no build ID");
-    else if (j == NULL)
-        control_refuse(c, GRPC_RESOURCE_EXHAUSTED, "out of memory");
     return j;
 }
 
@@ -195,10 +188,6 @@ static void on_status(struct control_call *c, const void *p, size_t len)
     if (req == NULL)
         return;
     pb_free(req);
-    if (j == NULL) {
-        control_refuse(c, GRPC_RESOURCE_EXHAUSTED, "out of memory");
-        return;
-    }
     c->job = j;
     sw_list_push_back(&j->watchers, &c->link);
     j->watched = true;
@@ -358,7 +347,7 @@ static void on_solve(struct control_call *c, const void *p, size_t len)
 
     if (req == NULL)
         return;
-    if (j == NULL || j->solve != NULL || j->build != NULL || j->ended) {
+    if (j->solve != NULL || j->build != NULL || j->ended) {
         pb_free(req);
         control_refuse(c, GRPC_INVALID_ARGUMENT, "a build with this ID has already been started");
         return;
@@ -460,11 +449,6 @@ static void on_frontend_solve(struct control_call *c, const void *p, size_t len)
         return;
     }
     id = sw_asprintf("%s%zu", j->ref, j->n_requests);
-    if (id == NULL) {
-        pb_free(w);
-        control_refuse(c, GRPC_RESOURCE_EXHAUSTED, "out of memory");
-        return;
-    }
     j->requests[j->n_requests++] = w;
     ref.id = id;
     result.ref = &ref;

@@ -22,20 +22,15 @@ int buildkit_new(struct buildkit **out, const struct buildkit_options *o, struct
     struct buildkit *b = sw_calloc(1, sizeof(*b));
     int r;
 
-    if (b == NULL)
-        return sw_err_set(err, -ENOMEM, "start the BuildKit server");
     b->host = (struct solve_host){ .loop = o->loop, .builds = o->builds, .images = o->images };
-    r = sessions_new(&b->host.sessions, o->loop, err);
-    if (r == 0)
-        r = files_kept_new(&b->host.kept, o->loop, o->dir, o->keep_bytes, err);
-    if (r == 0)
-        r = control_new(&b->control, &b->host, err);
-    if (r == 0)
-        r = version2_new(&b->version2, &b->host, err);
+    b->host.sessions = sessions_new(o->loop);
+    r = files_kept_new(&b->host.kept, o->loop, o->dir, o->keep_bytes, err);
     if (r < 0) {
         buildkit_free(b);
         return r;
     }
+    b->control = control_new(&b->host);
+    b->version2 = version2_new(&b->host);
     *out = b;
     return 0;
 }

@@ -214,10 +214,6 @@ static void on_call(void *arg, struct grpc_call *call)
         return;
     }
     c = sw_calloc(1, sizeof(*c));
-    if (c == NULL) {
-        grpc_end(call, GRPC_RESOURCE_EXHAUSTED, "out of memory", NULL, 0);
-        return;
-    }
     sw_list_init(&c->link);
     c->all = conn->all;
     c->grpc = call;
@@ -240,10 +236,6 @@ void control_http(struct control *c, struct http_request *req)
     static const struct upgrade_events events = { .call = on_call, .closed = on_closed };
     struct conn *conn = sw_calloc(1, sizeof(*conn));
 
-    if (conn == NULL) {
-        http_abort(req);
-        return;
-    }
     conn->all = c;
     sw_list_push_back(&c->conns, &conn->link);
     conn->upgrade = upgrade_start(c->host->loop, req, &events, conn);
@@ -251,17 +243,14 @@ void control_http(struct control *c, struct http_request *req)
         on_closed(conn);
 }
 
-int control_new(struct control **out, const struct solve_host *host, struct sw_err *err)
+struct control *control_new(const struct solve_host *host)
 {
     struct control *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "start the BuildKit server");
     c->host = host;
     sw_list_init(&c->conns);
     sw_list_init(&c->jobs);
-    *out = c;
-    return 0;
+    return c;
 }
 
 void control_end_builds(struct control *c)

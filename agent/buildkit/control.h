@@ -14,8 +14,8 @@ struct control; /* opaque; one per node */
 struct http_request;
 struct solve_host;
 
-/** control_new() - @host is borrowed. Return: 0; -ENOMEM. */
-int control_new(struct control **out, const struct solve_host *host, struct sw_err *err);
+/** control_new() - @host is borrowed. */
+struct control *control_new(const struct solve_host *host);
 /** control_end_builds() - cancel all builds. Call it before freeing the sessions that they use.
  * Accepts NULL. */
 void control_end_builds(struct control *c);

@@ -14,11 +14,6 @@
 
 #define TAGS_MAX 64
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "parse the build options");
-}
-
 static int refuse(const char *what, struct sw_err *err)
 {
     return sw_err_set(err, SW_E_UNSUPPORTED, "%s of a build is not supported by swarmd", what);
@@ -66,10 +61,11 @@ static int read_no_cache(struct options *o, const char *value, struct sw_err *er
     const char *name = NULL;
     size_t len = 0;
 
+    (void)err;
     o->build.no_cache = *value == '\0';
     while (next_of(&value, &name, &len))
         sw_strs_add_n(&o->build.no_cache_stages, name, len);
-    return sw_strs_failed(&o->build.no_cache_stages) ? no_memory(err) : 0;
+    return 0;
 }
 
 static int read_resolve_mode(struct options *o, const char *value, struct sw_err *err)
@@ -81,12 +77,14 @@ static int read_resolve_mode(struct options *o, const char *value, struct sw_err
                : sw_err_set(err, SW_E_INVALID, "invalid image-resolve-mode: %s", value);
 }
 
-/* Sets a member of the HostConfig of RUN. @value is owned; NULL means that it could not be made. */
+/* Sets a member of the HostConfig of RUN. @value is owned; NULL means that its text is not UTF-8. */
 static int set_host(struct options *o, const char *member, json_t *value, struct sw_err *err)
 {
     if (o->build.host_config == NULL)
         o->build.host_config = json_object();
-    return json_object_set_new(o->build.host_config, member, value) < 0 ? no_memory(err) : 0;
+    return json_object_set_new(o->build.host_config, member, value) < 0
+               ? sw_err_set(err, SW_E_INVALID, "%s of a build is not valid UTF-8", member)
+               : 0;
 }
 
 static int read_network(struct options *o, const char *value, struct sw_err *err)
@@ -164,7 +162,7 @@ static const struct {
     { "cgroup-parent", "CgroupParent", false },
 };
 
-/* Return: 0; SW_E_INVALID; -ENOMEM; 1 if @key is not one of them. */
+/* Return: 0; SW_E_INVALID; 1 if @key is not one of them. */
 static int read_limit(struct options *o, const char *key, const char *value, struct sw_err *err)
 {
     char *end = NULL;
@@ -206,7 +204,7 @@ static int read_squash(struct options *o, const char *value, struct sw_err *err)
 
 static void add_once(struct sw_strs *list, char *item) /* @item is owned */
 {
-    if (item != NULL && sw_strs_has(list, item))
+    if (sw_strs_has(list, item))
         sw_free(item);
     else
         sw_strs_take(list, item);
@@ -401,16 +399,6 @@ static void warn_unknown(struct options *o, const char *key)
                  sw_asprintf("build option %.200s is not known to swarmd and is ignored", key));
 }
 
-static int check_lists(const struct options *o, struct sw_err *err)
-{
-    return sw_strs_failed(&o->build.args) || sw_strs_failed(&o->build.labels) ||
-                   sw_strs_failed(&o->build.contexts) || sw_strs_failed(&o->build.cache_from) ||
-                   sw_strs_failed(&o->sessions) || sw_strs_failed(&o->folders) ||
-                   sw_strs_failed(&o->warnings)
-               ? no_memory(err)
-               : 0;
-}
-
 static int read_one(struct options *o, const Buildkit__Pair *attr, struct sw_err *err)
 {
     int r = read_prefixed(o, attr->key, attr->value, err);
@@ -454,7 +442,7 @@ int options_read(struct options *out, const char *frontend, Buildkit__Pair *cons
                           source != NULL ? source : frontend);
     for (size_t i = 0; r == 0 && i < n; i++)
         r = read_one(out, attrs[i], err);
-    return r == 0 ? check_lists(out, err) : r;
+    return r;
 }
 
 /* ---- exporters ------------------------------------------------------------------------------- */
@@ -465,14 +453,10 @@ static int read_names(struct options *o, const char *names, struct sw_err *err)
     size_t len = 0;
 
     o->tags = sw_calloc(TAGS_MAX, sizeof(*o->tags));
-    if (o->tags == NULL)
-        return no_memory(err);
     o->build.tags = o->tags;
     while (next_of(&names, &name, &len)) {
         SW_CLEANUP(sw_free_ptr) char *copy = sw_asprintf("%.*s", (int)len, name);
 
-        if (copy == NULL)
-            return no_memory(err);
         if (o->build.n_tags == TAGS_MAX)
             return sw_err_set(err, SW_E_INVALID, "more than %d tags", TAGS_MAX);
         if (image_ref_parse(&o->tags[o->build.n_tags], copy, err) < 0)
@@ -526,7 +510,7 @@ static int read_files(struct options *o, enum options_output output, Buildkit__P
             warn_unknown(o, key);
         }
     }
-    return check_lists(o, err);
+    return 0;
 }
 
 static int read_cache(struct options *o, const Buildkit__CacheOptions *cache, struct sw_err *err)
@@ -543,7 +527,7 @@ static int read_cache(struct options *o, const Buildkit__CacheOptions *cache, st
                               cache->exports[i]->type);
         o->build.inline_cache = true;
     }
-    return check_lists(o, err);
+    return 0;
 }
 
 int options_read_output(struct options *out, const Buildkit__SolveRequest *req, struct sw_err *err)

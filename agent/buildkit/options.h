@@ -39,7 +39,7 @@ struct options { /* strings are borrowed from the request messages */
 
 /** options_read() - parse the frontend attributes. @out must be zeroed, and needs options_fini()
  * even after a failure.
- * Return: 0; SW_E_UNSUPPORTED; SW_E_INVALID; -ENOMEM. */
+ * Return: 0; SW_E_UNSUPPORTED; SW_E_INVALID. */
 int options_read(struct options *out, const char *frontend, Buildkit__Pair *const *attrs, size_t n,
                  struct sw_err *err);
 /** options_read_output() - parse the exporter and the cache options, after options_read().

@@ -73,8 +73,6 @@ static int open_root(struct output *o, struct sw_err *err)
         .volatile_upper = true, /* the files are only read */
     };
 
-    if (upper == NULL || work == NULL || mount == NULL || none == NULL)
-        return sw_err_set(err, -ENOMEM, "read an image's files");
     if (sw_dir_make(mount, 0700, err) < 0 || sw_dir_make(work, 0700, err) < 0 ||
         sw_dir_make(none, 0755, err) < 0)
         return err->code;
@@ -331,8 +329,6 @@ int output_start(struct output **out, struct session *s, const struct output_opt
     struct output *o = sw_calloc(1, sizeof(*o));
     int r;
 
-    if (o == NULL)
-        return sw_err_set(err, -ENOMEM, "send an image's files");
     o->root = -1;
     o->kept = options->kept;
     o->unpackers = image_unpackers(options->images);
@@ -340,8 +336,7 @@ int output_start(struct output **out, struct session *s, const struct output_opt
     o->events = events;
     o->arg = arg;
     o->dir = files_kept_tmpdir(o->kept, "output");
-    r = o->dir != NULL ? image_resolve(options->images, options->image, &o->image, err)
-                       : sw_err_set(err, -ENOMEM, "send an image's files");
+    r = image_resolve(options->images, options->image, &o->image, err);
     if (r == 0)
         r = start_call(o, s, err);
     if (r < 0) {

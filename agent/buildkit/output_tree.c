@@ -114,8 +114,7 @@ static int walk(struct output_tree *t, int dir, const char *path, unsigned depth
         char *inner =
             *path != '\0' ? sw_asprintf("%s/%s", path, names.v[i]) : sw_strdup(names.v[i]);
 
-        r = inner != NULL ? walk_to(t, dir, names.v[i], inner, depth, err)
-                          : sw_err_set(err, -ENOMEM, "read an image's files");
+        r = walk_to(t, dir, names.v[i], inner, depth, err);
     }
     return r;
 }
@@ -124,8 +123,6 @@ int output_tree_open(struct output_tree **out, int root, struct sw_err *err)
 {
     struct output_tree *t = sw_calloc(1, sizeof(*t));
 
-    if (t == NULL)
-        return sw_err_set(err, -ENOMEM, "read an image's files");
     t->root = root;
     t->fd = -1;
     sw_map_init(&t->links);

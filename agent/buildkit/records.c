@@ -68,8 +68,6 @@ int records_usage(const struct solve_host *host, build_records *done, void *arg,
     struct merging *m = sw_calloc(1, sizeof(*m));
     int r;
 
-    if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "list the build cache");
     *m = (struct merging){ .host = host, .done = done, .arg = arg };
     r = builds_usage(host->builds, on_usage, m, err);
     if (r < 0)
@@ -103,8 +101,6 @@ int records_prune(const struct solve_host *host, const struct build_prune *what,
     struct build_prune inner = *what;
     int r;
 
-    if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "prune the build cache");
     *m = (struct merging){ .host = host, .what = *what, .done = what->done, .arg = what->arg };
     inner.done = on_pruned;
     inner.arg = m;

@@ -155,19 +155,12 @@ sessions_wait(struct sessions *all, const char *id,
         return NULL;
     }
     w = sw_calloc(1, sizeof(*w));
-    if (w != NULL) {
-        sw_list_init(&w->link);
-        w->all = all;
-        w->id = sw_strdup(id);
-        w->done = done;
-        w->arg = arg;
-    }
-    if (w == NULL || w->id == NULL || sw_timer_init(&w->timer, all->loop, on_timer, w, &err) < 0) {
-        sessions_unwait(w);
-        (void)sw_err_set(&err, -ENOMEM, "wait for session %s", id);
-        done(arg, NULL, &err);
-        return NULL;
-    }
+    sw_list_init(&w->link);
+    w->all = all;
+    w->id = sw_strdup(id);
+    w->done = done;
+    w->arg = arg;
+    (void)sw_timer_init(&w->timer, all->loop, on_timer, w, &err);
     sw_list_push_back(&all->waits, &w->link);
     sw_timer_start(&w->timer, WAIT_MS);
     return w;
@@ -179,16 +172,10 @@ static struct session *session_new(const char *id, const char *shared_key)
 {
     struct session *s = sw_calloc(1, sizeof(*s));
 
-    if (s == NULL)
-        return NULL;
     sw_list_init(&s->link);
     s->refs = 1;
     s->id = sw_strdup(id);
     s->shared_key = sw_strdup(shared_key != NULL ? shared_key : "");
-    if (s->id == NULL || s->shared_key == NULL) {
-        session_unref(s);
-        return NULL;
-    }
     return s;
 }
 
@@ -229,14 +216,9 @@ void sessions_http(struct sessions *all, struct http_request *req)
         return;
     }
     s = session_new(id, http_header(req, KEY_SHARED));
-    for (size_t i = 0; s != NULL && i < n; i++)
+    for (size_t i = 0; i < n; i++)
         if (strcasecmp(headers[i].name, KEY_METHOD) == 0)
             sw_strs_add(&s->methods, headers[i].value);
-    if (s == NULL || sw_strs_failed(&s->methods)) {
-        session_unref(s);
-        http_abort(req);
-        return;
-    }
     s->upgrade = upgrade_start(all->loop, req, &events, s);
     if (s->upgrade != NULL)
         register_session(all, s);
@@ -257,10 +239,9 @@ void sessions_tunnel(struct sessions *all, struct grpc_call *call)
         return;
     }
     s = session_new(id, grpc_meta(call, KEY_SHARED, 0, NULL));
-    for (size_t i = 0; s != NULL && grpc_meta(call, KEY_METHOD, i, NULL) != NULL; i++)
+    for (size_t i = 0; grpc_meta(call, KEY_METHOD, i, NULL) != NULL; i++)
         sw_strs_add(&s->methods, grpc_meta(call, KEY_METHOD, i, NULL));
-    if (s == NULL || sw_strs_failed(&s->methods) ||
-        tunnel_new(&s->tunnel, all->loop, call, on_closed, s, &err) < 0) {
+    if (tunnel_new(&s->tunnel, all->loop, call, on_closed, s, &err) < 0) {
         session_unref(s);
         grpc_end(call, GRPC_RESOURCE_EXHAUSTED, "out of memory", NULL, 0);
         return;
@@ -271,17 +252,14 @@ void sessions_tunnel(struct sessions *all, struct grpc_call *call)
 
 /* ---- the session table ----------------------------------------------------------------------- */
 
-int sessions_new(struct sessions **out, struct uv_loop_s *loop, struct sw_err *err)
+struct sessions *sessions_new(struct uv_loop_s *loop)
 {
     struct sessions *all = sw_calloc(1, sizeof(*all));
 
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "prepare build sessions");
     all->loop = loop;
     sw_list_init(&all->all);
     sw_list_init(&all->waits);
-    *out = all;
-    return 0;
+    return all;
 }
 
 void sessions_free(struct sessions *all)

@@ -20,7 +20,7 @@ struct grpc_call;
 struct http_request;
 struct uv_loop_s;
 
-int sessions_new(struct sessions **out, struct uv_loop_s *loop, struct sw_err *err);
+struct sessions *sessions_new(struct uv_loop_s *loop);
 void sessions_free(struct sessions *all); /* closes all sessions */
 
 /** sessions_http() - POST /session. Owns the request. */

@@ -313,15 +313,13 @@ static void load_ignore(struct solve *s)
                                       .bar = "transferring context:",
                                       .done = on_ignore,
                                       .arg = s };
-    struct sw_err err;
 
     sw_strs_add(&only, ".dockerignore");
-    if (folder_start(s, &w, &err) < 0)
-        solve_fail(s, &err);
+    folder_start(s, &w);
     sw_strs_fini(&only);
 }
 
-/* "dir/Dockerfile" -> "dir/dockerfile". Returns NULL for any other name, or if out of memory. */
+/* "dir/Dockerfile" -> "dir/dockerfile". Returns NULL for any other name. */
 static char *lowercase_name(const char *name)
 {
     const char *base = strrchr(name, '/');
@@ -341,8 +339,7 @@ static int read_dockerfile(struct solve *s, const char *dir, struct sw_err *err)
         r = folder_read(dir, lower, &s->text, err);
     if (r < 0)
         return sw_err_wrap(err, "failed to read dockerfile");
-    return ignore != NULL ? folder_read_ignore(dir, ignore, &s->ignore, &s->has_ignore, err)
-                          : sw_err_set(err, -ENOMEM, "read the Dockerfile");
+    return folder_read_ignore(dir, ignore, &s->ignore, &s->has_ignore, err);
 }
 
 static void on_dockerfile(void *arg, const char *dir, const struct sw_err *err)
@@ -370,7 +367,6 @@ static void load_dockerfile(struct solve *s)
                                 .arg = s };
     char *lower = lowercase_name(s->o.filename);
     char title[512];
-    struct sw_err err;
 
     (void)snprintf(title, sizeof(title), "[internal] load build definition from %s", s->o.filename);
     w.title = title;
@@ -379,8 +375,7 @@ static void load_dockerfile(struct solve *s)
     if (lower != NULL)
         sw_strs_take(&names, lower);
     s->definition = OWN_STEPS + s->steps;
-    if (folder_start(s, &w, &err) < 0)
-        solve_fail(s, &err);
+    folder_start(s, &w);
     sw_strs_fini(&names);
 }
 
@@ -492,8 +487,6 @@ int solve_start(struct solve **out, const struct solve_host *host, Buildkit__Sol
     struct solve *s = sw_calloc(1, sizeof(*s));
     int r;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "build an image");
     s->host = host;
     s->events = events;
     s->arg = arg;
@@ -508,14 +501,12 @@ int solve_start(struct solve **out, const struct solve_host *host, Buildkit__Sol
         r = options_read_output(&s->o, req, err);
     if (r == 0 && *req->session == '\0' && needs_session(&s->o))
         r = sw_err_set(err, SW_E_INVALID, "the build has no session to transfer files with");
-    if (r == 0)
-        r = status_new(&s->status, events->progress, arg, err);
-    if (r == 0)
-        r = sw_turn_init(&s->begin, host->loop, begin, s, err);
     if (r < 0) {
         solve_free(s);
         return r;
     }
+    s->status = status_new(events->progress, arg);
+    (void)sw_turn_init(&s->begin, host->loop, begin, s, err);
     s->req = req;
     sw_turn_ask(&s->begin);
     *out = s;

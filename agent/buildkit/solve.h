@@ -57,7 +57,7 @@ struct solve_events {
  * @req:    from pb_unpack() or pb_new(), with frontend and frontend_attrs; owned on success
  * @events: must be static
  *
- * Return: 0; SW_E_UNSUPPORTED or SW_E_INVALID if the options in @req are rejected; -ENOMEM.
+ * Return: 0; SW_E_UNSUPPORTED or SW_E_INVALID if the options in @req are rejected.
  */
 int solve_start(struct solve **out, const struct solve_host *host, Buildkit__SolveRequest *req,
                 const struct solve_events *events, void *arg, struct sw_err *err);

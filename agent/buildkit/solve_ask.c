@@ -65,7 +65,7 @@ static void on_files(void *arg, const char *dir, const struct sw_err *err)
 
 /* Normalizes the COPY sources into the "followpaths" filter: "./a/" and "/a" become "a". If any
  * source is the context root, the filter stays empty so that everything is transferred. */
-static int follow(struct question *q, struct sw_err *err)
+static void follow(struct question *q)
 {
     const struct sw_strs *paths = &q->ask->paths;
 
@@ -80,14 +80,13 @@ static int follow(struct question *q, struct sw_err *err)
             n--;
         if (n == 0) {
             sw_strs_fini(&q->follow);
-            return 0;
+            return;
         }
         sw_strs_add_n(&q->follow, s, n);
     }
-    return sw_strs_failed(&q->follow) ? sw_err_set(err, -ENOMEM, "read files") : 0;
 }
 
-static int ask_files(struct question *q, const struct sw_strs *ignore, struct sw_err *err)
+static void ask_files(struct question *q, const struct sw_strs *ignore)
 {
     struct folder_request w = { .name = q->folder,
                                 .follow = &q->follow,
@@ -104,7 +103,8 @@ static int ask_files(struct question *q, const struct sw_strs *ignore, struct sw
         w.title = title;
         w.bar = "transferring files:";
     }
-    return follow(q, err) < 0 ? err->code : folder_start(q->s, &w, err);
+    follow(q);
+    folder_start(q->s, &w);
 }
 
 static void on_ignore(void *arg, const char *dir, const struct sw_err *err)
@@ -115,9 +115,10 @@ static void on_ignore(void *arg, const char *dir, const struct sw_err *err)
 
     if (err != NULL)
         answer(q, NULL, 0, err);
-    else if (folder_read_ignore(dir, ".dockerignore", &q->ignore, &found, &why) < 0 ||
-             ask_files(q, &q->ignore, &why) < 0)
+    else if (folder_read_ignore(dir, ".dockerignore", &q->ignore, &found, &why) < 0)
         answer(q, NULL, 0, &why);
+    else
+        ask_files(q, &q->ignore);
 }
 
 /* Fetches a named context (--build-context), starting with its own .dockerignore. */
@@ -139,20 +140,20 @@ static int ask_named(struct question *q, struct sw_err *err)
     (void)snprintf(title, sizeof(title), "[context %s] load .dockerignore", name);
     w.name = q->folder;
     w.title = title;
-    return folder_start(q->s, &w, err);
+    folder_start(q->s, &w);
+    return 0;
 }
 
-static int ask_context(struct question *q, struct sw_err *err)
+static void ask_context(struct question *q)
 {
     const struct solve *s = q->s;
 
     if (s->uploaded != NULL) {
         answer(q, s->uploaded, strlen(s->uploaded), NULL);
-        return 0;
+        return;
     }
     q->folder = sw_strdup(s->o.context);
-    return q->folder != NULL ? ask_files(q, &s->ignore, err)
-                             : sw_err_set(err, -ENOMEM, "read files");
+    ask_files(q, &s->ignore);
 }
 
 /* There are no secrets and no SSH agents then. */
@@ -179,11 +180,6 @@ void solve_ask(struct solve *s, struct build_ask *ask)
         return;
     }
     q = sw_calloc(1, sizeof(*q));
-    if (q == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "ask the client");
-        build_answer(s->build, ask, NULL, 0, &err);
-        return;
-    }
     q->s = s;
     q->ask = ask;
     sw_list_push_back(&s->questions, &q->link);
@@ -198,7 +194,10 @@ void solve_ask(struct solve *s, struct build_ask *ask)
         r = ssh_start(&q->ssh, s->host->kept, s->session, ask->name, on_answer, q, &err);
         break;
     case BUILD_ASK_FILES:
-        r = strcmp(ask->name, "context") == 0 ? ask_context(q, &err) : ask_named(q, &err);
+        if (strcmp(ask->name, "context") == 0)
+            ask_context(q);
+        else
+            r = ask_named(q, &err);
         break;
     }
     if (r < 0)

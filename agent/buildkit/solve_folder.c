@@ -95,17 +95,14 @@ static void copy_list(struct sw_strs *to, const struct sw_strs *from)
 {
     for (size_t i = 0; from != NULL && i < from->n; i++)
         sw_strs_add(to, from->v[i]);
-    to->failed = to->failed || (from != NULL && sw_strs_failed(from));
 }
 
-int folder_start(struct solve *s, const struct folder_request *w, struct sw_err *err)
+void folder_start(struct solve *s, const struct folder_request *w)
 {
     const char *id = options_session(&s->o, w->name);
     struct folder *f = sw_calloc(1, sizeof(*f));
     struct session_wait *waiting;
 
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "read %s", w->name);
     sw_list_push_back(&s->folders, &f->link);
     f->s = s;
     f->bar = w->bar;
@@ -115,15 +112,10 @@ int folder_start(struct solve *s, const struct folder_request *w, struct sw_err 
     copy_list(&f->o.follow, w->follow);
     copy_list(&f->o.exclude, w->exclude);
     f->o.name = f->name;
-    if (f->name == NULL || sw_strs_failed(&f->o.follow) || sw_strs_failed(&f->o.exclude)) {
-        folder_free(f);
-        return sw_err_set(err, -ENOMEM, "read %s", w->name);
-    }
     f->step = solve_begin_step(s, w->title);
     waiting = sessions_wait(s->host->sessions, id != NULL ? id : s->req->session, on_session, f);
     if (waiting != NULL) /* otherwise on_session() has run and may have freed f */
         f->waiting = waiting;
-    return 0;
 }
 
 int folder_read(const char *dir, const char *name, struct sw_buf *out, struct sw_err *err)
@@ -156,8 +148,8 @@ int folder_read_ignore(const char *dir, const char *name, struct sw_strs *out, b
         r = sw_err_set(err, SW_E_INVALID, "larger than %u KB", DOCKERFILE_MAX / 1024);
     if (r == 0)
         r = sw_ignore_parse(&rules, &text, err);
-    if (r == 0 && sw_ignore_lines(rules, out) < 0)
-        r = sw_err_set(err, -ENOMEM, "read patterns");
+    if (r == 0)
+        sw_ignore_lines(rules, out);
     sw_ignore_free(rules);
     return r < 0 ? sw_err_wrap(err, "%s", name) : 0;
 }

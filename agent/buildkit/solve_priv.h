@@ -79,9 +79,8 @@ struct folder_request {
     void (*done)(void *arg, const char *dir, const struct sw_err *err);
     void *arg;
 };
-/** folder_start() - fetch a directory; @w is copied. done() may run before this function returns.
- * Return: 0; -ENOMEM, in which case done() is not called. */
-int folder_start(struct solve *s, const struct folder_request *w, struct sw_err *err);
+/** folder_start() - fetch a directory; @w is copied. done() may run before this function returns. */
+void folder_start(struct solve *s, const struct folder_request *w);
 void folders_end(struct solve *s);
 /** folder_read() - read a small file from a fetched directory. Return: 0; -ENOENT; -errno. */
 int folder_read(const char *dir, const char *name, struct sw_buf *out, struct sw_err *err);

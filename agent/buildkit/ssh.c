@@ -95,7 +95,7 @@ static void on_message(void *arg, const void *p, size_t len)
 
     if (field_find(p, len, 1, &f) <= 0 || f.p == NULL || f.len == 0)
         return;
-    w = sw_malloc(sizeof(*w) + f.len);
+    w = sw_try_malloc(sizeof(*w) + f.len);
     if (w == NULL) {
         link_close(l);
         return;
@@ -273,8 +273,6 @@ int ssh_start(struct ssh **out, struct files_kept *kept, struct session *session
     struct ssh *s = sw_calloc(1, sizeof(*s));
     int r;
 
-    if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "forward the SSH agent");
     sw_list_init(&s->links);
     s->kept = kept;
     s->session = session;
@@ -282,9 +280,8 @@ int ssh_start(struct ssh **out, struct files_kept *kept, struct session *session
     s->arg = arg;
     s->id = sw_strdup(id);
     s->dir = files_kept_tmpdir(kept, "ssh");
-    s->path = s->dir != NULL ? sw_asprintf("%s/agent", s->dir) : NULL;
-    r = s->id != NULL && s->path != NULL ? ask_agent(&s->ask, session, id, on_checked, s, err)
-                                         : sw_err_set(err, -ENOMEM, "forward the SSH agent");
+    s->path = sw_asprintf("%s/agent", s->dir);
+    r = ask_agent(&s->ask, session, id, on_checked, s, err);
     if (r < 0) {
         ssh_end(s);
         return r;

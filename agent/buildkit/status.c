@@ -52,20 +52,17 @@ static Buildkit__Time time_of(int64_t ns)
     return t;
 }
 
-int status_new(struct status **out, void (*send)(void *arg, const Buildkit__StatusResponse *status),
-               void *arg, struct sw_err *err)
+struct status *status_new(void (*send)(void *arg, const Buildkit__StatusResponse *status),
+                          void *arg)
 {
     struct status *p = sw_calloc(1, sizeof(*p));
     uint8_t seed[SEED_BYTES];
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "track the progress of a build");
     sw_random(seed, sizeof(seed));
     sw_hex(seed, sizeof(seed), p->seed);
     p->send = send;
     p->arg = arg;
-    *out = p;
-    return 0;
+    return p;
 }
 
 void status_free(struct status *p)
@@ -91,13 +88,9 @@ static struct step *add(struct status *p, unsigned number, const char *name)
     struct step *steps = sw_realloc(p->steps, (p->n + 1) * sizeof(*steps));
     struct step *s;
 
-    if (steps == NULL)
-        return NULL;
     p->steps = steps;
     s = &steps[p->n];
     *s = (struct step){ .number = number, .name = sw_strdup(name), .begun_ns = sw_now_ns() };
-    if (s->name == NULL)
-        return NULL;
     sw_text_repair(s->name); /* truncation may have split a UTF-8 sequence */
     (void)snprintf(s->digest, sizeof(s->digest), "sha256:%s%08x", p->seed, number);
     p->n++;
@@ -128,10 +121,8 @@ static void send_vertex(const struct status *p, const struct step *s, bool cache
 
 void status_begin(struct status *p, unsigned step, const char *name)
 {
-    struct step *s = find(p, step) == NULL ? add(p, step, name) : NULL;
-
-    if (s != NULL)
-        send_vertex(p, s, false, NULL);
+    if (find(p, step) == NULL)
+        send_vertex(p, add(p, step, name), false, NULL);
 }
 
 void status_end(struct status *p, unsigned step, bool cached, const char *error)

@@ -16,10 +16,9 @@
 
 struct status; /* opaque; one per build */
 
-/** status_new() - @send receives each message, which is valid only during that callback.
- * Return: 0; -ENOMEM. */
-int status_new(struct status **out, void (*send)(void *arg, const Buildkit__StatusResponse *status),
-               void *arg, struct sw_err *err);
+/** status_new() - @send receives each message, which is valid only during that callback. */
+struct status *status_new(void (*send)(void *arg, const Buildkit__StatusResponse *status),
+                          void *arg);
 void status_free(struct status *p); /* accepts NULL */
 
 /** status_begin() - announce a step. @name, such as "[2/5] RUN make", is copied. Does nothing if

@@ -100,8 +100,6 @@ int tunnel_new(struct tunnel **out, struct uv_loop_s *loop, struct grpc_call *ca
     struct tunnel *t = sw_calloc(1, sizeof(*t));
     int r;
 
-    if (t == NULL)
-        return sw_err_set(err, -ENOMEM, "open a session");
     *t = (struct tunnel){ .call = call, .closed = closed, .arg = arg };
     r = grpc_new(&t->grpc, loop, false, &inside, t, err);
     if (r < 0) {

@@ -138,15 +138,11 @@ struct upgrade *upgrade_start(struct uv_loop_s *loop, struct http_request *req,
         return NULL;
     }
     u = sw_calloc(1, sizeof(*u));
-    if (u == NULL) {
-        http_abort(req);
-        return NULL;
-    }
     *u = (struct upgrade){ .req = req, .events = events, .arg = arg, .loop = loop };
     http_set_header(req, "Upgrade", "h2c");
     http_hijack(req, NULL);
-    if (sw_timer_init(&u->pause, loop, on_paused, u, &ignored) < 0 ||
-        grpc_new(&u->grpc, loop, serves, serves ? &server : &client, u, &ignored) < 0) {
+    (void)sw_timer_init(&u->pause, loop, on_paused, u, &ignored);
+    if (grpc_new(&u->grpc, loop, serves, serves ? &server : &client, u, &ignored) < 0) {
         sw_timer_fini(&u->pause);
         http_abort(req);
         sw_free(u);

@@ -138,13 +138,11 @@ int upload_start(struct upload **out, struct session *s, const struct upload_opt
     struct upload *u = sw_calloc(1, sizeof(*u));
     int r;
 
-    if (u == NULL)
-        return sw_err_set(err, -ENOMEM, "read the build context");
     u->kept = o->kept;
     u->events = events;
     u->arg = arg;
     u->dir = files_kept_tmpdir(o->kept, "upload");
-    r = u->dir != NULL ? start_copy(u, o, err) : sw_err_set(err, -ENOMEM, "read the build context");
+    r = start_copy(u, o, err);
     if (r == 0)
         r = start_call(u, s, o, err);
     if (r < 0) {

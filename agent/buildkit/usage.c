@@ -185,10 +185,6 @@ static struct asking *ask(struct control_call *c, void *message, char **filters,
 {
     struct asking *a = message != NULL ? sw_calloc(1, sizeof(*a)) : NULL;
 
-    if (message != NULL && a == NULL) {
-        pb_free(message);
-        control_refuse(c, GRPC_RESOURCE_EXHAUSTED, "out of memory");
-    }
     if (a == NULL)
         return NULL;
     *a = (struct asking){ .c = c, .message = message, .filters = filters, .n_filters = n };

@@ -91,8 +91,6 @@ static void upload_discard(struct version2 *all, const char *id)
     if (all->ended.n == ENDED_MAX)
         sw_strs_remove(&all->ended, 0);
     sw_strs_add(&all->ended, id);
-    if (sw_strs_failed(&all->ended)) /* these uploads then run into their timeout */
-        sw_strs_fini(&all->ended);
 }
 
 static void building_free(struct building *b)
@@ -167,9 +165,8 @@ static void on_done(void *arg, const char *image, const char *names,
         size_t n = strcspn(names, ",");
         SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%.*s", (int)n, names);
 
-        (void)http_stream_json(b->req,
-                               json_pack("{s:s++}", "stream", "Successfully tagged ",
-                                         name != NULL ? sw_image_name_familiar(name) : "", "\n"));
+        (void)http_stream_json(b->req, json_pack("{s:s++}", "stream", "Successfully tagged ",
+                                                 sw_image_name_familiar(name), "\n"));
         names += n + (names[n] == ',');
     }
     http_stream_end(b->req);
@@ -303,17 +300,9 @@ static void take_upload(struct version2 *all, struct http_request *req, const ch
         return;
     }
     u = sw_calloc(1, sizeof(*u));
-    if (u == NULL) {
-        http_abort(req);
-        return;
-    }
     *u = (struct upload_request){ .req = req, .id = id };
     sw_list_push_back(&all->uploads, &u->link);
-    if (sw_timer_init(&u->late, all->host->loop, on_upload_timeout, u, &err) < 0) {
-        upload_free(u);
-        http_reply_err(req, &err);
-        return;
-    }
+    (void)sw_timer_init(&u->late, all->host->loop, on_upload_timeout, u, &err);
     sw_timer_start(&u->late, UPLOAD_WAIT_MS);
     http_on_close(req, on_upload_gone, u);
     connect_uploads(all);
@@ -330,12 +319,10 @@ static void start_build(struct version2 *all, struct http_request *req, const ch
     const char *remote = http_query(req, "remote");
     const bool has_upload = remote != NULL && strcmp(remote, "upload-request") == 0;
     struct sw_err err;
-    int r = m != NULL && b != NULL ? version2_query(m, req, &err)
-                                   : sw_err_set(&err, -ENOMEM, "parse the build options");
+    int r = version2_query(m, req, &err);
 
     (void)ended_remove(all, id); /* a library may use an ID again */
-    if (b != NULL)
-        sw_list_push_back(&all->list, &b->link);
+    sw_list_push_back(&all->list, &b->link);
     if (r == 0) {
         b->all = all;
         b->req = req;
@@ -343,13 +330,10 @@ static void start_build(struct version2 *all, struct http_request *req, const ch
         b->id = sw_strdup(id);
         b->has_context = version2_has_context(req);
         b->held = json_array();
-        r = b->id != NULL && b->held != NULL
-                ? solve_start(&b->solve, all->host, m, &events, b, &err)
-                : sw_err_set(&err, -ENOMEM, "build an image");
+        r = solve_start(&b->solve, all->host, m, &events, b, &err);
     }
     if (r < 0) {
-        if (b != NULL)
-            building_free(b);
+        building_free(b);
         if (has_upload)
             upload_discard(all, id);
         version2_refuse(&all->refusals, all->host->sessions, req, &err);
@@ -399,18 +383,15 @@ void version2_cancel(struct version2 *all, struct http_request *req)
     http_reply_empty(req, 200);
 }
 
-int version2_new(struct version2 **out, const struct solve_host *host, struct sw_err *err)
+struct version2 *version2_new(const struct solve_host *host)
 {
     struct version2 *all = sw_calloc(1, sizeof(*all));
 
-    if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "start the BuildKit server");
     all->host = host;
     sw_list_init(&all->list);
     sw_list_init(&all->uploads);
     sw_list_init(&all->refusals);
-    *out = all;
-    return 0;
+    return all;
 }
 
 void version2_free(struct version2 *all)

@@ -16,8 +16,8 @@ struct version2; /* opaque; all such builds of a node */
 struct http_request;
 struct solve_host;
 
-/** version2_new() - @host is borrowed. Return: 0; -ENOMEM. */
-int version2_new(struct version2 **out, const struct solve_host *host, struct sw_err *err);
+/** version2_new() - @host is borrowed. */
+struct version2 *version2_new(const struct solve_host *host);
 void version2_free(struct version2 *all); /* cancels all builds */
 /** version2_build(), version2_cancel() - handle POST /build?version=2 and POST /build/cancel?id=.
  * They own the request. */

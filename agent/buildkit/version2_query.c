@@ -11,27 +11,28 @@
 #include "common/json/member.h"
 #include "proto/pb.h"
 
-static int add_to(size_t *n, Buildkit__Pair ***list, const char *key, const char *value)
+static void add_to(size_t *n, Buildkit__Pair ***list, const char *key, const char *value)
 {
-    SW_CLEANUP(pb_free_ptr) Buildkit__Pair *pair = pb_new(&buildkit__pair__descriptor);
+    Buildkit__Pair *pair = pb_new(&buildkit__pair__descriptor);
 
-    if (pair == NULL || key == NULL || pb_set_string(&pair->key, key) < 0 ||
-        pb_set_string(&pair->value, value) < 0 || pb_add(n, list, pair) < 0)
-        return -ENOMEM;
-    pair = NULL;
-    return 0;
+    pb_set_string(&pair->key, key);
+    pb_set_string(&pair->value, value);
+    pb_add(n, list, pair);
 }
 
-static int add(Buildkit__SolveRequest *m, const char *prefix, const char *key, const char *value)
+static void add(Buildkit__SolveRequest *m, const char *prefix, const char *key, const char *value)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%s%s", prefix, key);
 
-    return add_to(&m->n_frontend_attrs, &m->frontend_attrs, name, value);
+    add_to(&m->n_frontend_attrs, &m->frontend_attrs, name, value);
 }
 
-static int no_memory(struct sw_err *err)
+/* The text comes from the query string, so it is short. */
+static const char *text_of(const struct sw_buf *b)
 {
-    return sw_err_set(err, -ENOMEM, "parse the build options");
+    if (sw_buf_failed(b))
+        sw_out_of_memory();
+    return sw_buf_str(b);
 }
 
 /* Parses the parameter @name as a JSON array. @out is a new reference, or NULL if it is unset. */
@@ -60,8 +61,8 @@ static int add_pairs(Buildkit__SolveRequest *m, const char *prefix, const char *
 
     json_object_foreach(o, key, value)
     {
-        if (r == 0 && json_is_string(value) && add(m, prefix, key, json_string_value(value)) < 0)
-            r = no_memory(err);
+        if (r == 0 && json_is_string(value))
+            add(m, prefix, key, json_string_value(value));
     }
     json_decref(o);
     return r;
@@ -97,26 +98,26 @@ bool version2_has_context(const struct http_request *req)
     return (remote == NULL || *remote == '\0') && http_body_length(req) != 0;
 }
 
-static int add_direct(Buildkit__SolveRequest *m, const struct http_request *req)
+static void add_direct(Buildkit__SolveRequest *m, const struct http_request *req)
 {
     for (size_t i = 0; i < SW_ARRAY_LEN(direct); i++) {
         const char *value = http_query(req, direct[i].parameter);
 
-        if (value != NULL && *value != '\0' && strcmp(value, direct[i].unset) != 0 &&
-            add(m, "", direct[i].attribute, value) < 0)
-            return -ENOMEM;
+        if (value != NULL && *value != '\0' && strcmp(value, direct[i].unset) != 0)
+            add(m, "", direct[i].attribute, value);
     }
-    if (http_query_bool(req, "nocache", false) && add(m, "", "no-cache", "") < 0)
-        return -ENOMEM;
-    if (http_query_bool(req, "squash", false) && add(m, "", "squash", "true") < 0)
-        return -ENOMEM;
-    if (version2_has_context(req) && add(m, "", "context", "upload-request") < 0)
-        return -ENOMEM;
-    return http_query_bool(req, "pull", false) ? add(m, "", "image-resolve-mode", "pull") : 0;
+    if (http_query_bool(req, "nocache", false))
+        add(m, "", "no-cache", "");
+    if (http_query_bool(req, "squash", false))
+        add(m, "", "squash", "true");
+    if (version2_has_context(req))
+        add(m, "", "context", "upload-request");
+    if (http_query_bool(req, "pull", false))
+        add(m, "", "image-resolve-mode", "pull");
 }
 
 /* "a:1.2.3.4" -> "a=1.2.3.4,..." */
-static int add_hosts(Buildkit__SolveRequest *m, const struct http_request *req)
+static void add_hosts(Buildkit__SolveRequest *m, const struct http_request *req)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf all = SW_BUF_INIT;
     const char *host;
@@ -127,7 +128,8 @@ static int add_hosts(Buildkit__SolveRequest *m, const struct http_request *req)
         sw_buf_printf(&all, "%s%.*s%s%s", i > 0 ? "," : "", (int)n, host,
                       host[n] != '\0' ? "=" : "", host[n] != '\0' ? host + n + 1 : "");
     }
-    return all.len > 0 || sw_buf_failed(&all) ? add(m, "", "add-hosts", sw_buf_str(&all)) : 0;
+    if (*text_of(&all) != '\0')
+        add(m, "", "add-hosts", text_of(&all));
 }
 
 /* [{"Name":"nofile","Soft":1,"Hard":2}] -> "nofile=1:2,..." */
@@ -147,9 +149,9 @@ static int add_ulimits(Buildkit__SolveRequest *m, const struct http_request *req
                       (long long)docker_json_int(one, "Soft", 0),
                       (long long)docker_json_int(one, "Hard", 0));
     }
-    return sw_buf_failed(&all) || (all.len > 0 && add(m, "", "ulimit", sw_buf_str(&all)) < 0)
-               ? no_memory(err)
-               : 0;
+    if (*text_of(&all) != '\0')
+        add(m, "", "ulimit", text_of(&all));
+    return 0;
 }
 
 static int add_cache_from(Buildkit__SolveRequest *m, const struct http_request *req,
@@ -164,8 +166,7 @@ static int add_cache_from(Buildkit__SolveRequest *m, const struct http_request *
 
         if (name == NULL)
             return sw_err_set(err, SW_E_INVALID, "cachefrom: must be an array of strings");
-        if (add(m, "", "cache-from", name) < 0)
-            return no_memory(err);
+        add(m, "", "cache-from", name);
     }
     return 0;
 }
@@ -183,8 +184,7 @@ static int add_output_attrs(Buildkit__SolveRequest *m, json_t *attrs, struct sw_
         if (strcmp(key, "push") == 0 && strcmp(text, "false") != 0)
             return sw_err_set(err, SW_E_UNSUPPORTED,
                               "push for the image of a build is not supported by swarmd");
-        if (add_to(&m->n_exporter_attrs, &m->exporter_attrs, key, text) < 0)
-            return no_memory(err);
+        add_to(&m->n_exporter_attrs, &m->exporter_attrs, key, text);
     }
     return 0;
 }
@@ -203,14 +203,12 @@ static int set_output(Buildkit__SolveRequest *m, const struct http_request *req,
                           "more than one output of a build is not supported by swarmd");
     type = docker_json_str(json_array_get(list, 0), "Type");
     type = type != NULL ? type : "moby";
-    if (pb_set_string(&m->exporter, strcmp(type, "cacheonly") != 0 ? type : "") < 0)
-        return no_memory(err);
+    pb_set_string(&m->exporter, strcmp(type, "cacheonly") != 0 ? type : "");
     for (size_t i = 0; (name = http_query_nth(req, "t", i)) != NULL; i++)
         sw_buf_printf(&names, "%s%s", names.len > 0 ? "," : "", name);
     /* The first "name" counts, so the tags override one among the attributes. */
-    if (sw_buf_failed(&names) || (names.len > 0 && add_to(&m->n_exporter_attrs, &m->exporter_attrs,
-                                                          "name", sw_buf_str(&names)) < 0))
-        return no_memory(err);
+    if (*text_of(&names) != '\0')
+        add_to(&m->n_exporter_attrs, &m->exporter_attrs, "name", text_of(&names));
     return add_output_attrs(m, docker_json_get(json_array_get(list, 0), "Attrs"), err);
 }
 
@@ -222,9 +220,9 @@ int version2_query(Buildkit__SolveRequest *m, const struct http_request *req, st
         add_pairs(m, "label:", http_query(req, "labels"), err) < 0 || set_output(m, req, err) < 0 ||
         add_ulimits(m, req, err) < 0 || add_cache_from(m, req, err) < 0)
         return err->code;
-    if (add_direct(m, req) < 0 || add_hosts(m, req) < 0 ||
-        pb_set_string(&m->frontend, "dockerfile.v0") < 0 ||
-        pb_set_string(&m->session, session != NULL ? session : "") < 0)
-        return no_memory(err);
+    add_direct(m, req);
+    add_hosts(m, req);
+    pb_set_string(&m->frontend, "dockerfile.v0");
+    pb_set_string(&m->session, session != NULL ? session : "");
     return 0;
 }

@@ -44,7 +44,7 @@ static char *name_of(const char *url)
     return n > 0 && n < end ? sw_strndup(path + end - n, n) : sw_strdup(UNNAMED);
 }
 
-int address_parse(const char *word, struct address *out, struct sw_err *err)
+void address_parse(const char *word, struct address *out)
 {
     const char *mark = word + strcspn(word, "#");
     const char *ref = *mark == '#' ? mark + 1 : mark;
@@ -58,10 +58,6 @@ int address_parse(const char *word, struct address *out, struct sw_err *err)
         out->ref = sw_strndup(ref, (size_t)(colon - ref));
         out->folder = sw_strdup(*colon == ':' ? colon + 1 : "");
     }
-    if (out->url != NULL && (out->name != NULL || (out->ref != NULL && out->folder != NULL)))
-        return 0;
-    address_fini(out);
-    return sw_err_set(err, -ENOMEM, "parse a URL");
 }
 
 void address_fini(struct address *a)

@@ -22,8 +22,8 @@ struct address {
     char *name;         /* file name, for ADDRESS_FILE */
     char *ref, *folder; /* for a repository, from "#ref:folder"; "" if absent */
 };
-/** address_parse() - release @out with address_fini(). Return: 0; -ENOMEM. */
-int address_parse(const char *word, struct address *out, struct sw_err *err);
+/** address_parse() - release @out with address_fini(). */
+void address_parse(const char *word, struct address *out);
 void address_fini(struct address *a);
 
 #endif

@@ -10,18 +10,18 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 
-/* put() and push() take ownership of @v. A NULL @v stands for a failed allocation. */
+/* put() and push() take ownership of @v. A NULL @v stands for text that is not UTF-8. */
 static int put(json_t *o, const char *key, json_t *v)
 {
-    return json_object_set_new(o, key, v) == 0 ? 0 : -ENOMEM;
+    return json_object_set_new(o, key, v) == 0 ? 0 : -EINVAL;
 }
 
 static int push(json_t *a, json_t *v)
 {
-    return json_array_append_new(a, v) == 0 ? 0 : -ENOMEM;
+    return json_array_append_new(a, v) == 0 ? 0 : -EINVAL;
 }
 
-/* Returns the member @key of @o (borrowed), creating it if necessary; NULL if out of memory. */
+/* Returns the member @key of @o (borrowed), creating it if necessary; NULL if @o is not an object. */
 static json_t *member(json_t *o, const char *key, json_t *(*make)(void))
 {
     json_t *v = json_object_get(o, key);
@@ -54,15 +54,12 @@ json_t *config_command(const json_t *image, const struct instruction *in)
         return words;
     a = json_array_size(shell) > 0 ? json_copy((json_t *)(uintptr_t)shell)
                                    : json_pack("[ss]", "/bin/sh", "-c");
-    if (a != NULL && json_array_extend(a, words) < 0) {
-        json_decref(a);
-        a = NULL;
-    }
+    (void)json_array_extend(a, words);
     json_decref(words);
     return a;
 }
 
-/* ---- one function per instruction; -ENOMEM is returned without filling @err ------------------ */
+/* ---- one function per instruction; -EINVAL is returned without filling @err ------------------ */
 
 static size_t env_index(const json_t *env, const char *name)
 {
@@ -81,7 +78,7 @@ static size_t env_index(const json_t *env, const char *name)
 static int set_env(json_t *config, const struct instruction *in)
 {
     json_t *env = member(config, "Env", json_array);
-    int r = env != NULL ? 0 : -ENOMEM;
+    int r = 0;
 
     for (size_t i = 0; r == 0 && i + 1 < in->args.n; i += 2) {
         size_t at = env_index(env, in->args.v[i]);
@@ -90,7 +87,7 @@ static int set_env(json_t *config, const struct instruction *in)
         if (at == json_array_size(env))
             r = push(env, pair);
         else if (json_array_set_new(env, at, pair) < 0)
-            r = -ENOMEM;
+            r = -EINVAL;
     }
     return r;
 }
@@ -98,7 +95,7 @@ static int set_env(json_t *config, const struct instruction *in)
 static int set_labels(json_t *config, const struct instruction *in)
 {
     json_t *labels = member(config, "Labels", json_object);
-    int r = labels != NULL ? 0 : -ENOMEM;
+    int r = 0;
 
     for (size_t i = 0; r == 0 && i + 1 < in->args.n; i += 2)
         r = put(labels, in->args.v[i], json_string(in->args.v[i + 1]));
@@ -108,7 +105,7 @@ static int set_labels(json_t *config, const struct instruction *in)
 static int set_volumes(json_t *config, const struct instruction *in)
 {
     json_t *volumes = member(config, "Volumes", json_object);
-    int r = volumes != NULL ? 0 : -ENOMEM;
+    int r = 0;
 
     for (size_t i = 0; r == 0 && i < in->args.n; i++)
         r = put(volumes, in->args.v[i], json_object());
@@ -118,7 +115,7 @@ static int set_volumes(json_t *config, const struct instruction *in)
 static int set_ports(json_t *config, const struct instruction *in, struct sw_err *err)
 {
     json_t *ports = member(config, "ExposedPorts", json_object);
-    int r = ports != NULL ? 0 : -ENOMEM;
+    int r = 0;
 
     for (size_t i = 0; r == 0 && i < in->args.n; i++) {
         struct exposed_ports p = { 0 };
@@ -145,8 +142,6 @@ static int set_workdir(json_t *config, const struct instruction *in)
     SW_CLEANUP(sw_buf_fini) struct sw_buf clean = SW_BUF_INIT;
     char *rest = path;
 
-    if (path == NULL)
-        return -ENOMEM;
     if (*dir == '/')
         return put(config, "WorkingDir", json_string(dir));
     for (char *part = strsep(&rest, "/"); part != NULL; part = strsep(&rest, "/")) {
@@ -162,7 +157,7 @@ static int set_workdir(json_t *config, const struct instruction *in)
             clean.data[clean.len] = '\0';
     }
     if (sw_buf_failed(&clean))
-        return -ENOMEM;
+        sw_out_of_memory();
     return put(config, "WorkingDir", json_string(clean.len > 0 ? sw_buf_str(&clean) : "/"));
 }
 
@@ -202,7 +197,7 @@ static int set_health(json_t *config, const struct instruction *in)
     if (r == 0)
         r = put(health, "Test", test);
     if (r == 0 && json_array_set_new(test, 0, json_string(how)) < 0)
-        r = -ENOMEM;
+        r = -EINVAL;
     return r == 0 && !none ? set_times(health, in) : r;
 }
 
@@ -211,7 +206,7 @@ static int set_command(json_t *image, json_t *config, const struct instruction *
     json_t *words = config_command(image, in);
 
     if (words == NULL)
-        return -ENOMEM;
+        return -EINVAL;
     if (in->kind == INSTRUCTION_CMD) {
         *cmd_set = true;
         return put(config, "Cmd", words);
@@ -229,7 +224,7 @@ static int add_trigger(json_t *config, const struct instruction *in)
 {
     json_t *triggers = member(config, "OnBuild", json_array);
 
-    return triggers != NULL ? push(triggers, json_string(in->args.v[0])) : -ENOMEM;
+    return push(triggers, json_string(in->args.v[0]));
 }
 
 static int apply(json_t *image, const struct instruction *in, bool *cmd_set, struct sw_err *err)
@@ -237,7 +232,7 @@ static int apply(json_t *image, const struct instruction *in, bool *cmd_set, str
     json_t *config = member(image, "config", json_object);
 
     if (config == NULL)
-        return -ENOMEM;
+        return -EINVAL;
     switch (in->kind) {
     case INSTRUCTION_ENV:
         return set_env(config, in);
@@ -276,6 +271,12 @@ static int apply(json_t *image, const struct instruction *in, bool *cmd_set, str
     return sw_err_set(err, SW_E_UNSUPPORTED, "%s changes more than the configuration", in->word);
 }
 
+int config_invalid(struct sw_err *err)
+{
+    return sw_err_set(err, SW_E_INVALID,
+                      "the image configuration is malformed or contains invalid UTF-8");
+}
+
 int config_change(json_t *image, const struct instruction *in, bool *cmd_set, struct sw_err *err)
 {
     json_t *changed = json_copy(image); /* shallow, because the history may be long */
@@ -284,11 +285,11 @@ int config_change(json_t *image, const struct instruction *in, bool *cmd_set, st
     int r = config != NULL ? put(changed, "config", config) : 0;
 
     if (r == 0)
-        r = changed != NULL ? apply(changed, in, &set, err) : -ENOMEM;
-    if (r == 0 && json_object_update(image, changed) < 0)
-        r = -ENOMEM;
+        r = apply(changed, in, &set, err);
+    if (r == 0)
+        (void)json_object_update(image, changed);
     json_decref(changed);
     if (r == 0)
         *cmd_set = set;
-    return r == -ENOMEM ? sw_err_set(err, r, "change an image's configuration") : r;
+    return r == -EINVAL ? config_invalid(err) : r;
 }

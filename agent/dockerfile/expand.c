@@ -44,7 +44,7 @@ static void cut_raw(struct cut *cut, const char *s, size_t n)
 
 static void cut_end(struct cut *cut)
 {
-    if (cut->word.len == 0)
+    if (cut->word.len == 0 || sw_buf_failed(&cut->word)) /* expand_words() reports a failure */
         return;
     sw_strs_take(cut->out, sw_buf_steal(&cut->word));
     cut->inside = false;
@@ -318,15 +318,11 @@ static int run(const struct expand *x, const char *s, struct sw_buf *out, struct
 int expand_word(const struct expand *x, const char *s, char **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    char *word;
     int r = run(x, s, &text, NULL, err);
 
     if (r < 0)
         return r;
-    word = text.len > 0 ? sw_buf_steal(&text) : sw_strdup("");
-    if (word == NULL)
-        return sw_err_set(err, -ENOMEM, "read a Dockerfile");
-    *out = word;
+    *out = text.len > 0 ? sw_buf_steal(&text) : sw_strdup("");
     return 0;
 }
 
@@ -338,7 +334,7 @@ int expand_words(const struct expand *x, const char *s, struct sw_strs *out, str
 
     if (r == 0) {
         cut_end(&cut);
-        if (sw_strs_failed(out) || sw_buf_failed(&cut.word))
+        if (sw_buf_failed(&cut.word))
             r = sw_err_set(err, -ENOMEM, "read a Dockerfile");
     }
     sw_buf_fini(&cut.word);

@@ -43,7 +43,7 @@ int expand_words(const struct expand *x, const char *s, struct sw_strs *out, str
  */
 int instruction_expand(const struct instruction *in, const struct expand *x,
                        struct instruction *out, struct sw_err *err);
-/** instruction_copy() - like instruction_expand(), but without expansion. Return: 0; -ENOMEM. */
-int instruction_copy(const struct instruction *in, struct instruction *out, struct sw_err *err);
+/** instruction_copy() - like instruction_expand(), but without expansion. */
+void instruction_copy(const struct instruction *in, struct instruction *out);
 
 #endif

@@ -37,10 +37,6 @@ static int append(struct instruction *in, const char *written, bool chomp, struc
         return 0;
     }
     v = sw_realloc(in->docs, (in->n_docs + 1) * sizeof(*v));
-    if (v == NULL) {
-        sw_free(name);
-        return sw_err_set(err, -ENOMEM, "read a here-document");
-    }
     in->docs = v;
     v[in->n_docs++] = (struct here_document){ name, NULL, strcmp(name, written) != 0, chomp };
     return 0;

@@ -78,7 +78,7 @@ static int take_directive(struct directives *d, size_t which, const char *value,
         return dockerfile_check_syntax(value, err);
     default:
         d->check = sw_strdup(value);
-        return d->check != NULL ? 0 : sw_err_set(err, -ENOMEM, "read a Dockerfile");
+        return 0;
     }
 }
 
@@ -96,8 +96,6 @@ static int read_directive(struct directives *d, const char *line, struct sw_err 
     if (*line != '#' || strchr(line, '=') == NULL)
         return 0;
     copy = sw_strdup(line + 1);
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "read a Dockerfile");
     equals = strchr(copy, '=');
     *equals = '\0';
     name = sw_text_trim(copy);
@@ -160,9 +158,7 @@ static int read_document(struct reader *r, struct here_document *doc, struct sw_
             s += strspn(s, "\t");
         if (strcmp(s, doc->name) == 0) {
             doc->text = sw_strdup(sw_buf_str(&text));
-            return doc->text != NULL && !sw_buf_failed(&text)
-                       ? 0
-                       : sw_err_set(err, -ENOMEM, "read a here-document");
+            return !sw_buf_failed(&text) ? 0 : sw_err_set(err, -ENOMEM, "read a here-document");
         }
         sw_buf_puts(&text, s);
         sw_buf_putc(&text, '\n');
@@ -174,7 +170,7 @@ static struct instruction *append(struct dockerfile *file)
 {
     if (file->n == file->cap) {
         size_t cap = file->cap > 0 ? 2 * file->cap : 32;
-        struct instruction *v = sw_realloc(file->v, cap * sizeof(*v));
+        struct instruction *v = sw_try_realloc(file->v, cap * sizeof(*v));
 
         if (v == NULL)
             return NULL;
@@ -242,7 +238,7 @@ static int read_all(struct dockerfile *file, struct reader *r, unsigned *line, s
     if (file->warnings.n > 0)
         sw_strs_add(&file->warnings, "[WARNING]: Empty continuation lines will become errors in a "
                                      "future release.");
-    return sw_strs_failed(&file->warnings) ? sw_err_set(err, -ENOMEM, "read a Dockerfile") : 0;
+    return 0;
 }
 
 int dockerfile_read(struct sw_buf *text, struct dockerfile *out, unsigned *line, struct sw_err *err)

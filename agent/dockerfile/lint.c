@@ -139,7 +139,7 @@ static void check_secret(struct lint *l, const struct instruction *in, const cha
     };
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strndup(name, strcspn(name, "="));
 
-    for (size_t i = 0; copy != NULL && i < SW_ARRAY_LEN(words); i++) {
+    for (size_t i = 0; i < SW_ARRAY_LEN(words); i++) {
         if (has_part(copy, words[i]) && !has_part(copy, "public")) {
             warn(l, "SecretsUsedInArgOrEnv", in->line,
                  "Do not use ARG or ENV instructions for sensitive data (%s \"%s\")", in->word,

@@ -79,7 +79,7 @@ static int read_word(const char *word, size_t n, struct run_mount *m, struct wor
                               (int)n, word);
         sw_free(*to);
         *to = value != NULL ? sw_strndup(value, n - name - 1) : sw_strdup("true");
-        return *to != NULL ? 0 : sw_err_set(err, -ENOMEM, "read a Dockerfile");
+        return 0;
     }
     return sw_err_set(err, SW_E_INVALID, "unexpected key '%.*s' in '%.*s'", (int)name, word, (int)n,
                       word);

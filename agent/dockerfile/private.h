@@ -12,7 +12,7 @@ bool is_gap(char c);
 
 /** instruction_split() - parse @line, one instruction with its continuation lines already joined.
  * @out must be zeroed.
- * Return: 0; SW_E_INVALID; -ENOMEM. */
+ * Return: 0; SW_E_INVALID. */
 int instruction_split(const char *line, char escape, struct instruction *out, struct sw_err *err);
 
 /** split_words() - split @s at unquoted whitespace. Quotes and escapes are kept for expand.h. */

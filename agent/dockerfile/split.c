@@ -91,7 +91,7 @@ static const char *take_flag(const char *s, struct sw_strs *flags)
         }
     }
     if (strcmp(sw_buf_str(&word), "--") != 0)
-        sw_strs_take(flags, sw_buf_failed(&word) ? NULL : sw_strdup(sw_buf_str(&word)));
+        sw_strs_take(flags, sw_allocated(sw_buf_steal(&word)));
     return s;
 }
 
@@ -218,7 +218,6 @@ static int pairs(const char *s, char escape, struct instruction *in, struct sw_e
         sw_strs_add_n(&in->args, words.v[i], (size_t)(equals - words.v[i]));
         sw_strs_add(&in->args, equals + 1);
     }
-    in->args.failed |= sw_strs_failed(&words);
     return 0;
 }
 
@@ -282,14 +281,12 @@ static int split_trigger(const char *s, char escape, struct sw_err *err)
 int instruction_split(const char *line, char escape, struct instruction *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(line);
-    const char *s = copy != NULL ? sw_text_trim(copy) : "";
+    const char *s = sw_text_trim(copy);
     size_t n = word_length(s);
     int r = 0;
 
     out->text = sw_strdup(s);
     out->word = sw_strndup(s, n);
-    if (out->text == NULL || out->word == NULL)
-        return sw_err_set(err, -ENOMEM, "read a Dockerfile");
     for (char *c = out->word; *c != '\0'; c++)
         *c = (char)(*c >= 'a' && *c <= 'z' ? *c - 'a' + 'A' : *c);
     s = take_flags(s + n, &out->flags);
@@ -301,8 +298,6 @@ int instruction_split(const char *line, char escape, struct instruction *out, st
         if (r == 0 && out->kind == INSTRUCTION_ONBUILD)
             r = split_trigger(s, escape, err);
     }
-    if (r == 0 && (sw_strs_failed(&out->flags) || sw_strs_failed(&out->args)))
-        return sw_err_set(err, -ENOMEM, "read a Dockerfile");
     return r;
 }
 

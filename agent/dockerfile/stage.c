@@ -11,11 +11,6 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-static int no_memory(struct sw_err *err)
-{
-    return sw_err_set(err, -ENOMEM, "read a Dockerfile");
-}
-
 /* Returns the last "NAME=value" in @list with this name, or NULL. */
 static const char *pair_of(const struct sw_strs *list, const char *name, size_t n)
 {
@@ -26,16 +21,14 @@ static const char *pair_of(const struct sw_strs *list, const char *name, size_t 
     return NULL;
 }
 
-int args_value(const char *word, const struct sw_strs *given, const struct sw_strs *before,
-               char **out)
+char *args_value(const char *word, const struct sw_strs *given, const struct sw_strs *before)
 {
     size_t n = strcspn(word, "=");
     const char *pair = pair_of(given, word, n);
 
     if (pair == NULL)
         pair = word[n] == '=' ? word : pair_of(before, word, n);
-    *out = sw_strdup(pair);
-    return pair == NULL || *out != NULL ? 0 : -ENOMEM;
+    return sw_strdup(pair);
 }
 
 /* ---- FROM ----------------------------------------------------------------------------------- */
@@ -61,14 +54,13 @@ static int take_args(const struct instruction *in, char escape, const struct sw_
 
         if (r < 0)
             return sw_err_wrap(err, "dockerfile parse error line %u", in->line);
-        if (args_value(word, given, NULL, &pair) < 0)
-            return no_memory(err);
+        pair = args_value(word, given, NULL);
         if (pair != NULL) {
             sw_strs_add(&env, pair);
             sw_strs_take(&s->args, pair);
         }
     }
-    return sw_strs_failed(&s->args) || sw_strs_failed(&env) ? no_memory(err) : 0;
+    return 0;
 }
 
 /* Shortens "docker.io/library/alpine:latest" to "alpine". Returns the start and updates @n. */
@@ -142,8 +134,6 @@ static int begin_stage(const struct dockerfile *file, size_t at, struct stages *
     add_all(&env, &s->args);
     *st = (struct stage){ .parent = STAGE_NONE, .first = at + 1, .end = at + 1, .line = in->line };
     st->name = sw_strdup(in->args.n == 3 ? in->args.v[2] : "");
-    if (st->name == NULL || sw_strs_failed(&env))
-        return no_memory(err);
     for (char *c = st->name; *c != '\0'; c++)
         *c = (char)(*c >= 'A' && *c <= 'Z' ? *c - 'A' + 'a' : *c);
     r = expand_word(&x, in->args.v[0], &st->base, err);
@@ -174,21 +164,18 @@ size_t stages_find(const struct stages *s, size_t before, const char *name)
     return found != STAGE_NONE ? found : number(name, before);
 }
 
-int mount_option(const char *flag, const char *name, char **out)
+char *mount_option(const char *flag, const char *name)
 {
     const char *s = strchr(flag, '=');
     size_t n = strlen(name);
 
-    *out = NULL;
     while (s != NULL) {
         s++;
-        if (strncmp(s, name, n) == 0 && s[n] == '=') {
-            *out = sw_strndup(s + n + 1, strcspn(s + n + 1, ","));
-            return *out != NULL ? 0 : -ENOMEM;
-        }
+        if (strncmp(s, name, n) == 0 && s[n] == '=')
+            return sw_strndup(s + n + 1, strcspn(s + n + 1, ","));
         s = strchr(s, ',');
     }
-    return 0;
+    return NULL;
 }
 
 static int need(struct stages *s, size_t by, const char *name, struct sw_err *err)
@@ -223,11 +210,9 @@ int stages_need(const struct dockerfile *file, struct stages *s, size_t stage, s
 
                 if (strncmp(in->flags.v[f], "--from=", 7) == 0)
                     r = need(s, i - 1, in->flags.v[f] + 7, err);
-                else if (strncmp(in->flags.v[f], "--mount=", 8) != 0)
-                    continue;
-                else if (mount_option(in->flags.v[f], "from", &from) < 0)
-                    return no_memory(err);
-                else if (from != NULL)
+                else if (strncmp(in->flags.v[f], "--mount=", 8) == 0)
+                    from = mount_option(in->flags.v[f], "from");
+                if (from != NULL)
                     r = need(s, i - 1, from, err);
             }
         }
@@ -244,13 +229,11 @@ int stages_plan(const struct dockerfile *file, const struct sw_strs *contexts,
     int r = 0;
 
     out->contexts = contexts;
-    out->v = sw_calloc(file->n, sizeof(*out->v));
+    out->v = sw_calloc(SW_MIN(file->n, (size_t)STAGES_MAX), sizeof(*out->v));
     for (size_t i = 0; given != NULL && i < given->n; i++) {
         if (is_platform(given->v[i]))
             sw_strs_add(&out->platform, given->v[i]);
     }
-    if (out->v == NULL || sw_strs_failed(&out->platform))
-        return no_memory(err);
     for (size_t i = 0; r == 0 && i < file->n; i++) {
         if (file->v[i].kind == INSTRUCTION_FROM && out->n == STAGES_MAX)
             r = sw_err_set(err, SW_E_INVALID, "more than %u build stages", STAGES_MAX);

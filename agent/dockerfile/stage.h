@@ -56,19 +56,16 @@ size_t stages_find(const struct stages *s, size_t before, const char *name);
 /** stages_need() - mark @stage and its dependencies as needed. This is for references that appear
  * only during the build, through an ONBUILD trigger or a variable. @file is the one given to
  * stages_plan().
- * Return: 0; SW_E_INVALID; -ENOMEM. */
+ * Return: 0; SW_E_INVALID. */
 int stages_need(const struct dockerfile *file, struct stages *s, size_t stage, struct sw_err *err);
 
-/** mount_option() - get the option @name from a flag such as "--mount=type=bind,from=x". @out is
- * NULL if the option is absent; release it with sw_free().
- * Return: 0; -ENOMEM. */
-int mount_option(const char *flag, const char *name, char **out);
+/** mount_option() - get the option @name from a flag such as "--mount=type=bind,from=x".
+ * Return: a string for sw_free(); NULL if the option is absent. */
+char *mount_option(const char *flag, const char *name);
 
 /** args_value() - resolve an ARG to "NAME=value". @word is "NAME" or "NAME=default". A value in
- * @given overrides the default; @before (may be NULL) is used if there is no default. @out is NULL
- * if the ARG has no value; release it with sw_free().
- * Return: 0; -ENOMEM. */
-int args_value(const char *word, const struct sw_strs *given, const struct sw_strs *before,
-               char **out);
+ * @given overrides the default; @before (may be NULL) is used if there is no default.
+ * Return: a string for sw_free(); NULL if the ARG has no value. */
+char *args_value(const char *word, const struct sw_strs *given, const struct sw_strs *before);
 
 #endif

@@ -59,8 +59,6 @@ static int expand_list(const struct sw_strs *in, const struct expand *x, enum wh
                 sw_strs_take(out, word);
         }
     }
-    if (r == 0 && sw_strs_failed(out))
-        return sw_err_set(err, -ENOMEM, "read a Dockerfile");
     return r;
 }
 
@@ -76,8 +74,6 @@ static int expand_documents(const struct instruction *in, const struct expand *x
     if (in->n_docs == 0)
         return 0;
     out->docs = sw_calloc(in->n_docs, sizeof(*out->docs));
-    if (out->docs == NULL)
-        return sw_err_set(err, -ENOMEM, "read a here-document");
     for (; out->n_docs < in->n_docs; out->n_docs++) {
         const struct here_document *from = &in->docs[out->n_docs];
         struct here_document *to = &out->docs[out->n_docs];
@@ -88,8 +84,6 @@ static int expand_documents(const struct instruction *in, const struct expand *x
             r = expand_word(&text, from->text, &to->text, err);
         else
             to->text = sw_strdup(from->text);
-        if (r == 0 && (to->name == NULL || to->text == NULL))
-            r = sw_err_set(err, -ENOMEM, "read a here-document");
         if (r < 0) {
             out->n_docs++;
             return r;
@@ -113,8 +107,6 @@ static int rewrite(const struct instruction *in, const struct expand *x, struct 
     out->json = in->json;
     out->text = sw_strdup(in->text);
     out->word = sw_strdup(in->word);
-    if (out->text == NULL || out->word == NULL)
-        return sw_err_set(err, -ENOMEM, "read a Dockerfile");
     r = expand_list(&in->flags, x, flags ? IN_WORDS : NOWHERE, &out->flags, err);
     if (r == 0)
         r = expand_list(&in->args, x, where, &out->args, err);
@@ -127,7 +119,9 @@ int instruction_expand(const struct instruction *in, const struct expand *x,
     return rewrite(in, x, out, err);
 }
 
-int instruction_copy(const struct instruction *in, struct instruction *out, struct sw_err *err)
+void instruction_copy(const struct instruction *in, struct instruction *out)
 {
-    return rewrite(in, NULL, out, err);
+    struct sw_err unused;
+
+    (void)rewrite(in, NULL, out, &unused); /* only an expansion can fail */
 }

@@ -92,7 +92,7 @@ static int walk(struct pick *k, int dir, const char *path, unsigned depth, bool 
 
         if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
             continue;
-        r = inner != NULL ? look_at(k, dirfd(list), d->d_name, inner, depth, any) : -ENOMEM;
+        r = look_at(k, dirfd(list), d->d_name, inner, depth, any);
     }
     (void)closedir(list);
     return r;

@@ -276,13 +276,11 @@ static void add_all(struct sw_strs *out, const char *const *v, size_t n)
         sw_strs_add(out, v[i]);
 }
 
-int copy_step_start(struct copy_step **out, const struct copy_step_options *o,
-                    const struct copy_step_events *events, void *arg, struct sw_err *err)
+struct copy_step *copy_step_start(const struct copy_step_options *o,
+                                  const struct copy_step_events *events, void *arg)
 {
     struct copy_step *p = sw_calloc(1, sizeof(*p));
 
-    if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     *p = (struct copy_step){ .loop = o->loop,
                              .unpackers = o->unpackers,
                              .events = events,
@@ -303,18 +301,10 @@ int copy_step_start(struct copy_step **out, const struct copy_step_options *o,
     if (o->remotes != NULL)
         add_all(&p->remotes, (const char *const *)o->remotes->v, o->remotes->n);
     sw_sha256_init(&p->sum);
-    if (p->dir == NULL || p->workdir == NULL || p->workdir_owner == NULL ||
-        (o->context != NULL && p->context == NULL) || sw_strs_failed(&p->lower) ||
-        sw_strs_failed(&p->from) || sw_strs_failed(&p->remotes) ||
-        instruction_copy(o->in, &p->instruction, err) < 0) {
-        copy_step_free(p);
-        return sw_err_set(err, -ENOMEM, "copy files");
-    }
-    *out = p;
-    if (p->workdir_only) {
+    instruction_copy(o->in, &p->instruction);
+    if (p->workdir_only)
         open_target(p);
-        return 0;
-    }
-    p->work = sw_work_queue(p->loop, SW_WORK_BULK, copy_step_look, on_looked, p);
-    return 0;
+    else
+        p->work = sw_work_queue(p->loop, SW_WORK_BULK, copy_step_look, on_looked, p);
+    return p;
 }

@@ -46,10 +46,9 @@ struct copy_step_events {
     void (*done)(void *arg, bool changed, const struct sw_err *err);
 };
 
-/** copy_step_start() - @out is valid until the last event or copy_step_cancel().
- * Return: 0; -ENOMEM. */
-int copy_step_start(struct copy_step **out, const struct copy_step_options *o,
-                    const struct copy_step_events *events, void *arg, struct sw_err *err);
+/** copy_step_start() - the result is valid until the last event or copy_step_cancel(). */
+struct copy_step *copy_step_start(const struct copy_step_options *o,
+                                  const struct copy_step_events *events, void *arg);
 /** copy_step_cancel() - no further event is delivered. A running worker stops shortly afterwards
  * and may use its directories until then. */
 void copy_step_cancel(struct copy_step *p);

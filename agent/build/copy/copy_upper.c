@@ -43,7 +43,7 @@ int copy_step_leave_image(struct copy_step *p, struct sw_err *err)
             return 0;
     }
     path = path_in_layer(p->to);
-    if (upper == NULL || path == NULL)
+    if (path == NULL)
         return sw_err_errno(err, errno, "copy files");
     (void)close(sw_steal_fd(&p->to));
     (void)close(sw_steal_fd(&p->root));

@@ -42,8 +42,6 @@ int copy_step_open_layers(const char *dir, const struct sw_strs *layers, const c
     };
     int r;
 
-    if (upper == NULL || work == NULL || mount == NULL || none == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     r = sw_dir_make(mount, 0700, err);
     if (r == 0)
         r = sw_dir_make(work, 0700, err);
@@ -58,8 +56,6 @@ static struct copy_step_item *add_item(struct copy_step *p)
 {
     struct copy_step_item *v = sw_realloc(p->items, (p->n_items + 1) * sizeof(*v));
 
-    if (v == NULL)
-        return NULL;
     p->items = v;
     v[p->n_items] = (struct copy_step_item){ .without = SW_BUF_INIT };
     return &v[p->n_items++];
@@ -135,13 +131,9 @@ static int add_source(struct copy_step *p, const char *root, const char *path, c
     const char *slash = strrchr(path, '/');
     int r;
 
-    if (item == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     item->root = sw_strdup(root);
     item->path = sw_strdup(path);
     item->name = sw_strdup(slash != NULL ? slash + 1 : path);
-    if ((root != NULL && item->root == NULL) || item->path == NULL || item->name == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     r = copy_step_input_open(p, item, &in, err);
     item->folder = in.from.folder;
     if (r == 0)
@@ -161,8 +153,6 @@ static int add_document(struct copy_step *p, const char *word, struct sw_err *er
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/docs/%s", p->dir, name);
     int r;
 
-    if (path == NULL || dir == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     for (size_t i = 0; i < p->instruction.n_docs; i++) {
         const struct here_document *d = &p->instruction.docs[i];
 
@@ -190,9 +180,9 @@ static int look_with_parents(struct copy_step *p, const char *word, struct sw_er
     SW_CLEANUP(sw_free_ptr)
     char *from = sw_strndup(word, pivot != NULL ? (size_t)(pivot - word) : 0);
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
-    int r = from == NULL ? sw_err_set(err, -ENOMEM, "copy files") : 0;
+    int r = 0;
 
-    if (r == 0 && !has_wildcard(word)) { /* a literal path must exist */
+    if (!has_wildcard(word)) { /* a literal path must exist */
         r = sources_find(p->source, word, &found, err);
         sw_strs_fini(&found);
     }
@@ -223,7 +213,6 @@ static int add_remote(struct copy_step *p, const char *word, struct sw_err *err)
         sw_free(item->name);
         item->name = sw_strdup(all->v[i + 2]);
         item->archive = item->archive && flag_is(p, "unpack", "true");
-        r = item->name != NULL ? 0 : sw_err_set(err, -ENOMEM, "copy files");
     }
     p->repository = false;
     return r;
@@ -314,8 +303,6 @@ static int make_folders(struct copy_step *p, const char *path, struct sw_err *er
     SW_CLEANUP(sw_free_ptr) char *at = sw_strdup(path);
     int fd;
 
-    if (at == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     for (char *end = at; *end != '\0';) {
         char before;
 
@@ -354,14 +341,10 @@ static bool is_folder(const struct copy_step *p, const char *path)
 static int open_destination(struct copy_step *p, const char *to, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_strdup(to);
-    char *slash = dir != NULL ? strrchr(dir, '/') : NULL;
+    char *slash = strrchr(dir, '/');
 
-    if (slash == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     if (p->n_items == 1 && !p->items[0].folder && !p->items[0].archive && !is_folder(p, to)) {
         p->as = sw_strdup(slash + 1);
-        if (p->as == NULL)
-            return sw_err_set(err, -ENOMEM, "copy files");
         slash[slash == dir] = '\0';
     }
     p->to = make_folders(p, dir, err);
@@ -382,8 +365,7 @@ static int set_owner(struct copy_step *p, const char *chown, struct sw_err *err)
                   (p->buildkit_rules && chown[strspn(chown, "0123456789")] != '\0')
               ? sw_strdup(chown)
               : sw_asprintf("%s:%s", chown, chown);
-    r = who != NULL ? user_resolve(p->root, who, NULL, 0, &u, err)
-                    : sw_err_set(err, -ENOMEM, "copy files");
+    r = user_resolve(p->root, who, NULL, 0, &u, err);
     if (r == 0) {
         p->uid = u.uid;
         p->gid = u.gid;
@@ -433,8 +415,6 @@ static int open_all(struct copy_step *p, struct sw_err *err)
         return make_workdir(p, err);
     word = in->args.v[in->args.n - 1];
     to = *word == '/' ? sw_strdup(word) : sw_asprintf("%s/%s", p->workdir, word);
-    if (to == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     r = set_owner(p, instruction_flag(in, "chown"), err);
     if (r == 0)
         r = set_mode(p, instruction_flag(in, "chmod"), err);

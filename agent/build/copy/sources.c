@@ -43,7 +43,7 @@ static int names_in(int root, const char *path, const char *pattern, struct sw_s
         if (fnmatch(pattern, all.v[i], 0) == 0)
             sw_strs_add(out, all.v[i]);
     }
-    return r == 0 && sw_strs_failed(out) ? -ENOMEM : r;
+    return r;
 }
 
 static char *join(const char *path, const char *name, size_t n)
@@ -63,16 +63,14 @@ static int search(int root, const char *path, const char *rest, struct sw_strs *
     n = strcspn(rest, "/");
     if (n == 0) {
         sw_strs_add(out, path);
-        return sw_strs_failed(out) ? -ENOMEM : 0;
+        return 0;
     }
     pattern = sw_strndup(rest, n);
-    if (pattern == NULL)
-        return -ENOMEM;
     r = names_in(root, path, pattern, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *inner = join(path, names.v[i], strlen(names.v[i]));
 
-        r = inner != NULL ? search(root, inner, rest + n, out) : -ENOMEM;
+        r = search(root, inner, rest + n, out);
     }
     return r;
 }
@@ -85,8 +83,7 @@ static char *plain_path(const char *word)
     char *rest = copy;
     size_t n = 0;
 
-    for (char *part = copy != NULL && out != NULL ? strsep(&rest, "/") : NULL; part != NULL;
-         part = strsep(&rest, "/")) {
+    for (char *part = strsep(&rest, "/"); part != NULL; part = strsep(&rest, "/")) {
         if (*part == '\0' || strcmp(part, ".") == 0)
             continue;
         if (strcmp(part, "..") == 0) {
@@ -100,10 +97,7 @@ static char *plain_path(const char *word)
         strcpy(out + n, part);
         n += strlen(part);
     }
-    if (copy != NULL)
-        return out;
-    sw_free(out);
-    return NULL;
+    return out;
 }
 
 int sources_find(int root, const char *word, struct sw_strs *out, struct sw_err *err)
@@ -112,8 +106,6 @@ int sources_find(int root, const char *word, struct sw_strs *out, struct sw_err 
     int fd;
     int r;
 
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "look for %.200s", word);
     if (has_wildcard(path, strlen(path))) {
         r = search(root, "", path, out);
         return r < 0 ? sw_err_errno(err, -r, "look for %.200s", word) : 0;
@@ -125,7 +117,7 @@ int sources_find(int root, const char *word, struct sw_strs *out, struct sw_err 
                    : sw_err_errno(err, -fd, "open %.200s", word);
     (void)close(fd);
     sw_strs_add(out, path);
-    return sw_strs_failed(out) ? sw_err_set(err, -ENOMEM, "look for %.200s", word) : 0;
+    return 0;
 }
 
 /* ---- opening one source ---------------------------------------------------------------------- */
@@ -153,8 +145,6 @@ static int follow(int root, char **path)
         *slash = '\0';
         next = join(*path, target, strlen(target));
     }
-    if (next == NULL)
-        return -ENOMEM;
     sw_free(*path);
     *path = sw_steal(next);
     return 0;
@@ -165,8 +155,6 @@ static int open_in_folder(int root, char *path, struct source *out)
     char *slash = strrchr(path, '/');
 
     out->name = sw_strdup(slash != NULL ? slash + 1 : path);
-    if (out->name == NULL)
-        return -ENOMEM;
     if (slash != NULL)
         *slash = '\0';
     out->dir = inroot_open(root, slash != NULL ? path : ".", O_RDONLY | O_DIRECTORY, 0);
@@ -176,7 +164,7 @@ static int open_in_folder(int root, char *path, struct source *out)
 int source_open(int root, const char *path, struct source *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *at = sw_strdup(path);
-    int r = at != NULL ? 0 : -ENOMEM;
+    int r = 0;
 
     *out = (struct source){ .dir = -1 };
     for (int i = 0; r == 0 && *at != '\0'; i++)
@@ -188,8 +176,6 @@ int source_open(int root, const char *path, struct source *out, struct sw_err *e
     }
     if (r == 0 && out->name == NULL)
         out->name = sw_strdup("");
-    if (r == 0 && out->name == NULL)
-        r = -ENOMEM;
     return r < 0 ? sw_err_errno(err, -r, "open %.200s", path) : 0;
 }
 

@@ -152,10 +152,8 @@ static int create_or_link(struct copy_state *l, const struct tree_walk_entry *e,
 
     if (first == NULL) {
         sw_strs_add(&l->names, e->path);
-        return sw_strs_failed(&l->names) ||
-                       sw_map_put(&l->linked, key, l->names.v[l->names.n - 1]) < 0
-                   ? -ENOMEM
-                   : create(dir, name);
+        return sw_map_put(&l->linked, key, l->names.v[l->names.n - 1]) < 0 ? -ENOMEM
+                                                                           : create(dir, name);
     }
     r = clear_way(dir, name);
     if (r == 0 && linkat(l->o->to, first, dir, name, 0) < 0)
@@ -252,8 +250,6 @@ static int enter(const struct tree_walk_entry *e, int dir, const char *name)
 {
     int *fd = sw_malloc(sizeof(*fd));
 
-    if (fd == NULL)
-        return -ENOMEM;
     *fd = make_folder(dir, name);
     *e->note = fd;
     return *fd < 0 ? *fd : 0;

@@ -207,8 +207,6 @@ static struct folder *folder_new(void)
 {
     struct folder *f = sw_calloc(1, sizeof(*f));
 
-    if (f == NULL)
-        return NULL;
     sw_sha256_init(&f->entries);
     sw_sha256_init(&f->stamp);
     sw_buf_init(&f->files);
@@ -270,7 +268,7 @@ static int on_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *e
     if (!S_ISDIR(mode))
         return 0;
     *e->note = folder_new();
-    return *e->note != NULL ? 0 : sw_err_set(err, -ENOMEM, "copy files");
+    return 0;
 }
 
 /* Completes the digest of directory @e after all of its entries have been visited. */
@@ -318,8 +316,7 @@ static int walk(struct digest_state *s, int dir, const char *name, struct sw_err
                                      .drop = folder_free,
                                      .top = folder_new(),
                                      .arg = s };
-    int r = block != NULL && how.top != NULL ? tree_walk(dir, name, &how, err)
-                                             : sw_err_set(err, -ENOMEM, "copy files");
+    int r = tree_walk(dir, name, &how, err);
 
     if (r == 0)
         r = add_folder(s, &top, how.top, err);

@@ -130,7 +130,7 @@ static bool hand_over(struct folder *f)
         return false;
     if (atomic_fetch_sub(&w->spare, 1) > 0) {
         f->e.block = sw_malloc(TREE_WALK_BLOCK);
-        if (f->e.block != NULL && uv_thread_create(&f->thread, go_in_thread, f) == 0)
+        if (uv_thread_create(&f->thread, go_in_thread, f) == 0)
             return true;
         sw_free(f->e.block);
         f->e.block = own;
@@ -156,8 +156,6 @@ static int visit_folder(struct walk *w, const struct tree_walk_entry *e, char **
     struct folder *f = sw_calloc(1, sizeof(*f));
     int r;
 
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     *f = (struct folder){ .w = w, .e = *e, .st = *e->st, .path = sw_steal(*path) };
     f->e.st = &f->st;
     f->e.note = &f->note;
@@ -179,8 +177,6 @@ static int visit(struct walk *w, const struct tree_walk_entry *of, int dir, cons
     struct stat st;
     const struct tree_walk_entry e = { dir, name, path, &st, of->depth, of->in, NULL, of->block };
 
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
     if (how->stop != NULL && atomic_load(how->stop))
         return sw_err_set(err, SW_E_CANCELED, "canceled");
     if (sw_strmap_get(&w->without, path) != NULL)
@@ -250,7 +246,7 @@ int tree_walk(int dir, const char *name, const struct tree_walker *how, struct s
 
     sw_buf_init(&w.names);
     sw_map_init(&w.without);
-    r = block != NULL ? read_without(&w, err) : sw_err_set(err, -ENOMEM, "copy files");
+    r = read_without(&w, err);
     if (r == 0 && *name != '\0')
         visit_all(&w, &top, dir, &name, 1);
     else if (r == 0)

@@ -204,13 +204,7 @@ static void complete(struct files *f)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/files", f->kept->dir);
-    struct sw_err err;
 
-    if (dir == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "store the build context");
-        fail(f, &err);
-        return;
-    }
     packet_put(&b, PACKET_FIN, 0, NULL, 0);
     if (f->call != NULL)
         (void)grpc_send(f->call, b.data, b.len); /* the client ends the call */
@@ -317,8 +311,8 @@ static void hash_hex(const struct sw_buf *b, char out[FILES_KEY_CHARS + 1])
 }
 
 /* The first half of the cache key identifies the directory, the second half the filters. */
-static int make_key(const struct session *s, const struct files_options *o,
-                    char key[2 * FILES_KEY_CHARS + 1])
+static void make_key(const struct session *s, const struct files_options *o,
+                     char key[2 * FILES_KEY_CHARS + 1])
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     const char *shared = o->key != NULL ? o->key : session_shared_key(s);
@@ -326,7 +320,7 @@ static int make_key(const struct session *s, const struct files_options *o,
     sw_buf_add(&b, shared, strlen(shared) + 1);
     sw_buf_add(&b, o->name, strlen(o->name) + 1);
     if (sw_buf_failed(&b))
-        return -ENOMEM;
+        sw_out_of_memory();
     hash_hex(&b, key);
     for (size_t i = 0; i < o->follow.n; i++)
         sw_buf_add(&b, o->follow.v[i], strlen(o->follow.v[i]) + 1);
@@ -334,9 +328,8 @@ static int make_key(const struct session *s, const struct files_options *o,
     for (size_t i = 0; i < o->exclude.n; i++)
         sw_buf_add(&b, o->exclude.v[i], strlen(o->exclude.v[i]) + 1);
     if (sw_buf_failed(&b))
-        return -ENOMEM;
+        sw_out_of_memory();
     hash_hex(&b, key + FILES_KEY_CHARS);
-    return 0;
 }
 
 static size_t add_meta(struct grpc_meta *v, const char *key, const struct sw_strs *values)
@@ -357,8 +350,6 @@ static int start_call(struct files *f, struct session *s, const struct files_opt
 
     if (g == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE, "the client is gone");
-    if (meta == NULL)
-        return sw_err_set(err, -ENOMEM, "ask a client for files");
     meta[n++] = (struct grpc_meta){ "dir-name", o->name, strlen(o->name) };
     n += add_meta(meta + n, "followpaths", &o->follow);
     n += add_meta(meta + n, "exclude-patterns", &o->exclude);
@@ -372,18 +363,12 @@ int files_start(struct files **out, struct files_kept *kept, struct session *s,
     struct files *f = sw_calloc(1, sizeof(*f));
     char key[2 * FILES_KEY_CHARS + 1];
 
-    if (f == NULL)
-        return sw_err_set(err, -ENOMEM, "ask a client for files");
     f->events = events;
     f->arg = arg;
     f->loop = files_kept_loop(kept);
     f->max_bytes = o->max_bytes != 0 ? o->max_bytes : DEFAULT_BYTES;
-    if (make_key(s, o, key) == 0)
-        f->kept = files_kept_take(kept, key);
-    if (f->kept == NULL) {
-        sw_free(f);
-        return sw_err_set(err, -ENOMEM, "ask a client for files");
-    }
+    make_key(s, o, key);
+    f->kept = files_kept_take(kept, key);
     if (start_call(f, s, o, err) < 0) {
         files_kept_release(f->kept, true);
         sw_free(f);

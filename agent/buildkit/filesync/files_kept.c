@@ -66,15 +66,9 @@ static struct folder *folder_new(struct files_kept *all, const char *name)
 {
     struct folder *f = sw_calloc(1, sizeof(*f));
 
-    if (f == NULL)
-        return NULL;
     sw_list_init(&f->link);
     f->all = all;
     f->dir = sw_asprintf("%s/%s", all->dir, name);
-    if (f->dir == NULL) {
-        folder_free(f);
-        return NULL;
-    }
     f->kept.dir = f->dir;
     memcpy(f->key, name, sizeof(f->key) - 1);
     sw_list_push_back(&all->list, &f->link);
@@ -94,8 +88,7 @@ static void drop_gone(const struct folder *f)
 {
     SW_CLEANUP(sw_free_ptr) char *gone = sw_asprintf("%s/gone", f->dir);
 
-    if (gone != NULL)
-        discard(f->all, gone);
+    discard(f->all, gone);
 }
 
 static bool is_idle(const struct folder *f)
@@ -176,8 +169,6 @@ struct kept *files_kept_take(struct files_kept *all, const char key[2 * FILES_KE
         (void)snprintf(name, sizeof(name), "%s-%u", key, all->next++);
         f = folder_new(all, name);
     }
-    if (f == NULL)
-        return NULL;
     if (like != NULL) {
         like->readers++;
         f->kept.like = &like->kept;
@@ -277,7 +268,7 @@ char *files_kept_tmpdir(struct files_kept *all, const char *kind)
     sw_id_random(&id);
     sw_id_format(&id, name);
     path = sw_asprintf("%s/%s-%s", all->dir, kind, name);
-    all->users += path != NULL;
+    all->users++;
     return path;
 }
 
@@ -302,7 +293,7 @@ static bool same_boot(const char *dir)
     struct sw_err err;
     bool same;
 
-    if (path == NULL || sw_file_read("/proc/sys/kernel/random/boot_id", 64, &now, &err) != 0)
+    if (sw_file_read("/proc/sys/kernel/random/boot_id", 64, &now, &err) != 0)
         return false;
     same = sw_file_read(path, 64, &before, &err) == 0 && before.len == now.len &&
            memcmp(before.data, now.data, now.len) == 0;
@@ -331,15 +322,13 @@ static void load_entry(struct files_kept *all, const char *name, bool good)
     struct stat st;
     struct folder *f;
 
-    if (path == NULL || stat(path, &st) < 0 || !S_ISDIR(st.st_mode))
+    if (stat(path, &st) < 0 || !S_ISDIR(st.st_mode))
         return;
     if (!good || *number != '-' || !files_tree_size(path, &bytes)) {
         discard(all, path);
         return;
     }
     f = folder_new(all, name);
-    if (f == NULL)
-        return;
     f->bytes = bytes;
     f->full = true;
     f->used_s = st.st_mtim.tv_sec;
@@ -377,16 +366,11 @@ int files_kept_new(struct files_kept **out, struct uv_loop_s *loop, const char *
     struct files_kept *all = sw_calloc(1, sizeof(*all));
     int r;
 
-    if (all == NULL || trash == NULL) {
-        sw_free(all);
-        return sw_err_set(err, -ENOMEM, "open the build context cache");
-    }
     sw_list_init(&all->list);
     all->users = 1;
     all->loop = loop;
     all->dir = sw_strdup(dir);
-    r = all->dir != NULL ? sw_dir_make(dir, 0700, err)
-                         : sw_err_set(err, -ENOMEM, "open the build context cache");
+    r = sw_dir_make(dir, 0700, err);
     if (r == 0)
         r = sw_trash_new(&all->trash, trash, "", 0, err);
     if (r == 0)

@@ -33,8 +33,7 @@ uint64_t files_kept_prune(struct files_kept *all);
 
 struct uv_loop_s *files_kept_loop(const struct files_kept *all);
 /** files_kept_tmpdir() - reserve a temporary directory named "KIND-...", which the caller creates.
- * Return: its path, to be passed to files_kept_remove_tmpdir() exactly once; NULL if out of
- * memory. */
+ * Return: its path, to be passed to files_kept_remove_tmpdir() exactly once. */
 char *files_kept_tmpdir(struct files_kept *all, const char *kind);
 /** files_kept_remove_tmpdir() - remove a temporary directory and its content. @path is owned and
  * may be NULL. */
@@ -48,8 +47,7 @@ struct kept {
     struct kept *like; /* entry from which unchanged files may be hard-linked, or NULL */
 };
 /** files_kept_take() - acquire an entry for exclusive use. @key has 32 hex digits for the directory
- * and 32 for the filters.
- * Return: the entry; NULL if out of memory. */
+ * and 32 for the filters. */
 struct kept *files_kept_take(struct files_kept *all, const char key[2 * FILES_KEY_CHARS + 1]);
 /** files_kept_mark_complete() - the entry now matches its file list and no longer changes, so other
  * builds may link to its files. */

@@ -119,7 +119,7 @@ static int reserve_entry(struct files_list *l, struct sw_err *err)
 
     if (l->n < l->cap)
         return 0;
-    v = sw_realloc(l->v, cap * sizeof(*v));
+    v = sw_try_realloc(l->v, cap * sizeof(*v));
     if (v == NULL)
         return sw_err_set(err, -ENOMEM, "a list of files");
     l->v = v;

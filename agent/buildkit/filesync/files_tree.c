@@ -65,8 +65,6 @@ static int open_files(const char *dir, bool make, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/files", dir);
     int fd;
 
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "store the build context");
     if (make && sw_dir_make(path, 0755, err) < 0)
         return err->code;
     fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -79,8 +77,6 @@ static int read_old(struct files_tree *t, const char *dir, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     int r;
 
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "a list of files");
     r = sw_file_read(path, 2 * FILES_LIST_BYTES, &b, err);
     if (r == SW_FILE_ABSENT || (r == 0 && b.len < sizeof(uint64_t)))
         return 0;
@@ -94,14 +90,11 @@ int files_tree_open(struct files_tree **out, const struct files_tree_options *o,
     struct files_tree *t = sw_calloc(1, sizeof(*t));
     int r = 0;
 
-    if (t == NULL)
-        return sw_err_set(err, -ENOMEM, "store the build context");
     sw_random(&t->number, sizeof(t->number));
     t->max_bytes = o->max_bytes;
     t->like = -1;
     t->dir = sw_strdup(o->dir);
-    t->root = t->dir != NULL ? open_files(o->dir, true, err)
-                             : sw_err_set(err, -ENOMEM, "store the build context");
+    t->root = open_files(o->dir, true, err);
     if (t->root >= 0 && o->like != NULL)
         t->like = open_files(o->like, false, err);
     files_walk_init(&t->at, t->root);
@@ -149,8 +142,6 @@ static int invalidate_list(struct files_tree *t, struct sw_err *err)
     if (t->changed)
         return 0;
     path = sw_asprintf("%s/list", t->dir);
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "store the build context");
     if (unlink(path) < 0 && errno != ENOENT)
         return sw_err_errno(err, errno, "remove %s", path);
     t->changed = true;
@@ -168,8 +159,6 @@ static int move_away(struct files_tree *t, int dir, const char *name, bool folde
     char *to = sw_asprintf("%s/gone/%u-%u", t->dir, t->number, t->gone++);
     int r;
 
-    if (gone == NULL || to == NULL)
-        return sw_err_set(err, -ENOMEM, "remove files");
     if (t->gone == 1 && sw_dir_make(gone, 0700, err) < 0)
         return err->code;
     r = renameat(dir, name, AT_FDCWD, to) < 0 && errno != ENOENT ? fail(name, -errno, err) : 0;
@@ -435,8 +424,6 @@ static int link_file(struct files_tree *t, size_t i, struct sw_err *err)
     files_list_stat(&t->now, i, &s);
     files_list_path(&t->now, i, path);
     target = sw_strndup(s.link, s.link_len);
-    if (target == NULL)
-        return sw_err_set(err, -ENOMEM, "link files");
     to = files_walk_to(&t->at, path, &name);
     from = files_walk_to(&t->other, target, &old);
     if (to < 0 || from < 0)
@@ -487,7 +474,7 @@ static int write_list(const struct files_tree *t, const struct sw_buf *list, uin
     SW_CLEANUP(sw_close_ptr) int fd = -1;
     int r;
 
-    if (path == NULL || tmp == NULL || sw_buf_failed(list))
+    if (sw_buf_failed(list))
         return sw_err_set(err, -ENOMEM, "a list of files");
     fd = open(tmp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     r = fd < 0 ? -errno : sw_write_all(fd, &bytes, sizeof(bytes));
@@ -572,7 +559,7 @@ int files_tree_give_up(struct files_tree *t, struct sw_err *err)
 bool files_tree_size(const char *dir, uint64_t *bytes)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/list", dir);
-    SW_CLEANUP(sw_close_ptr) int fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_CLOEXEC);
 
     return fd >= 0 && read(fd, bytes, sizeof(*bytes)) == sizeof(*bytes);
 }

@@ -116,8 +116,6 @@ static int make_link(int dir, const char *name, const struct packet_stat *s)
 {
     SW_CLEANUP(sw_free_ptr) char *to = sw_strndup(s->link, s->link_len);
 
-    if (to == NULL)
-        return -ENOMEM;
     return symlinkat(to, dir, name) < 0 ? -errno : 0;
 }
 

@@ -24,7 +24,7 @@ static void needs(const char *text, const char *from, const char *expected)
     assert_int_equal(dockerfile_read(&in, &b.file, &line, &err), 0);
     assert_int_equal(dockerfile_check(&b.file, &line, &err), 0);
     assert_int_equal(stages_plan(&b.file, NULL, NULL, NULL, &b.stages, &err), 0);
-    assert_int_equal(build_paths(&b, from, &paths), 0);
+    build_paths(&b, from, &paths);
     for (size_t i = 0; i < paths.n; i++)
         sw_buf_printf(&found, i > 0 ? " %s" : "%s", paths.v[i]);
     assert_string_equal(sw_buf_str(&found), expected);

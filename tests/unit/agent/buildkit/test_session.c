@@ -298,7 +298,7 @@ static int setup(void **state)
     now = f;
     f->tunnel_status = -1;
     assert_int_equal(uv_loop_init(&f->loop), 0);
-    assert_int_equal(sessions_new(&f->all, &f->loop, &err), 0);
+    f->all = sessions_new(&f->loop);
     assert_int_equal(http_router_new(&f->router, &opt, &err), 0);
     assert_int_equal(http_router_add(f->router, routes, 1, f, &err), 0);
     *state = f;

@@ -14,7 +14,6 @@
 
 static struct sw_buf received;
 static char digest[80];
-static struct sw_err err;
 
 static void on_status(void *arg, const Buildkit__StatusResponse *m)
 {
@@ -53,7 +52,7 @@ static void step_is_sent_in_full_each_time(void **state)
     struct status *p = NULL;
 
     (void)state;
-    assert_int_equal(status_new(&p, on_status, NULL, &err), 0);
+    p = status_new(on_status, NULL);
     status_begin(p, 1, "[1/2] FROM x");
     status_begin(p, 1, "[1/2] FROM x");
     assert_received("[1/2] FROM x begun;");
@@ -80,7 +79,7 @@ static void progress_bar_updates_are_rate_limited(void **state)
     int64_t sent = 0;
 
     (void)state;
-    assert_int_equal(status_new(&p, on_status, NULL, &err), 0);
+    p = status_new(on_status, NULL);
     status_begin(p, 1, "load");
     assert_received("load begun;");
     for (uint64_t i = 0; i < 10000; i++) {
@@ -100,7 +99,7 @@ static void warning_carries_its_line(void **state)
     struct status *p = NULL;
 
     (void)state;
-    assert_int_equal(status_new(&p, on_status, NULL, &err), 0);
+    p = status_new(on_status, NULL);
     status_begin(p, 7, "load");
     status_warning(p, 7, "FROM in small letters", &source, 1);
     assert_received("load begun;FROM in small letters at Dockerfile:1;");
@@ -115,7 +114,7 @@ static void two_builds_have_no_step_in_common(void **state)
     (void)state;
     for (int i = 0; i < 2; i++) {
         memcpy(first, digest, sizeof(first));
-        assert_int_equal(status_new(&p, on_status, NULL, &err), 0);
+        p = status_new(on_status, NULL);
         status_begin(p, 1, "the same");
         status_free(p);
         sw_buf_clear(&received);

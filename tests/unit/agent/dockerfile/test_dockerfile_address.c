@@ -35,9 +35,8 @@ static void url_is_split_into_its_parts(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         struct address a;
-        struct sw_err err;
 
-        assert_int_equal(address_parse(cases[i].word, &a, &err), 0);
+        address_parse(cases[i].word, &a);
         assert_string_equal(a.url, cases[i].url);
         if (cases[i].name != NULL) {
             assert_string_equal(a.name, cases[i].name);
