@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 
 static const char *value_of(const struct sw_strs *pairs, const char *name)
@@ -33,8 +34,7 @@ bool build_arg_is_true(const struct build *b, const char *name)
 {
     const char *value = build_arg(b, name);
 
-    return value != NULL && (strcmp(value, "1") == 0 || strcasecmp(value, "t") == 0 ||
-                             strcasecmp(value, "true") == 0);
+    return sw_bool_or(value, SW_BOOL_GO, false) || sw_bool_or(value, SW_BOOL_WORDS, false);
 }
 
 bool build_arg_is_proxy(const char *pair)
@@ -55,17 +55,13 @@ bool build_arg_is_proxy(const char *pair)
 static int read_epoch(struct build *b, struct sw_err *err)
 {
     const char *text = b->o.epoch != NULL ? b->o.epoch : build_arg(b, "SOURCE_DATE_EPOCH");
-    char *end = NULL;
-    long long seconds;
 
     if (text == NULL)
         text = value_of(&b->stages.args, "SOURCE_DATE_EPOCH");
     if (text == NULL || *text == '\0')
         return 0;
-    seconds = strtoll(text, &end, 10);
-    if (*end != '\0' || seconds < 0 || seconds > INT64_MAX / SW_NS_PER_S)
+    if (sw_int_parse(text, 0, INT64_MAX / SW_NS_PER_S, &b->epoch_s) < 0)
         return sw_err_set(err, SW_E_INVALID, "invalid SOURCE_DATE_EPOCH: %.100s", text);
-    b->epoch_s = seconds;
     return 0;
 }
 

@@ -17,6 +17,7 @@
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
@@ -62,7 +63,7 @@ static void remove_old(struct builds *all)
 
     while (d != NULL && (e = readdir(d)) != NULL) {
         const char *number = strpbrk(e->d_name, "0123456789");
-        unsigned n = number != NULL ? (unsigned)strtoul(number, NULL, 10) : 0;
+        unsigned n = (unsigned)sw_uint_or(number, 0);
 
         all->next = SW_MAX(all->next, n); /* never reuse its number */
         if (e->d_name[0] != '.')

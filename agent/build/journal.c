@@ -16,6 +16,7 @@
 #include "common/base/buf.h"
 #include "common/base/fd.h"
 #include "common/base/map.h"
+#include "common/base/parse.h"
 #include "common/base/text.h"
 #include "common/io/file.h"
 
@@ -80,18 +81,19 @@ int journal_add(const char *path, const struct uses *v, struct sw_err *err)
 static bool read_line(char *line, struct use *out)
 {
     char *at = strchr(line, ' ');
-    char *end;
+    const char *end;
 
     if (at == NULL)
         return false;
     *at = '\0';
     out->key = line;
-    out->uses = strtoull(at + 1, &end, 10);
-    out->first_ns = strtoll(end, &end, 10);
-    out->last_ns = strtoll(end, &end, 10);
-    out->bytes = strtoull(end, &end, 10);
-    out->text = end + (*end == ' ');
-    return *end == ' ' && out->last_ns > 0;
+    end = at + 1;
+    if (sw_uint_scan(&end, 10, &out->uses) < 0 || sw_int_scan(&end, 10, &out->first_ns) < 0 ||
+        sw_int_scan(&end, 10, &out->last_ns) < 0 || sw_uint_scan(&end, 10, &out->bytes) < 0 ||
+        *end != ' ')
+        return false;
+    out->text = line + (end + 1 - line);
+    return out->last_ns > 0;
 }
 
 static int take_line(struct uses *out, struct sw_map *index, const struct use *line)

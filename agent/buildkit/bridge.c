@@ -22,6 +22,7 @@
 #include "common/base/base64.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/io/timer.h"
 #include "proto/pb.h"
 
@@ -460,10 +461,9 @@ static size_t selected_index(const struct job *j, const Buildkit__Result *r)
 {
     const char *id = r == NULL ? "" : r->ref != NULL ? r->ref->id : r->old_ref;
     size_t n = strlen(j->ref);
-    char *end_of = NULL;
-    unsigned long i = strncmp(id, j->ref, n) == 0 ? strtoul(id + n, &end_of, 10) : REQUESTS_MAX;
+    uint64_t i = strncmp(id, j->ref, n) == 0 ? sw_uint_or(id + n, REQUESTS_MAX) : REQUESTS_MAX;
 
-    return end_of != NULL && end_of != id + n && i < j->n_requests ? i : REQUESTS_MAX;
+    return i < j->n_requests ? (size_t)i : REQUESTS_MAX;
 }
 
 static void on_return(struct control_call *c, const void *p, size_t len)

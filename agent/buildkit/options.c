@@ -11,6 +11,7 @@
 #include "agent/image/ref.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 #define TAGS_MAX 64
 
@@ -123,6 +124,21 @@ static int read_hosts(struct options *o, const char *value, struct sw_err *err)
     return set_host(o, "ExtraHosts", json_incref(hosts), err);
 }
 
+/* Reads the number after the separator at *@at. A missing number is 0, and one that is too large,
+ * such as RLIM_INFINITY, saturates. */
+static int64_t next_ulimit(const char **at)
+{
+    int64_t n = 0;
+
+    (*at)++;
+    if (sw_int_scan(at, 10, &n) == -ERANGE) {
+        *at += strcspn(*at, "0123456789");
+        n = (*at)[-1] == '-' ? INT64_MIN : INT64_MAX;
+        *at += strspn(*at, "0123456789");
+    }
+    return n;
+}
+
 /* "nofile=1024:2048,nproc=100" */
 static int read_ulimits(struct options *o, const char *value, struct sw_err *err)
 {
@@ -132,9 +148,9 @@ static int read_ulimits(struct options *o, const char *value, struct sw_err *err
 
     while (next_of(&value, &one, &len)) {
         const char *equals = memchr(one, '=', len);
-        char *end = NULL;
-        const json_int_t soft = equals != NULL ? strtoll(equals + 1, &end, 10) : 0;
-        const json_int_t hard = end != NULL && *end == ':' ? strtoll(end + 1, &end, 10) : soft;
+        const char *end = equals;
+        const json_int_t soft = equals != NULL ? next_ulimit(&end) : 0;
+        const json_int_t hard = end != NULL && *end == ':' ? next_ulimit(&end) : soft;
 
         if (equals == NULL || end != one + len || end[-1] < '0' || end[-1] > '9' ||
             json_array_append_new(all,
@@ -165,8 +181,7 @@ static const struct {
 /* Return: 0; SW_E_INVALID; 1 if @key is not one of them. */
 static int read_limit(struct options *o, const char *key, const char *value, struct sw_err *err)
 {
-    char *end = NULL;
-    json_int_t n;
+    int64_t n = 0;
     size_t i = 0;
 
     while (i < SW_ARRAY_LEN(limits) && strcmp(limits[i].name, key) != 0)
@@ -175,16 +190,14 @@ static int read_limit(struct options *o, const char *key, const char *value, str
         return 1;
     if (!limits[i].number)
         return set_host(o, limits[i].member, json_string(value), err);
-    errno = 0;
-    n = strtoll(value, &end, 10);
-    if (errno != 0 || *end != '\0')
+    if (*value != '\0' && sw_int_parse(value, INT64_MIN, INT64_MAX, &n) < 0)
         return sw_err_set(err, SW_E_INVALID, "%s of a build: %.100s is not a number", key, value);
     return set_host(o, limits[i].member, json_integer(n), err);
 }
 
 static bool is_true(const char *value)
 {
-    return strcasecmp(value, "true") == 0 || strcmp(value, "1") == 0;
+    return sw_bool_or(value, SW_BOOL_WORDS, false) || strcmp(value, "1") == 0;
 }
 
 static int read_hostname(struct options *o, const char *value, struct sw_err *err)

@@ -7,6 +7,7 @@
 #include "agent/dockerfile/mount.h"
 #include "agent/dockerfile/private.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 
 /* The flags that each instruction accepts. A trailing "=" marks those that take a value. */
@@ -34,7 +35,7 @@ static int check_flag(const struct instruction *in, const char *flag, struct sw_
         return value != NULL
                    ? 0
                    : sw_err_set(err, SW_E_INVALID, "missing a value on flag: %.*s", (int)n, name);
-    if (value != NULL && strcasecmp(value, "true") != 0 && strcasecmp(value, "false") != 0)
+    if (value != NULL && sw_bool_parse(value, SW_BOOL_WORDS, &(bool){ false }) < 0)
         return sw_err_set(err, SW_E_INVALID, "expecting boolean value for flag %.*s, not: %s",
                           (int)n, name, value);
     return 0;

@@ -8,6 +8,7 @@
 
 #include "agent/dockerfile/port.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/base/time.h"
 
 /* put() and push() take ownership of @v. A NULL @v stands for text that is not UTF-8. */
@@ -174,7 +175,7 @@ static int set_time(json_t *health, const char *key, const struct instruction *i
 static int set_times(json_t *health, const struct instruction *in)
 {
     const char *retries = instruction_flag(in, "retries");
-    long n = retries != NULL ? strtol(retries, NULL, 10) : 0;
+    int64_t n = sw_int_or(retries, 0);
     int r = set_time(health, "Interval", in, "interval");
 
     if (r == 0)

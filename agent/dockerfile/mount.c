@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/units.h"
 
 struct words { /* values that still need conversion; NULL if absent */
@@ -116,28 +117,22 @@ static int pick(const char *text, const char *const *names, size_t n, unsigned *
 
 static int read_bool(const char *text, const char *key, bool *out, struct sw_err *err)
 {
-    static const char *const yes[] = { "1", "t", "true" };
-    static const char *const no[] = { "0", "f", "false" };
-
-    for (size_t i = 0; text != NULL && i < SW_ARRAY_LEN(yes); i++) {
-        *out = strcasecmp(text, yes[i]) == 0;
-        if (*out || strcasecmp(text, no[i]) == 0)
-            return 0;
-    }
-    return text == NULL ? 0 : sw_err_set(err, SW_E_INVALID, "invalid value for %s: %s", key, text);
+    if (text == NULL || sw_bool_parse(text, SW_BOOL_GO, out) == 0 ||
+        sw_bool_parse(text, SW_BOOL_WORDS, out) == 0)
+        return 0;
+    return sw_err_set(err, SW_E_INVALID, "invalid value for %s: %s", key, text);
 }
 
 static int read_number(const char *text, int base, uint32_t max, const char *key, uint32_t *out,
                        struct sw_err *err)
 {
-    char *end = NULL;
-    unsigned long n;
+    const char *end = text;
+    uint64_t n = 0;
 
     if (text == NULL)
         return 0;
-    errno = 0;
-    n = strtoul(text, &end, base);
-    if (!isdigit((unsigned char)*text) || *end != '\0' || errno != 0 || n > max)
+    if (!isdigit((unsigned char)*text) || sw_uint_scan(&end, base, &n) < 0 || *end != '\0' ||
+        n > max)
         return sw_err_set(err, SW_E_INVALID, "invalid value %s for %s", text, key);
     *out = (uint32_t)n;
     return 0;

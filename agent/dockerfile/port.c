@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 /* Parses a port number. Returns the rest of the string, or NULL if there is no valid port. */
 static const char *number(const char *s, unsigned *out)
@@ -15,7 +16,7 @@ static const char *number(const char *s, unsigned *out)
 
     if (n == 0 || n > 5)
         return NULL;
-    *out = (unsigned)strtoul(s, NULL, 10);
+    *out = (unsigned)sw_uint_or(s, 0);
     return *out <= UINT16_MAX ? s + n : NULL;
 }
 

@@ -10,6 +10,7 @@
 #include "agent/dockerfile/expand.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 
 /* Returns the last "NAME=value" in @list with this name, or NULL. */
 static const char *pair_of(const struct sw_strs *list, const char *name, size_t n)
@@ -152,7 +153,7 @@ static int begin_stage(const struct dockerfile *file, size_t at, struct stages *
 static size_t number(const char *name, size_t limit)
 {
     size_t n = strspn(name, "0123456789");
-    unsigned long i = n > 0 && n < 9 && name[n] == '\0' ? strtoul(name, NULL, 10) : limit;
+    size_t i = n > 0 && n < 9 && name[n] == '\0' ? (size_t)sw_uint_or(name, limit) : limit;
 
     return i < limit ? i : STAGE_NONE;
 }

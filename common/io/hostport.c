@@ -7,17 +7,16 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "common/base/parse.h"
+
 static int parse_port(const char *s, const char *whole, uint16_t *out, struct sw_err *err)
 {
-    unsigned long v = 0;
+    uint64_t v = 0;
     size_t n = strlen(s);
 
-    for (size_t i = 0; i < n; i++) {
-        if (s[i] < '0' || s[i] > '9' || n > 5)
-            return sw_err_set(err, SW_E_INVALID, "'%s' has no port number behind its colon", whole);
-        v = v * 10 + (unsigned long)(s[i] - '0');
-    }
-    if (n == 0 || v > 65535)
+    if (n > 5 || strspn(s, "0123456789") != n)
+        return sw_err_set(err, SW_E_INVALID, "'%s' has no port number behind its colon", whole);
+    if (sw_uint_parse(s, UINT16_MAX, &v) < 0)
         return sw_err_set(err, SW_E_INVALID, "'%s' has no port number between 0 and 65535", whole);
     *out = (uint16_t)v;
     return 0;

@@ -15,6 +15,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/base/process.h"
 
 #ifndef SO_PEERPIDFD
@@ -131,7 +132,7 @@ static bool runs_as(pid_t pid, uid_t uid)
     (void)snprintf(text, sizeof(text), "/proc/%d/status", (int)pid);
     fd = open(text, O_RDONLY | O_CLOEXEC);
     line = fd >= 0 && read(fd, text, sizeof(text) - 1) > 0 ? strstr(text, "\nUid:") : NULL;
-    return line != NULL && strtoul(line + strlen("\nUid:"), NULL, 10) == uid;
+    return line != NULL && sw_uint_or(line + strlen("\nUid:"), UINT64_MAX) == uid;
 }
 
 /* Kernels without SO_PEERPIDFD report only the PID, which may have been reused. An open connection

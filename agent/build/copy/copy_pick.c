@@ -11,6 +11,7 @@
 
 #include "agent/build/copy/copy_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/parse.h"
 #include "common/rules/ignore.h"
 
 #define DEPTH_MAX 1000
@@ -35,7 +36,7 @@ static int read_rules(const struct copy_step *p, const char *only, struct sw_ign
     const char *keep_git = instruction_flag(in, "keep-git-dir");
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    if (p->repository && (keep_git == NULL || strcasecmp(keep_git, "false") == 0))
+    if (p->repository && !sw_bool_or(keep_git, SW_BOOL_WORDS, false))
         sw_buf_puts(&text, ".git\n");
 
     if (only != NULL)

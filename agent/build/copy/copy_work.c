@@ -22,6 +22,7 @@
 #include "agent/unpack/chmod.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
+#include "common/base/parse.h"
 #include "common/io/file.h"
 #include "common/rules/archive.h"
 
@@ -108,11 +109,9 @@ bool copy_step_is_packed(const struct source *s)
     return sw_is_archive(head, sizeof(head));
 }
 
-static bool flag_is(const struct copy_step *p, const char *name, const char *value)
+static bool bool_flag(const struct copy_step *p, const char *name, bool fallback)
 {
-    const char *flag = instruction_flag(&p->instruction, name);
-
-    return flag != NULL && strcasecmp(flag, value) == 0;
+    return sw_bool_or(instruction_flag(&p->instruction, name), SW_BOOL_WORDS, fallback);
 }
 
 static void drop_last(struct copy_step *p)
@@ -140,7 +139,7 @@ static int add_source(struct copy_step *p, const char *root, const char *path, c
         r = copy_step_pick(p, item, &in.from, only, err);
     if (r == COPY_STEP_LEFT_OUT)
         drop_last(p);
-    else if (r == 0 && p->instruction.kind == INSTRUCTION_ADD && !flag_is(p, "unpack", "false"))
+    else if (r == 0 && p->instruction.kind == INSTRUCTION_ADD && bool_flag(p, "unpack", true))
         item->archive = copy_step_is_packed(&in.from);
     return r < 0 ? r : 0;
 }
@@ -212,7 +211,7 @@ static int add_remote(struct copy_step *p, const char *word, struct sw_err *err)
 
         sw_free(item->name);
         item->name = sw_strdup(all->v[i + 2]);
-        item->archive = item->archive && flag_is(p, "unpack", "true");
+        item->archive = item->archive && bool_flag(p, "unpack", false);
     }
     p->repository = false;
     return r;
@@ -227,8 +226,8 @@ static int look_for(struct copy_step *p, const char *word, struct sw_err *err)
         return add_document(p, word, err);
     if (address_kind(word) != ADDRESS_NONE)
         return add_remote(p, word, err);
-    r = flag_is(p, "parents", "true") ? look_with_parents(p, word, err)
-                                      : sources_find(p->source, word, &found, err);
+    r = bool_flag(p, "parents", false) ? look_with_parents(p, word, err)
+                                       : sources_find(p->source, word, &found, err);
     if (r == SW_E_NOT_FOUND && p->context != NULL)
         r = sw_err_wrap(err, "file not found in build context or excluded by .dockerignore");
     for (size_t i = 0; r == 0 && i < found.n; i++)
@@ -263,7 +262,7 @@ static int look(struct copy_step *p, struct sw_err *err)
         r = sw_err_set(err, SW_E_INVALID, "no source files were specified");
     if (r < 0)
         return sw_err_wrap(err, "%s failed", p->instruction.word);
-    if (p->n_items > 1 && !names_folder(to) && !flag_is(p, "parents", "true"))
+    if (p->n_items > 1 && !names_folder(to) && !bool_flag(p, "parents", false))
         return sw_err_set(err, SW_E_INVALID,
                           "When using %s with more than one source file, the destination must be a "
                           "directory and end with a /",
@@ -376,12 +375,13 @@ static int set_owner(struct copy_step *p, const char *chown, struct sw_err *err)
 /* Parses --chmod: "0755" or "u=rwX,go=rX". */
 static int set_mode(struct copy_step *p, const char *chmod, struct sw_err *err)
 {
-    char *end = NULL;
-    unsigned long mode = chmod != NULL ? strtoul(chmod, &end, 8) : 0;
+    const char *end = chmod;
+    uint64_t mode = 0;
     bool symbolic = chmod != NULL && chmod_is_good(chmod);
 
     p->chmod = symbolic || chmod == NULL ? chmod : "";
-    if (chmod != NULL && !symbolic && (end == chmod || *end != '\0' || mode > 07777))
+    if (chmod != NULL && !symbolic &&
+        (sw_uint_scan(&end, 8, &mode) < 0 || *end != '\0' || mode > 07777))
         return sw_err_set(err, SW_E_INVALID,
                           "invalid chmod parameter: '%s'. it should be octal "
                           "string and between 0 and 07777",

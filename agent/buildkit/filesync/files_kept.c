@@ -18,6 +18,7 @@
 #include "common/base/id.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/io/file.h"
 #include "common/io/trash.h"
 #include "common/log/log.h"
@@ -333,7 +334,7 @@ static void load_entry(struct files_kept *all, const char *name, bool good)
     f->full = true;
     f->used_s = st.st_mtim.tv_sec;
     put_in_order(f);
-    all->next = SW_MAX(all->next, (unsigned)strtoul(number + 1, NULL, 10) + 1);
+    all->next = SW_MAX(all->next, (unsigned)sw_uint_or(number + 1, 0) + 1);
 }
 
 static int load_entries(struct files_kept *all, struct sw_err *err)

@@ -119,6 +119,8 @@ static void limits_become_a_host_config(void **state)
     host_config_is("{\"Ulimits\":[{\"Name\":\"nofile\",\"Soft\":1,\"Hard\":2},"
                    "{\"Name\":\"core\",\"Soft\":-1,\"Hard\":-1}],"
                    "\"MemorySwap\":-1,\"CgroupParent\":\"/x\"}");
+    assert_int_equal(read_attrs("ulimit=core=:18446744073709551615"), 0);
+    host_config_is("{\"Ulimits\":[{\"Name\":\"core\",\"Soft\":0,\"Hard\":9223372036854775807}]}");
     assert_int_equal(read_attrs("ulimit=nofile"), SW_E_INVALID);
     assert_int_equal(read_attrs("ulimit=nofile=1:"), SW_E_INVALID);
     assert_int_equal(read_attrs("cpushares=1k"), SW_E_INVALID);
