@@ -117,7 +117,7 @@ static void add_one(struct fake_folder *f)
     mode_t mode = random_mode(f);
 
     if (in != NULL && S_ISDIR(in->mode) && strlen(in->path) < 20)
-        (void)snprintf(path, sizeof(path), "%s/%s", in->path, name);
+        (void)snprintf(path, sizeof(path), "%.20s/%s", in->path, name);
     else
         (void)snprintf(path, sizeof(path), "%s", name);
     file = fake_add(f, path, mode, S_ISREG(mode) ? fake_random(f, 5) * fake_random(f, 20000) : 0);
