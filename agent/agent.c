@@ -262,7 +262,7 @@ static void on_end(void *arg);
 
 /* ---- start ---- */
 
-static int take_over_sockets(struct agent *a, struct sw_err *err)
+static void take_over_sockets(struct agent *a)
 {
     const struct socket_holder_options o = { .loop = a->loop,
                                              .libexec_dir = a->o.libexec_dir,
@@ -271,7 +271,7 @@ static int take_over_sockets(struct agent *a, struct sw_err *err)
                                              .on_started = on_program_started,
                                              .arg = a };
 
-    return socket_holder_new(&a->sockets, &o, err);
+    a->sockets = socket_holder_new(&o);
 }
 
 static void build_events(struct agent *a)
@@ -518,18 +518,15 @@ static int build_builds(struct agent *a, struct sw_err *err)
     struct buildkit_options k = {
         .loop = a->loop, .images = a->images, .dir = dir, .keep_bytes = o.keep_bytes
     };
-    int r;
 
     (void)snprintf(dir, sizeof(dir), "%s/build", a->o.state_dir);
-    r = builds_new(&a->builds, &o, err);
-    if (r < 0)
-        return r;
+    a->builds = builds_new(&o);
     k.builds = a->builds;
     (void)snprintf(dir, sizeof(dir), "%s/build/clients", a->o.state_dir);
     return buildkit_new(&a->buildkit, &k, err);
 }
 
-static int build_health(struct agent *a, struct sw_err *err)
+static void build_health(struct agent *a)
 {
     const struct health_options o = { .loop = a->loop,
                                       .state_dir = a->o.state_dir,
@@ -539,7 +536,7 @@ static int build_health(struct agent *a, struct sw_err *err)
                                       .on_change = describe_again,
                                       .arg = a };
 
-    return health_new(&a->health, &o, err);
+    a->health = health_new(&o);
 }
 
 /* These clients have a server of their own, so they cannot use up the connections of the full API. */
@@ -659,19 +656,16 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
         (void)snprintf(a->socket, sizeof(a->socket), "%s", o->socket);
     else
         (void)snprintf(a->socket, sizeof(a->socket), "%s/swarm.sock", o->run_dir);
-    r = sw_timer_init(&a->tidy, loop, on_tidy, a, err);
-    if (r == 0)
-        r = sw_timer_init(&a->end, loop, on_end, a, err);
-    if (r == 0)
-        r = sw_timer_init(&a->hold, loop, release_api, a, err);
-    if (r == 0)
-        r = net_probe(err);
+    sw_timer_init(&a->tidy, loop, on_tidy, a);
+    sw_timer_init(&a->end, loop, on_end, a);
+    sw_timer_init(&a->hold, loop, release_api, a);
+    r = net_probe(err);
     if (r == 0)
         r = sw_dir_make(o->state_dir, 0711, err);
     if (r == 0)
         r = sw_dir_make(o->run_dir, 0711, err);
     if (r == 0)
-        r = take_over_sockets(a, err);
+        take_over_sockets(a);
     if (r == 0)
         a->syncer = sw_syncer_new(loop);
     if (r == 0)
@@ -693,7 +687,7 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     if (r == 0)
         r = open_member(a, err);
     if (r == 0)
-        r = build_health(a, err);
+        build_health(a);
     if (r == 0)
         r = build_audit(a, err);
     if (r == 0)

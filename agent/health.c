@@ -145,15 +145,12 @@ static void on_tick(void *arg)
         h->o.on_change(h->o.arg);
 }
 
-int health_new(struct health **out, const struct health_options *o, struct sw_err *err)
+struct health *health_new(const struct health_options *o)
 {
     struct health *h = sw_calloc(1, sizeof(*h));
 
     h->o = *o;
-    if (sw_timer_init(&h->timer, o->loop, on_tick, h, err) < 0) {
-        sw_free(h);
-        return err->code;
-    }
+    sw_timer_init(&h->timer, o->loop, on_tick, h);
     if (!container_host_has(o->host, CONTAINER_HAS_MEMORY))
         problem_set("memory-cgroup", 0, PROBLEM_WARNING,
                     "memory limits are not enforced, because the kernel has no memory "
@@ -161,8 +158,7 @@ int health_new(struct health **out, const struct health_options *o, struct sw_er
     check(h);
     (void)problem_publish(sw_mono_ns(), sw_now_ns());
     sw_timer_start(&h->timer, TICK_MS);
-    *out = h;
-    return 0;
+    return h;
 }
 
 void health_free(struct health *h)

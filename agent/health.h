@@ -26,8 +26,8 @@ struct health_options { /* all borrowed */
 };
 
 /** health_new() - run the checks once, without calling on_change(), and then periodically. Release
- * @out with health_free(). Return: 0; -ENOMEM. */
-int health_new(struct health **out, const struct health_options *o, struct sw_err *err);
+ * it with health_free(). */
+struct health *health_new(const struct health_options *o);
 void health_free(struct health *h);
 /** health_task_failed() - a task has failed or was rejected, perhaps through a fault of the node.
  * This brings the next check forward and includes the container runtime in it. */

@@ -220,12 +220,11 @@ static void request_slot(void *arg)
 static struct pull *pull_new(const struct puller *by, const char *reference, const char *auth)
 {
     struct pull *p = sw_calloc(1, sizeof(*p));
-    struct sw_err ignored;
 
     p->by = by;
     p->reference = sw_strdup(reference);
     p->auth = sw_strdup(auth);
-    (void)sw_timer_init(&p->again, by->swarm->loop, request_slot, p, &ignored);
+    sw_timer_init(&p->again, by->swarm->loop, request_slot, p);
     return p;
 }
 

@@ -49,7 +49,7 @@ void api_pull(struct http_request *req, const struct agent_api *a);
 json_t *api_images_usage(const struct agent_api *a, const struct http_request *req);
 /* ---- sizes.c ---- */
 /** api_sizes_start() - measure the writable layer of each of @containers (from
- * api_container_list()). The callback and the errors are those of sw_sizes_start(). */
+ * api_container_list()). The callback is that of sw_sizes_start(). */
 int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json_t *containers,
                     void (*done)(void *arg, const uint64_t *bytes), void *arg, struct sw_err *err);
 /** api_sizes_put() - set SizeRw and SizeRootFs of each container from the measured @bytes. */

@@ -176,10 +176,10 @@ static int begin(struct listener *l, int64_t *left_ns, struct sw_err *err)
     struct event_reader_options o = { .wants = wants, .take = take, .ended = on_ended, .arg = l };
     int r = read_query(l, &o, err);
 
-    if (r == 0)
-        r = sw_timer_init(&l->until, l->source.loop, on_until, l, err);
-    if (r == 0)
+    if (r == 0) {
+        sw_timer_init(&l->until, l->source.loop, on_until, l);
         l->reader = event_reader_new(l->source.log, &o);
+    }
     *left_ns = o.until_ns != 0 ? SW_MAX(o.until_ns - sw_now_ns(), INT64_C(0)) : -1;
     return r;
 }

@@ -206,7 +206,7 @@ int audit_log_new(struct audit_log **out, struct uv_loop_s *loop, const char *di
 
     if (strlen(dir) >= sizeof(l->job.segments.dir))
         return sw_err_set(err, -ENAMETOOLONG, "open the audit log: the path is too long");
-    (void)sw_timer_init(&l->sync_timer, loop, on_sync_due, l, err);
+    sw_timer_init(&l->sync_timer, loop, on_sync_due, l);
     l->loop = loop;
     sw_list_init(&l->reads);
     strcpy(l->job.segments.dir, dir);

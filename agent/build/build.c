@@ -73,7 +73,7 @@ static void remove_old(struct builds *all)
         (void)closedir(d);
 }
 
-int builds_new(struct builds **out, const struct builds_options *o, struct sw_err *err)
+struct builds *builds_new(const struct builds_options *o)
 {
     struct builds *all = sw_calloc(1, sizeof(*all));
 
@@ -84,11 +84,10 @@ int builds_new(struct builds **out, const struct builds_options *o, struct sw_er
     sw_list_init(&all->holds);
     all->dir = sw_asprintf("%s/work", o->dir);
     all->caches = sw_asprintf("%s/caches", o->dir);
-    (void)sw_turn_init(&all->turn, o->loop, builds_schedule, all, err);
+    sw_turn_init(&all->turn, o->loop, builds_schedule, all);
     all->usage = usage_new(all);
     remove_old(all);
-    *out = all;
-    return 0;
+    return all;
 }
 
 void builds_free(struct builds *all)

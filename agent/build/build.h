@@ -53,8 +53,8 @@ struct builds_options {
     void *arg;
     const struct registry_settings *registry; /* for ADD from a URL; borrowed */
 };
-/** builds_new() - also removes the work directories of earlier runs. Return: 0; -errno. */
-int builds_new(struct builds **out, const struct builds_options *o, struct sw_err *err);
+/** builds_new() - also removes the work directories of earlier runs. */
+struct builds *builds_new(const struct builds_options *o);
 void builds_free(struct builds *all); /* cancels running builds without events */
 
 /* A build cache entry: the result of a step, or the directory of a RUN --mount=type=cache. */

@@ -182,9 +182,8 @@ void run_start(struct run **out, const struct run_options *o, const struct run_e
                                         .files = files,
                                         .drop_files = drop_files };
     struct run *r = sw_calloc(1, sizeof(*r));
-    struct sw_err unused;
 
-    (void)sw_turn_init(&r->turn, o->loop, on_files, r, &unused);
+    sw_turn_init(&r->turn, o->loop, on_files, r);
     r->events = events;
     r->arg = arg;
     r->files = *o->files;

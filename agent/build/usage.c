@@ -301,10 +301,11 @@ static int size_folders(struct usage *u, const struct uses *noted, struct sw_err
         if (*noted->v[i].key == '/')
             sw_strs_take(&folders, sw_asprintf("%s%s", u->all->caches, noted->v[i].key));
     }
-    return folders.n == 0
-               ? start_scan(u, err)
-               : sw_sizes_start(&u->sizes, u->all->o.loop, (const char *const *)folders.v,
-                                folders.n, on_sized, u, err);
+    if (folders.n == 0)
+        return start_scan(u, err);
+    u->sizes =
+        sw_sizes_start(u->all->o.loop, (const char *const *)folders.v, folders.n, on_sized, u);
+    return 0;
 }
 
 /* Starts a scan, unless one is running or there are no requests. */

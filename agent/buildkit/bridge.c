@@ -103,7 +103,6 @@ static void update_idle_timer(struct job *j)
 static struct job *job_find(struct control *all, const char *ref)
 {
     struct job *j;
-    struct sw_err ignored;
 
     sw_list_each(l, &all->jobs)
     {
@@ -117,7 +116,7 @@ static struct job *job_find(struct control *all, const char *ref)
     sw_list_init(&j->watchers);
     sw_list_push_back(&all->jobs, &j->link);
     j->ref = sw_strdup(ref);
-    (void)sw_timer_init(&j->idle, all->host->loop, on_idle, j, &ignored);
+    sw_timer_init(&j->idle, all->host->loop, on_idle, j);
     update_idle_timer(j);
     return j;
 }

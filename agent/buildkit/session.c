@@ -147,7 +147,6 @@ sessions_wait(struct sessions *all, const char *id,
 {
     struct session *s = find(all, id);
     struct session_wait *w = NULL;
-    struct sw_err err = { 0 };
 
     if (s != NULL && s->serving) {
         s->refs++;
@@ -160,7 +159,7 @@ sessions_wait(struct sessions *all, const char *id,
     w->id = sw_strdup(id);
     w->done = done;
     w->arg = arg;
-    (void)sw_timer_init(&w->timer, all->loop, on_timer, w, &err);
+    sw_timer_init(&w->timer, all->loop, on_timer, w);
     sw_list_push_back(&all->waits, &w->link);
     sw_timer_start(&w->timer, WAIT_MS);
     return w;

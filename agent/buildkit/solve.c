@@ -506,7 +506,7 @@ int solve_start(struct solve **out, const struct solve_host *host, Buildkit__Sol
         return r;
     }
     s->status = status_new(events->progress, arg);
-    (void)sw_turn_init(&s->begin, host->loop, begin, s, err);
+    sw_turn_init(&s->begin, host->loop, begin, s);
     s->req = req;
     sw_turn_ask(&s->begin);
     *out = s;

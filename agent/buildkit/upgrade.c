@@ -141,7 +141,7 @@ struct upgrade *upgrade_start(struct uv_loop_s *loop, struct http_request *req,
     *u = (struct upgrade){ .req = req, .events = events, .arg = arg, .loop = loop };
     http_set_header(req, "Upgrade", "h2c");
     http_hijack(req, NULL);
-    (void)sw_timer_init(&u->pause, loop, on_paused, u, &ignored);
+    sw_timer_init(&u->pause, loop, on_paused, u);
     if (grpc_new(&u->grpc, loop, serves, serves ? &server : &client, u, &ignored) < 0) {
         sw_timer_fini(&u->pause);
         http_abort(req);

@@ -293,7 +293,6 @@ static bool ended_remove(struct version2 *all, const char *id)
 static void take_upload(struct version2 *all, struct http_request *req, const char *id)
 {
     struct upload_request *u;
-    struct sw_err err;
 
     if (ended_remove(all, id)) {
         http_reply_empty(req, 200);
@@ -302,7 +301,7 @@ static void take_upload(struct version2 *all, struct http_request *req, const ch
     u = sw_calloc(1, sizeof(*u));
     *u = (struct upload_request){ .req = req, .id = id };
     sw_list_push_back(&all->uploads, &u->link);
-    (void)sw_timer_init(&u->late, all->host->loop, on_upload_timeout, u, &err);
+    sw_timer_init(&u->late, all->host->loop, on_upload_timeout, u);
     sw_timer_start(&u->late, UPLOAD_WAIT_MS);
     http_on_close(req, on_upload_gone, u);
     connect_uploads(all);

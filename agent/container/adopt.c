@@ -354,9 +354,8 @@ void ctr_table_start(struct ctr_table *table, bool complete, void (*done)(void *
 {
     struct adoption *a = sw_calloc(1, sizeof(*a));
     bool waiting = false; /* some shim has yet to answer */
-    struct sw_err unused;
 
-    (void)sw_timer_init(&a->settle, table->o.loop, on_settle, a, &unused);
+    sw_timer_init(&a->settle, table->o.loop, on_settle, a);
     a->table = table;
     a->done = done;
     a->arg = arg;

@@ -21,7 +21,6 @@ static const struct ctr_ops no_owner = { 0 };
 static struct ctr *ctr_alloc(struct ctr_table *table, Swarm__V1__ContainerRecord *record)
 {
     struct ctr *ctr = sw_calloc(1, sizeof(*ctr));
-    struct sw_err unused;
 
     ctr->table = table;
     ctr->record = record;
@@ -31,8 +30,8 @@ static struct ctr *ctr_alloc(struct ctr_table *table, Swarm__V1__ContainerRecord
     sw_list_init(&ctr->clients);
     sw_list_init(&ctr->waiting);
     sw_list_init(&ctr->connects);
-    (void)sw_timer_init(&ctr->answer, table->o.loop, ctr_on_answer, ctr, &unused);
-    (void)sw_timer_init(&ctr->stop_delay, table->o.loop, ctr_send_stop, ctr, &unused);
+    sw_timer_init(&ctr->answer, table->o.loop, ctr_on_answer, ctr);
+    sw_timer_init(&ctr->stop_delay, table->o.loop, ctr_send_stop, ctr);
     sw_list_push_back(&table->list, &ctr->link);
     return ctr;
 }

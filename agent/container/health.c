@@ -278,7 +278,6 @@ static void begin(struct ctr *ctr, const struct image_config *image)
 {
     struct probe_config c;
     struct ctr_health *h;
-    struct sw_err unused;
     char **argv;
 
     probe_merge(&c, ctr_spec(ctr)->container->health, image);
@@ -287,8 +286,8 @@ static void begin(struct ctr *ctr, const struct image_config *image)
         return;
     h = sw_calloc(1, sizeof(*h));
     h->argv = argv;
-    (void)sw_timer_init(&h->next, ctr->table->o.loop, on_next, h, &unused);
-    (void)sw_timer_init(&h->timeout, ctr->table->o.loop, on_timeout, h, &unused);
+    sw_timer_init(&h->next, ctr->table->o.loop, on_next, h);
+    sw_timer_init(&h->timeout, ctr->table->o.loop, on_timeout, h);
     h->ctr = ctr;
     configure(h, &c);
     h->began_ns = sw_mono_ns();

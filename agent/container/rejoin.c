@@ -95,9 +95,8 @@ static void on_next(void *arg)
 void ctr_rejoin_start(struct ctr *ctr)
 {
     struct ctr_rejoin *j = sw_calloc(1, sizeof(*j));
-    struct sw_err unused;
 
-    (void)sw_timer_init(&j->next, ctr->table->o.loop, on_next, ctr, &unused);
+    sw_timer_init(&j->next, ctr->table->o.loop, on_next, ctr);
     ctr->rejoin = j;
     sw_timer_start(&j->next, 0);
 }

@@ -102,9 +102,8 @@ static void on_delay(void *arg)
 static struct ctr_restart *restart_new(struct ctr *ctr)
 {
     struct ctr_restart *r = sw_calloc(1, sizeof(*r));
-    struct sw_err unused;
 
-    (void)sw_timer_init(&r->delay, ctr->table->o.loop, on_delay, ctr, &unused);
+    sw_timer_init(&r->delay, ctr->table->o.loop, on_delay, ctr);
     r->delay_ms = FIRST_MS;
     return r;
 }

@@ -446,10 +446,9 @@ static const struct ctr_ops ops = { .done = on_done, .ended = on_ended };
 static struct standalone *standalone_new(struct standalone_table *table)
 {
     struct standalone *p = sw_calloc(1, sizeof(*p));
-    struct sw_err unused;
 
-    (void)sw_timer_init(&p->next_job, table->loop, on_next_job, p, &unused);
-    (void)sw_timer_init(&p->deadline, table->loop, on_deadline, p, &unused);
+    sw_timer_init(&p->next_job, table->loop, on_next_job, p);
+    sw_timer_init(&p->deadline, table->loop, on_deadline, p);
     p->table = table;
     sw_list_init(&p->jobs);
     sw_list_push_back(&table->list, &p->link);

@@ -241,12 +241,11 @@ int volume_servers_find(struct servers **out, struct uv_loop_s *loop,
             volume_servers_name(c->mounts[i], name))
             add(s, name);
     }
-    if (s->n > 0)
-        r = sw_timer_init(&s->limit, loop, on_limit, s, err);
-    if (r == 0 && s->n > 0)
-        r = sw_timer_init(&s->retry, loop, on_retry, s, err);
-    if (r == 0 && s->n > 0)
+    if (s->n > 0) {
+        sw_timer_init(&s->limit, loop, on_limit, s);
+        sw_timer_init(&s->retry, loop, on_retry, s);
         r = ask(s, err);
+    }
     if (r < 0 || s->n == 0) {
         volume_servers_free(s);
         return r;

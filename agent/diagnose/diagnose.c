@@ -212,7 +212,7 @@ int diagnosis_start(struct diagnosis **out, const struct diagnosis_options *o, s
         return sw_err_set(err, SW_E_UNAVAILABLE, "%u other diagnoses are running on the node",
                           running);
     d = sw_calloc(1, sizeof(*d));
-    (void)sw_timer_init(&d->deadline, o->loop, on_deadline, d, err);
+    sw_timer_init(&d->deadline, o->loop, on_deadline, d);
     running++;
     d->loop = o->loop;
     d->facts = json_incref(o->facts);

@@ -152,7 +152,7 @@ int overlay_probe_start(struct overlay_probe **out, const struct overlay_probe_o
     p->selected.n_nodes = SW_MIN(o->request->n_peers, (size_t)OVERLAY_PEERS);
     for (size_t i = 0; i < p->selected.n_nodes; i++)
         p->peers[i] = o->request->peers[i];
-    (void)sw_timer_init(&p->wait, o->loop, on_waited, p, err);
+    sw_timer_init(&p->wait, o->loop, on_waited, p);
     if (net_get_paths(o->net, &all, on_report, p, err) < 0) {
         sw_timer_fini(&p->wait);
         return err->code;

@@ -107,12 +107,11 @@ struct event_swarm *event_swarm_new(struct uv_loop_s *loop, struct event_log *lo
                                     const char *socket_path)
 {
     struct event_swarm *s = sw_calloc(1, sizeof(*s));
-    struct sw_err unused;
 
     s->loop = loop;
     s->decoder.log = log;
     s->socket_path = sw_strdup(socket_path);
-    (void)sw_timer_init(&s->retry, loop, on_retry, s, &unused);
+    sw_timer_init(&s->retry, loop, on_retry, s);
     return s;
 }
 

@@ -27,9 +27,8 @@ static void end_all(void *arg)
 struct unpackers *unpackers_new(struct uv_loop_s *loop, const char *program)
 {
     struct unpackers *u = sw_calloc(1, sizeof(*u));
-    struct sw_err unused;
 
-    (void)sw_timer_init(&u->timer, loop, end_all, u, &unused);
+    sw_timer_init(&u->timer, loop, end_all, u);
     u->program = sw_strdup(program);
     return u;
 }

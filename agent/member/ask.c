@@ -134,12 +134,12 @@ int ask_start(struct ask **out, const struct ask_options *o, struct sw_err *err)
     k->o.msg = NULL;
     k->identity = sw_identity_ref(o->identity);
     (void)sw_err_set(&k->last, SW_E_UNAVAILABLE, "no manager answered in time");
-    if (pb_pack(o->msg, &k->request) < 0 ||
-        sw_timer_init(&k->limit, o->loop, on_limit, k, err) < 0 ||
-        sw_timer_init(&k->next, o->loop, ask, k, err) < 0) {
+    if (pb_pack(o->msg, &k->request) < 0) {
         ask_cancel(k);
         return sw_err_set(err, -ENOMEM, "ask the managers");
     }
+    sw_timer_init(&k->limit, o->loop, on_limit, k);
+    sw_timer_init(&k->next, o->loop, ask, k);
     sw_timer_start(&k->limit, o->limit_ms);
     sw_timer_start(&k->next, 0);
     *out = k;

@@ -55,10 +55,11 @@ void enter_begin(struct member *m, const json_t *body, member_answer *answer, vo
 {
     struct sw_err err = { 0 };
 
-    if (enter_check(m, &err) < 0 || member_request_take(m, answer, arg, &err) < 0) {
+    if (enter_check(m, &err) < 0) {
         answer(arg, NULL, &err);
         return;
     }
+    member_request_take(m, answer, arg);
     m->state = MEMBER_ENTERING;
     if (!m->worker_ready) {
         m->member_request.begin = how;

@@ -510,11 +510,11 @@ int manager_process_new(struct manager_process **out, const struct manager_proce
     manager_unlock_init(p);
     p->methods[0] = p->unlock.news;
     p->methods[1] = o->webhook_method;
-    if (visualizer_setup_new(&p->visualizer, &o->visualizer, err) < 0 ||
-        sw_restart_init(&p->retry, o->loop, &policy, attempt, p, err) < 0) {
+    if (visualizer_setup_new(&p->visualizer, &o->visualizer, err) < 0) {
         manager_process_free(p);
         return err->code;
     }
+    sw_restart_init(&p->retry, o->loop, &policy, attempt, p);
     *out = p;
     return 0;
 }

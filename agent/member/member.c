@@ -113,11 +113,10 @@ int member_open(struct member *m, const struct member_modules *modules, const ch
 
     m->with = *modules;
     restore_clear(m);
-    if (sw_timer_init(&m->renew, m->o.loop, renew_check, m, err) < 0 ||
-        sw_timer_init(&m->rejoin, m->o.loop, promote_retry, m, err) < 0 ||
-        sw_timer_init(&m->resume, m->o.loop, member_active_resume, m, err) < 0 ||
-        sw_timer_init(&m->describe, m->o.loop, on_describe, m, err) < 0)
-        return err->code;
+    sw_timer_init(&m->renew, m->o.loop, renew_check, m);
+    sw_timer_init(&m->rejoin, m->o.loop, promote_retry, m);
+    sw_timer_init(&m->resume, m->o.loop, member_active_resume, m);
+    sw_timer_init(&m->describe, m->o.loop, on_describe, m);
     r = member_active_new_session(m, err);
     if (r == 0)
         r = new_manager(m, err);

@@ -131,10 +131,8 @@ void diagnose_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len,
 
 /* ---- request.c: the request in progress ---- */
 
-/** member_request_take() - make @answer the pending request, without starting its timeout.
- *
- * Return: 0; < 0, and the caller must still answer. */
-int member_request_take(struct member *m, member_answer *answer, void *arg, struct sw_err *err);
+/** member_request_take() - make @answer the pending request, without starting its timeout. */
+void member_request_take(struct member *m, member_answer *answer, void *arg);
 /** member_request_wait() - like member_request_take(), and answer with the node's ID when a session
  * is up or after a timeout. */
 int member_request_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err);

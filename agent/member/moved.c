@@ -164,8 +164,7 @@ int moved_watch(struct member *m, struct sw_err *err)
     if (fd < 0 || bind(fd, (const struct sockaddr *)(const void *)&sa, sizeof(sa)) < 0)
         return sw_err_errno(err, errno, "watch the node's address");
     w = sw_calloc(1, sizeof(*w));
-    if (sw_timer_init(&w->check, m->o.loop, on_check, w, err) < 0)
-        return sw_err_set(err, -ENOMEM, "watch the node's address");
+    sw_timer_init(&w->check, m->o.loop, on_check, w);
     r = uv_poll_init(m->o.loop, &w->poll, fd);
     if (r < 0) {
         sw_timer_fini(&w->check);

@@ -64,8 +64,8 @@ void ping_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, voi
 
     p->m = m;
     p->stream = s;
+    sw_timer_init(&p->wait, m->o.loop, on_waited, p);
     if (pb_unpack(&swarm__v1__paths_request__descriptor, bytes, len, &p->request, &err) < 0 ||
-        sw_timer_init(&p->wait, m->o.loop, on_waited, p, &err) < 0 ||
         net_start_ping(m->with.net, p->request, &err) < 0) {
         on_report(p, NULL, &err);
         return;

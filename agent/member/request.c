@@ -76,13 +76,11 @@ void member_request_session_up(struct member *m)
         end_as_member(m);
 }
 
-int member_request_take(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
+void member_request_take(struct member *m, member_answer *answer, void *arg)
 {
-    if (sw_timer_init(&m->member_request.limit, m->o.loop, on_limit, m, err) < 0)
-        return err->code;
+    sw_timer_init(&m->member_request.limit, m->o.loop, on_limit, m);
     m->member_request.answer = answer;
     m->member_request.answer_arg = arg;
-    return 0;
 }
 
 void member_request_continue(struct member *m)
@@ -92,11 +90,10 @@ void member_request_continue(struct member *m)
 
 int member_request_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
 {
-    int r = member_request_take(m, answer, arg, err);
-
-    if (r == 0)
-        member_request_continue(m);
-    return r;
+    (void)err;
+    member_request_take(m, answer, arg);
+    member_request_continue(m);
+    return 0;
 }
 
 static void on_start_timeout(struct member *m)
@@ -111,14 +108,10 @@ bool member_request_defer(struct member *m, member_handler *handler, const json_
                           member_answer *answer, void *arg)
 {
     struct member_request *o = &m->member_request;
-    struct sw_err err;
 
     if (m->worker_ready || o->answer != NULL)
         return false;
-    if (member_request_take(m, answer, arg, &err) < 0) {
-        answer(arg, NULL, &err);
-        return true;
-    }
+    member_request_take(m, answer, arg);
     o->deferred = handler;
     o->body = json_deep_copy(body);
     o->on_timeout = on_start_timeout;

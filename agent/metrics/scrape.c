@@ -291,7 +291,6 @@ static void on_netd_timeout(void *arg)
 static struct scrape *scrape_new(struct scrapes *all, struct http_request *req)
 {
     struct scrape *s = all->n < SCRAPES_MAX ? sw_calloc(1, sizeof(*s)) : NULL;
-    struct sw_err unused;
 
     if (s == NULL) {
         http_reply_error(req, 503, "too many requests for metrics are in progress");
@@ -301,8 +300,8 @@ static struct scrape *scrape_new(struct scrapes *all, struct http_request *req)
     s->req = req;
     sw_list_push_back(&all->list, &s->link);
     all->n++;
-    (void)sw_timer_init(&s->deadline, all->sources.loop, give_up, s, &unused);
-    (void)sw_timer_init(&s->netd_timeout, all->sources.loop, on_netd_timeout, s, &unused);
+    sw_timer_init(&s->deadline, all->sources.loop, give_up, s);
+    sw_timer_init(&s->netd_timeout, all->sources.loop, on_netd_timeout, s);
     sw_timer_start(&s->deadline, DEADLINE_MS);
     http_on_close(req, on_client_gone, s);
     http_on_drain(req, on_drain, s);

@@ -234,12 +234,11 @@ struct move *move_find(const struct moves *all, uint64_t id)
 static struct move *move_new(struct moves *all, uint64_t id)
 {
     struct move *m = sw_calloc(1, sizeof(*m));
-    struct sw_err ignored;
 
     m->all = all;
     sw_list_push_back(&all->list, &m->link);
     m->order = pb_new(&swarm__v1__volume_move_order__descriptor);
-    (void)sw_timer_init(&m->timer, all->o.loop, step, m, &ignored);
+    sw_timer_init(&m->timer, all->o.loop, step, m);
     m->order->id = id;
     return m;
 }

@@ -70,25 +70,16 @@ void net_failed(struct net *net, const char *what, const struct sw_err *err)
 
 /* ---------------------------------------------------------------------------------------- life */
 
-static int net_timers(struct net *net, struct sw_err *err)
+static void net_timers(struct net *net)
 {
-    int r = sw_timer_init(&net->flush, net->loop, net_flush_fire, net, err);
-
-    if (r == 0)
-        r = sw_timer_init(&net->repair, net->loop, repair_fire, net, err);
-    if (r == 0)
-        r = sw_timer_init(&net->wait, net->loop, net_cont_wait_fire, net, err);
-    if (r == 0)
-        r = sw_timer_init(&net->save, net->loop, net_save_fire, net, err);
-    if (r == 0)
-        r = sw_timer_init(&net->guard, net->loop, net_watch_fire, net, err);
-    if (r == 0)
-        r = sw_timer_init(&net->resolv, net->loop, net_resolv_fire, net, err);
-    if (r == 0)
-        r = sw_timer_init(&net->delete_links, net->loop, net_cont_delete_links_fire, net, err);
-    if (r == 0)
-        r = net_reset_init(net, err);
-    return r;
+    sw_timer_init(&net->flush, net->loop, net_flush_fire, net);
+    sw_timer_init(&net->repair, net->loop, repair_fire, net);
+    sw_timer_init(&net->wait, net->loop, net_cont_wait_fire, net);
+    sw_timer_init(&net->save, net->loop, net_save_fire, net);
+    sw_timer_init(&net->guard, net->loop, net_watch_fire, net);
+    sw_timer_init(&net->resolv, net->loop, net_resolv_fire, net);
+    sw_timer_init(&net->delete_links, net->loop, net_cont_delete_links_fire, net);
+    net_reset_init(net);
 }
 
 static void net_destroy(struct net *net)
@@ -184,7 +175,7 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
     sw_backoff_init(&net->repair_pause, NET_REPAIR_MIN_MS, NET_REPAIR_MAX_MS);
     r = net_copy_options(net, o, err);
     if (r == 0)
-        r = net_timers(net, err);
+        net_timers(net);
     if (r == 0)
         r = sw_dir_make(o->state_dir, 0700, err);
     if (r == 0)

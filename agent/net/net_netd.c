@@ -202,18 +202,13 @@ int net_netd_start(struct net *net, struct sw_err *err)
     if (path == NULL)
         return sw_err_set(err, -ENOMEM, "swarm-netd");
     r = sw_dir_make(net->run_dir, 0755, err);
-    if (r == 0)
-        r = sw_restart_init(&net->netd.restart, net->loop, &policy, start_fire, net, err);
-    if (r == 0)
-        r = sw_timer_init(&net->netd.watchdog_timer, net->loop, watchdog_fire, net, err);
-    if (r == 0)
-        r = sw_timer_init(&net->netd.send, net->loop, net_tell_send_fire, net, err);
-    if (r == 0)
-        r = sw_timer_init(&net->netd.retry, net->loop, net_tell_retry_fire, net, err);
-    if (r == 0)
-        r = sw_timer_init(&net->netd.sockets_retry, net->loop, net_tell_sockets_fire, net, err);
     if (r < 0)
         return r;
+    sw_restart_init(&net->netd.restart, net->loop, &policy, start_fire, net);
+    sw_timer_init(&net->netd.watchdog_timer, net->loop, watchdog_fire, net);
+    sw_timer_init(&net->netd.send, net->loop, net_tell_send_fire, net);
+    sw_timer_init(&net->netd.retry, net->loop, net_tell_retry_fire, net);
+    sw_timer_init(&net->netd.sockets_retry, net->loop, net_tell_sockets_fire, net);
     /* Probe before the client connects, because swarm-netd serves only its latest connection. */
     running = netd_listens(net);
     r = netd_client_new(&net->netd.client, net->loop, path, &watch, err);

@@ -257,7 +257,7 @@ void net_applied_check(struct net *net); /* call when netd has answered a piece 
 void net_applied_again(struct net *net); /* call after a repair */
 
 /* net_reset.c */
-int net_reset_init(struct net *net, struct sw_err *err);
+void net_reset_init(struct net *net);
 /** net_reset_node() - swarm-netd has found a node silent, or has heard from it again. */
 void net_reset_node(struct net *net, uint64_t key, bool silent);
 void net_reset_after_job(struct net *net); /* call between two jobs: it reads net->kern */

@@ -133,10 +133,8 @@ void net_reset_forget(struct net *net)
     sw_timer_stop(&net->reset.timer);
 }
 
-int net_reset_init(struct net *net, struct sw_err *err)
+void net_reset_init(struct net *net)
 {
-    if (sw_timer_init(&net->reset.timer, net->loop, reset_fire, net, err) < 0)
-        return err->code;
+    sw_timer_init(&net->reset.timer, net->loop, reset_fire, net);
     net_reset_forget(net);
-    return 0;
 }

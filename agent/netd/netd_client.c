@@ -435,15 +435,9 @@ int netd_client_new(struct netd_client **out, struct uv_loop_s *loop, const char
     memcpy(c->path, path, n + 1);
     sw_list_init(&c->pending);
     sw_backoff_init(&c->backoff, NETD_RETRY_MIN_MS, NETD_RETRY_MAX_MS);
-    if (sw_timer_init(&c->retry, loop, on_retry, c, err) < 0 ||
-        sw_timer_init(&c->deadline, loop, on_deadline, c, err) < 0 ||
-        sw_timer_init(&c->finish, loop, on_finish, c, err) < 0) {
-        sw_timer_fini(&c->retry);
-        sw_timer_fini(&c->deadline);
-        sw_timer_fini(&c->finish);
-        sw_free(c);
-        return err->code;
-    }
+    sw_timer_init(&c->retry, loop, on_retry, c);
+    sw_timer_init(&c->deadline, loop, on_deadline, c);
+    sw_timer_init(&c->finish, loop, on_finish, c);
     sw_timer_start(&c->retry, 0);
     *out = c;
     return 0;

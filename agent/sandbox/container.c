@@ -299,10 +299,10 @@ static int container_make(struct container **out, struct container_host *host, c
     if (c->dir < 0)
         return sw_err_errno(err, errno, "open bundle '%s'", bundle);
     r = host_cgroup_of(host, id, c->dir, &c->cg, err);
-    if (r == 0)
-        r = sw_timer_init(&c->later, host->loop, on_later, c, err);
-    if (r == 0)
-        r = sw_timer_init(&c->freeze, host->loop, on_freeze, c, err);
+    if (r == 0) {
+        sw_timer_init(&c->later, host->loop, on_later, c);
+        sw_timer_init(&c->freeze, host->loop, on_freeze, c);
+    }
     if (r < 0)
         return r;
     *out = sw_steal(c);

@@ -309,7 +309,7 @@ int container_exec(struct container_exec **out, struct container *c,
     struct container_exec *x;
     int theirs[3] = { -1, -1, -1 };
     size_t n = 0;
-    int r;
+    int r = 0;
 
     if (c->state != CONTAINER_RUNNING)
         return container_not_running(c, err);
@@ -330,10 +330,10 @@ int container_exec(struct container_exec **out, struct container *c,
     if (events != NULL)
         x->events = *events;
     sw_list_init(&x->link);
-    r = sw_timer_init(&x->drain, c->host->loop, on_drain, x, err);
-    if (r == 0 && x->tty)
+    sw_timer_init(&x->drain, c->host->loop, on_drain, x);
+    if (x->tty)
         r = open_terminal(x, theirs, &n, err);
-    else if (r == 0 && !o->discard)
+    else if (!o->discard)
         r = open_pipes(x, o->in, theirs, &n, err);
     if (r == 0)
         r = send_request(x, o, theirs, n, err); /* owns theirs */

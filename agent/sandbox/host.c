@@ -309,9 +309,7 @@ static int host_init(struct container_host *h, const struct container_host_optio
     h->shim = open_shim(o->shim_path != NULL ? o->shim_path : path, err);
     if (h->shim < 0)
         return h->shim;
-    r = sw_timer_init(&h->reap, h->loop, on_reap, h, err);
-    if (r < 0)
-        return r;
+    sw_timer_init(&h->reap, h->loop, on_reap, h);
     sw_timer_unref(&h->reap);
     return o->dir != NULL ? init_dir(h, o->dir, err) : 0;
 }

@@ -143,10 +143,10 @@ static void on_timer(void *arg)
     }
 }
 
-int leader_search_init(struct session *s, struct sw_err *err)
+void leader_search_init(struct session *s)
 {
     s->search.next = (size_t)(sw_random_unit() * 1000); /* spreads the nodes over the managers */
-    return sw_timer_init(&s->search.timer, s->o.loop, on_timer, s, err);
+    sw_timer_init(&s->search.timer, s->o.loop, on_timer, s);
 }
 
 void leader_search_fini(struct session *s)

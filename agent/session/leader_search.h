@@ -27,8 +27,7 @@ struct leader_search {
     char silent[SW_RPC_ADDRESS_MAX]; /* the session's manager, as in the list of managers */
 };
 
-/** leader_search_init() - Return: 0; -ENOMEM. */
-int leader_search_init(struct session *s, struct sw_err *err);
+void leader_search_init(struct session *s);
 void leader_search_fini(struct session *s);
 /** leader_search_arm() - start searching in @ms, unless a search starts earlier. */
 void leader_search_arm(struct session *s, uint64_t ms);

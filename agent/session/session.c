@@ -598,14 +598,12 @@ int session_new(struct session **out, const struct session_options *o, struct sw
     s->leader = -1;
     s->heartbeat_ms = HEARTBEAT_MS;
     sw_backoff_init(&s->backoff, BACKOFF_MS, BACKOFF_MAX);
-    if (sw_timer_init(&s->retry, o->loop, dial, s, err) < 0 ||
-        sw_timer_init(&s->linger, o->loop, close_last, s, err) < 0 ||
-        leader_search_init(s, err) < 0 || sw_timer_init(&s->beat, o->loop, on_beat, s, err) < 0 ||
-        sw_turn_init(&s->slice, o->loop, on_slice, s, err) < 0 ||
-        sw_timer_init(&s->flush, o->loop, on_flush, s, err) < 0) {
-        session_free(s);
-        return err->code;
-    }
+    sw_timer_init(&s->retry, o->loop, dial, s);
+    sw_timer_init(&s->linger, o->loop, close_last, s);
+    leader_search_init(s);
+    sw_timer_init(&s->beat, o->loop, on_beat, s);
+    sw_turn_init(&s->slice, o->loop, on_slice, s);
+    sw_timer_init(&s->flush, o->loop, on_flush, s);
     *out = s;
     return 0;
 }

@@ -201,19 +201,16 @@ static void on_restart(void *arg)
 
 /* ---- public ---- */
 
-int socket_holder_new(struct socket_holder **out, const struct socket_holder_options *o,
-                      struct sw_err *err)
+struct socket_holder *socket_holder_new(const struct socket_holder_options *o)
 {
-    SW_CLEANUP(sw_free_ptr) struct socket_holder *h = sw_calloc(1, sizeof(*h));
+    struct socket_holder *h = sw_calloc(1, sizeof(*h));
 
-    if (sw_restart_init(&h->restart, o->loop, &policy, on_restart, h, err) < 0)
-        return err->code;
+    sw_restart_init(&h->restart, o->loop, &policy, on_restart, h);
     h->o = *o;
     h->process_stdin = -1;
     (void)snprintf(h->control_path, sizeof(h->control_path), "%s/" SOCKET_CONTROL_NAME, o->run_dir);
     handover_begin(&h->previous, h->control_path);
-    *out = sw_steal(h);
-    return 0;
+    return h;
 }
 
 int socket_holder_listen(struct socket_holder *h, const char *path, gid_t gid, struct sw_err *err)

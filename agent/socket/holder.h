@@ -25,14 +25,13 @@ struct socket_holder_options { /* all borrowed; they must outlive the holder */
 
 /**
  * socket_holder_new() - take over the sockets of the previous swarmd, if there are any
- * @out: returned; release with socket_holder_free()
  *
  * Call it early: from now on, clients wait for this process however long its start takes. Blocks
  * until swarm-socket answers, for at most five seconds.
- * Return: 0; -ENOMEM.
+ *
+ * Return: release with socket_holder_free()
  */
-int socket_holder_new(struct socket_holder **out, const struct socket_holder_options *o,
-                      struct sw_err *err);
+struct socket_holder *socket_holder_new(const struct socket_holder_options *o);
 
 /**
  * socket_holder_listen() - the previous swarmd's socket at @path, or else a new one

@@ -354,7 +354,6 @@ static void set_options(int fd)
 void conn_new(struct tls_server *g, int fd, const struct sockaddr_storage *from)
 {
     struct conn *c = sw_calloc(1, sizeof(*c));
-    struct sw_err err;
 
     c->tls = SSL_new(g->tls);
     if (c->tls == NULL || SSL_set_fd(c->tls, fd) != 1 ||
@@ -364,7 +363,7 @@ void conn_new(struct tls_server *g, int fd, const struct sockaddr_storage *from)
         (void)close(fd);
         return;
     }
-    (void)sw_timer_init(&c->deadline, g->loop, on_deadline, c, &err);
+    sw_timer_init(&c->deadline, g->loop, on_deadline, c);
     c->g = g;
     c->fd = fd;
     c->client.poll.data = c;

@@ -329,11 +329,9 @@ int tls_supervisor_start(struct tls_supervisor **out, const struct tls_superviso
     d->n_sockets = n;
     sw_list_init(&d->runs);
     d->program = sw_strdup(o->program);
-    r = sw_timer_init(&d->check, o->loop, on_check, d, err);
-    if (r == 0)
-        r = sw_restart_init(&d->restart, o->loop, &policy, on_restart, d, err);
-    if (r == 0)
-        r = start(d, err);
+    sw_timer_init(&d->check, o->loop, on_check, d);
+    sw_restart_init(&d->restart, o->loop, &policy, on_restart, d);
+    r = start(d, err);
     if (r == 0)
         r = await_first(d, err);
     if (r < 0) {

@@ -107,19 +107,15 @@ static int start(struct volumes *all, bool prune, bool (*wanted)(void *arg, cons
 {
     SW_CLEANUP(sw_free_ptr) const char **paths = sw_calloc(all->n + 1, sizeof(*paths));
     struct volume_job *j = sw_calloc(1, sizeof(*j));
-    int r;
 
+    (void)err;
     j->all = all;
     j->prune = prune;
     j->done = done;
     j->arg = arg;
     j->v = sw_calloc(all->n + 1, sizeof(*j->v));
     choose(j, wanted, paths);
-    r = sw_sizes_start(&j->counting, all->o.loop, paths, j->n, on_counted, j, err);
-    if (r < 0) {
-        job_free(j);
-        return r;
-    }
+    j->counting = sw_sizes_start(all->o.loop, paths, j->n, on_counted, j);
     sw_list_push_back(&all->jobs, &j->link);
     return 0;
 }

@@ -308,7 +308,7 @@ int contents_new(struct contents **out, const struct contents_options *o, struct
     c->task = pb_clone(o->task);
     r = list(c, err);
     if (r == 0)
-        r = sw_timer_init(&c->next, o->worker->loop, on_next, c, err);
+        sw_timer_init(&c->next, o->worker->loop, on_next, c);
     if (r < 0) {
         contents_free(c);
         return r;

@@ -63,8 +63,8 @@ struct log_tail *log_tail_read(struct uv_loop_s *loop, const struct ctr *ctr, lo
     struct log_tail *w = sw_calloc(1, sizeof(*w));
     struct sw_err err;
 
-    if (sw_timer_init(&w->deadline, loop, finish, w, &err) < 0 ||
-        ctr_log_open(ctr, &w->log, &o, &err) < 0) {
+    sw_timer_init(&w->deadline, loop, finish, w);
+    if (ctr_log_open(ctr, &w->log, &o, &err) < 0) {
         log_tail_free(w);
         return NULL;
     }

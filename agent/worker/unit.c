@@ -70,15 +70,14 @@ int unit_ask_contents(struct unit *u, struct contents **out,
 struct unit *unit_new(struct worker *w, uint64_t key)
 {
     struct unit *u = sw_calloc(1, sizeof(*u));
-    struct sw_err err;
 
     u->w = w;
     u->key = key;
     sw_list_init(&u->unlisted);
     sw_list_init(&u->resource_link);
     sw_list_init(&u->requests);
-    (void)sw_timer_init(&u->step, w->o.loop, on_step, u, &err);
-    (void)sw_timer_init(&u->answer, w->o.loop, on_answer, u, &err);
+    sw_timer_init(&u->step, w->o.loop, on_step, u);
+    sw_timer_init(&u->answer, w->o.loop, on_answer, u);
     sw_map_set(&w->by_key, key, u);
     sw_list_push_back(&w->units, &u->link);
     return u;

@@ -134,7 +134,7 @@ int worker_request(struct worker *w, const char *container_id, const struct work
     if (check(u, &i, r, err) < 0)
         return err->code;
     p = sw_calloc(1, sizeof(*p));
-    (void)sw_timer_init(&p->deadline, w->o.loop, on_deadline, p, err);
+    sw_timer_init(&p->deadline, w->o.loop, on_deadline, p);
     if (grace_ms < 0)
         grace_ms = task_stop_grace_ns(u->task) / SW_NS_PER_MS;
     p->r = *r;

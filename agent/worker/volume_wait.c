@@ -111,7 +111,6 @@ void volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec)
 {
     const Swarm__V1__ContainerSpec *c = spec->container;
     struct volume_user *user;
-    struct sw_err ignored;
     size_t n = 0;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++)
@@ -122,7 +121,7 @@ void volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec)
     user->unit = u;
     sw_list_init(&user->waiters);
     sw_list_init(&user->waiting);
-    (void)sw_timer_init(&user->deadline, u->w->o.loop, on_deadline, user, &ignored);
+    sw_timer_init(&user->deadline, u->w->o.loop, on_deadline, user);
     u->volumes = user;
     for (size_t i = 0; i < c->n_mounts; i++) {
         if (is_writable(c->mounts[i]))

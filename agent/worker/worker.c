@@ -31,11 +31,9 @@ int worker_new(struct worker **out, const struct worker_options *o, struct sw_er
     sw_map_init(&w->volumes);
     w->hostname = sw_strdup(o->hostname);
     (void)uname(&w->machine);
-    r = sw_timer_init(&w->forget_limit, o->loop, on_forget_limit, w, err);
-    if (r == 0)
-        r = sw_timer_init(&w->forget_more, o->loop, forget_some, w, err);
-    if (r == 0)
-        r = resources_parse(&w->offered, o->resources, o->n_resources, err);
+    sw_timer_init(&w->forget_limit, o->loop, on_forget_limit, w);
+    sw_timer_init(&w->forget_more, o->loop, forget_some, w);
+    r = resources_parse(&w->offered, o->resources, o->n_resources, err);
     if (r == 0)
         r = db_open(&w->db, ctr_table_db(o->ctr_table), err);
     if (r < 0) {

@@ -166,8 +166,8 @@ static int start(struct solving *s, struct client *c, struct sw_err *err)
     if (encode_request(s->offer.request, s->id, &request) < 0)
         return sw_err_set(err, -ENOMEM, "encode the build request");
     field_put(&which, 1, s->id, strlen(s->id));
-    if (sw_timer_init(&s->status_timer, &s->loop, on_status_timeout, s, err) < 0 ||
-        wire_open(&s->session, &s->loop, c, &session, err) < 0 ||
+    sw_timer_init(&s->status_timer, &s->loop, on_status_timeout, s);
+    if (wire_open(&s->session, &s->loop, c, &session, err) < 0 ||
         wire_open(&s->control, &s->loop, c, &control, err) < 0 ||
         call_control(s, CONTROL "Solve", &request, &solve, err) < 0)
         return err->code;

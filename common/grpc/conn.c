@@ -382,7 +382,8 @@ int grpc_new(struct grpc **out, struct uv_loop_s *loop, bool server, const struc
     g->server = server;
     sw_list_init(&g->calls);
     sw_list_init(&g->ready);
-    if (sw_turn_init(&g->turn, loop, on_turn, g, err) < 0 || start(g) != 0) {
+    sw_turn_init(&g->turn, loop, on_turn, g);
+    if (start(g) != 0) {
         destroy(g);
         return sw_err_set(err, -ENOMEM, "start gRPC");
     }

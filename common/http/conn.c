@@ -95,13 +95,10 @@ static void on_half_close_timeout(void *arg)
 /* Limits the wait over TCP, where nothing will tell us if the client has left. */
 static bool half_close_begin(struct conn *c)
 {
-    struct sw_err ignored;
-
     if (c->l->is_unix)
         return true;
     sw_timer_fini(&c->half_closed);
-    if (sw_timer_init(&c->half_closed, c->server->loop, on_half_close_timeout, c, &ignored) < 0)
-        return false;
+    sw_timer_init(&c->half_closed, c->server->loop, on_half_close_timeout, c);
     sw_timer_start(&c->half_closed, HTTP_HALF_CLOSE_MS);
     return true;
 }

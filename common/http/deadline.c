@@ -24,7 +24,6 @@ void deadline_on_connection(void *cls, struct MHD_Connection *mhd, void **contex
 {
     const struct http_server *s = ((struct listener *)cls)->server;
     struct sw_timer *t;
-    struct sw_err err;
 
     if (s->opt.request_ms == 0)
         return;
@@ -35,7 +34,7 @@ void deadline_on_connection(void *cls, struct MHD_Connection *mhd, void **contex
         return;
     }
     t = sw_calloc(1, sizeof(*t));
-    (void)sw_timer_init(t, s->loop, shutdown_connection, mhd, &err);
+    sw_timer_init(t, s->loop, shutdown_connection, mhd);
     sw_timer_start(t, s->opt.request_ms);
     *context = t;
 }

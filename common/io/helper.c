@@ -130,13 +130,12 @@ void sw_helper_close(struct sw_helper *h)
     uv_close((uv_handle_t *)&h->process, on_closed);
 }
 
-int sw_restart_init(struct sw_restart *r, struct uv_loop_s *loop,
-                    const struct sw_restart_policy *policy, void (*fire)(void *arg), void *arg,
-                    struct sw_err *err)
+void sw_restart_init(struct sw_restart *r, struct uv_loop_s *loop,
+                     const struct sw_restart_policy *policy, void (*fire)(void *arg), void *arg)
 {
     *r = (struct sw_restart){ .loop = loop, .stable_ms = policy->stable_ms };
     sw_backoff_init(&r->backoff, policy->first_ms, policy->longest_ms);
-    return sw_timer_init(&r->timer, loop, fire, arg, err);
+    sw_timer_init(&r->timer, loop, fire, arg);
 }
 
 void sw_restart_started(struct sw_restart *r)

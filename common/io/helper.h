@@ -73,9 +73,8 @@ struct sw_restart {
 };
 
 /** sw_restart_init() - as sw_timer_init(); release with sw_timer_fini(&r->timer). @policy: copied. */
-int sw_restart_init(struct sw_restart *r, struct uv_loop_s *loop,
-                    const struct sw_restart_policy *policy, void (*fire)(void *arg), void *arg,
-                    struct sw_err *err);
+void sw_restart_init(struct sw_restart *r, struct uv_loop_s *loop,
+                     const struct sw_restart_policy *policy, void (*fire)(void *arg), void *arg);
 /** sw_restart_started() - the helper runs from now on. */
 void sw_restart_started(struct sw_restart *r);
 /** sw_restart_later() - the helper failed: fire after the next delay. Return: that delay in ms. */

@@ -132,21 +132,18 @@ void sw_sizes_cancel(struct sw_sizes *s)
     sw_work_cancel(s->work);
 }
 
-int sw_sizes_start(struct sw_sizes **out, struct uv_loop_s *loop, const char *const *paths,
-                   size_t n, void (*done)(void *arg, const uint64_t *bytes), void *arg,
-                   struct sw_err *err)
+struct sw_sizes *sw_sizes_start(struct uv_loop_s *loop, const char *const *paths, size_t n,
+                                void (*done)(void *arg, const uint64_t *bytes), void *arg)
 {
     struct sw_sizes *s = sw_calloc(1, sizeof(*s));
 
     atomic_init(&s->canceled, false);
     s->done = done;
     s->arg = arg;
-    (void)err;
     s->paths = sw_calloc(n + 1, sizeof(*s->paths));
     s->bytes = sw_calloc(n + 1, sizeof(*s->bytes));
     for (; s->n < n; s->n++)
         s->paths[s->n] = sw_strdup(paths[s->n]);
     s->work = sw_work_queue(loop, SW_WORK_BULK, count_all, on_counted, s);
-    *out = s;
-    return 0;
+    return s;
 }

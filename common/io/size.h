@@ -17,16 +17,14 @@ struct sw_sizes; /* opaque */
 
 /**
  * sw_sizes_start() - start measuring the tree under each of the @n @paths
- * @out:   borrowed; valid until @done is called or sw_sizes_cancel()
  * @paths: copied
  * @done:  called once, on the loop, never from inside this call. @bytes has one entry per path and
  *         is borrowed for the call.
  *
- * Return: always 0.
+ * Return: borrowed; valid until @done is called or sw_sizes_cancel()
  */
-int sw_sizes_start(struct sw_sizes **out, struct uv_loop_s *loop, const char *const *paths,
-                   size_t n, void (*done)(void *arg, const uint64_t *bytes), void *arg,
-                   struct sw_err *err);
+struct sw_sizes *sw_sizes_start(struct uv_loop_s *loop, const char *const *paths, size_t n,
+                                void (*done)(void *arg, const uint64_t *bytes), void *arg);
 /** sw_sizes_cancel() - stop measuring; @done is not called. @s may be NULL. */
 void sw_sizes_cancel(struct sw_sizes *s);
 

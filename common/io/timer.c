@@ -35,13 +35,10 @@ static void attach(struct sw_timer_handle *h, struct uv_loop_s *loop, void (*fir
     h->arg = arg;
 }
 
-int sw_timer_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg), void *arg,
-                  struct sw_err *err)
+void sw_timer_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg), void *arg)
 {
-    (void)err;
     t->handle = sw_calloc(1, sizeof(*t->handle));
     attach(t->handle, loop, fire, arg);
-    return 0;
 }
 
 int sw_timer_try_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg),

@@ -22,10 +22,8 @@ struct sw_timer {
  * sw_timer_init() - prepare; does not run yet
  * @loop: borrowed, must outlive the timer by one turn
  * @fire: runs on the loop thread, once for each start; may start again or end the timer
- * Return: always 0; a failed allocation ends the process.
  */
-int sw_timer_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg), void *arg,
-                  struct sw_err *err);
+void sw_timer_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg), void *arg);
 /** sw_timer_try_init() - the same for swarm-netd, which must keep running. Return: 0; -ENOMEM. */
 int sw_timer_try_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg),
                       void *arg, struct sw_err *err);

@@ -38,21 +38,16 @@ static void on_closed(uv_handle_t *uv)
     sw_free(uv->data);
 }
 
-int sw_turn_init(struct sw_turn *t, struct uv_loop_s *loop, void (*run)(void *arg), void *arg,
-                 struct sw_err *err)
+void sw_turn_init(struct sw_turn *t, struct uv_loop_s *loop, void (*run)(void *arg), void *arg)
 {
     struct sw_turn_handle *h = sw_calloc(1, sizeof(*h));
 
-    t->handle = NULL;
-    if (h == NULL)
-        return sw_err_set(err, -ENOMEM, "no memory for a loop turn");
     (void)uv_idle_init(loop, &h->uv); /* cannot fail */
     h->uv.data = h;
     h->run = run;
     h->arg = arg;
     sw_list_init(&h->link);
     t->handle = h;
-    return 0;
 }
 
 void sw_turn_fini(struct sw_turn *t)
@@ -96,18 +91,15 @@ void sw_turn_ask(struct sw_turn *t)
     }
 }
 
-int sw_turn_queue_new(struct sw_turn_queue **out, struct uv_loop_s *loop, struct sw_err *err)
+struct sw_turn_queue *sw_turn_queue_new(struct uv_loop_s *loop)
 {
     struct sw_turn_queue *q = sw_calloc(1, sizeof(*q));
 
-    if (q == NULL)
-        return sw_err_set(err, -ENOMEM, "no memory for a turn queue");
     (void)uv_idle_init(loop, &q->uv);
     q->uv.data = q;
     sw_list_init(&q->asked);
     q->refs = 1;
-    *out = q;
-    return 0;
+    return q;
 }
 
 void sw_turn_queue_free(struct sw_turn_queue *q)

@@ -22,10 +22,8 @@ struct sw_turn {
  * sw_turn_init() - prepare; does not run yet
  * @loop: borrowed, must outlive the turn by one turn
  * @run:  runs on the loop thread, once for each ask; may ask again or end it
- * Return: always 0.
  */
-int sw_turn_init(struct sw_turn *t, struct uv_loop_s *loop, void (*run)(void *arg), void *arg,
-                 struct sw_err *err);
+void sw_turn_init(struct sw_turn *t, struct uv_loop_s *loop, void (*run)(void *arg), void *arg);
 /** sw_turn_fini() - legal on a zeroed struct and twice. */
 void sw_turn_fini(struct sw_turn *t);
 /** sw_turn_ask() - run once; asking again before it ran changes nothing. */

@@ -20,12 +20,11 @@ struct sw_turn_queue; /* opaque */
 
 /**
  * sw_turn_queue_new() - create an empty queue
- * @out:  returned; release with sw_turn_queue_free()
  * @loop: borrowed, must outlive the queue by one turn
  *
- * Return: 0; -ENOMEM.
+ * Return: release with sw_turn_queue_free()
  */
-int sw_turn_queue_new(struct sw_turn_queue **out, struct uv_loop_s *loop, struct sw_err *err);
+struct sw_turn_queue *sw_turn_queue_new(struct uv_loop_s *loop);
 /** sw_turn_queue_free() - the queue keeps working until its last turn has ended. NULL is legal. */
 void sw_turn_queue_free(struct sw_turn_queue *q);
 /** sw_turn_share() - from now on, @t runs through @q. Call it at most once, before @t is asked.

@@ -232,9 +232,7 @@ static struct sw_work *work_new(uv_loop_t *loop, sw_work_fn *run, sw_work_fn *do
 
 static void start_timer(struct sw_work *w, sw_work_fn *fire, uint64_t ms)
 {
-    struct sw_err unused;
-
-    (void)sw_timer_init(&w->timer, w->async.loop, fire, w, &unused);
+    sw_timer_init(&w->timer, w->async.loop, fire, w);
     sw_timer_start(&w->timer, ms);
 }
 

@@ -335,14 +335,12 @@ struct sw_rpc_conn *rpc_conn_new(struct uv_loop_s *loop, const struct sw_rpc_lim
 {
     struct sw_rpc_conn *c = sw_calloc(1, sizeof(*c));
 
-    if (c == NULL || sw_turn_init(&c->kick, loop, on_kick, c, err) < 0 ||
-        sw_timer_init(&c->tick, loop, on_tick, c, err) < 0) {
-        if (c != NULL)
-            sw_turn_fini(&c->kick);
-        sw_free(c);
+    if (c == NULL) {
         (void)sw_err_set(err, -ENOMEM, "no memory for a connection");
         return NULL;
     }
+    sw_turn_init(&c->kick, loop, on_kick, c);
+    sw_timer_init(&c->tick, loop, on_tick, c);
     c->hold = 1;
     c->loop = loop;
     set_limits(&c->limits, limits);

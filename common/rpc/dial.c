@@ -317,12 +317,7 @@ int sw_rpc_dial(struct sw_rpc_conn **out, const struct sw_rpc_dial *dial, struct
     d->conn = c;
     c->dial = d;
     set_up_conn(c, dial);
-    r = sw_turn_init(&d->start, dial->loop, on_start, c, err);
-    if (r < 0) {
-        c->on_down = NULL;
-        rpc_conn_die(c, err, false, false);
-        return r;
-    }
+    sw_turn_init(&d->start, dial->loop, on_start, c);
     sw_turn_ask(&d->start);
     *out = c;
     return 0;

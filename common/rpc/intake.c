@@ -169,14 +169,14 @@ static void on_turn(void *arg)
         sw_turn_ask(&in->turn);
 }
 
-int rpc_intake_init(struct intake *in, struct uv_loop_s *loop, struct sw_err *err)
+void rpc_intake_init(struct intake *in, struct uv_loop_s *loop)
 {
     sw_list_init(&in->waiting);
     sw_list_init(&in->to_ping);
     in->n_waiting = 0;
     in->behind_until_ms = 0;
     in->spent = 0;
-    return sw_turn_init(&in->turn, loop, on_turn, in, err);
+    sw_turn_init(&in->turn, loop, on_turn, in);
 }
 
 void rpc_intake_fini(struct intake *in)

@@ -45,8 +45,8 @@ struct deferred_input {    /* of a connection */
     bool preferred;   /* the handshake is not deferred */
 };
 
-/** rpc_intake_init() - Return: 0, -ENOMEM. Call rpc_intake_fini() after closing all connections. */
-int rpc_intake_init(struct intake *in, struct uv_loop_s *loop, struct sw_err *err);
+/** rpc_intake_init() - call rpc_intake_fini() after closing all connections. */
+void rpc_intake_init(struct intake *in, struct uv_loop_s *loop);
 void rpc_intake_fini(struct intake *in);
 /** rpc_intake_defer_bytes() - Return: false if the caller shall process @bytes now; true if they
  * were copied for a later turn, or if @c was closed for lack of memory. */

@@ -585,8 +585,7 @@ static struct budgets *budgets_new(const struct sw_rpc_limits *limits)
     return b;
 }
 
-static struct sw_rpc_server *server_new(const struct sw_rpc_listen *o, bool is_unix,
-                                        struct sw_err *err)
+static struct sw_rpc_server *server_new(const struct sw_rpc_listen *o, bool is_unix)
 {
     struct sw_rpc_server *s = sw_calloc(1, sizeof(*s));
 
@@ -595,13 +594,8 @@ static struct sw_rpc_server *server_new(const struct sw_rpc_listen *o, bool is_u
     if (o->limits != NULL)
         s->limits = *o->limits;
     s->budgets = is_unix ? NULL : budgets_new(&s->limits);
-    if (sw_timer_init(&s->pause, o->loop, on_pause_over, s, err) < 0 ||
-        rpc_intake_init(&s->intake, o->loop, err) < 0) {
-        sw_timer_fini(&s->pause);
-        sw_free(s->budgets);
-        sw_free(s);
-        return NULL;
-    }
+    sw_timer_init(&s->pause, o->loop, on_pause_over, s);
+    rpc_intake_init(&s->intake, o->loop);
     s->loop = o->loop;
     s->is_unix = is_unix;
     s->identity = o->identity != NULL && !is_unix ? sw_identity_ref(o->identity) : NULL;
@@ -628,7 +622,7 @@ int sw_rpc_server_new(struct sw_rpc_server **out, const struct sw_rpc_listen *o,
 
     if (!is_unix && (o->identity == NULL || !o->identity->has_cert || o->identity->n_roots == 0))
         return sw_err_set(err, SW_E_INVALID, "a server needs a certificate");
-    s = server_new(o, is_unix, err);
+    s = server_new(o, is_unix);
     if (s == NULL)
         return sw_err_set(err, -ENOMEM, "no memory for a server");
     if (is_unix)

@@ -101,16 +101,10 @@ int rpc_transport_pair(struct transport *out[2], struct uv_loop_s *loop, struct 
 {
     struct mem_end *e[2];
 
+    (void)err;
     for (int i = 0; i < 2; i++) {
         e[i] = sw_calloc(1, sizeof(*e[i]));
-        if (e[i] != NULL && sw_turn_init(&e[i]->pump, loop, on_pump, e[i], err) == 0)
-            continue;
-        sw_free(e[i]);
-        if (i == 1) {
-            sw_turn_fini(&e[0]->pump);
-            sw_free(e[0]);
-        }
-        return sw_err_set(err, -ENOMEM, "no memory for a connection");
+        sw_turn_init(&e[i]->pump, loop, on_pump, e[i]);
     }
     for (int i = 0; i < 2; i++) {
         e[i]->base.ops = &mem_ops;

@@ -81,14 +81,13 @@ static void on_shutdown(uv_shutdown_t *req, int status)
 static void tcp_close(struct transport *base, bool linger)
 {
     struct tcp *t = tcp_of(base);
-    struct sw_err ignored;
 
     t->closing = true;
-    if (!linger || t->told || uv_is_closing((uv_handle_t *)&t->uv) ||
-        sw_timer_init(&t->linger, t->uv.loop, on_linger_over, t, &ignored) < 0) {
+    if (!linger || t->told || uv_is_closing((uv_handle_t *)&t->uv)) {
         close_now(t);
         return;
     }
+    sw_timer_init(&t->linger, t->uv.loop, on_linger_over, t);
     sw_timer_start(&t->linger, TRANSPORT_LINGER_MS);
     t->shutdown.data = t;
     if (uv_shutdown(&t->shutdown, (uv_stream_t *)&t->uv, on_shutdown) < 0)

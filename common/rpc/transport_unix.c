@@ -213,15 +213,14 @@ static void on_linger_over(void *arg)
 static void unix_close(struct transport *base, bool linger)
 {
     struct unix_conn *t = unix_of(base);
-    struct sw_err ignored;
 
     t->closing = true;
     sw_turn_fini(&t->drained);
-    if (!linger || t->told ||
-        sw_timer_init(&t->linger, t->uv.loop, on_linger_over, t, &ignored) < 0) {
+    if (!linger || t->told) {
         close_now(t);
         return;
     }
+    sw_timer_init(&t->linger, t->uv.loop, on_linger_over, t);
     sw_timer_start(&t->linger, TRANSPORT_LINGER_MS);
     if (sw_list_empty(&t->writes))
         (void)shutdown(t->fd, SHUT_WR); /* the peer's end closes us */
@@ -240,10 +239,10 @@ int rpc_transport_unix_new(struct transport **out, struct uv_loop_s *loop, int f
     struct unix_conn *t = sw_calloc(1, sizeof(*t));
     int r;
 
-    if (t == NULL || sw_turn_init(&t->drained, loop, on_drained_later, t, err) < 0) {
-        sw_free(t);
+    if (t == NULL) {
         return sw_err_set(err, -ENOMEM, "no memory for a connection");
     }
+    sw_turn_init(&t->drained, loop, on_drained_later, t);
     t->base.ops = &unix_ops;
     t->fd = fd;
     sw_list_init(&t->writes);

@@ -248,8 +248,8 @@ void tunnel_request(struct http_request *req, const struct tunnel_options *o)
     struct sw_err err;
 
     *c = (struct client){ .o = *o, .req = req, .whole_body = http_has_whole_body(req) };
-    if (sw_timer_init(&c->accept_deadline, o->loop, on_accept_deadline, c, &err) < 0 ||
-        sw_rpc_stream_open(&c->stream, o->conn, &open, &err) < 0 || send_request(c, &err) < 0) {
+    sw_timer_init(&c->accept_deadline, o->loop, on_accept_deadline, c);
+    if (sw_rpc_stream_open(&c->stream, o->conn, &open, &err) < 0 || send_request(c, &err) < 0) {
         fail(c, &err);
         return;
     }

@@ -196,9 +196,8 @@ void tunnel_serve(struct sw_rpc_stream *stream, struct uv_loop_s *loop, struct h
 {
     static const struct sw_rpc_stream_cb cb = { on_message, NULL, on_writable, on_close };
     struct server *s = sw_calloc(1, sizeof(*s));
-    struct sw_err err;
 
-    (void)sw_timer_init(&s->report_gone, loop, on_report_gone, s, &err);
+    sw_timer_init(&s->report_gone, loop, on_report_gone, s);
     s->router = router;
     s->stream = stream;
     sw_rpc_stream_set_cb(stream, &cb, s);

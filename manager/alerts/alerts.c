@@ -70,28 +70,24 @@ static const Swarm__V1__Alerts *cluster_state(const struct alerts *a)
     return c != NULL ? c->alerts : NULL;
 }
 
-static int init_timer(struct alerts *a, struct sw_err *err)
+static void init_timer(struct alerts *a)
 {
     if (a->turn.handle == NULL) {
-        if (sw_turn_init(&a->turn, a->o.loop, run, a, err) < 0)
-            return err->code;
+        sw_turn_init(&a->turn, a->o.loop, run, a);
         sw_turn_share(&a->turn, a->o.turns);
     }
-    return a->timer.handle == NULL ? sw_timer_init(&a->timer, a->o.loop, on_timer, a, err) : 0;
+    if (a->timer.handle == NULL)
+        sw_timer_init(&a->timer, a->o.loop, on_timer, a);
 }
 
 /* Schedules run() in @delay_ms at the latest. */
 static void wake(struct alerts *a, int64_t delay_ms)
 {
     int64_t at_ms = sw_mono_ns() / SW_NS_PER_MS + delay_ms;
-    struct sw_err err;
 
     if (a->stopped)
         return;
-    if (init_timer(a, &err) < 0) {
-        log_error("alerts not started: %s", err.msg);
-        return;
-    }
+    init_timer(a);
     if (sw_timer_is_running(&a->timer) && a->timer_at_ms <= at_ms)
         return;
     a->timer_at_ms = at_ms;

@@ -33,13 +33,13 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
     api_logs_init(a);
     a->task_json = task_json_new(a->view);
     a->events = api_events_new(a->view);
-    if (api_waiting_new(&a->waiting, o->loop, API_WAIT_MS, err) < 0 ||
-        api_barrier_new(&a->barrier, a, err) < 0 ||
-        api_lists_new(&a->lists, o->loop, o->turns, o->list_stall_ms, err) < 0 ||
-        why_new(&a->why, o->loop, a->view, o->turns, err) < 0) {
+    if (api_waiting_new(&a->waiting, o->loop, API_WAIT_MS, err) < 0) {
         api_free(a);
         return err->code;
     }
+    a->why = why_new(o->loop, a->view, o->turns);
+    a->lists = api_lists_new(o->loop, o->turns, o->list_stall_ms);
+    a->barrier = api_barrier_new(a);
     *out = a;
     return 0;
 }
@@ -231,13 +231,12 @@ struct api_write *api_write_new(struct api *a, struct http_request *req,
                                 void (*ok)(struct http_request *req, const char *id))
 {
     struct api_write *w = sw_calloc(1, sizeof(*w));
-    struct sw_err err;
 
-    if (w == NULL || sw_timer_init(&w->deadline, a->o.loop, on_deadline, w, &err) < 0) {
-        sw_free(w);
+    if (w == NULL) {
         http_reply_error(req, 500, "out of memory");
         return NULL;
     }
+    sw_timer_init(&w->deadline, a->o.loop, on_deadline, w);
     w->a = a;
     w->req = req;
     w->ok = ok;

@@ -107,19 +107,15 @@ bool api_barrier_pass(struct api_barrier *b, struct http_request *req)
     return false;
 }
 
-int api_barrier_new(struct api_barrier **out, struct api *a, struct sw_err *err)
+struct api_barrier *api_barrier_new(struct api *a)
 {
     struct api_barrier *b = sw_calloc(1, sizeof(*b));
 
-    if (sw_turn_init(&b->turn, a->o.loop, on_turn, b, err) < 0) {
-        sw_free(b);
-        return err->code;
-    }
+    sw_turn_init(&b->turn, a->o.loop, on_turn, b);
     b->a = a;
     sw_list_init(&b->waiting);
     sw_list_init(&b->decided);
-    *out = b;
-    return 0;
+    return b;
 }
 
 void api_barrier_free(struct api_barrier *b)

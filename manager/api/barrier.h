@@ -11,8 +11,8 @@
 
 struct api_barrier; /* opaque */
 
-/** api_barrier_new() - @a is borrowed. Return: 0; -ENOMEM. */
-int api_barrier_new(struct api_barrier **out, struct api *a, struct sw_err *err);
+/** api_barrier_new() - @a is borrowed. */
+struct api_barrier *api_barrier_new(struct api *a);
 /** api_barrier_free() - requests that still wait go to api_put_off(). NULL is legal. */
 void api_barrier_free(struct api_barrier *b);
 /**

@@ -152,8 +152,7 @@ static int admit(struct api_list *l, struct sw_err *err)
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "the manager is already sending %d long lists: try again later",
                           API_LISTS_MAX);
-    if (sw_timer_init(&l->stall, l->a->o.loop, on_stall, l, err) < 0)
-        return err->code;
+    sw_timer_init(&l->stall, l->a->o.loop, on_stall, l);
     l->counted = true;
     all->n_counted++;
     return 0;
@@ -347,22 +346,18 @@ void api_list_add(struct api_list *l, json_t *value)
 
 /* ---- creation and destruction ---------------------------------------------------------------- */
 
-int api_lists_new(struct api_lists **out, struct uv_loop_s *loop, struct sw_turn_queue *turns,
-                  unsigned stall_ms, struct sw_err *err)
+struct api_lists *api_lists_new(struct uv_loop_s *loop, struct sw_turn_queue *turns,
+                                unsigned stall_ms)
 {
     struct api_lists *all = sw_calloc(1, sizeof(*all));
 
-    if (sw_turn_init(&all->turn, loop, on_turn, all, err) < 0) {
-        sw_free(all);
-        return err->code;
-    }
+    sw_turn_init(&all->turn, loop, on_turn, all);
     sw_turn_share(&all->turn, turns);
     all->stall_ms = stall_ms != 0 ? stall_ms : API_LIST_STALL_MS;
     sw_list_init(&all->all);
     sw_list_init(&all->short_lists.lists);
     sw_list_init(&all->long_lists.lists);
-    *out = all;
-    return 0;
+    return all;
 }
 
 void api_lists_free(struct api_lists *all)

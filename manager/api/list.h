@@ -64,9 +64,9 @@ struct api_list {
     bool streaming; /* the status has been sent */
 };
 
-/** api_lists_new() - @turns may be NULL. @stall_ms: 0 for API_LIST_STALL_MS. Return: 0; -ENOMEM. */
-int api_lists_new(struct api_lists **out, struct uv_loop_s *loop, struct sw_turn_queue *turns,
-                  unsigned stall_ms, struct sw_err *err);
+/** api_lists_new() - @turns may be NULL. @stall_ms: 0 for API_LIST_STALL_MS. */
+struct api_lists *api_lists_new(struct uv_loop_s *loop, struct sw_turn_queue *turns,
+                                unsigned stall_ms);
 /** api_lists_free() - fails the lists in progress. NULL is legal. */
 void api_lists_free(struct api_lists *all);
 

@@ -95,10 +95,7 @@ int api_waiting_new(struct api_waiting **out, struct uv_loop_s *loop, unsigned m
         return sw_err_set(err, -ENOMEM, "create the API");
     w->ms = ms;
     sw_list_init(&w->waiters);
-    if (sw_timer_init(&w->timer, loop, on_timer, w, err) < 0) {
-        sw_free(w);
-        return err->code;
-    }
+    sw_timer_init(&w->timer, loop, on_timer, w);
     *out = w;
     return 0;
 }

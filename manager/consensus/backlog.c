@@ -80,10 +80,8 @@ void cons_apply_resume(struct consensus *c)
         sw_turn_ask(&c->backlog.turn);
 }
 
-int cons_apply_init(struct consensus *c, struct sw_err *err)
+void cons_apply_init(struct consensus *c)
 {
-    if (sw_turn_init(&c->backlog.turn, c->o.loop, on_turn, c, err) < 0)
-        return err->code;
+    sw_turn_init(&c->backlog.turn, c->o.loop, on_turn, c);
     sw_turn_share(&c->backlog.turn, c->o.turns);
-    return 0;
 }

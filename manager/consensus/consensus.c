@@ -369,8 +369,7 @@ static int prepare(struct consensus *c, const struct cons_disk *disk, struct sw_
         return sw_err_set(err, r, "open raft");
     c->kick.data = c;
     c->kick_open = true;
-    if (cons_apply_init(c, err) < 0)
-        return err->code;
+    cons_apply_init(c);
     if (disk != NULL) {
         c->disk = disk->io;
         c->queue_job = disk->queue_job;

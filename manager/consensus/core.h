@@ -262,8 +262,8 @@ bool cons_read_take_reply(struct consensus *c, struct cons_peer *peer,
 void cons_read_fail(struct consensus *c, int status);
 
 /* backlog.c */
-/** cons_apply_init() - Return: 0; -ENOMEM. Release c->backlog.turn with sw_turn_fini(). */
-int cons_apply_init(struct consensus *c, struct sw_err *err);
+/** cons_apply_init() - release c->backlog.turn with sw_turn_fini(). */
+void cons_apply_init(struct consensus *c);
 /** cons_apply_committed() - the highest index that is known to be committed. */
 uint64_t cons_apply_committed(const struct consensus *c);
 /** cons_apply_index() - the last entry that has been applied completely. */

@@ -573,7 +573,6 @@ struct consensus_transport raft_peers_transport(struct raft_peers *p)
 int raft_peers_new(struct raft_peers **out, const struct raft_peers_options *o, struct sw_err *err)
 {
     struct raft_peers *p = sw_calloc(1, sizeof(*p));
-    int r;
 
     if (p == NULL)
         return sw_err_set(err, -ENOMEM, "raft transport");
@@ -587,11 +586,7 @@ int raft_peers_new(struct raft_peers **out, const struct raft_peers_options *o, 
                                         .purposes = SW_BIT(SW_RPC_RAFT),
                                         .on_open = method_open,
                                         .arg = p };
-    r = sw_timer_init(&p->timer, o->loop, on_late, p, err);
-    if (r < 0) {
-        sw_free(p);
-        return r;
-    }
+    sw_timer_init(&p->timer, o->loop, on_late, p);
     *out = p;
     return 0;
 }

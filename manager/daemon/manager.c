@@ -230,13 +230,14 @@ static int build_core(struct manager *m, struct sw_err *err)
     d.proposer = r.proposer = c.proposer = m->control.proposer = m->proposer;
     m->control.prepare_lock = manager_autolock_prepare;
     m->control.arg = m;
-    if (dispatcher_new(&m->dispatcher, &d, err) < 0 ||
-        pull_queue_new(&m->pull_queue, m->loop, m->view, m->dispatcher, err) < 0 ||
-        driver_new(&m->driver, m->loop, m->turns, m->view, m->proposer, err) < 0 ||
-        roles_new(&m->roles, &r, err) < 0 ||
-        leader_announce_new(&m->leader_announce, &y, err) < 0 || ca_new(&m->ca, &c, err) < 0 ||
+    if (dispatcher_new(&m->dispatcher, &d, err) < 0)
+        return err->code;
+    m->pull_queue = pull_queue_new(m->loop, m->view, m->dispatcher);
+    if (driver_new(&m->driver, m->loop, m->turns, m->view, m->proposer, err) < 0 ||
+        roles_new(&m->roles, &r, err) < 0 || ca_new(&m->ca, &c, err) < 0 ||
         leader_link_new(&m->link, &l, err) < 0)
         return err->code;
+    m->leader_announce = leader_announce_new(&y);
     manager_alerts_new(m);
     driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });
     return 0;
@@ -325,9 +326,9 @@ int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_opti
     m->state_dir = o->state_dir;
     m->run_dir = o->run_dir;
     sw_list_init(&m->observer.link);
-    if (sw_dir_make(m->state_dir, 0700, err) < 0 || sw_turn_queue_new(&m->turns, loop, err) < 0 ||
-        build_core(m, err) < 0 || build_api(m, err) < 0 || build_metrics(m, err) < 0 ||
-        build_control(m, err) < 0) {
+    m->turns = sw_turn_queue_new(loop);
+    if (sw_dir_make(m->state_dir, 0700, err) < 0 || build_core(m, err) < 0 ||
+        build_api(m, err) < 0 || build_metrics(m, err) < 0 || build_control(m, err) < 0) {
         sw_free(m); /* the process ends: the rest goes with it */
         return err->code;
     }
@@ -411,11 +412,12 @@ void manager_retire(struct manager *m)
 
     if (m->stopping)
         return;
-    if (!m->retiring && m->consensus != NULL &&
-        sw_timer_init(&m->retired, m->loop, on_retired, m, &err) == 0)
+    if (!m->retiring && m->consensus != NULL) {
+        sw_timer_init(&m->retired, m->loop, on_retired, m);
         m->retiring = consensus_transfer(m->consensus, 0, on_handed_over, m, &err) == 0;
-    else
+    } else {
         m->retiring = false;
+    }
     if (!m->retiring)
         manager_stop(m); /* not the leader, the only member, or asked a second time */
 }

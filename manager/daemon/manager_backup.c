@@ -225,9 +225,8 @@ void manager_on_backup(struct http_request *req, void *arg)
     if (sw_unlock_key_parse(key != NULL ? key : "", b->key, &b->err) < 0) {
         (void)sw_err_wrap(&b->err, "header " SW_BACKUP_KEY_HEADER);
         finish(b);
-    } else if (sw_timer_init(&b->timer, m->loop, poll_backup, b, &b->err) < 0) {
-        finish(b);
     } else {
+        sw_timer_init(&b->timer, m->loop, poll_backup, b);
         poll_backup(b);
     }
 }

@@ -293,8 +293,7 @@ int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, 
 int manager_keys_start(struct manager *m, struct sw_err *err)
 {
     m->keys.edition = 1;
-    if (sw_timer_init(&m->keys.timer, m->loop, manager_keys_update, m, err) < 0)
-        return err->code;
+    sw_timer_init(&m->keys.timer, m->loop, manager_keys_update, m);
     m->keys.sealer = sealer_new(&m->identity->cert.cluster_id);
     return sealer_learn(m->keys.sealer, m->keys.secrets->keyring, err);
 }

@@ -458,11 +458,9 @@ int manager_serve(struct manager *m, struct sw_err *err)
     if (m->server != NULL)
         return 0;
     fill_methods(m);
-    r = sw_timer_init(&m->outcast_timer, m->loop, on_outcasts, m, err);
-    if (r == 0)
-        r = sw_timer_init(&m->sweep_timer, m->loop, on_sweep, m, err);
-    if (r == 0)
-        r = sw_rpc_server_new(&m->server, &l, err);
+    sw_timer_init(&m->outcast_timer, m->loop, on_outcasts, m);
+    sw_timer_init(&m->sweep_timer, m->loop, on_sweep, m);
+    r = sw_rpc_server_new(&m->server, &l, err);
     if (r < 0) {
         sw_timer_fini(&m->outcast_timer);
         sw_timer_fini(&m->sweep_timer);

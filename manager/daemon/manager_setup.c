@@ -372,7 +372,7 @@ static int join(struct manager *m, struct sw_err *err)
     if (r == 0 && m->setup->n_managers == 0)
         r = sw_err_set(err, SW_E_INVALID, "join without managers to ask");
     if (r == 0)
-        r = sw_timer_init(&m->join_timer, m->loop, on_join_timer, m, err);
+        sw_timer_init(&m->join_timer, m->loop, on_join_timer, m);
     if (r == 0)
         r = manager_serve(m, err); /* the leader reaches us before it admits us */
     if (r < 0)

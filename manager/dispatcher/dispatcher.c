@@ -260,15 +260,9 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     d->proposer = o->proposer;
     d->statuses = status_queue_new(o->loop, o->turns, o->view, o->proposer);
     d->images = image_index_new();
-    if (d->statuses == NULL || leases_init(d, err) < 0 || push_init(d, err) < 0 ||
-        names_new(&d->names, o->loop, o->view, o->proposer, err) < 0) {
-        push_fini(d);
-        leases_fini(d);
-        image_index_free(d->images);
-        status_queue_free(d->statuses);
-        sw_free(d);
-        return sw_err_set(err, -ENOMEM, "create the dispatcher");
-    }
+    leases_init(d);
+    push_init(d);
+    d->names = names_new(o->loop, o->view, o->proposer);
     sw_list_init(&d->sessions);
     sw_map_init(&d->by_node);
     drains_init(&d->drains);

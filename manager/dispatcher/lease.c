@@ -335,7 +335,7 @@ static void on_timer(void *arg)
     status_queue_look(d->statuses);
 }
 
-int leases_init(struct dispatcher *d, struct sw_err *err)
+void leases_init(struct dispatcher *d)
 {
     struct leases *all = &d->leases;
 
@@ -343,7 +343,7 @@ int leases_init(struct dispatcher *d, struct sw_err *err)
         sw_list_init(&all->wheel[i]);
     sw_list_init(&all->due);
     sw_list_init(&all->deferred);
-    return sw_timer_init(&all->timer, d->loop, on_timer, d, err);
+    sw_timer_init(&all->timer, d->loop, on_timer, d);
 }
 
 void leases_fini(struct dispatcher *d)

@@ -65,8 +65,7 @@ struct leases { /* part of the dispatcher */
     uint64_t visits;         /* leases examined by checks, for tests */
 };
 
-/** leases_init() - Return: 0; -ENOMEM. */
-int leases_init(struct dispatcher *d, struct sw_err *err);
+void leases_init(struct dispatcher *d);
 void leases_fini(struct dispatcher *d);
 /** leases_start() - give each node that is not down a grace period, and start the checks. */
 void leases_start(struct dispatcher *d);

@@ -343,7 +343,7 @@ static void wait_for_turn(void *arg)
 
 /* ---- start and stop -------------------------------------------------------------------------- */
 
-int push_init(struct dispatcher *d, struct sw_err *err)
+void push_init(struct dispatcher *d)
 {
     struct push *p = &d->push;
 
@@ -352,12 +352,9 @@ int push_init(struct dispatcher *d, struct sw_err *err)
     p->paced_ns = INT64_MIN;
     sw_list_init(&p->closed);
     packed_init(&p->packed);
-    if (sw_timer_init(&p->timer, d->loop, d->o.turns != NULL ? wait_for_turn : on_due, d, err) <
-            0 ||
-        sw_turn_init(&p->turn, d->loop, on_due, d, err) < 0)
-        return err->code;
+    sw_timer_init(&p->timer, d->loop, d->o.turns != NULL ? wait_for_turn : on_due, d);
+    sw_turn_init(&p->turn, d->loop, on_due, d);
     sw_turn_share(&p->turn, d->o.turns);
-    return 0;
 }
 
 void push_start(struct dispatcher *d)

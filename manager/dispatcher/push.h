@@ -39,8 +39,7 @@ struct push { /* part of the dispatcher */
     uint64_t visits;            /* sessions taken from @queue, for tests */
 };
 
-/** push_init() - Return: 0; -ENOMEM. */
-int push_init(struct dispatcher *d, struct sw_err *err);
+void push_init(struct dispatcher *d);
 /** push_fini() - legal on a zeroed struct. */
 void push_fini(struct dispatcher *d);
 /** push_start() - this manager has become the leader. */

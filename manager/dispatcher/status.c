@@ -61,12 +61,8 @@ struct status_queue *status_queue_new(struct uv_loop_s *loop, struct sw_turn_que
                                       struct view *view, struct proposer *proposer)
 {
     struct status_queue *q = sw_calloc(1, sizeof(*q));
-    struct sw_err err;
 
-    if (sw_turn_init(&q->turn, loop, flush, q, &err) < 0) {
-        sw_free(q);
-        return NULL;
-    }
+    sw_turn_init(&q->turn, loop, flush, q);
     sw_turn_share(&q->turn, turns);
     q->view = view;
     q->proposer = proposer;

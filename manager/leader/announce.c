@@ -141,8 +141,7 @@ static void on_round(void *arg)
     sw_timer_start(&r->timer, r->last != 0 ? STEP_MS : r->o.every_ms);
 }
 
-int leader_announce_new(struct leader_announce **out, const struct leader_announce_options *o,
-                        struct sw_err *err)
+struct leader_announce *leader_announce_new(const struct leader_announce_options *o)
 {
     struct leader_announce *r = sw_calloc(1, sizeof(*r));
 
@@ -151,12 +150,8 @@ int leader_announce_new(struct leader_announce **out, const struct leader_announ
         r->o.every_ms = EVERY_MS;
     for (size_t i = 0; i < CALLS; i++)
         r->calls[i].r = r;
-    if (sw_timer_init(&r->timer, o->loop, on_round, r, err) < 0) {
-        sw_free(r);
-        return err->code;
-    }
-    *out = r;
-    return 0;
+    sw_timer_init(&r->timer, o->loop, on_round, r);
+    return r;
 }
 
 void leader_announce_start(struct leader_announce *r)

@@ -27,8 +27,7 @@ struct leader_announce_options {
     void *arg;
 };
 
-int leader_announce_new(struct leader_announce **out, const struct leader_announce_options *o,
-                        struct sw_err *err);
+struct leader_announce *leader_announce_new(const struct leader_announce_options *o);
 void leader_announce_free(struct leader_announce *r); /* NULL is legal */
 /** leader_announce_start() - this manager has become the leader. The first round starts after
  * every_ms. */

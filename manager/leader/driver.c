@@ -325,11 +325,7 @@ int driver_new(struct driver **out, struct uv_loop_s *loop, struct sw_turn_queue
     d->orchestrator = orchestrator_new();
     d->autoscaler = autoscaler_new();
     d->volume_moves = volume_moves_new(d->scheduler);
-    if (sw_turn_init(&d->round, loop, run, d, err) < 0) {
-        d->freed = true;
-        release(d);
-        return sw_err_set(err, -ENOMEM, "create the control loops");
-    }
+    sw_turn_init(&d->round, loop, run, d);
     sw_turn_share(&d->round, turns);
     (void)uv_timer_init(loop, &d->timer);
     d->timer.data = d;

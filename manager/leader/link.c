@@ -86,12 +86,8 @@ int leader_link_new(struct leader_link **out, const struct leader_link_options *
     if (l == NULL)
         return sw_err_set(err, -ENOMEM, "create the link to the leader");
     l->o = *o;
-    if (sw_timer_init(&l->redial, o->loop, dial, l, err) < 0 ||
-        sw_timer_init(&l->linger, o->loop, close_last, l, err) < 0) {
-        sw_timer_fini(&l->redial);
-        sw_free(l);
-        return err->code;
-    }
+    sw_timer_init(&l->redial, o->loop, dial, l);
+    sw_timer_init(&l->linger, o->loop, close_last, l);
     *out = l;
     return 0;
 }

@@ -54,12 +54,11 @@ static void on_turn(void *arg)
     }
 }
 
-int downloads_init(struct downloads *all, struct uv_loop_s *loop, const struct feed *feed,
-                   struct sw_err *err)
+void downloads_init(struct downloads *all, struct uv_loop_s *loop, const struct feed *feed)
 {
     all->feed = feed;
     sw_list_init(&all->queue);
-    return sw_turn_init(&all->turn, loop, on_turn, all, err);
+    sw_turn_init(&all->turn, loop, on_turn, all);
 }
 
 void downloads_fini(struct downloads *all)

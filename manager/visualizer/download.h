@@ -14,9 +14,8 @@ struct downloads { /* {0} may be passed to downloads_fini() */
     struct sw_turn turn;
 };
 
-/** downloads_init() - @loop and @feed are borrowed. Return: 0; -ENOMEM. */
-int downloads_init(struct downloads *all, struct uv_loop_s *loop, const struct feed *feed,
-                   struct sw_err *err);
+/** downloads_init() - @loop and @feed are borrowed. */
+void downloads_init(struct downloads *all, struct uv_loop_s *loop, const struct feed *feed);
 /** downloads_fini() - disconnects the clients that are waiting. */
 void downloads_fini(struct downloads *all);
 /** downloads_add() - answer @req with the state at @at_ms (see feed_dump_init()), and finish it. */

@@ -183,14 +183,13 @@ static int restore(struct history_file *h, struct sw_err *err)
     return feed_restore(h->feed, &text, h->alive_ms != NULL ? *h->alive_ms : 0, err);
 }
 
-int history_file_open(struct history_file **out, struct uv_loop_s *loop, struct feed *feed,
-                      const struct visualizer_storage *storage, struct sw_err *err)
+struct history_file *history_file_open(struct uv_loop_s *loop, struct feed *feed,
+                                       const struct visualizer_storage *storage)
 {
-    SW_CLEANUP(sw_free_ptr) struct history_file *h = sw_calloc(1, sizeof(*h));
+    struct history_file *h = sw_calloc(1, sizeof(*h));
     struct sw_err cause;
 
-    if (sw_timer_init(&h->timer, loop, on_timer, h, err) < 0)
-        return err->code;
+    sw_timer_init(&h->timer, loop, on_timer, h);
     h->loop = loop;
     h->feed = feed;
     h->job.storage = *storage;
@@ -202,6 +201,5 @@ int history_file_open(struct history_file **out, struct uv_loop_s *loop, struct 
     if (restore(h, &cause) < 0)
         log_warn("visualizer history discarded path=%s: %s", h->job.path, cause.msg);
     history_file_changed(h);
-    *out = sw_steal(h);
-    return 0;
+    return h;
 }

@@ -25,14 +25,13 @@ struct history_file; /* opaque */
 
 /**
  * history_file_open() - restore the history of @feed (borrowed) from the file, and keep it there
- * @out: returned; release with history_file_close()
  *
  * It blocks while it reads the file. A file that cannot be used is logged and later replaced.
  *
- * Return: 0; -ENOMEM.
+ * Return: release with history_file_close()
  */
-int history_file_open(struct history_file **out, struct uv_loop_s *loop, struct feed *feed,
-                      const struct visualizer_storage *storage, struct sw_err *err);
+struct history_file *history_file_open(struct uv_loop_s *loop, struct feed *feed,
+                                       const struct visualizer_storage *storage);
 /** history_file_close() - start a last write, which keeps the loop running until it is done. The
  * feed may be freed right afterwards. @h may be NULL, as in the following functions. */
 void history_file_close(struct history_file *h);

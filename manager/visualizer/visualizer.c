@@ -306,16 +306,17 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     v->poll_arg = o->arg;
     v->loop = o->loop;
     v->view = o->view;
-    if (sw_timer_init(&v->push, o->loop, on_push, v, err) < 0 ||
-        sw_timer_init(&v->beat, o->loop, on_beat, v, err) < 0 ||
-        sw_timer_init(&v->judge, o->loop, on_judge, v, err) < 0 ||
-        sw_timer_init(&v->poll, o->loop, on_poll, v, err) < 0 ||
-        sw_turn_init(&v->push_more, o->loop, on_push, v, err) < 0 ||
-        sw_turn_init(&v->judge_more, o->loop, on_judge, v, err) < 0 ||
-        feed_new(&v->feed, &feed, err) < 0 ||
-        downloads_init(&v->downloads, o->loop, v->feed, err) < 0 ||
-        why_new(&v->why, o->loop, o->view, o->turns, err) < 0 ||
-        http_router_new(&v->router, &router, err) < 0 ||
+    sw_timer_init(&v->push, o->loop, on_push, v);
+    sw_timer_init(&v->beat, o->loop, on_beat, v);
+    sw_timer_init(&v->judge, o->loop, on_judge, v);
+    sw_timer_init(&v->poll, o->loop, on_poll, v);
+    sw_turn_init(&v->push_more, o->loop, on_push, v);
+    sw_turn_init(&v->judge_more, o->loop, on_judge, v);
+    if (feed_new(&v->feed, &feed, err) < 0)
+        goto fail;
+    downloads_init(&v->downloads, o->loop, v->feed);
+    v->why = why_new(o->loop, o->view, o->turns);
+    if (http_router_new(&v->router, &router, err) < 0 ||
         http_router_add(v->router, routes, SW_ARRAY_LEN(routes), v, err) < 0)
         goto fail;
     sw_turn_share(&v->push_more, o->turns);
@@ -355,12 +356,9 @@ void visualizer_configure(struct visualizer *v, const Swarm__V1__VisualizerSetup
 
 void visualizer_keep_history(struct visualizer *v, const struct visualizer_storage *storage)
 {
-    struct sw_err err;
-
     if (v == NULL || v->history_file != NULL)
         return;
-    if (history_file_open(&v->history_file, v->loop, v->feed, storage, &err) < 0)
-        log_warn("visualizer history will not be saved: %s", err.msg);
+    v->history_file = history_file_open(v->loop, v->feed, storage);
     wake(v);
 }
 

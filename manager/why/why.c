@@ -120,18 +120,15 @@ void why_refuse_all(struct why *w)
     sw_list_each_safe(l, &w->queue) fail(sw_list_entry(l, struct request, link), &err);
 }
 
-int why_new(struct why **out, struct uv_loop_s *loop, struct view *view,
-            struct sw_turn_queue *turns, struct sw_err *err)
+struct why *why_new(struct uv_loop_s *loop, struct view *view, struct sw_turn_queue *turns)
 {
-    SW_CLEANUP(sw_free_ptr) struct why *w = sw_calloc(1, sizeof(*w));
+    struct why *w = sw_calloc(1, sizeof(*w));
 
-    if (sw_turn_init(&w->turn, loop, on_turn, w, err) < 0)
-        return err->code;
+    sw_turn_init(&w->turn, loop, on_turn, w);
     sw_turn_share(&w->turn, turns);
     w->view = view;
     sw_list_init(&w->queue);
-    *out = sw_steal(w);
-    return 0;
+    return w;
 }
 
 void why_free(struct why *w)

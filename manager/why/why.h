@@ -18,15 +18,13 @@ struct why; /* opaque */
 
 /**
  * why_new() - create an idle server
- * @out:   returned; release with why_free()
  * @loop:  borrowed
  * @view:  borrowed; observed while a report is being made
  * @turns: borrowed for the call, may be NULL; see turn_queue.h
  *
- * Return: 0; -ENOMEM.
+ * Return: release with why_free()
  */
-int why_new(struct why **out, struct uv_loop_s *loop, struct view *view,
-            struct sw_turn_queue *turns, struct sw_err *err);
+struct why *why_new(struct uv_loop_s *loop, struct view *view, struct sw_turn_queue *turns);
 /** why_free() - answer the waiting requests with status 503, and free @w. NULL is legal. */
 void why_free(struct why *w);
 

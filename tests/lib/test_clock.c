@@ -36,18 +36,15 @@ int64_t __wrap_sw_now_ns(void)
     return TEST_REAL_NS + passed_ns;
 }
 
-int sw_timer_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg), void *arg,
-                  struct sw_err *err)
+void sw_timer_init(struct sw_timer *t, struct uv_loop_s *loop, void (*fire)(void *arg), void *arg)
 {
     (void)loop;
-    (void)err;
     t->handle = calloc(1, sizeof(*t->handle));
     assert_non_null(t->handle);
     t->handle->fire = fire;
     t->handle->arg = arg;
     t->handle->next = timers;
     timers = t->handle;
-    return 0;
 }
 
 void sw_timer_fini(struct sw_timer *t)

@@ -343,11 +343,7 @@ static void on_stats(struct http_request *req, void *arg)
         return;
     }
     w = sw_calloc(1, sizeof(*w));
-    if (sw_timer_init(&w->timer, n->loop, on_tick, w, &err) < 0) {
-        sw_free(w);
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
+    sw_timer_init(&w->timer, n->loop, on_tick, w);
     w->n = n;
     w->req = req;
     w->follow = http_query_bool(req, "stream", true);

@@ -19,16 +19,16 @@ int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json
 {
     size_t n = json_array_size(containers);
     SW_CLEANUP(sw_free_ptr) char **paths = sw_calloc(n + 1, sizeof(*paths));
-    int r;
 
     for (size_t i = 0; i < n; i++) {
         paths[i] = sw_asprintf("%s/containers/%s/upper", a->state_dir,
                                text(json_array_get(containers, i), "Id"));
     }
-    r = sw_sizes_start(out, a->loop, (const char *const *)paths, n, done, arg, err);
+    (void)err;
+    *out = sw_sizes_start(a->loop, (const char *const *)paths, n, done, arg);
     for (size_t i = 0; i < n; i++)
         sw_free(paths[i]);
-    return r;
+    return 0;
 }
 
 void api_sizes_put(const struct agent_api *a, json_t *containers, const uint64_t *bytes)

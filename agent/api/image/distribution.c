@@ -230,15 +230,13 @@ static void on_distribution(struct http_request *req, void *arg)
     struct sw_err err = { 0 };
     int r = image_ref_parse(&q->ref, http_arg(req, "name"), &err);
 
-    if (r == 0) {
-        q->a = arg;
-        r = sw_timer_init(&q->registry_wait, q->a->loop, on_registry_timeout, q, &err);
-    }
     if (r < 0) {
         sw_free(q);
         http_reply_err(req, &err);
         return;
     }
+    q->a = arg;
+    sw_timer_init(&q->registry_wait, q->a->loop, on_registry_timeout, q);
     q->req = req;
     (void)snprintf(q->name, sizeof(q->name), "%s", http_arg(req, "name"));
     if (!may_be_outdated(q) || image_locate_digest(q->a->swarm, q->name, on_digest, q, &err) < 0)

@@ -146,9 +146,8 @@ void read_only_on_events(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     struct feed *f = sw_calloc(1, sizeof(*f));
-    struct sw_err unused;
 
-    (void)sw_timer_init(&f->timer, a->loop, on_timer, f, &unused);
+    sw_timer_init(&f->timer, a->loop, on_timer, f);
     f->log = event_log_new(sw_now_ns);
     f->a = a;
     f->client = req;

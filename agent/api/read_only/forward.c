@@ -42,13 +42,12 @@ static void retry_or_fail(const struct agent_api *a, struct http_request *req, c
 {
     const bool in_time = sw_mono_ns() - http_begun_ns(req) < RETRY_FOR_NS;
     struct retry *r = in_time ? sw_calloc(1, sizeof(*r)) : NULL;
-    struct sw_err ignored;
 
     if (r == NULL) {
         http_reply_error(req, 503, "cannot reach the leader: %s", why);
         return;
     }
-    (void)sw_timer_init(&r->timer, a->loop, on_retry, r, &ignored);
+    sw_timer_init(&r->timer, a->loop, on_retry, r);
     r->req = req;
     sw_timer_start(&r->timer, RETRY_MS);
     http_on_close(req, on_client_gone, r);

@@ -160,7 +160,7 @@ static int start(struct export_job *x, struct sw_err *err)
         return sw_err_errno(err, errno, "open '%s'", x->path);
     if (!http_query_bool(x->req, "pause", false))
         return start_copy(x, err);
-    (void)sw_timer_init(&x->watch, x->a->loop, on_watch, x, err);
+    sw_timer_init(&x->watch, x->a->loop, on_watch, x);
     x->pause = volume_pause_start(x->a, x->name, on_paused, x);
     return 0;
 }

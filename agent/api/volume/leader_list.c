@@ -169,17 +169,16 @@ static void on_deadline(void *arg)
     listing_end(arg, NULL);
 }
 
-static int measure(struct listing *l, const struct agent_api *a, const json_t *volumes,
-                   struct sw_err *err)
+static void measure(struct listing *l, const struct agent_api *a, const json_t *volumes)
 {
     const size_t n = l->reply->n_volumes;
     SW_CLEANUP(sw_free_ptr) const char **paths = sw_calloc(n, sizeof(*paths));
 
     for (size_t i = 0; i < n; i++)
         paths[i] = docker_json_str(json_array_get(volumes, i), "Mountpoint");
-    (void)sw_timer_init(&l->deadline, a->loop, on_deadline, l, err);
+    sw_timer_init(&l->deadline, a->loop, on_deadline, l);
     sw_timer_start(&l->deadline, MEASURE_MS);
-    return sw_sizes_start(&l->sizes, a->loop, paths, n, on_measured, l, err);
+    l->sizes = sw_sizes_start(a->loop, paths, n, on_measured, l);
 }
 
 /* ---- the call -------------------------------------------------------------------------------- */
@@ -203,7 +202,9 @@ static int start(struct listing *l, const struct agent_api *a, const uint8_t *by
     l->reply = pb_new(&swarm__v1__list_volumes_reply__descriptor);
     if (add_volumes(l, a, volumes) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    return asked->sizes && l->reply->n_volumes > 0 ? measure(l, a, volumes, err) : 0;
+    if (asked->sizes && l->reply->n_volumes > 0)
+        measure(l, a, volumes);
+    return 0;
 }
 
 void volume_on_leader_list(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)

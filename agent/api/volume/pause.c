@@ -136,13 +136,12 @@ struct volume_pause *volume_pause_start(const struct agent_api *a, const char *n
                                         void *arg)
 {
     struct volume_pause *p = sw_calloc(1, sizeof(*p));
-    struct sw_err unused;
 
     *p = (struct volume_pause){
         .a = a, .name = name, .deadline_ns = sw_mono_ns() + DEADLINE_NS, .ready = ready, .arg = arg
     };
     sw_list_init(&p->held);
-    (void)sw_timer_init(&p->poll, a->loop, on_poll, p, &unused);
+    sw_timer_init(&p->poll, a->loop, on_poll, p);
     sw_timer_start(&p->poll, 0);
     return p;
 }

@@ -181,14 +181,12 @@ static void on_timer(void *arg)
 
 void ctr_log_forward_start(struct ctr *ctr)
 {
-    struct sw_err err;
-
     if (!sends(ctr))
         return;
     if (ctr->forwarder == NULL) {
         ctr->forwarder = sw_calloc(1, sizeof(*ctr->forwarder));
-        (void)sw_restart_init(&ctr->forwarder->restart, ctr->table->o.loop, &policy, on_timer,
-                              ctr->forwarder, &err);
+        sw_restart_init(&ctr->forwarder->restart, ctr->table->o.loop, &policy, on_timer,
+                        ctr->forwarder);
         ctr->forwarder->ctr = ctr;
         ctr->forwarder->stop = -1;
     }

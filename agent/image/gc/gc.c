@@ -125,11 +125,10 @@ static void on_tick(void *arg)
 struct image_gc *image_gc_new(const struct image_gc_options *o)
 {
     struct image_gc *gc = sw_calloc(1, sizeof(*gc));
-    struct sw_err unused;
 
     gc->o = *o;
     sw_list_init(&gc->runs);
-    (void)sw_timer_init(&gc->tick, o->swarm->loop, on_tick, gc, &unused);
+    sw_timer_init(&gc->tick, o->swarm->loop, on_tick, gc);
     sw_timer_start(&gc->tick, TICK_MS);
     return gc;
 }

@@ -266,9 +266,8 @@ struct image_gc_run *gc_run_start(const struct image_gc_options *o, struct sw_li
 {
     const struct image_store *s = o->swarm->images;
     struct image_gc_run *run = sw_calloc(1, sizeof(*run) + s->n_images * sizeof(struct candidate));
-    struct sw_err unused;
 
-    (void)sw_timer_init(&run->start, o->swarm->loop, ask_next, run, &unused);
+    sw_timer_init(&run->start, o->swarm->loop, ask_next, run);
     sw_list_push_back(runs, &run->link);
     run->o = o;
     run->goal = *goal;

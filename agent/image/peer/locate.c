@@ -190,7 +190,7 @@ void image_locate_and_fetch(const struct image_swarm *s, const char *reference, 
     struct image_ref ref;
     struct sw_err err;
 
-    (void)sw_timer_init(&f->later, s->loop, fetch_failed_later, f, &err);
+    sw_timer_init(&f->later, s->loop, fetch_failed_later, f);
     f->swarm = s;
     f->on_workers = on_workers;
     f->done = done;
@@ -326,9 +326,8 @@ static int ask(const struct image_swarm *s, const char *name, bool digest_only,
     q->done = done;
     q->done_arg = done_arg;
     q->ref = ref;
-    r = sw_timer_init(&q->again, s->loop, on_again, q, err);
-    if (r == 0)
-        r = ask_now(q, err);
+    sw_timer_init(&q->again, s->loop, on_again, q);
+    r = ask_now(q, err);
     if (r < 0) {
         sw_timer_fini(&q->again);
         sw_free(q);

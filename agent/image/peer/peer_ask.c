@@ -201,10 +201,7 @@ int image_ask(struct image_fetcher *f, const struct image_fetch_options *opt,
     q->arg = arg;
     q->ms = opt->stall_ms > 0 ? opt->stall_ms : ASK_MS;
     copy(q, opt);
-    if (sw_timer_init(&q->timer, f->loop, on_time, q, err) < 0) {
-        question_free(q);
-        return sw_err_set(err, -ENOMEM, "ask for an image");
-    }
+    sw_timer_init(&q->timer, f->loop, on_time, q);
     sw_list_push_back(&f->questions, &q->link);
     sw_timer_start(&q->timer, 0);
     return 0;

@@ -92,14 +92,12 @@ static void on_timer(void *arg)
 static struct quota_node *node_new(struct quota *q, uint64_t key)
 {
     struct quota_node *n = sw_calloc(1, sizeof(*n));
-    struct sw_err ignored;
 
     n->q = q;
     n->key = key;
     sw_list_init(&n->waiting);
     sw_list_push_back(&q->nodes, &n->link);
-    if (sw_timer_init(&n->timer, q->loop, on_timer, n, &ignored) < 0)
-        sw_out_of_memory();
+    sw_timer_init(&n->timer, q->loop, on_timer, n);
     sw_map_set(&q->by_key, key, n);
     return n;
 }

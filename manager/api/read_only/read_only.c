@@ -323,8 +323,8 @@ static int call_new(struct http_request *req, const struct route *route, uint64_
     c->outer = req;
     c->quota.is_stream = route->allowed->event_types != NULL;
     c->quota.start = call_start;
-    if (sw_timer_init(&c->timer, route->ro->a->o.loop, on_timer, c, err) < 0 ||
-        quota_enter(route->ro->quota, node, &c->quota, err) < 0) {
+    sw_timer_init(&c->timer, route->ro->a->o.loop, on_timer, c);
+    if (quota_enter(route->ro->quota, node, &c->quota, err) < 0) {
         sw_timer_fini(&c->timer);
         sw_free(c);
         return err->code;

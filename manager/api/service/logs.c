@@ -570,17 +570,13 @@ void api_logs_fini(struct api *a)
 static struct merge *merge_new(struct api *a)
 {
     struct merge *m = sw_calloc(1, sizeof(*m));
-    struct sw_err err;
 
     m->a = a;
     sw_list_init(&m->link);
     sw_list_init(&m->sources);
-    if (sw_turn_init(&m->turn, a->o.loop, on_turn, m, &err) < 0 ||
-        sw_timer_init(&m->patience, a->o.loop, on_patience, m, &err) < 0 ||
-        sw_timer_init(&m->resume, a->o.loop, on_resume, m, &err) < 0) {
-        merge_free(m);
-        return NULL;
-    }
+    sw_turn_init(&m->turn, a->o.loop, on_turn, m);
+    sw_timer_init(&m->patience, a->o.loop, on_patience, m);
+    sw_timer_init(&m->resume, a->o.loop, on_resume, m);
     return m;
 }
 

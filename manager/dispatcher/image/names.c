@@ -322,15 +322,11 @@ void names_lead(struct names *all, bool leading)
     write_soon(all, 0);
 }
 
-int names_new(struct names **out, struct uv_loop_s *loop, struct view *view,
-              struct proposer *proposer, struct sw_err *err)
+struct names *names_new(struct uv_loop_s *loop, struct view *view, struct proposer *proposer)
 {
     struct names *all = sw_calloc(1, sizeof(*all));
 
-    if (sw_timer_init(&all->timer, loop, on_timer, all, err) < 0) {
-        sw_free(all);
-        return sw_err_set(err, -ENOMEM, "create the table of image names");
-    }
+    sw_timer_init(&all->timer, loop, on_timer, all);
     all->view = view;
     all->proposer = proposer;
     sw_list_init(&all->report);
@@ -338,8 +334,7 @@ int names_new(struct names **out, struct uv_loop_s *loop, struct view *view,
     all->observer =
         (struct view_observer){ .on_change = on_change, .on_reset = on_reset, .arg = all };
     view_observe(view, &all->observer);
-    *out = all;
-    return 0;
+    return all;
 }
 
 void names_free(struct names *all)

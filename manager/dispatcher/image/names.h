@@ -25,9 +25,8 @@ struct names; /* opaque */
 
 extern const struct level_feature names_feature;
 
-/** names_new() - all arguments are borrowed. Return: 0; -ENOMEM. */
-int names_new(struct names **out, struct uv_loop_s *loop, struct view *view,
-              struct proposer *proposer, struct sw_err *err);
+/** names_new() - all arguments are borrowed. */
+struct names *names_new(struct uv_loop_s *loop, struct view *view, struct proposer *proposer);
 void names_free(struct names *all);
 /** names_lead() - this manager has gained or lost the leadership. */
 void names_lead(struct names *all, bool leading);

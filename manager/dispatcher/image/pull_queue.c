@@ -263,20 +263,16 @@ void pull_queue_free(struct pull_queue *all)
     sw_free(all);
 }
 
-int pull_queue_new(struct pull_queue **out, struct uv_loop_s *loop, struct view *view,
-                   const struct dispatcher *d, struct sw_err *err)
+struct pull_queue *pull_queue_new(struct uv_loop_s *loop, struct view *view,
+                                  const struct dispatcher *d)
 {
     struct pull_queue *all = sw_calloc(1, sizeof(*all));
 
-    if (sw_timer_init(&all->later, loop, on_later, all, err) < 0) {
-        sw_free(all);
-        return sw_err_set(err, -ENOMEM, "start the manager");
-    }
+    sw_timer_init(&all->later, loop, on_later, all);
     all->view = view;
     all->dispatcher = d;
     sw_list_init(&all->wanted);
     all->observer = (struct view_observer){ .on_change = on_change, .arg = all };
     view_observe(view, &all->observer);
-    *out = all;
-    return 0;
+    return all;
 }

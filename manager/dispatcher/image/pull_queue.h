@@ -20,10 +20,9 @@
 
 struct pull_queue; /* opaque */
 
-/** pull_queue_new() - all arguments are borrowed; @d knows which nodes have an image.
- * Return: 0; -ENOMEM. */
-int pull_queue_new(struct pull_queue **out, struct uv_loop_s *loop, struct view *view,
-                   const struct dispatcher *d, struct sw_err *err);
+/** pull_queue_new() - all arguments are borrowed; @d knows which nodes have an image. */
+struct pull_queue *pull_queue_new(struct uv_loop_s *loop, struct view *view,
+                                  const struct dispatcher *d);
 /** pull_queue_free() - call it after the server that owns the streams has been freed. */
 void pull_queue_free(struct pull_queue *all);
 

@@ -173,12 +173,12 @@ void image_relay_open(struct uv_loop_s *loop, struct dispatcher *d, struct sw_rp
     struct relay *r = has_room(s) ? sw_calloc(1, sizeof(*r)) : NULL;
     struct sw_err err;
 
-    if (r == NULL || sw_timer_init(&r->idle, loop, on_idle, r, &err) < 0) {
-        sw_free(r);
+    if (r == NULL) {
         (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the leader cannot relay any more images now");
         sw_rpc_stream_fail(s, &err);
         return;
     }
+    sw_timer_init(&r->idle, loop, on_idle, r);
     r->d = d;
     r->method = method;
     r->requester = s;

@@ -349,8 +349,7 @@ static int setup(void **state)
     images.unpack_path = SWARM_UNPACK;
     if (image_store_open(&f->images, &f->loop, &images, &f->err) < 0)
         return -1;
-    if (sw_timer_init(&f->peers, &f->loop, on_peers_answer, f, &f->err) < 0)
-        return -1;
+    sw_timer_init(&f->peers, &f->loop, on_peers_answer, f);
     f->api = (struct agent_api){ .loop = &f->loop,
                                  .version = "0.1.0",
                                  .hostname = "node1",

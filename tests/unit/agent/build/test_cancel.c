@@ -45,7 +45,7 @@ static void start(struct fixture *f)
         .loop = &f->loop, .images = f->images, .dir = f->dir, .fetch_image = fetch, .arg = f
     };
 
-    assert_int_equal(builds_new(&f->all, &o, &f->err), 0);
+    f->all = builds_new(&o);
 }
 
 static int setup(void **state)

@@ -260,7 +260,7 @@ static int setup(void **state)
 
     assert_int_equal(sw_crypto_init(&f->err), 0);
     assert_int_equal(uv_loop_init(&f->loop), 0);
-    assert_int_equal(sw_timer_init(&f->tick, &f->loop, on_tick, f, &f->err), 0);
+    sw_timer_init(&f->tick, &f->loop, on_tick, f);
     on_tick(f);
     for (size_t i = 0; i < 2; i++) {
         nodes[i]->f = f;

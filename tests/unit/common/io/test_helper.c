@@ -164,7 +164,7 @@ static void restart_delay_doubles_until_the_helper_has_run_long_enough(void **st
     struct sw_restart r;
 
     (void)state;
-    assert_int_equal(sw_restart_init(&r, &t.loop, &policy, NULL, NULL, &t.err), 0);
+    sw_restart_init(&r, &t.loop, &policy, NULL, NULL);
     assert_in_range(sw_restart_later(&r), 5000, 9999);
     assert_true(sw_timer_is_running(&r.timer));
     sw_restart_started(&r);

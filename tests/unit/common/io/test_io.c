@@ -71,7 +71,7 @@ static void a_timer_fires_once_for_each_start(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(sw_timer_init(&f->timer, &f->loop, on_fire, f, &f->err), 0);
+    sw_timer_init(&f->timer, &f->loop, on_fire, f);
     assert_false(sw_timer_is_running(&f->timer));
     f->again = 2;
     sw_timer_start(&f->timer, 1);
@@ -85,7 +85,7 @@ static void a_stopped_timer_is_silent_and_a_restart_replaces(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(sw_timer_init(&f->timer, &f->loop, on_fire, f, &f->err), 0);
+    sw_timer_init(&f->timer, &f->loop, on_fire, f);
     sw_timer_start(&f->timer, 1);
     sw_timer_stop(&f->timer);
     (void)uv_run(&f->loop, UV_RUN_DEFAULT);
@@ -100,7 +100,7 @@ static void a_timer_may_end_inside_its_callback(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(sw_timer_init(&f->timer, &f->loop, on_fire, f, &f->err), 0);
+    sw_timer_init(&f->timer, &f->loop, on_fire, f);
     f->end_inside = true;
     sw_timer_start(&f->timer, 0);
     (void)uv_run(&f->loop, UV_RUN_DEFAULT);
@@ -113,7 +113,7 @@ static void an_unreferenced_timer_does_not_hold_the_loop(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(sw_timer_init(&f->timer, &f->loop, on_fire, f, &f->err), 0);
+    sw_timer_init(&f->timer, &f->loop, on_fire, f);
     sw_timer_start(&f->timer, 3600000);
     sw_timer_unref(&f->timer);
     (void)uv_run(&f->loop, UV_RUN_DEFAULT); /* returns at once */
@@ -135,7 +135,7 @@ static void a_turn_runs_later_and_once(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(sw_turn_init(&f->turn, &f->loop, on_run, f, &f->err), 0);
+    sw_turn_init(&f->turn, &f->loop, on_run, f);
     sw_turn_ask(&f->turn);
     sw_turn_ask(&f->turn);
     assert_int_equal(f->ran, 0);
@@ -147,7 +147,7 @@ static void a_turn_that_asks_again_lets_others_run_in_between(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(sw_turn_init(&f->turn, &f->loop, on_run, f, &f->err), 0);
+    sw_turn_init(&f->turn, &f->loop, on_run, f);
     f->again = 1000000;
     sw_turn_ask(&f->turn);
     (void)uv_run(&f->loop, UV_RUN_NOWAIT);

@@ -43,15 +43,13 @@ static void turns(unsigned n)
 /* The jobs A and B share the queue, and c does not. */
 static int setup(void **state)
 {
-    struct sw_err err;
-
     (void)state;
     memset(trace, 0, sizeof(trace));
     assert_int_equal(uv_loop_init(&loop), 0);
-    assert_int_equal(sw_turn_queue_new(&queue, &loop, &err), 0);
+    queue = sw_turn_queue_new(&loop);
     for (unsigned i = 0; i < 3; i++) {
         jobs[i] = (struct job){ .name = "ABc"[i] };
-        assert_int_equal(sw_turn_init(&jobs[i].turn, &loop, run, &jobs[i], &err), 0);
+        sw_turn_init(&jobs[i].turn, &loop, run, &jobs[i]);
         sw_turn_share(&jobs[i].turn, i < 2 ? queue : NULL);
     }
     sw_turn_queue_free(queue);

@@ -359,7 +359,7 @@ static const char *run_with_file(const char *dir, uint64_t raft_id)
 
     restart_manager(60);
     uv_loop_init(&loop);
-    assert_int_equal(history_file_open(&file, &loop, feed, &storage, &err), 0);
+    file = history_file_open(&loop, feed, &storage);
     found = changes();
     deploy(0);
     history_file_close(file);

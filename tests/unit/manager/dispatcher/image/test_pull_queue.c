@@ -104,7 +104,7 @@ static int setup(void **state)
         dispatcher_new(&f.d, &(struct dispatcher_options){ .loop = &f.loop, .view = f.m.view },
                        &err),
         0);
-    assert_int_equal(pull_queue_new(&f.pull_queue, &f.loop, f.m.view, f.d, &err), 0);
+    f.pull_queue = pull_queue_new(&f.loop, f.m.view, f.d);
     f.method = (struct sw_rpc_method){
         .method = METHOD, .name = "turn", .allow = SW_RPC_WORKER, .on_open = on_open, .arg = &f
     };
