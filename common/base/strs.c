@@ -1,22 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/base/strs.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 
 void sw_strs_take(struct sw_strs *l, char *s)
 {
-    if (s == NULL) {
-        l->failed = true;
-        return;
-    }
     if (l->n + 1 >= l->cap) {
         l->cap = l->cap > 0 ? 2 * l->cap : 8;
         l->v = sw_realloc(l->v, l->cap * sizeof(*l->v));
     }
-    l->v[l->n++] = s;
+    l->v[l->n++] = sw_allocated(s);
     l->v[l->n] = NULL;
 }
 
@@ -30,25 +25,19 @@ void sw_strs_add_n(struct sw_strs *l, const char *s, size_t n)
     sw_strs_take(l, sw_strndup(s, n));
 }
 
-int sw_strs_insert(struct sw_strs *l, const char *s)
+void sw_strs_insert(struct sw_strs *l, const char *s)
 {
-    bool failed = l->failed;
     size_t at = 0;
     char *copy;
 
     while (at < l->n && strcmp(l->v[at], s) < 0)
         at++;
     if (at < l->n && strcmp(l->v[at], s) == 0)
-        return 0;
+        return;
     sw_strs_add(l, s);
-    if (l->failed) {
-        l->failed = failed;
-        return -ENOMEM;
-    }
     copy = l->v[l->n - 1];
     memmove(&l->v[at + 1], &l->v[at], (l->n - 1 - at) * sizeof(*l->v));
     l->v[at] = copy;
-    return 0;
 }
 
 void sw_strs_remove(struct sw_strs *l, size_t i)
@@ -78,9 +67,4 @@ void sw_strs_fini(struct sw_strs *l)
         sw_free(l->v[i]);
     sw_free(l->v);
     *l = (struct sw_strs){ 0 };
-}
-
-bool sw_strs_failed(const struct sw_strs *l)
-{
-    return l->failed;
 }

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * strs.h - a growable list of strings.
- *
- * Errors are sticky, as in buf.h: after a failed allocation, further appends do nothing and
- * sw_strs_failed() returns true. */
+ * strs.h - a growable list of strings. A failed allocation ends the process. */
 #ifndef SWARM_COMMON_BASE_STRS_H
 #define SWARM_COMMON_BASE_STRS_H
 
@@ -13,18 +10,16 @@ struct sw_strs { /* {0} is the empty list */
     char **v;    /* each from sw_malloc(); NULL-terminated unless the list is empty */
     size_t n;
     size_t cap;
-    bool failed;
 };
 
 /** sw_strs_add() - append a copy of @s. */
 void sw_strs_add(struct sw_strs *l, const char *s);
 /** sw_strs_add_n() - append a copy of @n bytes of @s. */
 void sw_strs_add_n(struct sw_strs *l, const char *s, size_t n);
-/** sw_strs_take() - append @s, which is owned even on failure. NULL marks the list as failed. */
+/** sw_strs_take() - append @s, which is owned. NULL counts as a failed allocation. */
 void sw_strs_take(struct sw_strs *l, char *s);
-/** sw_strs_insert() - add a copy of @s to a sorted list, unless it is there already. A failure is
- * not sticky, so this suits long-lived lists. Return: 0; -ENOMEM. */
-int sw_strs_insert(struct sw_strs *l, const char *s);
+/** sw_strs_insert() - add a copy of @s to a sorted list, unless it is there already. */
+void sw_strs_insert(struct sw_strs *l, const char *s);
 /** sw_strs_remove() - free the string at the index @i and close the gap. */
 void sw_strs_remove(struct sw_strs *l, size_t i);
 /** sw_strs_index() - the index of the first string that equals @s; @l->n if there is none. */
@@ -32,7 +27,5 @@ size_t sw_strs_index(const struct sw_strs *l, const char *s);
 bool sw_strs_has(const struct sw_strs *l, const char *s);
 /** sw_strs_fini() - free the strings and reset the list to {0}. Usable with SW_CLEANUP(). */
 void sw_strs_fini(struct sw_strs *l);
-/** sw_strs_failed() - true if an append ran out of memory. */
-bool sw_strs_failed(const struct sw_strs *l);
 
 #endif

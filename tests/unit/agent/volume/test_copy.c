@@ -163,7 +163,7 @@ static void describe_xattrs(const char *path, struct sw_buf *out)
 
     for (const char *name = list; name < list + SW_MAX(len, 0); name += strlen(name) + 1) {
         if (strcmp(name, "security.selinux") != 0)
-            assert_int_equal(sw_strs_insert(&sorted, name), 0);
+            sw_strs_insert(&sorted, name);
     }
     for (size_t i = 0; i < sorted.n; i++) {
         len = lgetxattr(path, sorted.v[i], value, sizeof(value));
