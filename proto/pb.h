@@ -25,13 +25,16 @@ extern ProtobufCAllocator pb_allocator;
  * pb_unpack() - decode a message
  * @out: returned, release with pb_free()
  *
- * Return: 0; SW_E_PROTOCOL when the bytes are no such message (or memory is gone: protobuf-c does
- * not tell the two apart).
+ * The decoded message may use 64 MiB plus 16 times @len.
+ *
+ * Return: 0; SW_E_PROTOCOL when the bytes are no such message, exceed that limit, or memory
+ * runs out.
  */
 int pb_unpack(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
               struct sw_err *err);
 /** pb_unpack_exact() - like pb_unpack(), but report an allocation failure as -ENOMEM. Use it where
- * malformed input is skipped and running out of memory must not be. */
+ * malformed input is skipped and running out of memory must not be. It is exempt from the
+ * decoding limit. */
 int pb_unpack_exact(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
                     struct sw_err *err);
 /** pb_pack() - append the encoding to @out. Return: 0 or -ENOMEM. */
