@@ -8,6 +8,7 @@
 
 #include "agent/registry/helper_setup.h"
 #include "common/base/alloc.h"
+#include "common/base/json_limit.h"
 #include "common/base/macro.h"
 #include "common/io/work.h"
 #include "common/json/member.h"
@@ -116,17 +117,21 @@ int registry_login(struct registry_query **out, const struct registry_settings *
                    struct uv_loop_s *loop, const char *auth, registry_answer *done, void *arg,
                    struct sw_err *err)
 {
-    struct registry_query *a = sw_calloc(1, sizeof(*a));
-    json_t *who = json_loads(auth, 0, NULL);
-    const char *server = docker_json_str(who, "serveraddress");
+    struct registry_query *a;
+    json_t *who;
+    const char *server;
     char host[IMAGE_NAME_MAX + 1];
     int r;
 
+    if (sw_json_check_size(auth, strlen(auth), "the request", err) < 0)
+        return err->code;
+    who = json_loads(auth, 0, NULL);
     if (!json_is_object(who)) {
-        sw_free(a);
         json_decref(who);
         return sw_err_set(err, SW_E_INVALID, "credentials are expected");
     }
+    a = sw_calloc(1, sizeof(*a));
+    server = docker_json_str(who, "serveraddress");
     setup_host(server != NULL ? server : "", host);
     a->run = login_run;
     a->done = done;
