@@ -317,7 +317,14 @@ static int find_base(struct stage_work *w, struct sw_err *err)
     if (has_own && platform_parse(&platform, st->platform, err) < 0)
         return err->code;
     if (named == NULL && st->parent != STAGE_NONE) {
-        from_stage(w, &w->b->works[st->parent]);
+        const struct stage_work *parent = &w->b->works[st->parent];
+
+        w->b->stages.expanded.line = st->line;
+        for (size_t i = 0; i < parent->args.n; i++) {
+            if (expand_count(&w->b->stages.expanded, strlen(parent->args.v[i]), err) < 0)
+                return err->code;
+        }
+        from_stage(w, parent);
         return 0;
     }
     if (named != NULL ? *named == '\0' : strcasecmp(st->base, "scratch") == 0)

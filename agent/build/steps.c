@@ -111,7 +111,7 @@ void build_variables(const struct stage_work *w, struct sw_strs *out)
 static int expand_step(struct stage_work *w, const struct instruction *in, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
-    const struct expand x = { &env, w->b->file.escape, 0 };
+    const struct expand x = { &env, w->b->file.escape, 0, &w->b->stages.expanded };
 
     instruction_fini(&w->in);
     if (w->at > w->n_triggers && in->line == 0) { /* from --label, which is literal */
@@ -125,10 +125,11 @@ static int expand_step(struct stage_work *w, const struct instruction *in, struc
 /* ---- metadata instructions ------------------------------------------------------------------- */
 
 /* In the classic builder, the platform arguments are not defined. */
-static void take_args(struct stage_work *w)
+static int take_args(struct stage_work *w, struct sw_err *err)
 {
     const struct build *b = w->b;
 
+    w->b->stages.expanded.line = w->in.line;
     for (size_t i = 0; i < w->in.args.n; i++) {
         char *pair = args_value(w->in.args.v[i], &b->o.args, &b->stages.args);
 
@@ -137,8 +138,11 @@ static void take_args(struct stage_work *w)
         if (pair != NULL) {
             cache_key_add(w->key, pair);
             sw_strs_take(&w->args, pair);
+            if (expand_count(&w->b->stages.expanded, strlen(pair), err) < 0)
+                return err->code;
         }
     }
+    return 0;
 }
 
 /* Limits the total size of metadata; expand.c limits only single words. A NULL @text means that its
@@ -166,7 +170,7 @@ static int configure(struct stage_work *w, struct sw_err *err)
     if (r == 0 && w->in.kind == INSTRUCTION_STOPSIGNAL && sw_signal(w->in.args.v[0]) == 0)
         r = sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", w->in.args.v[0]);
     if (r == 0 && w->in.kind == INSTRUCTION_ARG)
-        take_args(w);
+        r = take_args(w, err);
     if (r == 0 && add_instruction_to_key(w, &w->in) < 0)
         r = config_invalid(err);
     if (r == 0)

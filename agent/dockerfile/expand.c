@@ -15,7 +15,8 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 
-#define DEPTH_MAX 32 /* nesting limit for ${a:-${b:-...}} */
+#define DEPTH_MAX     32 /* nesting limit for ${a:-${b:-...}} */
+#define WORD_OVERHEAD 48 /* bytes that a list needs for each word */
 
 struct cut { /* word-splitting state of the outermost scan() */
     struct sw_strs *out;
@@ -302,6 +303,17 @@ static int scan(struct scan *c, char stop, struct sw_buf *out, struct cut *cut, 
     return 0;
 }
 
+int expand_count(struct expand_total *total, size_t bytes, struct sw_err *err)
+{
+    if (total == NULL)
+        return 0;
+    total->bytes += bytes;
+    if (total->bytes <= EXPAND_TOTAL_MAX)
+        return 0;
+    return sw_err_set(err, SW_E_INVALID, "the Dockerfile expands to more than %zu MiB at line %u",
+                      EXPAND_TOTAL_MAX >> 20, total->line);
+}
+
 static int run(const struct expand *x, const char *s, struct sw_buf *out, struct cut *cut,
                struct sw_err *err)
 {
@@ -312,7 +324,7 @@ static int run(const struct expand *x, const char *s, struct sw_buf *out, struct
         return sw_err_wrap(err, "failed to process \"%.200s\"", s);
     if (sw_buf_failed(out))
         return sw_err_set(err, -ENOMEM, "read a Dockerfile");
-    return 0;
+    return expand_count(x->total, out->len, err);
 }
 
 int expand_word(const struct expand *x, const char *s, char **out, struct sw_err *err)
@@ -330,6 +342,7 @@ int expand_words(const struct expand *x, const char *s, struct sw_strs *out, str
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct cut cut = { out, SW_BUF_INIT, false };
+    const size_t before = out->n;
     int r = run(x, s, &text, &cut, err);
 
     if (r == 0) {
@@ -338,5 +351,5 @@ int expand_words(const struct expand *x, const char *s, struct sw_strs *out, str
             r = sw_err_set(err, -ENOMEM, "read a Dockerfile");
     }
     sw_buf_fini(&cut.word);
-    return r;
+    return r < 0 ? r : expand_count(x->total, (out->n - before) * WORD_OVERHEAD, err);
 }

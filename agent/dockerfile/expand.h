@@ -17,11 +17,23 @@ enum expand_flags {
     EXPAND_IGNORE_QUOTES = 4 /* quotes are ordinary characters, as in a here-document */
 };
 
+#define EXPAND_TOTAL_MAX ((size_t)128 << 20) /* bytes for all expansions of one Dockerfile */
+
+struct expand_total {
+    size_t bytes;
+    unsigned line; /* of the current instruction, for the error message */
+};
+
 struct expand {
     const struct sw_strs *env; /* "NAME=value"; the last entry for a name wins; borrowed */
     char escape;               /* the Dockerfile's escape character */
     unsigned flags;
+    struct expand_total *total; /* counts each result; NULL for no limit */
 };
+
+/** expand_count() - add @bytes to @total, which may be NULL.
+ * Return: 0; SW_E_INVALID if it exceeds EXPAND_TOTAL_MAX. */
+int expand_count(struct expand_total *total, size_t bytes, struct sw_err *err);
 
 /** expand_word() - expand @s into a single word. Release @out with sw_free().
  * Return: 0; SW_E_INVALID; -ENOMEM. */

@@ -44,8 +44,9 @@ static int take_args(const struct instruction *in, char escape, const struct sw_
                      struct stages *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
-    const struct expand x = { &env, escape, 0 };
+    const struct expand x = { &env, escape, 0, &s->expanded };
 
+    s->expanded.line = in->line;
     add_all(&env, &s->platform);
     add_all(&env, &s->args);
     for (size_t i = 0; i < in->args.n; i++) {
@@ -59,6 +60,8 @@ static int take_args(const struct instruction *in, char escape, const struct sw_
         if (pair != NULL) {
             sw_strs_add(&env, pair);
             sw_strs_take(&s->args, pair);
+            if (strcmp(pair, word) != 0 && expand_count(&s->expanded, strlen(pair), err) < 0)
+                return err->code;
         }
     }
     return 0;
@@ -126,11 +129,12 @@ static int begin_stage(const struct dockerfile *file, size_t at, struct stages *
 {
     const struct instruction *in = &file->v[at];
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
-    const struct expand x = { &env, file->escape, 0 };
+    const struct expand x = { &env, file->escape, 0, &s->expanded };
     const char *platform = instruction_flag(in, "platform");
     struct stage *st = &s->v[s->n++];
     int r;
 
+    s->expanded.line = in->line;
     add_all(&env, &s->platform);
     add_all(&env, &s->args);
     *st = (struct stage){ .parent = STAGE_NONE, .first = at + 1, .end = at + 1, .line = in->line };

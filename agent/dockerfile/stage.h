@@ -4,6 +4,7 @@
 #define SWARM_AGENT_DOCKERFILE_STAGE_H
 
 #include "agent/dockerfile/dockerfile.h"
+#include "agent/dockerfile/expand.h"
 
 #define STAGE_NONE SIZE_MAX
 #define STAGES_MAX 2000u /* name lookup is quadratic in the number of stages */
@@ -28,6 +29,7 @@ struct stages {
     /* TARGETPLATFORM and the like: always visible to FROM, within a stage only after an ARG */
     struct sw_strs platform;
     const struct sw_strs *contexts;
+    struct expand_total expanded; /* the build adds its instructions to it */
 };
 
 /**

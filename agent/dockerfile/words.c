@@ -70,6 +70,7 @@ static int expand_documents(const struct instruction *in, const struct expand *x
     if (words) {
         text.env = x->env;
         text.escape = x->escape;
+        text.total = x->total;
     }
     if (in->n_docs == 0)
         return 0;
@@ -116,6 +117,8 @@ static int rewrite(const struct instruction *in, const struct expand *x, struct 
 int instruction_expand(const struct instruction *in, const struct expand *x,
                        struct instruction *out, struct sw_err *err)
 {
+    if (x->total != NULL)
+        x->total->line = in->line;
     return rewrite(in, x, out, err);
 }
 

@@ -22,11 +22,11 @@ static void env_of(const json_t *image, struct sw_strs *out)
 }
 
 static int apply(json_t *image, const struct instruction *written, char escape, bool *cmd_set,
-                 struct sw_err *err)
+                 struct expand_total *total, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
     SW_CLEANUP(instruction_fini) struct instruction expanded = { 0 };
-    const struct expand x = { &env, escape, 0 };
+    const struct expand x = { &env, escape, 0, total };
     int r = instruction_check(written, err);
 
     if (r == 0)
@@ -62,11 +62,12 @@ int changes_apply(json_t *config, const char *const *changes, size_t n, struct s
 {
     SW_CLEANUP(dockerfile_fini) struct dockerfile file = { 0 };
     json_t *image = json_pack("{s:O}", "config", config);
+    struct expand_total total = { 0 };
     bool cmd_set = false;
     int r = read_changes(changes, n, &file, err);
 
     for (size_t i = 0; r == 0 && i < file.n; i++)
-        r = apply(image, &file.v[i], file.escape, &cmd_set, err);
+        r = apply(image, &file.v[i], file.escape, &cmd_set, &total, err);
     /* config_change() replaces the object */
     if (r == 0 && json_object_get(image, "config") != config) {
         (void)json_object_clear(config);

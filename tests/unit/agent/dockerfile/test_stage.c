@@ -130,6 +130,20 @@ static void named_contexts_override_stages_and_images(void **state)
     assert_true(stages.v[1].needed && !stages.v[0].needed);
 }
 
+static void total_expansion_is_limited(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    (void)state;
+    sw_buf_printf(&text, "ARG A=%032768d\nARG B=$A$A$A$A$A$A$A$A\n", 0);
+    for (int i = 0; i < 127; i++)
+        sw_buf_puts(&text, "FROM $B$B$B$B\n"); /* 1 MiB */
+    assert_int_equal(plan(sw_buf_str(&text), NULL), 0);
+    sw_buf_puts(&text, "FROM $B$B$B$B\n");
+    assert_int_equal(plan(sw_buf_str(&text), NULL), SW_E_INVALID);
+    assert_non_null(strstr(err.msg, "expands to more than 128 MiB at line 130"));
+}
+
 static int teardown(void **state)
 {
     (void)state;
@@ -145,6 +159,7 @@ int main(void)
         cmocka_unit_test(only_dependencies_of_the_target_are_needed),
         cmocka_unit_test(stage_needed_later_brings_its_dependencies),
         cmocka_unit_test(number_of_stages_is_limited),
+        cmocka_unit_test(total_expansion_is_limited),
         cmocka_unit_test(named_contexts_override_stages_and_images),
     };
 
