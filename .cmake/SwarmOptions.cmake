@@ -10,6 +10,19 @@ endif()
 string(REPLACE "-DNDEBUG" "" CMAKE_C_FLAGS_RELEASE "${CMAKE_C_FLAGS_RELEASE}")
 string(REPLACE "-DNDEBUG" "" CMAKE_C_FLAGS_RELWITHDEBINFO "${CMAKE_C_FLAGS_RELWITHDEBINFO}")
 
+# -DSWARM_QUICKSTART=ON compiles without optimization or debug information, in a third of the time. It is not cached, so
+# that the next run of cmake optimizes again. The file "unoptimized" marks such a build for other scripts.
+set(swarm_quickstart ${SWARM_QUICKSTART})
+unset(SWARM_QUICKSTART CACHE)
+if(swarm_quickstart)
+    set(CMAKE_BUILD_TYPE Debug)
+    set(CMAKE_C_FLAGS_DEBUG "-O0 -w")
+    file(TOUCH ${CMAKE_BINARY_DIR}/unoptimized)
+    install(CODE "message(WARNING \"The quickstart's programs are not optimized: run cmake and ninja again.\")")
+else()
+    file(REMOVE ${CMAKE_BINARY_DIR}/unoptimized)
+endif()
+
 option(SWARM_WERROR "treat warnings as errors" OFF)
 set(SWARM_SANITIZE "" CACHE STRING "address,undefined | thread | memory")
 
@@ -60,10 +73,12 @@ set(SWARM_SMALL $<$<CONFIG:RelWithDebInfo,Release>:-Os>)
 
 # assert() embeds file names in the programs. Make them relative to the source tree, wherever that is. With
 # CCACHE_BASEDIR, ccache rewrites the paths itself and can also share results between clones. With -g that also needs
-# CCACHE_NOHASHDIR, at the price that debug information may name the directory of another clone.
+# CCACHE_NOHASHDIR, at the price that debug information may name the directory of another clone. CCACHE_DEPEND saves
+# a run of the preprocessor for each miss.
 find_program(SWARM_CCACHE ccache)
-if(SWARM_CCACHE)
-    set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${SWARM_CCACHE})
+if(SWARM_CCACHE AND NOT swarm_quickstart)
+    set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+                                  ${SWARM_CCACHE})
 else()
     add_compile_options(-fmacro-prefix-map=${CMAKE_BINARY_DIR}/= -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 endif()
