@@ -11,10 +11,9 @@ import pytest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../integration"))
-from third_party import from_npm, node  # noqa: E402
+from third_party import node, node_clients  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
-LIBRARY = "@grpc/grpc-js@1.14.7"
 FILES = {"Dockerfile": "FROM busybox:1\nCOPY a.txt /\nRUN cat /a.txt\n", "a.txt": "hello\n"}
 
 
@@ -28,7 +27,7 @@ def lab():
 @pytest.fixture(scope="module")
 def library():
     """The node_modules directory with the gRPC library, installed once per build directory."""
-    return from_npm("grpc-js", LIBRARY)
+    return node_clients()
 
 
 class Client:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finds the third-party clients that tests use, or installs them into the build directory from conda-forge and npm.
 
-A client that is missing and cannot be installed fails the tests that need it."""
+A client that cannot be installed fails the tests that need it. Without micromamba they are skipped, unless
+SWARM_REQUIRE_CLIENTS is set."""
 import fcntl
 import json
 import os
@@ -17,10 +18,12 @@ BUILD = os.path.dirname(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin
 CACHE = os.path.join(BUILD, "clients")  # contains "bin" once the installation is complete
 PLUGINS = ["/usr/local/lib/docker/cli-plugins", "/usr/local/libexec/docker/cli-plugins",
            "/usr/lib/docker/cli-plugins", "/usr/libexec/docker/cli-plugins"]
-PACKAGES = {"docker": "docker-cli", "docker-buildx": "docker-buildx", "docker-compose": "docker-compose"}
+PACKAGES = {"docker": "docker-cli=29.5.2", "docker-buildx": "docker-buildx=0.34.1",
+            "docker-compose": "docker-compose=5.5.1"}
 OLDEST_PLUGINS = {"docker-buildx": (0, 19), "docker-compose": (2, 40)}
 # conda-forge's buildx reports no version, and later versions of compose refuse to use bake with it.
-TOOLS = ("act=0.2.87", "traefik=3", "docker-compose=2.40.1")
+TOOLS = ("act=0.2.87", "traefik=3.7.1", "docker-compose=2.40.1")
+NODE = "nodejs=20.20.2"
 NODE_MAJOR = 20  # Testcontainers needs it; Debian 12 has Node.js 18
 FAILED_INSTALLS: dict[str, str] = {}  # the error by directory name, so that only one test waits for a timeout
 
@@ -115,6 +118,8 @@ def installed(name, command, env=None):
 
 def from_conda(name, *packages):
     """Installs packages from conda-forge and returns the directory with their programs."""
+    if not (shutil.which("micromamba") or os.environ.get("SWARM_REQUIRE_CLIENTS") or os.path.exists(f"{BUILD}/{name}")):
+        pytest.skip(f"needs micromamba to install {', '.join(packages)}")
     return installed(name, lambda new: ["micromamba", "create", "-y", "-p", new, "-c", "conda-forge",
                                         *packages]) + "/bin"
 
@@ -125,14 +130,7 @@ def node():
         version = said(path, "--version").removeprefix("v").split(".")[0]
         return version.isdigit() and int(version) >= NODE_MAJOR and os.path.exists(os.path.dirname(path) + "/npm")
 
-    return find("node", is_right) or from_conda("nodejs", f"nodejs={NODE_MAJOR}") + "/node"
-
-
-def from_npm(name, *packages):
-    """Installs packages from npm and returns their node_modules directory."""
-    env = dict(os.environ, PATH=os.path.dirname(node()) + os.pathsep + os.environ["PATH"])
-    return installed(name, lambda new: ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix",
-                                        new, *packages], env) + "/node_modules"
+    return find("node", is_right) or from_conda("nodejs", NODE) + "/node"
 
 
 def tool(name):
@@ -141,7 +139,14 @@ def tool(name):
 
 
 def node_clients():
-    return from_npm("node-clients", "testcontainers@11.14.0", "dockerode@4.0.12")
+    """Installs the packages of npm/package-lock.json and returns their node_modules directory."""
+    env = dict(os.environ, PATH=os.path.dirname(node()) + os.pathsep + os.environ["PATH"])
+
+    def command(new):
+        shutil.copytree(os.path.join(TOP, "tests/compat/npm"), new)
+        return ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier", "--prefix", new]
+
+    return installed("npm-clients", command, env) + "/node_modules"
 
 
 def debian_root() -> str:
