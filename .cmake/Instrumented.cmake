@@ -1,9 +1,9 @@
 # The settings of build-asan, for "cmake -C". One build serves the sanitizer tests and the fuzzers, and shows that
-# clang accepts the tree. Compiling and linking it is the largest part of a first test run, hence -O1, line tables
+# clang accepts the tree. Compiling and linking it is the largest part of a first test run, hence -O0, line tables
 # only, and mold.
 set(CMAKE_C_COMPILER clang CACHE STRING "" FORCE)
 set(CMAKE_BUILD_TYPE Debug CACHE STRING "" FORCE)
-set(CMAKE_C_FLAGS_DEBUG "-O1 -gline-tables-only" CACHE STRING "" FORCE)
+set(CMAKE_C_FLAGS_DEBUG "-O0 -gline-tables-only" CACHE STRING "" FORCE)
 set(CMAKE_EXE_LINKER_FLAGS -fuse-ld=mold CACHE STRING "" FORCE)
 set(SWARM_SANITIZE address,undefined,fuzzer-no-link CACHE STRING "" FORCE)
 set(SWARM_FUZZ ON CACHE BOOL "" FORCE)

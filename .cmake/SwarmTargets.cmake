@@ -7,6 +7,11 @@
 # swarm_test(name SOURCES ... USES ...)   a cmocka program, run by ctest
 #
 # Includes are written from the top of the source tree: #include "common/base/err.h".
+
+# What tests/run needs from the optimized build. It runs most unit tests from the build with sanitizers.
+add_custom_target(programs_and_simulators)
+find_program(SWARM_MOLD mold)
+
 function(swarm_library name)
     cmake_parse_arguments(A "" "" "USES;EXCLUDE;SUBDIRS" ${ARGN})
     set(patterns ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
@@ -30,6 +35,7 @@ function(swarm_program name)
     target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
     target_link_libraries(${name} PRIVATE ${A_USES} swarm_version)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin SWARM_PROGRAM ON)
+    add_dependencies(programs_and_simulators ${name})
     install(TARGETS ${name} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endfunction()
 
@@ -48,6 +54,7 @@ function(swarm_printed file folder program)
                        COMMAND sh -c "out=$0; \"$@\" >\"$out\"" ${path} ${CMAKE_CROSSCOMPILING_EMULATOR}
                                $<TARGET_FILE:${program}> ${ARGN})
     add_custom_target(printed_${file} ALL DEPENDS ${path})
+    add_dependencies(programs_and_simulators printed_${file})
     install(FILES ${path} DESTINATION share/${folder})
 endfunction()
 
@@ -58,8 +65,17 @@ function(swarm_test name)
     target_compile_definitions(${name} PRIVATE SWARM_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
     target_link_libraries(${name} PRIVATE ${A_USES} test_skip PkgConfig::CMOCKA)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+    if(SWARM_MOLD AND NOT CMAKE_CROSSCOMPILING)
+        target_link_options(${name} PRIVATE -fuse-ld=mold)
+    endif()
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
+endfunction()
+
+# For tests of what a build with sanitizers lacks, such as seccomp filters: always run them in the optimized build too.
+function(swarm_test_in_release)
+    set_tests_properties(${ARGN} PROPERTIES LABELS release)
+    add_dependencies(programs_and_simulators ${ARGN})
 endfunction()
 
 # Link a test with the fake clock of tests/lib/test_clock.h instead of the system's.

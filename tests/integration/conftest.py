@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real daemons as nodes in network namespaces (deploy/lab). One lab a module; waits are for events,
 bounded by a deadline; nothing is left behind when a test fails."""
-import fcntl
 import http.client
 import json
 import os
@@ -50,14 +49,15 @@ def wait_for(what, check, timeout=30, every=0.05):
     """Poll check() until it is true; its value is returned."""
     end = time.monotonic() + timeout
     last = None
-    while time.monotonic() < end:
+    while (began := time.monotonic()) < end:
         try:
             last = check()
             if last:
                 return last
         except (ApiError, OSError, http.client.HTTPException) as e:
             last = e
-        time.sleep(every)
+        # A check that starts programs is repeated less often, so that polling does not occupy a core.
+        time.sleep(min(max(every, 2 * (time.monotonic() - began)), 5 * every))
     raise AssertionError(f"{what}: not within {timeout} s (last: {last!r})")
 
 
@@ -132,8 +132,8 @@ class Lab:
         return r
 
     def client(self, *args, timeout=15):
-        return subprocess.run([LAB, "client", "--", *args], env=self.env, timeout=timeout, text=True,
-                              capture_output=True, stdin=subprocess.DEVNULL)
+        return subprocess.run(["nsenter", f"--net=/run/netns/swl-{self.name}-client", "--", *args], env=self.env,
+                              timeout=timeout, text=True, capture_output=True, stdin=subprocess.DEVNULL)
 
     def get(self, node, port, path="/", seconds=3):
         r = self.client("curl", "-s", "--max-time", str(seconds),
@@ -249,12 +249,3 @@ def make_lab(what, n, managers=None, join=True, images=("busybox",)):
 def needs_root():
     if os.geteuid() != 0:
         pytest.exit("the lab needs root", returncode=1)
-
-
-@pytest.fixture(scope="session", autouse=True)
-def first_worker_waits_for_the_virtual_machines():
-    """tests/run holds this lock while the layer "machine" runs, which keeps a core busy."""
-    path = os.environ.get("MACHINE_LOCK")
-    if path and os.environ.get("PYTEST_XDIST_WORKER") == "gw0":
-        with open(path, "a") as f:
-            fcntl.flock(f, fcntl.LOCK_SH)

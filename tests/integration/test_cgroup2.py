@@ -12,6 +12,8 @@ from conftest import TOP
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "vm"))
 import vm  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 SECONDS = 600  # it needs about 120 beside other labs, and twice that on a very busy machine
 BIN = os.path.abspath(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")))
 UNIT = ("test_sandbox_cgroup", "test_container_limits", "sandbox_probe")

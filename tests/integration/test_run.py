@@ -16,7 +16,7 @@ class Folder:
         self.path = path
         for name in ("tests", "deploy"):
             (path / name).mkdir()
-        for name in ("tests/run", "tests/summary"):
+        for name in ("tests/run", "tests/layers", "tests/summary"):
             shutil.copy(os.path.join(TOP, name), path / name)
         self.script("deploy/packages", "exit 0")
 
@@ -104,6 +104,13 @@ def test_unit_tests_are_counted_by_case(folder):
     assert (total, code) == ("4 passed, 5 failed, 4 skipped", 1)
 
 
+def test_layer_that_fails_without_a_report_is_named(folder):
+    folder.script("tests/threads", "echo cannot start; exit 1")
+    out, code = folder.run("threads")
+    assert "cannot start" in out and "\nFAILED threads" in out
+    assert out.endswith("\n0 passed, 1 failed, 0 skipped\n") and code == 1
+
+
 def test_a_report_cut_short_is_a_failure(folder):
     folder.script("tests/threads", "echo '<testsuite><testcase/><testca' >$1")
     out, code = folder.run("threads")
@@ -112,8 +119,8 @@ def test_a_report_cut_short_is_a_failure(folder):
 
 
 def test_what_is_missing_is_named(folder):
-    usage = "usage: tests/run [LAYER...]   of: unit clang sanitize lint threads fuzz lab machine\n"
-    assert folder.run("nonsense") == (usage, 2)
+    out, code = folder.run("nonsense")
+    assert out.startswith("usage: tests/run [quick | all | LAYER...]\nlayers: sim lab ") and code == 2
     folder.script("deploy/packages", "echo no network; exit 1")
     out, code = folder.run("threads")
     assert "no network\ntests/run: packages could not be installed" in out and code == 1

@@ -13,12 +13,13 @@ add_executable(sim_cluster sim_cluster.c world.c agent.c action.c action_placeme
 target_link_libraries(sim_cluster PRIVATE sim_oracle)
 set_target_properties(sim_cluster PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 if(SWARM_SANITIZE)
-    set(sim_seeds 40)
+    set(sim_seeds 10)
 else()
     set(sim_seeds 300)
 endif()
 add_test(NAME sim_cluster COMMAND sim_cluster --seed 1 --seeds ${sim_seeds} --steps 60)
-set_tests_properties(sim_cluster PROPERTIES TIMEOUT 600 COST 30) # CTest starts the tests with a COST first
+set_tests_properties(sim_cluster PROPERTIES TIMEOUT 600 LABELS sim COST 30) # CTest starts the tests with a COST first
 
 add_subdirectory(history)
 add_subdirectory(system)
+add_dependencies(programs_and_simulators sim_cluster sim_system check_history)

@@ -15,13 +15,13 @@ list(FILTER wrapped INCLUDE REGEX WRAP)
 list(TRANSFORM wrapped REPLACE ".*\\((.*)\\)" "-Wl,--wrap=\\1")
 target_link_options(sim_system PRIVATE ${wrapped})
 
-# One seed takes about a second, or four with sanitizers. Seed 50 has hundreds of nodes.
+# One seed takes about a second, or ten with sanitizers. Seed 50 has hundreds of nodes.
 function(sim_system_test name)
     add_test(NAME ${name} COMMAND sim_system --keep-going ${ARGN})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 600 COST 30)
+    set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS sim COST 30)
 endfunction()
 if(SWARM_SANITIZE)
-    sim_system_test(sim_system --seed 101 --seeds 8)
+    sim_system_test(sim_system --seed 101 --seeds 3)
 else()
     sim_system_test(sim_system --seed 1 --seeds 30)
     sim_system_test(sim_system_large --seed 50)

@@ -5,4 +5,5 @@ if(NOT SWARM_SANITIZE) # sanitizers make their own system calls, so such a build
         USES swarm_base swarm_confine Threads::Threads)
     swarm_test(test_aio_destroy SOURCES test_aio_destroy.c ${CMAKE_SOURCE_DIR}/manager/aio_destroy.c
         USES swarm_io Threads::Threads ${CMAKE_DL_LIBS})
+    swarm_test_in_release(test_manager_confine test_aio_destroy)
 endif()
