@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/endpoint_options.h"
+#include "common/rules/settings/settings.h"
 #include "common/rules/signal_name.h"
 
 const char *spec_keep(struct spec *s, char *text)
@@ -122,14 +123,11 @@ static int build_limits(struct spec *s, const struct spec_input *in, struct sw_e
 static void build_userns(struct spec *s, const Swarm__V1__ContainerSpec *c)
 {
     for (size_t i = 0; i < c->n_labels; i++) {
-        const char *value = c->labels[i]->value;
-
         if (strcmp(c->labels[i]->key, SPEC_USERNS_LABEL) != 0)
             continue;
-        if (strcasecmp(value, "remap") == 0)
-            s->c.userns = CONTAINER_USERNS_REMAP;
-        else if (strcasecmp(value, "host") == 0)
-            s->c.userns = CONTAINER_USERNS_HOST;
+        s->c.userns = sw_setting_value(SPEC_USERNS_LABEL, c->labels[i]->value) == 0 /* "remap" */
+                          ? CONTAINER_USERNS_REMAP
+                          : CONTAINER_USERNS_HOST;
     }
 }
 

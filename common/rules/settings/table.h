@@ -113,7 +113,7 @@
     LABEL("swarm.userns", CHOICE, NULL,                                                            \
           "Run with or without a user namespace, whatever the node's default is",                  \
           .places = SW_ON_CONTAINER | SW_ON_SERVICE, CHOICES("remap", "host"), ANY_CASE,           \
-          .if_invalid = "the node's default applies")                                              \
+          .safe_value = "remap", .if_invalid = "a user namespace is used")                         \
     LABEL("swarm.read-only-api", CHOICE, "false",                                                  \
           "Let this worker serve the read-only API", .places = SW_ON_NODE, CHOICES("false", "true")) \
     LABEL("swarm.ssh", TEXT, NULL,                                                                 \
