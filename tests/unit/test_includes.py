@@ -216,6 +216,11 @@ class Tree(unittest.TestCase):
                         bad.append(f"{path}:{line}: only {owner} includes <{name}>")
         self.none(bad)
 
+    def test_integers_have_one_parser(self):
+        call = re.compile(r"\b(strtou?ll?|strto[iu]max|ato(i|ll?))\((?!3?\))")
+        self.none([f"{path}: use common/base/parse.h" for path in files(*CODE)
+                   if path != "common/base/parse.c" and call.search(text(path))])
+
     def test_each_included_folder_is_used_by_the_target(self):
         made, uses = cmake_targets()
         bad = []
