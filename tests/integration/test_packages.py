@@ -39,5 +39,5 @@ def test_only_newly_installed_servers_are_disabled(tmp_path, apt_status):
                         str(apt_status)], cwd=tmp_path, capture_output=True, text=True, timeout=60)
     lines = r.stdout.splitlines()
     assert f"status {apt_status}" in lines, r.stdout + r.stderr
-    assert "installed but not enabled: new-server.service" in lines
+    assert "installed but not enabled: new-server" in lines
     assert "existing-server.service" in lines and "new-server.service" not in lines
