@@ -165,7 +165,7 @@ int rotate_content(const struct view *v, const struct view_object *o,
     to.number = revision_held(o);
     to.signal = u->signal;
     if (control_data_is_new(o, u)) {
-        if (templates_check_content(v, u->templating, u->data, x, err) < 0 ||
+        if (templates_use_content(v, u->templating, u->data, x, err) < 0 ||
             level_use(v, &feature, x, err) < 0)
             return err->code;
         replace(o, u, x);

@@ -11,7 +11,6 @@
 #include "manager/control/rollback.h"
 #include "manager/control/rotate.h"
 #include "manager/control/submit.h"
-#include "manager/control/templates.h"
 #include "manager/view/revision.h"
 #include "proto/pb.h"
 
@@ -55,8 +54,6 @@ int control_secret_create(struct control *c, Swarm__V1__SecretSpec *spec, contro
     }
     s->spec = spec;
     r = check_new(c, VIEW_SECRET, spec->annotations, spec->data.len, err);
-    if (r == 0)
-        r = templates_check_content(c->view, spec->templating, spec->data, NULL, err);
     return r < 0 ? r : control_create(c, VIEW_SECRET, sw_steal(s), done, arg, err);
 }
 
@@ -72,8 +69,6 @@ int control_config_create(struct control *c, Swarm__V1__ConfigSpec *spec, contro
     }
     s->spec = spec;
     r = check_new(c, VIEW_CONFIG, spec->annotations, spec->data.len, err);
-    if (r == 0)
-        r = templates_check_content(c->view, spec->templating, spec->data, NULL, err);
     return r < 0 ? r : control_create(c, VIEW_CONFIG, sw_steal(s), done, arg, err);
 }
 

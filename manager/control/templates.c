@@ -130,53 +130,68 @@ static int check_content(const struct sw_template *t, const char *driver, Protob
     return 0;
 }
 
-int templates_check_content(const struct view *v, const char *driver, ProtobufCBinaryData data,
-                            struct txn *x, struct sw_err *err)
+int templates_use_content(const struct view *v, const char *driver, ProtobufCBinaryData data,
+                          struct txn *x, struct sw_err *err)
 {
     static const struct sw_template anything = { .labels_unknown = true, .call = call };
+    struct sw_err reported; /* by the tasks */
     bool has_actions = false;
 
-    if (check_content(&anything, driver, data, &has_actions, err) < 0)
-        return sw_err_wrap(err, INVALID "invalid template");
-    return has_actions && x != NULL ? level_use(v, &feature, x, err) : 0;
+    (void)check_content(&anything, driver, data, &has_actions, &reported);
+    return has_actions ? level_use(v, &feature, x, err) : 0;
 }
 
-static int check_service(const struct view *v, const Swarm__V1__ServiceSpec *spec,
-                         bool *has_actions, struct sw_err *err)
+/* Checks the secret or config @o, which may be NULL, against the service @spec. */
+static int check_object(const struct view_object *o, const Swarm__V1__ServiceSpec *spec,
+                        bool *has_actions, struct sw_err *err)
 {
     struct sw_template t = values_of(spec);
-    struct sw_err reported; /* by templates_check_fields() */
+    struct revision_fields f;
 
-    (void)check_fields(spec, has_actions, &reported);
+    if (o == NULL)
+        return 0;
     t.call = call;
     t.call_arg = spec->task->container;
-    for (size_t i = 0; i < revision_refs(spec->task); i++) {
-        struct revision_ref ref = revision_ref_at(spec->task, i);
-        const struct view_object *o = revision_find(v, ref.key, ref.number);
-        const struct view_object *owner = view_object(v, ref.key);
-        struct revision_fields f;
+    f = revision_fields(o->kind, o->msg);
+    return check_content(&t, *f.templating, *f.data, has_actions, err);
+}
 
-        if (o == NULL || owner == NULL)
-            continue;
-        f = revision_fields(o->kind, o->msg);
-        if (check_content(&t, *f.templating, *f.data, has_actions, err) < 0)
-            return sw_err_wrap(err, INVALID "expanding %s %s failed", view_kind_name(o->kind),
-                               view_annotations(owner->kind, owner->msg)->name);
+static bool service_has_actions(const struct view *v, const Swarm__V1__ServiceSpec *spec)
+{
+    struct sw_err reported; /* by templates_check_fields() and templates_warn() */
+    bool has_actions = false;
+
+    (void)check_fields(spec, &has_actions, &reported);
+    for (size_t i = 0; !has_actions && i < revision_refs(spec->task); i++) {
+        struct revision_ref ref = revision_ref_at(spec->task, i);
+
+        (void)check_object(revision_find(v, ref.key, ref.number), spec, &has_actions, &reported);
     }
-    return 0;
+    return has_actions;
 }
 
 int templates_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                   const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err)
 {
-    struct sw_err before = { 0 };
-    bool had_actions = false;
-    bool has_actions = false;
-    int r = check_service(v, spec, &has_actions, err);
+    if (!service_has_actions(v, spec) || (was != NULL && service_has_actions(v, was)))
+        return 0;
+    return level_use(v, &feature, x, err);
+}
 
-    if (was != NULL && (r < 0 || has_actions))
-        (void)check_service(v, was, &had_actions, &before);
-    if (r < 0 && strcmp(before.msg, err->msg) != 0)
-        return r;
-    return has_actions && !had_actions ? level_use(v, &feature, x, err) : 0;
+void templates_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
+{
+    for (size_t i = 0; spec->annotations != NULL && i < revision_refs(spec->task); i++) {
+        const Swarm__V1__ContainerSpec *c = spec->task->container;
+        const struct view_object *o =
+            i < c->n_secrets ? view_by_id(v, VIEW_SECRET, c->secrets[i]->id)
+                             : view_by_id(v, VIEW_CONFIG, c->configs[i - c->n_secrets]->id);
+        bool has_actions = false;
+        struct sw_err why;
+
+        if (o != NULL && check_object(o, spec, &has_actions, &why) < 0) {
+            sw_strs_take(out, sw_asprintf("expanding %s %s failed: %s; tasks may fail to start",
+                                          view_kind_name(o->kind), o->name, why.msg));
+            return;
+        }
+    }
 }

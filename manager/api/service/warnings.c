@@ -9,6 +9,7 @@
 #include "manager/autoscaler/policy.h"
 #include "manager/control/host_ip.h"
 #include "manager/control/label_settings.h"
+#include "manager/control/templates.h"
 #include "manager/scheduler/preference.h"
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
@@ -92,6 +93,7 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     host_ip_warn(a->view, spec, was, &found);
     label_settings_drop_cycles(a->view, spec, was, &found);
     warn_of_labels(spec, was, &found);
+    templates_warn(a->view, spec, &found);
     for (size_t i = 0; i < found.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *text = sw_shown_copy(found.v[i]);
 

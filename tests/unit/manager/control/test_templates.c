@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The content of a templated config is checked when it is created, and again with each service. */
+ * The content of a templated config is checked with each service that uses it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,11 +8,10 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/control/templates.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/control/fake.h"
-
-#define ARG "rpc error: code = InvalidArgument desc = "
 
 static struct outcome outcome;
 static struct sw_err err;
@@ -48,15 +47,33 @@ static int create_service(const char *name, const char *config, const char *env)
     return decided(control_service_create(&f.c, spec_of(s), on_done, &outcome, &err));
 }
 
-static void invalid_content_is_refused_at_creation(void **state)
+/* Creates a service with the config "a". @expected is its warning, or NULL for none. */
+static void check_warning(const char *name, const char *env, const char *expected)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+
+    assert_int_equal(create_service(name, "a", env), 0);
+    templates_warn(f.m.view, view_as_service(view_by_name(f.m.view, VIEW_SERVICE, name))->s->spec,
+                   &found);
+    assert_int_equal(found.n, expected != NULL);
+    if (expected != NULL)
+        assert_string_equal(found.v[0], expected);
+}
+
+static void invalid_content_is_accepted_and_its_service_gets_a_warning(void **state)
 {
     (void)state;
-    is_refused(create_config("a", "golang", "x\n{{if .Task.ID}}{{.Nope}}{{end}}"), &err,
-               SW_E_INVALID, ARG "invalid template: line 2: no value for \".Nope\"");
-    is_refused(create_config("a", "golang", "{{secret \"k\" | base64}}"), &err, SW_E_INVALID,
-               ARG "invalid template: function \"base64\" not defined");
+    assert_int_equal(create_config("a", "golang", "x\n{{if .Task.ID}}{{.Nope}}{{end}}"), 0);
+    check_warning(
+        "one", "A=1",
+        "expanding config a failed: line 2: no value for \".Nope\"; tasks may fail to start");
+}
+
+static void content_without_a_template_driver_is_not_checked(void **state)
+{
+    (void)state;
     assert_int_equal(create_config("a", "", "{{.Nope"), 0);
-    assert_int_equal(create_config("b", "golang", "{{.Service.Labels.my-key}}{{secret \"k\"}}"), 0);
+    check_warning("one", "A=1", NULL);
 }
 
 static void service_needs_the_secrets_of_the_branches_that_it_takes(void **state)
@@ -64,10 +81,11 @@ static void service_needs_the_secrets_of_the_branches_that_it_takes(void **state
     (void)state;
     assert_int_equal(create_config("a", "golang", "{{if env \"TLS\"}}{{secret \"key\"}}{{end}}"),
                      0);
-    is_refused(create_service("one", "a", "TLS=1"), &err, SW_E_INVALID,
-               ARG "expanding config a failed: no value for \"secret \"key\"\"");
-    assert_int_equal(create_service("two", "a", "TLS="), 0);
-    assert_int_equal(create_service("three", "a", "TLS={{.Node.Hostname}}"), 0);
+    check_warning(
+        "one", "TLS=1",
+        "expanding config a failed: no value for \"secret \"key\"\"; tasks may fail to start");
+    check_warning("two", "TLS=", NULL);
+    check_warning("three", "TLS={{.Node.Hostname}}", NULL);
 }
 
 static void only_more_than_placeholders_raises_the_feature_level(void **state)
@@ -86,7 +104,8 @@ static void only_more_than_placeholders_raises_the_feature_level(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(invalid_content_is_refused_at_creation),
+        T(invalid_content_is_accepted_and_its_service_gets_a_warning),
+        T(content_without_a_template_driver_is_not_checked),
         T(service_needs_the_secrets_of_the_branches_that_it_takes),
         T(only_more_than_placeholders_raises_the_feature_level),
     };
