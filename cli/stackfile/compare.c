@@ -11,6 +11,7 @@
 #include "common/json/spec_diff.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/service/autoscale.h"
+#include "common/rules/service/host_options.h"
 
 #define TASK      "TaskTemplate."
 #define REPLICAS  "Mode.Replicated.Replicas"
@@ -119,6 +120,20 @@ static void keep_autoscaled_count(const json_t *before, json_t *after)
         return;
     count = SW_MAX(count, a.min);
     js_set_int(after, REPLICAS, (int64_t)SW_MIN(count, a.max));
+}
+
+bool compare_replaces_tasks(const json_t *changes)
+{
+    for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
+        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("Labels[%s]", s->key);
+
+        for (size_t i = 0; s->group == &sw_host_options_group && i < json_array_size(changes);
+             i++) {
+            if (strcmp(js_str(json_array_get(changes, i), "Path"), path) == 0)
+                return true;
+        }
+    }
+    return spec_diff_replaces_tasks(changes);
 }
 
 json_t *compare_service(const json_t *stored, const json_t *wanted, const json_t *cluster)

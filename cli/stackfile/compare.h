@@ -18,6 +18,10 @@
  */
 json_t *compare_service(const json_t *stored, const json_t *wanted, const json_t *cluster);
 
+/** compare_replaces_tasks() - spec_diff_replaces_tasks(), or a change of a label that the managers copy
+ * into the container's specification. */
+bool compare_replaces_tasks(const json_t *changes);
+
 /** compare_network() - the settings of the request @wanted that the network @existing does not have.
  * Labels are not compared, and neither are addresses that @wanted leaves to the swarm. */
 json_t *compare_network(const json_t *existing, const json_t *wanted);

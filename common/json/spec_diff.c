@@ -275,26 +275,12 @@ static const char *path_of(const json_t *change)
     return path != NULL ? path : "";
 }
 
-/* The managers copy these labels into the container's specification. */
-static bool is_host_option(const char *path)
-{
-    static const char *const paths[] = { "Labels[swarm.devices]", "Labels[swarm.privileged]",
-                                         "Labels[swarm.shm-size]", "Labels[swarm.ipc]",
-                                         "Labels[swarm.pid]" };
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(paths); i++) {
-        if (strcmp(path, paths[i]) == 0)
-            return true;
-    }
-    return false;
-}
-
 bool spec_diff_replaces_tasks(const json_t *changes)
 {
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *path = path_of(json_array_get(changes, i));
 
-        if (starts_with(path, "EndpointSpec.") || is_host_option(path) ||
+        if (starts_with(path, "EndpointSpec.") ||
             (starts_with(path, "TaskTemplate.") && !starts_with(path, "TaskTemplate.Placement.")))
             return true;
     }

@@ -23,7 +23,8 @@
 json_t *spec_diff(const json_t *before, const json_t *after);
 
 /** spec_diff_replaces_tasks() - true if a service replaces all its tasks because of @changes. A
- * change of placement alone replaces only the tasks whose nodes no longer meet the constraints. */
+ * change of placement alone replaces only the tasks whose nodes no longer meet the constraints.
+ * The labels of the service are not considered. */
 bool spec_diff_replaces_tasks(const json_t *changes);
 
 /** spec_diff_format() - append @change to @out as one line without a newline or other control

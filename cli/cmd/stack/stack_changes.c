@@ -5,7 +5,6 @@
 #include "cli/cmd/stack/stack_deploy.h"
 #include "cli/stackfile/compare.h"
 #include "common/base/macro.h"
-#include "common/json/spec_diff.h"
 
 void stack_note_revision(struct deploy *d, const char *section, const json_t *stored, bool renewed)
 {
@@ -79,7 +78,7 @@ int stack_compare_service(struct deploy *d, const json_t *spec, const json_t *ol
     if (name_networks(d, js_get(old, "Spec"), err) < 0)
         return err->code;
     *changes = compare_service(js_get(old, "Spec"), spec, d->cluster);
-    if (spec_diff_replaces_tasks(*changes) || stack_restarts_with(d, js_str(spec, "Name")) != NULL)
+    if (compare_replaces_tasks(*changes) || stack_restarts_with(d, js_str(spec, "Name")) != NULL)
         strv_add(&d->restarted, js_str(spec, "Name"));
     return 0;
 }

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "cli/stackfile/compare.h"
 #include "tests/unit/cli/stackfile/world.h"
 
 #define TOP                                                                                        \
@@ -333,9 +334,21 @@ static void ignored_options_are_reported_once(void **state)
     compose_fini(&c);
 }
 
+static void labels_for_host_options_replace_the_tasks(void **state)
+{
+    json_auto_t *option = json_pack("[{s:s}]", "Path", "Labels[swarm.pid]");
+    json_auto_t *others =
+        json_pack("[{s:s},{s:s}]", "Path", "Labels[pid]", "Path", "Labels[swarm.cron]");
+
+    (void)state;
+    assert_true(compare_replaces_tasks(option));
+    assert_false(compare_replaces_tasks(others));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(labels_for_host_options_replace_the_tasks),
         cmocka_unit_test(identity),
         cmocka_unit_test(command_and_entrypoint),
         cmocka_unit_test(environment),

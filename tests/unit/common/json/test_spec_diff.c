@@ -68,13 +68,6 @@ static void absent_equals_empty_unless_zero_has_a_meaning(void **state)
     expect(CONTAINER("'Env':['A']"), CONTAINER("'Env':['A=']"), "Env[A]: null -> \"\"\n");
 }
 
-static void labels_for_host_options_replace_the_tasks(void **state)
-{
-    (void)state;
-    assert_true(expect("{}", "{'Labels':{'swarm.pid':'host'}}", "Labels[swarm.pid] added: host\n"));
-    assert_false(expect("{}", "{'Labels':{'pid':'host'}}", "Labels[pid] added: host\n"));
-}
-
 static void order_is_ignored_where_it_has_no_meaning(void **state)
 {
     (void)state;
@@ -118,7 +111,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(change_has_full_path_and_both_values),
         cmocka_unit_test(absent_equals_empty_unless_zero_has_a_meaning),
-        cmocka_unit_test(labels_for_host_options_replace_the_tasks),
         cmocka_unit_test(order_is_ignored_where_it_has_no_meaning),
         cmocka_unit_test(list_entries_are_matched_by_key),
         cmocka_unit_test(only_task_and_endpoint_changes_replace_tasks),
