@@ -5,6 +5,7 @@ import functools
 import glob
 import os
 import platform
+import re
 import shutil
 import socket
 import subprocess
@@ -211,6 +212,64 @@ def test_new_service_settings_are_refused_until_the_nodes_are_upgraded(cluster, 
     upgrade(1)
     wait_created("scaled", *autoscale)
     lab.wait_running("scaled", 2, 60, node=2)
+
+
+STACK = """services:
+  db:
+    image: busybox:1
+    command: sleep 100000
+  web:
+    image: busybox:1
+    command: sleep 100000
+    depends_on: [db]
+    shm_size: 8m
+    privileged: true
+    devices: [/dev/zero:/dev/extra]
+    gpus: all
+    ports: ["127.0.0.1:8088:80"]
+"""
+
+
+@pytest.mark.parametrize("commit", [earlier.SECOND])
+def test_stack_keys_are_left_out_until_the_nodes_are_upgraded(cluster, commit):
+    def deploy(text, node=2, stack="st"):
+        return subprocess.run([f"{earlier.TODAYS}/swarm", "-H", "unix://" + lab.sock(node), "stack", "deploy",
+                               "--resolve-image", "never", "-c", "-", stack],
+                              input=text, text=True, capture_output=True, timeout=60)
+
+    def left_out(text, node=2, advice="upgrade or remove node1"):
+        r = deploy(text, node)
+        assert r.returncode == 0, r.stderr
+        pattern = rf"<stdin>:(\d+): service st_web is deployed without .*: {advice}, then deploy again"
+        return sorted(int(line) for line in re.findall(pattern, r.stderr))
+
+    def spec():
+        return lab.service("st_web", node=2)["Spec"]
+
+    lab = cluster
+    without_keys = STACK.partition("    depends_on")[0]
+    assert left_out(without_keys + '    ports: ["8088:80"]', 1) == []  # what the earlier client made of STACK
+    assert left_out(without_keys + '    ports: ["127.0.0.1:8088:80"]', 1, "upgrade all nodes") == [8]
+    lab.docker("node", "promote", "node2")
+    wait_for("two managers", lambda: str(lab.nodes(2)).count("'reachable'") == 2, 60)
+    install(earlier.TODAYS, lab.bin)
+    lab.run("kill", 2, "all")
+    lab.run("start", 2)
+    wait_for("the refusal of a new port", lambda: deploy(STACK.replace("8088", "8089")).stderr.endswith(
+        "upgrade or remove node1\n"), 60)
+
+    before = spec()
+    assert left_out(STACK) == [8, 9, 10, 11, 12, 13]
+    for r, level in ((deploy(STACK.replace("8088", "8089"), stack="new"), 4),
+                     (deploy(STACK.replace(":80\"", ":81\"")), 4),
+                     (deploy(STACK + "    deploy: {labels: {swarm.ipc: host}}"), 6)):
+        assert r.returncode == 1 and f"feature level {level}" in r.stderr and "deployed without" not in r.stderr
+    assert spec() == before
+
+    wait_for("the demotion", lambda: lab.docker("node", "demote", "node1", node=2, check=False).returncode == 0, 60)
+    wait_for("one manager", lambda: str(lab.nodes(2)).count("'ManagerStatus'") == 1, 60)
+    assert left_out(STACK) == [13]  # only the address needs the workers
+    assert spec()["Labels"]["swarm.privileged"] == "true"
 
 
 # ---- rolling upgrade of three managers ----

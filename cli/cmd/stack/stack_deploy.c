@@ -90,6 +90,8 @@ static int create_networks(struct deploy *d, struct sw_err *err)
         fflush(stdout);
         if (client_call(d->client, "POST", "/networks/create", body, &answer, err) < 0)
             return stack_fail(d, "network", name, "create", err);
+        if (*js_str(answer, "Warning") != '\0')
+            compose_warn(&stack_world, "network %s: %s", name, js_str(answer, "Warning"));
         made(d, "/networks/", answer);
     }
     return 0;
@@ -205,16 +207,16 @@ static void print_warning(const struct deploy *d, const char *service, const cha
 }
 
 /* As service_send(). */
-static int send_service(const struct deploy *d, const char *path, const json_t *spec,
-                        const char *auth, char **id, struct sw_err *err)
+static int send_service(const struct deploy *d, struct stack_post post, char **id,
+                        struct sw_err *err)
 {
     json_auto_t *answer = NULL;
-    int r = service_post(d->cli, path, spec, auth, &answer, err);
+    int r = stack_post_service(d, &post, &answer, err);
     const json_t *warning;
     size_t i;
 
     json_array_foreach(js_get(answer, "Warnings"), i, warning)
-        print_warning(d, js_str(spec, "Name"), js_text(warning));
+        print_warning(d, js_str(post.spec, "Name"), js_text(warning));
     if (r == 0 && id != NULL)
         *id = sw_strdup(js_str(answer, "ID"));
     return r;
@@ -240,7 +242,8 @@ static int update_service(struct deploy *d, json_t *spec, const json_t *old, con
             ports_mark_open(spec);
         url_path(&url, "/services/", js_str(old, "ID"), "/update");
         url_query(&url, "version", version);
-        r = send_service(d, sw_buf_str(&url), spec, auth, NULL, err);
+        r = send_service(
+            d, (struct stack_post){ sw_buf_str(&url), spec, js_get(now, "Spec"), auth }, NULL, err);
         if (!cmd_lost_race(r, err, &tries))
             return r;
         json_decref(now);
@@ -264,7 +267,8 @@ static int put_service(struct deploy *d, json_t *spec, struct sw_err *err)
         printf("Creating service %s\n", name);
         fflush(stdout);
         stack_pin_image(d, spec, NULL, auth);
-        if (send_service(d, "/services/create", spec, auth, &id, err) < 0)
+        if (send_service(d, (struct stack_post){ "/services/create", spec, NULL, auth }, &id, err) <
+            0)
             return stack_fail(d, "service", name, "create", err);
         strv_add(&d->ids, id);
         return 0;

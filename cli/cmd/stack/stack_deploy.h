@@ -85,6 +85,20 @@ int stack_compare_service(struct deploy *d, const json_t *spec, const json_t *ol
  * Borrowed; NULL if there is none. */
 const char *stack_restarts_with(const struct deploy *d, const char *service);
 
+/* ---- stack_levels.c -------------------------------------------------------------------------- */
+
+struct stack_post {
+    const char *path;
+    const json_t *spec;
+    const json_t *stored; /* the specification that it replaces, or NULL */
+    const char *auth;     /* X-Registry-Auth, or NULL */
+};
+
+/** stack_post_service() - service_post(), but keys of the file that the nodes do not support yet are
+ * left out with a warning. @answer: must point to NULL; returned, possibly also with an error. */
+int stack_post_service(const struct deploy *d, const struct stack_post *post, json_t **answer,
+                       struct sw_err *err);
+
 /* ---- stack_build.c --------------------------------------------------------------------------- */
 
 /** stack_name_built_images() - with --build, give the services of @c that have "build" and no "image"
