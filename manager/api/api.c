@@ -253,6 +253,10 @@ static void reply_committed(const struct api_write *w, const char *id)
 {
     if (json_array_size(w->warnings) == 0)
         w->ok(w->req, id);
+    else if (w->ok == api_ok_network)
+        http_reply_json(
+            w->req, 201,
+            json_pack("{s:s,s:O}", "Id", id, "Warning", json_array_get(w->warnings, 0)));
     else if (w->ok == api_ok_created)
         http_reply_json(w->req, 201, json_pack("{s:s,s:O}", "ID", id, "Warnings", w->warnings));
     else
@@ -300,6 +304,11 @@ void api_ok_no_content(struct http_request *req, const char *id)
 {
     (void)id;
     http_reply_empty(req, 204);
+}
+
+void api_ok_network(struct http_request *req, const char *id)
+{
+    http_reply_json(req, 201, json_pack("{s:s,s:s}", "Id", id, "Warning", ""));
 }
 
 void api_ok_created(struct http_request *req, const char *id)

@@ -51,7 +51,7 @@ struct api_write;
 struct api_write *api_write_new(struct api *a, struct http_request *req,
                                 void (*ok)(struct http_request *req, const char *id));
 /** api_write_warn() - add the array @warnings (owned) to the response of api_ok_created() or
- * api_ok_warnings(), unless it is empty. */
+ * api_ok_warnings(), unless it is empty. That of api_ok_network() gets the first one. */
 void api_write_warn(struct api_write *w, json_t *warnings);
 control_done api_done; /* control's callback; its arg is the api_write */
 /** api_create_done() - api_done() for a new object that may raise the feature level. If that lost a
@@ -64,6 +64,7 @@ void api_refuse(struct api_write *w, const struct sw_err *err);
 void api_ok_empty(struct http_request *req, const char *id);
 void api_ok_no_content(struct http_request *req, const char *id);
 void api_ok_created(struct http_request *req, const char *id);
+void api_ok_network(struct http_request *req, const char *id); /* 201 {"Id", "Warning"} */
 void api_ok_warnings(struct http_request *req, const char *id);
 
 enum api_lock api_lock_state(const struct api *a);

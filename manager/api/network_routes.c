@@ -2,11 +2,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/base/ip.h"
 #include "common/json/member.h"
 #include "common/rules/predefined.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
+#include "manager/control/network_ipam.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -268,9 +270,12 @@ static void inspect(struct http_request *req, void *arg)
 
 /* ---- writes ---------------------------------------------------------------------------------- */
 
-static void ok_network(struct http_request *req, const char *id)
+static void add_warning(struct api_write *w, const Swarm__V1__NetworkSpec *spec)
 {
-    http_reply_json(req, 201, json_pack("{s:s,s:s}", "Id", id, "Warning", ""));
+    SW_CLEANUP(sw_free_ptr) char *text = network_ipam_warning(spec);
+
+    if (text != NULL)
+        api_write_warn(w, json_pack("[s]", text));
 }
 
 static bool is_node_local(const json_t *body)
@@ -312,7 +317,9 @@ static void create(struct http_request *req, void *arg)
         return;
     }
     api_report_name(req, spec->annotations);
-    w = api_write_new(a, req, ok_network);
+    w = api_write_new(a, req, api_ok_network);
+    if (w != NULL)
+        add_warning(w, spec);
     if (w == NULL)
         pb_free(spec);
     else if (control_network_create(a->control, spec, api_create_done, w, &err) < 0)

@@ -47,23 +47,7 @@ static const Swarm__V1__Resources *reservations_of(const Swarm__V1__ServiceSpec 
                                                          : NULL;
 }
 
-static int check_generic(const Swarm__V1__Resources *r, const Swarm__V1__Resources *was,
-                         struct sw_err *err)
-{
-    if (r == NULL || (was != NULL && pb_equal(r, was)))
-        return 0;
-    for (size_t i = 0; i < r->n_generic; i++) {
-        if (r->generic[i]->count < SW_GENERIC_ALL)
-            return sw_err_set(err, SW_E_INVALID,
-                              "rpc error: code = InvalidArgument desc = generic resource %.64s: "
-                              "the value must not be negative, except -1 for all",
-                              r->generic[i]->kind);
-    }
-    return 0;
-}
-
-int host_options_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
-                         struct sw_err *err)
+void host_options_resolve(Swarm__V1__ServiceSpec *spec)
 {
     SW_CLEANUP(sw_host_options_fini) struct sw_host_options o = { 0 };
     Swarm__V1__ContainerSpec *c = spec->task->container;
@@ -73,7 +57,6 @@ int host_options_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceS
     pb_free(sw_steal(c->host_options));
     if (sw_host_options_parse(&labels, &o, &e) == 0)
         store(c, &o);
-    return check_generic(reservations_of(spec), reservations_of(was), err);
 }
 
 const struct level_feature *host_options_reservation_feature(const Swarm__V1__ServiceSpec *spec)

@@ -10,10 +10,8 @@
 #include "manager/view/level.h"
 
 /** host_options_resolve() - derive the host options of @spec from its labels, unless one of them
- * is invalid, and check its generic resources unless they are those of
- * @was, which may be NULL. Return: 0; SW_E_INVALID. */
-int host_options_resolve(Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
-                         struct sw_err *err);
+ * is invalid. */
+void host_options_resolve(Swarm__V1__ServiceSpec *spec);
 
 /** host_options_reservation_feature() - the feature that @spec needs if it reserves all or a named
  * generic resource, otherwise NULL. @spec need not be validated. The result is static. */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "manager/view/level.h"
 #include "manager/view/subnets.h"
 
@@ -76,7 +77,7 @@ static int check_addresses(const Swarm__V1__IpamConfig *c, struct sw_prefix subn
                               INVALID "auxiliary address \"%s\" is not an address of subnet %s",
                               c->reserved[i]->value, c->subnet);
     }
-    return check_range(c, subnet, err);
+    return 0;
 }
 
 /* Check configuration number @at against the earlier ones, and against other networks. */
@@ -156,8 +157,23 @@ int network_ipam_check(const struct view *v, const Swarm__V1__NetworkSpec *spec,
         if (parse_subnet(c->subnet, &subnet, err) < 0 || check_addresses(c, subnet, err) < 0 ||
             check_overlap(v, spec->ipam, i, subnet, err) < 0)
             return err->code;
+        if ((spec->node_local || subnet.ip.len == 16) && check_range(c, subnet, err) < 0)
+            return err->code;
     }
     return check_ip6(v, spec, err);
+}
+
+char *network_ipam_warning(const Swarm__V1__NetworkSpec *spec)
+{
+    for (size_t i = 0; spec->ipam != NULL && i < spec->ipam->n_configs; i++) {
+        const Swarm__V1__IpamConfig *c = spec->ipam->configs[i];
+        struct sw_prefix subnet;
+        struct sw_err why;
+
+        if (sw_prefix_parse(c->subnet, &subnet) && check_range(c, subnet, &why) < 0)
+            return sw_asprintf("the IP range is not a subnet of %s; it is ignored", c->subnet);
+    }
+    return NULL;
 }
 
 int network_ipam_use_level(const struct view *v, const Swarm__V1__NetworkSpec *spec, struct txn *x,

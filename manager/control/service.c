@@ -20,6 +20,7 @@
 #include "manager/control/rotate.h"
 #include "manager/control/submit.h"
 #include "manager/control/templates.h"
+#include "manager/control/unusable_fields.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/level.h"
 #include "manager/view/rollout.h"
@@ -220,14 +221,16 @@ void control_fini(struct control *c)
 static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
                  uint64_t self, struct sw_err *err)
 {
-    int r = control_validate_service(spec, was, err);
+    int r;
 
-    if (r == 0)
-        label_settings_drop_cycles(c->view, spec, was, NULL);
-    if (r == 0)
-        r = host_options_resolve(spec, was, err);
-    if (r == 0)
-        r = resolve_networks(c, spec->task, err);
+    if (spec->task != NULL && spec->task->container != NULL)
+        unusable_fields_drop(spec, was, NULL);
+    r = control_validate_service(spec, was, err);
+    if (r < 0)
+        return r;
+    label_settings_drop_cycles(c->view, spec, was, NULL);
+    host_options_resolve(spec);
+    r = resolve_networks(c, spec->task, err);
     if (r == 0)
         r = check_exclusive_network(c, spec, err);
     if (r == 0 && control_needs_ingress(spec) && control_ingress(c->view) == NULL)

@@ -6,12 +6,12 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/map.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/limit.h"
 #include "common/rules/log_driver.h"
 #include "common/rules/name.h"
 #include "manager/control/control.h"
-#include "manager/control/network_settings.h"
 #include "manager/control/templates.h"
 #include "manager/scheduler/constraint.h"
 
@@ -102,13 +102,6 @@ static int check_mount_options(const Swarm__V1__Mount *m, struct sw_err *err)
     if (m->has_image_options && m->volume_subpath[0] != '\0')
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "ContainerSpec: ImageOptions is not supported by swarmd");
-    if (m->subpath_enabled && m->source[0] == '\0')
-        return sw_err_set(err, SW_E_INVALID,
-                          INVALID
-                          "ContainerSpec: must not set Subpath when using anonymous volumes");
-    if (m->tmpfs_options[0] != '\0' && m->type != SWARM__V1__MOUNT__TYPE__TMPFS)
-        return sw_err_set(err, SW_E_INVALID,
-                          INVALID "ContainerSpec: TmpfsOptions needs a mount of type tmpfs");
     return 0;
 }
 
@@ -118,10 +111,8 @@ static int check_mounts(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
                                           [SWARM__V1__MOUNT__TYPE__CLUSTER] = "cluster",
                                           [SWARM__V1__MOUNT__TYPE__IMAGE] = "image" };
     const Swarm__V1__ContainerSpec *c = s->task->container;
+    SW_CLEANUP(sw_map_fini) struct sw_map targets = { 0 };
 
-    if (c->n_mounts > SW_MOUNTS_MAX)
-        return sw_err_set(err, SW_E_INVALID, INVALID "ContainerSpec: more than %d mounts",
-                          SW_MOUNTS_MAX);
     for (size_t i = 0; i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
 
@@ -136,11 +127,10 @@ static int check_mounts(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
             return err->code;
         if (check_mount_options(m, err) < 0)
             return err->code;
-        for (size_t k = 0; k < i; k++) {
-            if (strcmp(c->mounts[k]->target, m->target) == 0)
-                return sw_err_set(err, SW_E_INVALID,
-                                  INVALID "ContainerSpec: duplicate mount point: %s", m->target);
-        }
+        if (sw_strmap_get(&targets, m->target) != NULL)
+            return sw_err_set(err, SW_E_INVALID, INVALID "ContainerSpec: duplicate mount point: %s",
+                              m->target);
+        sw_strmap_set(&targets, m->target, c->mounts[i]);
     }
     return 0;
 }
@@ -209,18 +199,6 @@ static int check_reservations(const Swarm__V1__ServiceSpec *s, struct sw_err *er
     const Swarm__V1__ResourceRequirements *r = s->task->resources;
 
     return r != NULL ? check_resources(r->reservations, false, err) : 0;
-}
-
-static int check_swap(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
-{
-    const Swarm__V1__ResourceRequirements *r = s->task->resources;
-
-    if (r == NULL || r->swap_bytes == NULL ||
-        (r->limits != NULL && r->limits->memory_bytes != 0 && r->swap_bytes->value >= -1))
-        return 0;
-    return sw_err_set(err, SW_E_INVALID,
-                      INVALID "SwapBytes must be -1 or more and requires a memory limit: %lld",
-                      (long long)r->swap_bytes->value);
 }
 
 static int check_task(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
@@ -340,10 +318,9 @@ static int check_log(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
 
 /* The order matters: clients expect a particular error when several parts are invalid. */
 static int (*const parts[])(const Swarm__V1__ServiceSpec *s, struct sw_err *err) = {
-    check_endpoint, check_mode,  check_limits,           check_reservations, check_swap,
-    check_task,     check_image, check_mounts,           check_container,    templates_check_fields,
-    check_update,   check_log,   network_settings_check,
-
+    check_endpoint, check_mode,   check_limits,    check_reservations,     check_task,
+    check_image,    check_mounts, check_container, templates_check_fields, check_update,
+    check_log,
 };
 
 int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,

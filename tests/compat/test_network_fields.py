@@ -310,8 +310,6 @@ def test_driver_options_of_a_service_reach_its_tasks(lab):
     pid = lab.container_pid(lab.wait_running("svc", 1)[0], 1)
     assert lab.inside(pid, "cat", "/proc/sys/net/ipv4/conf/back/arp_ignore").stdout == "1\n"
     assert lab.service("svc")["Spec"]["TaskTemplate"]["Networks"][0]["DriverOpts"] == options
-    assert "400" in refusal(lab.create, "no", Networks=[{"Target": "wide", "DriverOpts": {IFNAME: "a/b"}}])
-    assert "400: invalid extra host" in refusal(lab.create, "no", ContainerSpec={"Image": "a", "Hosts": ["::1 a\nb"]})
 
 
 def test_static_addresses_of_a_stopped_container_are_reserved(lab):

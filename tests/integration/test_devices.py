@@ -8,7 +8,7 @@ import stat
 
 import pytest
 
-from conftest import ApiError, Lab, wait_for
+from conftest import Lab, wait_for
 from task_files import QUICK, inside, swarm
 
 MINORS = {"gpu0": 3, "gpu1": 5, "serial": 7, "free": 8}
@@ -106,12 +106,6 @@ def test_each_gpu_goes_to_one_task(lab):
     task, = lab.wait_running("large", 1)
     assert gpus(lab, task) == "example.com/gpu=0,GPU-45cbf7b3 loaded gpu0 gpu1"
     assert run(lab, task, "echo $DOCKER_RESOURCE_SSD; head -c 3 $DOCKER_RESOURCE_SERIAL | wc -c") == "2\n3"
-
-
-def test_negative_count_is_refused(lab):
-    with pytest.raises(ApiError, match="generic resource gpu: the value must not be negative"):
-        lab.create("odd", Resources={"Reservations": {"GenericResources": [
-            {"DiscreteResourceSpec": {"Kind": "gpu", "Value": -2}}]}})
 
 
 def test_device_of_a_resource_cannot_be_had_without_a_reservation(lab):

@@ -3,6 +3,7 @@
 
 #include "common/io/hostport.h"
 #include "common/rules/host_ip.h"
+#include "common/rules/limit.h"
 #include "common/rules/service/cron.h"
 #include "common/rules/settings/warnings.h"
 #include "common/rules/shown_text.h"
@@ -10,6 +11,7 @@
 #include "manager/control/host_ip.h"
 #include "manager/control/label_settings.h"
 #include "manager/control/templates.h"
+#include "manager/control/unusable_fields.h"
 #include "manager/scheduler/preference.h"
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
@@ -90,6 +92,11 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     if (spec->task->placement != NULL && spec->task->placement->n_spread > PLACE_PREFERENCES_MAX)
         sw_strs_take(&found, sw_asprintf("Only the first %d placement preferences are used.",
                                          PLACE_PREFERENCES_MAX));
+    if (spec->task->container->n_mounts > SW_MOUNTS_MAX)
+        sw_strs_take(&found,
+                     sw_asprintf("With more than %d mounts, tasks may be slow to start or fail.",
+                                 SW_MOUNTS_MAX));
+    unusable_fields_drop(spec, was, &found);
     host_ip_warn(a->view, spec, was, &found);
     label_settings_drop_cycles(a->view, spec, was, &found);
     warn_of_labels(spec, was, &found);

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/api/api.h"
 #include "manager/api/codec/spec_codec.h"
@@ -285,15 +286,86 @@ static void changing_a_stored_unsupported_field_is_refused(void **state)
           "TaskTemplate.Resources.MemorySwappiness is not supported by swarmd" },
         { "\"process\"", "\"hyperv\"", 501,
           "TaskTemplate.ContainerSpec.Isolation \\\"hyperv\\\" is not supported by swarmd" },
-        { "\"SwapBytes\":1000", "\"SwapBytes\":2000", 400,
-          "rpc error: code = InvalidArgument desc = SwapBytes must be -1 or more and requires a "
-          "memory limit: 2000" },
     };
     uint64_t key = an_old_service();
 
     (void)state;
     for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++)
         send_back(key, cases[i].from, cases[i].to, cases[i].status, cases[i].text);
+}
+
+/* Single quotes in @json stand for double ones. */
+static void create(const char *path, const char *json, const char *warning)
+{
+    SW_CLEANUP(sw_free_ptr) char *body = sw_strdup(json);
+    struct answer a;
+
+    for (char *p = strchr(body, '\''); p != NULL; p = strchr(p, '\''))
+        *p = '"';
+    answer_ask(&a, t.router, "POST", path, body);
+    if (a.req != NULL)
+        decide();
+    answer_is(&a, 201, warning);
+}
+
+/* @container, @task: more members, each after a comma. Return: what has been stored. */
+static const Swarm__V1__TaskSpec *create_service(const char *name, const char *container,
+                                                 const char *task, const char *warning)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *body = sw_asprintf("{'Name':'%s','TaskTemplate':{'ContainerSpec':{'Image':'a'%s}%s}}",
+                             name, container, task);
+
+    create("/services/create", body, warning);
+    return view_as_service(view_by_name(f.m.view, VIEW_SERVICE, name))->s->spec->task;
+}
+
+static void unusable_values_are_dropped_with_a_warning(void **state)
+{
+    const Swarm__V1__TaskSpec *s;
+
+    (void)state;
+    create("/networks/create",
+           "{'Name':'n','Driver':'overlay','IPAM':{'Config':[{'Subnet':'10.8.0.0/24',"
+           "'IPRange':'10.8.0.0/23'}]}}",
+           "not a subnet of 10.8.0.0/24; it is ignored");
+    s = create_service("a", "", ",'Resources':{'SwapBytes':5}", "memory limit: 5; it is ignored");
+    assert_null(s->resources->swap_bytes);
+    s = create_service("b", "",
+                       ",'Resources':{'Reservations':{'GenericResources':["
+                       "{'DiscreteResourceSpec':{'Kind':'gpu','Value':-2}}]}}",
+                       "must not be negative");
+    assert_int_equal(s->resources->reservations->n_generic, 0);
+    s = create_service("c", "",
+                       ",'Networks':[{'Target':'n','DriverOpts':{'own':'1',"
+                       "'com.docker.network.endpoint.ifname':'a/b'}}]",
+                       "invalid interface name");
+    assert_int_equal(s->networks[0]->n_driver_opts, 1);
+    assert_string_equal(s->networks[0]->driver_opts[0]->key, "own");
+    s = create_service("d", ",'Hostname':'h\\n','Hosts':['\\nx','::1\\ta\\nb']", "",
+                       "the rest is ignored");
+    assert_string_equal(s->container->hostname, "h");
+    assert_int_equal(s->container->n_hosts, 1);
+    assert_string_equal(s->container->hosts[0], "::1\ta");
+    s = create_service("e",
+                       ",'Mounts':[{'Type':'volume','Target':'/v','VolumeOptions':{'Subpath':'s'},"
+                       "'TmpfsOptions':{'Options':[['exec']]}}]",
+                       "", "Subpath needs a named volume");
+    assert_false(s->container->mounts[0]->subpath_enabled);
+    assert_string_equal(s->container->mounts[0]->tmpfs_options, "");
+}
+
+static void many_mounts_get_a_warning(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf mounts = SW_BUF_INIT;
+
+    (void)state;
+    for (int i = 0; i < 1025; i++)
+        sw_buf_printf(&mounts, ",%s{'Type':'tmpfs','Target':'/%d'}", i == 0 ? "'Mounts':[" : "", i);
+    sw_buf_printf(&mounts, "]");
+    assert_int_equal(
+        create_service("a", sw_buf_str(&mounts), "", "more than 1024 mounts")->container->n_mounts,
+        1025);
 }
 
 int main(void)
@@ -308,6 +380,8 @@ int main(void)
         T(service_with_stored_unsupported_fields_can_be_scaled),
         T(changed_subpath_is_applied_and_raises_the_feature_level),
         T(changing_a_stored_unsupported_field_is_refused),
+        T(unusable_values_are_dropped_with_a_warning),
+        T(many_mounts_get_a_warning),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -134,7 +134,6 @@ static void invalid_addresses_are_refused(void **state)
         { "subnet=10.8.0.0/16 subnet=10.8.1.0/24", "overlaps with subnet 10.8.0.0/16" },
         { "subnet=10.8.0.0/24 subnet=10.9.1.0/24", "overlaps with network taken" },
         { "subnet=10.8.0.0/24 subnet=", "invalid subnet \"\"" },
-        { "subnet=10.8.0.0/24 range=10.8.0.0/23", "is not a subnet of 10.8.0.0/24" },
         { "subnet=10.8.0.0/24 aux=10.8.1.5", "auxiliary address \"10.8.1.5\"" },
     };
     struct outcome o = { 0 };
