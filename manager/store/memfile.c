@@ -54,7 +54,8 @@ static bool append_block(struct memfile *f)
 
     if ((f->n_blocks & (f->n_blocks - 1)) == 0) { /* the table doubles at powers of two */
         size_t n = f->n_blocks > 0 ? 2 * f->n_blocks : 1;
-        struct memfile_block **blocks = sw_try_realloc(f->blocks, n * sizeof(struct memfile_block *));
+        struct memfile_block **blocks =
+            sw_try_realloc(f->blocks, n * sizeof(struct memfile_block *));
 
         if (blocks == NULL)
             return false;
