@@ -28,7 +28,7 @@ extern const struct sw_conf options_conf; /* fills a struct options */
 /** options_settle() - parse and validate the options that the table stores as plain strings, and
  * complete @o->a, which then points into @o. May be called repeatedly.
  *
- * Return: 0; SW_E_INVALID, with the option's name in the message; -ENOMEM. */
+ * Return: 0; SW_E_INVALID, with the option's name in the message. */
 int options_settle(struct options *o, struct sw_err *err);
 
 #endif

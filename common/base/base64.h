@@ -13,8 +13,7 @@
 
 /** sw_base64_format() - encode with padding into @out, which has SW_BASE64_SIZE(@n) bytes. */
 void sw_base64_format(const uint8_t *p, size_t n, char *out);
-/** sw_base64_encode() - encode with padding. Return: a string to release with sw_free(); NULL if
- * out of memory. */
+/** sw_base64_encode() - encode with padding. Return: a string to release with sw_free(). */
 char *sw_base64_encode(const uint8_t *p, size_t n);
 
 /** sw_base64_scan() - decode the standard or the URL alphabet up to the first character that is in
