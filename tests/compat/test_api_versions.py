@@ -273,5 +273,7 @@ def test_prune_reports_the_reclaimed_space(lab):
 def test_request_with_too_many_values_is_refused(lab):
     with pytest.raises(ApiError, match="400: .*more than 400000 JSON values"):
         create(lab, "true", Mounts=[{}] * 200000)
-    with pytest.raises(ApiError, match="400: more than 1024 mounts"):
-        create(lab, "true", Binds=[f"data:/{i}" for i in range(1025)])
+
+
+def test_container_can_have_more_than_1024_mounts(lab):
+    assert create(lab, "true", Binds=[f"data:/{i}" for i in range(1025)])

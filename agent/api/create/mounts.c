@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"
-#include "common/rules/limit.h"
 #include "proto/pb.h"
 
 static int add(Swarm__V1__ContainerSpec *c, Swarm__V1__Mount__Type type, const char *source,
@@ -127,11 +126,6 @@ int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_
         r = docker_json_check(config, "Volumes", JSON_OBJECT, "Config.Volumes", err);
     if (r < 0)
         return r;
-    if (c->n_mounts + json_array_size(docker_json_get(host, "Binds")) +
-            json_object_size(docker_json_get(host, "Tmpfs")) +
-            json_object_size(docker_json_get(config, "Volumes")) >
-        SW_MOUNTS_MAX)
-        return sw_err_set(err, SW_E_INVALID, "more than %d mounts", SW_MOUNTS_MAX);
     json_array_foreach(docker_json_get(host, "Binds"), i, v)
     {
         r = json_is_string(v)
