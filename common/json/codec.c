@@ -89,8 +89,11 @@ int codec_refuse(const char *member, const char *value, struct sw_err *err)
 
 /* ---- values that an earlier version accepted ------------------------------------------------- */
 
-/* The message being replaced, as JSON; NULL outside codec_decode_again(). */
+#define WARNINGS_MAX 32
+
+/* The message being replaced, as JSON, and the warnings; NULL outside codec_read_request(). */
 static _Thread_local const json_t *previous;
+static _Thread_local struct sw_strs *ignored;
 
 /* Return: true if @at has @value at the path being read. In an array any element may match, since
  * elements have no names. */
@@ -124,17 +127,38 @@ bool codec_was_taken(const char *member, const json_t *value)
     return previous != NULL && has_value_at_path(previous, 0, member, value);
 }
 
-int codec_decode_again(const struct codec *c, const json_t *object, const void *was, void *out,
-                       struct sw_err *err)
+bool codec_ignore(const char *member)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+    char path[PATH_CHARS];
+
+    if (ignored == NULL)
+        return false;
+    path_to(member, path);
+    text = sw_asprintf("%s is ignored: the field or its value is not supported by swarmd", path);
+    if (ignored->n < WARNINGS_MAX && !sw_strs_has(ignored, text))
+        sw_strs_add(ignored, text);
+    return true;
+}
+
+static bool try_ignore(const struct codec_field *f, const char *member)
+{
+    return (f->flags & CODEC_WARN) && codec_ignore(member);
+}
+
+int codec_read_request(const struct codec *c, void *msg, const json_t *object, const void *was,
+                       struct sw_strs *warnings, struct sw_err *err)
 {
     json_t *shown = codec_write(c, was);
     int r;
 
-    if (shown == NULL)
+    if (was != NULL && shown == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     previous = shown;
-    r = codec_decode(c, object, out, err);
+    ignored = warnings;
+    r = codec_read(c, msg, object, err);
     previous = NULL;
+    ignored = NULL;
     json_decref(shown);
     return r;
 }
@@ -209,8 +233,11 @@ static int read_labels(const struct codec_field *f, void *msg, json_t *v, struct
 
         if (!json_is_string(e))
             return codec_type_error(e, f->json, "string", err);
-        if (f->names != NULL && codec_index_of(f, key) < 0 && !codec_was_taken(key, e))
+        if (f->names != NULL && codec_index_of(f, key) < 0 && !codec_was_taken(key, e)) {
+            if (try_ignore(f, key))
+                continue;
             return codec_refuse(key, NULL, err);
+        }
         l = pb_new(&swarm__v1__label__descriptor);
         if (l == NULL || pb_set_string(&l->key, key) < 0 ||
             pb_set_string(&l->value, json_string_value(e)) < 0 || pb_add(n, array, l) < 0) {
@@ -256,7 +283,7 @@ static int read_integer(const struct codec_field *f, void *msg, const json_t *v,
     if (n == 0 && (f->flags & CODEC_NO_ZERO))
         return 0;
     if ((f->flags & CODEC_FIXED) && n != codec_integer_at(f, msg))
-        return codec_refuse(NULL, NULL, err);
+        return try_ignore(f, NULL) ? 0 : codec_refuse(NULL, NULL, err);
     if (f->kind == CODEC_I64) {
         *AT(msg, f->offset, int64_t) = n;
         return 0;
@@ -348,7 +375,7 @@ static int read_string(const struct codec_field *f, void *msg, const json_t *v, 
         return 0;
     if (f->names != NULL && json_string_length(v) > 0 &&
         codec_index_of(f, json_string_value(v)) < 0 && !codec_was_taken(NULL, v))
-        return bad_choice(f, json_string_value(v), err);
+        return try_ignore(f, NULL) ? 0 : bad_choice(f, json_string_value(v), err);
     return pb_set_string(AT(msg, f->offset, char *), json_string_value(v)) < 0 ? no_memory(err) : 0;
 }
 
@@ -408,7 +435,7 @@ static int refuse(const struct codec_field *f, struct sw_err *err)
 static int read_field(const struct codec_field *f, void *msg, json_t *v, struct sw_err *err)
 {
     if ((f->flags & CODEC_FORMER) && !codec_was_taken(NULL, v))
-        return is_zero_value(v) ? 0 : refuse(f, err);
+        return is_zero_value(v) || try_ignore(f, NULL) ? 0 : refuse(f, err);
     switch (f->kind) {
     case CODEC_STRING:
         return read_string(f, msg, v, err);
@@ -445,7 +472,8 @@ static int read_field(const struct codec_field *f, void *msg, json_t *v, struct 
     case CODEC_PART:
         return read_part(f, msg, v, err);
     case CODEC_REFUSED:
-        return is_zero_value(v) || is_accepted_value(f, v) ? 0 : refuse(f, err);
+        return is_zero_value(v) || is_accepted_value(f, v) || try_ignore(f, NULL) ? 0
+                                                                                  : refuse(f, err);
     case CODEC_CUSTOM:
         return f->read(msg, v, err);
     }

@@ -7,8 +7,8 @@
  * does, unless the row says CODEC_ALWAYS.
  *
  * A member that the API documents but we do not implement also has a row, so that it is refused
- * with its full path rather than accepted and ignored. Earlier versions accepted some of these. A
- * value that they stored is still shown, and is accepted if a client sends it back unchanged.
+ * with its full path, or ignored with a warning if an earlier version accepted it. A value that
+ * such a version stored is still shown, and is kept if a client sends it back unchanged.
  *
  * An update is read into a copy of the current message. An absent member keeps its value, and a
  * present one replaces it: lists and maps as a whole, objects member by member. */
@@ -22,6 +22,7 @@
 #include <stdint.h>
 
 #include "common/base/err.h"
+#include "common/base/strs.h"
 
 enum codec_kind {
     CODEC_STRING,
@@ -51,8 +52,9 @@ enum {
     CODEC_NO_ZERO = 8, /* 0 and "" are treated as absent */
     CODEC_FIXED = 16, /* an integer that is shown but cannot be changed; other values are refused */
     CODEC_CHOSEN = 32, /* ENUM: "" is refused instead of selecting the default */
-    /* like CODEC_REFUSED, but earlier versions accepted it; see codec_decode_again() */
+    /* like CODEC_REFUSED, but a value that an earlier version stored is shown and kept */
     CODEC_FORMER = 64,
+    CODEC_WARN = 128, /* an unsupported value or key goes to codec_ignore() before it is refused */
 };
 
 struct codec;
@@ -88,10 +90,15 @@ struct codec {
 int codec_read(const struct codec *c, void *msg, const json_t *object, struct sw_err *err);
 /** codec_decode() - a new message. @out: pb_free(). */
 int codec_decode(const struct codec *c, const json_t *object, void *out, struct sw_err *err);
-/** codec_decode_again() - like codec_decode(), for a message that will replace @was. An unsupported
- * member is accepted if @was has the same value there. */
-int codec_decode_again(const struct codec *c, const json_t *object, const void *was, void *out,
-                       struct sw_err *err);
+/**
+ * codec_read_request() - like codec_read(), but accept what earlier versions accepted
+ * @was:      the message that @msg will replace, or NULL. An unsupported value is kept if @was has
+ *            it too, so that an unchanged specification stays equal.
+ * @warnings: receives a text for each ignored member, up to a limit. Control characters in the
+ *            keys of maps are not escaped.
+ */
+int codec_read_request(const struct codec *c, void *msg, const json_t *object, const void *was,
+                       struct sw_strs *warnings, struct sw_err *err);
 /** codec_write() - the message as an object; NULL message or memory gone: NULL. */
 json_t *codec_write(const struct codec *c, const void *msg);
 /** codec_write_into() - add the members to @object. Return: 0, -ENOMEM. */
@@ -104,9 +111,12 @@ json_t *codec_labels(size_t n, void *const *labels);
  * NULL or its own name: itself. */
 int codec_type_error(const json_t *value, const char *member, const char *wanted,
                      struct sw_err *err);
-/** codec_was_taken() - in codec_decode_again(), check whether the old message has @value at this
+/** codec_was_taken() - in codec_read_request(), check whether the old message has @value at this
  * place. @member is a child of the member being read, or NULL for that member itself. */
 bool codec_was_taken(const char *member, const json_t *value);
+/** codec_ignore() - warn that @member, named as for codec_refuse(), is ignored. Return: false
+ * outside codec_read_request(), where no warning can be given. */
+bool codec_ignore(const char *member);
 /**
  * codec_refuse() - set the error "TaskTemplate.LogDriver.Options.x is not supported by swarmd"
  * @member: a child of the member being read, or NULL for that member itself

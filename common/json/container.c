@@ -84,8 +84,19 @@ static int write_subpath(const void *msg, json_t *o, const char *name)
                : json_object_set_new(o, name, json_string(m->volume_subpath));
 }
 
+static int read_image_subpath(void *msg, const json_t *v, struct sw_err *err)
+{
+    M *m = msg;
+
+    if (m->type == SWARM__V1__MOUNT__TYPE__IMAGE || json_string_length(v) == 0 ||
+        !codec_ignore(NULL))
+        return read_subpath(msg, v, err);
+    m->has_image_options = false;
+    return 0;
+}
+
 static const struct codec_field image_fields[] = {
-    F_CUSTOM("Subpath", read_subpath, write_subpath),
+    F_CUSTOM("Subpath", read_image_subpath, write_subpath),
 };
 static const struct codec codec_image =
     CODEC("ImageOptions", swarm__v1__mount__descriptor, image_fields);
@@ -113,9 +124,12 @@ static int read_tmpfs_options(void *msg, const json_t *v, struct sw_err *err)
         if (name == NULL)
             return codec_type_error(option, NULL, "[]string", err);
         if (json_array_size(option) > 1 ||
-            (strcmp(name, "exec") != 0 && strcmp(name, "noexec") != 0))
+            (strcmp(name, "exec") != 0 && strcmp(name, "noexec") != 0)) {
+            if (codec_ignore(name))
+                continue;
             return sw_err_set(err, SW_E_INVALID,
                               "invalid mount config for type \"tmpfs\": invalid option: %s", name);
+        }
         pb_set_string(&m->tmpfs_options, name);
     }
     return 0;
@@ -143,12 +157,12 @@ static const struct codec_field mount_fields[] = {
     F(M, source, "Source", CODEC_STRING),
     F(M, target, "Target", CODEC_STRING),
     F(M, read_only, "ReadOnly", CODEC_BOOL),
-    F_ONE_OF(M, consistency, "Consistency", consistencies, "invalid MountConsistency"),
+    F_ONE_OF_OR_IGNORED(M, consistency, "Consistency", consistencies, "invalid MountConsistency"),
     F_PART_IF(M, has_bind_options, "BindOptions", codec_bind),
     F_PART_IF(M, has_volume_options, "VolumeOptions", codec_volume),
     F_PART_IF(M, has_tmpfs_options, "TmpfsOptions", codec_tmpfs),
     F_PART_IF(M, has_image_options, "ImageOptions", codec_image),
-    F_REFUSED("ClusterOptions"),
+    F_IGNORED("ClusterOptions"),
 };
 const struct codec codec_mount = CODEC("Mount", swarm__v1__mount__descriptor, mount_fields);
 

@@ -47,10 +47,15 @@
     {                                                                                              \
         .json = js, .kind = CODEC_REFUSED                                                          \
     }
+/* An unsupported member that earlier versions accepted and did not store. */
+#define F_IGNORED(js)                                                                              \
+    {                                                                                              \
+        .json = js, .kind = CODEC_REFUSED, .flags = CODEC_WARN                                     \
+    }
 /* An unsupported member that earlier versions accepted and may have stored. */
 #define F_FORMER(T, m, js, k)                                                                      \
     {                                                                                              \
-        .json = js, .kind = k, .flags = CODEC_FORMER, .offset = offsetof(T, m)                     \
+        .json = js, .kind = k, .flags = CODEC_FORMER | CODEC_WARN, .offset = offsetof(T, m)        \
     }
 #define F_REFUSED_AS(js, description)                                                              \
     {                                                                                              \
@@ -60,11 +65,16 @@
     {                                                                                              \
         .json = js, .kind = CODEC_STRING, .offset = offsetof(T, m), .names = nm, .bad_name = bad   \
     }
-/* A map that allows only the keys in @nm. */
+#define F_ONE_OF_OR_IGNORED(T, m, js, nm, bad)                                                     \
+    {                                                                                              \
+        .json = js, .kind = CODEC_STRING, .offset = offsetof(T, m), .names = nm, .bad_name = bad,  \
+        .flags = CODEC_WARN                                                                        \
+    }
+/* A map that stores only the keys in @nm. */
 #define F_KEYS(T, m, js, nm)                                                                       \
     {                                                                                              \
         .json = js, .kind = CODEC_LABELS, .offset = offsetof(T, m),                                \
-        .n_offset = offsetof(T, n_##m), .names = nm                                                \
+        .n_offset = offsetof(T, n_##m), .names = nm, .flags = CODEC_WARN                           \
     }
 #define F_FLAGS(T, m, js, k, fl)                                                                   \
     {                                                                                              \

@@ -6,6 +6,7 @@
 #include "common/base/ip.h"
 #include "common/json/member.h"
 #include "common/rules/predefined.h"
+#include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
 #include "manager/control/network_ipam.h"
@@ -270,10 +271,18 @@ static void inspect(struct http_request *req, void *arg)
 
 /* ---- writes ---------------------------------------------------------------------------------- */
 
-static void add_warning(struct api_write *w, const Swarm__V1__NetworkSpec *spec)
+/* The response has a single Warning, so the texts are joined. */
+static void add_warning(struct api_write *w, const Swarm__V1__NetworkSpec *spec,
+                        const struct sw_strs *ignored)
 {
     SW_CLEANUP(sw_free_ptr) char *text = network_ipam_warning(spec);
 
+    for (size_t i = 0; i < ignored->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *before = text;
+        SW_CLEANUP(sw_free_ptr) char *next = sw_shown_copy(ignored->v[i]);
+
+        text = before != NULL ? sw_asprintf("%s. %s", before, next) : sw_strdup(next);
+    }
     if (text != NULL)
         api_write_warn(w, json_pack("[s]", text));
 }
@@ -287,24 +296,27 @@ static bool is_node_local(const json_t *body)
            (driver == NULL || strcmp(driver, "overlay") != 0);
 }
 
-static int read_spec(struct http_request *req, Swarm__V1__NetworkSpec **out, struct sw_err *err)
+static int read_spec(struct http_request *req, Swarm__V1__NetworkSpec **out,
+                     struct sw_strs *warnings, struct sw_err *err)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkSpec *spec = NULL;
     json_t *body;
     int r = http_body_json(req, false, &body, err);
 
     if (r < 0)
         return r;
-    *out = NULL;
-    r = codec_decode(is_node_local(body) ? &codec_local_network_spec : &codec_network_spec, body,
-                     out, err);
-    if (r == 0)
-        (*out)->node_local = is_node_local(body);
+    spec = pb_new(&swarm__v1__network_spec__descriptor);
+    spec->node_local = is_node_local(body);
+    r = codec_read_request(spec->node_local ? &codec_local_network_spec : &codec_network_spec, spec,
+                           body, NULL, warnings, err);
+    *out = r < 0 ? NULL : sw_steal(spec);
     json_decref(body);
     return r;
 }
 
 static void create(struct http_request *req, void *arg)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     Swarm__V1__NetworkSpec *spec;
     struct api *a = arg;
     struct api_write *w;
@@ -312,14 +324,14 @@ static void create(struct http_request *req, void *arg)
 
     if (!api_enter(a, req))
         return;
-    if (read_spec(req, &spec, &err) < 0) {
+    if (read_spec(req, &spec, &warnings, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
     api_report_name(req, spec->annotations);
     w = api_write_new(a, req, api_ok_network);
     if (w != NULL)
-        add_warning(w, spec);
+        add_warning(w, spec, &warnings);
     if (w == NULL)
         pb_free(spec);
     else if (control_network_create(a->control, spec, api_create_done, w, &err) < 0)

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/ip.h"
+#include "common/log/log.h"
 #include "manager/api/api_priv.h"
 #include "manager/ca/ca.h"
 #include "manager/leader/rotation.h"
@@ -66,10 +67,21 @@ static void inspect(struct http_request *req, void *arg)
         http_reply_json(req, 200, swarm_json(a, true));
 }
 
+/* The responses of init and update have no field for warnings. */
+static int read_cluster_spec(Swarm__V1__ClusterSpec *spec, const json_t *o, struct sw_err *err)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+    int r = codec_read_request(&codec_cluster_spec, spec, o, NULL, &warnings, err);
+
+    for (size_t i = 0; r == 0 && i < warnings.n; i++)
+        log_warn("swarm specification: %s", warnings.v[i]);
+    return r;
+}
+
 int api_read_swarm(Swarm__V1__ClusterSpec *spec, const char *json, struct sw_err *err)
 {
     json_t *o = json_loads(json, 0, NULL);
-    int r = o != NULL ? codec_read(&codec_cluster_spec, spec, o, err)
+    int r = o != NULL ? read_cluster_spec(spec, o, err)
                       : sw_err_set(err, SW_E_INVALID, "invalid swarm specification");
 
     json_decref(o);
@@ -94,7 +106,7 @@ static int read_update(const struct api *a, struct http_request *req,
     u->rotate_unlock_key = http_query_bool(req, "rotateManagerUnlockKey", false);
     u->rotate_data_keys = http_query_bool(req, "rotateDataKeys", false);
     next = cluster != NULL ? pb_clone(cluster->spec) : pb_new(&swarm__v1__cluster_spec__descriptor);
-    r = codec_read(&codec_cluster_spec, next, body, err);
+    r = read_cluster_spec(next, body, err);
     json_decref(body);
     if (r == 0)
         u->spec = sw_steal(next);

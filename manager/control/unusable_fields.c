@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/device.h"
 #include "common/rules/endpoint_options.h"
+#include "common/rules/log_driver.h"
 #include "common/rules/name.h"
 #include "common/rules/settings/warnings.h"
 #include "proto/pb.h"
@@ -56,6 +57,27 @@ static void drop_driver_opts(Swarm__V1__NetworkAttachmentSpec *at, struct sw_str
         pb_free(option);
     }
     at->n_driver_opts = kept;
+}
+
+/* Only for the drivers that write files: the options of the others depend on each other. */
+static void drop_log_options(Swarm__V1__LogDriver *d, struct sw_strs *out)
+{
+    size_t kept = 0;
+
+    if (strcmp(d->name, "json-file") != 0 && strcmp(d->name, "local") != 0)
+        return;
+    for (size_t i = 0; i < d->n_options; i++) {
+        struct sw_log_option option = { d->options[i]->key, d->options[i]->value };
+        struct sw_err why;
+
+        if (sw_log_driver_check(d->name, &option, 1, &why) == 0) {
+            d->options[kept++] = d->options[i];
+            continue;
+        }
+        sw_strs_take(out, sw_asprintf("LogDriver.Options: %s" IGNORED, why.msg));
+        pb_free(d->options[i]);
+    }
+    d->n_options = kept;
 }
 
 static void drop_mount_options(Swarm__V1__Mount *m, struct sw_strs *out)
@@ -112,6 +134,8 @@ static void drop_all(Swarm__V1__TaskSpec *t, struct sw_strs *out)
         drop_driver_opts(t->networks[i], out);
     for (size_t i = 0; i < c->n_mounts; i++)
         drop_mount_options(c->mounts[i], out);
+    if (t->log_driver != NULL)
+        drop_log_options(t->log_driver, out);
     (void)cut_line("host name", c->hostname, out);
     cut_lines("extra host", c->hosts, &c->n_hosts, out);
     if (c->dns == NULL)

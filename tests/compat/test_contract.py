@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every documented field, parameter and filter of the Engine API endpoints that swarmd serves is either implemented
-or rejected with an error that names it. api-1.51.tsv records which."""
+or named in an error or a warning. api-1.51.tsv records which."""
 import copy
 import io
 import json
 import os
+import re
 import sys
 import tarfile
 import urllib.parse
@@ -121,11 +122,17 @@ def lab():
 
 
 def test_every_row_has_a_verdict():
-    assert {r[3] for r in ROWS} == {"done", "refused", "apart"}
+    assert {r[3] for r in ROWS} == {"done", "refused", "warned", "apart"}
     for endpoint, place, name, verdict, value in ROWS:
         assert json.loads(value) is not None and place in ("body", "query", "filter"), (endpoint, name)
         assert verdict != "apart" or isinstance(json.loads(value), str), f"{endpoint} {name}: where is it seen?"
     assert len({tuple(r[:3]) for r in ROWS}) == len(ROWS)
+
+
+def is_warned_of(name, text):
+    """Returns whether a warning names the field or an object that contains it."""
+    path = name.replace("[]", "").removeprefix("Spec.") + "."
+    return any(path.startswith(field + ".") for field in re.findall(r"([\w.-]+) is ignored", text))
 
 
 def check_refused(lab, endpoint, name, value, path):
@@ -148,11 +155,15 @@ def test_unsupported_swarm_init_field_is_rejected_by_name(lab, endpoint, name, v
 def test_swarm_init_fields_round_trip(lab):
     done = [(r[2], json.loads(r[4])) for r in ROWS if r[0] == "POST /swarm/init" and r[3] == "done"]
     body = {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": lab.ip(1)}
-    for name, value in done:
+    warned = [row.values[1:] for row in rows("body", "warned", only="POST /swarm/init")]
+    for name, value in done + warned:
         put(body, name, value)
     lab.api("POST", "/swarm/init", body)
     swarm = wait_for("the swarm", lambda: lab.api("GET", "/swarm"))
     assert {n: get(swarm, n) for n, _ in done} == dict(done)
+    for name, value in warned:
+        assert get(swarm, name) != value
+        wait_for(f"the warning about {name}", lambda: is_warned_of(name, lab.log(1)))
 
 
 @pytest.fixture(scope="module")
@@ -232,6 +243,25 @@ def test_unsupported_field_is_rejected_by_name(lab, world, endpoint, name, value
     check_refused(lab, endpoint, name, value, post_path(lab, world, endpoint)[0])
 
 
+@pytest.mark.parametrize("endpoint,name,value", rows("body", "warned", but="POST /swarm/init") + [
+    ("POST /services/create", "TaskTemplate.LogDriver.Options.max-sice", "1m"),
+    ("POST /services/create", "TaskTemplate.Resources.MemorySwappiness", 9),
+    ("POST /networks/create", "Options.x", "y"),
+    ("POST /networks/create", "ConfigFrom.Network", "x")])
+def test_ignored_field_gets_a_warning(lab, world, endpoint, name, value):
+    path, shown = post_path(lab, world, endpoint)
+    body = body_of(endpoint, name, value)
+    if endpoint == "POST /services/create":
+        put(body, "Mode.Replicated.Replicas", 0)
+    log_start = len(lab.log(1))
+    made = lab.api("POST", path, body)
+    if shown:
+        wait_for("the warning", lambda: is_warned_of(name, lab.log(1)[log_start:]))
+    else:
+        lab.api("DELETE", path.replace("create", made.get("ID") or made["Id"]))
+        assert is_warned_of(name, made.get("Warning") or " ".join(made["Warnings"])), made
+
+
 @pytest.mark.parametrize("endpoint,name,value", rows("body", "done", but="POST /swarm/init"))
 def test_supported_field_round_trips(lab, world, endpoint, name, value):
     path, shown = post_path(lab, world, endpoint)
@@ -300,12 +330,9 @@ def test_unsupported_query_parameter_is_rejected_by_name(lab, world, endpoint, n
 
 
 @pytest.mark.parametrize("path,body,said", [
-    ("/services/create", body_of("POST /services/create", "TaskTemplate.LogDriver.Options", {"max-sice": "1m"}),
-     "Options.max-sice"),
     ("/services/create", body_of("POST /services/create", "TaskTemplate.LogDriver.Name", "splunk"), "log driver"),
     ("/services/create", body_of("POST /services/create", MOUNT + "VolumeOptions.DriverConfig.Name", "rex"), "rex"),
     ("/services/create", body_of("POST /services/create", MOUNT + "Type", "cluster"), "cluster"),
-    ("/networks/create", {"Name": "n", "Driver": "overlay", "Options": {"x": "y"}}, "Options.x"),
     ("/networks/create", {"Name": "n", "Driver": "overlay", "EnableIPv6": True, "IPAM": {"Config": [
         {"Subnet": "fd78:1::/64"}, {"Subnet": "fd78:2::/64"}]}}, "second IPv6 subnet"),
 ])

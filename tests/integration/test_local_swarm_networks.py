@@ -115,7 +115,6 @@ def test_local_network_copies_a_config_only_network(lab):
     assert "already exists" in refusal(lab, *create, "settings")
     assert "network specific fields" in refusal(lab, *create, "--config-only", "--internal", "x")
     assert "does not exist" in refusal(lab, *create, "--config-from", "absent", "x")
-    assert "not supported" in refusal(lab, *create, "-d", "overlay", "--config-from", "settings", "x")
     for scope in ("local", "swarm"):
         assert "advertise_addr_ms=100 is not supported" in refusal(
             lab, *create, "--scope", scope, "-o", "com.docker.network.advertise_addr_ms=100", "x")

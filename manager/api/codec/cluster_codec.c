@@ -114,10 +114,10 @@ static const struct codec codec_ipam_config =
     CODEC("IPAMConfig", swarm__v1__ipam_config__descriptor, ipam_config_fields);
 
 static const struct codec_field ipam_fields[] = {
-    F_ONE_OF(Swarm__V1__IpamOptions, driver, "Driver", ipam_drivers,
-             "IPAM.Driver not supported by swarmd"),
+    F_ONE_OF_OR_IGNORED(Swarm__V1__IpamOptions, driver, "Driver", ipam_drivers,
+                        "IPAM.Driver not supported by swarmd"),
     F_MSGS(Swarm__V1__IpamOptions, configs, "Config", codec_ipam_config),
-    F_REFUSED("Options"),
+    F_IGNORED("Options"),
 };
 static const struct codec codec_ipam =
     CODEC("IPAM", swarm__v1__ipam_options__descriptor, ipam_fields);
@@ -133,8 +133,8 @@ static const struct codec_field network_fields[] = {
     F(N, ipv6, "EnableIPv6", CODEC_BOOL),
     F_KEYS(N, driver_opts, "Options", network_options),
     F_MSG(N, ipam, "IPAM", codec_ipam),
-    { .json = "Scope", .kind = CODEC_REFUSED, .names = scopes },
-    F_REFUSED_AS("ConfigFrom", "ConfigFrom with an overlay network"),
+    { .json = "Scope", .kind = CODEC_REFUSED, .names = scopes, .flags = CODEC_WARN },
+    F_IGNORED("ConfigFrom"),
     F_REFUSED_AS("ConfigOnly", "a config-only network"),
 };
 const struct codec codec_network_spec =
@@ -168,7 +168,8 @@ typedef Swarm__V1__ClusterSpec S;
 
 /* As in Docker, 0 means "keep the current value" for every field but TaskHistoryRetentionLimit. */
 #define F_SWARM(m, js, k) F_FLAGS(S, m, js, k, CODEC_ALWAYS | CODEC_NO_ZERO)
-#define F_SHOWN(m, js, k) F_FLAGS(S, m, js, k, CODEC_ALWAYS | CODEC_NO_ZERO | CODEC_FIXED)
+#define F_SHOWN(m, js, k)                                                                          \
+    F_FLAGS(S, m, js, k, CODEC_ALWAYS | CODEC_NO_ZERO | CODEC_FIXED | CODEC_WARN)
 
 static const struct codec_field orchestration_fields[] = {
     F_ALWAYS(S, task_history_limit, "TaskHistoryRetentionLimit", CODEC_I32),
@@ -211,7 +212,7 @@ static const struct codec_field encryption_fields[] = {
 static const struct codec codec_encryption =
     CODEC("EncryptionConfig", swarm__v1__cluster_spec__descriptor, encryption_fields);
 
-static const struct codec_field default_fields[] = { F_REFUSED("LogDriver") };
+static const struct codec_field default_fields[] = { F_IGNORED("LogDriver") };
 static const struct codec codec_defaults =
     CODEC("TaskDefaults", swarm__v1__cluster_spec__descriptor, default_fields);
 

@@ -31,7 +31,7 @@ static const struct codec codec_seccomp =
     CODEC("SeccompOpts", swarm__v1__privileges__descriptor, seccomp_fields);
 
 static const struct codec_field apparmor_fields[] = {
-    F_ONE_OF(P, apparmor_mode, "Mode", apparmor_modes, "invalid AppArmor mode"),
+    F_ONE_OF_OR_IGNORED(P, apparmor_mode, "Mode", apparmor_modes, "invalid AppArmor mode"),
 };
 static const struct codec codec_apparmor =
     CODEC("AppArmorOpts", swarm__v1__privileges__descriptor, apparmor_fields);
@@ -39,10 +39,10 @@ static const struct codec codec_apparmor =
 /* No container has an SELinux label, so labeling can only be disabled. */
 static const struct codec_field selinux_fields[] = {
     F(P, selinux_disabled, "Disable", CODEC_BOOL),
-    F_REFUSED("User"),
-    F_REFUSED("Role"),
-    F_REFUSED("Type"),
-    F_REFUSED("Level"),
+    F_IGNORED("User"),
+    F_IGNORED("Role"),
+    F_IGNORED("Type"),
+    F_IGNORED("Level"),
 };
 static const struct codec codec_selinux =
     CODEC("SELinuxContext", swarm__v1__privileges__descriptor, selinux_fields);
@@ -89,7 +89,7 @@ static int read_isolation(void *msg, const json_t *v, struct sw_err *err)
     if (strcmp(json_string_value(v), "default") == 0)
         return 0; /* what we show for none: a specification sent back must not differ */
     if (json_string_length(v) > 0 && !codec_was_taken(NULL, v))
-        return codec_refuse(NULL, json_string_value(v), err);
+        return codec_ignore(NULL) ? 0 : codec_refuse(NULL, json_string_value(v), err);
     return pb_set_string(&((Swarm__V1__ContainerSpec *)msg)->isolation, json_string_value(v)) < 0
                ? sw_err_set(err, -ENOMEM, "out of memory")
                : 0;

@@ -156,8 +156,8 @@ static const struct codec_field task_fields[] = {
     F_MSG(Task, log_driver, "LogDriver", codec_log),
     F_ALWAYS(Task, force_update, "ForceUpdate", CODEC_U64),
     F(Task, runtime, "Runtime", CODEC_STRING),
-    F_REFUSED("PluginSpec"),
-    F_REFUSED("NetworkAttachmentSpec"),
+    F_IGNORED("PluginSpec"),
+    F_IGNORED("NetworkAttachmentSpec"),
 };
 const struct codec codec_task_spec =
     CODEC("TaskSpec", swarm__v1__task_spec__descriptor, task_fields);

@@ -208,7 +208,7 @@ static int take_auth(const struct http_request *req, Swarm__V1__ServiceSpec *s, 
 
 /* @was is the specification being replaced, or NULL for a new service. */
 static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was,
-                     Swarm__V1__ServiceSpec **out, struct sw_err *err)
+                     Swarm__V1__ServiceSpec **out, struct sw_strs *warnings, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
     json_t *body;
@@ -216,8 +216,8 @@ static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was
 
     if (r < 0)
         return r;
-    r = was != NULL ? codec_decode_again(&codec_service_spec, body, was, &spec, err)
-                    : codec_decode(&codec_service_spec, body, &spec, err);
+    spec = pb_new(&swarm__v1__service_spec__descriptor);
+    r = codec_read_request(&codec_service_spec, spec, body, was, warnings, err);
     json_decref(body);
     if (r == 0)
         r = complete(spec, err);
@@ -243,13 +243,14 @@ static void one_replica(Swarm__V1__ServiceSpec *s)
  * follower must not forward such a request to it. Return: true if @req has been answered. */
 static bool refuse_for_earlier_leader(struct api *a, struct http_request *req)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
     struct level_feature on_managers = host_ip_feature;
     struct sw_err err, ignored;
 
     on_managers.workers = false;
     if (a->o.is_leader(a->o.arg) || level_check(a->view, &on_managers, &err) == 0 ||
-        read_spec(req, NULL, &spec, &ignored) < 0 ||
+        read_spec(req, NULL, &spec, &warnings, &ignored) < 0 ||
         (host_ip_resolve(spec, NULL, &err) == 0 && !host_ip_is_used(spec)))
         return false;
     http_reply_err(req, &err);
@@ -260,6 +261,7 @@ static bool refuse_for_earlier_leader(struct api *a, struct http_request *req)
  * misread a reservation of all or a named generic resource. */
 static bool refuse_settings_for_earlier_leader(struct api *a, struct http_request *req)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     static const struct level_feature feature = { "", SW_LEVEL_OWN, false };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
     const struct level_feature *needed;
@@ -267,7 +269,7 @@ static bool refuse_settings_for_earlier_leader(struct api *a, struct http_reques
     struct sw_err err;
 
     if (a->o.is_leader(a->o.arg) || level_check(a->view, &feature, &err) == 0 ||
-        read_spec(req, NULL, &spec, &err) < 0)
+        read_spec(req, NULL, &spec, &warnings, &err) < 0)
         return false;
     o = view_by_name(a->view, VIEW_SERVICE, service_labels(spec).service);
     needed = host_options_reservation_feature(spec);
@@ -281,6 +283,7 @@ static bool refuse_settings_for_earlier_leader(struct api *a, struct http_reques
 
 static void create(struct http_request *req, void *arg)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     Swarm__V1__ServiceSpec *spec;
     struct api *a = arg;
     struct api_write *w;
@@ -289,7 +292,7 @@ static void create(struct http_request *req, void *arg)
     if (refuse_for_earlier_leader(a, req) || refuse_settings_for_earlier_leader(a, req) ||
         !api_enter(a, req))
         return;
-    if (read_spec(req, NULL, &spec, &err) < 0) {
+    if (read_spec(req, NULL, &spec, &warnings, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
@@ -301,7 +304,7 @@ static void create(struct http_request *req, void *arg)
     }
     w = api_write_new(a, req, api_ok_created);
     if (w != NULL)
-        api_write_warn(w, api_service_warnings(a, spec, NULL));
+        api_write_warn(w, api_service_warnings(a, spec, NULL, &warnings));
     if (w == NULL)
         pb_free(spec);
     else if (control_service_create_by(a->control, spec, http_author(req), api_create_done, w,
@@ -311,6 +314,7 @@ static void create(struct http_request *req, void *arg)
 
 static void update(struct http_request *req, void *arg)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     const char *rollback = http_query(req, "rollback");
     struct control_service_update u = { .author = http_author(req) };
     struct api *a = arg;
@@ -329,7 +333,7 @@ static void update(struct http_request *req, void *arg)
     if (r == 0 && !u.rollback)
         r = view_find(a->view, VIEW_SERVICE, u.what, &o, &err);
     if (r == 0 && !u.rollback)
-        r = read_spec(req, view_as_service(o)->s->spec, &u.spec, &err);
+        r = read_spec(req, view_as_service(o)->s->spec, &u.spec, &warnings, &err);
     if (r < 0) {
         http_reply_err(req, &err);
         return;
@@ -340,7 +344,7 @@ static void update(struct http_request *req, void *arg)
     }
     w = api_write_new(a, req, api_ok_warnings);
     if (w != NULL && u.spec != NULL)
-        api_write_warn(w, api_service_warnings(a, u.spec, view_as_service(o)->s->spec));
+        api_write_warn(w, api_service_warnings(a, u.spec, view_as_service(o)->s->spec, &warnings));
     if (w == NULL)
         pb_free(u.spec);
     else if (control_service_update(a->control, &u, api_done, w, &err) < 0)

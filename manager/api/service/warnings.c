@@ -76,7 +76,7 @@ static void warn_of_labels(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__
 }
 
 json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *request,
-                             const Swarm__V1__ServiceSpec *was)
+                             const Swarm__V1__ServiceSpec *was, const struct sw_strs *ignored)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(request);
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
@@ -96,6 +96,8 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
         sw_strs_take(&found,
                      sw_asprintf("With more than %d mounts, tasks may be slow to start or fail.",
                                  SW_MOUNTS_MAX));
+    for (size_t i = 0; i < ignored->n; i++)
+        sw_strs_add(&found, ignored->v[i]);
     unusable_fields_drop(spec, was, &found);
     host_ip_warn(a->view, spec, was, &found);
     label_settings_drop_cycles(a->view, spec, was, &found);

@@ -7,8 +7,9 @@
 
 /** api_service_warnings() - what will not work as @request, after api_zones_attach(), says. It has a
  * container but need not be valid. @was: the specification that it replaces, or NULL.
+ * @ignored: the warnings of codec_read_request(), which are included.
  * Return: an array of strings, which may be empty; release with json_decref(). */
 json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *request,
-                             const Swarm__V1__ServiceSpec *was);
+                             const Swarm__V1__ServiceSpec *was, const struct sw_strs *ignored);
 
 #endif

@@ -46,11 +46,10 @@ static json_t *parse(const char *text)
     return v;
 }
 
-static int decode(const char *text, const Spec *was, Spec **out, struct sw_err *err)
+static int decode(const char *text, Spec **out, struct sw_err *err)
 {
     json_t *v = parse(text);
-    int r = was != NULL ? codec_decode_again(&spec, v, was, out, err)
-                        : codec_decode(&spec, v, out, err);
+    int r = codec_decode(&spec, v, out, err);
 
     json_decref(v);
     return r;
@@ -76,7 +75,7 @@ static void each_kind_of_field_round_trips(void **state)
         Spec *b = NULL;
         struct sw_err err;
 
-        assert_int_equal(decode(rows[i][0], NULL, &b, &err), 0);
+        assert_int_equal(decode(rows[i][0], &b, &err), 0);
         got = codec_write(&spec, b);
         assert_true(json_equal(got, want));
         json_decref(got);
@@ -106,26 +105,30 @@ static void refusals_name_the_member(void **state)
         Spec *b = NULL;
         struct sw_err err;
 
-        assert_int_equal(decode(rows[i].text, NULL, &b, &err), rows[i].code);
+        assert_int_equal(decode(rows[i].text, &b, &err), rows[i].code);
         assert_string_equal(err.msg, rows[i].said);
         assert_null(b);
     }
 }
 
-static void former_member_is_accepted_only_if_unchanged(void **state)
+static void former_member_is_stored_only_if_unchanged(void **state)
 {
-    Spec *was = pb_new(&swarm__v1__container_spec__descriptor);
-    Spec *b = NULL;
+    SW_CLEANUP(pb_free_ptr) Spec *was = pb_new(spec.desc);
+    SW_CLEANUP(pb_free_ptr) Spec *b = pb_new(spec.desc);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+    json_t *v = parse("{\"User\":\"joe\"}");
     struct sw_err err;
 
     (void)state;
-    assert_int_equal(pb_set_string(&was->user, "joe"), 0);
-    assert_int_equal(decode("{\"User\":\"joe\"}", NULL, &b, &err), SW_E_UNSUPPORTED);
-    assert_int_equal(decode("{\"User\":\"ann\"}", was, &b, &err), SW_E_UNSUPPORTED);
-    assert_int_equal(decode("{\"User\":\"joe\"}", was, &b, &err), 0);
+    assert_int_equal(codec_read_request(&spec, b, v, was, &warnings, &err), 0);
+    assert_string_equal(b->user, "");
+    assert_int_equal(warnings.n, 1);
+    assert_non_null(strstr(warnings.v[0], "User is ignored"));
+    assert_int_equal(codec_read(&spec, b, v, &err), SW_E_UNSUPPORTED);
+    pb_set_string(&was->user, "joe");
+    assert_int_equal(codec_read_request(&spec, b, v, was, &warnings, &err), 0);
     assert_string_equal(b->user, "joe");
-    pb_free(b);
-    pb_free(was);
+    json_decref(v);
 }
 
 static void update_keeps_absent_members(void **state)
@@ -135,7 +138,7 @@ static void update_keeps_absent_members(void **state)
     struct sw_err err;
 
     (void)state;
-    assert_int_equal(decode(all, NULL, &b, &err), 0);
+    assert_int_equal(decode(all, &b, &err), 0);
     assert_int_equal(codec_read(&spec, b, change, &err), 0);
     assert_int_equal(b->n_env, 1);
     assert_string_equal(b->env[0], "C");
@@ -156,7 +159,7 @@ static void update_replaces_present_members(void **state)
 
     (void)state;
     test_heap_init(&heap);
-    assert_int_equal(decode(all, NULL, &b, &err), 0);
+    assert_int_equal(decode(all, &b, &err), 0);
     assert_int_equal(codec_read(&spec, b, again, &err), 0);
     assert_string_equal(b->image, "db");
     assert_string_equal(b->labels[0]->key, "c");
@@ -179,7 +182,7 @@ static void nothing_leaks_when_a_later_member_is_invalid(void **state)
 
     (void)state;
     test_heap_init(&heap);
-    assert_int_equal(decode(text, NULL, &b, &err), SW_E_INVALID);
+    assert_int_equal(decode(text, &b, &err), SW_E_INVALID);
     assert_null(b);
     test_heap_check(&heap);
     test_heap_fini(&heap);
@@ -190,7 +193,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_of_field_round_trips),
         cmocka_unit_test(refusals_name_the_member),
-        cmocka_unit_test(former_member_is_accepted_only_if_unchanged),
+        cmocka_unit_test(former_member_is_stored_only_if_unchanged),
         cmocka_unit_test(update_keeps_absent_members),
         cmocka_unit_test(update_replaces_present_members),
         cmocka_unit_test(nothing_leaks_when_a_later_member_is_invalid),

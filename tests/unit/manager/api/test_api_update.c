@@ -154,17 +154,16 @@ static void swarm_with_a_custom_name_can_be_updated(void **state)
     post("/swarm/update", key, "{\"Name\":\"default\"}", 200, "");
 }
 
-static void unsupported_swarm_settings_are_refused_by_name(void **state)
+static void unsupported_swarm_settings_are_ignored_except_keys(void **state)
 {
     uint64_t key = view_cluster(f.m.view)->meta->key;
 
     (void)state;
-    post("/swarm/update", key, "{\"Raft\":{\"ElectionTick\":3}}", 501,
-         "Raft.ElectionTick is not supported by swarmd");
+    post("/swarm/update", key, "{\"Raft\":{\"ElectionTick\":3}}", 200, "");
+    assert_int_not_equal(swarm()->election_tick, 3);
     post("/swarm/update", key, "{\"CAConfig\":{\"SigningCAKey\":\"x\"}}", 501,
          "an X.509 root certificate or key is not supported by swarmd: CAConfig.SigningCAKey");
-    post("/swarm/update", key, "{\"TaskDefaults\":{\"LogDriver\":{\"Name\":\"local\"}}}", 501,
-         "TaskDefaults.LogDriver is not supported by swarmd");
+    post("/swarm/update", key, "{\"TaskDefaults\":{\"LogDriver\":{\"Name\":\"local\"}}}", 200, "");
 }
 
 /* docker-py's service.update(image=...) omits the mode. That must not scale the service to 1. */
@@ -269,7 +268,7 @@ static void changed_subpath_is_applied_and_raises_the_feature_level(void **state
     assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_OPTIONS);
 }
 
-static void changing_a_stored_unsupported_field_is_refused(void **state)
+static void changing_a_stored_unsupported_field_is_reported(void **state)
 {
     static const struct {
         const char *from, *to;
@@ -277,15 +276,11 @@ static void changing_a_stored_unsupported_field_is_refused(void **state)
         const char *text;
     } cases[] = {
         { "\"awslogs\"", "\"splunk\"", 400, "log driver not supported by swarmd: \\\"splunk\\\"" },
-        { "\"awslogs-group\":\"a\"", "\"awslogs-group\":\"b\"", 501,
-          "TaskTemplate.LogDriver.Options.awslogs-group is not supported by swarmd" },
-        { "\"size\":\"5\"", "\"size\":\"5\",\"mode\":\"1\"", 501,
-          "TaskTemplate.ContainerSpec.Mounts.VolumeOptions.DriverConfig.Options.mode is not "
-          "supported by swarmd" },
-        { "\"MemorySwappiness\":0", "\"MemorySwappiness\":9", 501,
-          "TaskTemplate.Resources.MemorySwappiness is not supported by swarmd" },
-        { "\"process\"", "\"hyperv\"", 501,
-          "TaskTemplate.ContainerSpec.Isolation \\\"hyperv\\\" is not supported by swarmd" },
+        { "\"size\":\"5\"", "\"size\":\"5\",\"mode\":\"1\"", 200,
+          "DriverConfig.Options.mode is ignored" },
+        { "\"MemorySwappiness\":0", "\"MemorySwappiness\":9", 200,
+          "TaskTemplate.Resources.MemorySwappiness is ignored" },
+        { "\"process\"", "\"hyperv\"", 200, "TaskTemplate.ContainerSpec.Isolation is ignored" },
     };
     uint64_t key = an_old_service();
 
@@ -353,6 +348,18 @@ static void unusable_values_are_dropped_with_a_warning(void **state)
                        "", "Subpath needs a named volume");
     assert_false(s->container->mounts[0]->subpath_enabled);
     assert_string_equal(s->container->mounts[0]->tmpfs_options, "");
+    s = create_service(
+        "f", "",
+        ",'LogDriver':{'Name':'local','Options':{'x':'y','gelf-address':'z','max-file':'2'}}",
+        "LogDriver.Options.x is ignored");
+    assert_int_equal(s->log_driver->n_options, 1);
+    s = create_service("g",
+                       ",'Mounts':[{'Type':'volume','Target':'/v','ImageOptions':{'Subpath':'s'}}]",
+                       "", "Mounts.ImageOptions.Subpath is ignored");
+    assert_string_equal(s->container->mounts[0]->volume_subpath, "");
+    create("/networks/create",
+           "{'Name':'m','Driver':'overlay','Options':{'x':'y'},'IPAM':{'Options':{'x':'y'}}}",
+           "swarmd. IPAM.Options is ignored");
 }
 
 static void many_mounts_get_a_warning(void **state)
@@ -375,11 +382,11 @@ int main(void)
         T(draining_a_manager_keeps_its_role),
         T(updating_one_swarm_setting_keeps_the_others),
         T(a_service_keeps_its_mode),
-        T(unsupported_swarm_settings_are_refused_by_name),
+        T(unsupported_swarm_settings_are_ignored_except_keys),
         T(swarm_with_a_custom_name_can_be_updated),
         T(service_with_stored_unsupported_fields_can_be_scaled),
         T(changed_subpath_is_applied_and_raises_the_feature_level),
-        T(changing_a_stored_unsupported_field_is_refused),
+        T(changing_a_stored_unsupported_field_is_reported),
         T(unusable_values_are_dropped_with_a_warning),
         T(many_mounts_get_a_warning),
     };
