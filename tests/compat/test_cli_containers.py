@@ -11,7 +11,7 @@ import tarfile
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
+from conftest import make_lab, needs_docker_28, wait_for  # noqa: E402
 from test_cli_same import Pair, SWARM  # noqa: E402
 from test_exec_attach_cp import Terminal  # noqa: E402
 
@@ -45,6 +45,7 @@ def said(r):
     return [re.sub(r"after \d+ ms", "after some ms", line) for line in lines[:1]]
 
 
+@needs_docker_28
 @pytest.mark.parametrize("args", [
     ("--rm", "busybox:1", "sh", "-c", "echo out; echo err >&2; exit 3"),
     ("--rm", "-i", "busybox:1", "cat"),
@@ -105,6 +106,7 @@ def test_stop_and_rm_accept_several_containers(pair):
     assert swarm(pair, "rm", *names, "nosuch").stdout.split() == names
 
 
+@needs_docker_28
 @pytest.mark.parametrize("command", [
     "port up", "top up", "diff up", "wait nosuch", "rename up up", "rm up", "start nosuch", "pause nosuch",
     "export nosuch", "cp up:/nosuch .", "cp up:/etc/passwd /nosuch/x"])

@@ -11,7 +11,7 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import TOP, make_lab, wait_for  # noqa: E402
+from conftest import TOP, make_lab, needs_docker_28, wait_for  # noqa: E402
 
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 AGE = re.compile(r"(?:less than |about )?(?:an?|\d+) (?:second|minute|hour)s?(?: ago)?( *)", re.I)
@@ -152,6 +152,7 @@ def pair(tmp_path_factory):
     lab.down()
 
 
+@needs_docker_28
 @pytest.mark.parametrize("command", [
     "node ls", "node ls -q", "node ls --format {{.Hostname}}/{{.Self}}", "node inspect self", "node inspect nosuch",
     "node ps", "service ls", "service ls -q", "service ps web", "service ps --no-trunc web", "service ps nosuch",

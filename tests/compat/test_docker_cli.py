@@ -10,7 +10,7 @@ import threading
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import ApiError, make_lab, wait_for  # noqa: E402
+from conftest import ApiError, make_lab, needs_docker_28, wait_for  # noqa: E402
 
 STACK = """
 version: "3.8"
@@ -190,6 +190,7 @@ def test_a_job_runs_to_its_end(lab):
     lab.docker("service", "rm", "job")
 
 
+@needs_docker_28
 def test_the_containers_of_a_node(lab):
     """What a person looks at on the node itself."""
     lab.docker("network", "create", "-d", "overlay", "seen")

@@ -10,7 +10,7 @@ import time
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
+from conftest import make_lab, needs_docker_28, wait_for  # noqa: E402
 
 FOREVER = ("busybox:1", "sleep", "100000")
 
@@ -34,6 +34,7 @@ def state(lab, name, what="Status"):
     return lab.docker("inspect", "--format", "{{.State.%s}}" % what, name).stdout.strip()
 
 
+@needs_docker_28
 def test_a_web_server_answers_on_its_published_port(lab):
     out = lab.docker("run", "-d", "--name", "web", "-p", "8085:80", "--label", "a=b", "web:1").stdout
     assert re.fullmatch(r"[0-9a-f]{64}\n", out)

@@ -18,7 +18,7 @@ import time
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import TOP, UnixHTTP, make_lab, wait_for  # noqa: E402
+from conftest import TOP, UnixHTTP, make_lab, needs_docker_28, wait_for  # noqa: E402
 
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 
@@ -328,6 +328,7 @@ def test_attach_at_a_terminal(lab, shell):
     lab.docker("exec", shell, "true")  # the container is still running
 
 
+@needs_docker_28
 def test_files_are_copied_both_ways(lab, web, tmp_path):
     site = tmp_path / "site"
     (site / "sub").mkdir(parents=True)

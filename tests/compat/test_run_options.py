@@ -11,7 +11,7 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
+from conftest import make_lab, needs_docker_28, wait_for  # noqa: E402
 
 FOREVER = ("busybox:1", "sleep", "100000")
 WEB = ("busybox:1", "sh", "-c", "echo hello >/index.html; exec httpd -f -p 80 -h /")
@@ -70,6 +70,7 @@ def test_port_used_by_a_host_process_is_rejected(lab):
         lab.run("exec", 1, "--", "sh", "-c", "kill $(cat /tmp/nc.pid); rm /tmp/nc.pid")
 
 
+@needs_docker_28
 def test_published_ports_are_shown_as_in_docker(lab):
     lab.docker("run", "-d", "--name", "one", "-p", "8000-8002:80", *WEB)
     lab.docker("run", "-d", "--name", "two", "-p", "8000-8002:80", "-p", "127.0.0.1:8099:99",

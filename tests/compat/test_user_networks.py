@@ -8,7 +8,7 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
+from conftest import make_lab, needs_docker_28, wait_for  # noqa: E402
 
 FOREVER = ("busybox:1", "sleep", "100000")
 
@@ -58,6 +58,7 @@ def reaches(lab, container, target):
     return r.returncode == 0
 
 
+@needs_docker_28
 def test_containers_on_a_network_resolve_each_other_by_name(lab):
     net = lab.docker("network", "create", "n1").stdout.strip()
     assert re.fullmatch(r"[0-9a-f]{64}", net)

@@ -7,7 +7,7 @@ import pytest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab, wait_for  # noqa: E402
+from conftest import make_lab, needs_docker_28, wait_for  # noqa: E402
 from test_image_config import archive  # noqa: E402
 
 
@@ -95,6 +95,7 @@ def test_mount_error_masks_the_password(lab):
     lab.docker("volume", "rm", "odd")
 
 
+@needs_docker_28
 def test_volumes_survive_a_restart_and_prune_honours_filters(lab):
     anonymous = lab.docker("volume", "create").stdout.strip()
     assert len(anonymous) == 64

@@ -157,6 +157,7 @@ def debian_root() -> str:
 def client_env(lab, config, **more):
     """An environment that points at the lab's first node and has none of the user's Docker settings."""
     kept = {k: v for k, v in os.environ.items() if not k.startswith(("DOCKER_", "BUILDX_", "COMPOSE_"))}
+    kept["PYTHONUNBUFFERED"] = "1"  # tests read the output of docker-compose 1 while it runs
     return {**kept, "DOCKER_CONFIG": config, "DOCKER_HOST": "unix://" + lab.sock(1), **more}
 
 

@@ -28,6 +28,15 @@ def on_term(*_):
 signal.signal(signal.SIGTERM, on_term)
 
 
+def docker_major():
+    found = re.search(r"version (\d+)", subprocess.getoutput("docker --version"))
+    return int(found[1]) if found else 0
+
+
+needs_docker_28 = pytest.mark.skipif(docker_major() < 28 and not os.environ.get("SWARM_REQUIRE_CLIENTS"),
+                                     reason="needs docker 28 or later, which tests/run installs with micromamba")
+
+
 class UnixHTTP(http.client.HTTPConnection):
     def __init__(self, path, timeout):
         super().__init__("swarm", timeout=timeout)
