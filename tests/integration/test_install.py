@@ -18,7 +18,8 @@ GROUPS = ["alert", "builder", "compose", "config", "container", "context", "imag
           "service", "stack", "system", "volume"]
 MANUAL = ["visualizer.png", *(f"{page}.md" for page in (
     "README", "install", "services", "networking", "images", "data", "logs", "visualizer", "security", "operations",
-    "troubleshooting", "compatibility", "migrating", "reference", "performance", "monitoring"))]
+    "troubleshooting", "compatibility", "migrating", "reference", "performance", "monitoring", "settings",
+    "upgrading"))]
 FILES = {
     "lib/systemd/system/swarm-node.service": 0o644,
     "lib/systemd/system/swarmd.service": 0o644,

@@ -60,8 +60,8 @@ def wait_layout(lab, name, accept):
 
 
 def test_stack_follows_its_affinities(lab):
-    r = swarm(lab, "stack", "deploy", "-d", "-c", "-", "shop", stdin=STACK % "tight", check=False)
-    assert r.returncode != 0 and ":15" in r.stderr and "swarm.placement.strategy" in r.stderr, r.stderr
+    r = swarm(lab, "stack", "diff", "-c", "-", "shop", stdin=STACK % "tight", check=False)
+    assert "WARNING: <stdin>:15" in r.stderr and "swarm.placement.strategy" in r.stderr, r.stderr
 
     swarm(lab, "stack", "deploy", "-d", "--resolve-image", "never", "-c", "-", "shop", stdin=STACK % "spread")
     wait_layout(lab, "shop_web", lambda n: n == {2: 2})
