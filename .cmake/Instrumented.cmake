@@ -4,7 +4,7 @@
 set(CMAKE_C_COMPILER clang CACHE STRING "" FORCE)
 set(CMAKE_BUILD_TYPE Debug CACHE STRING "" FORCE)
 set(CMAKE_C_FLAGS_DEBUG "-O0 -gline-tables-only" CACHE STRING "" FORCE)
-set(CMAKE_EXE_LINKER_FLAGS -fuse-ld=mold CACHE STRING "" FORCE)
+set(CMAKE_EXE_LINKER_FLAGS "-fuse-ld=mold -Wl,--no-threads,--build-id=none" CACHE STRING "" FORCE)
 set(SWARM_SANITIZE address,undefined,fuzzer-no-link CACHE STRING "" FORCE)
 set(SWARM_FUZZ ON CACHE BOOL "" FORCE)
 set(SWARM_WERROR ON CACHE BOOL "" FORCE)

@@ -16,6 +16,8 @@ from third_party import BUILD  # noqa: E402
 from dockerd import Dockerd  # noqa: E402
 from steps import step  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 SWARM = os.path.join(BUILD, "bin/swarm")
 PAGE = r"""#!/bin/sh
 printf 'Content-Type: text/plain\r\n\r\n%s %s ' "$(cat /greeting)" "$(cat /run/secrets/key)"

@@ -19,6 +19,8 @@ from registries import Registry  # noqa: E402
 from busybox_images import make_images  # noqa: E402
 from third_party import find_compose_1, installed  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 SAME = ((r"\b([0-9a-z]{12}|[0-9a-z]{25}|[0-9a-f]{64})\b", "ID"), (r"\b\d+(\.\d+){3}\b", "ADDRESS"),
         (r"\[\d+/\w+/\d+ [\d:]+\]", "[TIME]"), (r"time=\S+", "time=N"), (r"\s+", " "))

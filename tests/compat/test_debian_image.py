@@ -10,6 +10,8 @@ from swarm_cli import User  # noqa: E402
 from third_party import debian_root  # noqa: E402
 from conftest import make_lab  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 APP = """\
 FROM debian:12
 ENV PATH=/opt/hello/bin:$PATH

@@ -29,7 +29,7 @@ def lab(tmp_path_factory):
 def serve(lab, name, command, *mounts, replicas=1):
     lab.docker("service", "create", "-d", "--no-resolve-image", "--name", name, "--replicas", str(replicas),
                "--restart-condition", "none", *(w for m in mounts for w in ("--mount", "type=volume," + m)),
-               "files:1", "sh", "-c", command + "; sleep 100000")
+               "--stop-grace-period", "1s", "files:1", "sh", "-c", command + "; sleep 100000")
     return lab.wait_running(name, replicas)
 
 

@@ -13,6 +13,8 @@ import pytest
 
 from conftest import TOP, make_lab, wait_for
 
+pytestmark = pytest.mark.slow
+
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 NODES = (1, 2, 3, 4, 5)
 BIG = 300000

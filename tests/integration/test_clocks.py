@@ -22,6 +22,7 @@ def ready(lab, via=1):
     return {n["Description"]["Hostname"] for n in lab.nodes(via) if n["Status"]["State"] == "ready"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cluster", [(5, 3)], indirect=True)
 def test_cluster_recovers_after_being_off_for_months(cluster):
     """All certificates have expired. A node that was removed before must still be rejected."""

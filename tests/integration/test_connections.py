@@ -212,6 +212,7 @@ def restart(lab, node):
     wait_for("the node", lambda: lab.api("GET", f"/nodes/node{node}")["Status"]["State"] == "ready")
 
 
+@pytest.mark.slow
 def test_database_clients_outlive_swarmd_and_are_reset_when_the_node_dies(lab):
     def sql(netns, host, program, *args):
         with netns:

@@ -44,6 +44,7 @@ def test_node_with_a_full_disk_gets_no_tasks_until_there_is_room(lab):
     lab.wait_running("first", 1)
 
 
+@pytest.mark.slow
 def test_pull_that_fills_the_disk_leaves_no_partial_files(lab, tmp_path):
     registry = Registry(lab, str(tmp_path), node=2)
     partial = f"/var/lib/swarm-lab/{lab.name}/2/image/partial"

@@ -107,6 +107,7 @@ def test_closed_port_of_unencrypted_networks_is_found(lab):
     lab.docker("service", "rm", "plain")
 
 
+@pytest.mark.slow
 def test_stopped_managers_are_named_with_and_without_a_quorum(lab):
     stopped = []
     try:

@@ -185,6 +185,7 @@ def tag(lab, n):
     c.close()
 
 
+@pytest.mark.slow
 def test_stalled_client_is_disconnected_and_others_miss_nothing(lab):
     with Listener(lab, 1, "--filter", "type=image") as other, \
             socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as lazy:

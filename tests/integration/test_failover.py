@@ -66,6 +66,7 @@ def test_nodes_move_from_a_silent_leader_to_the_new_one(lab):
     pytest.fail("the worker never asked for the new leader")
 
 
+@pytest.mark.slow
 def test_nothing_is_given_up_with_a_round_trip_of_200_ms(lab):
     wait_for_sessions(lab)
     with round_trip(lab.name, 4, 0.2):

@@ -220,6 +220,7 @@ def test_package_does_not_share_a_name_with_debians_swarm(deb):
     assert field(deb[0], "Conflicts") == field(deb[0], "Replaces") == "swarm"
 
 
+@pytest.mark.slow
 def test_lintian_reports_nothing(deb, link):
     # The maintainer address is not configured and defaults to the last commit's author. A build with uncommitted
     # changes has a long version string.

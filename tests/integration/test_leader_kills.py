@@ -14,6 +14,8 @@ import pytest
 
 from conftest import ApiError, make_lab, wait_for
 
+pytestmark = pytest.mark.slow
+
 KILLS = int(os.environ.get("SWARM_LEADER_KILLS", "10"))
 
 

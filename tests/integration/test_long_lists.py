@@ -7,6 +7,8 @@ import pytest
 
 from conftest import UnixHTTP, make_lab, wait_for
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def lab():

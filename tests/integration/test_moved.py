@@ -37,6 +37,7 @@ def test_a_manager_that_moved_is_found(lab):
                  lambda: manager_addr(lab, 3, via) == (lab.ip(NEW) + ":2377", "reachable"), 15)
 
 
+@pytest.mark.slow
 @step(test_a_manager_that_moved_is_found)
 def test_it_can_lead(lab):
     """The others dial it then, to hand over what they are asked, and workers do for their session."""
@@ -74,6 +75,7 @@ def test_addresses_of_other_interfaces_are_no_substitute(lab):
     assert address() == lab.ip(4)
 
 
+@pytest.mark.slow
 def test_a_running_manager_follows_its_new_address(lab):
     move(lab, 1, lab.ip(101))
     for via in (1, 2, 3):
@@ -123,6 +125,7 @@ def both():
     lab.down()
 
 
+@pytest.mark.slow
 def test_two_that_moved_find_each_other(both):
     """Nodes 2 and 3 look for each other where they were; node 1 knows where both are now."""
     lab = both

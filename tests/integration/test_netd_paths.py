@@ -10,7 +10,7 @@ import pytest
 from test_netd import PROGRAM, Tap, with_payload
 from overlay_lab import InNamespace, Lab, addr_of, ns_argv, sh
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root for network namespaces")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="needs root for network namespaces")]
 
 
 @pytest.fixture

@@ -202,6 +202,7 @@ def test_requests_wait_for_the_manager(lab, died):
     lab.api("DELETE", "/services/first-after-" + died)
 
 
+@pytest.mark.slow
 @step()
 def test_killed_at_any_moment_it_finds_every_task_again(lab):
     chance = random.Random(SEED)

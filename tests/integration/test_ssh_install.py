@@ -13,6 +13,8 @@ from own_names import TOP
 from steps import step
 from test_manual import QUERY, commands, match
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def lab(request):

@@ -113,6 +113,7 @@ def test_tasks_resume_after_a_power_failure(lab, noted):
     wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
 
 
+@pytest.mark.slow
 def test_upgraded_programs_take_over_the_running_tasks(lab):
     lab.create("web", "web:1", None, 2, ports=[(8085, 80)])
     lab.wait_running("web", 2)

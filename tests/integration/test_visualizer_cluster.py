@@ -19,6 +19,8 @@ import browser as chromium
 from conftest import TOP, make_lab, wait_for
 from steps import step
 
+pytestmark = pytest.mark.slow
+
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 PASSWORD = "open-sesame"
 PORTS = {}  # node -> forwarded port on the host

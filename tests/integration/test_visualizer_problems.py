@@ -18,8 +18,9 @@ import page_server as ps
 HEIGHTS = {390: 844, 1366: 768, 2560: 1440}
 SCHEMES = ("light", "dark")
 CASES = list(itertools.product(HEIGHTS, (0, 3, 500), SCHEMES)) if os.environ.get("SWARM_PAGE_ALL") else [
-    (390, 3, "dark"), (390, 500, "light"), (1366, 0, "dark"), (1366, 500, "dark"),
-    (1366, 3, "light"), (2560, 500, "light")]
+    (390, 3, "dark"), (1366, 500, "dark"),
+    *(pytest.param(case, marks=pytest.mark.slow) for case in (
+        (390, 500, "light"), (1366, 0, "dark"), (1366, 3, "light"), (2560, 500, "light")))]
 LONG = "production-europe-west-invoices-and-reminders-pdf-renderer-"
 CRASHER = "[data-stop='200/1']"
 LOOP = ".problem[data-show='replica 200/1']"

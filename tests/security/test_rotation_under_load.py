@@ -13,6 +13,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from conftest import Lab, wait_for  # noqa: E402
 from inside import Netns  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 NODES = range(1, 24)
 # A service written for zero downtime: it has a health check, and keeps serving after SIGTERM until the nodes have
 # removed it from their load balancers.

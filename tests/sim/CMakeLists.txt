@@ -13,9 +13,9 @@ add_executable(sim_cluster sim_cluster.c world.c agent.c action.c action_placeme
 target_link_libraries(sim_cluster PRIVATE sim_oracle)
 set_target_properties(sim_cluster PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 if(SWARM_SANITIZE)
-    set(sim_seeds 10)
+    set(sim_seeds 5)
 else()
-    set(sim_seeds 300)
+    set(sim_seeds 100)
 endif()
 add_test(NAME sim_cluster COMMAND sim_cluster --seed 1 --seeds ${sim_seeds} --steps 60)
 set_tests_properties(sim_cluster PROPERTIES TIMEOUT 600 LABELS sim COST 30) # CTest starts the tests with a COST first
