@@ -105,7 +105,7 @@ def test_scaling_up_and_down_loses_no_request(lab, tmp_path):
 def test_deploy_of_an_unchanged_file_keeps_the_count(lab, tmp_path):
     file = tmp_path / "stack.yml"
     file.write_text(STACK.replace("10%", "95%"))
-    assert "stack.yml:12" in swarm(lab, "stack", "diff", "-c", file, "app", check=False)
+    assert "stack.yml:12" in swarm(lab, "stack", "diff", "--exit-code", "-c", file, "app", check=False)
     file.write_text(STACK)
     swarm(lab, "stack", "deploy", "--detach", "-c", file, "app")
     lab.wait_running("app_busy", 3, PATIENCE)
