@@ -53,8 +53,10 @@ static int read_text(struct cdi_edits *e, const json_t *o, const char *member, c
 static int read_path(struct cdi_edits *e, const json_t *o, const char *member, const char **out,
                      struct sw_err *err)
 {
-    if (read_text(e, o, member, out, err) < 0)
-        return err->code;
+    int r = read_text(e, o, member, out, err);
+
+    if (r < 0)
+        return r;
     return *out != NULL && (*out)[0] == '/' ? 0 : invalid(member, err);
 }
 

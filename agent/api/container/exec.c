@@ -262,7 +262,7 @@ static void on_create(struct http_request *req, void *arg)
         r = console_parse_keys(&keys, docker_json_str(body, "DetachKeys"), &err);
     if (r == 0)
         r = find_running(a, http_arg(req, "id"), &c, &err);
-    if (r < 0) {
+    if (r != 0) {
         json_decref(body);
         http_reply_err(req, &err);
         return;

@@ -233,8 +233,8 @@ static void on_create(struct http_request *req, void *arg)
         return;
     }
     if (strcmp(source, "-") != 0 && strstr(source, "://") == NULL)
-        source = url = sw_asprintf("http://%s", source);
-    import_start(req, arg, source);
+        url = sw_asprintf("http://%s", source);
+    import_start(req, arg, url != NULL ? url : source);
 }
 
 /* ---- save ------------------------------------------------------------------------------------ */

@@ -139,7 +139,8 @@ static void refresh_network(struct catalog *c, uint64_t key)
         sw_list_push_back(&c->ingress, &n->ingress_link);
     if (usable) {
         take_vni(c, n, net->vni);
-        u.settings = settings = tables_settings(c->o.view, net);
+        settings = tables_settings(c->o.view, net);
+        u.settings = settings;
         catalog_put(c, &n->settings, key, &u);
     }
     catalog_network_unref(c, n);
