@@ -575,7 +575,8 @@ static void fill_disk(struct cluster *cl)
     cluster_close(cl, 0);
     if (!fill_rest(cl->dir))
         _exit(6);
-    if (cluster_open(cl, 0, false, &err) < 0 || cluster_leader(cl, 5000) != 0)
+    /* Applying up to 100 MB of log takes seconds with sanitizers. */
+    if (cluster_open(cl, 0, false, &err) < 0 || cluster_leader(cl, 60000) != 0)
         _exit(4);
     _exit(cl->n[0].m.count < acked ? 5 : 0);
 }
