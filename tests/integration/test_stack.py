@@ -228,6 +228,14 @@ def test_file_that_docker_deploys_gets_each_warning_once(lab):
     swarm(lab, "stack", "rm", "old")
 
 
+def test_rollback_warns_of_the_labels_that_it_restores(lab):
+    lab.create("restored", replicas=0)
+    for labels in ({"swarm.lost_volume": "wait"}, {}):
+        lab.update("restored", lambda spec: spec.update(Labels=labels))
+    assert '"swarm.lost-volume"?' in swarm(lab, "service", "rollback", "-d", "restored").stderr
+    swarm(lab, "service", "rm", "restored")
+
+
 def test_labels_of_containers_and_nodes_get_warnings(lab):
     assert "must be remap or host" in swarm(lab, "run", "--rm", "--pull", "never", "-l", "swarm.userns=true",
                                             "busybox:1", "true").stderr

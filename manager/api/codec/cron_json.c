@@ -45,9 +45,10 @@ static json_t *run_json(const Swarm__V1__CronRun *run)
  * The one other thing that ends its wait without an error is an update that has completed
  * (docker/cli, cli/command/service/progress). That is true here: the specification applies from
  * the next run on, and no task has to be replaced. */
-static json_t *completed_update_json(const Swarm__V1__Service *s)
+static json_t *completed_update_json(const Swarm__V1__Service *s, bool suspended)
 {
-    json_t *o = json_pack("{s:s,s:s}", "State", "completed", "Message", "the job is scheduled");
+    json_t *o = json_pack("{s:s,s:s}", "State", "completed", "Message",
+                          suspended ? "the job has an invalid schedule" : "the job is scheduled");
 
     api_set_time(o, "StartedAt", s->meta->updated_ns);
     api_set_time(o, "CompletedAt", s->meta->updated_ns);
@@ -69,5 +70,5 @@ void cron_json_add(json_t *service, const Swarm__V1__Service *s)
     if (s->stopped_ns == 0 && !job.suspended)
         set_seconds(status, "NextRunAt", cron_job_next(&job, s->cron, s->cron->cursor_s));
     (void)json_object_set_new(service, "CronStatus", status);
-    (void)json_object_set_new(service, "UpdateStatus", completed_update_json(s));
+    (void)json_object_set_new(service, "UpdateStatus", completed_update_json(s, job.suspended));
 }

@@ -345,6 +345,8 @@ static void update(struct http_request *req, void *arg)
     w = api_write_new(a, req, api_ok_warnings);
     if (w != NULL && u.spec != NULL)
         api_write_warn(w, api_service_warnings(a, u.spec, view_as_service(o)->s->spec, &warnings));
+    else if (w != NULL)
+        api_write_warn(w, api_rollback_warnings(view_as_service(o)->s));
     if (w == NULL)
         pb_free(u.spec);
     else if (control_service_update(a->control, &u, api_done, w, &err) < 0)

@@ -75,6 +75,15 @@ static void warn_of_labels(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__
                                       cron.zone_name, sw_cron_group.if_invalid));
 }
 
+static void append_shown(json_t *list, const struct sw_strs *texts)
+{
+    for (size_t i = 0; i < texts->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *text = sw_shown_copy(texts->v[i]);
+
+        (void)json_array_append_new(list, json_string(text));
+    }
+}
+
 json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *request,
                              const Swarm__V1__ServiceSpec *was, const struct sw_strs *ignored)
 {
@@ -103,10 +112,18 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     label_settings_drop_cycles(a->view, spec, was, &found);
     warn_of_labels(spec, was, &found);
     templates_warn(a->view, spec, &found);
-    for (size_t i = 0; i < found.n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *text = sw_shown_copy(found.v[i]);
+    append_shown(list, &found);
+    return list;
+}
 
-        (void)json_array_append_new(list, json_string(text));
-    }
+json_t *api_rollback_warnings(const Swarm__V1__Service *s)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+    const Swarm__V1__ServiceSpec *spec = s->previous_spec;
+    json_t *list = json_array();
+
+    if (spec != NULL && spec->task != NULL && spec->task->container != NULL)
+        warn_of_labels(spec, s->spec, &found);
+    append_shown(list, &found);
     return list;
 }

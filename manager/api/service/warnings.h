@@ -12,4 +12,7 @@
 json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *request,
                              const Swarm__V1__ServiceSpec *was, const struct sw_strs *ignored);
 
+/** api_rollback_warnings() - likewise for the labels that a rollback of @s restores. */
+json_t *api_rollback_warnings(const Swarm__V1__Service *s);
+
 #endif
