@@ -472,6 +472,8 @@ static int read_field(const struct codec_field *f, void *msg, json_t *v, struct 
     case CODEC_PART:
         return read_part(f, msg, v, err);
     case CODEC_REFUSED:
+        if (f->names != NULL && !json_is_string(v) && !is_zero_value(v))
+            return codec_type_error(v, f->json, "string", err);
         return is_zero_value(v) || is_accepted_value(f, v) || try_ignore(f, NULL) ? 0
                                                                                   : refuse(f, err);
     case CODEC_CUSTOM:
