@@ -134,7 +134,7 @@ def test_what_is_missing_is_named(folder):
 def test_interrupted_it_waits_until_what_runs_has_cleaned_up(folder, how):
     folder.script("tests/threads", "trap 'sleep 0.3; touch cleaned; exit 1' TERM\n"
                                    "touch started\nwhile :; do sleep 0.05; done")
-    p = folder.start("threads")
+    p = folder.start("threads", before=("env", "--default-signal"))  # a background job ignores SIGINT
     wait_for("the layer", (folder.path / "started").exists)
     assert "another tests/run is running" in folder.run("threads")[0]
     p.send_signal(how)
