@@ -131,6 +131,47 @@ def test_swarm_and_docker_compose_manage_the_same_project(compose, lab, tmp_path
     assert not containers(lab) and not objects(lab)
 
 
+def test_rm_removes_only_stopped_containers_and_asks_first(compose, lab):
+    compose.write({"compose.yaml": f"""
+services:
+  a: {{{IDLE}, volumes: ['data:/data']}}
+  b: {{{IDLE}}}
+  c: {{{IDLE}}}
+volumes: {{data: }}"""})
+    compose("up", "-d")
+    assert "No stopped containers" in compose("rm", "-f").stderr
+    compose("kill", "a")
+    lab.docker("wait", "shop-a-1")
+    assert "Going to remove" in compose("rm", "--stop", stdin="n\n").stdout
+    assert states(lab) == {"shop-a-1": "exited", "shop-b-1": "running", "shop-c-1": "running"}
+    compose("rm", "-v", stdin="y\n")
+    assert states(lab) == {"shop-b-1": "running", "shop-c-1": "running"}
+    compose("rm", "--stop", "-f", "b")
+    assert states(lab) == {"shop-c-1": "running"}
+    assert objects(lab) == {"shop_default", "shop_data"}
+
+
+def test_down_keeps_external_volumes_and_objects_of_services_that_left_the_file(compose, lab):
+    compose.write({"compose.yaml": f"""
+services:
+  a: {{{IDLE}, volumes: ['own:/own', 'shared:/shared']}}
+  b: {{{IDLE}, volumes: ['old:/old']}}
+volumes: {{own: , shared: , old: }}"""})
+    compose("create")
+    compose("run", "a", "true")
+    compose.write({"compose.yaml": f"""
+services:
+  a: {{{IDLE}, volumes: ['own:/own', 'shared:/shared']}}
+volumes: {{own: , shared: {{external: true, name: shop_shared}}}}"""})
+    assert "invalid value for --rmi" in compose("down", "--rmi", "none", ends=1).stderr
+    assert len(containers(lab)) == 3
+    assert "Resource is still in use" in compose("down").stderr
+    assert {name[:10] for name in containers(lab)} == {"shop-b-1", "shop-a-run"}
+    assert objects(lab) == {"shop_default", "shop_own", "shop_shared", "shop_old"}
+    compose("down", "-v", "--remove-orphans")
+    assert not containers(lab) and objects(lab) == {"shop_shared", "shop_old"}
+
+
 def test_only_changed_services_are_recreated_and_data_is_kept(compose, lab):
     text = "services:\n  a: {%s, volumes: [/own], hostname: '${H:-h}', cap_add: ['${C:-KILL}']}\n" % IDLE
     compose.write({"compose.yaml": text + "  b: {%s}" % IDLE})

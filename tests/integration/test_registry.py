@@ -9,7 +9,7 @@ import threading
 
 import pytest
 
-from conftest import make_lab, wait_for
+from conftest import ApiError, make_lab, wait_for
 from mock_registry import Odd, basic
 from registries import Registry, digest
 
@@ -273,6 +273,39 @@ def programs(lab):
     """Returns the PIDs of the swarm-registry processes."""
     pids = subprocess.run(["pgrep", "-P", str(lab.pid("swarmd", 1)), "swarm-registry"], capture_output=True).stdout
     return [int(pid) for pid in pids.split()]
+
+
+def test_password_of_an_https_registry_is_not_sent_to_an_http_token_endpoint(lab, odd, settings, tmp_path):
+    def challenge(h):
+        if h.headers.get("Authorization") == "Bearer t0k":
+            return False
+        h.reply(401, b"", {"WWW-Authenticate": 'Bearer realm="http://127.0.0.1:5001/token",service="ours"'})
+        return True
+
+    host = f"{lab.ip(1)}:5444"  # a registry on loopback always counts as insecure
+    login = {"username": "ann", "password": "secret", "serveraddress": host}
+    ca, key, daemon = settings / "certs.d" / host / "ca.crt", tmp_path / "key", settings / "daemon.json"
+    ca.parent.mkdir(parents=True)
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                    "-keyout", key, "-out", ca, "-subj", "/CN=ours", "-addext", f"subjectAltName=IP:{lab.ip(1)}"],
+                   check=True, capture_output=True, timeout=30)
+    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    tls.load_cert_chain(ca, key)
+    registry = Odd(lab, 5444, tls=tls, address=lab.ip(1))
+    registry.answer = challenge
+    odd.answer = lambda h: h.reply(200, b'{"token": "t0k"}') or True
+    try:
+        with pytest.raises(ApiError, match="which is not secure"):
+            lab.api("POST", "/auth", login)
+        assert not odd.seen
+        daemon.write_text(json.dumps({"insecure-registries": [host]}))
+        assert lab.api("POST", "/auth", login)["Status"] == "Login Succeeded"
+        assert odd.seen[0][1]["Authorization"] == basic("ann", "secret")
+    finally:
+        registry.end()
+        daemon.unlink(missing_ok=True)
+        ca.unlink()
+        ca.parent.rmdir()
 
 
 def test_interrupted_pull_resumes(lab, odd):

@@ -114,6 +114,25 @@ def test_secret_in_use_cannot_be_removed(lab):
     lab.docker("config", "rm", "app")
 
 
+@pytest.mark.parametrize("kind, other", [("config", "secret"), ("secret", "config")])
+def test_rm_continues_after_an_object_in_use_and_keeps_the_other_kind(lab, kind, other):
+    def names(of):
+        return {o["Spec"]["Name"] for o in lab.api("GET", f"/{of}s")} & {"used", "unused"}
+
+    with contextlib.ExitStack() as undo:
+        for of, name in ((kind, "used"), (kind, "unused"), (other, "unused")):
+            swarm(lab, of, "create", name, "-", stdin="text")
+            undo.callback(swarm, lab, of, "rm", name, check=False)
+        swarm(lab, "service", "create", "-d", "--no-resolve-image", "--name", "idle", "--replicas", "0", f"--{kind}",
+              "used", "busybox:1")
+        undo.callback(lab.api, "DELETE", "/services/idle")
+        r = swarm(lab, kind, "rm", "used", "unused", check=False)
+        assert (r.returncode, r.stdout) == (1, "unused\n")
+        assert f"{kind} 'used' is in use by the following service: idle" in r.stderr
+        assert (names(kind), names(other)) == ({"used"}, {"unused"})
+    assert not names(kind) and not names(other)
+
+
 def test_all_stack_file_syntaxes_for_secrets_and_configs(lab, tmp_path):
     (tmp_path / "stack.yml").write_text(STACK)
     (tmp_path / "filed").write_text("of a file")

@@ -10,6 +10,7 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import Lab, wait_for  # noqa: E402
+from task_files import swarm  # noqa: E402
 
 NUMBERS = itertools.count()
 
@@ -73,6 +74,37 @@ def test_bind_rule_allows_only_the_exact_path(lab):
     assert verdict(lab, bind("/usr/share", ReadOnly=True)) == "complete"
     for source in ("/usr/share/doc", "/usr/share/..", "/usr/shared", "/usr", "/usr/lib"):
         assert "refused by this node's policy" in verdict(lab, bind(source)), source
+
+
+@pytest.fixture
+def prunable(lab):
+    """Creates a stopped container and an unused network. Returns a function that counts those that remain."""
+    lab.docker("create", "--pull", "never", "--name", "prunable", "--label", "prunable", "busybox:1", "true")
+    lab.docker("network", "create", "--label", "prunable", "prunable")
+    yield lambda: sum(lab.docker(kind, "inspect", "prunable", check=False).returncode == 0
+                      for kind in ("container", "network"))
+    for kind in ("container", "network"):
+        lab.docker(kind, "rm", "prunable", check=False)
+
+
+def test_node_with_a_policy_file_is_pruned_only_locally(lab, prunable):
+    lab.policy.write_text("")
+    try:
+        r = swarm(lab, "system", "prune", "--force", "--all-nodes", check=False)
+        assert r.returncode == 1 and "not pruned: the node has a policy file" in r.stderr
+        assert prunable() == 2
+        swarm(lab, "system", "prune", "--force", "--filter", "label=prunable")
+        assert prunable() == 0
+    finally:
+        lab.policy.unlink()
+
+
+def test_prune_removes_nothing_if_it_cannot_apply_a_filter(lab, prunable):
+    lab.policy.unlink(missing_ok=True)
+    for option, message in (("--all-nodes", "cannot specify both"), ("--volumes", "filter is not supported")):
+        r = swarm(lab, "system", "prune", "--force", option, "--filter", "until=0s", check=False)
+        assert r.returncode == 1 and message in r.stderr
+        assert prunable() == 2
 
 
 def test_isolated_tasks_and_standalone_containers_need_no_policy_line(lab):

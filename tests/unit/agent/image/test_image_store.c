@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "tests/unit/agent/image/store_fixture.h"
 
@@ -260,6 +261,31 @@ static void an_image_in_use_stays(void **state)
     assert_int_equal(image_count(f->store), 1);
 }
 
+static void forced_removal_by_id_is_refused_while_a_container_runs(void **state)
+{
+    struct fixture *f = *state;
+    struct entry e = { 'f', "a", "x", 0, 0 };
+    SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    struct image_removed removed;
+    const struct image *img;
+
+    assert_int_equal(load(f, one_layer(&e, 1)), 0);
+    assert_int_equal(image_find(f->store, "evil:1", &img, &f->err), 0);
+    id = sw_strdup(img->id);
+    f->user = "0123456789abcdef";
+    f->user_runs = true;
+    assert_int_equal(image_remove(f->store, id, true, &removed, on_done, f, &f->err),
+                     SW_E_CONFLICT);
+    assert_non_null(strstr(f->err.msg, "is being used by running container 0123456789ab"));
+    assert_true(has_image(f, "evil:1"));
+
+    f->user = NULL;
+    assert_int_equal(image_remove(f->store, id, true, &removed, on_done, f, &f->err), 0);
+    wait_done(f);
+    image_removed_fini(&removed);
+    assert_int_equal(image_count(f->store), 0);
+}
+
 static void import_makes_an_image_of_one_layer(void **state)
 {
     struct fixture *f = *state;
@@ -434,6 +460,7 @@ int main(void)
         T(images_are_found_by_name_id_and_prefix),
         T(names_move_and_go),
         T(an_image_in_use_stays),
+        T(forced_removal_by_id_is_refused_while_a_container_runs),
         T(import_makes_an_image_of_one_layer),
         T(canceled_loads_leave_nothing),
         T(what_is_saved_can_be_loaded_again),

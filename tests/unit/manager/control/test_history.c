@@ -325,6 +325,48 @@ static void rollback_uses_the_newest_content_if_its_own_is_gone(void **state)
     assert_int_equal(revision_ref_to(stored()->spec->task, key).number, 4);
 }
 
+/* Updates the service to @attached, and then back, one task per minute. */
+static void check_removal_during_update(uint64_t network, Swarm__V1__Service *attached)
+{
+    Swarm__V1__Service *detached = build_service("web", 3);
+
+    accepted(post(attached));
+    run_for(6);
+    (void)build_update(detached, 1, MODEL_S(60), MODEL_S(1));
+    accepted(post(detached));
+    for (unsigned i = 0; i < 3; i++) { /* three, two and one of the old tasks are running */
+        assert_int_equal(control_network_remove(&f.c, id_of(network), on_done, &outcome, &err),
+                         SW_E_PRECONDITION);
+        assert_non_null(strstr(err.msg, "is in use by task"));
+        assert_int_equal(f.n, 0);
+        run_for(50);
+    }
+    accepted(control_network_remove(&f.c, id_of(network), on_done, &outcome, &err));
+    model_run(&f.m);
+    assert_null(view_object(f.m.view, network));
+    assert_int_equal(model_count(&f.m, web, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 3);
+}
+
+static void network_cannot_be_removed_while_tasks_of_an_earlier_version_use_it(void **state)
+{
+    uint64_t network = model_network(&f.m, "inner", NULL);
+    Swarm__V1__Service *s = model_edit(&f.m, web);
+
+    (void)state;
+    build_network(s, network);
+    pb_set_string(&s->spec->task->networks[0]->target, "inner");
+    check_removal_during_update(network, s);
+}
+
+static void ingress_cannot_be_removed_while_tasks_of_an_earlier_version_use_it(void **state)
+{
+    Swarm__V1__Service *s = model_edit(&f.m, web);
+
+    (void)state;
+    build_publish(s, 8080, 80, false);
+    check_removal_during_update(view_by_name(f.m.view, VIEW_NETWORK, "ingress")->key, s);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, fake_teardown)
@@ -340,6 +382,8 @@ int main(void)
         T(wrong_settings_are_stored_and_need_no_feature_level),
         T(secret_cannot_be_removed_while_an_update_may_roll_back_to_it),
         T(rollback_uses_the_newest_content_if_its_own_is_gone),
+        T(network_cannot_be_removed_while_tasks_of_an_earlier_version_use_it),
+        T(ingress_cannot_be_removed_while_tasks_of_an_earlier_version_use_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

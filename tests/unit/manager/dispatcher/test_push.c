@@ -541,6 +541,46 @@ static void image_that_spreads_is_located_without_visiting_all_nodes_again(void 
     assert_int_equal(c->d->images->scans, scans);
 }
 
+static void fail_on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    (void)s;
+    (void)bytes;
+    (void)arg;
+    fail_msg("a removed node received %zu bytes", len);
+}
+
+static void store_close_code(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
+{
+    (void)s;
+    *(int *)arg = err != NULL ? err->code : 0;
+}
+
+static void removed_node_cannot_open_a_session_on_its_existing_connection(void **state)
+{
+    static const struct sw_rpc_stream_cb cb = { fail_on_message, NULL, NULL, store_close_code };
+    struct node *removed;
+    int code = 0;
+    struct sw_rpc_open open = { .cb = &cb, .arg = &code };
+    Swarm__V1__SessionRequest request = SWARM__V1__SESSION_REQUEST__INIT;
+    struct sw_rpc_stream *stream;
+    struct sw_err err;
+
+    (void)state;
+    c = cluster_new(1, 2, 2);
+    removed = &c->n[0];
+    open.method = c->method.method;
+    cluster_flush(c);
+    model_node_remove(&c->m, removed->key);
+    cluster_flush(c);
+    assert_null(removed->stream);
+    assert_int_equal(sw_rpc_stream_open(&stream, removed->ends[1], &open, &err), 0);
+    assert_int_equal(sw_rpc_stream_send_msg(stream, &request.base, &err), 0);
+    cluster_check(c);
+    assert_int_equal(code, SW_E_PERMISSION);
+    assert_null(cluster_session(c, removed));
+    assert_non_null(c->n[1].stream);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -568,6 +608,7 @@ int main(void)
         T(image_that_spreads_is_located_without_visiting_all_nodes_again),
         T(standalone_container_without_an_id_gets_no_endpoint),
         T(standalone_container_cannot_replace_the_endpoint_of_a_task),
+        T(removed_node_cannot_open_a_session_on_its_existing_connection),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -306,6 +306,31 @@ static void a_reply_of_the_wrong_length_removes_nothing(void **state)
     assert_string_equal(present(f), "ab");
 }
 
+static void failed_and_canceled_runs_remove_nothing(void **state)
+{
+    struct fixture *f = *state;
+    const struct sw_err lost = { .code = SW_E_UNAVAILABLE };
+    struct image_gc_run *run;
+
+    fetch(f, "ab");
+    assert_int_equal(image_gc_collect(w.gc, &run, on_collected, NULL, &f->err), 0);
+    pass(f, 0);
+    assert_non_null(w.call.done);
+    image_gc_cancel(run);
+    pass(f, 0);
+    assert_null(w.call.done);
+    assert_false(w.done);
+
+    collect(f);
+    w.call.done(NULL, 0, &lost, w.call.arg);
+    assert_int_equal(w.code, SW_E_UNAVAILABLE);
+    assert_string_equal(present(f), "ab");
+
+    collect(f);
+    reply(f, "b");
+    assert_string_equal(present(f), "b");
+}
+
 static void shutdown_ends_a_run(void **state)
 {
     struct fixture *f = *state;
@@ -330,6 +355,7 @@ int main(void)
         TEST(an_image_that_is_used_again_before_the_reply_is_kept),
         TEST(nothing_is_removed_without_a_leader),
         TEST(a_reply_of_the_wrong_length_removes_nothing),
+        TEST(failed_and_canceled_runs_remove_nothing),
         TEST(shutdown_ends_a_run),
     };
 
