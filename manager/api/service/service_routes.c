@@ -330,7 +330,7 @@ static void update(struct http_request *req, void *arg)
     u.what = http_arg(req, "id");
     u.rollback = rollback != NULL && strcmp(rollback, "previous") == 0;
     r = api_version_of(req, "service", &u.version, &err);
-    if (r == 0 && !u.rollback)
+    if (r == 0)
         r = view_find(a->view, VIEW_SERVICE, u.what, &o, &err);
     if (r == 0 && !u.rollback)
         r = read_spec(req, view_as_service(o)->s->spec, &u.spec, &warnings, &err);
