@@ -71,14 +71,14 @@ endif()
 # than the time it costs.
 set(SWARM_SMALL $<$<CONFIG:RelWithDebInfo,Release>:-Os>)
 
-# assert() embeds file names in the programs. Make them relative to the source tree, wherever that is. With
-# CCACHE_BASEDIR, ccache rewrites the paths itself and can also share results between clones. With -g that also needs
-# CCACHE_NOHASHDIR, at the price that debug information may name the directory of another clone. CCACHE_DEPEND saves
-# a run of the preprocessor for each miss.
+# assert() embeds file names in the programs. Make them relative to the source tree, wherever that is.
+add_compile_options(-fmacro-prefix-map=${CMAKE_BINARY_DIR}/= -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+
+# With CCACHE_BASEDIR, ccache can share results between clones. With -g that also needs CCACHE_NOHASHDIR, at the price
+# that debug information may name the directory of another clone. CCACHE_DEPEND saves a run of the preprocessor for each
+# miss.
 find_program(SWARM_CCACHE ccache)
 if(SWARM_CCACHE AND NOT swarm_quickstart)
     set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
                                   ${SWARM_CCACHE})
-else()
-    add_compile_options(-fmacro-prefix-map=${CMAKE_BINARY_DIR}/= -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 endif()
