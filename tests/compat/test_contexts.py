@@ -100,7 +100,8 @@ def test_export_and_import_work_in_both_directions(run, tmp_path, one, other):
     (["context", "create", "ab", "--docker", "place=x"], "unrecognized config key: place"),
     (["context", "import", "ab", "/etc/hostname"], "archive"),
     (["--context", "nowhere", "ps"], 'unable to resolve docker endpoint: context "nowhere": context not found'),
-    (["--context", "x", "--host", "127.0.0.1:1", "ps"], "conflicting options: cannot specify both --host and --context"),
+    (["--context", "x", "--host", "127.0.0.1:1", "ps"],
+     "conflicting options: cannot specify both --host and --context"),
     (["--tlsverify", "-H", "tcp://127.0.0.1:1", "ps"], "config/ca.pem: no such file or directory"),
     (["-H", "ssh://a:secret@127.0.0.1:1", "ps"], "plain-text password is not supported"),
 ])
