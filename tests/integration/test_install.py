@@ -210,7 +210,9 @@ def test_copyright_file_lists_every_linked_library(deb):
 def test_programs_contain_no_source_or_build_paths(deb):
     for program in PROGRAMS:
         content = (deb[1] / "usr/bin" / program).read_bytes()
-        assert TOP.encode() not in content and BUILD.encode() not in content, program
+        # A short path such as /src can occur in ordinary text, so look for paths below it.
+        paths = [f"{BUILD}/", *(f"{TOP}/{part}/" for part in ("agent", "cli", "common", "manager", "proto"))]
+        assert [path for path in paths if path.encode() in content] == [], program
 
 
 def test_package_does_not_share_a_name_with_debians_swarm(deb):
