@@ -198,7 +198,7 @@ int address_port_is_free(const char *host, uint16_t port, bool udp, struct sw_er
 uint16_t address_listen_port(const Swarm__V1__NodeFile *n)
 {
     const char *colon = strrchr(n->listen_addr, ':');
-    uint16_t port;
+    uint16_t port = MEMBER_MANAGER_PORT;
     struct sw_err ignored;
 
     return colon != NULL && parse_port(colon + 1, &port, &ignored) == 0 ? port
