@@ -4,7 +4,7 @@
 #define SWARM_MANAGER_CONTROL_VOLUME_MOVE_H
 
 #include "manager/control/control.h"
-#include "manager/volume_move/volume_move.h"
+#include "manager/volume/move/volume_move.h"
 
 /** control_volume_move() - start a move. @moves is borrowed, and @request is copied; its time is
  * ignored. @done gets the id of the move in decimal. The errors are those of volume_moves_start(). */

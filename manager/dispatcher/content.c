@@ -6,7 +6,7 @@
 #include "common/crypto/secret.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/view/revision.h"
-#include "manager/volume_move/orders.h"
+#include "manager/volume/move/orders.h"
 #include "proto/pb.h"
 
 static bool uses(const Swarm__V1__ContainerSpec *c, const Swarm__V1__ContentRequest *req)

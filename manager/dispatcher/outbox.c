@@ -8,7 +8,7 @@
 #include "manager/ca/cert_status.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
-#include "manager/volume_move/orders.h"
+#include "manager/volume/move/orders.h"
 #include "proto/pb.h"
 
 /* Tasks and epochs wait for at most this many messages behind tables that are large or keep changing. */

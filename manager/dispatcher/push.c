@@ -10,7 +10,7 @@
 #include "manager/ca/cert_status.h"
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"
-#include "manager/volume_move/orders.h"
+#include "manager/volume/move/orders.h"
 #include "proto/pb.h"
 
 #define BURST_MS 1 /* changes of one burst travel together */

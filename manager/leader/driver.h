@@ -14,7 +14,7 @@
 #include "manager/autoscaler/autoscaler.h"
 #include "manager/leader/proposer.h"
 #include "manager/view/view.h"
-#include "manager/volume_move/volume_move.h"
+#include "manager/volume/move/volume_move.h"
 
 struct sw_histogram;
 struct driver; /* opaque */

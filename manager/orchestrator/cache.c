@@ -9,9 +9,9 @@
 #include "manager/orchestrator/cron.h"
 #include "manager/orchestrator/dependency.h"
 #include "manager/orchestrator/removal_order.h"
-#include "manager/scheduler/moving_volume.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
+#include "manager/volume/moving_volume.h"
 #include "proto/pb.h"
 
 #define ORDER_SEARCH_MAX 64 /* slots */

@@ -23,7 +23,7 @@
 #include "manager/orchestrator/cron.h"
 #include "manager/orchestrator/dependency.h"
 #include "manager/orchestrator/step.h"
-#include "manager/scheduler/moving_volume.h"
+#include "manager/volume/moving_volume.h"
 
 Swarm__V1__TaskState slot_running(const struct svc *s)
 {

@@ -11,7 +11,7 @@
  *                the network's last address), so the order is stop-first whatever the service says */
 #include "manager/orchestrator/dependency.h"
 #include "manager/orchestrator/step.h"
-#include "manager/scheduler/local_volume.h"
+#include "manager/volume/local_volume.h"
 
 static bool is_prepared(const Swarm__V1__Task *t)
 {

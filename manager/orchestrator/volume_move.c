@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volume_move.c - stops the tasks whose volumes are about to be moved (manager/volume_move).
+ * volume_move.c - stops the tasks whose volumes are about to be moved (manager/volume/move).
  *
  * The replacement is created in the same transaction, and the scheduler holds it until the volumes
  * can be used again. It is not a restart: no restart policy, delay or limit applies. */
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/orchestrator/step.h"
-#include "manager/scheduler/moving_volume.h"
+#include "manager/volume/moving_volume.h"
 #include "proto/pb.h"
 
 /* Whether a task may stay on a drained node also depends on the labels of other services. */

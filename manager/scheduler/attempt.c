@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/scheduler/local_volume.h"
 #include "manager/scheduler/policy/affinity.h"
 #include "manager/scheduler/rejections.h"
 #include "manager/scheduler/scheduler_priv.h"
 #include "manager/scheduler/shortage.h"
 #include "manager/scheduler/volume_affinity.h"
 #include "manager/view/status.h"
+#include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 
 /* In a larger group of pending tasks, a status is not rewritten just because another amount of a

@@ -10,10 +10,10 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/scheduler/local_volume.h"
-#include "manager/scheduler/moving_volume.h"
 #include "manager/scheduler/scheduler_priv.h"
 #include "manager/view/status.h"
+#include "manager/volume/local_volume.h"
+#include "manager/volume/moving_volume.h"
 #include "proto/pb.h"
 
 struct scheduler *scheduler_new(void)

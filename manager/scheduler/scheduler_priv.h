@@ -16,9 +16,9 @@
 #include "manager/scheduler/scheduler.h"
 #include "manager/scheduler/specs.h"
 #include "manager/scheduler/stopping_writers.h"
-#include "manager/scheduler/volume_nodes.h"
 #include "manager/view/loader.h"
 #include "manager/view/txn.h"
+#include "manager/volume/volume_nodes.h"
 
 struct tentative {
     uint64_t task;

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/scheduler/moving_volume.h"
 #include "manager/scheduler/scheduler.h"
-#include "manager/scheduler/volume_nodes.h"
 #include "manager/view/status.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/volume_nodes.h"
 #include "proto/pb.h"
 
 void volume_affinity_fini(struct volume_affinity *affinity)

@@ -19,7 +19,7 @@
 #define SWARM_MANAGER_SCHEDULER_VOLUME_AFFINITY_H
 
 #include "manager/scheduler/filter.h"
-#include "manager/scheduler/local_volume.h"
+#include "manager/volume/local_volume.h"
 
 enum volume_affinity_verdict {
     VOLUME_AFFINITY_NONE,

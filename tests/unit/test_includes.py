@@ -53,7 +53,7 @@ AGENT_LAYERS = [
      "agent/logger", "agent/tls", "agent/socket", "agent/dockerd", "agent/cdi"],
     ["agent/sandbox", "agent/problem"],
 ]
-PURE = ["manager/autoscaler", "manager/volume_move", "common/metrics", "manager/problems",
+PURE = ["manager/autoscaler", "manager/volume", "common/metrics", "manager/problems",
         "manager/orchestrator", "manager/scheduler", "manager/allocator", "manager/view",
         "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/stackfile", "cli/composefile",
         "agent/netd/path", "cli/base", "cli/yaml", "cli/schema", "cli/spec", "agent/net/model", "agent/container/spec",

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
 #include "manager/view/problems.h"
-#include "manager/volume_move/left_behind.h"
+#include "manager/volume/move/left_behind.h"
 #include "manager/why/text.h"
 
 static json_t *engine_json(const Swarm__V1__NodeDescription *d)

@@ -8,7 +8,7 @@
 #ifndef SWARM_MANAGER_VOLUME_MOVE_PLAN_H
 #define SWARM_MANAGER_VOLUME_MOVE_PLAN_H
 
-#include "manager/volume_move/volume_move.h"
+#include "manager/volume/move/volume_move.h"
 
 struct move_user {                      /* a task on the source, or a slot that last ran there */
     const struct view_service *service; /* NULL if it was removed */

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume_move/plan.h"
+#include "manager/volume/move/plan.h"
 
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/scheduler/inspect.h"
-#include "manager/scheduler/volume_nodes.h"
 #include "manager/view/description.h"
 #include "manager/view/level.h"
 #include "manager/view/status.h"
+#include "manager/volume/volume_nodes.h"
 
 #define GRACE_MAX_NS (SW_NS_PER_S * 3600 * 24)
 

@@ -6,11 +6,11 @@
  * installed its own is in the store. */
 
 #include "common/base/alloc.h"
-#include "manager/scheduler/volume_nodes.h"
 #include "manager/view/status.h"
-#include "manager/volume_move/loop.h"
-#include "manager/volume_move/orders.h"
-#include "manager/volume_move/record.h"
+#include "manager/volume/move/loop.h"
+#include "manager/volume/move/orders.h"
+#include "manager/volume/move/record.h"
+#include "manager/volume/volume_nodes.h"
 
 /* How long a move waits for its tasks to run again. */
 #define RESUME_NS (30 * SW_NS_PER_S)

@@ -5,7 +5,7 @@
 #ifndef SWARM_MANAGER_VOLUME_MOVE_RECORD_H
 #define SWARM_MANAGER_VOLUME_MOVE_RECORD_H
 
-#include "manager/volume_move/plan.h"
+#include "manager/volume/move/plan.h"
 
 /** record_add() - append a move of the volumes of @p to @target, which may be NULL, in its first
  * stage. The oldest moves that have ended are dropped, except those that a drain still needs.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/unit/manager/volume_move/world.h"
+#include "tests/unit/manager/volume/move/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/level.h"
-#include "manager/scheduler/local_volume.h"
+#include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 
 static int64_t step(void *arg, struct model *m, struct txn *x)

@@ -3,7 +3,7 @@
 #ifndef SWARM_MANAGER_VOLUME_MOVE_LOOP_H
 #define SWARM_MANAGER_VOLUME_MOVE_LOOP_H
 
-#include "manager/volume_move/volume_move.h"
+#include "manager/volume/move/volume_move.h"
 
 struct node_report { /* the last one of a node */
     Swarm__V1__VolumeMoveOrder__Step reached;

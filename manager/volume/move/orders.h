@@ -3,7 +3,7 @@
 #ifndef SWARM_MANAGER_VOLUME_MOVE_ORDERS_H
 #define SWARM_MANAGER_VOLUME_MOVE_ORDERS_H
 
-#include "manager/scheduler/moving_volume.h"
+#include "manager/volume/moving_volume.h"
 #include "swarm/v1/volume_move.pb-c.h"
 
 #define MOVE_STEP(x) SWARM__V1__VOLUME_MOVE_ORDER__STEP__##x

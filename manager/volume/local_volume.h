@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * local_volume.h - find the volumes of a task that hold data on one node, and the service's policy
  * for them. Pure. */
-#ifndef SWARM_MANAGER_SCHEDULER_LOCAL_VOLUME_H
-#define SWARM_MANAGER_SCHEDULER_LOCAL_VOLUME_H
+#ifndef SWARM_MANAGER_VOLUME_LOCAL_VOLUME_H
+#define SWARM_MANAGER_VOLUME_LOCAL_VOLUME_H
 
 #include "manager/view/view.h"
 

@@ -8,10 +8,10 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
-#include "manager/scheduler/volume_nodes.h"
 #include "manager/view/status.h"
-#include "manager/volume_move/loop.h"
-#include "manager/volume_move/record.h"
+#include "manager/volume/move/loop.h"
+#include "manager/volume/move/record.h"
+#include "manager/volume/volume_nodes.h"
 #include "proto/pb.h"
 
 #define SEARCH_INTERVAL_NS SW_NS_PER_S

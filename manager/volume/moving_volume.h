@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  * moving_volume.h - what the stored volume moves mean for tasks. The orchestrator and the scheduler
- * read the moves through this file; manager/volume_move writes them. Pure.
+ * read the moves through this file; manager/volume/move writes them. Pure.
  *
  * All results are borrowed from the view. */
-#ifndef SWARM_MANAGER_SCHEDULER_MOVING_VOLUME_H
-#define SWARM_MANAGER_SCHEDULER_MOVING_VOLUME_H
+#ifndef SWARM_MANAGER_VOLUME_MOVING_VOLUME_H
+#define SWARM_MANAGER_VOLUME_MOVING_VOLUME_H
 
-#include "manager/scheduler/local_volume.h"
+#include "manager/volume/local_volume.h"
 
 #define MOVE_STAGE(x) SWARM__V1__VOLUME_MOVE__STAGE__##x
 

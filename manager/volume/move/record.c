@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume_move/record.h"
+#include "manager/volume/move/record.h"
 
 #include <assert.h>
 #include <string.h>

@@ -8,8 +8,8 @@
 #ifndef SWARM_TESTS_UNIT_MANAGER_VOLUME_MOVE_WORLD_H
 #define SWARM_TESTS_UNIT_MANAGER_VOLUME_MOVE_WORLD_H
 
-#include "manager/volume_move/orders.h"
-#include "manager/volume_move/volume_move.h"
+#include "manager/volume/move/orders.h"
+#include "manager/volume/move/volume_move.h"
 #include "tests/sim/model.h"
 
 #define NODES   3

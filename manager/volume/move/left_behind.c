@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume_move/left_behind.h"
+#include "manager/volume/move/left_behind.h"
 
 #include "common/base/alloc.h"
-#include "manager/scheduler/moving_volume.h"
-#include "manager/scheduler/volume_nodes.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/volume_nodes.h"
 
 #define NAMED_MAX 5
 #define REMEDY    "run \"swarm volume move\" or set the service label swarm.drain-volume=move"

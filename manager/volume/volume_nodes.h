@@ -8,8 +8,8 @@
  * data and is not recorded. The object outlives the tasks and the service, and is deleted when both
  * the service and the data are gone. Managers of earlier builds keep these objects without updating
  * them; the next leader that supports them corrects them from the tasks. */
-#ifndef SWARM_MANAGER_SCHEDULER_VOLUME_NODES_H
-#define SWARM_MANAGER_SCHEDULER_VOLUME_NODES_H
+#ifndef SWARM_MANAGER_VOLUME_VOLUME_NODES_H
+#define SWARM_MANAGER_VOLUME_VOLUME_NODES_H
 
 #include "manager/view/txn.h"
 

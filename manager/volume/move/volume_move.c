@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume_move/volume_move.h"
+#include "manager/volume/move/volume_move.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -8,9 +8,9 @@
 #include "common/base/macro.h"
 #include "manager/scheduler/inspect.h"
 #include "manager/view/level.h"
-#include "manager/volume_move/loop.h"
-#include "manager/volume_move/orders.h"
-#include "manager/volume_move/record.h"
+#include "manager/volume/move/loop.h"
+#include "manager/volume/move/orders.h"
+#include "manager/volume/move/record.h"
 
 struct volume_moves *volume_moves_new(struct scheduler *scheduler)
 {

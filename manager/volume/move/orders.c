@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/volume_move/orders.h"
+#include "manager/volume/move/orders.h"
 
 #include <string.h>
 

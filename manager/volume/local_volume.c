@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/scheduler/local_volume.h"
+#include "manager/volume/local_volume.h"
 
 #include <errno.h>
 #include <stdio.h>

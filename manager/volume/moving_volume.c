@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/scheduler/moving_volume.h"
+#include "manager/volume/moving_volume.h"
 
 #include <string.h>
 
@@ -7,9 +7,9 @@
 #include "common/base/level.h"
 #include "common/base/time.h"
 #include "common/rules/service/volume.h"
-#include "manager/scheduler/volume_nodes.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
+#include "manager/volume/volume_nodes.h"
 
 /* Longer than it takes to declare a node down, also across a change of leader. */
 #define DETECTION_NS (60 * SW_NS_PER_S)

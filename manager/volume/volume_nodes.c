@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/scheduler/volume_nodes.h"
+#include "manager/volume/volume_nodes.h"
 
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "manager/scheduler/moving_volume.h"
 #include "manager/view/status.h"
+#include "manager/volume/moving_volume.h"
 #include "proto/pb.h"
 
 #define NAME_BYTES      128 /* a service name has at most 63 characters */

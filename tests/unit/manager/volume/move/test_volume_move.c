@@ -12,9 +12,9 @@
 #include "common/base/alloc.h"
 #include "common/base/level.h"
 #include "common/base/parse.h"
-#include "manager/volume_move/left_behind.h"
+#include "manager/volume/move/left_behind.h"
 #include "proto/pb.h"
-#include "tests/unit/manager/volume_move/world.h"
+#include "tests/unit/manager/volume/move/world.h"
 
 #define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
 #define CPU             1000000000ll

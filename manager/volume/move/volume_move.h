@@ -10,8 +10,8 @@
 #define SWARM_MANAGER_VOLUME_MOVE_VOLUME_MOVE_H
 
 #include "common/base/time.h"
-#include "manager/scheduler/moving_volume.h"
 #include "manager/scheduler/scheduler.h"
+#include "manager/volume/moving_volume.h"
 #include "swarm/v1/volume_move.pb-c.h"
 
 #define VOLUME_MOVES_ACTIVE_MAX 16
