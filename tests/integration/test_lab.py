@@ -90,7 +90,11 @@ def test_kill_and_start(two):
     lab(A, "kill", "2", "swarmd")  # KILL
     assert "no swarmd runs on node 2" in lab(A, "kill", "2", "swarmd", ok=False)
     lab(A, "start", "2")
+    read_boot_id = ("exec", "3", "--", "cat", "/proc/sys/kernel/random/boot_id")
+    boot_id = lab(A, *read_boot_id)
+    assert lab(A, *read_boot_id) == boot_id
     lab(A, "kill", "3", "all")
+    assert lab(A, *read_boot_id) != boot_id
     assert "no swarm-netd runs on node 3" in lab(A, "kill", "3", "swarm-netd", ok=False)
     lab(A, "start", "3")
 

@@ -100,14 +100,6 @@ def test_tasks_resume_after_stop_all(lab, noted):
 def test_tasks_resume_after_a_power_failure(lab, noted):
     began = notes(lab)
     lab.run("kill", 1, "all")
-    with open("/proc/sys/kernel/random/boot_id", "rb") as f:
-        boot = f.read().strip()
-    for path in glob.glob(f"{state(lab)}/containers/*/spec.pb"):
-        with open(path, "rb") as f:
-            spec = f.read()
-        assert boot in spec
-        with open(path, "wb") as f:
-            f.write(spec.replace(boot, b"0" * len(boot)))  # simulates a reboot
     lab.run("start", 1)
     wait_for("another start", lambda: notes(lab) == began + 1)
     wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
