@@ -290,6 +290,7 @@ static void handle(struct shim *s, struct conn *c, const Swarm__V1__ShimRequest 
         if (c->n_fds > 0)
             memmove(c->fds, c->fds + 1, --c->n_fds * sizeof(c->fds[0]));
         break;
+    case SWARM__V1__SHIM_REQUEST__KIND_LEASE:
     case SWARM__V1__SHIM_REQUEST__KIND__NOT_SET:
     case _SWARM__V1__SHIM_REQUEST__KIND__CASE_IS_INT_SIZE:
         break; /* from a newer agent: not ours to judge */

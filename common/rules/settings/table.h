@@ -60,6 +60,13 @@
     FLAG("swarm.update.pause-after", NUMBER, NULL, "update-pause-after", "uint",                   \
          "Pause an update after this many tasks until it is promoted",                             \
          SERVICE(SERVICES), GROUP(update), RANGE(1, UINT32_MAX))                                   \
+    /* exclusive tasks; the scheduler avoids workers that do not support them */                   \
+    FLAG("swarm.exclusive", BOOL, NULL, "exclusive", NULL,                                         \
+         "Never run two tasks of a replica at once, even during a network partition",              \
+         SERVICE(DATA), .safe_value = "true", .if_invalid = "the tasks are exclusive")             \
+    FLAG("swarm.exclusive.lease", DURATION, "1m", "exclusive-lease", "duration",                   \
+         "How long an exclusive task may run without contact with the managers",                   \
+         SERVICE(DATA), SECONDS(2, 3600))                                                          \
     /* placement */                                                                                \
     FLAG("swarm.affinity", LIST, NULL, "affinity", "service",                                      \
          "Run tasks only on nodes that have a task of this service",                               \
