@@ -5,4 +5,6 @@
 
 #define DESCRIPTION_BYTES_MAX (64 * 1024) /* an encoded NodeDescription */
 
+#define DESCRIPTION_REMOVED_VOLUMES_MAX 64 /* entries of NodeDescription.removed_volumes */
+
 #endif

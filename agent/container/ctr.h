@@ -191,6 +191,9 @@ struct ctr_ops {
     uint64_t (*pull_task)(void *arg);
     /** probed() - a health probe has ended; health() follows if it is due. @probe: borrowed. */
     void (*probed)(void *arg, const struct ctr_probe *probe);
+    /** check_volumes() - missing named volumes are about to be created, for a sandbox or for access
+     * to the files of a stopped container. May be NULL. Return: 0; < 0 fails that operation. */
+    int (*check_volumes)(void *arg, struct sw_err *err);
 };
 
 /** ctr_new() - allocate a container in the stage CTR_IDLE. It is freed by ctr_remove() or with the

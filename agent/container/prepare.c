@@ -23,7 +23,9 @@ int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err 
     size_t n = spec_volumes(s, &dirs);
     int r = 0;
 
-    if (ctr->table->o.volumes != NULL)
+    if (ctr->ops != NULL && ctr->ops->check_volumes != NULL)
+        r = ctr->ops->check_volumes(ctr->arg, err);
+    if (r == 0 && ctr->table->o.volumes != NULL)
         r = volumes_provide(ctr->table->o.volumes, ctr_spec(ctr)->container, err);
     for (size_t i = 0; r == 0 && i < n; i++)
         r = sw_dir_make(dirs[i], 0755, err);

@@ -70,8 +70,11 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
     a->task.ports = task->ports;
     a->task.n_generic = task->n_assigned_generic;
     a->task.generic = task->assigned_generic;
-    if (task->volume != NULL)
+    if (task->volume != NULL) {
         a->task.expected_volume = task->volume->expected;
+        a->task.n_volume_claims = task->volume->n_claims;
+        a->task.volume_claims = task->volume->claims;
+    }
     if (t->node != NULL)
         a->task.node_id = t->node->o->id;
 }
@@ -84,6 +87,19 @@ Swarm__V1__AssignedTask *assign_task(const struct view_task *t)
     assign_view_common(&a, t);
     assign_view_own(&a, t);
     return pb_clone(&a.task);
+}
+
+static bool claims_differ(const Swarm__V1__TaskVolume *a, const Swarm__V1__TaskVolume *b)
+{
+    const size_t n = a != NULL ? a->n_claims : 0;
+
+    if (n != (b != NULL ? b->n_claims : 0))
+        return true;
+    for (size_t i = 0; i < n; i++) {
+        if (!pb_equal(a->claims[i], b->claims[i]))
+            return true;
+    }
+    return false;
 }
 
 bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
@@ -100,7 +116,7 @@ bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
             before->networks[i]->network != after->networks[i]->network)
             return true;
     }
-    return false;
+    return claims_differ(before->volume, after->volume);
 }
 
 bool assign_reloads(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
