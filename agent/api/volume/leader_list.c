@@ -105,7 +105,7 @@ static void add_user(const struct listing *l, Swarm__V1__ListedVolume *v, const 
     const char *name = json_string_value(json_array_get(docker_json_get(container, "Names"), 0));
     const bool of_task =
         json_object_get(docker_json_get(container, "Labels"), "com.docker.swarm.task.id") != NULL;
-    Swarm__V1__VolumeUser *u = pb_new(&swarm__v1__volume_user__descriptor);
+    Swarm__V1__VolumeHolder *u = pb_new(&swarm__v1__volume_holder__descriptor);
 
     pb_add(&v->n_users, &v->users, u);
     u->running = is_running(container);
