@@ -359,6 +359,7 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->outcast_timer);
     sw_timer_fini(&m->sweep_timer);
     sw_timer_fini(&m->retired);
+    sw_timer_fini(&m->restored_timer);
     sw_timer_fini(&m->keys.timer);
     alerts_stop(m->alerts);
     roles_stop(m->roles);

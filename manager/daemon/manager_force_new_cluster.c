@@ -3,7 +3,9 @@
  * continuing without the other managers.
  *
  * 1. Set ManagerFile.force_new_cluster, then give the Raft log a configuration with this member only.
- * 2. As the leader, remove the nodes of all managers that are not Raft members, one by one.
+ * 2. As the leader, commit Cluster.restored_ns, which tells the control loops that the store may
+ *    have lost writes. Then start them, and remove the nodes of all managers that are not Raft
+ *    members, one by one.
  * 3. Clear ManagerFile.force_new_cluster.
  *
  * The manager does no other work until step 2 is done. If there are other members, because step 1
@@ -22,6 +24,7 @@
 #include "manager/daemon/manager_priv.h"
 
 #define LOST_MIN 1000000
+#define RETRY_MS 100
 /* Extra time for workers to learn this manager's address (manager/leader/announce.h). */
 #define ANNOUNCE_NS (20 * SW_NS_PER_S)
 
@@ -110,11 +113,48 @@ static void drop_next(struct manager *m)
     manager_setup_progress(m);
 }
 
+static void on_restored_written(void *arg, uint64_t index, const struct sw_err *err)
+{
+    struct manager *m = arg;
+
+    (void)index;
+    if (m->stopping || !m->leading)
+        return;
+    if (err->code != 0) {
+        log_debug("time of the recovery not written, retrying: %s", err->msg);
+        sw_timer_start(&m->restored_timer, RETRY_MS);
+        return;
+    }
+    driver_start(m->driver);
+    if (!m->dropping)
+        drop_next(m);
+}
+
+static void write_restored(void *arg)
+{
+    struct manager *m = arg;
+    const Swarm__V1__Cluster *cluster = view_cluster(m->view);
+    const int64_t now_ns = sw_now_ns();
+    Swarm__V1__Cluster *edit;
+    struct sw_err err;
+    struct txn *x;
+
+    if (!m->leading || cluster == NULL)
+        return;
+    x = txn_new(proposer_keys(m->proposer), now_ns, proposer_random());
+    edit = txn_edit(x, view_object(m->view, cluster->meta->key));
+    edit->restored_ns = (uint64_t)now_ns;
+    if (proposer_propose_all(m->proposer, x, on_restored_written, m, &err) < 0)
+        on_restored_written(m, 0, &err);
+}
+
 void manager_drop_others(struct manager *m)
 {
-    if (!m->file->force_new_cluster || m->dropping)
+    if (!m->file->force_new_cluster)
         return;
     proposer_claim(m->proposer, view_next_key(m->view) + manager_lost_numbers(m));
     dispatcher_wait_longer(m->dispatcher, ANNOUNCE_NS);
-    drop_next(m);
+    sw_timer_fini(&m->restored_timer); /* of an earlier term */
+    sw_timer_init(&m->restored_timer, m->loop, write_restored, m);
+    write_restored(m);
 }

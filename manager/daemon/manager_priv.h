@@ -95,8 +95,9 @@ struct manager {
 
     bool backing_up;
     bool leading;
-    bool dropping;  /* the nodes of lost managers are being removed */
-    bool lingering; /* removing them failed and was postponed */
+    bool dropping;                  /* the nodes of lost managers are being removed */
+    bool lingering;                 /* removing them failed and was postponed */
+    struct sw_timer restored_timer; /* writes Cluster.restored_ns */
     uint64_t leader_id;
     char leader_addr[SW_RPC_ADDRESS_MAX];
 
@@ -116,8 +117,8 @@ struct manager {
 /* manager_force_new_cluster() - make this manager the only Raft member. Call it before Raft is
  * opened. */
 int manager_force_new_cluster(struct manager *m, struct sw_err *err);
-/* manager_drop_others() - called on becoming the leader: after --force-new-cluster, remove the
- * nodes of the lost managers. */
+/* manager_drop_others() - called on becoming the leader: after --force-new-cluster or a restore,
+ * commit Cluster.restored_ns, start the control loops, and remove the lost managers' nodes. */
 void manager_drop_others(struct manager *m);
 /* manager_is_clearing() - true while that removal is pending and other work must wait for it. */
 bool manager_is_clearing(const struct manager *m);

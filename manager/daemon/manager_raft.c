@@ -41,7 +41,8 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
     if (is_leader) {
         manager_keys_update(m);
         start_dispatcher(m);
-        driver_start(m->driver);
+        if (!m->file->force_new_cluster) /* otherwise manager_drop_others() starts it */
+            driver_start(m->driver);
         roles_start(m->roles, m->consensus);
         leader_announce_start(m->leader_announce);
         manager_drop_others(m);
