@@ -398,6 +398,13 @@ static int build_net(struct agent *a, struct sw_err *err)
     return net_new(&a->net, a->loop, &o, &cb, err);
 }
 
+static bool task_has_ended(void *arg, const char *container_id)
+{
+    const struct agent *a = arg;
+
+    return a->worker != NULL && worker_task_has_ended(a->worker, container_id);
+}
+
 static int build_volumes(struct agent *a, struct sw_err *err)
 {
     char dir[512];
@@ -405,6 +412,7 @@ static int build_volumes(struct agent *a, struct sw_err *err)
                                  .events = a->events,
                                  .syncer = a->syncer,
                                  .users = volume_users_of,
+                                 .has_ended = task_has_ended,
                                  .on_change = describe_again,
                                  .arg = a };
 
@@ -416,6 +424,16 @@ static int build_volumes(struct agent *a, struct sw_err *err)
 static int check_volume(void *arg, const char *name, struct sw_err *err)
 {
     return volume_check_not_moved_away(((struct agent *)arg)->volumes, name, err);
+}
+
+static int check_claim(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+{
+    return volume_check_claim(((struct agent *)arg)->volumes, claim, err);
+}
+
+static int store_stamp(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+{
+    return volume_store_stamp(((struct agent *)arg)->volumes, claim, err);
 }
 
 static int build_containers(struct agent *a, struct sw_err *err)
@@ -450,6 +468,8 @@ static int build_containers(struct agent *a, struct sw_err *err)
         .report = report,
         .ask_content = ask_content,
         .check_volume = check_volume,
+        .check_claim = check_claim,
+        .store_stamp = store_stamp,
         .arg = a,
     };
     int r;

@@ -5,6 +5,7 @@
 
 #define DESCRIPTION_BYTES_MAX (64 * 1024) /* an encoded NodeDescription */
 
-#define DESCRIPTION_REMOVED_VOLUMES_MAX 64 /* entries of NodeDescription.removed_volumes */
+#define DESCRIPTION_REMOVED_VOLUMES_MAX 64  /* entries of NodeDescription.removed_volumes */
+#define VOLUME_IDENTITY_BYTES_MAX       256 /* encoded; leaves room for fields of later builds */
 
 #endif

@@ -11,7 +11,7 @@
 #include "agent/member/member_priv.h"
 #include "agent/net/host_routes.h"
 #include "agent/problem/problem.h"
-#include "agent/volume/volume.h"
+#include "agent/volume/describe.h"
 #include "agent/worker/worker.h"
 #include "common/base/alloc.h"
 #include "common/base/level.h"
@@ -22,9 +22,7 @@
 #include "proto/pb.h"
 #include "proto/pb_limits.h"
 
-/* Limit for the list of volumes in a description. */
-#define VOLUMES_BYTES (12 * 1024)
-#define ITEM_BYTES    10 /* maximum protobuf overhead of one entry */
+#define PROBLEM_BYTES 512 /* room for the problem "volume-list" */
 
 static size_t size_of(const Swarm__V1__NodeDescription *d)
 {
@@ -70,45 +68,60 @@ static void add_images(const struct member *m, Swarm__V1__NodeDescription *d)
         problem_clear("image-list", 0);
 }
 
-static bool is_anonymous(const struct volume *v)
+struct task_volumes {
+    bool ended; /* selects the tasks */
+    struct sw_strs *names;
+};
+
+static void add_task_volumes(void *arg, const struct worker_task *t)
 {
-    for (size_t i = 0; i < v->record->n_labels; i++) {
-        if (strcmp(v->record->labels[i]->key, VOLUME_ANONYMOUS) == 0)
-            return true;
+    const struct task_volumes *l = arg;
+
+    if ((t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING) != l->ended)
+        return;
+    for (size_t i = 0; i < t->assigned->n_volume_claims; i++)
+        sw_strs_add(l->names, t->assigned->volume_claims[i]->name);
+    for (size_t i = 0; t->spec != NULL && i < t->spec->container->n_mounts; i++) {
+        if (t->spec->container->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME)
+            sw_strs_add(l->names, t->spec->container->mounts[i]->source);
     }
-    return false;
 }
 
-/* The scheduler places a task on the node that has its named volume. If a volume does not fit in
- * the list, the scheduler still finds it through the node on which the task last ran. */
-static void add_volumes(const struct member *m, Swarm__V1__NodeDescription *d)
+static void list_task_volumes(void *worker, struct sw_strs *names)
 {
-    size_t bytes = size_of(d);
-    size_t limit = SW_MIN(bytes + VOLUMES_BYTES, (size_t)DESCRIPTION_BYTES_MAX);
-    size_t named = 0;
+    worker_each(worker, add_task_volumes, &(struct task_volumes){ false, names });
+    worker_each(worker, add_task_volumes, &(struct task_volumes){ true, names });
+}
 
-    for (size_t i = 0; i < volumes_count(m->with.volumes); i++) {
-        const struct volume *v = volumes_at(m->with.volumes, i);
-        Swarm__V1__NodeVolume *entry;
+static size_t size_of_problems(void)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
 
-        if (is_anonymous(v))
-            continue;
-        named++;
-        bytes += strlen(v->name) + ITEM_BYTES;
-        if (bytes > limit)
-            continue;
-        entry = pb_new(&swarm__v1__node_volume__descriptor);
-        pb_set_string(&entry->name, v->name);
-        pb_add(&d->n_volumes, &d->volumes, entry);
-        entry->mounted = v->record->n_options > 0;
-    }
-    if (named > d->n_volumes)
+    problem_describe(d);
+    return size_of(d);
+}
+
+/* The leader takes a volume that is not listed for lost, unless the same description has the problem
+ * "volume-list". */
+static void add_volumes_and_problems(const struct member *m, Swarm__V1__NodeDescription *d)
+{
+    const size_t limit = DESCRIPTION_BYTES_MAX;
+    const size_t used = size_of(d) + size_of_problems() + PROBLEM_BYTES;
+    const struct volumes_describe_options o = { .max_bytes = limit - SW_MIN(used, limit),
+                                                .preferred = list_task_volumes,
+                                                .arg = m->with.worker };
+    const size_t omitted = volumes_describe(m->with.volumes, &o, d);
+
+    if (omitted > 0)
         problem_set("volume-list", 0, PROBLEM_WARNING,
                     "it can report only %zu of %zu named volumes, so a new service that uses one "
                     "of the others may be placed on another node: remove unused volumes",
-                    d->n_volumes, named);
+                    d->n_volumes, d->n_volumes + omitted);
     else
         problem_clear("volume-list", 0);
+    problem_publish_exact("volume-list", sw_mono_ns(), sw_now_ns());
+    problem_describe(d);
 }
 
 /* The scheduler places a task only on nodes that have its log driver. */
@@ -169,14 +182,13 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     add_labels(m, d);
     (void)host_routes_describe(d); /* unknown routes must not keep the node from joining */
     net_standalone_endpoints(m->with.net, d);
-    problem_describe(d);
     if (m->o.metrics_addr != NULL)
         pb_set_string(&d->metrics_addr, m->o.metrics_addr);
     if (m->identity != NULL)
         pb_set_bytes(&d->trust_root, m->identity->roots[0].record,
                      m->identity->roots[0].record_len);
     /* These get the room that is left. */
-    add_volumes(m, d);
+    add_volumes_and_problems(m, d);
     add_images(m, d);
 }
 

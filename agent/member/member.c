@@ -6,6 +6,7 @@
 #include "agent/member/address.h"
 #include "agent/member/files.h"
 #include "agent/member/member_priv.h"
+#include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -88,6 +89,7 @@ static void on_describe(void *arg)
 {
     struct member *m = arg;
 
+    volumes_refresh(m->with.volumes);
     session_describe(m->session);
     lock_save(m);
     net_netd_upgrade(m->with.net);

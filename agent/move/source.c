@@ -13,6 +13,38 @@
 
 #define USERS_POLL_MS 20 /* this is part of the service's downtime */
 
+static int list_records(const struct move *m, Swarm__V1__CopyHello *out, struct sw_err *err)
+{
+    for (size_t i = 0; i < m->order->n_volumes; i++) {
+        const struct volume *v = volume_find(m->all->o.volumes, m->order->volumes[i]);
+        Swarm__V1__CopyVolume *entry;
+
+        if (v == NULL)
+            return sw_err_set(err, SW_E_NOT_FOUND, "volume %s was removed", m->order->volumes[i]);
+        entry = pb_new(&swarm__v1__copy_volume__descriptor);
+        if (v->recorded) {
+            Swarm__V1__VolumeRecord record = *v->record;
+
+            record.identity = v->identity;
+            entry->record = pb_clone(&record);
+        } else if (v->identity != NULL) {
+            entry->identity = pb_clone(v->identity);
+        }
+        pb_add(&out->n_volumes, &out->volumes, entry);
+    }
+    return 0;
+}
+
+/* The records are sent when a connection begins. An import or the start of a task can change an
+ * identity after that. */
+static bool has_sent_current_records(const struct move *m)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__CopyHello *now = pb_new(&swarm__v1__copy_hello__descriptor);
+    struct sw_err ignored;
+
+    return list_records(m, now, &ignored) == 0 && pb_equal(now, transfer_records(m->transfer));
+}
+
 /* ---- steps ----------------------------------------------------------------------------------- */
 
 static int check_volume(const struct moves_options *o, const char *name, struct sw_err *err)
@@ -84,6 +116,8 @@ void source_freeze(struct move *m)
             return;
         }
     }
+    if (m->transfer != NULL && !has_sent_current_records(m))
+        move_disconnect(m); /* the target connects again and resumes */
     move_reach(m);
     if (m->transfer != NULL)
         atomic_store(&transfer_control(m->transfer)->frozen, true);
@@ -124,22 +158,6 @@ static void on_sent(void *arg, enum transfer_job job, const struct sw_err *err)
         move_fail(m, err);
     move_disconnect(m);
     move_wake(m);
-}
-
-static int list_records(const struct move *m, Swarm__V1__CopyHello *out, struct sw_err *err)
-{
-    for (size_t i = 0; i < m->order->n_volumes; i++) {
-        const struct volume *v = volume_find(m->all->o.volumes, m->order->volumes[i]);
-        Swarm__V1__CopyVolume *entry;
-
-        if (v == NULL)
-            return sw_err_set(err, SW_E_NOT_FOUND, "volume %s was removed", m->order->volumes[i]);
-        entry = pb_new(&swarm__v1__copy_volume__descriptor);
-        if (v->recorded)
-            entry->record = pb_clone(v->record);
-        pb_add(&out->n_volumes, &out->volumes, entry);
-    }
-    return 0;
 }
 
 /* A new connection replaces the old one, which the target may have lost without a trace. */

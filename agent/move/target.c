@@ -108,6 +108,7 @@ static int open_transfer(struct move *m, struct sw_err *err)
                                         .dir = dir,
                                         .names = m->order->volumes,
                                         .n_names = m->order->n_volumes,
+                                        .move = m->order->id,
                                         .done = on_copied,
                                         .arg = m };
     Swarm__V1__VolumeCopyRequest request = SWARM__V1__VOLUME_COPY_REQUEST__INIT;

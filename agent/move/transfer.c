@@ -28,6 +28,7 @@ struct work {
     int socket;
     char *dir;
     struct sw_strs names;
+    uint64_t move;
     Swarm__V1__CopyHello *records;
     struct copy_receiver *receiver;
 };
@@ -68,6 +69,7 @@ static struct work *work_new(const struct transfer_options *o)
 
     atomic_init(&w->refs, 1);
     w->socket = -1;
+    w->move = o->move;
     w->dir = sw_strdup(o->dir);
     w->records = o->records != NULL ? pb_clone(o->records) : NULL;
     for (size_t i = 0; i < o->n_names; i++)
@@ -78,7 +80,9 @@ static struct work *work_new(const struct transfer_options *o)
 static int work_run(void *data, struct sw_err *err)
 {
     struct work *w = data;
-    const struct copy_options o = { w->socket, &w->control, w->dir, w->names.v, w->names.n };
+    const struct copy_options o = {
+        w->socket, &w->control, w->dir, w->names.v, w->names.n, w->move
+    };
     int r = 0;
 
     if (w->job == TRANSFER_SEND)
@@ -293,6 +297,11 @@ void transfer_free(struct transfer *t)
     transfer_interrupt(t);
     sw_work_abandon(t->job);
     uv_close((uv_handle_t *)&t->poll, on_poll_closed);
+}
+
+const Swarm__V1__CopyHello *transfer_records(const struct transfer *t)
+{
+    return t->work->records;
 }
 
 bool transfer_is_running(const struct transfer *t)

@@ -17,6 +17,7 @@ struct transfer_options {
     const char *dir;    /* as in struct copy_options; copied */
     char *const *names; /* copied */
     size_t n_names;
+    uint64_t move;                       /* as in struct copy_options */
     const Swarm__V1__CopyHello *records; /* for TRANSFER_SEND: only its volumes; copied */
     /** done() - the thread of @job has ended. @err is NULL on success. It may free the transfer. */
     void (*done)(void *arg, enum transfer_job job, const struct sw_err *err);
@@ -35,6 +36,7 @@ int transfer_start(struct transfer *t, enum transfer_job job, struct sw_err *err
 /** transfer_interrupt() - end the stream. A running job soon fails with SW_E_UNAVAILABLE. */
 void transfer_interrupt(struct transfer *t);
 
+const Swarm__V1__CopyHello *transfer_records(const struct transfer *t); /* borrowed */
 bool transfer_is_running(const struct transfer *t);
 bool transfer_is_connected(const struct transfer *t);
 struct copy_control *transfer_control(struct transfer *t); /* borrowed */

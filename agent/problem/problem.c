@@ -27,6 +27,7 @@ struct entry {
     bool set;
     bool seen; /* it was set at some time since the last problem_publish() */
     bool reported;
+    bool exact; /* see problem_publish_exact() */
     struct report latest, sent;
     int64_t since_ns;  /* wall clock */
     int64_t seen_ns;   /* monotonic: when it was last known to be set */
@@ -149,7 +150,7 @@ static bool publish(struct entry *e, int64_t mono_ns, int64_t now_ns)
     bool changed;
 
     if (!e->set && !e->seen) {
-        if (!e->reported || mono_ns - e->seen_ns < e->hold_ns)
+        if (!e->reported || (!e->exact && mono_ns - e->seen_ns < e->hold_ns))
             return false;
         e->reported = false;
         log_info("node problem cleared kind=%s", e->kind);
@@ -176,6 +177,20 @@ bool problem_publish(int64_t mono_ns, int64_t now_ns)
         changed = publish(&entries[i], mono_ns, now_ns) || changed;
     pthread_mutex_unlock(&lock);
     return changed;
+}
+
+void problem_publish_exact(const char *kind, int64_t mono_ns, int64_t now_ns)
+{
+    struct entry *e;
+
+    pthread_mutex_lock(&lock);
+    e = find(kind, 0);
+    if (e != NULL) {
+        e->exact = true;
+        e->seen = false;
+        (void)publish(e, mono_ns, now_ns);
+    }
+    pthread_mutex_unlock(&lock);
 }
 
 static void describe(const struct entry *e, Swarm__V1__NodeDescription *d)
@@ -212,12 +227,18 @@ void problem_describe(Swarm__V1__NodeDescription *d)
     size_t of_networks = 0;
 
     pthread_mutex_lock(&lock);
+    for (size_t i = 0; i < ENTRIES_MAX; i++)
+        listed += entries[i].reported && entries[i].exact;
     for (size_t i = 0; i < ENTRIES_MAX; i++) {
         const struct entry *e = &entries[i];
 
         if (!e->reported)
             continue;
-        if (listed == PROBLEM_MAX - 1 || (e->network != 0 && ++of_networks > PROBLEM_MAX / 2)) {
+        if (e->exact) {
+            describe(e, d);
+            continue;
+        }
+        if (listed >= PROBLEM_MAX - 1 || (e->network != 0 && ++of_networks > PROBLEM_MAX / 2)) {
             summarize(&summary, e);
             continue;
         }

@@ -46,6 +46,9 @@ bool problem_is_set(const char *kind, uint64_t network);
  * @mono_ns: the monotonic clock. @now_ns: the wall clock, for NodeProblem.since_ns.
  * Return: true if the reported list has changed. */
 bool problem_publish(int64_t mono_ns, int64_t now_ns);
+/** problem_publish_exact() - the same for one problem of the whole node, but without a hold time. It is
+ * never combined into "more-problems", so problem_describe() lists it exactly if it is set now. */
+void problem_publish_exact(const char *kind, int64_t mono_ns, int64_t now_ns);
 /** problem_describe() - add the reported list to @d. Problems beyond the limits are combined into
  * one of the kind "more-problems". */
 void problem_describe(Swarm__V1__NodeDescription *d);

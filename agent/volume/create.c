@@ -34,7 +34,7 @@ static void add_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *co
         add_label(n, list, from[i]->key, from[i]->value);
 }
 
-static void pack_record(const struct volume_wish *w, bool anonymous, struct sw_buf *out)
+static void pack_record(const struct volume_wish *w, bool imported, struct sw_buf *out)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
@@ -42,8 +42,13 @@ static void pack_record(const struct volume_wish *w, bool anonymous, struct sw_b
     record->created_ns = sw_now_ns();
     add_labels(&record->n_labels, &record->labels, w->labels, w->n_labels);
     add_labels(&record->n_options, &record->options, w->options, w->n_options);
-    if (anonymous)
+    if (w->name == NULL || w->name[0] == '\0') {
         add_label(&record->n_labels, &record->labels, VOLUME_ANONYMOUS, "");
+    } else if (w->n_options == 0) {
+        record->identity = volume_identity_new();
+        record->identity->requested = w->requested;
+        record->identity->imported_ns = imported ? (uint64_t)record->created_ns : 0;
+    }
     if (pb_pack(record, out) < 0)
         sw_out_of_memory();
 }
@@ -86,7 +91,7 @@ int volume_make_directory(const char *dir, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
 
-    pack_record(&(struct volume_wish){ .name = name }, false, &record);
+    pack_record(&(struct volume_wish){ .name = name }, true, &record);
     return fill(dir, &record, err);
 }
 
@@ -117,30 +122,46 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
 
 /* ---- create ---------------------------------------------------------------------------------- */
 
+/* An empty directory must not be taken for the copy whose files have vanished. */
+static int recreate_data(struct volumes *all, struct volume *v, bool requested, struct sw_err *err)
+{
+    if (volume_check_not_reserved(all, v->name, err) < 0)
+        return err->code;
+    if (mkdir(v->path, 0755) < 0)
+        return sw_err_errno(err, errno, "make '%s'", v->path);
+    v->missing = false;
+    volume_identity_renew(all, v, requested);
+    volumes_notify(all);
+    return 0;
+}
+
 static int create(struct volumes *all, const struct volume_wish *w, const char *name,
                   struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
     int r = volume_name_check(name, err);
+    struct volume *v;
 
     if (r == 0 && w->driver != NULL && w->driver[0] != '\0' && strcmp(w->driver, "local") != 0)
         r = sw_err_set(err, SW_E_NOT_FOUND,
                        "error looking up volume plugin %s: plugin \"%s\" not found", w->driver,
                        w->driver);
-    if (r == 0 && volume_find(all, name) != NULL)
-        return 0;
+    if (r == 0 && (v = volume_refresh(all, name)) != NULL)
+        return v->missing ? recreate_data(all, v, w->requested, err) : 0;
     if (r == 0)
         r = volume_check_not_reserved(all, name, err);
     if (r == 0)
         r = volume_options_check(w->options, w->n_options, err);
     if (r < 0)
         return r;
-    pack_record(w, w->name == NULL || w->name[0] == '\0', &record);
+    pack_record(w, false, &record);
+    if (name == w->name && w->n_options == 0)
+        volumes_mark_unsynced(all);
     r = make(all, name, &record, err);
     if (r == 0)
         volume_emit(all, "create", name, "driver", "local");
-    if (r == 0 && all->o.on_change != NULL)
-        all->o.on_change(all->o.arg);
+    if (r == 0)
+        volumes_notify(all);
     return r;
 }
 
@@ -169,7 +190,7 @@ int volume_take(struct volumes *all, const char *name, const char *dir, struct s
     SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s/%s", all->dir, name);
     struct sw_err nonfatal;
 
-    pack_record(&(struct volume_wish){ 0 }, true, &record);
+    pack_record(&(struct volume_wish){ 0 }, false, &record);
     /* If the disk is full, the volume only lacks its label. */
     (void)write_record(path, &record, &nonfatal);
     if (renameat2(AT_FDCWD, dir, AT_FDCWD, target, RENAME_NOREPLACE) < 0)
@@ -230,16 +251,24 @@ int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, stru
 
     for (size_t i = 0; r == 0 && i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
-        const struct volume_wish w = {
-            m->source,          m->volume_driver,      m->volume_labels,
-            m->n_volume_labels, m->volume_driver_opts, m->n_volume_driver_opts
-        };
+        const struct volume_wish w = { m->source,
+                                       m->volume_driver,
+                                       m->volume_labels,
+                                       m->n_volume_labels,
+                                       m->volume_driver_opts,
+                                       m->n_volume_driver_opts,
+                                       false };
+        struct volume *v;
 
         if (!is_named_volume(m))
             continue;
-        r = volume_check_not_reserved(all, m->source, err);
-        if (r == 0 && volume_find(all, m->source) == NULL)
+        if (volume_check_not_reserved(all, m->source, err) < 0)
+            return err->code;
+        v = volume_refresh(all, m->source);
+        if (v == NULL)
             r = volume_create(all, &w, &ignored, err);
+        else if (v->missing)
+            r = recreate_data(all, v, false, err);
     }
     return r;
 }

@@ -28,6 +28,14 @@ static void job_free(struct volume_job *j)
     sw_free(j);
 }
 
+/* Unlike volume_remove(), this counts ended tasks, so a job keeps its volume between its runs. */
+static bool is_unused(const struct volumes *all, const char *name)
+{
+    bool known;
+
+    return volume_users(all, name, &known) == 0 && known;
+}
+
 /* Removes the measured volumes, except those that a container has started to use meanwhile. Return:
  * the number removed; they are moved to the front of the list. */
 static size_t remove_measured(struct volume_job *j)
@@ -40,6 +48,8 @@ static size_t remove_measured(struct volume_job *j)
     for (size_t i = 0; i < j->n; i++) {
         struct volume_size one = j->v[i];
 
+        if (!is_unused(j->all, one.name))
+            continue;
         if (volume_remove(j->all, one.name, false, &err) == 0) {
             j->v[i] = j->v[n];
             j->v[n++] = one;
@@ -78,13 +88,6 @@ void volume_jobs_forget(struct volumes *all)
     }
 }
 
-static bool is_unused(const struct volumes *all, const struct volume *v)
-{
-    bool known;
-
-    return volume_users(all, v->name, &known) == 0 && known;
-}
-
 /* Selects the volumes of the job. @paths must have room for all volumes. */
 static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct volume *v),
                    const char **paths)
@@ -95,7 +98,7 @@ static void choose(struct volume_job *j, bool (*wanted)(void *arg, const struct 
         const struct volume *v = all->v[i];
 
         if (v->record->n_options > 0 || (wanted != NULL && !wanted(j->arg, v)) ||
-            (j->prune && !is_unused(all, v)))
+            (j->prune && !is_unused(all, v->name)))
             continue;
         j->v[j->n].name = sw_strdup(v->name);
         paths[j->n++] = v->path;

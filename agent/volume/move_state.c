@@ -274,18 +274,13 @@ static int start_write(struct move_state *s, const Swarm__V1__VolumeMoveState *s
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-static void notify(const struct volumes *all)
-{
-    if (all->o.on_change != NULL)
-        all->o.on_change(all->o.arg);
-}
-
 /* A copy that is missing was renamed before a crash. */
 static int install_one(struct volumes *all, const char *copies, const char *name,
                        struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *from = sw_asprintf("%s/%s", copies, name);
     SW_CLEANUP(sw_free_ptr) char *to = sw_asprintf("%s/%s", all->dir, name);
+    struct volume *v;
 
     if (renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) < 0 && errno != ENOENT)
         return sw_err_errno(err, errno, "rename the copy to '%s'", to);
@@ -293,6 +288,10 @@ static int install_one(struct volumes *all, const char *copies, const char *name
         return 0;
     if (volume_load(all, name, err) < 0)
         return err->code;
+    /* The copy is synced, and the rename is repeated after a power failure. */
+    v = volume_get(all, name);
+    if (v->save.written)
+        v->durable = pb_clone(v->identity);
     volume_emit(all, "create", name, "driver", "local");
     return 0;
 }
@@ -305,7 +304,7 @@ static int install(const struct move_state *s, struct sw_err *err)
     assert(s->now->stage == VOLUME_MOVE_VERIFIED);
     for (size_t i = 0; r == 0 && i < s->now->n_volumes; i++)
         r = install_one(s->all, copies, s->now->volumes[i], err);
-    notify(s->all);
+    volumes_notify(s->all);
     return r;
 }
 
@@ -354,7 +353,7 @@ int volume_move_remove(struct volumes *all, uint64_t id, const char *target, vol
         volume_emit(all, "destroy", name, "driver", "local");
         volume_forget(all, name);
     }
-    notify(all);
+    volumes_notify(all);
     s->done = done;
     s->arg = arg;
     return r < 0 ? r : start_write(s, NULL, err);

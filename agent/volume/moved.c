@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/volume/claim.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
@@ -38,24 +39,30 @@ void volume_unmark_moved(const struct volumes *all, const char *name)
     (void)unlink(path);
 }
 
-int volume_check_not_moved_away(const struct volumes *all, const char *name, struct sw_err *err)
+const char *volume_moved_to(const struct volumes *all, const char *name,
+                            char hostname[VOLUME_HOSTNAME_BYTES])
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     SW_CLEANUP(sw_close_ptr) int fd = -1;
-    char hostname[65] = "";
     struct sw_err invalid;
 
     if (volume_find(all, name) != NULL || volume_name_check(name, &invalid) < 0)
-        return 0;
+        return NULL;
     path = marker_path(all, name);
     fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT)
-        return 0;
-    if (fd < 0 || read(fd, hostname, sizeof(hostname) - 1) <= 0 || hostname[0] == '\0')
+        return NULL;
+    memset(hostname, 0, VOLUME_HOSTNAME_BYTES);
+    if (fd < 0 || read(fd, hostname, VOLUME_HOSTNAME_BYTES - 1) <= 0 || hostname[0] == '\0')
         memcpy(hostname, "another node", sizeof("another node"));
-    return sw_err_set(err, SW_E_PRECONDITION,
-                      "volume %s was moved to %s, but the managers expect it here, as after a "
-                      "restore: constrain the service to the node with the data, or create the "
-                      "volume here to start with an empty one",
-                      name, hostname);
+    return hostname;
+}
+
+int volume_check_not_moved_away(const struct volumes *all, const char *name, struct sw_err *err)
+{
+    char hostname[VOLUME_HOSTNAME_BYTES];
+
+    return volume_moved_to(all, name, hostname) != NULL
+               ? volume_claim_refuse_moved(name, hostname, err)
+               : 0;
 }

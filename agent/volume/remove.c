@@ -19,22 +19,31 @@ int volume_discard(struct volumes *all, const char *name, struct sw_err *err)
     return 0;
 }
 
+struct users {
+    const struct volumes_options *o;
+    struct sw_buf *ids;
+};
+
 static void add_id(void *arg, const char *id)
 {
-    struct sw_buf *ids = arg;
+    const struct users *u = arg;
 
-    sw_buf_printf(ids, "%s%s", ids->len > 0 ? ", " : "", id);
+    if (u->o->has_ended == NULL || !u->o->has_ended(u->o->arg, id))
+        sw_buf_printf(u->ids, "%s%s", u->ids->len > 0 ? ", " : "", id);
 }
 
 int volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf ids = SW_BUF_INIT;
+    const struct volume *v = volume_find(all, name);
+    struct users users = { &all->o, &ids };
+    uint64_t id;
 
-    if (volume_find(all, name) == NULL)
+    if (v == NULL)
         return force ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "get %s: no such volume", name);
     if (volume_check_not_moving(all, name, err) < 0)
         return sw_err_wrap(err, "remove %s", name);
-    if (!all->o.users(all->o.arg, name, add_id, &ids))
+    if (!all->o.users(all->o.arg, name, add_id, &users))
         return sw_err_set(
             err, SW_E_CONFLICT,
             "remove %s: volume may be in use by a container whose record is unreadable", name);
@@ -43,9 +52,11 @@ int volume_remove(struct volumes *all, const char *name, bool force, struct sw_e
                           sw_buf_str(&ids));
     if (volume_discard(all, name, err) < 0)
         return sw_err_wrap(err, "remove %s", name);
+    id = v->identity != NULL ? v->identity->id : 0;
     volume_emit(all, "destroy", name, "driver", "local");
     volume_forget(all, name);
-    if (all->o.on_change != NULL)
-        all->o.on_change(all->o.arg);
+    if (id != 0)
+        volume_removed_add(all, id);
+    volumes_notify(all);
     return 0;
 }

@@ -113,6 +113,7 @@ static int exchange_files(const struct volume_staging *s, struct sw_err *err)
     if (renameat2(AT_FDCWD, s->data, AT_FDCWD, s->target_data, flags) < 0)
         return sw_err_errno(err, errno, "replace '%s'", s->target_data);
     sw_syncer_add(s->all->o.syncer, s->target_dir);
+    volume_identity_note_import(s->all, volume_get(s->all, s->name));
     return 0;
 }
 
@@ -122,8 +123,9 @@ int volume_staging_commit(struct volume_staging *s, struct sw_err *err)
 
     if (check_target(s, err) < 0)
         return err->code;
-    if (volume_find(all, s->name) != NULL)
+    if (volume_refresh(all, s->name) != NULL)
         return exchange_files(s, err);
+    volumes_mark_unsynced(all);
     if (renameat2(AT_FDCWD, s->dir, AT_FDCWD, s->target_dir, RENAME_NOREPLACE) < 0)
         return sw_err_errno(err, errno, "create '%s'", s->target_dir);
     if (volume_load(all, s->name, err) < 0) {
@@ -132,8 +134,7 @@ int volume_staging_commit(struct volume_staging *s, struct sw_err *err)
     }
     sw_syncer_add(all->o.syncer, all->dir);
     volume_emit(all, "create", s->name, "driver", "local");
-    if (all->o.on_change != NULL)
-        all->o.on_change(all->o.arg);
+    volumes_notify(all);
     return 0;
 }
 

@@ -27,7 +27,7 @@ int volume_staging_new(struct volume_staging **out, struct volumes *all, const c
 const char *volume_staging_path(const struct volume_staging *s);
 
 /** volume_staging_commit() - make the staged files those of the volume. The caller has synced them,
- * and waits for the syncer afterwards. A container that has the volume mounted keeps seeing the old
+ * and afterwards waits with volumes_wait_saved() and for the syncer. A container that has the volume mounted keeps seeing the old
  * files. Return: as volume_staging_new(); after a failure the volume is unchanged. */
 int volume_staging_commit(struct volume_staging *s, struct sw_err *err);
 

@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "common/base/err.h"
+#include "common/base/list.h"
 #include "swarm/v1/volume.pb-c.h"
 
 struct event_log;
@@ -28,12 +29,26 @@ struct volumes; /* all volumes of a node; opaque */
 #define VOLUME_NAME_MAX  200                           /* characters */
 #define VOLUME_ANONYMOUS "com.docker.volume.anonymous" /* label of anonymous volumes */
 
+/* The progress of writing a volume's identity. Private to the folder. */
+struct volume_save {
+    struct sw_list link; /* volumes.unsaved or volumes.failed */
+    bool written;        /* the file has volume.identity, at least in the page cache */
+    bool failed;         /* the last attempt has failed */
+    bool new_stamp;      /* a task waits for the stamp in volume.identity */
+    int stamp_error;     /* -errno for the next volume_store_stamp(); or 0 */
+};
+
 /* Pointers to this struct are borrowed and valid until the next iteration of the loop. */
 struct volume {
     char *name;
     char *path;                            /* directory of its files: ".../NAME/_data" */
     const Swarm__V1__VolumeRecord *record; /* never NULL */
     bool recorded; /* false if it has no readable record, as with earlier versions */
+    bool missing;  /* @path did not exist when it was last checked */
+    /* NULL for anonymous volumes and those with driver options. The one in @record may be older. */
+    Swarm__V1__VolumeIdentity *identity;
+    Swarm__V1__VolumeIdentity *durable; /* the last value that was synced; or NULL */
+    struct volume_save save;
 };
 
 struct volumes_options {
@@ -46,7 +61,9 @@ struct volumes_options {
      * unreadable. */
     bool (*users)(void *arg, const char *name, void (*seen)(void *seen_arg, const char *id),
                   void *seen_arg);
-    /** on_change() - a volume was created or removed. May be NULL. */
+    /** has_ended() - whether the container @id belongs to a task that has ended. May be NULL. */
+    bool (*has_ended)(void *arg, const char *id);
+    /** on_change() - what volumes_describe() reports has changed. May be NULL. */
     void (*on_change)(void *arg);
     void *arg;
 };
@@ -61,6 +78,7 @@ void volumes_free(struct volumes *all);
 size_t volumes_count(const struct volumes *all);
 const struct volume *volumes_at(const struct volumes *all, size_t i);          /* sorted by name */
 const struct volume *volume_find(const struct volumes *all, const char *name); /* NULL: none */
+bool volume_is_anonymous(const struct volume *v);
 /** volume_users() - the number of containers that mount the volume or are about to. @known is set
  * to false if the number is only a lower bound. */
 size_t volume_users(const struct volumes *all, const char *name, bool *known);
@@ -73,6 +91,25 @@ int volume_check_not_moving(const struct volumes *all, const char *name, struct 
  * since. */
 int volume_check_not_moved_away(const struct volumes *all, const char *name, struct sw_err *err);
 
+/** volume_check_claim() - look at the disk, and apply volume_claim_check() of claim.h. Return: as
+ * that function. */
+int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
+                       struct sw_err *err);
+
+#define VOLUME_PENDING 1
+/** volume_store_stamp() - store the stamp of @claim (copied), unless the volume has one with at least
+ * that epoch. Return: 0 if nothing remains to be synced; VOLUME_PENDING, call it again later;
+ * -errno. */
+int volume_store_stamp(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
+                       struct sw_err *err);
+/** volumes_wait_saved() - call @done once, when all changed identities have been synced or have failed
+ * to, or from volumes_free(). If there are none, it is called inside this call. */
+void volumes_wait_saved(struct volumes *all, void (*done)(void *arg), void *arg);
+
+/** volumes_refresh() - look for directories that have vanished or returned, among a limited number of
+ * volumes, and retry failed writes of identities. Call it periodically. */
+void volumes_refresh(struct volumes *all);
+
 struct volume_wish {
     const char *name;   /* NULL or "": an anonymous volume with a generated name */
     const char *driver; /* NULL or "": "local" */
@@ -80,6 +117,7 @@ struct volume_wish {
     size_t n_labels;
     Swarm__V1__Label *const *options; /* type, o, device */
     size_t n_options;
+    bool requested; /* by "volume create", not for a mount */
 };
 /**
  * volume_create() - create a volume; an existing one is left unchanged, whatever @w specifies
@@ -105,6 +143,8 @@ int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, stru
 /**
  * volume_remove() - remove a volume; its files are deleted in the background
  * @force: a missing volume is not an error
+ *
+ * The containers of tasks that have ended do not count as users.
  *
  * Return: 0; SW_E_NOT_FOUND; SW_E_CONFLICT: "remove x: volume is in use - [id, id]"; -errno.
  */

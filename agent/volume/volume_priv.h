@@ -5,6 +5,8 @@
 
 #include "agent/volume/volume.h"
 #include "common/base/list.h"
+#include "common/base/strs.h"
+#include "proto/pb_limits.h"
 
 #define VOLUME_DATA   "_data"
 #define VOLUME_RECORD "volume.pb"
@@ -12,6 +14,9 @@
 #define VOLUME_GONE   ".gone-"  /* being removed */
 #define VOLUME_MOVE   ".move-"  /* the state and the hidden copies of a move */
 #define VOLUME_MOVED  ".moved-" /* the marker of a volume that was moved to another node */
+
+#define VOLUME_IDENTITY   "identity.pb" /* of a volume without a record */
+#define VOLUME_RECORD_MAX ((size_t)4 << 20)
 
 struct volumes {
     struct volumes_options o;
@@ -22,6 +27,21 @@ struct volumes {
     struct sw_list jobs;    /* measure.c */
     struct sw_list moves;   /* move_state.c */
     bool pruning;
+    bool loading; /* inside volumes_new() */
+
+    /* save.c */
+    struct sw_list unsaved, failed; /* volume.save.link */
+    struct save_batch *batch;       /* the one in progress, or NULL */
+    struct sw_list save_waiters;
+    bool unsynced; /* an identity may be only in the page cache */
+
+    /* refresh.c */
+    struct sw_strs vanished; /* the names of volumes whose directories have vanished */
+    size_t next_refresh;     /* index into @v */
+
+    /* removed.c */
+    uint64_t removed[DESCRIPTION_REMOVED_VOLUMES_MAX]; /* oldest first */
+    size_t n_removed;
 };
 
 /* volumes.c */
@@ -29,19 +49,58 @@ struct volumes {
  * Return: 0; -errno. */
 int volume_load(struct volumes *all, const char *name, struct sw_err *err);
 void volume_forget(struct volumes *all, const char *name);
+struct volume *volume_get(const struct volumes *all, const char *name); /* NULL: none */
+void volumes_notify(const struct volumes *all);                         /* calls on_change() */
 /** volume_emit() - emit a volume event, as dockerd does. @name is NULL for "prune". */
 void volume_emit(const struct volumes *all, const char *action, const char *name, const char *key,
                  const char *value);
 
 /* create.c */
-/** volume_make_directory() - create @dir with an empty "_data" and the record of a volume @name that
- * has no labels and no options. Nothing is synced. Return: 0; -errno. */
+/** volume_make_directory() - create @dir with an empty "_data" and the record of an imported volume
+ * @name, without labels and options. Nothing is synced. Return: 0; -errno. */
 int volume_make_directory(const char *dir, const char *name, struct sw_err *err);
 
 /* remove.c */
 /** volume_discard() - move the entry @name of the volumes directory to the trash. Return: 0;
  * -errno. */
 int volume_discard(struct volumes *all, const char *name, struct sw_err *err);
+
+/* identity.c */
+/** volume_identity_new() - an identity with a random id. Returned; release with pb_free(). */
+Swarm__V1__VolumeIdentity *volume_identity_new(void);
+/** volume_identity_load() - set the identity of a volume that is being loaded, creating one if needed. */
+void volume_identity_load(struct volumes *all, struct volume *v);
+/** volume_identity_was_replaced() - whether another program has changed the stored identity. */
+bool volume_identity_was_replaced(const struct volumes *all, const struct volume *v);
+/** volume_identity_renew() - give @v a new identity, because its files are lost. */
+void volume_identity_renew(struct volumes *all, struct volume *v, bool requested);
+/** volume_identity_note_import() - record that an import has replaced the files of @v. */
+void volume_identity_note_import(struct volumes *all, struct volume *v);
+
+/* save.c */
+void volume_saves_init(struct volumes *all);
+void volume_saves_fini(struct volumes *all);
+/** volume_save() - make v->identity durable in the background. @written: it only needs a sync. */
+void volume_save(struct volumes *all, struct volume *v, bool written);
+/** volume_save_cancel() - call it before @v is freed or gets another id. */
+void volume_save_cancel(struct volumes *all, struct volume *v);
+/** volume_saves_resume() - start the saves that have failed or have waited for volumes_new(). */
+void volume_saves_resume(struct volumes *all);
+/** volumes_mark_unsynced() - call it before an identity that is not synced appears in a volume. */
+void volumes_mark_unsynced(struct volumes *all);
+
+/* refresh.c */
+/** volume_path_is_missing() - true only if @path is known not to exist. */
+bool volume_path_is_missing(const char *path);
+/** volume_refresh() - make the table agree with the disk for @name, which may be invalid. Earlier
+ * pointers to that volume become invalid. Return: the volume, or NULL. */
+struct volume *volume_refresh(struct volumes *all, const char *name);
+
+/* removed.c */
+void volume_removed_load(struct volumes *all);
+void volume_removed_add(struct volumes *all, uint64_t id);
+/** volume_removed_drop() - the volume with @id exists, so take it off the list if it is there. */
+void volume_removed_drop(struct volumes *all, uint64_t id);
 
 /* measure.c */
 void volume_jobs_forget(struct volumes *all);
@@ -58,6 +117,10 @@ int volume_check_not_reserved(const struct volumes *all, const char *name, struc
 /** volume_mark_moved() - write the marker that the volume @name is now on the node @hostname. The
  * caller syncs the volumes directory. A failure is logged. */
 void volume_mark_moved(const struct volumes *all, const char *name, const char *hostname);
+#define VOLUME_HOSTNAME_BYTES 65
+/** volume_moved_to() - read that marker. Return: @hostname; NULL if there is none. */
+const char *volume_moved_to(const struct volumes *all, const char *name,
+                            char hostname[VOLUME_HOSTNAME_BYTES]);
 /** volume_unmark_moved() - delete that marker, if there is one. */
 void volume_unmark_moved(const struct volumes *all, const char *name);
 

@@ -15,8 +15,6 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define RECORD_MAX ((size_t)4 << 20)
-
 /* ---- one volume ------------------------------------------------------------------------------ */
 
 static void volume_free(struct volume *v)
@@ -24,6 +22,8 @@ static void volume_free(struct volume *v)
     if (v == NULL)
         return;
     pb_free((void *)(uintptr_t)v->record);
+    pb_free(v->identity);
+    pb_free(v->durable);
     sw_free(v->name);
     sw_free(v->path);
     sw_free(v);
@@ -36,7 +36,7 @@ static int read_record(const char *dir, Swarm__V1__VolumeRecord **out)
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_err err;
-    int r = sw_file_read(path, RECORD_MAX, &text, &err);
+    int r = sw_file_read(path, VOLUME_RECORD_MAX, &text, &err);
 
     if (r == SW_FILE_ABSENT || (r == 0 && text.len == 0))
         return 0;
@@ -111,7 +111,10 @@ int volume_load(struct volumes *all, const char *name, struct sw_err *err)
     v->record = record != NULL ? record : make_record(&st);
     v->name = sw_strdup(name);
     v->path = sw_asprintf("%s/" VOLUME_DATA, dir);
+    v->missing = volume_path_is_missing(v->path);
+    sw_list_init(&v->save.link);
     add(all, v);
+    volume_identity_load(all, v);
     volume_unmark_moved(all, name);
     return 0;
 }
@@ -123,9 +126,25 @@ void volume_forget(struct volumes *all, const char *name)
 
     if (!found)
         return;
+    volume_save_cancel(all, all->v[at]);
     volume_free(all->v[at]);
     all->n--;
     memmove(&all->v[at], &all->v[at + 1], (all->n - at) * sizeof(struct volume *));
+}
+
+bool volume_is_anonymous(const struct volume *v)
+{
+    for (size_t i = 0; i < v->record->n_labels; i++) {
+        if (strcmp(v->record->labels[i]->key, VOLUME_ANONYMOUS) == 0)
+            return true;
+    }
+    return false;
+}
+
+void volumes_notify(const struct volumes *all)
+{
+    if (all->o.on_change != NULL)
+        all->o.on_change(all->o.arg);
 }
 
 void volume_emit(const struct volumes *all, const char *action, const char *name, const char *key,
@@ -196,6 +215,9 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
     sw_list_init(&all->jobs);
     sw_list_init(&all->moves);
     all->dir = sw_strdup(o->dir);
+    all->loading = true;
+    volume_saves_init(all);
+    volume_removed_load(all);
     r = sw_dir_make(all->dir, 0700, err);
     if (r == 0)
         r = sw_trash_new(&all->trash, all->dir, VOLUME_GONE, 0, err);
@@ -205,6 +227,8 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
         volumes_free(all);
         return r;
     }
+    all->loading = false;
+    volume_saves_resume(all);
     *out = all;
     return 0;
 }
@@ -216,6 +240,8 @@ void volumes_free(struct volumes *all)
     sw_trash_unref(all->trash);
     volume_jobs_forget(all);
     volume_moves_forget(all);
+    volume_saves_fini(all);
+    sw_strs_fini(&all->vanished);
     for (size_t i = 0; i < all->n; i++)
         volume_free(all->v[i]);
     sw_free(all->v);
@@ -234,6 +260,11 @@ const struct volume *volumes_at(const struct volumes *all, size_t i)
 }
 
 const struct volume *volume_find(const struct volumes *all, const char *name)
+{
+    return volume_get(all, name);
+}
+
+struct volume *volume_get(const struct volumes *all, const char *name)
 {
     bool found;
     size_t at = index_of(all, name, &found);

@@ -90,6 +90,7 @@ void unit_free(struct unit *u)
     if (u->ctr != NULL)
         ctr_claim(u->ctr, NULL, NULL);
     unit_cancel_requests(u);
+    (void)unit_cancel_start(u);
     volume_wait_remove(u);
     resource_wait_remove(u);
     contents_free(u->contents);

@@ -31,16 +31,18 @@ struct unit {
     struct contents *contents;  /* secrets and configs, until the sandbox is created; or NULL */
     struct log_tail *log_tail;  /* set while the log is read, which delays task_on_stopped() */
     struct contents *reloading; /* new secrets and configs for an existing sandbox, or NULL */
-    struct volume_user *volumes;  /* NULL if it writes to no named volume */
-    uint64_t signals_due;         /* see AssignedTask.signals_due */
-    struct sw_timer step;         /* calls task_step() at the time it asked for */
-    struct sw_timer answer;       /* answers operations on a task without a container */
-    unsigned unanswered;          /* SW_BIT() of each such enum ctr_op */
-    struct sw_err refusal;        /* why no container could be allocated */
-    struct sw_list requests;      /* of clients, to stop or remove the container */
-    bool removing;                /* ctr_remove() has not been answered yet */
-    bool holds_resources;         /* see resource_wait.h */
-    struct sw_list resource_link; /* worker.resource_holders or worker.resource_waiters */
+    struct volume_user *volumes;         /* NULL if it writes to no named volume */
+    uint64_t signals_due;                /* see AssignedTask.signals_due */
+    struct sw_timer step;                /* calls task_step() at the time it asked for */
+    struct sw_timer answer;              /* answers operations on a task without a container */
+    unsigned unanswered;                 /* SW_BIT() of each such enum ctr_op */
+    struct sw_err refusal;               /* why no container could be allocated */
+    struct sw_list requests;             /* of clients, to stop or remove the container */
+    bool removing;                       /* ctr_remove() has not been answered yet */
+    bool holds_resources;                /* see resource_wait.h */
+    struct sw_list resource_link;        /* worker.resource_holders or worker.resource_waiters */
+    struct delayed_start *delayed_start; /* see unit_volumes.c; or NULL */
+    bool start_canceled;                 /* a stop has canceled @delayed_start */
     /* Loaded from the database, and kept until @task is created. */
     Swarm__V1__AssignedTask *old_task;
     Swarm__V1__TaskStatus *old_status;
@@ -103,6 +105,20 @@ void unit_serve_requests(struct unit *u);
 void unit_cancel_requests(struct unit *u);
 /** unit_remove_ctr() - ctr_remove(), unless that is already in progress. */
 void unit_remove_ctr(struct unit *u);
+
+/* unit_volumes.c */
+/** unit_check_volumes() - may the task's container be created or started with the volumes that the
+ * node has now? Return: 0; the error of worker_options.check_claim(). */
+int unit_check_volumes(const struct unit *u, struct sw_err *err);
+/** unit_start_ctr() - check the volumes, store the stamps of the claims, and call ctr_start(). A
+ * failure reaches task_on_started() in a later loop iteration. */
+void unit_start_ctr(struct unit *u);
+/** unit_cancel_start() - give up a start that has not reached ctr_start(), without answering it.
+ * Return: whether there was one. */
+bool unit_cancel_start(struct unit *u);
+/** unit_ran_with_volumes() - whether the managers believe that @t has started and has not ended, and
+ * it mounts a named local volume. */
+bool unit_ran_with_volumes(const Swarm__V1__AssignedTask *t);
 
 /* unit_exec.c */
 extern const struct task_exec_ops unit_ops;

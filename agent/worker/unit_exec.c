@@ -9,14 +9,6 @@
 
 /* ---- operations ------------------------------------------------------------------------------ */
 
-static int check_expected_volume(const struct unit *u, struct sw_err *err)
-{
-    const struct worker_options *o = &u->w->o;
-    const char *name = task_assigned(u->task)->expected_volume;
-
-    return name[0] != '\0' && o->check_volume != NULL ? o->check_volume(o->arg, name, err) : 0;
-}
-
 static int make_ctr(struct unit *u, struct sw_err *err)
 {
     struct template_node node = unit_node(u->w);
@@ -29,7 +21,7 @@ static int make_ctr(struct unit *u, struct sw_err *err)
     if (devices_add_scheduled(spec->container, task_assigned(u->task), &devices, err) < 0 ||
         policy_check(u->w->o.policy, spec, err) < 0 ||
         devices_check_requested(task_assigned(u->task), &devices, err) < 0 ||
-        check_expected_volume(u, err) < 0) {
+        unit_check_volumes(u, err) < 0) {
         pb_free(spec);
         return err->code;
     }
@@ -52,7 +44,7 @@ static void prepare(void *arg, struct task *t)
 static void start(void *arg, struct task *t)
 {
     (void)t;
-    ctr_start(((struct unit *)arg)->ctr); /* a prepare has succeeded, so there is a container */
+    unit_start_ctr(arg); /* a prepare has succeeded, so there is a container */
 }
 
 static void stop(void *arg, struct task *t, int64_t grace_ns)
@@ -60,6 +52,7 @@ static void stop(void *arg, struct task *t, int64_t grace_ns)
     struct unit *u = arg;
 
     (void)t;
+    u->start_canceled |= unit_cancel_start(u);
     if (u->ctr != NULL)
         ctr_stop(u->ctr, grace_ns / SW_NS_PER_MS);
     else
@@ -111,6 +104,9 @@ static void on_log_tail(void *arg, const char *text)
 
 static void on_stopped(struct unit *u, int result, const struct sw_err *err)
 {
+    if (u->start_canceled) /* the container does not know of that start */
+        task_on_started(u->task, SW_E_CANCELED, NULL, 0, false, NULL);
+    u->start_canceled = false;
     if (result == 0 && u->log_tail == NULL && task_is_failing(u->task))
         u->log_tail = log_tail_read(u->w->o.loop, u->ctr, on_log_tail, u);
     if (u->log_tail == NULL)
@@ -194,6 +190,11 @@ static int on_creating(void *arg, const char *id, const char *image_id, struct s
                : 0;
 }
 
+static int check_volumes(void *arg, struct sw_err *err)
+{
+    return unit_check_volumes(arg, err);
+}
+
 static void on_contents(void *arg, const struct sw_err *err)
 {
     ctr_files_ready(((struct unit *)arg)->ctr, err);
@@ -239,4 +240,5 @@ const struct ctr_ops unit_ctr_ops = {
     .drop_files = drop_files,
     .pull_task = pull_task,
     .probed = on_probed,
+    .check_volumes = check_volumes,
 };

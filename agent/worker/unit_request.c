@@ -96,6 +96,13 @@ static struct unit *find_unit(const struct worker *w, const char *container_id)
     return NULL;
 }
 
+bool worker_task_has_ended(const struct worker *w, const char *container_id)
+{
+    const struct unit *u = find_unit(w, container_id);
+
+    return u != NULL && !task_holds_resources(u->task);
+}
+
 static int check(const struct unit *u, const struct ctr_info *i, const struct worker_request *r,
                  struct sw_err *err)
 {

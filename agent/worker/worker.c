@@ -77,6 +77,7 @@ void worker_start(struct worker *w, void (*done)(void *arg), void *arg)
 static void assign_one(struct worker *w, const Swarm__V1__AssignedTask *t)
 {
     struct unit *u = sw_map_get(&w->by_key, t->key);
+    Swarm__V1__AssignedTask ended;
 
     if (u != NULL) {
         sw_list_del(&u->unlisted);
@@ -90,6 +91,14 @@ static void assign_one(struct worker *w, const Swarm__V1__AssignedTask *t)
     if (t->desired > SWARM__V1__TASK_STATE__TASK_COMPLETE &&
         t->state > SWARM__V1__TASK_STATE__TASK_RUNNING)
         return; /* history, and nothing of it is here */
+    /* Managers that were restored from a backup assign tasks that have ended here long ago. Another
+     * node may have newer data by now, so the scheduler must decide again. It is not a failure. */
+    if (t->desired < SWARM__V1__TASK_STATE__TASK_SHUTDOWN && unit_ran_with_volumes(t)) {
+        log_info("unknown task that has already run is reported as shut down task=%s", t->id);
+        ended = *t;
+        ended.desired = SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
+        t = &ended;
+    }
     /* On a full disk the task is refused, with that reason, before it has a container. */
     (void)db_put(&w->db, t);
     u = unit_new(w, t->key);

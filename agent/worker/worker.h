@@ -34,9 +34,15 @@ struct worker_options {
                        void (*done)(void *done_arg, const Swarm__V1__ContentReply *reply,
                                     const struct sw_err *err),
                        void *done_arg, struct sw_err *err);
-    /** check_volume() - a task was placed here for the data of the volume @name. May be NULL.
+    /** check_volume() - a leader that sends no claims has placed a task here for the data of the volume @name. May be NULL.
      * Return: 0; < 0 to reject the task. */
     int (*check_volume)(void *arg, const char *name, struct sw_err *err);
+    /** check_claim() - compare @claim (borrowed) with the node's volume, as volume_claim_check() of
+     * agent/volume/claim.h does. May be NULL. Return: 0; < 0 ends the task. */
+    int (*check_claim)(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err);
+    /** store_stamp() - store the stamp of @claim (borrowed) if it is newer than the volume's. May be
+     * NULL. Return: 0 if it is on disk; > 0 to be called again soon; < 0 ends the task. */
+    int (*store_stamp)(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err);
     void *arg;
 };
 
@@ -82,6 +88,10 @@ struct worker_request {
  * for a removal of one that is, without force. */
 int worker_request(struct worker *w, const char *container_id, const struct worker_request *r,
                    struct sw_err *err);
+
+/** worker_task_has_ended() - whether the container with the full ID @container_id belongs to a task
+ * that has ended, so that it will never run again. */
+bool worker_task_has_ended(const struct worker *w, const char *container_id);
 
 /** worker_on_logs() - on_open of METHOD_LOGS; @arg is the worker. */
 void worker_on_logs(struct sw_rpc_stream *s, void *arg);

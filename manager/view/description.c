@@ -9,18 +9,44 @@
 #include "proto/pb.h"
 
 #define IMAGE_BYTES_MAX 512 /* longest image reference */
+/* Epochs are about milliseconds since 1970. The leader must be able to issue a higher one. */
+#define VOLUME_EPOCH_MAX (UINT64_C(1) << 53)
 
 static size_t size_of(const Swarm__V1__NodeDescription *d)
 {
     return d != NULL ? protobuf_c_message_get_packed_size(&d->base) : 0;
 }
 
+static void fit_volumes(Swarm__V1__NodeDescription *d)
+{
+    const size_t max = DESCRIPTION_REMOVED_VOLUMES_MAX;
+
+    if (d->n_removed_volumes > max) {
+        memmove(d->removed_volumes, d->removed_volumes + d->n_removed_volumes - max,
+                max * sizeof(d->removed_volumes[0]));
+        d->n_removed_volumes = max;
+    }
+    for (size_t i = 0; i < d->n_volumes; i++) {
+        Swarm__V1__NodeVolume *v = d->volumes[i];
+
+        if (v->identity == NULL)
+            continue;
+        if (v->mounted || v->identity->id == 0 ||
+            protobuf_c_message_get_packed_size(&v->identity->base) > VOLUME_IDENTITY_BYTES_MAX)
+            pb_free(sw_steal(v->identity));
+        else if (v->identity->stamp != NULL && v->identity->stamp->epoch > VOLUME_EPOCH_MAX)
+            pb_free(sw_steal(v->identity->stamp));
+    }
+}
+
 int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err)
 {
     size_t size;
 
-    if (d != NULL)
+    if (d != NULL) {
         node_problems_fit(d);
+        fit_volumes(d);
+    }
     size = size_of(d);
     if (d != NULL && d->n_standalone_endpoints > DESCRIPTION_STANDALONE_ENDPOINTS_MAX)
         return sw_err_set(
@@ -103,6 +129,8 @@ static Swarm__V1__NodeDescription awaited_part(const Swarm__V1__NodeDescription 
     part.n_standalone_endpoints = d->n_standalone_endpoints;
     part.volumes = d->volumes;
     part.n_volumes = d->n_volumes;
+    part.removed_volumes = d->removed_volumes;
+    part.n_removed_volumes = d->n_removed_volumes;
     part.peer_addr = d->peer_addr;
     part.data_addr = d->data_addr;
     part.data_workers = d->data_workers;

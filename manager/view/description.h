@@ -13,7 +13,7 @@
 
 #define DESCRIPTION_STANDALONE_ENDPOINTS_MAX 1024 /* the allocator stores an address for each */
 
-/** description_fit() - cut the problems in @d to their limits, and drop its oldest images until it is
+/** description_fit() - cut the problems and removed volumes in @d to their limits, drop invalid identities of volumes, and drop its oldest images until it is
  * within the size limit. @d may be NULL.
  * Return: 0; SW_E_INVALID if it is too large even without images, or has too many standalone
  * endpoints. */

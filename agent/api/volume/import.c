@@ -126,17 +126,32 @@ static void on_rename_synced(void *arg, const struct sw_err *failed)
         http_reply_empty(arg, 204);
 }
 
-static void reply_when_synced(struct http_request *req, struct sw_syncer *syncer)
+struct committed {
+    struct http_request *req;
+    struct sw_syncer *syncer;
+};
+
+static void on_identity_saved(void *arg)
 {
+    SW_CLEANUP(sw_free_ptr) struct committed *c = arg;
+    struct http_request *req = c->req;
+    struct sw_syncer *syncer = c->syncer;
     struct sw_err err;
     const int r = syncer != NULL
                       ? sw_syncer_wait(syncer, http_begun_ns(req), on_rename_synced, req, &err)
                       : SW_SYNCER_CLEAN;
 
-    if (r == 0)
-        http_on_close(req, NULL, NULL);
-    else
+    if (r != 0)
         on_rename_synced(req, r < 0 ? &err : NULL);
+}
+
+static void reply_when_synced(struct http_request *req, const struct agent_api *a)
+{
+    struct committed *c = sw_malloc(sizeof(*c));
+
+    *c = (struct committed){ req, a->syncer };
+    http_on_close(req, NULL, NULL);
+    volumes_wait_saved(a->volumes, on_identity_saved, c);
 }
 
 static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
@@ -153,7 +168,7 @@ static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
     }
     if (x->force)
         (void)volume_each_user(x->a, x->name, kill_user, NULL, &err);
-    reply_when_synced(x->req, x->a->syncer);
+    reply_when_synced(x->req, x->a);
     import_free(x);
 }
 

@@ -213,7 +213,8 @@ static int create(const struct agent_api *a, const json_t *body, const struct vo
                   struct sw_err *err)
 {
     struct volume_wish w = { .name = docker_json_str(body, "Name"),
-                             .driver = docker_json_str(body, "Driver") };
+                             .driver = docker_json_str(body, "Driver"),
+                             .requested = true };
     Swarm__V1__Label **labels = NULL;
     Swarm__V1__Label **options = NULL;
     int r = docker_json_check(body, "Name", JSON_STRING, "CreateOptions.Name", err);

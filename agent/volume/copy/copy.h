@@ -33,6 +33,7 @@ struct copy_options { /* all borrowed */
     const char *dir; /* the files of a volume are in @dir/NAME/_data */
     char *const *names;
     size_t n_names;
+    uint64_t move; /* receiver: for VolumeIdentity.move */
 };
 
 /**

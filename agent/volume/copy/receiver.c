@@ -9,10 +9,12 @@
 #include <unistd.h>
 
 #include "agent/volume/copy/resume.h"
+#include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
+#include "proto/pb_limits.h"
 
 #define RESERVE_BYTES    (256ull << 20) /* left free, but at most a twentieth of the disk */
 #define CHECK_BYTES      (1u << 20)     /* written between two checks of the free space */
@@ -64,21 +66,38 @@ static int check_room(const struct copy_receiver *r, uint64_t needed, struct sw_
 
 /* ---- the start of a connection --------------------------------------------------------------- */
 
-/* Driver options would let the source choose what a container on this node mounts. */
-static int create_volume(const struct copy_receiver *r, const char *name,
-                         const Swarm__V1__VolumeRecord *record, struct sw_err *err)
+/* The source sends no identity if it is of an earlier version. */
+static void set_move(Swarm__V1__VolumeIdentity **identity, uint64_t move)
 {
+    if (*identity != NULL &&
+        protobuf_c_message_get_packed_size(&(*identity)->base) > VOLUME_IDENTITY_BYTES_MAX)
+        pb_free(sw_steal(*identity));
+    if (*identity == NULL)
+        *identity = pb_new(&swarm__v1__volume_identity__descriptor);
+    while ((*identity)->id == 0)
+        sw_random(&(*identity)->id, sizeof((*identity)->id));
+    (*identity)->move = move;
+}
+
+/* Driver options would let the source choose what a container on this node mounts. */
+static int create_volume(const struct copy_receiver *r, const char *name, Swarm__V1__CopyVolume *v,
+                         struct sw_err *err)
+{
+    Swarm__V1__VolumeRecord *record = v->record;
     SW_CLEANUP(sw_free_ptr) char *data = sw_asprintf("%s/%s/" COPY_ROOT, r->c.o.dir, name);
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s/volume.pb", r->c.o.dir, name);
+    SW_CLEANUP(sw_free_ptr)
+    char *path =
+        sw_asprintf("%s/%s/%s", r->c.o.dir, name, record != NULL ? "volume.pb" : "identity.pb");
     SW_CLEANUP(sw_buf_fini) struct sw_buf packed = SW_BUF_INIT;
 
     if (record != NULL && record->n_options > 0)
         return sw_err_set(err, SW_E_PROTOCOL, "the other node sent driver options for %s", name);
-    if (record != NULL && pb_pack(record, &packed) < 0)
+    set_move(record != NULL ? &record->identity : &v->identity, r->c.o.move);
+    if (pb_pack(record != NULL ? &record->base : &v->identity->base, &packed) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     if (sw_dir_make(data, 0755, err) < 0)
         return err->code;
-    return packed.len > 0 ? sw_file_write(path, packed.data, packed.len, 0600, err) : 0;
+    return sw_file_write(path, packed.data, packed.len, 0600, err);
 }
 
 static int receive_hello(struct copy_receiver *r, struct sw_err *err)
@@ -99,7 +118,7 @@ static int receive_hello(struct copy_receiver *r, struct sw_err *err)
     c->block_bytes = h->block_bytes;
     atomic_store(&c->o.control->total_bytes, h->used_bytes);
     for (size_t i = 0; i < h->n_volumes; i++) {
-        if (create_volume(r, c->o.names[i], h->volumes[i]->record, err) < 0)
+        if (create_volume(r, c->o.names[i], h->volumes[i], err) < 0)
             return err->code;
     }
     if (copy_resume_send(c, &used_bytes, err) < 0)

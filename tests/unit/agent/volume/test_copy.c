@@ -98,7 +98,7 @@ static int teardown(void **state)
 static void *run_sender(void *arg)
 {
     struct fixture *f = arg;
-    const struct copy_options o = { f->sockets[0], &f->sending, f->source, names, 1 };
+    const struct copy_options o = { f->sockets[0], &f->sending, f->source, names, 1, 0 };
     Swarm__V1__CopyVolume volume = SWARM__V1__COPY_VOLUME__INIT;
     Swarm__V1__CopyVolume *volumes[] = { &volume };
 
@@ -109,7 +109,7 @@ static void *run_sender(void *arg)
 
 static int new_receiver(struct fixture *f)
 {
-    const struct copy_options o = { f->sockets[1], &f->receiving, f->target, names, 1 };
+    const struct copy_options o = { f->sockets[1], &f->receiving, f->target, names, 1, 7 };
 
     return copy_receiver_new(&f->receiver, &o, &f->err);
 }

@@ -178,7 +178,7 @@ static void labels_and_options_survive_a_restart(void **state)
                                    SWARM__V1__LABEL__INIT };
     Swarm__V1__Label *labels[] = { &label };
     Swarm__V1__Label *options[] = { &option[0], &option[1], &option[2] };
-    struct volume_wish w = { "data", "local", labels, 1, options, 3 };
+    struct volume_wish w = { "data", "local", labels, 1, options, 3, false };
     struct fixture *f = *state;
     const struct volume *v;
     int64_t created;

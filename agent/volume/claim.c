@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/volume/claim.h"
+
+int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_err *err)
+{
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "volume %s was moved to %s, but the managers expect it here, as after a "
+                      "restore: constrain the service to the node with the data, or create the "
+                      "volume here to start with an empty one",
+                      name, hostname);
+}
+
+int volume_claim_check(const Swarm__V1__VolumeClaim *claim, const struct volume_found *found,
+                       struct sw_err *err)
+{
+    if (!claim->must_exist)
+        return 0;
+    if (!found->exists && found->moved_to != NULL)
+        return volume_claim_refuse_moved(claim->name, found->moved_to, err);
+    if (!found->exists)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "volume %s is missing on this node: restore its directory, or choose "
+                          "another copy with \"swarm volume use NODE/%s\"",
+                          claim->name, claim->name);
+    if (claim->id != 0 && (found->identity == NULL || found->identity->id != claim->id))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "volume %s on this node is not the copy that the service has used: "
+                          "choose a copy with \"swarm volume use NODE/%s\"",
+                          claim->name, claim->name);
+    return 0;
+}
+
+bool volume_claim_has_newer_stamp(const Swarm__V1__VolumeClaim *claim,
+                                  const Swarm__V1__VolumeIdentity *identity)
+{
+    const uint64_t stored =
+        identity != NULL && identity->stamp != NULL ? identity->stamp->epoch : 0;
+
+    return claim->stamp != NULL && claim->stamp->epoch > stored;
+}

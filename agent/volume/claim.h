@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * claim.h - compare what a task expects of a volume with what its node has. Pure. */
+#ifndef SWARM_AGENT_VOLUME_CLAIM_H
+#define SWARM_AGENT_VOLUME_CLAIM_H
+
+#include <stdbool.h>
+
+#include "common/base/err.h"
+#include "swarm/v1/objects.pb-c.h"
+
+/* What a node has under the name of a claim. All borrowed. */
+struct volume_found {
+    bool exists;                               /* the volume and its "_data" directory */
+    const Swarm__V1__VolumeIdentity *identity; /* NULL: none */
+    const char *moved_to; /* the target's hostname if a move has deleted the volume; or NULL */
+};
+
+/** volume_claim_check() - may a task with @claim use @found, or create the volume? Return: 0;
+ * SW_E_PRECONDITION, with a message for the task's status. */
+int volume_claim_check(const Swarm__V1__VolumeClaim *claim, const struct volume_found *found,
+                       struct sw_err *err);
+
+/** volume_claim_has_newer_stamp() - whether the stamp of @claim must replace that of @identity, which
+ * may be NULL. */
+bool volume_claim_has_newer_stamp(const Swarm__V1__VolumeClaim *claim,
+                                  const Swarm__V1__VolumeIdentity *identity);
+
+/** volume_claim_refuse_moved() - describe a volume that is now on @hostname. Return: SW_E_PRECONDITION. */
+int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_err *err);
+
+#endif

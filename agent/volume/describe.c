@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/volume/describe.h"
+
+#include <string.h>
+
+#include "agent/volume/volume_priv.h"
+#include "common/base/alloc.h"
+#include "common/base/map.h"
+#include "proto/pb.h"
+
+#define NAMES_BYTES (12 * 1024) /* the limit for the list, not counting the identities */
+#define ITEM_BYTES  10          /* maximum protobuf overhead of one entry */
+
+struct selection {
+    size_t max_bytes;
+    size_t bytes, names_bytes;
+    struct sw_map volumes; /* by name */
+};
+
+/* A volume with driver options does not need its "_data". */
+static bool is_reported(const struct volume *v)
+{
+    return v != NULL && !volume_is_anonymous(v) && (!v->missing || v->record->n_options > 0);
+}
+
+/* Return: false if @v should be reported but does not fit. */
+static bool select_one(struct selection *s, struct volume *v)
+{
+    size_t name_bytes, bytes;
+
+    if (!is_reported(v) || sw_strmap_get(&s->volumes, v->name) != NULL)
+        return true;
+    bytes = name_bytes = strlen(v->name) + ITEM_BYTES;
+    if (v->durable != NULL)
+        bytes += protobuf_c_message_get_packed_size(&v->durable->base);
+    if (s->names_bytes + name_bytes > NAMES_BYTES || s->bytes + bytes > s->max_bytes)
+        return false;
+    s->names_bytes += name_bytes;
+    s->bytes += bytes;
+    sw_strmap_set(&s->volumes, v->name, v);
+    return true;
+}
+
+/* Release @s->volumes with sw_map_fini(). Return: the number of volumes that do not fit. */
+static size_t select_all(struct selection *s, const struct volumes *all,
+                         const struct sw_strs *first, size_t max_bytes)
+{
+    size_t omitted = 0;
+
+    *s = (struct selection){ .max_bytes = max_bytes };
+    sw_map_init(&s->volumes);
+    for (size_t i = 0; i < first->n; i++)
+        (void)select_one(s, volume_get(all, first->v[i]));
+    for (size_t i = 0; i < all->n; i++)
+        omitted += !select_one(s, all->v[i]);
+    return omitted;
+}
+
+static void add_volume(const struct volume *v, Swarm__V1__NodeDescription *d)
+{
+    Swarm__V1__NodeVolume *entry = pb_new(&swarm__v1__node_volume__descriptor);
+
+    pb_set_string(&entry->name, v->name);
+    entry->mounted = v->record->n_options > 0;
+    if (v->durable != NULL)
+        entry->identity = pb_clone(v->durable);
+    pb_add(&d->n_volumes, &d->volumes, entry);
+}
+
+/* Return: the bytes that are left of @max_bytes. */
+static size_t add_removed(const struct volumes *all, size_t max_bytes,
+                          Swarm__V1__NodeDescription *d)
+{
+    const size_t bytes = all->n_removed * sizeof(all->removed[0]);
+
+    if (bytes == 0 || bytes + ITEM_BYTES > max_bytes)
+        return max_bytes;
+    d->removed_volumes = memcpy(sw_malloc(bytes), all->removed, bytes);
+    d->n_removed_volumes = all->n_removed;
+    return max_bytes - bytes - ITEM_BYTES;
+}
+
+size_t volumes_describe(const struct volumes *all, const struct volumes_describe_options *o,
+                        Swarm__V1__NodeDescription *d)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs first = { 0 };
+    const size_t max_bytes = add_removed(all, o->max_bytes, d);
+    struct selection s;
+    size_t omitted = select_all(&s, all, &first, max_bytes);
+
+    if (omitted > 0) {
+        sw_map_fini(&s.volumes);
+        o->preferred(o->arg, &first);
+        omitted = select_all(&s, all, &first, max_bytes);
+    }
+    for (size_t i = 0; i < all->n; i++) {
+        if (sw_strmap_get(&s.volumes, all->v[i]->name) != NULL)
+            add_volume(all->v[i], d);
+    }
+    sw_map_fini(&s.volumes);
+    return omitted;
+}

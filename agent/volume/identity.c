@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * identity.c - read, create and change the identity of a volume. save.c writes it.
+ *
+ * The identity is part of the record. A volume without a readable record has it in a separate file,
+ * because a new record would override the driver options in its mounts. */
+#include "agent/volume/claim.h"
+#include "agent/volume/volume_priv.h"
+#include "common/base/alloc.h"
+#include "common/base/id.h"
+#include "common/base/time.h"
+#include "common/io/file.h"
+#include "common/log/log.h"
+#include "proto/pb.h"
+
+Swarm__V1__VolumeIdentity *volume_identity_new(void)
+{
+    Swarm__V1__VolumeIdentity *identity = pb_new(&swarm__v1__volume_identity__descriptor);
+
+    while (identity->id == 0)
+        sw_random(&identity->id, sizeof(identity->id));
+    return identity;
+}
+
+/* ---- reading --------------------------------------------------------------------------------- */
+
+static bool needs_identity(const struct volume *v)
+{
+    return v->record->n_options == 0 && !volume_is_anonymous(v);
+}
+
+/* @out is left alone if the file is absent, empty or malformed. */
+static int read_message(const char *dir, const char *file, const ProtobufCMessageDescriptor *type,
+                        void *out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", dir, file);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+    int r = sw_file_read(path, VOLUME_RECORD_MAX, &bytes, err);
+
+    if (r == 0 && bytes.len > 0)
+        r = pb_unpack_exact(type, bytes.data, bytes.len, out, err);
+    return r == SW_FILE_ABSENT || r == SW_E_PROTOCOL ? 0 : r;
+}
+
+static int read_identity(const struct volumes *all, const struct volume *v,
+                         Swarm__V1__VolumeIdentity **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", all->dir, v->name);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRecord *record = NULL;
+
+    if (read_message(dir, VOLUME_RECORD, &swarm__v1__volume_record__descriptor, &record, err) < 0)
+        return err->code;
+    if (record == NULL)
+        return read_message(dir, VOLUME_IDENTITY, &swarm__v1__volume_identity__descriptor, out,
+                            err);
+    *out = sw_steal(record->identity);
+    return 0;
+}
+
+void volume_identity_load(struct volumes *all, struct volume *v)
+{
+    struct sw_err err;
+
+    if (!needs_identity(v))
+        return;
+    if (v->record->identity != NULL)
+        v->identity = pb_clone(v->record->identity);
+    /* An I/O error may be temporary, so it must not lead to a new id. */
+    if (!v->recorded && read_identity(all, v, &v->identity, &err) < 0) {
+        log_error("cannot read the identity of a volume volume=%s: %s", v->name, err.msg);
+        return;
+    }
+    if (v->identity == NULL || v->identity->id == 0) {
+        volume_identity_renew(all, v, false);
+        return;
+    }
+    volume_removed_drop(all, v->identity->id);
+    v->save.written = true;
+    if (all->loading && !all->unsynced)
+        v->durable = pb_clone(v->identity);
+    else
+        volume_save(all, v, true);
+}
+
+bool volume_identity_was_replaced(const struct volumes *all, const struct volume *v)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeIdentity *stored = NULL;
+    struct sw_err ignored;
+
+    if (!needs_identity(v) || (v->identity != NULL && !v->save.written) ||
+        read_identity(all, v, &stored, &ignored) < 0)
+        return false;
+    return stored == NULL || v->identity == NULL || !pb_equal(stored, v->identity);
+}
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+void volume_identity_renew(struct volumes *all, struct volume *v, bool requested)
+{
+    if (!needs_identity(v))
+        return;
+    volume_save_cancel(all, v);
+    pb_free(sw_steal(v->durable));
+    pb_free(v->identity);
+    v->identity = volume_identity_new();
+    v->identity->requested = requested;
+    volume_save(all, v, false);
+}
+
+void volume_identity_note_import(struct volumes *all, struct volume *v)
+{
+    v->missing = false;
+    if (v->identity == NULL)
+        return;
+    v->identity->imported_ns = (uint64_t)sw_now_ns();
+    volume_save(all, v, false);
+}
+
+/* ---- claims ---------------------------------------------------------------------------------- */
+
+int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+{
+    const struct volume *v = volume_refresh(all, claim->name);
+    char hostname[VOLUME_HOSTNAME_BYTES];
+    const struct volume_found found = { .exists = v != NULL && !v->missing,
+                                        .identity = v != NULL ? v->identity : NULL,
+                                        .moved_to = volume_moved_to(all, claim->name, hostname) };
+
+    return volume_claim_check(claim, &found, err);
+}
+
+int volume_store_stamp(struct volumes *all, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+{
+    struct volume *v = volume_get(all, claim->name);
+    int error;
+
+    if (v == NULL || v->identity == NULL || !volume_claim_has_newer_stamp(claim, v->durable))
+        return 0;
+    error = v->save.stamp_error;
+    v->save.stamp_error = 0;
+    if (error < 0)
+        return sw_err_errno(err, -error, "record that this copy of volume %s is current", v->name);
+    if (volume_claim_has_newer_stamp(claim, v->identity)) {
+        pb_free(v->identity->stamp);
+        v->identity->stamp = pb_clone(claim->stamp);
+        v->save.new_stamp = true;
+        volume_save(all, v, false);
+    }
+    return VOLUME_PENDING;
+}
