@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/rules/service/depends_on.h"
+#include "common/rules/service/volume.h"
 #include "manager/control/dependency_cycle.h"
 #include "manager/scheduler/policy/affinity_names.h"
 #include "manager/view/service_labels.h"
@@ -49,6 +50,21 @@ void label_settings_drop_cycles(const struct view *v, Swarm__V1__ServiceSpec *sp
         drop(spec->annotations, SW_LABEL_AFFINITY, &why, warnings);
 }
 
+/* The level depends on the value, and only a duration raises that of the cluster. */
+static int use_lost_volume(const struct view *v, const struct sw_labels *next,
+                           const struct sw_labels *stored, struct txn *x, struct sw_err *err)
+{
+    const struct level_feature feature = {
+        "the label " SW_LABEL_LOST_VOLUME,
+        sw_lost_volume_level(sw_label_get(next, SW_LABEL_LOST_VOLUME)), false
+    };
+
+    if (feature.level <= sw_lost_volume_level(sw_label_get(stored, SW_LABEL_LOST_VOLUME)))
+        return 0;
+    return x != NULL && feature.level == SW_LEVEL_DATA ? level_use(v, &feature, x, err)
+                                                       : level_check(v, &feature, err);
+}
+
 int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                        const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err)
 {
@@ -66,5 +82,5 @@ int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
         if ((raises ? level_use(v, &feature, x, err) : level_check(v, &feature, err)) < 0)
             return err->code;
     }
-    return 0;
+    return use_lost_volume(v, &next, &stored, x, err);
 }

@@ -25,6 +25,7 @@
 #include "manager/view/level.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
+#include "manager/volume/use/use.h"
 #include "proto/pb.h"
 
 #define INVALID   "rpc error: code = InvalidArgument desc = "
@@ -515,6 +516,8 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
         r = host_options_use(c->view, next, x, err);
     if (r < 0)
         return r;
+    if (!u->rollback)
+        (void)volume_use_by_constraint(c->view, vs, next, sw_now_ns(), x, NULL);
     autoscale_keep_count(vs->s->spec, next);
     change.action = u->rollback ? SPEC_ACTION(ROLLBACK) : SPEC_ACTION(UPDATE);
     change.restored = u->to;

@@ -21,6 +21,7 @@
 
 #define RETRY_MS      50 /* after a proposal that was refused at once: leadership is in doubt */
 #define VAIN_MAX      4  /* rounds in a row that may be refused before the next one waits, too */
+#define CLOCK_JUMP_NS (2 * SW_NS_PER_S)
 #define WARN_EVERY_NS (60 * SW_NS_PER_S)
 
 struct id_source { /* random bytes for new objects, without a system call for each */
@@ -173,12 +174,15 @@ static void run(void *arg)
 {
     struct driver *d = arg;
     const struct txn_random ids = { fill_id, &d->ids };
+    int64_t offset_ns = d->clock.now_ns - d->clock.mono_ns;
     int64_t wall = sw_now_ns();
     int64_t now = driver_clock_read(&d->clock, wall, sw_mono_ns());
     struct txn *x;
     struct sw_err err;
     int64_t next;
 
+    if (now - d->clock.mono_ns > offset_ns + CLOCK_JUMP_NS)
+        scheduler_note_clock_jump(d->scheduler);
     if (!d->leading || d->pending > 0)
         return;
     x = txn_new(proposer_keys(d->proposer), now, &ids);

@@ -12,6 +12,7 @@
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/usage.h"
 #include "proto/pb.h"
 
 #define ORDER_SEARCH_MAX 64 /* slots */
@@ -485,6 +486,19 @@ static void note_cluster(struct orchestrator *o, const Swarm__V1__Cluster *befor
         o->history_limit = c->spec->task_history_limit;
 }
 
+/* Tasks stop when another copy of their volume becomes current (volume_move.c). */
+static void note_volume(struct orchestrator *o, const Swarm__V1__Volume *before,
+                        const Swarm__V1__Volume *after)
+{
+    for (size_t i = 0; before != NULL && after != NULL && i < before->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = before->copies[i];
+
+        if (volume_usage_may_overrule(before, after, i))
+            cache_mark_node(o, (struct node_mark){ copy->node != 0 ? copy->node : copy->former_node,
+                                                   true, false });
+    }
+}
+
 void cache_note(struct orchestrator *o, const struct view_change *c)
 {
     switch (c->kind) {
@@ -500,10 +514,12 @@ void cache_note(struct orchestrator *o, const struct view_change *c)
     case VIEW_CLUSTER:
         note_cluster(o, c->before, c->after);
         break;
+    case VIEW_VOLUME:
+        note_volume(o, c->before, c->after);
+        break;
     case VIEW_NETWORK:
     case VIEW_SECRET:
     case VIEW_CONFIG:
-    case VIEW_VOLUME:
     case VIEW_IMAGE_NAME:
     case VIEW_KINDS:
         break;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volume_move.c - stops the tasks whose volumes are about to be moved (manager/volume/move).
+ * volume_move.c - stops the tasks whose volumes are about to be moved, or whose copy is no longer
+ * the current one (manager/volume).
  *
  * The replacement is created in the same transaction, and the scheduler holds it until the volumes
  * can be used again. It is not a restart: no restart policy, delay or limit applies. */
@@ -7,6 +8,7 @@
 #include "common/base/time.h"
 #include "manager/orchestrator/step.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/usage.h"
 #include "proto/pb.h"
 
 /* Whether a task may stay on a drained node also depends on the labels of other services. */
@@ -25,19 +27,33 @@ void volume_move_watch_drain(struct slot_eval *v)
     }
 }
 
-static void stop_task(struct slot_eval *v, struct entry *e, const Swarm__V1__VolumeMove *move)
+/* Return: true if @e was told to stop. */
+static bool stop_if_needed(struct slot_eval *v, struct entry *e)
 {
-    Swarm__V1__Task *t = txn_edit_task(v->x->txn, e->vt);
-    Swarm__V1__TaskVolume note = SWARM__V1__TASK_VOLUME__INIT;
-    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+    const Swarm__V1__VolumeMove *move = moving_volume_of_task(v->x->view, e->vt);
+    SW_CLEANUP(sw_free_ptr) char *note = NULL;
+    const Swarm__V1__Volume *record;
+    Swarm__V1__Task *t;
 
-    text = sw_asprintf("stopped to move volume %s to %s", move->volumes[0], move->target_hostname);
-    note.note = text;
-    note.stopped_by_move = move->id;
-    pb_free(t->volume);
-    t->volume = pb_clone(&note);
+    if (move != NULL && !moving_volume_stops_tasks(move))
+        move = NULL;
+    if (move != NULL)
+        note =
+            sw_asprintf("stopped to move volume %s to %s", move->volumes[0], move->target_hostname);
+    else if (volume_usage_is_overruled(v->x->view, e->vt, &record))
+        note =
+            sw_asprintf("stopped because another copy of volume %s is now current", record->name);
+    else
+        return false;
+    t = txn_edit_task(v->x->txn, e->vt);
+    if (t->volume == NULL)
+        t->volume = pb_new(&swarm__v1__task_volume__descriptor);
+    pb_set_string(&t->volume->note, note);
+    t->volume->left = false;
+    t->volume->stopped_by_move = move != NULL ? move->id : 0;
     t->desired = SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
     e->t = t;
+    return true;
 }
 
 bool volume_move_evaluate(struct slot_eval *v)
@@ -48,21 +64,16 @@ bool volume_move_evaluate(struct slot_eval *v)
     const struct entry *stopped = NULL;
     bool replaced = false;
 
-    if (moving_volume_at(v->x->view, 0) == NULL)
+    if (moving_volume_at(v->x->view, 0) == NULL && view_count(v->x->view, VIEW_VOLUME) == 0)
         return false;
     for (uint32_t i = 0; i < v->n; i++) {
         struct entry *e = &v->e[i];
-        const Swarm__V1__VolumeMove *move;
 
         if (!is_live(e))
             continue;
-        move = moving_volume_of_task(v->x->view, e->vt);
-        if (move == NULL || !moving_volume_stops_tasks(move)) {
+        if (!stop_if_needed(v, e))
             replaced = true;
-            continue;
-        }
-        stop_task(v, e, move);
-        if (slot_is_better(e, stopped))
+        else if (slot_is_better(e, stopped))
             stopped = e;
     }
     if (stopped == NULL || replaced)

@@ -57,9 +57,11 @@ static int remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm_
     return 0;
 }
 
-static void assign(struct attempt *a, const struct view_task *vt, uint32_t node, bool in_place)
+/* @answer is that of volume_affinity_find(); NULL: ask again. */
+static void assign_with(struct attempt *a, const struct view_task *vt, uint32_t node, bool in_place,
+                        const struct volume_answer *answer)
 {
-    SW_CLEANUP(volume_affinity_fini) struct volume_affinity affinity = { 0 };
+    SW_CLEANUP(volume_answer_fini) struct volume_answer asked = { 0 };
     Swarm__V1__Task *t = txn_edit_task(a->txn, vt);
     bool preassigned;
 
@@ -68,8 +70,9 @@ static void assign(struct attempt *a, const struct view_task *vt, uint32_t node,
     preassigned = t->node != 0;
     t->node = a->s->nodes.rare[node].key;
     t->in_place |= in_place;
-    volume_affinity_find(&a->f, vt, a->now_ns, &affinity);
-    volume_affinity_note(&affinity, a->f.view, t);
+    if (answer == NULL)
+        volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &asked);
+    volume_answer_apply(answer != NULL ? answer : &asked, &a->s->volumes, vt, t);
     nodes_generic_pick(&a->s->nodes, node, a->spec, &t->n_assigned_generic, &t->assigned_generic);
     if (status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
                      preassigned ? "scheduler confirmed task can run on preassigned node"
@@ -80,6 +83,11 @@ static void assign(struct attempt *a, const struct view_task *vt, uint32_t node,
         return;
     }
     txn_mark(a->txn);
+}
+
+static void assign(struct attempt *a, const struct view_task *vt, uint32_t node, bool in_place)
+{
+    assign_with(a, vt, node, in_place, NULL);
 }
 
 /* Sets the task's error to @why, unless the first @compared bytes are the same already. */
@@ -221,27 +229,38 @@ static bool waits_for_writer(struct attempt *a, const struct view_task *vt)
     return true;
 }
 
+static void retry_volumes_at(struct scheduler *s, int64_t at_ns)
+{
+    if (at_ns != 0 && (s->volume_retry_ns == 0 || at_ns < s->volume_retry_ns))
+        s->volume_retry_ns = at_ns;
+}
+
 /* Return: false if no volume ties the task to a node, so that it is placed normally. */
 static bool try_volume_node(struct attempt *a, const struct view_task *vt)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-    SW_CLEANUP(volume_affinity_fini) struct volume_affinity affinity = { 0 };
+    SW_CLEANUP(volume_answer_fini) struct volume_answer answer = { 0 };
     const struct view_task *old;
 
-    volume_affinity_find(&a->f, vt, a->now_ns, &affinity);
-    if (affinity.verdict == VOLUME_AFFINITY_NONE || affinity.verdict == VOLUME_AFFINITY_LEAVE)
-        return false;
-    if (affinity.verdict == VOLUME_AFFINITY_GO) {
-        assign(a, vt, nodes_find(&a->s->nodes, affinity.node), false);
+    if (local_volume_any(a->spec->task) && volume_tracker_is_behind(&a->s->volumes)) {
+        retry_volumes_at(a->s, a->now_ns);
+        keep_waiting(a, vt, 0);
         return true;
     }
+    volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &answer);
+    if (answer.verdict <= VOLUME_GO) {
+        if (answer.node != 0)
+            assign_with(a, vt, nodes_find(&a->s->nodes, answer.node), false, &answer);
+        return answer.node != 0;
+    }
     old = predecessor(a, vt);
-    if (affinity.verdict == VOLUME_AFFINITY_CROWDED && old != NULL &&
-        old->t->node == affinity.node && try_in_place(a, vt))
+    if (answer.verdict == VOLUME_CROWDED && old != NULL && old->t->node == answer.node &&
+        try_in_place(a, vt))
         return true;
-    volume_affinity_explain(&affinity, &why);
-    if (affinity.verdict == VOLUME_AFFINITY_CROWDED) {
-        uint32_t node = nodes_find(&a->s->nodes, affinity.node);
+    retry_volumes_at(a->s, answer.retry_ns);
+    volume_answer_explain(&answer, &why);
+    if (answer.verdict == VOLUME_CROWDED) {
+        uint32_t node = nodes_find(&a->s->nodes, answer.node);
 
         (void)shortage_summarize(&a->f, node, node + 1, &why);
     }

@@ -32,13 +32,15 @@ static struct filter_run run_of(const struct scheduler *s, const struct view *v,
 uint64_t inspect_volume_node(const struct scheduler *s, const struct view *v,
                              const struct view_task *t, int64_t now_ns)
 {
-    SW_CLEANUP(volume_affinity_fini) struct volume_affinity affinity = { 0 };
+    SW_CLEANUP(volume_answer_fini) struct volume_answer affinity = { 0 };
     struct filter_run f = run_of(s, v, t->t->service, t->t->spec_version);
 
     if (f.spec == NULL)
         return 0;
-    volume_affinity_find(&f, t, now_ns, &affinity);
-    return affinity.verdict != VOLUME_AFFINITY_LEAVE ? affinity.node : 0;
+    volume_affinity_find(&s->volumes, &f, t, now_ns, &affinity);
+    if (affinity.verdict <= VOLUME_LEAVE)
+        return 0;
+    return affinity.node == 0 && affinity.move == NULL ? INSPECT_VOLUME_LOST : affinity.node;
 }
 
 uint32_t inspect_count(const struct scheduler *s, uint64_t service, uint64_t node)

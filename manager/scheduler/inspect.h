@@ -8,6 +8,8 @@
 
 #include "manager/scheduler/scheduler.h"
 
+#define INSPECT_VOLUME_LOST UINT64_MAX /* the task waits for a copy that no node has */
+
 struct inspect_query {
     const struct view *view;
     uint64_t service;
@@ -27,7 +29,7 @@ bool inspect_load(struct scheduler *s, const struct view *v);
 bool inspect_unload(struct scheduler *s);
 
 /** inspect_volume_node() - the key of the node that a local volume ties the pending task @t to; 0
- * if there is none. @now_ns: wall clock. */
+ * if there is none; INSPECT_VOLUME_LOST. @now_ns: wall clock. */
 uint64_t inspect_volume_node(const struct scheduler *s, const struct view *v,
                              const struct view_task *t, int64_t now_ns);
 /** inspect_count() - the number of the service's tasks that are assigned to @node and wanted. */

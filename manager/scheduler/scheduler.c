@@ -14,6 +14,7 @@
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/policy.h"
 #include "proto/pb.h"
 
 struct scheduler *scheduler_new(void)
@@ -49,7 +50,7 @@ static void clear(struct scheduler *s)
     while ((t = sw_map_next(&s->tentative, &it)) != NULL)
         sched_tentative_free(t);
     sw_map_fini(&s->tentative);
-    volume_nodes_fini(&s->volume_nodes);
+    volume_tracker_fini(&s->volumes);
     stopping_writers_fini(&s->writers);
     specs_fini(&s->specs);
     policies_clear(&s->policies);
@@ -72,6 +73,11 @@ void scheduler_reset(struct scheduler *s, const struct view *v)
 {
     (void)v;
     s->stale = true;
+}
+
+void scheduler_note_clock_jump(struct scheduler *s)
+{
+    volume_tracker_restart_waits(&s->volumes);
 }
 
 /* ---- charges -------------------------------------------------------------------------------- */
@@ -199,13 +205,13 @@ static void note_failure(struct scheduler *s, const Swarm__V1__Task *t)
                                               state == SWARM__V1__TASK_STATE__TASK_REJECTED, at });
 }
 
-static void note_run(struct scheduler *s, const Swarm__V1__Task *t)
+/* The specification of a task that has ended may be unknown here. */
+static bool may_have_volumes(const struct scheduler *s, const Swarm__V1__Task *t)
 {
     const struct service_specs *svc = specs_service(&s->specs, t->service);
     const struct spec *p = svc != NULL ? specs_find(svc, t->spec_version) : NULL;
 
-    if (p != NULL && local_volume_any(p->task))
-        volume_nodes_note(&s->volume_nodes, t->meta->key);
+    return t->volume != NULL || (p != NULL && local_volume_any(p->task));
 }
 
 /* True for most new statuses of a running task. */
@@ -230,17 +236,17 @@ static void note_task(struct scheduler *s, const Swarm__V1__Task *before,
         if (!same)
             release_task(s, before);
         s->event |= after == NULL || !is_charged(after) || before->desired != after->desired ||
-                    volume_nodes_has_run(before) != volume_nodes_has_run(after);
+                    local_volume_task_has_run(before) != local_volume_task_has_run(after);
     }
     stopping_writers_note(&s->writers, &s->specs, &s->nodes, key, after);
+    if (may_have_volumes(s, after != NULL ? after : before))
+        volume_tracker_note_task(&s->volumes, before, after);
     if (after == NULL)
         return;
     if (is_unplaced(after) && (before == NULL || status_state(before) != status_state(after)))
         enqueue(s, after);
     if (before == NULL || status_state(before) != status_state(after))
         note_failure(s, after);
-    if (volume_nodes_has_run(after) && (before == NULL || !volume_nodes_has_run(before)))
-        note_run(s, after);
 }
 
 static void note_service(struct scheduler *s, const struct view_change *c)
@@ -259,9 +265,9 @@ static void note(void *arg, const struct view_change *c)
 {
     struct scheduler *s = arg;
 
+    volume_tracker_note(&s->volumes, c);
     switch (c->kind) {
     case VIEW_NODE:
-        s->volume_nodes.sweep = true;
         s->event = true;
         if (c->after == NULL)
             nodes_del(&s->nodes, c->key);
@@ -269,7 +275,6 @@ static void note(void *arg, const struct view_change *c)
             s->stale = true;
         break;
     case VIEW_SERVICE:
-        s->volume_nodes.sweep |= c->after == NULL;
         s->event |= c->before != NULL; /* a label that made its tasks wait may have changed */
         note_service(s, c);
         break;
@@ -280,11 +285,14 @@ static void note(void *arg, const struct view_change *c)
         place_cache_clear(&s->places);
         break;
     case VIEW_CLUSTER:
-        s->event |= moving_volume_changed(c->before, c->after);
+        s->event |= moving_volume_changed(c->before, c->after) ||
+                    volume_policy_defaults_changed(c->before, c->after);
+        break;
+    case VIEW_VOLUME:
+        s->event = true;
         break;
     case VIEW_SECRET:
     case VIEW_CONFIG:
-    case VIEW_VOLUME:
     case VIEW_IMAGE_NAME:
     case VIEW_KINDS:
         break;
@@ -309,14 +317,14 @@ static void link_policies(struct scheduler *s, const struct view *v)
 
 bool sched_load(struct scheduler *s, const struct view *v)
 {
-    static const enum view_kind order[] = { VIEW_NODE, VIEW_SERVICE, VIEW_TASK };
+    static const enum view_kind order[] = { VIEW_CLUSTER, VIEW_NODE, VIEW_SERVICE, VIEW_VOLUME,
+                                            VIEW_TASK };
 
     if (s->stale) {
         if (!specs_clear_some(&s->specs))
             return false;
         clear(s);
         s->stale = false;
-        s->volume_nodes.sweep = true;
         view_loader_start(&s->loader, order, SW_ARRAY_LEN(order));
     }
     if (!view_loader_run(&s->loader, v, note, s))
@@ -331,14 +339,12 @@ void scheduler_retry(struct scheduler *s, const struct view *v,
 {
     if (s->stale || s->loader.n_kinds > 0)
         return;
+    volume_tracker_retry(&s->volumes);
     for (size_t i = 0; i < failed->n_changes; i++) {
         const Swarm__V1__Change *c = failed->changes[i];
         const struct view_task *vt;
         uint64_t key = c->key;
 
-        s->volume_nodes.sweep |= c->action == SWARM__V1__CHANGE__ACTION__DELETE;
-        if (c->object_case == SWARM__V1__CHANGE__OBJECT_VOLUME)
-            volume_nodes_note(&s->volume_nodes, c->volume->task);
         /* A task that was to be deleted has left its queue, but may now stay after all. */
         if (c->object_case == SWARM__V1__CHANGE__OBJECT_TASK && c->task != NULL)
             key = c->task->meta->key;
@@ -492,7 +498,11 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     if (!sched_load(s, v))
         return now_ns;
     settle(s);
-    volume_nodes_step(&s->volume_nodes, v, txn);
+    volume_tracker_begin(&s->volumes, v, now_ns, txn);
+    if (s->volume_retry_ns != 0 && s->volume_retry_ns <= now_ns) {
+        s->volume_retry_ns = 0;
+        s->event = true;
+    }
     enqueue_drafts(s, txn);
     s->event |= stopping_writers_expire(&s->writers, now_ns);
     wake = unblock(s, now_ns);
@@ -501,8 +511,10 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     check = s->stale ? 0 : mover_step(s, v, now_ns, txn);
     if (check != 0 && (wake == 0 || check < wake))
         wake = check;
-    if (s->stale || !sw_list_empty(&s->dirty) || volume_nodes_has_work(&s->volume_nodes))
+    if (volume_tracker_end(&s->volumes, txn) || s->stale || !sw_list_empty(&s->dirty))
         return now_ns;
+    if (s->volume_retry_ns != 0 && (wake == 0 || s->volume_retry_ns < wake))
+        wake = s->volume_retry_ns;
     if (s->writers.deadline_ns != 0 && (wake == 0 || s->writers.deadline_ns < wake))
         wake = s->writers.deadline_ns;
     return wake;

@@ -39,6 +39,8 @@ void scheduler_note(struct scheduler *s, const struct view_change *c);
 void scheduler_reset(struct scheduler *s, const struct view *v);
 void scheduler_retry(struct scheduler *s, const struct view *v,
                      const Swarm__V1__Transaction *failed);
+/** scheduler_note_clock_jump() - the time of the next step is ahead by more than has really passed. */
+void scheduler_note_clock_jump(struct scheduler *s);
 /** scheduler_step() - place what is pending; also tasks that the allocator made PENDING in the same
  * @txn. As the allocator's only when the round before is decided. Return: as in orchestrator.h. */
 int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns, struct txn *txn);

@@ -18,7 +18,7 @@
 #include "manager/scheduler/stopping_writers.h"
 #include "manager/view/loader.h"
 #include "manager/view/txn.h"
-#include "manager/volume/volume_nodes.h"
+#include "manager/volume/tracker.h"
 
 struct tentative {
     uint64_t task;
@@ -35,7 +35,8 @@ struct scheduler {
     struct place_cache places;
     struct policies policies;
     struct mover mover;
-    struct volume_nodes volume_nodes;
+    struct volume_tracker volumes;
+    int64_t volume_retry_ns; /* when the first wait for a volume ends; 0: never */
     struct stopping_writers writers;
     struct sw_map tentative; /* task -> struct tentative */
     struct sw_list dirty;    /* spec.dirty: to be tried */

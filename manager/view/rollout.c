@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/service/update.h"
+#include "manager/view/constraint_history.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
@@ -71,6 +72,9 @@ void rollout_record(Swarm__V1__Service *edit, const struct view_service *was,
                     const Swarm__V1__SpecChange *change)
 {
     edit->promoted_version = stays_promoted(edit, was, change->action) ? edit->spec_version : 0;
+    constraint_history_record(edit, was->s,
+                              change->action == SPEC_ACTION(ROLLBACK) ||
+                                  change->action == SPEC_ACTION(AUTOMATIC_ROLLBACK));
     spec_history_record(edit, was->s, change);
 }
 

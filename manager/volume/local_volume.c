@@ -6,17 +6,11 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/rules/settings/settings.h"
 #include "common/template/service.h"
+#include "manager/view/status.h"
 #include "proto/pb.h"
 
-struct local_volume_policy local_volume_policy(const Swarm__V1__Annotations *service)
-{
-    return (struct local_volume_policy){
-        .follow = sw_setting_value(LOCAL_VOLUME_FOLLOW, view_label(service, LOCAL_VOLUME_FOLLOW)),
-        .wait = sw_setting_value(LOCAL_VOLUME_LOST, view_label(service, LOCAL_VOLUME_LOST)),
-    };
-}
+#define NAME_CHARS_MAX 200 /* a node refuses longer names */
 
 static bool is_local(const Swarm__V1__Mount *m)
 {
@@ -53,23 +47,22 @@ static void add(struct local_volumes *l, const char *source, const struct sw_tem
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
     struct sw_template any_slot = *values;
 
-    if (!expand(source, values, &name))
+    if (!expand(source, values, &name) || name[0] == '\0' || strlen(name) > NAME_CHARS_MAX ||
+        local_volumes_has(l, name))
         return;
     pb_add(&l->n, &l->names, sw_steal(name));
     any_slot.task_slot = NULL;
     l->of_slot |= strstr(source, "{{") != NULL && !expand(source, &any_slot, &name);
 }
 
-void local_volumes_of(const struct view_task *t, struct local_volumes *out)
+static void collect(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Annotations *service,
+                    const char *service_id, uint64_t slot, struct local_volumes *out)
 {
-    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
-    const Swarm__V1__Annotations *service = view_task_service(t);
-    char id[SW_ID_CHARS + 1];
-    char slot[24];
+    char number[24];
     const struct sw_template values = {
-        .service_id = view_task_service_id(t, id),
+        .service_id = service_id,
         .service_name = service != NULL ? service->name : NULL,
-        .task_slot = slot,
+        .task_slot = number,
         .labels = service != NULL ? service->labels : NULL,
         .n_labels = service != NULL ? service->n_labels : 0,
     };
@@ -77,11 +70,86 @@ void local_volumes_of(const struct view_task *t, struct local_volumes *out)
     *out = (struct local_volumes){ 0 };
     if (!local_volume_any(spec))
         return;
-    (void)snprintf(slot, sizeof(slot), "%llu", (unsigned long long)t->t->slot);
+    (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)slot);
     for (size_t i = 0; i < spec->container->n_mounts; i++) {
-        if (is_local(spec->container->mounts[i]))
-            add(out, spec->container->mounts[i]->source, &values);
+        const Swarm__V1__Mount *m = spec->container->mounts[i];
+
+        if (is_local(m)) {
+            add(out, m->source, &values);
+            out->writable |= !m->read_only;
+        }
     }
+}
+
+void local_volumes_of(const struct view_task *t, struct local_volumes *out)
+{
+    char id[SW_ID_CHARS + 1];
+
+    collect(view_task_spec(t, NULL), view_task_service(t), view_task_service_id(t, id), t->t->slot,
+            out);
+}
+
+void local_volumes_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id,
+                           uint64_t slot, struct local_volumes *out)
+{
+    collect(spec->task, spec->annotations, service_id, slot, out);
+}
+
+bool local_volumes_has(const struct local_volumes *l, const char *name)
+{
+    for (size_t i = 0; i < l->n; i++) {
+        if (strcmp(l->names[i], name) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool local_volume_task_has_run(const Swarm__V1__Task *t)
+{
+    return t->status != NULL && (t->status->running_ns != 0 || t->status->pid != 0 ||
+                                 t->status->state == SWARM__V1__TASK_STATE__TASK_COMPLETE);
+}
+
+bool local_volume_is_mounted_by(const struct view_task *t, const char *name)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+    const Swarm__V1__TaskSpec *spec;
+    const Swarm__V1__TaskVolume *placed = t->t->volume;
+
+    /* The claims have the names without templates. */
+    for (size_t i = 0; placed != NULL && i < placed->n_claims; i++) {
+        if (strcmp(placed->claims[i]->name, name) == 0)
+            return true;
+    }
+    spec = placed == NULL || placed->n_claims == 0 ? view_task_spec(t, NULL) : NULL;
+    if (local_volume_any(spec))
+        local_volumes_of(t, &volumes);
+    return local_volumes_has(&volumes, name);
+}
+
+bool local_volume_is_in_use(const struct view_node *node, const char *name)
+{
+    if (node == NULL)
+        return false;
+    /* Most callers ask about the volume of a new task. */
+    for (struct sw_list *l = node->tasks.prev; l != &node->tasks; l = l->prev) {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (!status_ended(t->t) && local_volume_is_mounted_by(t, name))
+            return true;
+    }
+    return false;
+}
+
+bool local_volume_list_is_complete(const struct view_node *node)
+{
+    const Swarm__V1__NodeDescription *d = node->n->description;
+
+    for (size_t i = 0; d != NULL && i < d->n_problems; i++) {
+        if (strcmp(d->problems[i]->kind, "volume-list") == 0)
+            return false;
+    }
+    return d != NULL;
 }
 
 void local_volumes_fini(struct local_volumes *l)

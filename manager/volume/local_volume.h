@@ -1,21 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local_volume.h - find the volumes of a task that hold data on one node, and the service's policy
- * for them. Pure. */
+ * local_volume.h - the volumes of tasks and nodes that hold data on one node. Pure. */
 #ifndef SWARM_MANAGER_VOLUME_LOCAL_VOLUME_H
 #define SWARM_MANAGER_VOLUME_LOCAL_VOLUME_H
 
 #include "manager/view/view.h"
-
-#define LOCAL_VOLUME_LOST   "swarm.lost-volume"
-#define LOCAL_VOLUME_FOLLOW "swarm.follow-volume"
-
-struct local_volume_policy {
-    bool follow; /* schedule tasks on the node that has their data */
-    bool wait;   /* wait for that node even if it is down, drained or removed */
-};
-
-/** local_volume_policy() - read the policy from the labels of @service, which may be NULL. */
-struct local_volume_policy local_volume_policy(const Swarm__V1__Annotations *service);
 
 /** local_volume_any() - true if @spec mounts a named volume of the "local" driver without driver
  * options. @spec may be NULL. */
@@ -24,14 +12,29 @@ bool local_volume_any(const Swarm__V1__TaskSpec *spec);
 struct local_volumes { /* {0} is the empty list */
     char **names;
     size_t n;
-    bool of_slot; /* one of the names contains the slot number */
+    bool of_slot;  /* one of the names contains the slot number */
+    bool writable; /* one of them is mounted for writing */
 };
 
 /** local_volumes_of() - the local volumes of @t, with templates expanded. A volume that is named
  * after its task or node is left out, since no later task can return to it. Release @out with
  * local_volumes_fini(). */
 void local_volumes_of(const struct view_task *t, struct local_volumes *out);
+/** local_volumes_of_slot() - likewise for a task of @spec in @slot. @service_id may be NULL. */
+void local_volumes_of_slot(const Swarm__V1__ServiceSpec *spec, const char *service_id,
+                           uint64_t slot, struct local_volumes *out);
 void local_volumes_fini(struct local_volumes *l);
+/** local_volumes_has() - true if @name is in @l. */
+bool local_volumes_has(const struct local_volumes *l, const char *name);
+
+/** local_volume_task_has_run() - true if the task's process has started, and so may have written data. */
+bool local_volume_task_has_run(const Swarm__V1__Task *t);
+/** local_volume_is_mounted_by() - true if @name is one of the local volumes of @t. */
+bool local_volume_is_mounted_by(const struct view_task *t, const char *name);
+/** local_volume_is_in_use() - true if a task on @node (may be NULL) that has not ended mounts @name. The time is proportional to the node's tasks. */
+bool local_volume_is_in_use(const struct view_node *node, const char *name);
+/** local_volume_list_is_complete() - true if @node has reported all of its volumes. */
+bool local_volume_list_is_complete(const struct view_node *node);
 
 /** local_volume_on() - the volume @name as reported by @node (which may be NULL), borrowed; NULL if
  * the node does not list it. */

@@ -6,10 +6,9 @@
 #include "common/base/alloc.h"
 #include "common/base/level.h"
 #include "common/base/time.h"
-#include "common/rules/service/volume.h"
-#include "manager/view/service_labels.h"
 #include "manager/view/status.h"
-#include "manager/volume/volume_nodes.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
 
 /* Longer than it takes to declare a node down, also across a change of leader. */
 #define DETECTION_NS (60 * SW_NS_PER_S)
@@ -98,18 +97,23 @@ const Swarm__V1__VolumeMove *moving_volume_of_task(const struct view *v, const s
     return NULL;
 }
 
-uint64_t moving_volume_node(const struct view *v, const struct view_task *t,
-                            const struct local_volumes *volumes)
+bool moving_volume_includes(const Swarm__V1__VolumeMove *move, const char *name)
+{
+    return lists(move->volumes, move->n_volumes, name);
+}
+
+const Swarm__V1__VolumeMove *moving_volume_find(const struct view *v, const char *name,
+                                                uint64_t node)
 {
     const Swarm__V1__VolumeMove *move;
-    uint64_t node = t->t->node;
 
     for (size_t i = 0; (move = moving_volume_at(v, i)) != NULL; i++) {
-        if (move->source == node && t->o->key < move->committed_key &&
-            moving_volume_among(move, volumes->names, volumes->n) != NULL)
-            node = move->target;
+        if (moving_volume_is_active(move) &&
+            (node == 0 || node == move->source || node == move->target) &&
+            moving_volume_includes(move, name))
+            return move;
     }
-    return node;
+    return NULL;
 }
 
 /* ---- drains ---------------------------------------------------------------------------------- */
@@ -120,23 +124,24 @@ bool moving_volume_is_drained(const struct view_node *node)
            node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
 }
 
-bool moving_volume_has_label(const Swarm__V1__Service *s)
-{
-    struct sw_labels labels = service_labels(s != NULL ? s->spec : NULL);
-
-    return sw_drain_moves_volumes(&labels);
-}
-
 bool moving_volume_wants_drain(const struct view *v, const struct view_task *t)
 {
-    const Swarm__V1__Volume *record;
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    if (t->service == NULL || !moving_volume_has_label(t->service->s))
+    if (t->service == NULL || !volume_policy_drain_moves(v, t->service->s->spec))
         return false;
     if (status_wanted(t->t) && !status_ended(t->t))
         return true;
-    record = volume_nodes_find(v, t);
-    return record != NULL && record->node == t->t->node;
+    local_volumes_of(t, &volumes);
+    for (size_t i = 0; i < volumes.n; i++) {
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_of(volume_record(v, volumes.names[i]),
+                           (struct volume_slot){ t->service->o->name, t->t->slot });
+
+        if (copy != NULL && copy->node == t->t->node)
+            return true;
+    }
+    return false;
 }
 
 /* A volume that is a mount on the node, such as NFS, is not moved. */

@@ -33,18 +33,18 @@ const char *moving_volume_among(const Swarm__V1__VolumeMove *move, char *const *
 bool moving_volume_is_used_by(const Swarm__V1__VolumeMove *move, const struct view_task *t);
 /** moving_volume_of_task() - the active move that takes a volume of @t from its node, or NULL. */
 const Swarm__V1__VolumeMove *moving_volume_of_task(const struct view *v, const struct view_task *t);
-/** moving_volume_node() - the key of the node that now has the @volumes with which @t ran, as far as
- * the stored moves tell. */
-uint64_t moving_volume_node(const struct view *v, const struct view_task *t,
-                            const struct local_volumes *volumes);
+/** moving_volume_includes() - true if the volume @name is part of @move. */
+bool moving_volume_includes(const Swarm__V1__VolumeMove *move, const char *name);
+/** moving_volume_find() - an active move of the volume @name from or to the node with the key @node, or
+ * between any nodes if that is 0. NULL if there is none. */
+const Swarm__V1__VolumeMove *moving_volume_find(const struct view *v, const char *name,
+                                                uint64_t node);
 
 /* ---- drains ---------------------------------------------------------------------------------- */
 
 /** moving_volume_is_drained() - true if @node, which may be NULL, has the availability "drain". */
 bool moving_volume_is_drained(const struct view_node *node);
-/** moving_volume_has_label() - true if @s, which may be NULL, has swarm.drain-volume=move. */
-bool moving_volume_has_label(const Swarm__V1__Service *s);
-/** moving_volume_wants_drain() - true if the service of @t has that label, and the data of its slot
+/** moving_volume_wants_drain() - true if a drain moves the volumes of @t, and the data of its slot
  * is on the node of @t. The task may have ended. */
 bool moving_volume_wants_drain(const struct view *v, const struct view_task *t);
 /** moving_volume_awaits_drain() - true if @node is drained and some service wants one of @volumes

@@ -1,6 +1,51 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/service/volume.h"
 
+#include <strings.h>
+
+#include "common/base/time.h"
+
+#define LOST_MAX_NS (SW_NS_PER_S * 86400 * 366)
+
+static bool parse_duration(const char *value, int64_t *ns)
+{
+    return sw_duration_parse(value, ns) && *ns >= 0 && *ns <= LOST_MAX_NS;
+}
+
+int sw_lost_volume_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
+{
+    (void)l;
+    if (sw_lost_volume_ns(label.value) != SW_LOST_VOLUME_WAIT ||
+        strcasecmp(label.value, "wait") == 0)
+        return 0;
+    return sw_label_fail(
+        e, label.key,
+        "must be new or wait, not \"%.64s\" (or a duration such as 30m, up to a year)",
+        label.value);
+}
+
+int64_t sw_lost_volume_ns(const char *value)
+{
+    int64_t ns;
+
+    if (value == NULL)
+        value = sw_setting_find(SW_LABEL_LOST_VOLUME)->default_value;
+    if (strcasecmp(value, "new") == 0)
+        return 0;
+    return parse_duration(value, &ns) ? ns : SW_LOST_VOLUME_WAIT;
+}
+
+enum sw_level sw_lost_volume_level(const char *value)
+{
+    int64_t ns;
+
+    if (value == NULL)
+        return SW_LEVEL_FIRST;
+    if (parse_duration(value, &ns))
+        return SW_LEVEL_DATA;
+    return strcasecmp(value, "wait") == 0 ? SW_LEVEL_ROTATION : SW_LEVEL_FIRST;
+}
+
 static int parse(const struct sw_labels *l, bool *moves, struct sw_label_err *e)
 {
     int64_t choice = 0;

@@ -103,9 +103,9 @@
     /* local volumes */                                                                            \
     LABEL("swarm.follow-volume", BOOL, "true",                                                     \
           "Run a task on the node that has its local volumes", SERVICE(FIRST))                     \
-    LABEL("swarm.lost-volume", CHOICE, "new",                                                      \
-          "Start with an empty volume, or wait, if the node with the data is unavailable",         \
-          SERVICE(ROTATION), .level_rule = SW_LEVEL_RULE_CHECK, CHOICES("new", "wait"), ANY_CASE,  \
+    LABEL("swarm.lost-volume", TEXT, "10m",                                                        \
+          "How long a task waits for the node with its data (\"new\", \"wait\" or a duration)",    \
+          SERVICE(ROTATION), .level_rule = SW_LEVEL_RULE_DERIVED, .check = sw_lost_volume_check,   \
           .safe_value = "wait", .if_invalid = "tasks wait for their volumes")                      \
     LABEL("swarm.drain-volume", CHOICE, "leave",                                                   \
           "What a drain does with the local volumes of the tasks",                                 \

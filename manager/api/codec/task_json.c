@@ -389,7 +389,7 @@ size_t task_json_write(struct task_json *j, const struct view_task *t, struct sw
     put_status(j, out, task);
     PUT(out, ",\"DesiredState\":");
     put_plain(out, api_task_state((int)api_task_desired(t)));
-    if (task->volume != NULL) { /* an extension */
+    if (task->volume != NULL && task->volume->note[0] != '\0') { /* an extension */
         PUT(out, ",\"VolumeNote\":");
         put_string(j, out, task->volume->note);
     }

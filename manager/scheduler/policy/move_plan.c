@@ -149,7 +149,7 @@ static bool fits_once_vacated(const struct filter_run *f, uint32_t node)
  * node. */
 static void add_awaited_node(struct planner *p, const struct policy *other)
 {
-    SW_CLEANUP(volume_affinity_fini) struct volume_affinity volume = { 0 };
+    SW_CLEANUP(volume_answer_fini) struct volume_answer volume = { 0 };
     const struct view_service *vs = view_service(p->f.view, other->svc->key);
     const struct view_task *vt = first_pending(vs);
     struct filter_run f = { .view = p->f.view, .nodes = p->f.nodes, .svc = other->svc };
@@ -160,8 +160,8 @@ static void add_awaited_node(struct planner *p, const struct policy *other)
     if (vt == NULL)
         return;
     f.spec = specs_find(other->svc, vt->t->spec_version);
-    volume_affinity_find(&f, vt, p->plan->now_ns, &volume);
-    tied = volume.verdict != VOLUME_AFFINITY_NONE && volume.verdict != VOLUME_AFFINITY_LEAVE;
+    volume_affinity_find(&p->plan->s->volumes, &f, vt, p->plan->now_ns, &volume);
+    tied = volume.verdict > VOLUME_LEAVE;
     p->plan->looks += f.nodes->n;
     p->plan->lacks_room = true;
     for (uint32_t node = 0; node < f.nodes->n; node++) {

@@ -8,10 +8,12 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/move/loop.h"
 #include "manager/volume/move/record.h"
-#include "manager/volume/volume_nodes.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
 #include "proto/pb.h"
 
 #define SEARCH_INTERVAL_NS SW_NS_PER_S
@@ -19,11 +21,18 @@
 #define DOUBLINGS_MAX      6
 #define REFUSALS_MAX       (VOLUME_MOVES_KEPT / 2)
 
+static bool has_label(const Swarm__V1__Service *s)
+{
+    struct sw_labels labels = service_labels(s != NULL ? s->spec : NULL);
+
+    return sw_drain_moves_volumes(&labels);
+}
+
 void drain_note(struct drain_state *d, const struct view_change *c)
 {
     if (d->counted && c->kind == VIEW_SERVICE) {
-        d->n_services += moving_volume_has_label(c->after);
-        d->n_services -= moving_volume_has_label(c->before);
+        d->n_services += has_label(c->after);
+        d->n_services -= has_label(c->before);
     }
     d->changed = true;
 }
@@ -169,7 +178,8 @@ static bool try_task(struct move_step *s, const struct view_task *t)
     for (size_t i = 0; i < volumes.n; i++) {
         const Swarm__V1__NodeVolume *there = local_volume_on(t->node, volumes.names[i]);
 
-        if (there != NULL ? !there->mounted : volume_nodes_has_run(t->t) && !status_ended(t->t))
+        if (there != NULL ? !there->mounted
+                          : local_volume_task_has_run(t->t) && !status_ended(t->t))
             return try_volume(s, t->node, volumes.names[i]);
     }
     return false;
@@ -190,30 +200,18 @@ static bool may_start(const struct view *v, const struct view_node *source)
 }
 
 /* A service that is scaled to zero has no tasks, but its slots are still recorded. */
-static bool try_slot(struct move_step *s, const Swarm__V1__Volume *slot)
+static bool try_slot(void *arg, const struct volume_visit *at)
 {
-    const struct view_node *node = view_node(s->view, slot->node);
-    const struct view_object *service;
+    struct move_step *s = arg;
+    const struct view_node *node = view_node(s->view, at->copy->node);
 
-    if (!moving_volume_is_drained(node) || !plan_node_is_ready(node))
-        return false;
-    service = view_by_name(s->view, VIEW_SERVICE, slot->service);
-    if (service == NULL || !moving_volume_has_label(service->msg) || !may_start(s->view, node))
-        return false;
-    for (size_t i = 0; i < slot->n_names; i++) {
-        const Swarm__V1__NodeVolume *there = local_volume_on(node, slot->names[i]);
-
-        if (there != NULL && !there->mounted)
-            return try_volume(s, node, slot->names[i]);
-    }
-    return false;
+    return at->service != NULL && volume_policy_drain_moves(s->view, at->service->s->spec) &&
+           local_volume_on(node, at->record->name) != NULL && try_volume(s, node, at->record->name);
 }
 
 /* Writes at most one record, since the checks do not see the others of the same step. */
 static bool search(struct move_step *s)
 {
-    bool any = false;
-
     sw_list_each(l, view_list(s->view, VIEW_NODE))
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
@@ -221,18 +219,12 @@ static bool search(struct move_step *s)
         if (!moving_volume_is_drained(node) || !plan_node_is_ready(node) ||
             !may_start(s->view, node))
             continue;
-        any = true;
         sw_list_each(k, &node->tasks)
         {
             if (try_task(s, sw_list_entry(k, struct view_task, of_node)))
                 return true;
         }
-    }
-    if (!any)
-        return false;
-    sw_list_each(l, view_list(s->view, VIEW_VOLUME))
-    {
-        if (try_slot(s, sw_list_entry(l, struct view_object, link)->msg))
+        if (volume_visit_users(s->view, node->o->key, try_slot, s))
             return true;
     }
     return false;
@@ -245,7 +237,7 @@ void drain_count_services(struct drain_state *d, const struct view *v)
     *d = (struct drain_state){ .counted = true, .changed = true };
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
-        d->n_services += moving_volume_has_label(sw_list_entry(l, struct view_object, link)->msg);
+        d->n_services += has_label(sw_list_entry(l, struct view_object, link)->msg);
     }
 }
 
@@ -253,7 +245,7 @@ void drain_step(struct move_step *s)
 {
     struct drain_state *d = &s->m->drain;
 
-    if (d->n_services == 0)
+    if (d->n_services == 0 && !volume_policy_drain_default(s->view))
         return;
     d->changed |= d->retry_ns != 0 && d->retry_ns <= s->now_ns;
     if (d->changed && s->now_ns - d->searched_ns >= SEARCH_INTERVAL_NS) {

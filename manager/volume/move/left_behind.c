@@ -3,7 +3,8 @@
 
 #include "common/base/alloc.h"
 #include "manager/volume/moving_volume.h"
-#include "manager/volume/volume_nodes.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
 
 #define NAMED_MAX 5
 #define REMEDY    "run \"swarm volume move\" or set the service label swarm.drain-volume=move"
@@ -14,6 +15,8 @@ struct names {
 };
 
 struct survey {
+    const struct view *view;
+    const struct view_node *node;
     struct sw_map seen;   /* names of volumes, borrowed from the node's description */
     struct names left;    /* their tasks start elsewhere */
     struct names awaited; /* they stay too, and their tasks wait for them */
@@ -28,64 +31,60 @@ static void survey_fini(struct survey *s)
     sw_buf_fini(&s->moving.text);
 }
 
-static bool waits_for_data(const Swarm__V1__Service *service)
+static void add_volume(struct survey *s, struct names *list, const char *name,
+                       const struct view_service *service)
 {
-    struct local_volume_policy policy;
+    const Swarm__V1__NodeVolume *there = local_volume_on(s->node, name);
 
-    policy = local_volume_policy(service->spec->annotations);
-    return policy.follow && policy.wait;
+    if (there == NULL || there->mounted || sw_strmap_get(&s->seen, there->name) != NULL)
+        return;
+    sw_strmap_set(&s->seen, there->name, s);
+    if (list->n++ < NAMED_MAX)
+        sw_buf_printf(&list->text, "%s%s (service %s)", list->n > 1 ? ", " : "", there->name,
+                      service->s->spec->annotations->name);
 }
 
-static void add_volumes(struct survey *s, struct names *list, const struct view_node *node,
-                        const char *service, char *const *names, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        const Swarm__V1__NodeVolume *there = local_volume_on(node, names[i]);
-
-        if (there == NULL || there->mounted || sw_strmap_get(&s->seen, there->name) != NULL)
-            continue;
-        sw_strmap_set(&s->seen, there->name, s);
-        if (list->n++ < NAMED_MAX)
-            sw_buf_printf(&list->text, "%s%s (service %s)", list->n > 1 ? ", " : "", there->name,
-                          service);
-    }
-}
-
-static void add_task(struct survey *s, const struct view *v, const struct view_task *t)
+static bool add_current(void *arg, const struct volume_visit *at)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
-    const Swarm__V1__Volume *slot;
+    struct survey *s = arg;
     struct names *list = &s->left;
+    const Swarm__V1__ServiceSpec *spec;
 
-    if (t->service == NULL || !volume_nodes_has_run(t->t) ||
+    if (at->service == NULL)
+        return false;
+    spec = at->service->s->spec;
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB &&
+        volume_copy_has_replicas(s->view, at->record, at->copy, ""))
+        return false; /* it follows that service */
+    local_volumes_of_slot(spec, at->service->o->id, at->user->slots[0], &volumes);
+    if (volume_policy_drain_moves(s->view, spec) ||
+        moving_volume_find(s->view, at->record->name, at->copy->node) != NULL ||
+        moving_volume_awaits_drain(s->view, s->node, &volumes))
+        list = &s->moving;
+    else if (volume_policy_wait_ns(s->view, spec, at->record, at->copy) == SW_LOST_VOLUME_WAIT)
+        list = &s->awaited;
+    add_volume(s, list, at->record->name, at->service);
+    return false;
+}
+
+/* Adds the volumes that are not current: those of tasks that have already left, or do not follow them. */
+static void add_former(struct survey *s, const struct view_task *t)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+
+    if (t->service == NULL || !local_volume_task_has_run(t->t) ||
         t->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
         return;
     local_volumes_of(t, &volumes);
-    slot = volume_nodes_find(v, t);
-    if (moving_volume_of_task(v, t) != NULL || moving_volume_keeps_task(v, t))
-        list = &s->moving;
-    else if (waits_for_data(t->service->s) && (slot == NULL || slot->node == t->t->node))
-        list = &s->awaited;
-    add_volumes(s, list, t->node, t->service->s->spec->annotations->name, volumes.names, volumes.n);
-}
+    for (size_t i = 0; i < volumes.n; i++) {
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_on(volume_record(s->view, volumes.names[i]), t->t->node);
 
-/* These include the slots that have no tasks any more. */
-static void add_slots(struct survey *s, const struct view *v, const struct view_node *node)
-{
-    sw_list_each(l, view_list(v, VIEW_VOLUME))
-    {
-        const Swarm__V1__Volume *slot = sw_list_entry(l, struct view_object, link)->msg;
-        const struct view_object *service =
-            slot->node == node->o->key ? view_by_name(v, VIEW_SERVICE, slot->service) : NULL;
-        struct names *list = &s->left;
-
-        if (service == NULL)
-            continue;
-        if (moving_volume_has_label(service->msg))
-            list = &s->moving;
-        else if (waits_for_data(service->msg))
-            list = &s->awaited;
-        add_volumes(s, list, node, slot->service, slot->names, slot->n_names);
+        if (moving_volume_of_task(s->view, t) != NULL || moving_volume_keeps_task(s->view, t))
+            add_volume(s, &s->moving, volumes.names[i], t->service);
+        else if (copy == NULL || !copy->outdated)
+            add_volume(s, &s->left, volumes.names[i], t->service);
     }
 }
 
@@ -116,14 +115,14 @@ static const char *last_error(const struct view *v, const struct view_node *node
 
 void left_behind_describe(const struct view *v, const struct view_node *node, struct sw_buf *out)
 {
-    SW_CLEANUP(survey_fini) struct survey s = { 0 };
+    SW_CLEANUP(survey_fini) struct survey s = { .view = v, .node = node };
     const char *error;
 
     if (!moving_volume_is_drained(node) || node->n->description == NULL ||
         node->n->description->n_volumes == 0)
         return;
-    sw_list_each(l, &node->tasks) add_task(&s, v, sw_list_entry(l, struct view_task, of_node));
-    add_slots(&s, v, node);
+    (void)volume_visit_users(v, node->o->key, add_current, &s);
+    sw_list_each(l, &node->tasks) add_former(&s, sw_list_entry(l, struct view_task, of_node));
     append(out, "the drain leaves volumes behind, and their tasks start elsewhere without the data",
            &s.left, "; to avoid that, " REMEDY " before a drain");
     append(out, "the drain leaves volumes behind, and their tasks stay pending", &s.awaited,

@@ -9,7 +9,9 @@
 #include "manager/view/description.h"
 #include "manager/view/level.h"
 #include "manager/view/status.h"
-#include "manager/volume/volume_nodes.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
+#include "proto/pb.h"
 
 #define GRACE_MAX_NS (SW_NS_PER_S * 3600 * 24)
 
@@ -17,12 +19,6 @@ bool plan_node_is_ready(const struct view_node *node)
 {
     return node != NULL && node->n->status != NULL &&
            node->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
-}
-
-bool plan_node_is_down(const struct view_node *node)
-{
-    return node == NULL ||
-           (node->n->status != NULL && node->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN);
 }
 
 static const char *hostname(const struct view_node *node)
@@ -46,7 +42,7 @@ static bool is_replicated(const struct view_service *s)
 void plan_fini(struct move_plan *p)
 {
     for (size_t i = 0; i < p->n_all; i++)
-        local_volumes_fini(&p->users[i].owned);
+        local_volumes_fini(&p->users[i].volumes);
     sw_free(p->users);
     *p = (struct move_plan){ 0 };
 }
@@ -59,43 +55,53 @@ static bool is_user(const struct view_task *t, uint64_t id)
         return false;
     if (is_global(t->service))
         return !moving_volume_is_drained(t->node) && status_wanted(t->t);
-    if (t->service != NULL && !is_replicated(t->service) && volume_nodes_has_run(t->t))
+    if (t->service != NULL && !is_replicated(t->service) && local_volume_task_has_run(t->t))
         return true;
     if (id != 0 && t->t->volume != NULL && t->t->volume->stopped_by_move == id)
         return true;
     return status_wanted(t->t) && !status_ended(t->t);
 }
 
+static struct move_user *add_user(struct move_plan *p, const struct view_service *s,
+                                  const struct view_task *t)
+{
+    p->users = sw_realloc(p->users, (p->n_all + 1) * sizeof(*p->users));
+    p->users[p->n_all] = (struct move_user){ .service = s, .task = t };
+    return &p->users[p->n_all++];
+}
+
+/* The volumes of a service that was removed stay together too, because it may be created again. */
+static bool add_slot(void *arg, const struct volume_visit *at)
+{
+    struct move_plan *p = arg;
+    struct move_user *u = NULL;
+
+    if (at->service != NULL) {
+        local_volumes_of_slot(at->service->s->spec, at->service->o->id, at->user->slots[0],
+                              &add_user(p, at->service, NULL)->volumes);
+        return false;
+    }
+    for (size_t i = 0; u == NULL && i < p->n_all; i++) {
+        if (p->users[i].former != NULL && pb_equal(p->users[i].former, at->user))
+            u = &p->users[i];
+    }
+    if (u == NULL)
+        u = add_user(p, NULL, NULL);
+    u->former = at->user;
+    pb_add(&u->volumes.n, &u->volumes.names, sw_strdup(at->record->name));
+    return false;
+}
+
 static void find_all_users(struct move_plan *p, uint64_t id)
 {
-    p->users =
-        sw_calloc(p->source->n_tasks + view_count(p->view, VIEW_VOLUME) + 1, sizeof(*p->users));
     sw_list_each(l, &p->source->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-        struct move_user *u;
 
-        if (!is_user(t, id))
-            continue;
-        u = &p->users[p->n_all++];
-        local_volumes_of(t, &u->owned);
-        *u = (struct move_user){ t->service, t, u->owned, u->owned.names, u->owned.n };
+        if (is_user(t, id))
+            local_volumes_of(t, &add_user(p, t->service, t)->volumes);
     }
-    sw_list_each(l, view_list(p->view, VIEW_VOLUME))
-    {
-        const Swarm__V1__Volume *slot = sw_list_entry(l, struct view_object, link)->msg;
-        const struct view_object *o;
-        const struct view_service *s;
-
-        if (slot->node != p->source->o->key)
-            continue;
-        o = view_by_name(p->view, VIEW_SERVICE, slot->service);
-        s = o != NULL ? view_as_service(o) : NULL;
-        if (!is_replicated(s) || !local_volume_any(s->s->spec->task))
-            s = NULL;
-        p->users[p->n_all++] =
-            (struct move_user){ .service = s, .names = slot->names, .n_names = slot->n_names };
-    }
+    (void)volume_visit_users(p->view, p->source->o->key, add_slot, p);
 }
 
 static bool includes(const struct move_plan *p, const char *name)
@@ -126,13 +132,13 @@ static bool is_stored(const struct move_plan *p, const struct move_user *u, cons
 
     if (there != NULL)
         return !there->mounted;
-    return u->task != NULL && volume_nodes_has_run(u->task->t) && !status_ended(u->task->t);
+    return u->task != NULL && local_volume_task_has_run(u->task->t) && !status_ended(u->task->t);
 }
 
 static bool is_affected(const struct move_plan *p, const struct move_user *u)
 {
-    for (size_t i = 0; i < u->n_names; i++) {
-        if (includes(p, u->names[i]))
+    for (size_t i = 0; i < u->volumes.n; i++) {
+        if (includes(p, u->volumes.names[i]))
             return true;
     }
     return false;
@@ -152,8 +158,8 @@ static int select_users(struct move_plan *p, struct sw_err *err)
         }
         p->users[i] = p->users[p->n_users];
         p->users[p->n_users++] = u;
-        for (size_t k = 0; k < u.n_names; k++) {
-            if (is_stored(p, &u, u.names[k]) && add_volume(p, u.names[k], err) < 0)
+        for (size_t k = 0; k < u.volumes.n; k++) {
+            if (is_stored(p, &u, u.volumes.names[k]) && add_volume(p, u.volumes.names[k], err) < 0)
                 return err->code;
         }
         i = p->n_volumes > known ? p->n_users : i + 1;
@@ -214,19 +220,16 @@ static int check_node(const struct move_plan *p, const struct view_node *node, s
 static int check_user(const struct move_plan *p, const struct move_user *u, struct sw_err *err)
 {
     const Swarm__V1__Annotations *service = u->service->s->spec->annotations;
-    struct local_volume_policy policy;
 
     if (is_global(u->service))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "the global service %s uses the volume, and its task cannot leave %s",
                           service->name, hostname(p->source));
-    policy = local_volume_policy(service);
-    if (!policy.follow)
-        return sw_err_set(
-            err, SW_E_PRECONDITION,
-            "service %s would not follow the volume, because it has the label " LOCAL_VOLUME_FOLLOW
-            "=false",
-            service->name);
+    if (!volume_policy_follows(u->service->s->spec))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "service %s would not follow the volume, because it has the "
+                          "label " SW_LABEL_FOLLOW_VOLUME "=false",
+                          service->name);
     return 0;
 }
 
@@ -280,15 +283,15 @@ int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
 static int check_mounted_volumes(const struct move_plan *p, const struct move_user *u,
                                  const struct view_node *target, struct sw_err *err)
 {
-    for (size_t i = 0; u->service != NULL && i < u->n_names; i++) {
-        const Swarm__V1__NodeVolume *from = local_volume_on(p->source, u->names[i]);
-        const Swarm__V1__NodeVolume *to = local_volume_on(target, u->names[i]);
+    for (size_t i = 0; u->service != NULL && i < u->volumes.n; i++) {
+        const Swarm__V1__NodeVolume *from = local_volume_on(p->source, u->volumes.names[i]);
+        const Swarm__V1__NodeVolume *to = local_volume_on(target, u->volumes.names[i]);
 
         if (from != NULL && from->mounted && (to == NULL || !to->mounted))
             return sw_err_set(err, SW_E_PRECONDITION,
                               "service %s also uses volume %s, which has driver options: create it "
                               "with the same options on %s first",
-                              u->service->s->spec->annotations->name, u->names[i],
+                              u->service->s->spec->annotations->name, u->volumes.names[i],
                               hostname(target));
     }
     return 0;

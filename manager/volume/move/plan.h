@@ -9,13 +9,13 @@
 #define SWARM_MANAGER_VOLUME_MOVE_PLAN_H
 
 #include "manager/volume/move/volume_move.h"
+#include "manager/volume/record.h"
 
-struct move_user {                      /* a task on the source, or a slot that last ran there */
-    const struct view_service *service; /* NULL if it was removed */
-    const struct view_task *task;       /* NULL for a slot */
-    struct local_volumes owned;         /* of @task */
-    char *const *names;
-    size_t n_names;
+struct move_user {                       /* a task on the source, or a slot that last ran there */
+    const struct view_service *service;  /* NULL if it was removed */
+    const struct view_task *task;        /* NULL for a slot */
+    const Swarm__V1__VolumeUser *former; /* of a slot without @service */
+    struct local_volumes volumes;
 };
 
 struct move_plan { /* initialize with {0} */
@@ -54,8 +54,7 @@ int plan_check_users(const struct move_plan *p, struct scheduler *scheduler,
 /** plan_stop_grace_ns() - the longest stop grace period that a user has set, up to a day. */
 int64_t plan_stop_grace_ns(const struct move_plan *p);
 
-/** plan_node_is_ready(), plan_node_is_down() - the state of @node. NULL, a removed node, is down. */
+/** plan_node_is_ready() - true if @node, which may be NULL, is ready. */
 bool plan_node_is_ready(const struct view_node *node);
-bool plan_node_is_down(const struct view_node *node);
 
 #endif

@@ -10,7 +10,7 @@
 #include "manager/volume/move/loop.h"
 #include "manager/volume/move/orders.h"
 #include "manager/volume/move/record.h"
-#include "manager/volume/volume_nodes.h"
+#include "manager/volume/move/transfer.h"
 
 /* How long a move waits for its tasks to run again. */
 #define RESUME_NS (30 * SW_NS_PER_S)
@@ -94,7 +94,7 @@ static bool is_still_possible(const struct move *m)
 static int check_node(const struct view_node *node, const char *hostname,
                       const struct node_report *report, struct sw_err *err)
 {
-    if (plan_node_is_down(node))
+    if (volume_node_is_down(node))
         return sw_err_set(err, SW_E_UNAVAILABLE, "node %s %s", hostname,
                           node == NULL ? "was removed" : "is down");
     if (report->error[0] != '\0')
@@ -153,10 +153,11 @@ static void on_stopping(const struct move *m)
 static void on_finishing(const struct move *m)
 {
     if (m->reports->target.reached != MOVE_STEP(FINISH) ||
+        !transfer_is_possible(m->s->view, m->record, m->s->txn) ||
         stages_blocking_task(m->s->view, m->record) != NULL || !is_still_possible(m))
         return;
     enter(m, MOVE_STAGE(COMMITTED))->committed_key = view_next_key(m->s->view);
-    volume_nodes_transfer(m->s->view, m->record, m->record->source, m->target, m->s->txn);
+    transfer_commit(m->s->view, m->record, m->s->now_ns, m->s->txn);
 }
 
 /* ---- after the commit or the abort ----------------------------------------------------------- */
@@ -194,10 +195,12 @@ static void on_committed(const struct move *m)
             (void)enter(m, MOVE_STAGE(COMPLETE)); /* without CLEANING, which deletes volumes */
         return;
     }
+    if (m->source != NULL && !transfer_is_possible(m->s->view, move, m->s->txn))
+        return;
     (void)sw_err_set(&why, SW_E_UNAVAILABLE, "node %s was removed", move->target_hostname);
     abort_move(m, why.msg);
     if (m->source != NULL)
-        volume_nodes_transfer(m->s->view, move, move->target, m->source, m->s->txn);
+        transfer_undo(m->s->view, move, m->s->now_ns, m->s->txn);
 }
 
 static bool has_starting_task(const Swarm__V1__VolumeMove *move, const struct view_service *service,
@@ -259,7 +262,7 @@ static void on_aborting(const struct move *m)
 /* A target that is down discards its copy when it returns and finds the move unlisted. */
 static void on_discarding(const struct move *m)
 {
-    if ((plan_node_is_down(m->target) || m->reports->target.reached == MOVE_STEP(DISCARD)) &&
+    if ((volume_node_is_down(m->target) || m->reports->target.reached == MOVE_STEP(DISCARD)) &&
         may_end(m, m->source))
         (void)enter(m, MOVE_STAGE(ABORTED));
 }

@@ -11,6 +11,7 @@
 #include "manager/volume/move/loop.h"
 #include "manager/volume/move/orders.h"
 #include "manager/volume/move/record.h"
+#include "manager/volume/policy.h"
 
 struct volume_moves *volume_moves_new(struct scheduler *scheduler)
 {
@@ -115,7 +116,7 @@ static bool explain_node(const struct view_node *node, const char *hostname,
 {
     const char *text = report->error[0] != '\0' ? report->error : report->waiting;
 
-    if (node != NULL && plan_node_is_down(node))
+    if (node != NULL && volume_node_is_down(node))
         (void)snprintf(out->waiting, sizeof(out->waiting), "node %.255s is down", hostname);
     else if (node != NULL && text[0] != '\0')
         (void)snprintf(out->waiting, sizeof(out->waiting), "%.255s: %.511s", hostname, text);
@@ -167,7 +168,7 @@ int64_t volume_moves_step(struct volume_moves *m, const struct view *v, int64_t 
     if (level_of_cluster(v) < SW_LEVEL_OPERATIONS)
         return 0;
     drain_count_services(&m->drain, v);
-    if (m->drain.n_services == 0 && count_active(v) == 0)
+    if (m->drain.n_services == 0 && !volume_policy_drain_default(v) && count_active(v) == 0)
         return 0;
     if (!inspect_load(m->scheduler, v))
         return now_ns;

@@ -155,6 +155,7 @@ static void newer_data_wins_after_a_failover(void **state)
     (void)state;
     reports(n[0], "data", false);
     model_node_state(&m, n[0], NODE_STATE(DOWN));
+    model_advance(&m, MODEL_S(600));
     run();
     assert_true(task(db, 1)->volume->left);
     assert_string_equal(task(db, 1)->volume->expected, "");
@@ -215,7 +216,7 @@ static void a_full_node_is_waited_for_and_an_update_fits_in_place(void **state)
     assert_int_equal(task(db, 1)->node, n[0]);
 }
 
-static void constraint_overrides_the_wait_label(void **state)
+static void constraint_does_not_override_the_wait_label(void **state)
 {
     uint64_t db = create(labeled(with_volume("db", 1, "data"), "swarm.lost-volume", "wait"));
     Swarm__V1__Service *s = model_edit(&m, db);
@@ -224,8 +225,8 @@ static void constraint_overrides_the_wait_label(void **state)
     build_constraint(s, "node.hostname==n2");
     model_update(&m, s);
     run();
-    assert_int_equal(task(db, 1)->node, n[2]);
-    assert_true(task(db, 1)->volume->left);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_int_equal(model_count(&m, db, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 1);
 }
 
 static void max_replicas_separates_slots_that_shared_a_node(void **state)
@@ -256,7 +257,7 @@ static void mounted_per_task_and_opted_out_volumes_have_no_affinity(void **state
     for (unsigned i = 0; i < 3; i++) {
         scale(all[i], 0);
         scale(all[i], 1);
-        assert_null(task(all[i], 1)->volume);
+        assert_true(task(all[i], 1)->volume == NULL || task(all[i], 1)->volume->note[0] == '\0');
     }
 }
 
@@ -269,7 +270,8 @@ static void rejected_task_creates_no_affinity(void **state)
     reports(n[0], "data", false);
     model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
     run();
-    assert_null(task(db, 1)->volume);
+    assert_int_not_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(task(db, 1)->volume->note, "");
 }
 
 static void record_is_deleted_when_service_and_data_are_gone(void **state)
@@ -321,7 +323,7 @@ static void update_during_an_outage_stops_the_old_task_first(void **state)
 
 static void replacement_on_another_node_does_not_wait_for_an_unreachable_task(void **state)
 {
-    uint64_t db = create(with_volume("db", 1, "data"));
+    uint64_t db = create(labeled(with_volume("db", 1, "data"), "swarm.lost-volume", "new"));
     uint64_t node = model_task(&m, model_in_slot(&m, db, 1))->node;
     const Swarm__V1__Task *next;
 
@@ -343,7 +345,7 @@ int main(void)
         T(newer_data_wins_after_a_failover),
         T(wait_label_holds_through_a_drain_and_a_removal),
         T(a_full_node_is_waited_for_and_an_update_fits_in_place),
-        T(constraint_overrides_the_wait_label),
+        T(constraint_does_not_override_the_wait_label),
         T(max_replicas_separates_slots_that_shared_a_node),
         T(mounted_per_task_and_opted_out_volumes_have_no_affinity),
         T(rejected_task_creates_no_affinity),

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * claims.c - write an answer of placement.c into the task: its claims, its note, or why it is pending.
+ *
+ * Clients show only the first 30 characters of a message by default. */
+#include "common/base/time.h"
+#include "manager/volume/edit.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/placement.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/usage.h"
+#include "proto/pb.h"
+
+static const char *tense(const struct volume_need *n)
+{
+    return n->copy != NULL && n->copy->loss > VOLUME_LOSS(NODE_REMOVED) ? "was" : "is";
+}
+
+static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_need *n,
+                         struct sw_buf *out)
+{
+    if (move->stage == MOVE_STAGE(ABORTING))
+        sw_buf_printf(
+            out,
+            "waiting for volume %s: its move to %s was aborted, and %s has not released it yet",
+            n->name, move->target_hostname, move->source_hostname);
+    else if (moving_volume_holds_tasks(move))
+        sw_buf_printf(out, "moving volume %s from %s to %s", n->name, move->source_hostname,
+                      move->target_hostname);
+    else
+        sw_buf_printf(out, "waiting for volume %s: it is on %s, which %s, and its move %s", n->name,
+                      n->hostname, n->why,
+                      moving_volume_is_active(move) ? "has not ended" : "had only just ended");
+}
+
+void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
+{
+    const struct volume_need *n = a->cause;
+    char limit[SW_DURATION_MAX];
+
+    if (a->move != NULL) {
+        explain_move(a->move, n, out);
+        return;
+    }
+    sw_buf_printf(out, "waiting for volume %s: it %s on %s, which %s", n->name, tense(n),
+                  n->hostname, n->why);
+    if (n->wait_ns == SW_LOST_VOLUME_WAIT) {
+        sw_buf_puts(out, " (" SW_LABEL_LOST_VOLUME "=wait)");
+    } else if (n->wait_ns != 0) {
+        sw_duration_format(n->wait_ns, limit);
+        sw_buf_printf(out, "; after %s the task starts without its data (" SW_LABEL_LOST_VOLUME ")",
+                      limit);
+    }
+    if (n->advice != NULL)
+        sw_buf_printf(out, "; %s", n->advice);
+}
+
+static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n, uint64_t node, int64_t now_ns)
+{
+    Swarm__V1__VolumeClaim *claim = pb_new(&swarm__v1__volume_claim__descriptor);
+    const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, node);
+    bool arrives = n->hostname != NULL && n->node == node;
+
+    pb_set_string(&claim->name, n->name);
+    claim->must_exist = arrives && n->must_exist;
+    claim->left = !arrives && n->verdict == VOLUME_LEAVE;
+    claim->epoch = arrives && n->is_bound ? n->copy->epoch : volume_epoch_after(n->record, now_ns);
+    if (claim->must_exist && here != NULL)
+        claim->id = volume_copy_id(here);
+    if (here != NULL && here->n_users > 0) {
+        claim->stamp = here->stamp != NULL ? pb_clone(here->stamp) : NULL;
+    } else if (claim->left && n->copy != NULL && volume_copy_lineage(n->copy) != 0) {
+        claim->stamp = pb_new(&swarm__v1__volume_stamp__descriptor);
+        claim->stamp->lineage = volume_copy_lineage(n->copy);
+        claim->stamp->epoch = claim->epoch;
+        claim->stamp->failover = true;
+    }
+    return claim;
+}
+
+static char *describe_departure(const struct volume_need *n, const struct view_task *task,
+                                const struct view_node *node)
+{
+    const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, node->o->key);
+
+    if (here != NULL &&
+        volume_users_have(here->departed, here->n_departed,
+                          (struct volume_slot){ task->service->o->name, task->t->slot }))
+        return sw_asprintf(
+            "returned to its earlier volume %s: what it has written since %s on %s, which %s",
+            n->name, tense(n), n->hostname, n->why);
+    return sw_asprintf("started with %s volume %s: its data %s on %s, which %s",
+                       local_volume_on(node, n->name) != NULL ? "another" : "an empty", n->name,
+                       tense(n), n->hostname, n->why);
+}
+
+void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,
+                         const struct view_task *task, Swarm__V1__Task *edit)
+{
+    Swarm__V1__TaskVolume *placed;
+
+    if (a->volumes.n == 0 || !volume_policy_follows(task->service->s->spec))
+        return;
+    pb_free(edit->volume);
+    edit->volume = placed = pb_new(&swarm__v1__task_volume__descriptor);
+    for (const struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
+        Swarm__V1__VolumeClaim *claim = claim_new(n, edit->node, t->batch.now_ns);
+
+        if (claim->must_exist && placed->expected[0] == '\0')
+            pb_set_string(&placed->expected, n->name);
+        if (claim->left && !placed->left) {
+            placed->left = true;
+            placed->note = describe_departure(n, task, view_node(t->batch.view, edit->node));
+        }
+        pb_add(&placed->n_claims, &placed->claims, claim);
+    }
+    if (!placed->left && a->cause != NULL && a->cause->node == edit->node)
+        placed->note =
+            sw_asprintf("placed on %s, which has volume %s", a->cause->hostname, a->cause->name);
+    volume_usage_apply(&t->batch, &t->holders, task, edit);
+}

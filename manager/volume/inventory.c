@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/inventory.h"
+
+#include <string.h>
+
+#include "manager/view/level.h"
+#include "manager/volume/edit.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/recognize.h"
+#include "proto/pb.h"
+
+#define UNUSED_COPIES_MAX 1024
+#define REMOVED_USERS_MAX 16 /* of one copy; such a service may be created again */
+
+static void add_reported(const struct volume_batch *b, const struct volume_holders *h,
+                         Swarm__V1__Volume *record)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map known = { 0 };
+    const uint64_t *nodes;
+    size_t n = volume_holders_of(h, record->name, &nodes);
+    size_t unused = 0;
+
+    for (size_t i = 0; i < record->n_copies; i++) {
+        sw_map_set(&known, record->copies[i]->node, record);
+        unused += record->copies[i]->n_users == 0;
+    }
+    for (size_t i = 0; i < n && unused < UNUSED_COPIES_MAX; i++) {
+        if (sw_map_get(&known, nodes[i]) == NULL) {
+            (void)volume_edit_add_copy(record, view_node(b->view, nodes[i]), b->now_ns);
+            unused++;
+        }
+    }
+}
+
+Swarm__V1__Volume *volume_inventory_open(struct volume_batch *b, const struct volume_holders *h,
+                                         const char *name)
+{
+    Swarm__V1__Volume *record = volume_batch_edit(b, name);
+
+    if (record->n_copies == 0)
+        add_reported(b, h, record);
+    return record;
+}
+
+/* ---- losing copies --------------------------------------------------------------------------- */
+
+static void lose(const struct volume_batch *b, Swarm__V1__VolumeCopy *copy,
+                 Swarm__V1__VolumeCopy__Loss loss)
+{
+    copy->loss = loss;
+    copy->former_node = copy->node;
+    copy->node = 0;
+    copy->since_ns = (uint64_t)b->now_ns;
+}
+
+static Swarm__V1__VolumeCopy__Loss loss_on(const struct view_node *node,
+                                           const Swarm__V1__VolumeCopy *copy)
+{
+    const Swarm__V1__NodeDescription *d = node->n->description;
+
+    for (size_t i = 0; d != NULL && i < d->n_removed_volumes; i++) {
+        if (d->removed_volumes[i] == volume_copy_id(copy))
+            return VOLUME_LOSS(REMOVED_BY_USER);
+    }
+    return VOLUME_LOSS(MISSING);
+}
+
+static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *record,
+                              Swarm__V1__VolumeCopy *copy)
+{
+    const struct view_node *node = view_node(b->view, copy->node);
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, record->name);
+
+    if (node == NULL) {
+        lose(b, copy, VOLUME_LOSS(NODE_REMOVED));
+        return;
+    }
+    if (strcmp(copy->hostname, volume_node_name(node)) != 0)
+        pb_set_string(&copy->hostname, volume_node_name(node));
+    if (moving_volume_find(b->view, record->name, copy->node) != NULL)
+        return; /* the node's list lags behind the move */
+    if (reported == NULL) {
+        /* An earlier node does not say whether a user has removed the volume. */
+        if (level_of_node(node->n) >= SW_LEVEL_DATA &&
+            ((copy->listed && local_volume_list_is_complete(node)) ||
+             loss_on(node, copy) == VOLUME_LOSS(REMOVED_BY_USER)))
+            lose(b, copy, loss_on(node, copy));
+    } else if (reported->identity != NULL && copy->identity != NULL &&
+               reported->identity->id != copy->identity->id) {
+        lose(b, copy, loss_on(node, copy));
+    } else {
+        volume_edit_learn(record, copy, reported, b->now_ns);
+    }
+}
+
+/* ---- forgetting ------------------------------------------------------------------------------ */
+
+/* Drops the oldest entries of removed services. Return: true if the service of any entry exists. */
+static bool prune_users(const struct view *v, Swarm__V1__VolumeUser **users, size_t *n)
+{
+    size_t removed = 0;
+    bool any = false;
+
+    for (size_t i = *n; i-- > 0;) {
+        if (view_by_name(v, VIEW_SERVICE, users[i]->service) != NULL)
+            any = true;
+        else if (++removed > REMOVED_USERS_MAX)
+            volume_edit_remove_user(users, n, i);
+    }
+    return any;
+}
+
+/* A service that was created after the last use never had the data. This is the case when the report of
+ * "volume rm" arrives after the next "stack deploy". */
+static bool is_awaited(const struct view *v, const Swarm__V1__Volume *record,
+                       const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s != NULL && s->s->meta->created_ns <= copy->used_ns &&
+            volume_policy_wait_ns(v, s->s->spec, NULL, NULL) == SW_LOST_VOLUME_WAIT)
+            return true;
+    }
+    return false;
+}
+
+/* Drops the users that no longer matter. Return: false if the whole entry does not. */
+static bool tidy(const struct view *v, const Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy)
+{
+    const struct view_node *node = view_node(v, copy->node);
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, record->name);
+    bool has_service = prune_users(v, copy->users, &copy->n_users);
+    bool was_left = prune_users(v, copy->departed, &copy->n_departed);
+
+    if (copy->loss == VOLUME_LOSS(REMOVED_BY_USER))
+        return is_awaited(v, record, copy);
+    if (node == NULL)
+        return copy->has_data && (has_service || was_left);
+    if (reported != NULL && reported->mounted)
+        return false;
+    if (moving_volume_find(v, record->name, copy->node) != NULL)
+        return true;
+    if (!copy->has_data && copy->n_users > 0) {
+        if (local_volume_is_in_use(node, record->name))
+            return true;
+        while (copy->n_users > 0) /* their tasks have ended without running */
+            volume_edit_remove_user(copy->users, &copy->n_users, 0);
+    }
+    if (reported != NULL)
+        return true;
+    if (copy->has_data &&
+        (has_service || (was_left && !copy->listed) || !local_volume_list_is_complete(node)))
+        return true;
+    return local_volume_is_in_use(node, record->name);
+}
+
+/* A record that says no more than the nodes' own lists is not kept. */
+static bool is_informative(const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (copy->n_users > 0 || copy->n_departed > 0 || copy->outdated || copy->has_data ||
+            !copy->listed || copy->successor != 0)
+            return true;
+    }
+    return false;
+}
+
+void volume_inventory_update(struct volume_batch *b, const struct volume_holders *h,
+                             const char *name)
+{
+    const Swarm__V1__VolumeMove *move = moving_volume_find(b->view, name, 0);
+    Swarm__V1__Volume *record;
+
+    if (move == NULL && volume_batch_get(b, name) == NULL)
+        return;
+    record = volume_batch_edit(b, name);
+    if (move != NULL && view_node(b->view, move->source) != NULL)
+        (void)volume_edit_add_copy(record, view_node(b->view, move->source), b->now_ns);
+    for (size_t i = 0; i < record->n_copies; i++) {
+        if (record->copies[i]->node != 0)
+            compare_with_node(b, record, record->copies[i]);
+    }
+    add_reported(b, h, record);
+    if (move == NULL)
+        volume_recognize(b->view, record, b->now_ns);
+    for (size_t i = record->n_copies; i-- > 0;) {
+        if (!tidy(b->view, record, record->copies[i]))
+            volume_edit_remove_copy(record, i);
+    }
+    if (move != NULL || is_informative(record))
+        return;
+    while (record->n_copies > 0)
+        volume_edit_remove_copy(record, record->n_copies - 1);
+}

@@ -1,0 +1,395 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/placement.h"
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "manager/view/status.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/policy.h"
+
+/* After a restore, the nodes get this long to report what the backup has missed. */
+#define RESTORE_HOLD_NS (20 * SW_NS_PER_S)
+/* A new leader does not know for how long the cluster was off, so it waits up to this long itself. */
+#define NEW_LEADER_WAIT_NS (600 * SW_NS_PER_S)
+
+#define ADVICE_MOVE "change the constraints, or run \"swarm volume move\" or \"swarm volume use\""
+
+struct placement {
+    const struct volume_tracker *tracker;
+    const struct volume_question *q;
+    const Swarm__V1__Service *service;
+    struct volume_slot slot;
+    bool is_job;
+    struct volume_answer *answer;
+};
+
+void volume_answer_fini(struct volume_answer *a)
+{
+    local_volumes_fini(&a->volumes);
+    sw_free(sw_steal(a->needs));
+}
+
+static struct volume_fit fit_of(const struct placement *p, uint64_t node)
+{
+    struct volume_fit fit = { .refusal = "was removed" };
+
+    if (view_node(p->q->view, node) != NULL)
+        p->q->fit(p->q->arg, p->q, node, &fit);
+    return fit;
+}
+
+static bool has_left(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
+{
+    return copy != NULL && volume_users_have(copy->departed, copy->n_departed, p->slot);
+}
+
+/* True if a replicated service other than the task's uses @copy. */
+static bool is_shared(const struct placement *p, const struct volume_need *n,
+                      const Swarm__V1__VolumeCopy *copy)
+{
+    return copy != NULL && volume_copy_has_replicas(p->q->view, n->record, copy, p->slot.service);
+}
+
+static void want(const struct placement *p, struct volume_need *n,
+                 const Swarm__V1__VolumeCopy *copy, uint64_t node)
+{
+    n->copy = copy;
+    n->node = node;
+    n->hostname = copy != NULL ? copy->hostname : volume_node_name(view_node(p->q->view, node));
+    n->must_exist = copy != NULL && copy->has_data;
+}
+
+/* ---- the copy for a slot that has none ------------------------------------------------------- */
+
+/* The first slot must have existing data. Further ones only prefer it, so that replicas still spread.
+ * All runs of a job need the data of the service that they share the volume with. */
+static bool insists(const struct placement *p, const struct volume_need *n,
+                    const Swarm__V1__VolumeCopy *copy)
+{
+    return p->slot.number == (p->is_job ? 0 : 1) || p->answer->volumes.of_slot ||
+           (p->is_job && is_shared(p, n, copy));
+}
+
+/* Return: the rank of the copy on @node, of which lower is better; UINT64_MAX if it is no choice. */
+static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
+                        const Swarm__V1__VolumeCopy *copy, uint64_t node)
+{
+    bool is_current = copy != NULL && copy->n_users > 0;
+    bool has_data = copy != NULL && copy->has_data;
+    bool has_replica = view_node(p->q->view, node) != NULL && p->q->has_replica(p->q->arg, node);
+    bool required = insists(p, n, copy);
+    uint64_t rank = 0;
+    struct volume_fit fit;
+
+    if (has_replica && !required)
+        return UINT64_MAX;
+    if (copy != NULL && !is_current && !has_left(p, copy) &&
+        (copy->outdated || copy->n_departed > 0 || node == 0 || !(copy->listed || has_data)))
+        return UINT64_MAX;
+    /* The other slots of the service keep their own copies. */
+    if (is_current && !p->answer->volumes.of_slot && copy->n_users == 1 &&
+        volume_users_find(copy->users, 1, p->slot.service) != NULL && has_replica)
+        return UINT64_MAX;
+    fit = fit_of(p, node);
+    /* A task that failed there may have created the volume itself. */
+    if (fit.has_failed && !(required && has_data))
+        return UINT64_MAX;
+    if ((fit.refusal != NULL && !required) || (fit.excluded != NULL && !is_current))
+        return UINT64_MAX;
+    const bool drawbacks[] = {
+        /* the worst first */
+        !is_current,
+        fit.excluded != NULL,
+        !has_left(p, copy),
+        !is_shared(p, n, copy),
+        node != p->answer->node,
+        fit.refusal != NULL,
+        has_replica,
+        !is_current && !local_volume_is_in_use(view_node(p->q->view, node), n->name),
+    };
+    for (size_t i = 0; i < SW_ARRAY_LEN(drawbacks); i++)
+        rank = rank << 1 | drawbacks[i];
+    return rank << 32 | fit.n_tasks;
+}
+
+static void choose(const struct placement *p, struct volume_need *n)
+{
+    const uint64_t *holders;
+    size_t n_holders = volume_holders_of(&p->tracker->holders, n->name, &holders);
+    bool recorded = n->record != NULL && n->record->n_copies > 0;
+    uint64_t best = UINT64_MAX;
+
+    for (size_t i = 0; i < (recorded ? n->record->n_copies : n_holders); i++) {
+        const Swarm__V1__VolumeCopy *copy = recorded ? n->record->copies[i] : NULL;
+        uint64_t node = recorded ? copy->node : holders[i];
+        uint64_t rank = rank_of(p, n, copy, node);
+
+        if (rank < best) {
+            best = rank;
+            want(p, n, copy, node);
+        }
+    }
+    if (n->hostname == NULL)
+        return;
+    /* The only volume of that name existed before the service, so somebody has put data there. */
+    n->must_exist |= n_holders == 1 && holders[0] == n->node && p->q->task->t->replaces == 0 &&
+                     (n->copy == NULL || n->copy->n_users == 0);
+    n->must_exist &= insists(p, n, n->copy);
+}
+
+/* ---- the verdict for one volume -------------------------------------------------------------- */
+
+static enum volume_verdict wait_until(const struct placement *p, int64_t end_ns)
+{
+    if (end_ns <= p->q->now_ns)
+        return VOLUME_LEAVE;
+    if (p->answer->retry_ns == 0 || end_ns < p->answer->retry_ns)
+        p->answer->retry_ns = end_ns;
+    return VOLUME_WAIT;
+}
+
+/* @since_ns: when an outage began that may end by itself; negative if a user has caused it. */
+static enum volume_verdict judge_unavailable(const struct placement *p, struct volume_need *n,
+                                             const char *why, int64_t since_ns)
+{
+    n->why = why;
+    n->wait_ns = volume_policy_wait_ns(p->q->view, p->service->spec, n->record, n->copy);
+    if (n->wait_ns == SW_LOST_VOLUME_WAIT)
+        return VOLUME_WAIT;
+    /* A backup job must not report success on an empty volume. It leaves when the service does. */
+    if (p->is_job && view_label(p->service->spec->annotations, SW_LABEL_LOST_VOLUME) == NULL &&
+        is_shared(p, n, n->copy)) {
+        n->wait_ns = 0;
+        return VOLUME_WAIT;
+    }
+    if (since_ns < 0 || n->wait_ns == 0)
+        return VOLUME_LEAVE;
+    return wait_until(p, SW_MAX(since_ns + n->wait_ns,
+                                p->tracker->awake_ns + SW_MIN(n->wait_ns, NEW_LEADER_WAIT_NS)));
+}
+
+static enum volume_verdict judge_lost(const struct placement *p, struct volume_need *n)
+{
+    if (n->copy->loss == VOLUME_LOSS(NONE) || n->copy->loss == VOLUME_LOSS(NODE_REMOVED))
+        return judge_unavailable(p, n, "was removed", -1);
+    n->advice = "import or create the volume there, or run \"swarm volume use\"";
+    return judge_unavailable(p, n, "no longer has it",
+                             n->copy->loss == VOLUME_LOSS(MISSING) ? (int64_t)n->copy->since_ns
+                                                                   : -1);
+}
+
+static bool can_return(const struct placement *p, const struct volume_need *n)
+{
+    for (size_t i = 0; i < n->record->n_copies; i++) {
+        if (has_left(p, n->record->copies[i]) &&
+            fit_of(p, n->record->copies[i]->node).refusal == NULL)
+            return true;
+    }
+    return false;
+}
+
+static enum volume_verdict judge_excluded(const struct placement *p, struct volume_need *n,
+                                          const struct volume_fit *fit)
+{
+    int64_t wait_ns = volume_policy_wait_ns(p->q->view, p->service->spec, n->record, n->copy);
+
+    /* Services that are constrained to different nodes may each have their own copy. */
+    if (!n->is_bound && !p->is_job && p->answer->volumes.writable && is_shared(p, n, n->copy))
+        return VOLUME_ANYWHERE;
+    n->why = fit->excluded;
+    n->advice = ADVICE_MOVE;
+    if (wait_ns == SW_LOST_VOLUME_WAIT) {
+        n->wait_ns = wait_ns;
+        return VOLUME_WAIT;
+    }
+    if (!n->is_bound || wait_ns == 0)
+        return VOLUME_LEAVE;
+    /* Nobody has asked for these constraints now. A rollback may undo a departure, though. */
+    return fit->allowed_later || (p->service->constraints_restored && !can_return(p, n))
+               ? VOLUME_WAIT
+               : VOLUME_LEAVE;
+}
+
+/* The node is drained, but its availability does not count until the volumes have been moved. */
+static enum volume_verdict judge_awaiting_move(struct volume_need *n, const struct view_node *node,
+                                               const struct volume_fit *fit)
+{
+    bool is_ready =
+        node->n->status != NULL && node->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
+
+    n->why = is_ready ? fit->refusal_if_active : "is down";
+    return n->why != NULL ? VOLUME_CROWDED : VOLUME_GO;
+}
+
+static enum volume_verdict judge_crowded(const struct placement *p, struct volume_need *n,
+                                         const struct volume_fit *fit)
+{
+    int64_t wait_ns = volume_policy_wait_ns(p->q->view, p->service->spec, n->record, n->copy);
+
+    n->why = fit->refusal;
+    if (n->is_bound || wait_ns == SW_LOST_VOLUME_WAIT)
+        return VOLUME_CROWDED;
+    /* It may never fit beside the other service, because of a port or an anti-affinity. */
+    return wait_ns == 0 || (!p->is_job && is_shared(p, n, n->copy)) ? VOLUME_LEAVE : VOLUME_CROWDED;
+}
+
+static enum volume_verdict judge(const struct placement *p, struct volume_need *n)
+{
+    const struct view *v = p->q->view;
+    const struct view_node *node = view_node(v, n->node);
+    int64_t restored_ns = (int64_t)view_cluster(v)->restored_ns;
+    struct volume_fit fit = fit_of(p, n->node);
+
+    if (restored_ns != 0 && restored_ns <= p->q->now_ns && view_count(v, VIEW_NODE) > 1 &&
+        wait_until(p, restored_ns + RESTORE_HOLD_NS) == VOLUME_WAIT) {
+        n->why = "may be out of date, because the swarm has just been restored";
+        return VOLUME_WAIT;
+    }
+    if (node == NULL)
+        return judge_lost(p, n);
+    if (fit.excluded != NULL)
+        return judge_excluded(p, n, &fit);
+    if (moving_volume_is_drained(node)) {
+        if (volume_policy_drain_moves(v, p->service->spec) ||
+            moving_volume_awaits_drain(v, node, &p->answer->volumes))
+            return judge_awaiting_move(n, node, &fit);
+        return judge_unavailable(p, n, volume_node_is_down(node) ? "is down" : "is drained", -1);
+    }
+    if (volume_node_is_down(node))
+        return judge_unavailable(p, n, "is down", (int64_t)node->n->status->since_ns);
+    if (fit.displaced != NULL && !p->is_job)
+        return judge_unavailable(p, n, fit.displaced, -1);
+    return fit.refusal == NULL ? VOLUME_GO : judge_crowded(p, n, &fit);
+}
+
+/* ---- all volumes of the task ----------------------------------------------------------------- */
+
+/* The first task with a volume may have started without the leader knowing. A slot therefore keeps a copy
+ * without data, unless that task has ended. */
+static bool holds_slot(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
+{
+    const struct view_task *before = view_task(p->q->view, p->q->task->t->replaces);
+
+    if (copy->has_data)
+        return true;
+    return before != NULL && before->t->node == copy->node && !status_ended(before->t);
+}
+
+static void add_need(const struct placement *p, struct volume_need *n)
+{
+    struct volume_answer *a = p->answer;
+
+    n->verdict = judge(p, n);
+    if ((n->verdict == VOLUME_GO || n->verdict == VOLUME_CROWDED) && a->node != 0 &&
+        a->node != n->node) {
+        n->advice = "run \"swarm volume move\"";
+        n->verdict = n->must_exist ? judge_unavailable(p, n, "lacks the task's other volumes", -1)
+                                   : VOLUME_ANYWHERE;
+    }
+    if (n->verdict <= a->verdict)
+        return;
+    a->verdict = n->verdict;
+    a->cause = n;
+    if (n->verdict != VOLUME_LEAVE)
+        a->node = n->node;
+}
+
+/* A task that leaves its data prefers an earlier copy of its own, an import, or the node to which
+ * another service has gone with the same volume. */
+static uint64_t preferred_node(const struct placement *p, const struct volume_need *n)
+{
+    uint64_t found = 0;
+
+    for (size_t i = 0; n->copy != NULL && i < n->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
+        bool is_successor = copy->node == n->copy->successor;
+        struct volume_fit fit;
+
+        if (copy == n->copy || !(has_left(p, copy) || copy->candidate || is_successor))
+            continue;
+        fit = fit_of(p, copy->node);
+        if (fit.refusal != NULL ||
+            (!has_left(p, copy) && (fit.has_failed || p->q->has_replica(p->q->arg, copy->node))))
+            continue;
+        if (found == 0 || !is_successor)
+            found = copy->node;
+    }
+    return found;
+}
+
+/* A task that is tied to no node is held too, because it could be placed on the source. */
+static void wait_for_move(const struct view *v, struct volume_answer *a,
+                          const struct volume_need *n)
+{
+    const Swarm__V1__VolumeMove *move;
+    uint64_t node = n->copy != NULL && n->node == 0 ? n->copy->former_node : n->node;
+    bool untied = n->verdict <= VOLUME_LEAVE;
+    bool may_leave = n->verdict == VOLUME_LEAVE ||
+                     (n->verdict == VOLUME_WAIT && n->wait_ns != SW_LOST_VOLUME_WAIT);
+
+    for (size_t i = 0; a->move == NULL && (move = moving_volume_at(v, i)) != NULL; i++) {
+        bool involved = node != 0 && (node == move->source || node == move->target);
+
+        if (!moving_volume_includes(move, n->name) ||
+            (!moving_volume_is_active(move) && !moving_volume_lost_node(move, view_node(v, node))))
+            continue;
+        if (moving_volume_holds_tasks(move) ? involved || untied : involved && may_leave) {
+            a->verdict = VOLUME_WAIT;
+            a->node = n->node;
+            a->cause = n;
+            a->move = move;
+        }
+    }
+}
+
+/* Volumes that the slot has used decide before those that are new to it. */
+static void add_needs(const struct placement *p)
+{
+    struct volume_need *needs = p->answer->needs;
+    struct volume_batch records = p->tracker->batch;
+
+    records.view = p->q->view; /* a tracker that is only asked has never begun a step */
+    for (struct volume_need *n = needs; n < needs + p->answer->volumes.n; n++) {
+        const Swarm__V1__VolumeCopy *bound;
+
+        n->record = volume_batch_get(&records, n->name);
+        bound = volume_copy_of(n->record, p->slot);
+        n->is_bound = bound != NULL && holds_slot(p, bound);
+        if (n->is_bound) {
+            want(p, n, bound, bound->node);
+            add_need(p, n);
+        }
+    }
+    for (struct volume_need *n = needs; n < needs + p->answer->volumes.n; n++) {
+        if (n->is_bound)
+            continue;
+        choose(p, n);
+        if (n->hostname != NULL)
+            add_need(p, n);
+    }
+}
+
+void volume_place(const struct volume_tracker *t, const struct volume_question *q,
+                  struct volume_answer *out)
+{
+    const struct view_service *s = q->task->service;
+    struct placement p = { .tracker = t, .q = q, .answer = out };
+
+    *out = (struct volume_answer){ 0 };
+    if (s == NULL)
+        return;
+    p.service = s->s;
+    p.slot = (struct volume_slot){ s->o->name, q->task->t->slot };
+    p.is_job = s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
+    local_volumes_of(q->task, &out->volumes);
+    out->needs = sw_calloc(out->volumes.n + 1, sizeof(*out->needs));
+    for (size_t i = 0; i < out->volumes.n; i++)
+        out->needs[i].name = out->volumes.names[i];
+    if (volume_policy_follows(s->s->spec))
+        add_needs(&p);
+    for (size_t i = 0; i < out->volumes.n; i++)
+        wait_for_move(q->view, out, &out->needs[i]);
+    if (out->verdict == VOLUME_LEAVE)
+        out->node = preferred_node(&p, out->cause);
+}

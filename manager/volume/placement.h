@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * placement.h - the scheduler's question: where must this task run to have its data? README.md has
+ * the rules. Pure. */
+#ifndef SWARM_MANAGER_VOLUME_PLACEMENT_H
+#define SWARM_MANAGER_VOLUME_PLACEMENT_H
+
+#include "common/base/buf.h"
+#include "manager/volume/record.h"
+#include "manager/volume/tracker.h"
+
+/* What the scheduler knows about one node and the task. The texts are static and continue "node1, which". */
+struct volume_fit {
+    const char *excluded;  /* by the task's constraints or platforms; NULL: it is not */
+    bool allowed_later;    /* if excluded: the service's current specification allows the node */
+    const char *displaced; /* other slots have used up the service's limit there; or NULL */
+    const char *refusal;   /* why it cannot take the task now; NULL: it can */
+    const char *refusal_if_active; /* likewise, whatever its state and availability */
+    bool has_failed;               /* a task of the service failed there recently */
+    uint32_t n_tasks;
+};
+
+struct volume_question {
+    const struct view *view;
+    const struct view_task *task; /* pending */
+    int64_t now_ns;
+    /** fit(), has_replica() - examine the existing node with the key @node. */
+    void (*fit)(const void *arg, const struct volume_question *q, uint64_t node,
+                struct volume_fit *out);
+    bool (*has_replica)(const void *arg, uint64_t node);
+    const void *arg;
+};
+
+enum volume_verdict {
+    VOLUME_ANYWHERE, /* it has no data yet */
+    VOLUME_LEAVE,    /* anywhere, without its data */
+    VOLUME_GO,
+    VOLUME_CROWDED, /* wait, unless the task fits in the place of its predecessor */
+    VOLUME_WAIT,
+};
+
+struct volume_need { /* of one volume */
+    const char *name;
+    const Swarm__V1__Volume *record;   /* or NULL */
+    const Swarm__V1__VolumeCopy *copy; /* NULL if no copy is wanted, or the volume has no record */
+    uint64_t node;                     /* of the wanted copy; 0: none, or it is lost */
+    const char *hostname;              /* NULL if no copy is wanted */
+    bool is_bound;                     /* it is the slot's current copy */
+    bool must_exist;
+    enum volume_verdict verdict;
+    const char *why;    /* the task cannot go there: "is down" */
+    int64_t wait_ns;    /* the policy that makes it wait; 0: there is another cause */
+    const char *advice; /* or NULL */
+};
+
+/* Initialize with {0}. It borrows from the view and the tracker, until either changes. */
+struct volume_answer {
+    enum volume_verdict verdict;
+    uint64_t
+        node; /* to go to or to wait for; with VOLUME_LEAVE, one that should be preferred; or 0 */
+    int64_t retry_ns;                  /* when the answer may change by itself; 0: never */
+    const struct volume_need *cause;   /* NULL with VOLUME_ANYWHERE */
+    const Swarm__V1__VolumeMove *move; /* for whose sake it waits, or NULL */
+    struct local_volumes volumes;
+    struct volume_need *needs; /* one for each of @volumes */
+};
+
+/** volume_place() - answer @q. The time does not depend on the number of other volumes. Release @out with volume_answer_fini(). */
+void volume_place(const struct volume_tracker *t, const struct volume_question *q,
+                  struct volume_answer *out);
+void volume_answer_fini(struct volume_answer *a);
+
+/** volume_answer_explain() - append the reason why the task is pending (claims.c). */
+void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out);
+/** volume_answer_apply() - give @edit, which is @task with a node just assigned, its claims and its note,
+ * and record them in @t. This ends the validity of @a (claims.c). */
+void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,
+                         const struct view_task *task, Swarm__V1__Task *edit);
+
+#endif

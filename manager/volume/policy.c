@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/policy.h"
+
+#include "common/base/macro.h"
+#include "manager/view/level.h"
+#include "manager/view/service_labels.h"
+#include "manager/volume/record.h"
+#include "proto/pb.h"
+
+/* Setting a default raises the level. Before that, these labels of the cluster have no meaning. */
+static const char *cluster_default(const struct view *v, const char *key)
+{
+    if (level_of_cluster(v) < SW_LEVEL_DATA)
+        return NULL;
+    return view_label(view_annotations(VIEW_CLUSTER, view_cluster(v)), key);
+}
+
+bool volume_policy_defaults_changed(const Swarm__V1__Cluster *before,
+                                    const Swarm__V1__Cluster *after)
+{
+    return before == NULL || after == NULL || before->feature_level != after->feature_level ||
+           !pb_equal(before->spec, after->spec);
+}
+
+bool volume_policy_follows(const Swarm__V1__ServiceSpec *spec)
+{
+    const char *label = view_label(spec->annotations, SW_LABEL_FOLLOW_VOLUME);
+
+    return spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL &&
+           spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB &&
+           (label == NULL || sw_setting_value(SW_LABEL_FOLLOW_VOLUME, label));
+}
+
+int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                              const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
+{
+    const char *label = view_label(spec->annotations, SW_LABEL_LOST_VOLUME);
+    int64_t wait_ns;
+
+    if (label != NULL)
+        return sw_lost_volume_ns(label);
+    wait_ns = sw_lost_volume_ns(cluster_default(v, SW_LABEL_LOST_VOLUME));
+    for (size_t i = 0; copy != NULL && i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        label = s != NULL ? view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME) : NULL;
+        if (label != NULL)
+            wait_ns = SW_MAX(wait_ns, sw_lost_volume_ns(label));
+    }
+    return wait_ns;
+}
+
+bool volume_policy_drain_default(const struct view *v)
+{
+    const char *value = cluster_default(v, SW_LABEL_DRAIN_VOLUME);
+
+    return value != NULL && sw_setting_value(SW_LABEL_DRAIN_VOLUME, value) != 0;
+}
+
+bool volume_policy_drain_moves(const struct view *v, const Swarm__V1__ServiceSpec *spec)
+{
+    struct sw_labels labels = service_labels(spec);
+
+    if (sw_label_get(&labels, SW_LABEL_DRAIN_VOLUME) != NULL)
+        return sw_drain_moves_volumes(&labels);
+    return labels.mode == SW_SERVICE_REPLICATED && volume_policy_drain_default(v) &&
+           volume_policy_follows(spec);
+}

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/recognize.h"
+
+#include <string.h>
+
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "manager/volume/edit.h"
+#include "proto/pb.h"
+
+/* A machine can join again this long before its former node is declared down. */
+#define REJOIN_NS     (120 * SW_NS_PER_S)
+#define CLOCK_SKEW_NS (300 * SW_NS_PER_S)
+
+static const Swarm__V1__VolumeIdentity *identity_of(const Swarm__V1__VolumeCopy *copy)
+{
+    static const Swarm__V1__VolumeIdentity unknown = SWARM__V1__VOLUME_IDENTITY__INIT;
+
+    return copy->identity != NULL ? copy->identity : &unknown;
+}
+
+static uint64_t epoch_of(const Swarm__V1__VolumeStamp *stamp)
+{
+    return stamp != NULL ? stamp->epoch : 0;
+}
+
+/* ---- changes that a restored store has missed ------------------------------------------------ */
+
+static bool was_moved_to(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
+{
+    /* A backup from before feature level 8 has no identities. */
+    bool same =
+        copy->identity != NULL ? volume_copy_id(copy) == volume_copy_id(other) : copy->node == 0;
+
+    return same && identity_of(other)->move >
+                       SW_MAX(other->last_move, SW_MAX(copy->last_move, identity_of(copy)->move));
+}
+
+static bool was_replaced_by(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
+{
+    const Swarm__V1__VolumeStamp *stamp = identity_of(other)->stamp;
+
+    return stamp != NULL && stamp->lineage == volume_copy_lineage(copy) &&
+           stamp->epoch > other->epoch &&
+           stamp->epoch > SW_MAX(epoch_of(copy->stamp), epoch_of(identity_of(copy)->stamp));
+}
+
+static void mark_diverged(const Swarm__V1__VolumeCopy *copy, Swarm__V1__VolumeCopy *other,
+                          int64_t now_ns)
+{
+    other->has_data = true;
+    for (size_t i = 0; i < copy->n_users; i++) {
+        for (size_t k = 0; k < copy->users[i]->n_slots; k++)
+            volume_edit_depart(
+                other, (struct volume_slot){ copy->users[i]->service, copy->users[i]->slots[k] },
+                now_ns);
+    }
+}
+
+/* @other is not current, but its disk may say that it has replaced a current copy. */
+static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *other,
+                     int64_t now_ns)
+{
+    const Swarm__V1__VolumeStamp *stamp = identity_of(other)->stamp;
+
+    for (size_t i = 0; i < record->n_copies && other->n_users == 0; i++) {
+        Swarm__V1__VolumeCopy *copy = record->copies[i];
+        bool moved = was_moved_to(copy, other);
+        bool unused = copy->used_ns < view_cluster(v)->restored_ns;
+
+        if (copy == other || !(moved || was_replaced_by(copy, other)))
+            continue;
+        if (moved ? unused || copy->node == 0 : unused && !stamp->failover && copy->n_users > 0) {
+            uint64_t epoch = copy->epoch;
+
+            volume_edit_hand_over(record, copy, other, now_ns);
+            if (epoch_of(stamp) > epoch_of(other->stamp))
+                volume_edit_set_stamp(other, stamp);
+            copy->epoch = epoch; /* its node may yet report a later stamp */
+            if (other->n_users == 0)
+                other->epoch = epoch;
+        } else if (copy->n_users > 0 &&
+                   !local_volume_is_in_use(view_node(v, other->node), record->name)) {
+            mark_diverged(copy, other, now_ns);
+        }
+        if (moved)
+            other->last_move = identity_of(other)->move;
+    }
+}
+
+/* ---- copies that are unavailable ------------------------------------------------------------- */
+
+static int64_t unavailable_since_ns(const struct view *v, const Swarm__V1__VolumeCopy *copy)
+{
+    const struct view_node *node = view_node(v, copy->node);
+
+    return (int64_t)(node != NULL ? node->n->status->since_ns : copy->since_ns);
+}
+
+/* Nodes below feature level 8 report no identity, so the hostname has to do. */
+static bool is_same_data(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
+{
+    if (copy->identity == NULL || other->identity == NULL)
+        return strcmp(copy->hostname, other->hostname) == 0;
+    return copy->identity->id == other->identity->id &&
+           copy->identity->move == other->identity->move;
+}
+
+/* A copy that existed beside the current one, such as a clone or an earlier import, is stale. */
+static bool has_appeared_since(const Swarm__V1__VolumeCopy *copy,
+                               const Swarm__V1__VolumeCopy *other, int64_t since_ns)
+{
+    int64_t imported_ns = (int64_t)identity_of(other)->imported_ns;
+
+    if (is_same_data(copy, other))
+        return (int64_t)other->since_ns >= since_ns - REJOIN_NS;
+    return imported_ns != 0 && (int64_t)other->since_ns >= since_ns &&
+           imported_ns >= since_ns - CLOCK_SKEW_NS;
+}
+
+/* Return: the copy that takes the place of the unavailable @copy, or NULL. @is_only: no other current
+ * copy is unavailable, so an import can only be meant for this one. */
+static Swarm__V1__VolumeCopy *find_replacement(const struct view *v,
+                                               const Swarm__V1__Volume *record,
+                                               const Swarm__V1__VolumeCopy *copy, bool is_only)
+{
+    Swarm__V1__VolumeCopy *supplied = NULL;
+    size_t n_supplied = 0;
+
+    for (size_t i = 0; i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *other = record->copies[i];
+        const Swarm__V1__VolumeIdentity *identity = identity_of(other);
+
+        if (other->n_users > 0 || !other->listed || other->outdated ||
+            volume_copy_is_unavailable(v, other))
+            continue;
+        other->candidate |= has_appeared_since(copy, other, unavailable_since_ns(v, copy));
+        if (other->candidate && is_same_data(copy, other) &&
+            (copy->node == 0 || strcmp(copy->hostname, other->hostname) == 0))
+            return other;
+        if (other->node == copy->former_node
+                ? identity->requested || identity->imported_ns != 0
+                : is_only && other->candidate && identity->imported_ns != 0) {
+            supplied = other;
+            n_supplied++;
+        }
+    }
+    return n_supplied == 1 && copy->node == 0 && copy->n_users > 0 ? supplied : NULL;
+}
+
+static void replace(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
+                    Swarm__V1__VolumeCopy *other, int64_t now_ns)
+{
+    Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
+
+    volume_edit_hand_over(record, copy, other, now_ns);
+    stamp.lineage = volume_copy_lineage(copy);
+    stamp.epoch = other->epoch;
+    if (stamp.lineage != 0 && !is_same_data(copy, other))
+        volume_edit_set_stamp(other, &stamp);
+}
+
+void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns)
+{
+    size_t unavailable = 0;
+    size_t unused = 0;
+
+    for (size_t i = 0; i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (copy->node != 0 && (identity_of(copy)->move > copy->last_move ||
+                                epoch_of(identity_of(copy)->stamp) > copy->epoch))
+            catch_up(v, record, copy, now_ns);
+    }
+    for (size_t i = 0; i < record->n_copies; i++) {
+        unused += record->copies[i]->n_users == 0;
+        unavailable +=
+            record->copies[i]->n_users > 0 && volume_copy_is_unavailable(v, record->copies[i]);
+    }
+    for (size_t i = 0; unused > 0 && i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = record->copies[i];
+        Swarm__V1__VolumeCopy *other;
+
+        if (copy->n_users + copy->n_departed == 0 || !volume_copy_is_unavailable(v, copy))
+            continue;
+        other = find_replacement(v, record, copy, unavailable == 1);
+        if (other != NULL)
+            replace(record, copy, other, now_ns);
+    }
+    for (size_t i = 0; unavailable == 0 && i < record->n_copies; i++)
+        record->copies[i]->candidate = false;
+}

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * recognize.h - find data by its identity when it is not where the record says: after a rejoin, an
+ * import or a restore. README.md has the rules. Private to this folder. Pure. */
+#ifndef SWARM_MANAGER_VOLUME_RECOGNIZE_H
+#define SWARM_MANAGER_VOLUME_RECOGNIZE_H
+
+#include "manager/view/view.h"
+
+/** volume_recognize() - apply the rules to @record, which is being edited and lists all reported copies. */
+void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns);
+
+#endif

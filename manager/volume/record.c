@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/record.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "manager/view/status.h"
+#include "manager/volume/policy.h"
+
+/* The store compares names without case, but volumes differ by it. The name is therefore followed by
+ * a slash, which no slot record has, and one bit for the case of each character. */
+void volume_object_name(const char *name, char out[VOLUME_OBJECT_NAME_BYTES])
+{
+    size_t len = strnlen(name, (VOLUME_OBJECT_NAME_BYTES - 3) * 4 / 5);
+    size_t at = len;
+
+    memcpy(out, name, len);
+    out[at++] = '/';
+    for (size_t i = 0; i < len; i += 4) {
+        unsigned bits = 0;
+
+        for (size_t k = i; k < len && k < i + 4; k++)
+            bits = bits << 1 | (isupper((unsigned char)name[k]) != 0);
+        out[at++] = "0123456789abcdef"[bits];
+    }
+    out[at] = '\0';
+}
+
+const Swarm__V1__Volume *volume_record(const struct view *v, const char *name)
+{
+    char object[VOLUME_OBJECT_NAME_BYTES];
+    const struct view_object *o;
+
+    volume_object_name(name, object);
+    o = view_by_name(v, VIEW_VOLUME, object);
+    return o != NULL ? o->msg : NULL;
+}
+
+bool volume_node_is_down(const struct view_node *node)
+{
+    return node == NULL ||
+           (node->n->status != NULL && node->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN);
+}
+
+const char *volume_node_name(const struct view_node *node)
+{
+    return node->n->description != NULL ? node->n->description->hostname : node->o->id;
+}
+
+/* ---- users ----------------------------------------------------------------------------------- */
+
+Swarm__V1__VolumeUser *volume_users_find(Swarm__V1__VolumeUser *const *users, size_t n,
+                                         const char *service)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(users[i]->service, service) == 0)
+            return users[i];
+    }
+    return NULL;
+}
+
+size_t volume_user_position(const Swarm__V1__VolumeUser *user, uint64_t number)
+{
+    size_t low = 0;
+    size_t high = user->n_slots;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (user->slots[middle] < number)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+bool volume_users_have(Swarm__V1__VolumeUser *const *users, size_t n, struct volume_slot slot)
+{
+    const Swarm__V1__VolumeUser *user = volume_users_find(users, n, slot.service);
+    size_t at = user != NULL ? volume_user_position(user, slot.number) : 0;
+
+    return user != NULL && at < user->n_slots && user->slots[at] == slot.number;
+}
+
+const struct view_service *volume_user_service(const struct view *v,
+                                               const Swarm__V1__Volume *record,
+                                               const Swarm__V1__VolumeUser *user)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+    const struct view_object *o = view_by_name(v, VIEW_SERVICE, user->service);
+    const struct view_service *s = o != NULL ? view_as_service(o) : NULL;
+
+    if (s == NULL || user->n_slots == 0 || !volume_policy_follows(s->s->spec))
+        return NULL;
+    local_volumes_of_slot(s->s->spec, o->id, user->slots[0], &volumes);
+    return local_volumes_has(&volumes, record->name) ? s : NULL;
+}
+
+bool volume_visit_users(const struct view *v, uint64_t node,
+                        bool (*visit)(void *arg, const struct volume_visit *at), void *arg)
+{
+    sw_list_each(l, view_list(v, VIEW_VOLUME))
+    {
+        struct volume_visit at = { .record = sw_list_entry(l, struct view_object, link)->msg };
+
+        at.copy = volume_copy_on(at.record, node);
+        for (size_t i = 0; at.copy != NULL && i < at.copy->n_users; i++) {
+            at.user = at.copy->users[i];
+            at.service = volume_user_service(v, at.record, at.user);
+            if (visit(arg, &at))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* ---- copies ---------------------------------------------------------------------------------- */
+
+Swarm__V1__VolumeCopy *volume_copy_on(const Swarm__V1__Volume *record, uint64_t node)
+{
+    for (size_t i = 0; record != NULL && node != 0 && i < record->n_copies; i++) {
+        if (record->copies[i]->node == node)
+            return record->copies[i];
+    }
+    return NULL;
+}
+
+Swarm__V1__VolumeCopy *volume_copy_of(const Swarm__V1__Volume *record, struct volume_slot slot)
+{
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        if (volume_users_have(record->copies[i]->users, record->copies[i]->n_users, slot))
+            return record->copies[i];
+    }
+    return NULL;
+}
+
+const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy)
+{
+    if (copy->n_users > 0)
+        return "current";
+    if (copy->n_departed > 0)
+        return "diverged";
+    return copy->outdated ? "outdated" : "unused";
+}
+
+uint64_t volume_copy_id(const Swarm__V1__VolumeCopy *copy)
+{
+    return copy->identity != NULL ? copy->identity->id : 0;
+}
+
+uint64_t volume_copy_lineage(const Swarm__V1__VolumeCopy *copy)
+{
+    return copy->stamp != NULL ? copy->stamp->lineage : volume_copy_id(copy);
+}
+
+bool volume_copy_is_unavailable(const struct view *v, const Swarm__V1__VolumeCopy *copy)
+{
+    return volume_node_is_down(view_node(v, copy->node));
+}
+
+bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *record,
+                              const Swarm__V1__VolumeCopy *copy, const char *except)
+{
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s;
+
+        if (strcmp(copy->users[i]->service, except) == 0)
+            continue;
+        s = volume_user_service(v, record, copy->users[i]);
+        if (s != NULL && s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
+            return true;
+    }
+    return false;
+}
+
+int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,
+                                 const Swarm__V1__VolumeCopy *copy, int64_t now_ns)
+{
+    const struct view_node *node = view_node(v, copy->node);
+    int64_t last_ns = (int64_t)copy->used_ns;
+
+    if (node == NULL)
+        return last_ns;
+    if (volume_node_is_down(node))
+        now_ns = (int64_t)node->n->status->since_ns;
+    sw_list_each(l, &node->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (!local_volume_task_has_run(t->t) || !local_volume_is_mounted_by(t, record->name))
+            continue;
+        if (!status_ended(t->t))
+            return now_ns;
+        if (t->t->status->applied_ns >= copy->since_ns)
+            last_ns = SW_MAX(last_ns, SW_MIN((int64_t)t->t->status->applied_ns, now_ns));
+    }
+    return last_ns;
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * record.h - read the records of volumes. README.md defines the terms. Pure.
+ *
+ * Results are borrowed from the view or from the record. They are not const, so that the same functions
+ * serve for a record that is being edited. */
+#ifndef SWARM_MANAGER_VOLUME_RECORD_H
+#define SWARM_MANAGER_VOLUME_RECORD_H
+
+#include "manager/volume/local_volume.h"
+
+#define VOLUME_LOSS(x)           SWARM__V1__VOLUME_COPY__LOSS__##x
+#define VOLUME_OBJECT_NAME_BYTES 256
+#define VOLUME_SLOTS_MAX                                                                           \
+    100000 /* higher slots are not recorded, which bounds the size of a record */
+
+struct volume_slot {
+    const char *service; /* name, in lower case */
+    uint64_t number;
+};
+
+/** volume_object_name() - the name in the store for the record of the volume @name. */
+void volume_object_name(const char *name, char out[VOLUME_OBJECT_NAME_BYTES]);
+/** volume_record() - the record of the volume @name, or NULL. Constant time. */
+const Swarm__V1__Volume *volume_record(const struct view *v, const char *name);
+
+/** volume_copy_on() - the copy on the node with the key @node, or NULL. @record may be NULL. */
+Swarm__V1__VolumeCopy *volume_copy_on(const Swarm__V1__Volume *record, uint64_t node);
+/** volume_copy_of() - the copy that is current for @slot, or NULL. @record may be NULL. */
+Swarm__V1__VolumeCopy *volume_copy_of(const Swarm__V1__Volume *record, struct volume_slot slot);
+/** volume_copy_state() - "current", "diverged", "outdated" or "unused". Static. */
+const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy);
+/** volume_copy_id() - its VolumeIdentity.id; 0 if that is not known. */
+uint64_t volume_copy_id(const Swarm__V1__VolumeCopy *copy);
+/** volume_copy_lineage() - the VolumeStamp.lineage of a copy that replaces it; 0 if not known. */
+uint64_t volume_copy_lineage(const Swarm__V1__VolumeCopy *copy);
+/** volume_copy_is_unavailable() - true if it is lost, or its node is down or was removed. */
+bool volume_copy_is_unavailable(const struct view *v, const Swarm__V1__VolumeCopy *copy);
+/** volume_copy_has_replicas() - true if it is current for a replicated service that exists and is not
+ * named @except. */
+bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *record,
+                              const Swarm__V1__VolumeCopy *copy, const char *except);
+/** volume_copy_last_used_ns() - when a task last used it: @now_ns if one does, 0 if none has. The time
+ * is proportional to the tasks of its node. */
+int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,
+                                 const Swarm__V1__VolumeCopy *copy, int64_t now_ns);
+
+/** volume_users_find() - the entry for @service among the @n @users, or NULL. */
+Swarm__V1__VolumeUser *volume_users_find(Swarm__V1__VolumeUser *const *users, size_t n,
+                                         const char *service);
+/** volume_users_have() - true if @slot is among the @n @users. */
+bool volume_users_have(Swarm__V1__VolumeUser *const *users, size_t n, struct volume_slot slot);
+/** volume_user_position() - the index at which @number is, or belongs, in user->slots. */
+size_t volume_user_position(const Swarm__V1__VolumeUser *user, uint64_t number);
+/** volume_user_service() - the service of @user; NULL if it was removed, or no longer mounts or follows
+ * the volume. */
+const struct view_service *volume_user_service(const struct view *v,
+                                               const Swarm__V1__Volume *record,
+                                               const Swarm__V1__VolumeUser *user);
+
+struct volume_visit {
+    const Swarm__V1__Volume *record;
+    const Swarm__V1__VolumeCopy *copy;
+    const Swarm__V1__VolumeUser *user;
+    const struct view_service *service; /* as from volume_user_service() */
+};
+
+/** volume_visit_users() - call @visit for each user of each copy on the node with the key @node, until it
+ * returns true. It reads all records. Return: the last result of @visit. */
+bool volume_visit_users(const struct view *v, uint64_t node,
+                        bool (*visit)(void *arg, const struct volume_visit *at), void *arg);
+
+/** volume_node_is_down() - true if @node is down, or NULL because it was removed. */
+bool volume_node_is_down(const struct view_node *node);
+/** volume_node_name() - the hostname of @node, or else its ID. */
+const char *volume_node_name(const struct view_node *node);
+
+#endif

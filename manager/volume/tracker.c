@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/tracker.h"
+
+#include <string.h>
+
+#include "common/base/macro.h"
+#include "manager/view/status.h"
+#include "manager/volume/migrate.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/usage.h"
+#include "proto/pb.h"
+
+#define ITEMS_PER_STEP 2000 /* of each kind of work */
+#define SWEPT_PER_STEP 200
+
+static void work_fini(struct volume_work *w)
+{
+    keys_fini(&w->slot_records);
+    keys_fini(&w->tasks);
+    while (w->n_names > 0)
+        sw_free(w->names[--w->n_names]);
+    sw_free(sw_steal(w->names));
+    sw_map_fini(&w->queued);
+}
+
+static void work_add_name(struct volume_work *w, const char *name)
+{
+    char *copy;
+
+    if (sw_strmap_get(&w->queued, name) != NULL)
+        return;
+    copy = sw_strdup(name);
+    pb_add(&w->n_names, &w->names, copy);
+    sw_strmap_set(&w->queued, copy, copy);
+}
+
+void volume_tracker_fini(struct volume_tracker *t)
+{
+    volume_holders_fini(&t->holders);
+    volume_batch_fini(&t->batch);
+    work_fini(&t->todo);
+    work_fini(&t->proposed);
+    sw_map_fini(&t->slot_records);
+    *t = (struct volume_tracker){ 0 };
+}
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+static const Swarm__V1__NodeDescription *description_of(const Swarm__V1__Node *n)
+{
+    static const Swarm__V1__NodeDescription none = SWARM__V1__NODE_DESCRIPTION__INIT;
+
+    return n != NULL && n->description != NULL ? n->description : &none;
+}
+
+static bool is_down(const Swarm__V1__Node *n)
+{
+    return n != NULL && n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
+}
+
+static void note_node(struct volume_tracker *t, const struct view_change *c)
+{
+    const Swarm__V1__NodeDescription *was = description_of(c->before);
+    const Swarm__V1__NodeDescription *is = description_of(c->after);
+    bool same_state =
+        is_down(c->before) == is_down(c->after) && strcmp(was->hostname, is->hostname) == 0;
+    size_t common = same_state ? SW_MIN(was->n_volumes, is->n_volumes) : 0;
+    size_t head = 0;
+    size_t tail = 0;
+
+    while (head < common && pb_equal(was->volumes[head], is->volumes[head]))
+        head++;
+    while (head + tail < common &&
+           pb_equal(was->volumes[was->n_volumes - 1 - tail], is->volumes[is->n_volumes - 1 - tail]))
+        tail++;
+    for (size_t i = head; i < was->n_volumes - tail; i++) {
+        if (!was->volumes[i]->mounted)
+            volume_holders_remove(&t->holders, was->volumes[i]->name, c->key);
+        work_add_name(&t->todo, was->volumes[i]->name);
+    }
+    for (size_t i = head; i < is->n_volumes - tail; i++) {
+        if (!is->volumes[i]->mounted)
+            volume_holders_add(&t->holders, is->volumes[i]->name, c->key);
+        work_add_name(&t->todo, is->volumes[i]->name);
+    }
+    /* These also concern copies that the node does not list, and the slot records. */
+    t->wants_sweep |= c->after == NULL || t->slot_records.len > 0 ||
+                      (c->before != NULL && (was->feature_level != is->feature_level ||
+                                             was->n_problems > is->n_problems));
+}
+
+static void note_record(struct volume_tracker *t, const struct view_change *c)
+{
+    const Swarm__V1__Volume *record = c->after;
+
+    if (record == NULL) {
+        (void)sw_map_del(&t->slot_records, c->key);
+    } else if (record->name[0] != '\0') {
+        work_add_name(&t->todo, record->name);
+    } else if (c->before == NULL) {
+        sw_map_set(&t->slot_records, c->key, t);
+        keys_push(&t->todo.slot_records, c->key);
+    }
+    t->wants_sweep |= t->slot_records.len > 0;
+}
+
+static void note_moves(struct volume_tracker *t, const Swarm__V1__Cluster *c)
+{
+    for (size_t i = 0; c != NULL && i < c->n_volume_moves; i++) {
+        for (size_t k = 0;
+             moving_volume_is_active(c->volume_moves[i]) && k < c->volume_moves[i]->n_volumes; k++)
+            work_add_name(&t->todo, c->volume_moves[i]->volumes[k]);
+    }
+}
+
+/* Return: true if the change may end a service's interest in a volume. */
+static bool changes_interest(const Swarm__V1__Service *was, const Swarm__V1__Service *is)
+{
+    if (was == NULL || is == NULL)
+        return is == NULL;
+    return was->spec_version != is->spec_version && local_volume_any(was->spec->task) &&
+           (!local_volume_any(is->spec->task) ||
+            !pb_equal(was->spec->annotations, is->spec->annotations));
+}
+
+static void note_service(struct volume_tracker *t, const struct view_change *c)
+{
+    const Swarm__V1__Service *was = c->before;
+    const Swarm__V1__Service *is = c->after;
+
+    t->wants_sweep |= changes_interest(was, is);
+    if (was != NULL && is != NULL && !volume_policy_follows(was->spec) &&
+        volume_policy_follows(is->spec))
+        keys_push(&t->todo.tasks, c->key);
+}
+
+void volume_tracker_note(struct volume_tracker *t, const struct view_change *c)
+{
+    if (c->kind == VIEW_NODE) {
+        note_node(t, c);
+    } else if (c->kind == VIEW_VOLUME) {
+        note_record(t, c);
+    } else if (c->kind == VIEW_SERVICE) {
+        note_service(t, c);
+    } else if (c->kind == VIEW_CLUSTER && moving_volume_changed(c->before, c->after)) {
+        note_moves(t, c->before);
+        note_moves(t, c->after);
+    }
+}
+
+static unsigned progress_of(const Swarm__V1__Task *task)
+{
+    if (task == NULL || task->node == 0)
+        return 0;
+    return 1u + local_volume_task_has_run(task) + status_ended(task);
+}
+
+void volume_tracker_note_task(struct volume_tracker *t, const Swarm__V1__Task *before,
+                              const Swarm__V1__Task *after)
+{
+    if (after != NULL && progress_of(before) != progress_of(after))
+        keys_push(&t->todo.tasks, after->meta->key);
+    if (after != NULL || before->volume == NULL)
+        return;
+    for (size_t i = 0; i < before->volume->n_claims; i++)
+        work_add_name(&t->todo, before->volume->claims[i]->name);
+}
+
+void volume_tracker_retry(struct volume_tracker *t)
+{
+    uint64_t key;
+
+    while (keys_pop(&t->proposed.slot_records, &key))
+        keys_push(&t->todo.slot_records, key);
+    while (keys_pop(&t->proposed.tasks, &key))
+        keys_push(&t->todo.tasks, key);
+    for (size_t i = 0; i < t->proposed.n_names; i++)
+        work_add_name(&t->todo, t->proposed.names[i]);
+    work_fini(&t->proposed);
+    t->wants_sweep |= t->slot_records.len > 0;
+}
+
+void volume_tracker_restart_waits(struct volume_tracker *t)
+{
+    t->awake_ns = 0;
+}
+
+/* ---- a step ---------------------------------------------------------------------------------- */
+
+static void import_slot_records(struct volume_tracker *t)
+{
+    uint64_t key;
+
+    for (size_t n = 0; n < ITEMS_PER_STEP && keys_pop(&t->todo.slot_records, &key); n++) {
+        const struct view_object *o = view_object(t->batch.view, key);
+
+        if (o != NULL)
+            volume_migrate_import(&t->batch, &t->holders, o->msg);
+        keys_push(&t->proposed.slot_records, key);
+    }
+}
+
+/* The key of a service stands for all of its tasks. */
+static void apply_tasks(struct volume_tracker *t, const struct txn *x)
+{
+    uint64_t key;
+
+    for (size_t n = 0; n < ITEMS_PER_STEP && keys_pop(&t->todo.tasks, &key); n++) {
+        const struct view_service *s = view_service(t->batch.view, key);
+        const struct view_task *vt = view_task(t->batch.view, key);
+
+        if (s != NULL) {
+            sw_list_each(l, &s->tasks)
+                keys_push(&t->todo.tasks, sw_list_entry(l, struct view_task, of_service)->o->key);
+        } else if (vt != NULL) {
+            const Swarm__V1__Task *edited = txn_peek(x, key);
+
+            volume_usage_apply(&t->batch, &t->holders, vt, edited != NULL ? edited : vt->t);
+            keys_push(&t->proposed.tasks, key);
+        }
+    }
+}
+
+static void check_names(struct volume_tracker *t)
+{
+    for (size_t n = 0; n < ITEMS_PER_STEP && t->todo.n_names > 0; n++) {
+        SW_CLEANUP(sw_free_ptr) char *name = t->todo.names[--t->todo.n_names];
+
+        (void)sw_strmap_del(&t->todo.queued, name);
+        volume_inventory_update(&t->batch, &t->holders, name);
+    }
+}
+
+static void sweep(struct volume_tracker *t, struct txn *x)
+{
+    if (t->wants_sweep && !t->sweeping) {
+        t->wants_sweep = false;
+        t->sweeping = true;
+        t->swept = 0;
+    }
+    for (size_t n = 0; t->sweeping && n < SWEPT_PER_STEP; n++) {
+        const struct view_object *o = view_after(t->batch.view, VIEW_VOLUME, t->swept);
+        const Swarm__V1__Volume *record;
+
+        t->sweeping = o != NULL;
+        if (o == NULL)
+            return;
+        t->swept = o->key;
+        record = o->msg;
+        if (record->name[0] != '\0')
+            volume_inventory_update(&t->batch, &t->holders, record->name);
+        else
+            volume_migrate_retire(t->batch.view, o, x);
+    }
+}
+
+void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_t now_ns,
+                          struct txn *x)
+{
+    t->batch.view = v;
+    t->batch.now_ns = now_ns;
+    if (t->awake_ns == 0)
+        t->awake_ns = now_ns;
+    work_fini(&t->proposed);
+    import_slot_records(t);
+    if (t->todo.slot_records.n > 0)
+        return;
+    apply_tasks(t, x);
+    for (size_t i = 0; i < t->batch.n_records; i++)
+        work_add_name(&t->todo, t->batch.records[i]->name);
+    if (t->todo.tasks.n > 0)
+        return;
+    check_names(t);
+    if (t->proposed.slot_records.n == 0) /* all imports are stored */
+        sweep(t, x);
+}
+
+bool volume_tracker_is_behind(const struct volume_tracker *t)
+{
+    return t->todo.slot_records.n > 0 || t->todo.tasks.n > 0 || t->todo.n_names > 0;
+}
+
+bool volume_tracker_end(struct volume_tracker *t, struct txn *x)
+{
+    for (size_t i = 0; i < t->batch.n_records; i++)
+        work_add_name(&t->proposed, t->batch.records[i]->name);
+    volume_batch_write(&t->batch, x, true);
+    return volume_tracker_is_behind(t) || t->wants_sweep || t->sweeping;
+}

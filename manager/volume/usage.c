@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/usage.h"
+
+#include <string.h>
+
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "manager/view/status.h"
+#include "manager/volume/edit.h"
+#include "manager/volume/policy.h"
+#include "proto/pb.h"
+
+/* For each copy of the volume, so that restarts rewrite a large record less often. */
+#define USED_RESOLUTION_NS (60 * SW_NS_PER_S)
+
+struct usage { /* of one volume by one task */
+    const struct view *view;
+    int64_t now_ns;
+    const struct view_service *service;
+    const struct view_node *node;
+    const Swarm__V1__Task *task;
+    struct volume_slot slot;
+    Swarm__V1__VolumeClaim claim; /* borrows from the task */
+    Swarm__V1__Volume *record;
+    Swarm__V1__VolumeCopy *bound; /* the slot's current copy, or NULL */
+    Swarm__V1__VolumeCopy *here;  /* the copy on the task's node, or NULL */
+};
+
+/* A task has no claims if an earlier leader placed it, or if it did not follow its volumes then. The result has
+ * no name in that case. */
+static Swarm__V1__VolumeClaim claim_of(const Swarm__V1__Task *t, const char *name)
+{
+    Swarm__V1__VolumeClaim implied = SWARM__V1__VOLUME_CLAIM__INIT;
+
+    for (size_t i = 0; t->volume != NULL && i < t->volume->n_claims; i++) {
+        if (strcmp(t->volume->claims[i]->name, name) == 0)
+            return *t->volume->claims[i];
+    }
+    implied.epoch = t->meta->created_ns / SW_NS_PER_MS + 1;
+    implied.left = t->volume != NULL && t->volume->left;
+    return implied;
+}
+
+static bool is_live(const Swarm__V1__Task *t)
+{
+    return status_wanted(t) && !status_ended(t);
+}
+
+static bool is_overruled(uint64_t epoch, const Swarm__V1__VolumeCopy *bound,
+                         const Swarm__V1__VolumeCopy *here)
+{
+    if (bound != NULL)
+        return bound != here && epoch <= bound->epoch;
+    return here != NULL && here->outdated && epoch <= here->epoch;
+}
+
+bool volume_usage_is_overruled(const struct view *v, const struct view_task *t,
+                               const Swarm__V1__Volume **record)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+
+    if (t->node == NULL || t->service == NULL || !local_volume_any(view_task_spec(t, NULL)) ||
+        !volume_policy_follows(t->service->s->spec))
+        return false;
+    local_volumes_of(t, &volumes);
+    for (size_t i = 0; i < volumes.n; i++) {
+        const Swarm__V1__VolumeCopy *bound;
+
+        *record = volume_record(v, volumes.names[i]);
+        bound = volume_copy_of(*record, (struct volume_slot){ t->service->o->name, t->t->slot });
+        /* If the volume has vanished under a running task, that task may have the last open files. */
+        if (bound != NULL && bound->former_node == t->t->node)
+            continue;
+        if (is_overruled(claim_of(t->t, volumes.names[i]).epoch, bound,
+                         volume_copy_on(*record, t->t->node)))
+            return true;
+    }
+    return false;
+}
+
+bool volume_usage_may_overrule(const Swarm__V1__Volume *before, const Swarm__V1__Volume *after,
+                               size_t i)
+{
+    const Swarm__V1__VolumeCopy *was = before->copies[i];
+    const Swarm__V1__VolumeCopy *is = i < after->n_copies ? after->copies[i] : NULL;
+
+    if (is == NULL || is->node != was->node || is->outdated != was->outdated)
+        return true;
+    if (was->n_users == 0) /* a task may be on its way there */
+        return before->epoch != after->epoch;
+    for (size_t k = 0; k < was->n_users; k++) {
+        const Swarm__V1__VolumeUser *user = was->users[k];
+
+        for (size_t n = 0; n < user->n_slots; n++) {
+            if (!volume_users_have(is->users, is->n_users,
+                                   (struct volume_slot){ user->service, user->slots[n] }))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* The copy that a task was placed without. */
+static Swarm__V1__VolumeCopy *left_copy(const struct usage *u)
+{
+    Swarm__V1__VolumeCopy *found = u->bound;
+
+    for (size_t i = 0; u->bound == NULL && i < u->record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = u->record->copies[i];
+
+        if (copy != u->here && !copy->outdated &&
+            (found == NULL || (found->n_users == 0 && copy->n_users > 0)))
+            found = copy;
+    }
+    return found;
+}
+
+/* A slot that leaves its data stays bound to it until the task runs, since the task may be rejected or
+ * the node may return. Other slots are bound at once, so that services which share a new volume meet. */
+static void on_assigned(struct usage *u)
+{
+    Swarm__V1__VolumeCopy *left;
+
+    if (u->claim.name[0] == '\0')
+        return;
+    u->here = volume_edit_add_copy(u->record, u->node, u->now_ns);
+    u->record->epoch = SW_MAX(u->record->epoch, u->claim.epoch);
+    if (u->claim.left) {
+        left = left_copy(u);
+        if (left != NULL)
+            left->successor = u->here->node;
+    } else if ((u->bound == NULL || !u->bound->has_data) &&
+               (u->claim.must_exist || !u->here->has_data)) {
+        volume_edit_bind(u->bound, u->here, u->slot);
+        u->here->has_data |= u->claim.must_exist;
+        u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
+    }
+}
+
+/* True if a task of the slot continues with its current copy. */
+static bool stays_in_use(const struct usage *u)
+{
+    const struct view_node *node = view_node(u->view, u->bound->node);
+
+    if (volume_node_is_down(node))
+        return false;
+    sw_list_each(l, &node->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
+
+        if (t->service == u->task->service && t->slot == u->task->slot && is_live(t))
+            return true;
+    }
+    return false;
+}
+
+/* When the last replica has left a copy, a job that stayed would work on stale data. */
+static void take_jobs_along(const struct usage *u)
+{
+    if (u->service->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
+        volume_copy_has_replicas(u->view, u->record, u->bound, ""))
+        return;
+    for (size_t i = u->bound->n_users; i-- > 0;) {
+        const struct view_service *s = volume_user_service(u->view, u->record, u->bound->users[i]);
+
+        if (s == NULL ||
+            volume_policy_wait_ns(u->view, s->s->spec, NULL, NULL) != SW_LOST_VOLUME_WAIT)
+            volume_edit_bind_user(u->bound, i, u->here);
+    }
+}
+
+static bool has_current_copy(const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; i < record->n_copies; i++) {
+        if (record->copies[i]->n_users > 0)
+            return true;
+    }
+    return false;
+}
+
+/* A new leader sees the task history again, in which a volume may have been removed or replaced since. */
+static bool is_evidence(const struct usage *u)
+{
+    bool has_claim = u->claim.name[0] != '\0';
+
+    if (is_live(u->task))
+        return has_claim || u->bound == NULL || !volume_node_is_down(u->node);
+    if (u->here == NULL)
+        return false;
+    if (has_claim)
+        return u->task->status->applied_ns >= u->here->since_ns ||
+               u->claim.epoch > u->record->epoch;
+    return u->bound == NULL && (u->here->n_users > 0 || !has_current_copy(u->record));
+}
+
+static void on_run(struct usage *u)
+{
+    Swarm__V1__VolumeCopy *left = u->claim.left ? left_copy(u) : NULL;
+
+    u->here = volume_edit_add_copy(u->record, u->node, u->now_ns);
+    u->here->has_data = true;
+    u->record->epoch = SW_MAX(u->record->epoch, u->claim.epoch);
+    if (u->bound != NULL && !status_wanted(u->task) && stays_in_use(u)) {
+        /* The node with the data came back just after this replacement had started. */
+        volume_edit_depart(u->here, u->slot, u->now_ns);
+        volume_edit_new_epoch(u->record, u->bound, u->now_ns);
+        return;
+    }
+    if (left == NULL && u->bound != NULL && u->bound->has_data && u->claim.name[0] != '\0')
+        left = u->bound; /* its first task was reported only after this one had been placed */
+    if (u->here->n_users == 0 && u->claim.stamp != NULL)
+        volume_edit_set_stamp(u->here, u->claim.stamp);
+    volume_edit_bind(u->bound, u->here, u->slot);
+    u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
+    if (left != NULL) {
+        left->has_data |= left->listed;
+        volume_edit_depart(left, u->slot, u->now_ns);
+    }
+    if (u->bound != NULL)
+        take_jobs_along(u);
+}
+
+static void note_time(const struct usage *u)
+{
+    const Swarm__V1__TaskStatus *status = u->task->status;
+    uint64_t restored_ns = view_cluster(u->view)->restored_ns;
+    uint64_t started_ns = status->running_ns != 0 ? status->running_ns : status->applied_ns;
+    uint64_t at_ns =
+        status_ended(u->task) && started_ns >= restored_ns ? status->applied_ns : started_ns;
+    /* Other decisions compare the last use with these two times. */
+    uint64_t mark_ns =
+        SW_MAX(restored_ns, u->service != NULL ? u->service->s->meta->created_ns : 0);
+
+    if (status_ended(u->task) && status->applied_ns < u->here->since_ns && u->here != u->bound)
+        return;
+    u->here->has_data = true;
+    if (at_ns > u->here->used_ns + u->record->n_copies * (uint64_t)USED_RESOLUTION_NS ||
+        u->here->used_ns == 0 || (u->here->used_ns < mark_ns && at_ns >= mark_ns))
+        u->here->used_ns = at_ns;
+}
+
+static void apply(struct usage *u)
+{
+    bool has_run = local_volume_task_has_run(u->task);
+    bool may_bind = u->service != NULL && (u->bound == NULL || u->bound != u->here) &&
+                    !is_overruled(u->claim.epoch, u->bound, u->here);
+
+    if (may_bind && has_run && is_evidence(u))
+        on_run(u);
+    else if (may_bind && !has_run && is_live(u->task))
+        on_assigned(u);
+    if (u->here == NULL)
+        return;
+    if (has_run)
+        note_time(u);
+    /* The volume may have vanished before its node first reported it. From now on, the list decides. */
+    if (status_state(u->task) == SWARM__V1__TASK_STATE__TASK_REJECTED && u->claim.must_exist &&
+        u->claim.epoch == u->here->epoch)
+        u->here->listed = true;
+}
+
+void volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,
+                        const struct view_task *vt, const Swarm__V1__Task *t)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+    struct usage u = { .view = b->view,
+                       .now_ns = b->now_ns,
+                       .service = vt->service,
+                       .node = view_node(b->view, t->node),
+                       .task = t,
+                       .slot = { vt->service != NULL ? vt->service->o->name : "", t->slot } };
+
+    if (u.node == NULL || t->slot > VOLUME_SLOTS_MAX ||
+        (u.service != NULL && !volume_policy_follows(u.service->s->spec)))
+        return;
+    local_volumes_of(vt, &volumes);
+    for (size_t i = 0; i < volumes.n; i++) {
+        const Swarm__V1__Volume *known = volume_batch_get(b, volumes.names[i]);
+
+        if (u.service == NULL && known == NULL)
+            continue;
+        if (volume_copy_on(known, t->node) == NULL) {
+            const Swarm__V1__NodeVolume *reported = local_volume_on(u.node, volumes.names[i]);
+
+            if (reported != NULL && reported->mounted)
+                continue;
+        }
+        u.claim = claim_of(t, volumes.names[i]);
+        u.record = volume_inventory_open(b, h, volumes.names[i]);
+        u.bound = volume_copy_of(u.record, u.slot);
+        u.here = volume_copy_on(u.record, t->node);
+        apply(&u);
+    }
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * usage.h - what the tasks say about which copy each slot uses. Pure.
+ *
+ * The records follow from the stored tasks, so a write that is lost is simply made again. If a task and a
+ * record disagree, the later of the two wins: the task's claim and the copy each have an epoch. */
+#ifndef SWARM_MANAGER_VOLUME_USAGE_H
+#define SWARM_MANAGER_VOLUME_USAGE_H
+
+#include "manager/volume/inventory.h"
+
+/** volume_usage_apply() - record what @vt, whose present message is @t, implies. It is idempotent. */
+void volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,
+                        const struct view_task *vt, const Swarm__V1__Task *t);
+
+/** volume_usage_is_overruled() - true if @t was placed before another copy of one of its volumes was
+ * made current. It must then be replaced. @record is set to that volume, borrowed. */
+bool volume_usage_is_overruled(const struct view *v, const struct view_task *t,
+                               const Swarm__V1__Volume **record);
+/** volume_usage_may_overrule() - true if the change of a record from @before to @after may overrule tasks
+ * that use copy number @i of @before. */
+bool volume_usage_may_overrule(const Swarm__V1__Volume *before, const Swarm__V1__Volume *after,
+                               size_t i);
+
+#endif
