@@ -47,8 +47,10 @@ void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
         sw_buf_puts(out, " (" SW_LABEL_LOST_VOLUME "=wait)");
     } else if (n->wait_ns != 0) {
         sw_duration_format(n->wait_ns, limit);
-        sw_buf_printf(out, "; after %s the task starts without its data (" SW_LABEL_LOST_VOLUME ")",
-                      limit);
+        sw_buf_printf(
+            out,
+            "; after %s the task may start elsewhere without its data (" SW_LABEL_LOST_VOLUME ")",
+            limit);
     }
     if (n->advice != NULL)
         sw_buf_printf(out, "; %s", n->advice);

@@ -445,7 +445,7 @@ static void task_waits_for_a_node_that_died_after_its_last_report(void **state)
     ticks(10);
     assert_runs_on(db, 1);
     fail_node(1);
-    model_settle(&w.m);
+    model_advance(&w.m, MODEL_S(601));
     assert_true(task_of(db)->volume->left);
 }
 

@@ -1,0 +1,1 @@
+swarm_test(test_volume_records SOURCES test_volume_records.c USES sim_model manager_volume_use)

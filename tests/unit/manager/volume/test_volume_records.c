@@ -1,0 +1,671 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Which copy of a volume a task gets after outages, rollbacks, rejoins, restores and upgrades. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/level.h"
+#include "manager/view/constraint_history.h"
+#include "manager/volume/record.h"
+#include "manager/volume/use/use.h"
+#include "proto/pb.h"
+#include "tests/sim/model.h"
+
+static struct model m;
+static uint64_t n[3];
+static uint64_t last_id;
+
+static Swarm__V1__NodeDescription *describe(struct txn *x, uint64_t node)
+{
+    return txn_edit_node(x, view_node(m.view, node))->description;
+}
+
+static Swarm__V1__Cluster *edit_cluster(struct txn *x)
+{
+    return txn_edit(x, view_object(m.view, view_cluster(m.view)->meta->key));
+}
+
+static uint64_t join(const char *name)
+{
+    uint64_t node = model_node(&m, name, 4000000000, 1ll << 33);
+    struct txn *x = model_begin(&m);
+
+    describe(x, node)->feature_level = SW_LEVEL_DATA;
+    model_commit(&m, x);
+    return node;
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    model_init(&m, 6);
+    m.orchestrator_first = true;
+    last_id = 100;
+    n[0] = join("n0");
+    n[1] = join("n1");
+    n[2] = join("n2");
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    model_settle(&m);
+    assert_true(model_is_quiet(&m));
+    model_fini(&m);
+    return 0;
+}
+
+#define IDENTITY(...)                                                                              \
+    (&(Swarm__V1__VolumeIdentity){                                                                 \
+        PROTOBUF_C_MESSAGE_INIT(&swarm__v1__volume_identity__descriptor), __VA_ARGS__ })
+
+static void report(uint64_t node, const char *name, const Swarm__V1__VolumeIdentity *identity)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, node);
+    Swarm__V1__NodeVolume *v = pb_new(&swarm__v1__node_volume__descriptor);
+
+    v->name = sw_strdup(name);
+    v->identity = pb_clone(identity);
+    pb_add(&d->n_volumes, &d->volumes, v);
+    model_commit(&m, x);
+}
+
+/* The node's last volume disappears. */
+static void vanish(uint64_t node, bool by_user)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = describe(x, node);
+
+    if (by_user) {
+        d->removed_volumes = sw_realloc(d->removed_volumes, sizeof(uint64_t));
+        d->removed_volumes[0] = d->volumes[d->n_volumes - 1]->identity->id;
+        d->n_removed_volumes = 1;
+    }
+    pb_free(d->volumes[--d->n_volumes]);
+    model_commit(&m, x);
+}
+
+/* Nodes create the volumes of their running tasks. The first one gets the ID 101. */
+static void run(void)
+{
+    model_run(&m);
+    model_advance(&m, MODEL_S(6));
+    model_run(&m);
+    sw_list_each(l, view_list(m.view, VIEW_TASK))
+    {
+        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
+
+        for (size_t i = 0; status_state(t->t) == TASK_STATE(RUNNING) && t->t->volume != NULL &&
+                           i < t->t->volume->n_claims;
+             i++) {
+            const Swarm__V1__VolumeClaim *claim = t->t->volume->claims[i];
+
+            if (local_volume_on(t->node, claim->name) == NULL && !claim->must_exist)
+                report(t->t->node, claim->name, IDENTITY(.id = ++last_id, .stamp = claim->stamp));
+        }
+    }
+    model_settle(&m);
+}
+
+static void pass(int64_t seconds)
+{
+    model_advance(&m, MODEL_S(seconds));
+    run();
+}
+
+static void set_state(uint64_t node, Swarm__V1__NodeState state)
+{
+    model_node_state(&m, node, state);
+    run();
+}
+
+static Swarm__V1__Service *mounting(Swarm__V1__Service *s, const char *volume)
+{
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    Swarm__V1__Mount *mount = pb_new(&swarm__v1__mount__descriptor);
+
+    mount->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    mount->source = sw_strdup(volume);
+    pb_add(&c->n_mounts, &c->mounts, mount);
+    return s;
+}
+
+static uint64_t create(Swarm__V1__Service *s, const char *policy)
+{
+    uint64_t key;
+
+    build_label(s, "swarm.lost-volume", policy);
+    key = model_create(&m, VIEW_SERVICE, mounting(s, "data"));
+    run();
+    return key;
+}
+
+static uint64_t database(const char *policy)
+{
+    return create(build_service("db", 1), policy);
+}
+
+static const Swarm__V1__Task *task(uint64_t service, uint64_t slot)
+{
+    return model_task(&m, model_in_slot(&m, service, slot));
+}
+
+static void scale(uint64_t service, uint64_t replicas)
+{
+    model_scale(&m, service, replicas);
+    run();
+}
+
+static const char *state_on(uint64_t node)
+{
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(m.view, "data"), node);
+
+    return copy != NULL ? volume_copy_state(copy) : "none";
+}
+
+/* Return: the error's message, or "". */
+static const char *use(uint64_t node, const char *from)
+{
+    static struct sw_err err;
+    const struct volume_use_request request = { "data", node, from, m.now_ns };
+    struct txn *x = model_begin(&m);
+
+    if (volume_use(m.view, &request, x, NULL, &err) < 0) {
+        txn_free(x);
+        return err.msg;
+    }
+    model_commit(&m, x);
+    run();
+    return "";
+}
+
+/* Replaces the constraints as manager/control does. @constraint may be NULL. */
+static void constrain(uint64_t service, const char *constraint, bool rollback)
+{
+    const struct view_service *was = view_service(m.view, service);
+    Swarm__V1__Service *s = model_edit(&m, service);
+    struct txn *x = model_begin(&m);
+
+    pb_free(sw_steal(s->spec->task->placement));
+    if (constraint != NULL)
+        build_constraint(s, constraint);
+    if (!rollback)
+        (void)volume_use_by_constraint(m.view, was, s->spec, m.now_ns, x, NULL);
+    model_commit(&m, x);
+    constraint_history_record(s, was->s, rollback);
+    model_update(&m, s);
+    run();
+}
+
+/* ---- outages --------------------------------------------------------------------------------- */
+
+static void task_continues_after_an_outage_of_less_than_ten_minutes(void **state)
+{
+    uint64_t db = database(NULL);
+    uint64_t first = model_in_slot(&m, db, 1);
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(580);
+    assert_string_equal(task(db, 1)->status->err,
+                        "waiting for volume data: it is on n0, which is down; after 10m0s the task "
+                        "may start elsewhere without its data (swarm.lost-volume)");
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(model_in_slot(&m, db, 1), first);
+}
+
+static void copy_is_diverged_after_the_wait_until_a_user_decides(void **state)
+{
+    uint64_t db = database("1m");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(60);
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_string_equal(state_on(n[0]), "diverged");
+    assert_string_equal(use(n[0], NULL), "");
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_int_equal(task(db, 1)->volume->claims[0]->id, 101);
+    assert_string_equal(state_on(n[1]), "outdated");
+}
+
+static void accepting_a_failover_restarts_nothing(void **state)
+{
+    uint64_t db = database("new");
+    uint64_t second;
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    second = model_in_slot(&m, db, 1);
+    assert_string_equal(use(n[1], NULL), "");
+    assert_int_equal(model_in_slot(&m, db, 1), second);
+    assert_string_equal(state_on(n[0]), "outdated");
+}
+
+static void time_without_a_leader_and_clock_jumps_do_not_end_the_wait(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    m.now_ns += MODEL_S(3600);
+    model_new_leader(&m);
+    pass(60);
+    m.now_ns += MODEL_S(3600);
+    scheduler_note_clock_jump(m.sched);
+    pass(60);
+    assert_int_equal(task(db, 1)->node, 0);
+    pass(600);
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+static void first_task_may_have_written_before_it_was_reported(void **state)
+{
+    uint64_t db = model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));
+
+    (void)state;
+    model_settle(&m);
+    model_node_state(&m, n[0], NODE_STATE(DOWN));
+    model_advance(&m, MODEL_S(60));
+    assert_int_equal(task(db, 1)->node, 0);
+}
+
+static void cluster_default_applies_to_services_without_the_label(void **state)
+{
+    uint64_t db = database(NULL);
+    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
+    Swarm__V1__Cluster *c;
+    struct txn *x;
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    x = model_begin(&m);
+    c = edit_cluster(x);
+    c->feature_level = SW_LEVEL_DATA;
+    l->key = sw_strdup("swarm.lost-volume");
+    l->value = sw_strdup("new");
+    pb_add(&c->spec->annotations->n_labels, &c->spec->annotations->labels, l);
+    model_commit(&m, x);
+    run();
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+/* ---- shared volumes and jobs ----------------------------------------------------------------- */
+
+static void services_that_share_a_new_volume_start_and_fail_over_together(void **state)
+{
+    uint64_t proxy = model_create(&m, VIEW_SERVICE, mounting(build_service("proxy", 1), "data"));
+    uint64_t db = database(NULL);
+
+    (void)state;
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_int_equal(task(proxy, 1)->node, n[0]);
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(600);
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_int_equal(task(proxy, 1)->node, n[1]);
+}
+
+static void service_without_the_label_waits_as_long_as_the_database(void **state)
+{
+    uint64_t proxy = create(build_service("proxy", 1), NULL);
+
+    (void)state;
+    (void)database("wait");
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(3600);
+    assert_int_equal(task(proxy, 1)->node, 0);
+}
+
+static void services_on_different_nodes_may_each_have_a_copy(void **state)
+{
+    Swarm__V1__Service *s = build_service("other", 1);
+
+    (void)state;
+    (void)database("wait");
+    build_constraint(s, "node.hostname==n2");
+    assert_false(task(create(s, "wait"), 1)->volume->left);
+    assert_string_equal(state_on(n[0]), "current");
+    assert_string_equal(state_on(n[2]), "current");
+}
+
+static void job_stays_with_the_data_after_a_failure_and_follows_the_database(void **state)
+{
+    uint64_t job;
+
+    (void)state;
+    (void)database("new");
+    job = create(build_job("backup", 1, 1), NULL);
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(FAILED));
+    run();
+    assert_int_equal(task(job, 0)->node, n[0]);
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    set_state(n[0], NODE_STATE(DOWN));
+    set_state(n[0], NODE_STATE(READY));
+    model_update(&m, model_edit(&m, job));
+    run();
+    assert_int_equal(task(job, 0)->node, n[1]);
+}
+
+static void job_does_not_run_empty_while_the_database_cannot_leave(void **state)
+{
+    (void)state;
+    constrain(database(NULL), "node.hostname==n0", false);
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(3600);
+    assert_int_equal(task(create(build_job("backup", 1, 1), NULL), 0)->node, 0);
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(volume_record(m.view, "data")->n_copies, 1);
+}
+
+static void volumes_that_differ_by_case_have_their_own_records(void **state)
+{
+    uint64_t other = model_create(&m, VIEW_SERVICE, mounting(build_service("other", 1), "Data"));
+    uint64_t db = database(NULL);
+
+    (void)state;
+    assert_int_not_equal(task(db, 1)->node, task(other, 1)->node);
+    assert_string_equal(volume_record(m.view, "Data")->name, "Data");
+}
+
+/* ---- decisions ------------------------------------------------------------------------------- */
+
+static void new_constraint_chooses_a_copy_but_a_rollback_does_not(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    run();
+    constrain(db, "node.hostname==n2", false);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_false(task(db, 1)->volume->left);
+    constrain(db, "node.hostname==n0", true);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(state_on(n[2]), "current");
+}
+
+static void repeated_deploy_does_not_change_the_current_copy(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    (void)state;
+    build_label(s, "com.docker.stack.namespace", "shop");
+    build_constraint(s, "node.hostname == n0");
+    db = create(s, NULL);
+    report(n[2], "data", IDENTITY(.id = 7));
+    assert_string_equal(use(n[2], NULL),
+                        "the constraints of service db exclude n2: change them first");
+    constrain(db, NULL, false);
+    assert_string_equal(use(n[2], NULL), "");
+    scale(db, 1);
+    constrain(db, "node.hostname==n0", false);
+    pass(3600);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(state_on(n[2]), "current");
+}
+
+static void rollback_of_a_wrong_constraint_returns_to_the_data(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    constrain(db, "node.hostname==n1", false);
+    assert_true(task(db, 1)->volume->left);
+    constrain(db, "node.hostname==n0", true);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[1]), "diverged");
+}
+
+static void choice_needs_all_volumes_of_the_task(void **state)
+{
+    uint64_t db = create(mounting(build_service("db", 1), "wal"), "wait");
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    assert_non_null(strstr(use(n[2], NULL), "also use volume wal, which n2 does not have"));
+    report(n[2], "wal", IDENTITY(.id = 8));
+    assert_string_equal(use(n[2], NULL), "");
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void choice_leaves_other_replicas_alone(void **state)
+{
+    uint64_t db = create(build_service("db", 2), NULL);
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    assert_non_null(strstr(use(n[2], NULL), "has 2 current copies"));
+    assert_string_equal(use(n[2], "n1"), "");
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_int_equal(task(db, 2)->node, n[2]);
+}
+
+/* ---- identity -------------------------------------------------------------------------------- */
+
+static void rejoined_node_is_recognized_and_other_copies_are_not(void **state)
+{
+    uint64_t db = database("wait");
+    uint64_t again;
+
+    (void)state;
+    report(n[1], "data", IDENTITY(.id = 101)); /* a cloned machine */
+    report(n[2], "data", IDENTITY(.id = 7, .imported_ns = m.now_ns));
+    pass(3600);
+    model_node_remove(&m, n[0]);
+    run();
+    assert_int_equal(task(db, 1)->node, 0);
+    again = join("renamed");
+    report(again, "data", IDENTITY(.id = 101));
+    run();
+    assert_int_equal(task(db, 1)->node, again);
+}
+
+static void import_during_an_outage_is_used_when_the_node_is_removed(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    report(n[2], "data", IDENTITY(.id = 7, .imported_ns = m.now_ns));
+    pass(3600);
+    assert_int_equal(task(db, 1)->node, 0);
+    model_node_remove(&m, n[0]);
+    run();
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void vanished_volume_is_waited_for_and_a_stray_one_is_not_used(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    scale(db, 0);
+    vanish(n[0], false);
+    report(n[0], "data", IDENTITY(.id = 7));
+    scale(db, 1);
+    assert_non_null(strstr(task(db, 1)->status->err, "it was on n0, which no longer has it"));
+    vanish(n[0], true);
+    report(n[0], "data", IDENTITY(.id = 101));
+    run();
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void removed_volume_is_forgotten(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    scale(db, 0);
+    vanish(n[0], true);
+    scale(db, 1);
+    assert_false(task(db, 1)->volume->left);
+    assert_int_equal(volume_record(m.view, "data")->n_copies, 1);
+}
+
+static void removed_volume_must_be_created_again_for_a_service_that_waits(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    scale(db, 0);
+    vanish(n[0], true);
+    scale(db, 1);
+    assert_int_equal(task(db, 1)->node, 0);
+    report(n[0], "data", IDENTITY(.id = 7, .requested = true));
+    run();
+    assert_int_equal(task(db, 1)->volume->claims[0]->id, 7);
+}
+
+/* Return: a service that was on n0 at the time of the backup, and whose task has ended since. */
+static uint64_t restored_database(void)
+{
+    uint64_t db = database("wait");
+    struct txn *x = model_begin(&m);
+
+    edit_cluster(x)->restored_ns = m.now_ns;
+    model_commit(&m, x);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(SHUTDOWN));
+    run();
+    assert_int_equal(task(db, 1)->node, 0);
+    return db;
+}
+
+static void report_later_choice(uint64_t node)
+{
+    Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
+
+    stamp.lineage = 101;
+    stamp.epoch = view_cluster(m.view)->restored_ns / 1000000;
+    report(node, "data", IDENTITY(.id = 7, .stamp = &stamp));
+    pass(30);
+}
+
+static void restored_store_learns_of_a_move(void **state)
+{
+    uint64_t db = restored_database();
+
+    (void)state;
+    vanish(n[0], false);
+    pass(60);
+    report(n[2], "data", IDENTITY(.id = 101, .move = 5));
+    run();
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void restored_store_learns_of_a_choice(void **state)
+{
+    uint64_t db = restored_database();
+
+    (void)state;
+    report_later_choice(n[2]);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_string_equal(state_on(n[0]), "outdated");
+}
+
+static void choice_that_is_reported_too_late_after_a_restore_is_diverged(void **state)
+{
+    uint64_t db = restored_database();
+
+    (void)state;
+    pass(30);
+    report_later_choice(n[2]);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
+/* ---- upgrades -------------------------------------------------------------------------------- */
+
+static void set_manager_level(uint32_t level)
+{
+    struct txn *x = model_begin(&m);
+
+    txn_edit_node(x, view_node(m.view, n[0]))->role = SWARM__V1__NODE_ROLE__MANAGER;
+    describe(x, n[0])->feature_level = level;
+    model_commit(&m, x);
+}
+
+static void slot_record_is_imported_and_kept_until_all_managers_are_upgraded(void **state)
+{
+    Swarm__V1__Volume *old = pb_new(&swarm__v1__volume__descriptor);
+    uint64_t db, key;
+
+    (void)state;
+    set_manager_level(SW_LEVEL_OPERATIONS);
+    report(n[1], "data", IDENTITY(.id = 7));
+    report(n[2], "data", IDENTITY(.id = 8));
+    old->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    old->annotations->name = sw_strdup("db.1");
+    old->service = sw_strdup("db");
+    old->node = n[2];
+    pb_add(&old->n_names, &old->names, sw_strdup("data"));
+    key = model_create(&m, VIEW_VOLUME, old);
+    model_new_leader(&m);
+    db = database(NULL);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    constrain(db, "node.hostname==n1", false);
+    assert_int_equal(((Swarm__V1__Volume *)view_object(m.view, key)->msg)->node, n[1]);
+    set_manager_level(SW_LEVEL_DATA);
+    run();
+    assert_null(view_object(m.view, key));
+}
+
+static void record_that_an_earlier_leader_deleted_is_rebuilt_without_a_restart(void **state)
+{
+    uint64_t db = database("new");
+    uint64_t running;
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    set_state(n[0], NODE_STATE(READY));
+    running = model_in_slot(&m, db, 1);
+    model_delete(&m, volume_record(m.view, "data")->meta->key);
+    model_new_leader(&m);
+    run();
+    assert_int_equal(model_in_slot(&m, db, 1), running);
+    assert_string_equal(state_on(n[1]), "current");
+}
+
+#define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(task_continues_after_an_outage_of_less_than_ten_minutes),
+        T(copy_is_diverged_after_the_wait_until_a_user_decides),
+        T(accepting_a_failover_restarts_nothing),
+        T(time_without_a_leader_and_clock_jumps_do_not_end_the_wait),
+        T(first_task_may_have_written_before_it_was_reported),
+        T(cluster_default_applies_to_services_without_the_label),
+        T(services_that_share_a_new_volume_start_and_fail_over_together),
+        T(service_without_the_label_waits_as_long_as_the_database),
+        T(services_on_different_nodes_may_each_have_a_copy),
+        T(job_stays_with_the_data_after_a_failure_and_follows_the_database),
+        T(job_does_not_run_empty_while_the_database_cannot_leave),
+        T(volumes_that_differ_by_case_have_their_own_records),
+        T(new_constraint_chooses_a_copy_but_a_rollback_does_not),
+        T(repeated_deploy_does_not_change_the_current_copy),
+        T(rollback_of_a_wrong_constraint_returns_to_the_data),
+        T(choice_needs_all_volumes_of_the_task),
+        T(choice_leaves_other_replicas_alone),
+        T(rejoined_node_is_recognized_and_other_copies_are_not),
+        T(import_during_an_outage_is_used_when_the_node_is_removed),
+        T(vanished_volume_is_waited_for_and_a_stray_one_is_not_used),
+        T(removed_volume_is_forgotten),
+        T(removed_volume_must_be_created_again_for_a_service_that_waits),
+        T(restored_store_learns_of_a_move),
+        T(restored_store_learns_of_a_choice),
+        T(choice_that_is_reported_too_late_after_a_restore_is_diverged),
+        T(slot_record_is_imported_and_kept_until_all_managers_are_upgraded),
+        T(record_that_an_earlier_leader_deleted_is_rebuilt_without_a_restart),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
