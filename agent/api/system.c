@@ -341,6 +341,18 @@ struct info_wait {
     json_t *info;
 };
 
+/* A manager that has had no leader since its start may have an empty store. */
+static void keep_known_managers(const json_t *ours, json_t *theirs)
+{
+    json_t *known = json_object_get(ours, "RemoteManagers");
+    const json_t *count = json_object_get(theirs, "Managers");
+
+    if (count == NULL || json_integer_value(count) > 0 || known == NULL)
+        return;
+    set(theirs, "RemoteManagers", json_incref(known));
+    set(theirs, "Managers", json_integer((json_int_t)json_array_size(known)));
+}
+
 /* What the manager knows better: Nodes, Managers, Cluster, RemoteManagers. */
 static void on_manager_info(int status, const char *body, size_t len, const struct sw_err *err,
                             void *arg)
@@ -349,6 +361,7 @@ static void on_manager_info(int status, const char *body, size_t len, const stru
     json_t *theirs = err == NULL && status == 200 ? json_loadb(body, len, 0, NULL) : NULL;
     json_t *swarm = json_object_get(theirs, "Swarm");
 
+    keep_known_managers(json_object_get(w->info, "Swarm"), swarm);
     if (json_is_object(swarm))
         json_object_update(json_object_get(w->info, "Swarm"), swarm);
     else if (err != NULL)

@@ -375,29 +375,49 @@ static void on_redirect_timeout(struct member *m)
     member_request_end(m, NULL, &err);
 }
 
-/* "swarm join" on a worker without a session only gives it new manager addresses. The node keeps
+/* "swarm join" on a node without a session only gives it new manager addresses. The node keeps
  * its identity, and the certificates prove that the managers belong to the same swarm. */
 static int redirect_session(struct member *m, const json_t *body, member_answer *answer, void *arg,
                             struct sw_err *err)
 {
     int r = read_remotes(m, body, err);
 
-    if (r == 0)
+    if (r == 0 && m->node->manager)
+        find_managers_start(m);
+    else if (r == 0)
         r = session_start(m->session, (const char *const *)m->member_request.remotes,
                           m->member_request.n_remotes, err);
     if (r == 0)
         r = member_request_wait(m, answer, arg, err);
-    m->member_request.trust_remotes = r == 0;
+    m->member_request.trust_remotes = r == 0 && !m->node->manager;
     if (r == 0)
         m->member_request.on_timeout = on_redirect_timeout;
     return r;
+}
+
+static bool has_token(const json_t *body)
+{
+    const char *token = docker_json_str(body, "JoinToken");
+
+    return token != NULL && token[0] != '\0';
+}
+
+/* On a manager, the request succeeds as soon as there is a leader again. With a token, which may be
+ * that of another swarm, this would be misleading. */
+static bool may_redirect(const struct member *m, const json_t *body)
+{
+    if (m->state != MEMBER_IN || m->member_request.answer != NULL || session_is_up(m->session))
+        return false;
+    return !m->node->manager || (!has_token(body) && !lock_is_locked(m));
 }
 
 void member_join(struct member *m, const json_t *body, member_answer *answer, void *arg)
 {
     struct sw_err err;
 
-    if (!member_active_is_stranded(m) || m->member_request.answer != NULL) {
+    if (member_active_belongs(m) && member_request_defer(m, member_join, body, answer, arg))
+        return;
+    if (!may_redirect(m, body)) {
         enter_begin(m, body, answer, arg, begin_join);
     } else if (redirect_session(m, body, answer, arg, &err) < 0) {
         member_request_clear(m);

@@ -490,6 +490,11 @@ void manager_process_set_identity(struct manager_process *p)
     sw_wipe(id.data, id.len);
 }
 
+struct sw_rpc_conn *manager_process_conn(const struct manager_process *p)
+{
+    return p->conn;
+}
+
 bool manager_process_is_wanted(const struct manager_process *p)
 {
     return p->wanted;

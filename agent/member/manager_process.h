@@ -88,6 +88,9 @@ void manager_process_check_address(struct manager_process *p);
 void manager_process_unlock(struct manager_process *p, const uint8_t key[SW_UNLOCK_KEY_BYTES]);
 bool manager_process_is_locked(const struct manager_process *p);
 
+/** manager_process_conn() - the connection to the control socket, which may not be up yet. Borrowed
+ * until control returns to the loop; NULL if there is none. */
+struct sw_rpc_conn *manager_process_conn(const struct manager_process *p);
 /** manager_process_is_wanted() - true between manager_process_start() and manager_process_end(). */
 bool manager_process_is_wanted(const struct manager_process *p);
 /** manager_process_trouble() - why the last start failed; the code is 0 if it did not. Borrowed. */

@@ -5,6 +5,7 @@
  *   restore.c                                     init from a backup
  *   init_join.c  leave.c  lock.c                  requests
  *   force_new_cluster.c  bootstrap.c  withdraw.c  steps of requests
+ *   find_managers.c                               join on a manager without a leader
  *   active.c                                      session and peer port
  *   renew.c  peers.c                              certificate renewal; peer authorization
  *   promote.c                                     promotion and demotion
@@ -59,6 +60,9 @@ struct member_request {
     size_t n_remotes, next_remote;
     char *token;
     bool trust_remotes; /* the user named @remotes as managers, so the node list is not checked */
+
+    struct sw_timer find_timer; /* see find_managers.c */
+    struct sw_rpc_stream *find_call;
 
     struct sw_err why; /* the error to answer with when the withdrawal has finished */
     struct ask *withdrawal;
@@ -232,6 +236,12 @@ int bootstrap_cluster(struct member *m, const json_t *body, struct sw_root_key *
                       struct sw_err *err);
 int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_key *root,
                    Swarm__V1__Bootstrap *b, struct sw_err *err);
+
+/* ---- find_managers.c ---- */
+
+/** find_managers_start() - have the local manager look for the others at the addresses of the pending
+ * request. When it has found one, the request's on_timeout is cleared. */
+void find_managers_start(struct member *m);
 
 /* ---- withdraw.c ---- */
 

@@ -21,6 +21,9 @@ void member_request_clear(struct member *m)
     json_decref(o->body);
     o->body = NULL;
     sw_timer_fini(&o->limit);
+    sw_timer_fini(&o->find_timer);
+    if (o->find_call != NULL)
+        sw_rpc_stream_cancel(sw_steal(o->find_call));
     join_cancel(o->join);
     o->join = NULL;
     pb_free(o->request);

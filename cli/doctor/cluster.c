@@ -16,7 +16,9 @@ static bool judge_scope(struct judge *j)
 {
     static const struct finding no_leader = {
         SEVERITY_ERROR, "quorum", "The swarm has no leader",
-        .advice = "More than half of the managers must be running, unlocked and connected. Only if "
+        .advice = "More than half of the managers must be running, unlocked and connected. If "
+                  "their addresses have changed, run \"swarm join ADDRESS\" on each with the new "
+                  "address of another one. Only if "
                   "the others are lost for good, run \"swarm init --force-new-cluster\" on one.",
         .inspect = "swarm doctor --local"
     };

@@ -13,6 +13,8 @@
 /* What sealing and our header may add to the largest state. */
 #define SNAPSHOT_SLACK (32ull << 20)
 
+#define ADDRESS_FRESH_MS 10000 /* longer than the interval between two pre-votes of a member */
+
 void cons_in_fini(struct consensus *c)
 {
     raft_free(c->in.data);
@@ -98,6 +100,23 @@ static void tell_leader(struct consensus *c, uint64_t to)
         cons_out_bytes(c, to, bytes, len);
 }
 
+/* If all members have new addresses, this may be the only one that the others have found. It cannot
+ * win an election with a shorter log, so they must learn each other's addresses. */
+static void send_addresses(struct consensus *c, uint64_t to)
+{
+    sw_list_each(l, &c->out.peers)
+    {
+        const struct cons_peer *p = sw_list_entry(l, struct cons_peer, link);
+        uint8_t *bytes;
+        size_t len;
+
+        if (p->member != to && p->moved && p->heard_ms != 0 &&
+            cons_now(c) + 1 - p->heard_ms < ADDRESS_FRESH_MS &&
+            cons_encode_leader(p->member, p->address, &bytes, &len) == 0)
+            cons_out_bytes(c, to, bytes, len);
+    }
+}
+
 static int deliver_message(struct consensus *c, uint64_t from, struct cons_frame *f,
                            struct sw_err *err)
 {
@@ -121,6 +140,8 @@ static int deliver_message(struct consensus *c, uint64_t from, struct cons_frame
         cons_in_recv(c, &m);
     if (lost)
         tell_leader(c, from);
+    if (lost && c->known_leader == 0)
+        send_addresses(c, from);
     return 0;
 }
 

@@ -85,6 +85,7 @@ void cons_out_moved(struct consensus *c, uint64_t member, const char *address)
     if (p->address[0] != '\0')
         log_info("raft member moved member=%" PRIu64 " from=%s to=%s", member, p->address, address);
     (void)snprintf(p->address, sizeof(p->address), "%s", address);
+    p->moved = true;
 }
 
 /* ---- the transport's side ------------------------------------------------------------------ */

@@ -31,6 +31,7 @@ struct cons_peer {
     struct sw_list link;
     uint64_t member;
     char address[CONSENSUS_ADDRESS_MAX]; /* last heard of; it may have moved since it was added */
+    bool moved;                          /* @address has changed since this process started */
     struct sw_list queue;                /* struct cons_send */
     size_t queued;                       /* bytes in queue */
     size_t window;                       /* bytes with the transport */

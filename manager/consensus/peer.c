@@ -16,6 +16,7 @@
 #include "common/base/alloc.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
+#include "common/io/hostport.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "manager/consensus/peer_hello.h"
@@ -24,6 +25,7 @@
 #define RETRY_MIN_MS 100u
 #define RETRY_MAX_MS 1000u
 #define PATIENCE_MS  1000u /* the higher id dials when there was no connection for so long */
+#define ALIVE_MS     2000u /* two ping intervals */
 #define URGENT_DIALS 3     /* without back-off, after losing the connection to the leader */
 
 enum link_state { LINK_DOWN, LINK_DIALING, LINK_GREETING, LINK_UP, LINK_STATES };
@@ -58,6 +60,7 @@ struct link { /* one other member */
     unsigned urgent_dials;
     bool met; /* was up before */
     bool forgotten;
+    bool wrong_peer; /* another node answers at @address, which has been logged */
 };
 
 struct channel { /* one stream */
@@ -90,6 +93,7 @@ static void link_go(struct link *l, enum link_state next)
               link_states[next].name);
     l->state = next;
     l->met = l->met || next == LINK_UP;
+    l->wrong_peer = l->wrong_peer && next != LINK_UP;
     l->since_ms = uv_now(l->p->o.loop);
 }
 
@@ -246,6 +250,31 @@ static void refuse(struct channel *ch, int code, const char *why)
     drop_channel(ch, false);
 }
 
+static bool is_same_host(const char *a, const char *b)
+{
+    struct sw_hostport x;
+    struct sw_hostport y;
+    struct sw_err err;
+
+    return sw_hostport_parse(a, 0, &x, &err) < 0 || sw_hostport_parse(b, 0, &y, &err) < 0 ||
+           strcmp(x.host, y.host) == 0;
+}
+
+/* A copy of a manager's machine has its key but neither its later votes nor its later entries, so it
+ * must not take over the connection. A member that has moved is silent on its old connection. */
+static bool is_alive_elsewhere(const struct link *k, const struct sw_rpc_peer *peer)
+{
+    const struct sw_rpc_conn *conn;
+    struct sw_rpc_tcp_info tcp;
+
+    if (k->state != LINK_UP || k->main == NULL)
+        return false;
+    conn = sw_rpc_stream_conn(k->main->stream);
+    return !is_same_host(sw_rpc_conn_peer(conn)->address, peer->address) &&
+           (sw_rpc_conn_silent_ms(conn) < ALIVE_MS ||
+            (sw_rpc_conn_tcp_info(conn, &tcp) && tcp.ack_age_ms < ALIVE_MS));
+}
+
 /* The other side dialed. If both did at the same time, the lower id's connection stays; but a dial
  * that takes long goes to where the other one was before it moved. */
 static void accept_main(struct channel *ch, struct link *k)
@@ -290,6 +319,8 @@ static void greet(struct channel *ch, const uint8_t *bytes, size_t len)
         k = get_link(ch->p, member, NULL);
     if (k == NULL) {
         refuse(ch, SW_E_PERMISSION, "this node is no raft member here");
+    } else if (is_alive_elsewhere(k, sw_rpc_stream_peer(ch->stream))) {
+        refuse(ch, SW_E_CONFLICT, "this raft member is connected from another address");
     } else if (hello == HELLO_MAIN) {
         accept_main(ch, k);
     } else {
@@ -400,8 +431,10 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
     struct link *k = arg;
 
     if (k->p->o.member_of_peer(k->p->o.arg, sw_rpc_conn_peer(conn), k->member) != k->member) {
-        log_warn("another raft member answers member=%" PRIu64 " address=%s", k->member,
-                 k->address);
+        if (!k->wrong_peer)
+            log_warn("another raft member answers member=%" PRIu64 " address=%s", k->member,
+                     k->address);
+        k->wrong_peer = true;
         link_down(k);
         return;
     }

@@ -5,8 +5,8 @@
  * stream for snapshots, which gives way. Who has the lower member id dials; the other one only when
  * it had no connection for a while, so that a one-sided firewall does no harm, or never had one: a
  * member that joins knows nobody yet, one that was restarted is not looked for. A new connection
- * from a peer replaces the old one: it knows that it lost it. A dialer counts a connection only
- * when the other side has taken it:
+ * from a peer replaces the old one, unless that goes to another host which still answers. A dialer
+ * counts a connection only when the other side has taken it:
  *
  *   DOWN --prepare--> DIALING --on_up--> GREETING --answered--> UP --closed--> DOWN
  *     \------------------- accepted from the other side -------^

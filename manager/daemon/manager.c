@@ -302,6 +302,8 @@ static int build_control(struct manager *m, struct sw_err *err)
           manager_on_identity, m },
         { SWARM__V1__METHOD__METHOD_LOCAL_UNLOCK, "local.unlock", SW_RPC_LOCAL, 0, NULL,
           manager_on_unlock, m },
+        { SWARM__V1__METHOD__METHOD_LOCAL_DISCOVER, "local.discover", SW_RPC_LOCAL, 0, NULL,
+          manager_on_discover, m },
     };
     struct sw_rpc_listen l = {
         .loop = m->loop, .methods = m->local_methods, .n_methods = SW_ARRAY_LEN(table), .arg = m
@@ -361,6 +363,7 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->retired);
     sw_timer_fini(&m->restored_timer);
     sw_timer_fini(&m->keys.timer);
+    discovery_free(sw_steal(m->discovery));
     alerts_stop(m->alerts);
     roles_stop(m->roles);
     leader_announce_free(m->leader_announce);

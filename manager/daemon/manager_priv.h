@@ -12,6 +12,7 @@
 #include "manager/ca/ca.h"
 #include "manager/consensus/consensus.h"
 #include "manager/consensus/peer.h"
+#include "manager/daemon/discovery.h"
 #include "manager/daemon/manager.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/image/pull_queue.h"
@@ -66,6 +67,7 @@ struct manager {
     struct consensus *loading;   /* becomes @consensus when it has started */
     struct consensus *consensus;
     struct raft_peers *peers;
+    struct discovery *discovery; /* NULL unless Raft is running */
     struct control control;
     struct dispatcher *dispatcher;
     struct pull_queue *pull_queue;
@@ -85,7 +87,7 @@ struct manager {
     struct sw_rpc_server *local;  /* control socket */
     struct sw_rpc_server *server; /* 2377 */
     struct sw_rpc_method methods[19];
-    struct sw_rpc_method local_methods[4];
+    struct sw_rpc_method local_methods[5];
     struct sw_timer outcast_timer;
     struct sw_timer sweep_timer;
     struct sw_buf outcasts; /* ids of nodes that lost rights: their connections are closed soon */
@@ -202,6 +204,8 @@ void manager_setup_cancel(struct manager *m);
 /* manager_raft.c */
 /* Begins to load the log; a later failure goes to manager_setup_failed(). Return: 0 or an error. */
 int manager_raft_open(struct manager *m, struct sw_err *err);
+/* manager_on_discover() - the handler of METHOD_LOCAL_DISCOVER; @arg is the manager. */
+void manager_on_discover(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /* manager_raft_members() - the member ids of the latest configuration. Return: their number. */
 size_t manager_raft_members(const struct manager *m, uint64_t ids[CONSENSUS_MEMBERS_MAX]);
 /* manager_raft_configure() - what the cluster's specification says about Raft may have changed. */

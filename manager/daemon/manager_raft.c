@@ -19,6 +19,56 @@
 #define ELECTION_MS     800
 #define ELECTION_MAX_MS 4000
 
+#define DISCOVERY_DELAY_MS 1500 /* an ordinary election ends sooner */
+
+/* ---- managers with new addresses ------------------------------------------------------------- */
+
+static bool on_manager_answer(void *arg, const struct sw_rpc_peer *peer, const char *address)
+{
+    struct manager *m = arg;
+    uint64_t member = manager_members_raft_id(m->view, m->file, manager_is_current(m), peer, 0);
+
+    if (member == 0 || member == m->file->raft_id)
+        return false;
+    if (!raft_peers_is_up(m->peers, member)) /* otherwise this may be a copy of its machine */
+        consensus_moved(m->consensus, member, address);
+    return true;
+}
+
+static void update_discovery(struct manager *m)
+{
+    if (m->discovery == NULL || m->leader_id != 0) {
+        discovery_clear(m->discovery);
+        return;
+    }
+    for (size_t i = 0; i < m->file->n_members; i++) {
+        if (strcmp(m->file->members[i]->addr, m->file->advertise_addr) != 0)
+            (void)discovery_add(m->discovery, m->file->members[i]->addr, DISCOVERY_DELAY_MS);
+    }
+}
+
+void manager_on_discover(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__DiscoverRequest *req = NULL;
+    Swarm__V1__Empty empty = SWARM__V1__EMPTY__INIT;
+    struct manager *m = arg;
+    bool found = m->leader_id != 0;
+    struct sw_err err;
+
+    if (pb_unpack(&swarm__v1__discover_request__descriptor, bytes, len, &req, &err) < 0) {
+        sw_rpc_stream_fail(s, &err);
+        return;
+    }
+    for (size_t i = 0; m->discovery != NULL && m->leader_id == 0 && i < req->n_addrs; i++)
+        found = discovery_add(m->discovery, req->addrs[i], 0) || found;
+    if (found) {
+        sw_rpc_reply_msg(s, &empty.base);
+        return;
+    }
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "no other manager has answered yet");
+    sw_rpc_stream_fail(s, &err);
+}
+
 /* ---- leadership ------------------------------------------------------------------------------ */
 
 static void start_dispatcher(struct manager *m)
@@ -63,6 +113,7 @@ static void on_leader_changed(void *arg, uint64_t member, const char *address)
     bool self = member == m->file->raft_id;
 
     m->leader_id = member;
+    update_discovery(m);
     (void)snprintf(m->leader_addr, sizeof(m->leader_addr), "%s", address);
     leader_link_set(m->link, self ? "" : address);
     alerts_set_leader(m->alerts, member != 0);
@@ -259,6 +310,9 @@ static void on_started(void *arg, const struct sw_err *err)
     for (size_t i = 0; i < m->file->n_members; i++)
         consensus_moved(m->consensus, m->file->members[i]->raft_id, m->file->members[i]->addr);
     raft_peers_attach(m->peers, m->consensus);
+    m->discovery =
+        discovery_new(&(struct discovery_options){ m->loop, identity, on_manager_answer, m });
+    update_discovery(m);
     manager_raft_configure(m);
     proposer_attach(m->proposer, m->consensus);
 }

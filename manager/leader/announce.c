@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/strs.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -13,6 +14,8 @@
 #define STEP_MS  100 /* polling interval within a round */
 #define CALLS    16  /* concurrent calls; an unreachable address takes a whole CALL_MS */
 #define CALL_MS  4000
+
+#define FORMER_MAX 64
 
 struct call {
     struct leader_announce *r;
@@ -24,6 +27,9 @@ struct leader_announce {
     struct sw_timer timer;
     struct call calls[CALLS];
     uint64_t last; /* key of the node that was called last; 0: between rounds */
+    struct view_observer observer;
+    struct sw_strs former; /* peer addresses that nodes have given up, oldest first */
+    size_t former_due;     /* how many of them the current round has yet to call */
 };
 
 static void end(struct call *c, const struct sw_err *err)
@@ -95,16 +101,15 @@ static const struct view_node *next_lost(const struct leader_announce *r)
     return o != NULL ? view_as_node(o) : NULL;
 }
 
-static void call_node(struct leader_announce *r, struct call *c, const struct view_node *n)
+/* Any member may answer, because nodes can get each other's addresses. */
+static void call_address(struct leader_announce *r, struct call *c, const char *address)
 {
-    struct sw_id id;
     struct sw_rpc_dial d = {
         .loop = r->o.loop,
-        .address = n->n->description->peer_addr,
+        .address = address,
         .purpose = SW_RPC_NODE,
         .identity = r->o.identity(r->o.arg),
         .expect = SW_RPC_MEMBER,
-        .expect_node = &id,
         /* the node may have been offline for long, and nothing secret is sent */
         .allow_outdated = true,
         .timeout_ms = CALL_MS,
@@ -114,11 +119,45 @@ static void call_node(struct leader_announce *r, struct call *c, const struct vi
     };
     struct sw_err err;
 
-    memcpy(id.b, n->n->meta->id.data, SW_ID_BYTES);
     if (sw_rpc_dial(&c->conn, &d, &err) < 0) {
         c->conn = NULL;
         end(c, &err);
     }
+}
+
+/* Return: the next address of this round, borrowed; NULL at its end. */
+static const char *next_address(struct leader_announce *r)
+{
+    const struct view_node *n = next_lost(r);
+
+    if (r->last == 0)
+        r->former_due = n != NULL ? r->former.n : 0;
+    if (n != NULL) {
+        r->last = n->o->key;
+        return n->n->description->peer_addr;
+    }
+    if (r->former_due > 0)
+        return r->former.v[--r->former_due];
+    r->last = 0;
+    return NULL;
+}
+
+static const char *peer_address(const Swarm__V1__Node *n)
+{
+    return n != NULL && n->description != NULL ? n->description->peer_addr : "";
+}
+
+static void on_change(void *arg, const struct view *v, const struct view_change *c)
+{
+    struct leader_announce *r = arg;
+    const char *old = c->kind == VIEW_NODE && c->after != NULL ? peer_address(c->before) : "";
+
+    (void)v;
+    if (old[0] == '\0' || strcmp(old, peer_address(c->after)) == 0 || sw_strs_has(&r->former, old))
+        return;
+    if (r->former.n == FORMER_MAX)
+        sw_strs_remove(&r->former, 0);
+    sw_strs_add(&r->former, old);
 }
 
 /* A round visits all nodes as fast as calls complete, because the tasks of a node that reconnects
@@ -128,15 +167,14 @@ static void on_round(void *arg)
     struct leader_announce *r = arg;
 
     for (size_t i = 0; i < CALLS; i++) {
-        const struct view_node *n;
+        const char *address;
 
         if (r->calls[i].conn != NULL)
             continue;
-        n = next_lost(r);
-        r->last = n != NULL ? n->o->key : 0;
-        if (n == NULL)
+        address = next_address(r);
+        if (address == NULL)
             break;
-        call_node(r, &r->calls[i], n);
+        call_address(r, &r->calls[i], address);
     }
     sw_timer_start(&r->timer, r->last != 0 ? STEP_MS : r->o.every_ms);
 }
@@ -151,6 +189,9 @@ struct leader_announce *leader_announce_new(const struct leader_announce_options
     for (size_t i = 0; i < CALLS; i++)
         r->calls[i].r = r;
     sw_timer_init(&r->timer, o->loop, on_round, r);
+    r->observer.on_change = on_change;
+    r->observer.arg = r;
+    view_observe(o->view, &r->observer);
     return r;
 }
 
@@ -172,5 +213,7 @@ void leader_announce_free(struct leader_announce *r)
         return;
     leader_announce_stop(r);
     sw_timer_fini(&r->timer);
+    view_unobserve(&r->observer);
+    sw_strs_fini(&r->former);
     sw_free(r);
 }

@@ -4,7 +4,8 @@
  * Nodes look for managers at their last known addresses. If all managers have moved, the nodes find
  * nobody, and only the managers know where both sides are. The leader therefore contacts the nodes
  * without a session, a few at a time, and sends them the current addresses. A node that has found a
- * manager in the meantime ignores this. Everything runs on the loop thread. */
+ * manager in the meantime ignores this. While any node is missing, the former addresses of nodes
+ * that have moved are contacted too, since DHCP may have reassigned them. Loop thread only. */
 #ifndef SWARM_MANAGER_LEADER_ANNOUNCE_H
 #define SWARM_MANAGER_LEADER_ANNOUNCE_H
 
