@@ -11,6 +11,8 @@ static const char *manager_socket(const struct agent_api *a, struct sw_err *err)
     member_facts(a->member, &f);
     if (f.manager_socket == NULL && f.locked)
         (void)sw_err_set(err, SW_E_UNAVAILABLE, "%s", SW_LOCKED_TEXT);
+    else if (f.duplicate)
+        (void)sw_err_set(err, SW_E_UNAVAILABLE, "%s", f.trouble);
     else if (f.manager_socket == NULL)
         (void)sw_err_set(err, SW_E_UNAVAILABLE, "%s",
                          f.belongs ? AGENT_API_WORKER : AGENT_API_NO_SWARM);

@@ -183,6 +183,8 @@ static json_t *swarm_info(const struct member_facts *f)
     const char *state = f->belongs ? "active" : states[f->state];
     json_t *s = json_object();
 
+    if (f->duplicate)
+        state = "error";
     set(s, "NodeID", json_string(f->id));
     set(s, "NodeAddr", json_string(f->host));
     set(s, "LocalNodeState", json_string(f->locked ? "locked" : state));

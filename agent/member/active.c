@@ -173,6 +173,7 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
     log_info("session with the leader is up");
     m->networks_complete = true;
     worker_report_all(m->with.worker);
+    duplicate_on_session(m);
     member_request_session_up(m);
 }
 
@@ -223,6 +224,8 @@ int member_active_new_session(struct member *m, struct sw_err *err)
         .on_acknowledge = on_acknowledge,
         .on_state = on_state,
         .on_refused = on_refused,
+        .on_duplicate = duplicate_refuse,
+        .boot_id = m->duplicate.boot_id,
         .verify = peers_verify_manager,
         .reach = reach,
         .self = own_address,
@@ -256,6 +259,7 @@ int member_active_new_session(struct member *m, struct sw_err *err)
     image_peer_methods(m->with.images, m->session_methods + 4); /* for requests that it relays */
     for (size_t i = 0; i < MEMBER_DISK_METHODS; i++)
         m->session_methods[4 + IMAGE_PEER_METHODS + i] = m->with.disk_methods[i];
+    m->session_methods[SW_ARRAY_LEN(m->session_methods) - 2] = duplicate_method(m);
     m->session_methods[SW_ARRAY_LEN(m->session_methods) - 1] = m->o.webhook_method;
     return session_new(&m->session, &o, err);
 }
@@ -301,6 +305,7 @@ int member_active_listen(struct member *m, struct sw_err *err)
                                 .allow = SW_RPC_MANAGER | SW_RPC_ANONYMOUS, /* see peers.c */
                                 .on_call = on_leader_announce,
                                 .arg = m };
+    m->peer_methods[l.n_methods++] = duplicate_method(m);
     if (m->volume_moves.on_copy_stream != NULL)
         m->peer_methods[l.n_methods++] =
             (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_VOLUME_COPY,
@@ -351,6 +356,10 @@ void member_active_resume(void *arg)
     struct member *m = arg;
     struct sw_err err;
 
+    if (member_is_duplicate(m)) {
+        duplicate_enforce(m);
+        return;
+    }
     if (member_active_begin(m, &err) == 0)
         return;
     if (strcmp(err.msg, m->trouble.msg) != 0)

@@ -131,6 +131,9 @@ void force_new_cluster_start(struct member *m, const json_t *body, member_answer
 
     if (member_request_defer(m, force_new_cluster_start, body, answer, arg))
         return;
+    if (member_is_duplicate(m) && m->node->manager && m->member_request.answer == NULL &&
+        only_this_manager(m, &err) == 0)
+        duplicate_override(m);
     r = check(m, &err);
     if (r == 0 && may_have_leader(m)) {
         r = member_request_wait(m, answer, arg, &err);

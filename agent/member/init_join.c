@@ -39,6 +39,9 @@ static void fail_still_starting(struct member *m)
 
 int enter_check(const struct member *m, struct sw_err *err)
 {
+    if (member_active_belongs(m) && member_is_duplicate(m) && m->trouble.code != 0)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "This node is already part of a swarm, but %s",
+                          m->trouble.msg);
     if (member_active_belongs(m))
         return sw_err_set(
             err, SW_E_UNAVAILABLE,
@@ -417,6 +420,10 @@ void member_join(struct member *m, const json_t *body, member_answer *answer, vo
 
     if (member_active_belongs(m) && member_request_defer(m, member_join, body, answer, arg))
         return;
+    /* A refused manager cannot resume: it lacks the votes and entries of the other machine. */
+    if (member_is_duplicate(m) && !m->node->manager && m->member_request.answer == NULL &&
+        !has_token(body))
+        duplicate_override(m);
     if (!may_redirect(m, body)) {
         enter_begin(m, body, answer, arg, begin_join);
     } else if (redirect_session(m, body, answer, arg, &err) < 0) {

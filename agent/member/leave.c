@@ -26,6 +26,8 @@ static int check(const struct member *m, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "Swarm is encrypted and locked. Please unlock it first or use `--force` "
                           "to ignore this message.");
+    if (member_is_duplicate(m))
+        return sw_err_set(err, SW_E_PRECONDITION, "%s", m->trouble.msg);
     if (m->node->n_managers <= 1)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "%s Removing the last manager erases all current state of the swarm: "
@@ -103,6 +105,7 @@ static void leave(struct member *m, const json_t *force, member_answer *answer, 
     m->state = MEMBER_LEAVING;
     m->member_request.answer = answer;
     m->member_request.answer_arg = arg;
+    duplicate_reset(m);
     member_active_end(m);
     worker_forget_all(m->with.worker, TASKS_MS, on_tasks_gone, m);
 }

@@ -9,6 +9,7 @@
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
+#include "proto/machine.h"
 #include "proto/pb.h"
 
 #define DESCRIBE_MS 20000 /* interval of the periodic checks in on_describe() */
@@ -19,6 +20,8 @@ static int setup_again(void *arg, Swarm__V1__ManagerSetup **out, struct sw_err *
 {
     struct member *m = arg;
 
+    if (member_is_duplicate(m))
+        return machine_duplicate_error(m->node->duplicate_of, true, err);
     if (m->identity == NULL) /* the identity could not be unsealed */
         return sw_err_set(err, SW_E_CORRUPT, "%s", m->trouble.msg);
     return promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__OPEN, out, err);
@@ -119,6 +122,7 @@ int member_open(struct member *m, const struct member_modules *modules, const ch
     sw_timer_init(&m->rejoin, m->o.loop, promote_retry, m);
     sw_timer_init(&m->resume, m->o.loop, member_active_resume, m);
     sw_timer_init(&m->describe, m->o.loop, on_describe, m);
+    duplicate_init(m);
     r = member_active_new_session(m, err);
     if (r == 0)
         r = new_manager(m, err);
@@ -134,7 +138,7 @@ int member_open(struct member *m, const struct member_modules *modules, const ch
     return 0;
 }
 
-void member_start(struct member *m)
+static void start(struct member *m)
 {
     m->worker_ready = true;
     if (m->identity == NULL) {
@@ -150,9 +154,15 @@ void member_start(struct member *m)
     member_request_resume(m);
 }
 
+void member_start(struct member *m)
+{
+    duplicate_check(m, start);
+}
+
 void member_stop(struct member *m)
 {
     m->stopping = true;
+    duplicate_fini(m);
     withdraw_cancel(m);
     member_request_clear(m);
     restore_clear(m);
@@ -192,11 +202,13 @@ void member_facts(const struct member *m, struct member_facts *out)
     out->n_managers = m->node->n_managers;
     out->manager = m->node->manager;
     out->locked = lock_is_locked(m);
+    out->duplicate = member_is_duplicate(m) && !out->locked;
     if (m->identity != NULL) {
         out->cert_not_before_ns = m->identity->cert.not_before_ns;
         out->cert_not_after_ns = m->identity->cert.not_after_ns;
     }
-    out->manager_socket = out->manager && !lock_is_confirmed(m) ? m->manager_socket : NULL;
+    out->manager_socket =
+        out->manager && !out->duplicate && !lock_is_confirmed(m) ? m->manager_socket : NULL;
 }
 
 bool member_manager_is_expected(const struct member *m, struct sw_err *err)

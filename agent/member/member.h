@@ -130,6 +130,8 @@ struct member_facts {
     bool locked;  /* its manager waits for the unlock key */
     /* It is a worker without a session. The manager addresses that it knows may be outdated. */
     bool stranded;
+    bool
+        duplicate; /* this machine was refused because another one runs as the node; see @trouble */
     const char *trouble; /* the current error; "" if there is none */
     /* Valid only if @belongs is set: */
     char id[SW_ID_CHARS + 1];

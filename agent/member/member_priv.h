@@ -6,7 +6,7 @@
  *   init_join.c  leave.c  lock.c                  requests
  *   force_new_cluster.c  bootstrap.c  withdraw.c  steps of requests
  *   find_managers.c                               join on a manager without a leader
- *   active.c                                      session and peer port
+ *   active.c with duplicate.c                     session and peer port; copied machines
  *   renew.c  peers.c                              certificate renewal; peer authorization
  *   promote.c                                     promotion and demotion
  *   describe.c  request.c                         node description; the pending request
@@ -19,6 +19,7 @@
 
 #include "agent/image/peer/peer.h"
 #include "agent/member/ask.h"
+#include "agent/member/duplicate.h"
 #include "agent/member/files.h"
 #include "agent/member/join.h"
 #include "agent/member/manager_process.h"
@@ -86,11 +87,11 @@ struct member {
     struct sw_timer rejoin; /* retries a failed start of the manager */
 
     struct session *session;
-    struct sw_rpc_method session_methods[IMAGE_PEER_METHODS + MEMBER_DISK_METHODS + 5];
+    struct sw_rpc_method session_methods[IMAGE_PEER_METHODS + MEMBER_DISK_METHODS + 6];
     bool networks_complete; /* the next complete session message lists every network */
     struct image_fetcher *fetcher;
     struct sw_rpc_server *peers; /* server on the peer port, 7946 by default */
-    struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 2];
+    struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 3];
     struct member_volume_moves volume_moves; /* zero if the node has none */
     struct sw_map node_list;                 /* NodeListEntry by the hash of its id; see peers.c */
     struct sw_map node_list_copy;            /* likewise, while a complete copy is arriving */
@@ -108,9 +109,16 @@ struct member {
     struct sw_identity *fresh; /* new keys for which a certificate has been requested */
     struct ask *renewal;       /* a renewal in progress without a session */
 
+    struct duplicate duplicate;
     struct member_request member_request;
     struct restore *restore; /* NULL unless the request is a restore */
 };
+
+/** member_is_duplicate() - true if this machine has been refused; see duplicate.h. */
+static inline bool member_is_duplicate(const struct member *m)
+{
+    return m->node != NULL && m->node->duplicate_of != NULL;
+}
 
 /* ---- moved.c: a change of the node's address ---- */
 

@@ -44,6 +44,12 @@ static int look_up(const struct member *m, struct sw_rpc_peer *peer, struct sw_e
     return r;
 }
 
+static bool has_own_key(const struct member *m, const struct sw_rpc_peer *peer)
+{
+    return m->identity != NULL &&
+           memcmp(peer->static_key, m->identity->dh.public_key, SW_KEY_BYTES) == 0;
+}
+
 int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
 {
     const struct member *m = arg;
@@ -53,9 +59,9 @@ int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
         return r;
     if (m->no_node_list)
         return 0;
-    if (peer->role != SW_ROLE_MANAGER)
+    if (peer->role != SW_ROLE_MANAGER && !has_own_key(m, peer))
         return sw_node_list_not_member(peer, err);
-    peer->kind = SW_RPC_ANONYMOUS; /* allows only METHOD_RALLY, the leader's announcement */
+    peer->kind = SW_RPC_ANONYMOUS; /* allows only METHOD_RALLY and METHOD_COMPARE_MACHINE */
     return 0;
 }
 

@@ -363,6 +363,10 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
             s->fast_heartbeat_ms = down->info->fast_heartbeat_ms;
         }
     }
+    if (down->duplicate_of != NULL && s->o.on_duplicate != NULL) {
+        s->o.on_duplicate(s->o.arg, down->duplicate_of);
+        return;
+    }
     if (down->sequence == 0)
         return; /* the answer to a heartbeat, or a manager that is about to refuse the session */
     if (s->leader >= 0) {
@@ -416,6 +420,8 @@ static int open_stream(struct session *s, struct sw_err *err)
     table_receiver_open(&s->tables, req);
     req->description = s->o.describe(s->o.arg);
     req->names = names_now(s);
+    if (s->o.boot_id != NULL)
+        pb_set_string(&req->machine_boot_id, s->o.boot_id);
     req->acknowledges = s->o.on_acknowledge != NULL;
     for (size_t i = 0; s->keys != NULL && i < s->keys->n_keys; i++) {
         void *copy = pb_clone(s->keys->keys[i]);

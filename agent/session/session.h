@@ -39,6 +39,10 @@ struct session_options {
     /** on_refused() - this node is no longer a member (it was removed or its certificate was
      * revoked). SW_E_PRECONDITION means instead that it must renew its certificate first. */
     void (*on_refused)(void *arg, const struct sw_err *err);
+    /** on_duplicate() - the session was refused because the machine @first (borrowed) runs as this
+     * node. It is retried unless the owner stops it. May be NULL. */
+    void (*on_duplicate)(void *arg, const Swarm__V1__Machine *first);
+    const char *boot_id; /* the kernel's; borrowed, may be NULL */
     /** verify() - final check of the manager that answered. Return: 0 to accept it, < 0 to refuse
      * it. May be NULL. */
     int (*verify)(void *arg, const struct sw_rpc_peer *peer, struct sw_err *err);

@@ -136,26 +136,9 @@ static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
 
 static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_t len, void *arg)
 {
-    struct session *s = arg;
-    struct sw_err err;
-
-    session_touch(s);
-    if (s->greeted) {
-        on_up_message(s, bytes, len);
-        return;
-    }
     (void)stream;
-    s->greeted = true;
-    pb_free(sw_steal(s->request)); /* what a stream before left to be written */
-    if (pb_unpack(&swarm__v1__session_request__descriptor, bytes, len, &s->request, &err) < 0) {
-        session_close(s, &err);
-        return;
-    }
-    outbox_open(s, s->request);
-    drain_on_open(s, s->request->differences && s->request->acknowledges);
-    names_on_report(s->d->names, s->node, sw_steal(s->request->names), true);
-    register_describe(s, sw_steal(s->request->description));
-    register_node(s);
+    session_touch(arg);
+    on_up_message(arg, bytes, len);
 }
 
 static void on_writable(struct sw_rpc_stream *stream, void *arg)
@@ -202,6 +185,31 @@ static void refuse_not_leader(struct dispatcher *d, struct sw_rpc_stream *stream
     sw_rpc_stream_fail(stream, &err);
 }
 
+static void on_admitted(struct session *s, struct sw_rpc_stream *stream,
+                        const struct sw_rpc_peer *peer, Swarm__V1__SessionRequest *request)
+{
+    struct dispatcher *d = s->d;
+    struct sw_err err;
+
+    (void)sw_err_set(&err, SW_E_CANCELED, "a newer session of this node replaced this one");
+    session_close(s, &err);
+    pb_free(s->request);
+    s->request = request;
+    pb_free(sw_steal(s->said));
+    image_index_update(d, s->node);
+    pb_free(sw_steal(s->sent)); /* do not retry it: it may be signed with an earlier key */
+    s->peer = *peer;
+    s->stream = stream;
+    s->greeted = true;
+    session_touch(s);
+    sw_rpc_stream_set_cb(stream, &session_cb, s);
+    outbox_open(s, s->request);
+    drain_on_open(s, s->request->differences && s->request->acknowledges);
+    names_on_report(s->d->names, s->node, sw_steal(s->request->names), true);
+    register_describe(s, sw_steal(s->request->description));
+    register_node(s);
+}
+
 void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
 {
     struct dispatcher *d = arg;
@@ -225,18 +233,8 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
         sw_rpc_stream_fail(stream, &err);
         return;
     }
-    (void)sw_err_set(&err, SW_E_CANCELED, "a newer session of this node replaced this one");
-    session_close(s, &err);
-    pb_free(s->request);
-    s->request = NULL;
-    pb_free(sw_steal(s->said));
-    image_index_update(d, s->node);
-    pb_free(sw_steal(s->sent)); /* do not retry it: it may be signed with an earlier key */
-    s->peer = peer;
-    s->stream = stream;
-    s->greeted = false;
     lease_on_open(s);
-    sw_rpc_stream_set_cb(stream, &session_cb, s);
+    admission_start(s, stream, &peer, on_admitted);
 }
 
 struct sw_rpc_conn *dispatcher_conn(struct dispatcher *d, uint64_t node)

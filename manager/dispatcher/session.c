@@ -17,6 +17,7 @@ struct session *session_get(struct dispatcher *d, uint64_t node)
     }
     s->d = d;
     s->node = node;
+    admission_init(s);
     lease_init(s);
     outbox_init(s);
     sw_list_push_back(&d->sessions, &s->link);
@@ -28,6 +29,7 @@ void session_free(struct session *s)
     if (s->node != 0)
         (void)sw_map_del(&s->d->by_node, s->node);
     sw_list_del(&s->link);
+    admission_fini(s);
     lease_fini(s);
     drain_forget(s);
     session_detach(s);

@@ -11,6 +11,7 @@
 
 #include "common/base/list.h"
 #include "common/base/map.h"
+#include "manager/dispatcher/admission.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/drain.h"
 #include "manager/dispatcher/image/names.h"
@@ -30,6 +31,7 @@ struct session {
     struct sw_rpc_peer peer;      /* the peer of the most recent stream */
     bool up;                      /* registered: pushes go out */
     bool writing;                 /* a transaction about this node is under way */
+    struct admission admission;
     struct lease lease;
     struct write_limit writes; /* rate limit for writes of its node object */
     struct write_limit renewals;

@@ -232,6 +232,27 @@ int moved_watch(struct member *m, struct sw_err *err)
     return 0;
 }
 
+void duplicate_on_session(struct member *m)
+{
+    (void)m;
+}
+
+void duplicate_enforce(struct member *m)
+{
+    (void)m;
+}
+
+void duplicate_refuse(void *arg, const Swarm__V1__Machine *first)
+{
+    (void)arg;
+    (void)first;
+}
+
+struct sw_rpc_method duplicate_method(struct member *m)
+{
+    return (struct sw_rpc_method){ .arg = m };
+}
+
 void moved_unwatch(struct member *m)
 {
     (void)m;

@@ -20,6 +20,11 @@ static struct {
     manager_process_done *done;
 } manager;
 
+void duplicate_override(struct member *m)
+{
+    (void)m;
+}
+
 int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
                   Swarm__V1__ManagerSetup **out, struct sw_err *err)
 {

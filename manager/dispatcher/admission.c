@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/admission.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/io/hostport.h"
+#include "common/log/log.h"
+#include "manager/dispatcher/session.h"
+#include "proto/machine.h"
+#include "proto/pb.h"
+
+#define CANDIDATES_MAX 8
+#define CHECK_MS       50
+#define WAIT_MS        5000 /* longer than a node's reconnect back-off */
+/* With an unchanged boot ID the machine has moved, unless a VM was copied with its memory. */
+#define SAME_BOOT_WAIT_MS 1000
+
+struct candidate {
+    struct sw_list link;
+    struct session *s;
+    struct sw_rpc_stream *stream;
+    struct sw_rpc_peer peer;
+    admission_done *admit;
+    Swarm__V1__SessionRequest *request; /* NULL before the first message, like @machine */
+    Swarm__V1__Machine *machine;
+    struct sw_timer timer;
+    unsigned waited_ms; /* counted in checks, so that a stall of this process does not count */
+    struct sw_rpc_stream *probe; /* the call to the machine that has the session */
+    int64_t probed_ns;           /* monotonic */
+};
+
+static void candidate_free(struct candidate *c)
+{
+    if (c->probe != NULL)
+        sw_rpc_stream_cancel(c->probe);
+    sw_list_del(&c->link);
+    sw_timer_fini(&c->timer);
+    pb_free(c->request);
+    pb_free(c->machine);
+    sw_free(c);
+}
+
+/* The node tries again. */
+static void postpone(struct candidate *c, const char *why)
+{
+    struct sw_err err;
+
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "%s", why);
+    sw_rpc_stream_fail(c->stream, &err);
+    candidate_free(c);
+}
+
+static void refuse(struct candidate *c, Swarm__V1__Machine *first)
+{
+    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
+    char id[SW_ID_CHARS + 1];
+    struct sw_err err;
+
+    sw_id_format(&c->peer.node_id, id);
+    if (!c->s->admission.warned)
+        log_warn("second machine with the identity of a node refused node=%s first=%s second=%s",
+                 id, first->peer_addr, c->machine->peer_addr);
+    c->s->admission.warned = true;
+    down.duplicate_of = first;
+    (void)sw_rpc_stream_send_msg(c->stream, &down.base, &err);
+    /* A node of an earlier version only shows this error, and keeps trying. */
+    (void)machine_duplicate_error(first, c->peer.role == SW_ROLE_MANAGER, &err);
+    sw_rpc_stream_fail(c->stream, &err);
+    candidate_free(c);
+}
+
+static void accept_candidate(struct candidate *c)
+{
+    struct admission *a = &c->s->admission;
+
+    /* An older stream of the same machine must not replace this one later. */
+    sw_list_each_safe(l, &a->candidates)
+    {
+        struct candidate *older = sw_list_entry(l, struct candidate, link);
+
+        if (older == c)
+            break;
+        if (older->machine == NULL || machine_equal(older->machine, c->machine))
+            postpone(older, "a newer session of this node replaced this one");
+    }
+    pb_free(a->machine);
+    a->machine = sw_steal(c->machine);
+    a->warned = false;
+    if (c->waited_ms > 0)
+        sw_rpc_stream_resume(c->stream);
+    c->admit(c->s, c->stream, &c->peer, sw_steal(c->request));
+    candidate_free(c);
+}
+
+/* ---- calling the machine that has the session ------------------------------------------------ */
+
+static void on_probe_reply(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Machine *first = NULL;
+    struct candidate *c = arg;
+
+    c->probe = NULL;
+    if (err == NULL)
+        first = machine_unpack(bytes, len);
+    else if (err->code == SW_E_UNSUPPORTED) /* the answer of an earlier version */
+        first = pb_clone(c->s->admission.machine);
+    if (first == NULL)
+        return;
+    if (machine_equal(first, c->machine))
+        accept_candidate(c);
+    else
+        refuse(c, first);
+}
+
+static void probe(struct candidate *c)
+{
+    const struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_COMPARE_MACHINE,
+                                      .priority = SW_RPC_URGENT,
+                                      .msg = &c->machine->base,
+                                      .done = on_probe_reply,
+                                      .arg = c,
+                                      .handle = &c->probe };
+    struct sw_err ignored; /* the next check tries again */
+
+    c->probed_ns = sw_mono_ns();
+    (void)sw_rpc_call(sw_rpc_stream_conn(c->s->stream), &call, &ignored);
+}
+
+/* ---- the decision ---------------------------------------------------------------------------- */
+
+static bool has_same_boot(const struct candidate *c)
+{
+    const Swarm__V1__Machine *last = c->s->admission.machine;
+
+    return last != NULL && last->boot_id[0] != '\0' &&
+           strcmp(last->boot_id, c->machine->boot_id) == 0;
+}
+
+static bool has_moved(const struct candidate *c, const Swarm__V1__Node *n)
+{
+    const char *known = n->description != NULL ? n->description->peer_addr : "";
+    struct sw_hostport before;
+    struct sw_hostport now;
+    struct sw_err err;
+
+    return sw_hostport_parse(n->manager != NULL ? n->manager->addr : known, 0, &before, &err) ==
+               0 &&
+           sw_hostport_parse(c->machine->peer_addr, 0, &now, &err) == 0 &&
+           strcmp(before.host, now.host) != 0;
+}
+
+static bool is_down(const Swarm__V1__Node *n)
+{
+    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
+}
+
+/* Return: true if another machine seems to run as this node, although its swarmd does not answer. */
+static bool other_seems_alive(const struct candidate *c, const Swarm__V1__Node *n)
+{
+    const struct session *s = c->s;
+    const struct dispatcher_options *o = &s->d->o;
+    struct sw_rpc_tcp_info tcp;
+
+    if (has_same_boot(c))
+        return false;
+    if (s->stream != NULL && sw_rpc_conn_tcp_info(sw_rpc_stream_conn(s->stream), &tcp) &&
+        tcp.ack_age_ms * SW_NS_PER_MS <= sw_mono_ns() - c->probed_ns + CHECK_MS * SW_NS_PER_MS)
+        return true;
+    return n->manager != NULL && has_moved(c, n) && o->is_reachable != NULL &&
+           o->is_reachable(o->arg, n->manager->raft_id);
+}
+
+static bool must_wait(const struct candidate *c, const Swarm__V1__Node *n)
+{
+    const struct session *s = c->s;
+
+    if (s->stream != NULL)
+        return s->admission.machine != NULL && !machine_equal(s->admission.machine, c->machine);
+    return !has_same_boot(c) && has_moved(c, n) && (!is_down(n) || other_seems_alive(c, n));
+}
+
+static void check(void *arg)
+{
+    struct candidate *c = arg;
+    const Swarm__V1__Node *n = view_node(c->s->d->view, c->s->node)->n;
+    bool expired = c->waited_ms >= (has_same_boot(c) ? SAME_BOOT_WAIT_MS : WAIT_MS);
+
+    if (!must_wait(c, n) || (expired && !other_seems_alive(c, n))) {
+        accept_candidate(c);
+        return;
+    }
+    if (expired) {
+        postpone(c, "another machine may be running with the identity of this node");
+        return;
+    }
+    if (c->waited_ms == 0) {
+        sw_rpc_stream_pause(c->stream);
+        sw_timer_init(&c->timer, c->s->d->loop, check, c);
+    }
+    if (c->s->stream != NULL && c->probe == NULL)
+        probe(c);
+    if (!is_down(n))
+        session_touch(c->s);
+    c->waited_ms += CHECK_MS;
+    sw_timer_start(&c->timer, CHECK_MS);
+}
+
+/* ---- the new stream -------------------------------------------------------------------------- */
+
+static void on_request(struct sw_rpc_stream *stream, const uint8_t *bytes, size_t len, void *arg)
+{
+    struct candidate *c = arg;
+    const Swarm__V1__NodeDescription *d;
+    struct sw_err err;
+
+    if (pb_unpack(&swarm__v1__session_request__descriptor, bytes, len, &c->request, &err) < 0) {
+        sw_rpc_stream_fail(stream, &err);
+        candidate_free(c);
+        return;
+    }
+    d = c->request->description;
+    c->machine = machine_new(c->request->machine_boot_id, d != NULL ? d->peer_addr : "",
+                             d != NULL ? d->hostname : "");
+    check(c);
+}
+
+static void on_end(struct sw_rpc_stream *stream, void *arg)
+{
+    (void)stream;
+    postpone(arg, "the node ended its session");
+}
+
+static void on_close(struct sw_rpc_stream *stream, const struct sw_err *err, void *arg)
+{
+    (void)stream;
+    (void)err;
+    candidate_free(arg);
+}
+
+void admission_start(struct session *s, struct sw_rpc_stream *stream,
+                     const struct sw_rpc_peer *peer, admission_done *admit)
+{
+    static const struct sw_rpc_stream_cb cb = { on_request, on_end, NULL, on_close };
+    struct sw_list *all = &s->admission.candidates;
+    struct candidate *c = sw_malloc(sizeof(*c));
+    size_t n = 0;
+
+    sw_list_each(l, all) n++;
+    if (n == CANDIDATES_MAX)
+        postpone(sw_list_entry(all->next, struct candidate, link), "too many new sessions");
+    *c = (struct candidate){ .s = s, .stream = stream, .peer = *peer, .admit = admit };
+    sw_list_push_back(all, &c->link);
+    sw_rpc_stream_set_cb(stream, &cb, c);
+}
+
+void admission_init(struct session *s)
+{
+    sw_list_init(&s->admission.candidates);
+}
+
+void admission_fini(struct session *s)
+{
+    sw_list_each_safe(l, &s->admission.candidates)
+    {
+        postpone(sw_list_entry(l, struct candidate, link), "the manager ended the session");
+    }
+    pb_free(sw_steal(s->admission.machine));
+}

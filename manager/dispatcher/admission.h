@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * admission.h - decides whether a new stream may become a node's session (private to the folder).
+ *
+ * A copy of a machine has the node's key, so the certificate does not settle this. A stream is
+ * admitted at once if it has the boot ID and address of the current session, or if there is no
+ * session and the node has not moved. Otherwise it waits, and the node's lease is renewed:
+ *
+ * - If there is a session, its machine is called. An answer proves that two machines are running,
+ *   and is the only reason for a final refusal. A machine that has rebooted or moved cannot answer
+ *   on its old connection.
+ * - If there is none, as after an election, the machine at the registered address gets a few seconds
+ *   to open one. For a manager that is its Raft address, so Raft and the session use one machine.
+ *
+ * Loop thread only. */
+#ifndef SWARM_MANAGER_DISPATCHER_ADMISSION_H
+#define SWARM_MANAGER_DISPATCHER_ADMISSION_H
+
+#include "common/base/list.h"
+#include "common/rpc/rpc.h"
+#include "swarm/v1/dispatcher.pb-c.h"
+
+struct session;
+
+struct admission {               /* part of a session */
+    struct sw_list candidates;   /* streams that await a decision, oldest first */
+    Swarm__V1__Machine *machine; /* of the last stream that was admitted; NULL: none yet */
+    bool warned;                 /* a refusal has been logged since then */
+};
+
+/** Takes over @stream. @request, its first message, is owned. @peer is borrowed. */
+typedef void admission_done(struct session *s, struct sw_rpc_stream *stream,
+                            const struct sw_rpc_peer *peer, Swarm__V1__SessionRequest *request);
+
+void admission_init(struct session *s);
+/** admission_fini() - fail the waiting streams. May be called more than once. */
+void admission_fini(struct session *s);
+/** admission_start() - read the first message of @stream, and then either call @admit or fail the
+ * stream. @peer is the verified peer of the stream, copied. */
+void admission_start(struct session *s, struct sw_rpc_stream *stream,
+                     const struct sw_rpc_peer *peer, admission_done *admit);
+
+#endif
