@@ -110,10 +110,11 @@ static void on_open(struct sw_rpc_stream *s, void *arg)
 
 static struct sw_rpc_method methods[MEMBERS];
 
-static void listen_on(struct fixture *f, unsigned i)
+static void listen_on(struct fixture *f, unsigned i, const char *host)
 {
+    SW_CLEANUP(sw_free_ptr) char *address = sw_asprintf("%s:0", host);
     struct sw_rpc_listen l = { .loop = &f->cl.loop,
-                               .address = "127.0.0.1:0",
+                               .address = address,
                                .identity = f->id[i],
                                .methods = &methods[i],
                                .n_methods = 1 };
@@ -125,7 +126,7 @@ static void listen_on(struct fixture *f, unsigned i)
                                          .on_open = on_open,
                                          .arg = &f->peers[i] };
     assert_int_equal(sw_rpc_server_new(&f->server[i], &l, &f->err), 0);
-    (void)snprintf(f->cl.n[i].address, sizeof(f->cl.n[i].address), "127.0.0.1:%u",
+    (void)snprintf(f->cl.n[i].address, sizeof(f->cl.n[i].address), "%s:%u", host,
                    sw_rpc_server_port(f->server[i]));
 }
 
@@ -181,7 +182,7 @@ static int setup(void **state)
     sw_seal_ring_rotate(&f->ring);
     for (unsigned i = 0; i < MEMBERS; i++) {
         f->id[i] = make_identity(f);
-        listen_on(f, i);
+        listen_on(f, i, "127.0.0.1");
     }
     *state = f;
     return 0;
@@ -540,6 +541,56 @@ static void a_removed_member_is_told_over_its_connection(void **state)
     assert_true(cluster_until(&f->cl, third_knows, NULL, 5000));
 }
 
+static bool copy_is_connected(struct cluster *cl, void *copy)
+{
+    struct consensus_transport t = raft_peers_transport(copy);
+
+    t.prepare(t.arg, 1, cl->n[0].address);
+    return raft_peers_is_up(copy, 1);
+}
+
+/* The first member dials the second at 127.0.0.2. The copy's source address is 127.0.0.1. */
+static void other_host_does_not_replace_a_live_connection(void **state)
+{
+    struct fixture *f = *state;
+    const struct raft_peers_options o = { .loop = &f->cl.loop,
+                                          .member = 2,
+                                          .identity = identity,
+                                          .member_of_peer = member_of_peer,
+                                          .arg = &f->cl.n[1] };
+    struct raft_peers *copy;
+
+    sw_rpc_server_free(f->server[1]);
+    listen_on(f, 1, "127.0.0.2");
+    grow(f, 2);
+    assert_int_equal(raft_peers_new(&copy, &o, &f->err), 0);
+    assert_false(cluster_until(&f->cl, copy_is_connected, copy, 500));
+    close_member(f, 1);
+    assert_true(cluster_until(&f->cl, copy_is_connected, copy, 20000));
+    raft_peers_free(copy);
+}
+
+/* The only member that the others can find has the shortest log, and three votes are needed. */
+static void renumbered_members_find_each_other_through_one(void **state)
+{
+    struct fixture *f = *state;
+
+    grow(f, 4);
+    close_member(f, 3);
+    assert_int_equal(cluster_propose(&f->cl, (unsigned)cluster_leader(&f->cl, 10000), "x", 1, NULL),
+                     0);
+    for (unsigned i = 0; i < MEMBERS; i++) {
+        close_member(f, i);
+        sw_rpc_server_free(f->server[i]);
+        listen_on(f, i, "127.0.0.2");
+    }
+    for (unsigned i = 0; i < MEMBERS; i++) {
+        open_member(f, i, false);
+        consensus_moved(f->cl.n[i].c, 4, f->cl.n[3].address);
+    }
+    assert_true(cluster_leader(&f->cl, 20000) >= 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -547,6 +598,10 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(nothing_proposed_is_readable_on_disk, setup, teardown),
         cmocka_unit_test_setup_teardown(a_lost_key_is_said_at_start, setup, teardown),
+        cmocka_unit_test_setup_teardown(other_host_does_not_replace_a_live_connection, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(renumbered_members_find_each_other_through_one, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(lost_connections_come_back, setup, teardown),
         cmocka_unit_test_setup_teardown(another_leads_and_the_first_comes_back, setup, teardown),
         cmocka_unit_test_setup_teardown(a_snapshot_reaches_a_late_member, setup, teardown),

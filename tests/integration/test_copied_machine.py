@@ -1,0 +1,118 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A machine that starts with a copy of a node's disk is refused, and does not disturb that node."""
+import json
+import subprocess
+from typing import Any, Iterator
+
+import pytest
+
+from conftest import ApiError, Lab, make_lab, wait_for
+
+COPY = 3
+
+
+@pytest.fixture
+def lab() -> Iterator[Lab]:
+    lab = make_lab("copied", 3, join=False)
+    try:
+        lab.api("POST", "/swarm/init", {"AdvertiseAddr": lab.ip(1)})
+        yield lab
+    finally:
+        lab.down()
+
+
+def join(lab: Lab, node: int, role: str) -> None:
+    token = lab.api("GET", "/swarm")["JoinTokens"][role]
+    lab.api("POST", "/swarm/join", {"RemoteAddrs": [lab.ip(1)], "JoinToken": token}, node=node)
+
+
+def info(lab: Lab, node: int) -> Any:
+    return lab.api("GET", "/info", node=node)["Swarm"]
+
+
+def containers(lab: Lab, node: int) -> list[str]:
+    return [c["Id"] for c in lab.api("GET", "/containers/json", node=node)]
+
+
+def ready(lab: Lab, via: int = 1) -> list[str]:
+    return sorted(n["Description"]["Hostname"] for n in lab.nodes(via) if n["Status"]["State"] == "ready")
+
+
+def copy_disk(lab: Lab, node: int) -> None:
+    """Leaves both machines switched off."""
+    lab.run("kill", node, "all")
+    lab.run("kill", COPY, "all")
+    subprocess.run(["sh", "-ec", f"rm -rf {COPY}; cp -a {node} {COPY}"], cwd=f"/var/lib/swarm-lab/{lab.name}",
+                   check=True, timeout=60)
+
+
+def start_connected(lab: Lab, node: int) -> None:
+    line = "session with the leader is up"
+    before = lab.log(node).count(line)
+    lab.run("start", node)
+    wait_for("its session", lambda: lab.log(node).count(line) > before)
+
+
+def start_refused(lab: Lab, node: int) -> None:
+    lab.run("start", node)
+    wait_for("the refusal", lambda: info(lab, node)["LocalNodeState"] == "error")
+    assert "swarm leave" in info(lab, node)["Error"]
+
+
+def test_copy_of_a_worker_is_refused_and_can_join_as_a_new_node(lab: Lab) -> None:
+    join(lab, 2, "Worker")
+    lab.create("one", Placement={"Constraints": ["node.role==worker"]})
+    lab.wait_running("one", 1)
+    copy_disk(lab, 2)
+    start_connected(lab, 2)
+    running = wait_for("the task", lambda: containers(lab, 2))
+    lab.run("partition", 2, COPY)  # so that only the leader can detect the copy
+    start_refused(lab, COPY)
+    wait_for("the problem", lambda: "duplicate-node" in json.dumps(lab.nodes()))
+    assert containers(lab, COPY) == []
+    lab.api("POST", "/swarm/leave", node=COPY)
+    join(lab, COPY, "Worker")
+    wait_for("three nodes", lambda: ready(lab) == ["node1", "node2", "node3"])
+    assert containers(lab, 2) == running
+
+
+@pytest.mark.slow
+def test_refused_worker_takes_over_only_on_request(lab: Lab) -> None:
+    join(lab, 2, "Worker")
+    copy_disk(lab, 2)
+    start_connected(lab, COPY)
+    start_refused(lab, 2)
+    with pytest.raises(ApiError, match="same node identity"):
+        lab.api("POST", "/swarm/join", {"RemoteAddrs": [lab.ip(1)]}, node=2)
+    lab.run("kill", COPY, "all")
+    lab.run("kill", 2, "all")
+    start_refused(lab, 2)
+    lab.api("POST", "/swarm/join", {"RemoteAddrs": [lab.ip(1)]}, node=2)
+    wait_for("the original", lambda: ready(lab) == ["node1", "node2"])
+
+
+@pytest.mark.slow
+def test_copy_of_a_manager_takes_no_part_in_raft(lab: Lab) -> None:
+    join(lab, 2, "Manager")
+    copy_disk(lab, 2)
+    start_connected(lab, COPY)  # the original has not moved, so its manager runs until the leader refuses it
+    start_refused(lab, 2)
+    with pytest.raises(ApiError, match="same node identity"):
+        lab.nodes(2)
+    wait_for("its Raft port to close", lambda: ":2377" not in lab.run("exec", 2, "--", "ss", "-ltn"))
+    lab.api("POST", "/swarm/leave?force=1", node=2)
+    lab.create("write", replicas=0)
+    assert ready(lab) == ["node1", "node3"]
+    assert sorted(n["ManagerStatus"]["Addr"] for n in lab.nodes()) == [lab.ip(n) + ":2377" for n in (1, COPY)]
+
+
+@pytest.mark.slow
+def test_copy_of_the_only_manager_starts_no_second_swarm(lab: Lab) -> None:
+    copy_disk(lab, 1)
+    start_connected(lab, 1)
+    start_refused(lab, COPY)
+    wait_for("the problem", lambda: "duplicate-node" in json.dumps(lab.nodes()))
+    assert "leadership gained" not in lab.log(COPY)
+    lab.run("kill", 1, "all")
+    lab.api("POST", "/swarm/init", {"ForceNewCluster": True}, node=COPY)
+    wait_for("the copy as the manager", lambda: ready(lab, COPY) == ["node3"])
