@@ -38,6 +38,7 @@ struct copy_entry {
     bool stamped; /* sender: the file is unchanged as long as it has @stamp */
     struct copy_stamp stamp;
     uint8_t metadata[SW_KEYED_HASH_BYTES]; /* digest */
+    uint8_t portable[SW_KEYED_HASH_BYTES]; /* receiver: from copy_hash_portable() */
     struct copy_block *blocks;             /* file: those that are not all zero, ascending */
     size_t n_blocks;
     struct copy_entry *children; /* directory: sorted by name */

@@ -4,6 +4,7 @@
 #ifndef SWARM_AGENT_VOLUME_COPY_INODE_H
 #define SWARM_AGENT_VOLUME_COPY_INODE_H
 
+#include <stdbool.h>
 #include <sys/stat.h>
 
 #include "common/base/err.h"
@@ -32,6 +33,9 @@ const char *copy_fd_path(int fd, char out[COPY_FD_PATH_MAX]);
  * syscalls: openat2
  */
 int copy_inode_open(struct copy_inode *out, int dir, const char *name, struct sw_err *err);
+
+/** copy_xattr_is_node_specific() - whether the extended attribute @name is neither read nor set. */
+bool copy_xattr_is_node_specific(const char *name);
 
 /** copy_inode_describe() - the metadata and access time of @i, without a name. Release @out with
  * pb_free(). Return: 0; -errno. */

@@ -188,6 +188,14 @@ static int receive_dir(struct copy_receiver *r, int dir, const Swarm__V1__CopyEn
     return receive_children(r, fd, m, *e, err);
 }
 
+static int set_digests(const struct copy_receiver *r, const Swarm__V1__CopyEntry *m,
+                       struct copy_entry *e, struct sw_err *err)
+{
+    if (copy_hash_metadata(&r->c, m, e->metadata, err) < 0)
+        return err->code;
+    return copy_hash_portable(&r->c, m, e->portable, err);
+}
+
 static int apply_entry(struct copy_receiver *r, int dir, unsigned type,
                        const Swarm__V1__CopyEntry *m, struct copy_entry **e, struct sw_err *err)
 {
@@ -201,7 +209,7 @@ static int apply_entry(struct copy_receiver *r, int dir, unsigned type,
         result = receive_special(r, dir, m, e, err);
     else
         result = receive_link(r, dir, m, e, err);
-    return result < 0 ? result : copy_hash_metadata(&r->c, m, (*e)->metadata, err);
+    return result < 0 ? result : set_digests(r, m, *e, err);
 }
 
 static int receive_entry(struct copy_receiver *r, int dir, struct copy_cursor *cursor,
@@ -246,7 +254,7 @@ static int receive_children(struct copy_receiver *r, int fd, const Swarm__V1__Co
     }
     memcpy(before, dir->metadata, sizeof(before));
     if (result < 0 || remove_before(r, fd, &cursor, NULL, err) < 0 ||
-        copy_hash_metadata(&r->c, m, dir->metadata, err) < 0)
+        set_digests(r, m, dir, err) < 0)
         return err->code;
     if (memcmp(before, dir->metadata, sizeof(before)) == 0 && fstat(fd, &st) == 0 &&
         (uint64_t)st.st_mtim.tv_sec == m->mtime_s && st.st_mtim.tv_nsec == m->mtime_ns)

@@ -31,6 +31,10 @@ int copy_receive_contents(struct copy_receiver *r, int fd, const Swarm__V1__Copy
                           struct copy_entry *file, struct sw_err *err);
 
 /* verify.c */
+/** copy_hash_portable() - like copy_hash_metadata(), but without what a file system may be unable to
+ * store. The disk is compared with this digest. Return: 0; -ENOMEM. */
+int copy_hash_portable(const struct copy_context *c, const Swarm__V1__CopyEntry *m,
+                       uint8_t out[SW_KEYED_HASH_BYTES], struct sw_err *err);
 /** copy_verify_dir() - check that the directory @i has exactly the names, metadata and hard links of
  * @dir, at all levels. Return: 0; SW_E_CORRUPT; -errno. */
 int copy_verify_dir(struct copy_context *c, const struct copy_inode *i,

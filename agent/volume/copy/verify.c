@@ -15,14 +15,37 @@ static int differs(const char *what, struct sw_err *err)
     return sw_err_set(err, SW_E_CORRUPT, "verification failed: the copy has different %s", what);
 }
 
+int copy_hash_portable(const struct copy_context *c, const Swarm__V1__CopyEntry *m,
+                       uint8_t out[SW_KEYED_HASH_BYTES], struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    Swarm__V1__CopyXattr **xattrs = sw_calloc(m->n_xattrs + 1, sizeof(Swarm__V1__CopyXattr *));
+    const int64_t mtime_s = (int64_t)m->mtime_s;
+    Swarm__V1__CopyEntry portable = *m;
+
+    /* The kernel clamps a time to the range of the file system, which is at least 1901 to 2038. */
+    if (mtime_s <= INT32_MIN || mtime_s >= INT32_MAX) {
+        portable.mtime_s = (uint64_t)(mtime_s < 0 ? INT32_MIN : INT32_MAX);
+        portable.mtime_ns = 0;
+    }
+    /* A source of an earlier version sends attributes that are not set here. */
+    portable.xattrs = xattrs;
+    portable.n_xattrs = 0;
+    for (size_t i = 0; i < m->n_xattrs; i++) {
+        if (!copy_xattr_is_node_specific(m->xattrs[i]->name))
+            xattrs[portable.n_xattrs++] = m->xattrs[i];
+    }
+    return copy_hash_metadata(c, &portable, out, err);
+}
+
 static int verify_metadata(const struct copy_context *c, const Swarm__V1__CopyEntry *m,
                            const struct copy_entry *e, struct sw_err *err)
 {
     uint8_t digest[SW_KEYED_HASH_BYTES];
 
-    if (copy_hash_metadata(c, m, digest, err) < 0)
+    if (copy_hash_portable(c, m, digest, err) < 0)
         return err->code;
-    if (memcmp(digest, e->metadata, sizeof(digest)) != 0)
+    if (memcmp(digest, e->portable, sizeof(digest)) != 0)
         return differs("metadata (type, size, owner, mode, time, links or attributes)", err);
     return 0;
 }
