@@ -248,6 +248,152 @@ static void volume_does_not_move_to_a_container_being_removed(void **state)
     }
 }
 
+/* ---- the claims of tasks --------------------------------------------------------------------- */
+
+static Swarm__V1__VolumeClaim claim;
+
+/* Makes w->task mount the volume "data", with @claim and a stamp unless @epoch is 0. */
+static struct world *begin_task(void **state, uint64_t epoch)
+{
+    static char name[] = "data", target[] = "/data";
+    static Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
+    static Swarm__V1__Mount mount = SWARM__V1__MOUNT__INIT;
+    static Swarm__V1__Mount *mounts[] = { &mount };
+    static Swarm__V1__VolumeClaim *claims[] = { &claim };
+    struct world *w = begin(state);
+
+    swarm__v1__volume_claim__init(&claim);
+    stamp.epoch = epoch;
+    claim.stamp = epoch != 0 ? &stamp : NULL;
+    claim.name = mount.source = name;
+    mount.type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    mount.target = target;
+    w->container.mounts = mounts;
+    w->task.volume_claims = claims;
+    w->container.n_mounts = w->task.n_volume_claims = 1;
+    return w;
+}
+
+static void assign(struct world *w, Swarm__V1__TaskState desired)
+{
+    world_assign(w, desired);
+    world_settle(w);
+}
+
+static void end_without_volume(struct world *w, const char *task_state)
+{
+    const struct volume *v = volume_find(w->volumes, "data");
+
+    assert_non_null(strstr(w->states, task_state));
+    assert_non_null(strstr(w->why, "volume data is missing"));
+    assert_true(v == NULL || access(v->path, F_OK) < 0);
+    end(w);
+}
+
+static void task_that_expects_a_missing_volume_is_rejected(void **state)
+{
+    struct world *w = begin_task(state, 0);
+
+    claim.must_exist = true;
+    assign(w, STATE(RUNNING));
+    end_without_volume(w, "REJECTED");
+}
+
+static void volume_that_is_removed_during_the_pull_is_not_created(void **state)
+{
+    struct world *w = begin_task(state, 0);
+    const struct volume *v;
+    struct sw_err err;
+
+    assert_int_equal(volume_create(w->volumes, &(struct volume_wish){ .name = "data" }, &v, &err),
+                     0);
+    claim.must_exist = w->no_image = true;
+    world_assign(w, STATE(RUNNING));
+    assert_int_equal(rmdir(v->path), 0);
+    world_settle(w);
+    end_without_volume(w, "REJECTED");
+}
+
+static void prepared_task_does_not_start_without_its_volume(void **state)
+{
+    struct world *w = begin_task(state, 0);
+
+    assign(w, STATE(READY));
+    assert_int_equal(rmdir(volume_find(w->volumes, "data")->path), 0);
+    assign(w, STATE(RUNNING));
+    end_without_volume(w, "FAILED");
+}
+
+static void task_gets_no_empty_volume_after_a_reboot(void **state)
+{
+    struct world *w = begin_task(state, 0);
+    struct world_sandbox *b = world_run(w);
+
+    world_end(w);
+    world_exit(b, 137);
+    b->exit.interrupted = true;
+    assert_int_equal(rmdir(volume_find(w->volumes, "data")->path), 0);
+    world_begin(w);
+    world_settle(w);
+    assert_false(worker_task_has_ended(w->worker, b->id));
+    assign(w, STATE(RUNNING));
+    assert_true(worker_task_has_ended(w->worker, b->id));
+    end_without_volume(w, "FAILED");
+}
+
+static void stamp_is_synced_between_prepare_and_start(void **state)
+{
+    struct world *w = begin_task(state, 5);
+
+    assign(w, STATE(READY));
+    assert_null(volume_find(w->volumes, "data")->identity->stamp);
+    assign(w, STATE(RUNNING));
+    test_clock_pass(100);
+    assert_null(strstr(w->calls, "start"));
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    test_clock_pass(100);
+    world_settle(w);
+    assert_int_equal(w->sandbox[0].state, CONTAINER_RUNNING);
+    assert_int_equal(volume_find(w->volumes, "data")->durable->stamp->epoch, 5);
+    end(w);
+}
+
+static void task_that_waits_for_its_stamp_can_be_stopped(void **state)
+{
+    struct world *w = begin_task(state, 5);
+
+    assign(w, STATE(RUNNING));
+    assign(w, STATE(SHUTDOWN));
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    test_clock_pass(1000);
+    assert_non_null(strstr(w->states, "SHUTDOWN"));
+    assert_null(strstr(w->calls, "start"));
+    end(w);
+}
+
+static void task_fails_if_its_stamp_is_not_synced_in_time(void **state)
+{
+    struct world *w = begin_task(state, 5);
+
+    assign(w, STATE(RUNNING));
+    test_clock_pass(61000);
+    world_settle(w);
+    assert_non_null(strstr(w->why, "not written within 60 s"));
+    end(w);
+}
+
+static void forgotten_task_of_a_restored_store_is_shut_down(void **state)
+{
+    struct world *w = begin_task(state, 5);
+
+    w->task.state = STATE(RUNNING);
+    assign(w, STATE(RUNNING));
+    assign(w, STATE(RUNNING));
+    world_expect_states(w, "SHUTDOWN, ");
+    assert_int_equal(w->n_sandboxes + volumes_count(w->volumes), 0);
+    end(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -256,6 +402,14 @@ int main(void)
         WORLD_CASE(anonymous_volume_moves_to_a_container_that_shares_it),
         WORLD_CASE(volume_moved_just_before_a_crash_is_found),
         WORLD_CASE(volume_does_not_move_to_a_container_being_removed),
+        WORLD_CASE(task_that_expects_a_missing_volume_is_rejected),
+        WORLD_CASE(volume_that_is_removed_during_the_pull_is_not_created),
+        WORLD_CASE(prepared_task_does_not_start_without_its_volume),
+        WORLD_CASE(task_gets_no_empty_volume_after_a_reboot),
+        WORLD_CASE(stamp_is_synced_between_prepare_and_start),
+        WORLD_CASE(task_that_waits_for_its_stamp_can_be_stopped),
+        WORLD_CASE(task_fails_if_its_stamp_is_not_synced_in_time),
+        WORLD_CASE(forgotten_task_of_a_restored_store_is_shut_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -357,6 +357,34 @@ static void source_remembers_the_move_until_it_has_the_volume_again(void **state
     assert_int_equal(volume_check_not_moved_away(n->volumes, "wal", &f->err), SW_E_PRECONDITION);
 }
 
+static void identity_arrives_with_a_stamp_that_was_stored_during_the_copy(void **state)
+{
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_free_ptr) char *record = sw_asprintf("%s/wal/volume.pb", f->source.dir);
+    Swarm__V1__VolumeClaim claim = SWARM__V1__VOLUME_CLAIM__INIT;
+    Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
+
+    assert_int_equal(unlink(record), 0);
+    restart(&f->source);
+    reach(&f->source, STEP(SERVE));
+    reach(&f->target, STEP(COPY));
+    claim.name = TEXT("data");
+    claim.stamp = &stamp;
+    stamp.epoch = 9;
+    RUN_UNTIL(f, volume_store_stamp(f->source.volumes, &claim, &f->err) == 0);
+    reach(&f->source, STEP(FREEZE));
+    reach(&f->target, STEP(INSTALL));
+    for (size_t i = 0; i < 2; i++) {
+        const struct volume *from = volumes_at(f->source.volumes, i);
+        const struct volume *to = volumes_at(f->target.volumes, i);
+
+        assert_int_equal(to->durable->id, from->identity->id);
+        assert_int_equal(to->durable->move, MOVE_ID);
+        assert_int_equal(to->recorded, from->recorded);
+    }
+    assert_int_equal(volume_find(f->target.volumes, "data")->durable->stamp->epoch, 9);
+}
+
 static void abort_leaves_only_the_source(void **state)
 {
     struct fixture *f = *state;
@@ -492,6 +520,7 @@ int main(void)
         T(only_the_named_target_is_served),
         T(remove_deletes_nothing_that_is_not_frozen),
         T(impossible_moves_are_reported),
+        T(identity_arrives_with_a_stamp_that_was_stored_during_the_copy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

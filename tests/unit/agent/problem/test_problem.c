@@ -132,6 +132,21 @@ static void message_is_cut_and_has_only_printable_characters(void **state)
     assert_memory_equal(last->problems[0]->message, "a b?? ", 6);
 }
 
+static void exact_problem_is_neither_delayed_nor_combined(void **state)
+{
+    (void)state;
+    for (char kind[] = "a"; kind[0] <= 'z'; kind[0]++)
+        problem_set(kind, 0, PROBLEM_TASKS, "broken");
+    (void)advance(1);
+    problem_set("volume-list", 0, PROBLEM_WARNING, "too many");
+    problem_publish_exact("volume-list", now_s * SW_NS_PER_S, WALL_NS);
+    assert_int_equal(described()->n_problems, 16);
+    assert_string_equal(last->problems[14]->kind, "volume-list");
+    problem_clear("volume-list", 0);
+    problem_publish_exact("volume-list", now_s * SW_NS_PER_S, WALL_NS);
+    assert_string_equal(described()->problems[14]->kind, "o");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +157,7 @@ int main(void)
         T(problems_of_many_networks_leave_room_for_one_of_the_node),
         T(problems_beyond_the_limit_are_reported_as_one),
         T(message_is_cut_and_has_only_printable_characters),
+        T(exact_problem_is_neither_delayed_nor_combined),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

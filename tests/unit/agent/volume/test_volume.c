@@ -9,12 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 #include <uv.h>
 
 #include "agent/event/event.h"
+#include "agent/volume/describe.h"
 #include "agent/volume/staging.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
@@ -36,6 +38,8 @@ struct fixture {
     struct sw_err err;
     char heard[256]; /* "data:5, " */
     unsigned answers;
+    bool ended; /* the containers belong to tasks that have ended */
+    Swarm__V1__NodeDescription *described;
 };
 
 /* ---- fixture --------------------------------------------------------------------------------- */
@@ -52,11 +56,20 @@ static bool users(void *arg, const char *name, void (*seen)(void *seen_arg, cons
     return !f->unreadable;
 }
 
+static bool has_ended(void *arg, const char *id)
+{
+    (void)id;
+    return ((const struct fixture *)arg)->ended;
+}
+
 static void begin(struct fixture *f)
 {
-    const struct volumes_options o = {
-        .loop = &f->loop, .dir = f->dir, .events = f->events, .users = users, .arg = f
-    };
+    const struct volumes_options o = { .loop = &f->loop,
+                                       .dir = f->dir,
+                                       .events = f->events,
+                                       .users = users,
+                                       .has_ended = has_ended,
+                                       .arg = f };
 
     assert_int_equal(volumes_new(&f->all, &o, &f->err), 0);
 }
@@ -102,6 +115,7 @@ static int teardown(void **state)
     settle(f);
     assert_int_equal(uv_loop_close(&f->loop), 0);
     assert_int_equal(sw_remove_tree(f->dir, &f->err), 0);
+    pb_free(f->described);
     free(f);
     return 0;
 }
@@ -395,6 +409,7 @@ static void volume_in_use_is_not_removed(void **state)
     assert_null(volume_find(f->all, "data"));
     assert_false(is_there(f, "data"));
     settle(f);
+    assert_int_equal(unlink(at(f, ".removed")), 0);
     assert_int_equal(rmdir(f->dir), 0); /* nothing is left */
     assert_int_equal(mkdir(f->dir, 0700), 0);
 }
@@ -614,6 +629,259 @@ static void staged_files_do_not_replace_a_file_that_appeared_meanwhile(void **st
     assert_true(!is_there(f, "data/_data/old") && is_there(f, "data/_data/new"));
 }
 
+/* ---- identities ------------------------------------------------------------------------------ */
+
+static void prefer_used(void *arg, struct sw_strs *list)
+{
+    sw_strs_add(list, ((const struct fixture *)arg)->used);
+}
+
+static size_t describe(struct fixture *f)
+{
+    const struct volumes_describe_options o = { 60000, prefer_used, f };
+
+    pb_free(f->described);
+    f->described = pb_new(&swarm__v1__node_description__descriptor);
+    return volumes_describe(f->all, &o, f->described);
+}
+
+/* Return: the reported identity of the only volume, or NULL; valid until the next call. */
+static const Swarm__V1__VolumeIdentity *reported(struct fixture *f)
+{
+    assert_int_equal(describe(f), 0);
+    assert_int_equal(f->described->n_volumes, 1);
+    return f->described->volumes[0]->identity;
+}
+
+static uint64_t synced_id(struct fixture *f)
+{
+    settle(f);
+    assert_non_null(reported(f));
+    return f->described->volumes[0]->identity->id;
+}
+
+static void restart(struct fixture *f)
+{
+    end(f);
+    settle(f);
+    begin(f);
+}
+
+static int claim(struct fixture *f, uint64_t id)
+{
+    Swarm__V1__VolumeClaim c = SWARM__V1__VOLUME_CLAIM__INIT;
+
+    c.name = TEXT("data");
+    c.must_exist = true;
+    c.id = id;
+    return volume_check_claim(f->all, &c, &f->err);
+}
+
+static int stamp(struct fixture *f, uint64_t epoch)
+{
+    Swarm__V1__VolumeClaim c = SWARM__V1__VOLUME_CLAIM__INIT;
+    Swarm__V1__VolumeStamp s = SWARM__V1__VOLUME_STAMP__INIT;
+
+    c.name = TEXT("data");
+    c.stamp = &s;
+    s.epoch = epoch;
+    return volume_store_stamp(f->all, &c, &f->err);
+}
+
+static void move_entry(struct fixture *f, const char *from, const char *to)
+{
+    SW_CLEANUP(sw_free_ptr) char *source = sw_strdup(at(f, from));
+
+    assert_int_equal(rename(source, at(f, to)), 0);
+}
+
+static void id_is_reported_only_after_it_was_synced(void **state)
+{
+    const struct volume_wish w = { .name = "data", .requested = true };
+    struct fixture *f = *state;
+    const struct volume *v;
+    uint64_t id;
+
+    assert_int_equal(volume_create(f->all, &w, &v, &f->err), 0);
+    assert_null(reported(f));
+    restart(f);
+    assert_null(reported(f));
+    id = synced_id(f);
+    restart(f);
+    assert_int_equal(reported(f)->id, id);
+    assert_true(reported(f)->requested);
+}
+
+static void volume_without_a_record_gets_an_id_and_is_otherwise_unchanged(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t id;
+
+    put(f, "data/_data/file", "old");
+    assert_int_equal(utimes(at(f, "data"), (struct timeval[]){ { 5, 0 }, { 5, 0 } }), 0);
+    restart(f);
+    id = synced_id(f);
+    restart(f);
+    assert_int_equal(reported(f)->id, id);
+    assert_false(volume_find(f->all, "data")->recorded);
+    assert_int_equal(volume_find(f->all, "data")->record->created_ns, 5 * SW_NS_PER_S);
+}
+
+static void failed_write_is_retried_without_the_stamp(void **state)
+{
+    struct fixture *f = *state;
+
+    put(f, "data/_data/file", "old");
+    put(f, "data/volume.pb", "\x18\x05");                          /* only created_ns */
+    assert_int_equal(mkdir(at(f, "data/volume.pb.tmp"), 0700), 0); /* makes writes fail */
+    restart(f);
+    assert_int_equal(stamp(f, 5), VOLUME_PENDING);
+    settle(f);
+    assert_true(stamp(f, 5) < 0);
+    assert_null(reported(f));
+    assert_int_equal(claim(f, 0), 0);
+    assert_int_equal(rmdir(at(f, "data/volume.pb.tmp")), 0);
+    volumes_refresh(f->all);
+    settle(f);
+    restart(f);
+    assert_null(reported(f)->stamp);
+    assert_int_equal(volume_find(f->all, "data")->record->created_ns, 5);
+}
+
+static void only_a_higher_epoch_replaces_the_stamp(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(create(f, "data"), 0);
+    assert_int_equal(stamp(f, 6), VOLUME_PENDING);
+    assert_int_equal(stamp(f, 5), VOLUME_PENDING);
+    settle(f);
+    assert_int_equal(stamp(f, 6), 0);
+    restart(f);
+    assert_int_equal(stamp(f, 5), 0);
+    assert_int_equal(reported(f)->stamp->epoch, 6);
+}
+
+static void pending_write_does_not_reach_a_new_volume_of_the_same_name(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t id;
+
+    assert_int_equal(create(f, "data"), 0);
+    id = synced_id(f);
+    assert_int_equal(stamp(f, 6), VOLUME_PENDING);
+    move_entry(f, "data", ".aside");
+    assert_int_equal(create(f, "data"), 0);
+    assert_int_not_equal(synced_id(f), id);
+    restart(f);
+    assert_null(reported(f)->stamp);
+}
+
+static void import_keeps_the_id_and_records_its_time(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t ids[2], times_ns[2];
+
+    for (size_t i = 0; i < 2; i++) {
+        struct volume_staging *s = stage(f, "data", true);
+
+        assert_int_equal(volume_staging_commit(s, &f->err), 0);
+        volume_staging_free(s);
+        ids[i] = synced_id(f);
+        restart(f);
+        times_ns[i] = reported(f)->imported_ns;
+    }
+    assert_int_equal(ids[0], ids[1]);
+    assert_true(times_ns[0] != 0 && times_ns[1] > times_ns[0]);
+}
+
+static void vanished_directory_is_not_reported_until_it_returns(void **state)
+{
+    static const char *const paths[] = { "data", "data/_data" };
+    struct fixture *f = *state;
+    uint64_t id;
+
+    assert_int_equal(create(f, "data"), 0);
+    id = synced_id(f);
+    for (size_t i = 0; i < 4; i++) {
+        move_entry(f, paths[i % 2], ".aside");
+        if (i < 2)
+            assert_int_equal(claim(f, 0), SW_E_PRECONDITION);
+        else
+            volumes_refresh(f->all);
+        assert_int_equal(describe(f), 0);
+        assert_int_equal(f->described->n_volumes + f->described->n_removed_volumes, 0);
+        move_entry(f, ".aside", paths[i % 2]);
+        volumes_refresh(f->all);
+        assert_int_equal(synced_id(f), id);
+        assert_int_equal(claim(f, id), 0);
+    }
+}
+
+static void recreated_or_replaced_directory_is_another_copy(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t id;
+
+    assert_int_equal(create(f, "data"), 0);
+    id = synced_id(f);
+    assert_int_equal(rmdir(at(f, "data/_data")), 0);
+    assert_int_equal(create(f, "data"), 0);
+    assert_int_equal(claim(f, id), SW_E_PRECONDITION);
+    id = synced_id(f);
+    move_entry(f, "data", ".aside");
+    put(f, "data/_data/file", "other");
+    assert_int_equal(claim(f, id), SW_E_PRECONDITION);
+    assert_non_null(strstr(f->err.msg, "is not the copy"));
+}
+
+static void last_removed_ids_are_reported_after_a_restart(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t ids[66];
+
+    for (size_t i = 0; i < 66; i++) {
+        assert_int_equal(create(f, "data"), 0);
+        ids[i] = volume_find(f->all, "data")->identity->id;
+        assert_int_equal(volume_remove(f->all, "data", false, &f->err), 0);
+    }
+    settle(f);
+    restart(f);
+    assert_int_equal(describe(f), 0);
+    assert_int_equal(f->described->n_removed_volumes, 64);
+    assert_memory_equal(f->described->removed_volumes, ids + 2, 64 * sizeof(ids[0]));
+}
+
+static void volumes_of_tasks_are_reported_when_not_all_fit(void **state)
+{
+    struct fixture *f = *state;
+    char name[VOLUME_NAME_MAX + 1];
+
+    for (unsigned i = 0; i < 60; i++) {
+        (void)snprintf(name, sizeof(name), "%0200u", i);
+        assert_int_equal(create(f, name), 0);
+    }
+    settle(f);
+    f->used = name;
+    assert_int_equal(describe(f), 2);
+    assert_string_equal(f->described->volumes[57]->name, name);
+}
+
+static void ended_tasks_prevent_a_prune_but_not_a_removal(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(create(f, "data"), 0);
+    f->ended = true;
+    for (unsigned i = 0; i < 2; i++) { /* the first time, they appear during the prune */
+        assert_int_equal(volumes_prune(f->all, NULL, on_done, f, &f->err), 0);
+        f->used = "data";
+        heard(f, "");
+    }
+    assert_int_equal(volume_remove(f->all, "data", false, &f->err), 0);
+    settle(f);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -638,6 +906,17 @@ int main(void)
         T(create_destroy_and_prune_emit_events),
         T(mounts_get_the_options_of_their_volumes),
         T(staged_files_do_not_replace_a_file_that_appeared_meanwhile),
+        T(id_is_reported_only_after_it_was_synced),
+        T(volume_without_a_record_gets_an_id_and_is_otherwise_unchanged),
+        T(failed_write_is_retried_without_the_stamp),
+        T(only_a_higher_epoch_replaces_the_stamp),
+        T(pending_write_does_not_reach_a_new_volume_of_the_same_name),
+        T(import_keeps_the_id_and_records_its_time),
+        T(vanished_directory_is_not_reported_until_it_returns),
+        T(recreated_or_replaced_directory_is_another_copy),
+        T(last_removed_ids_are_reported_after_a_restart),
+        T(volumes_of_tasks_are_reported_when_not_all_fit),
+        T(ended_tasks_prevent_a_prune_but_not_a_removal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "agent/sandbox/pause_hold.h"
+#include "agent/volume/volume.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
 #include "tests/unit/agent/worker/pending.h"
@@ -591,6 +592,16 @@ static void on_begun(void *arg)
     ((struct world *)arg)->begun++;
 }
 
+static int check_claim(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+{
+    return volume_check_claim(((struct world *)arg)->volumes, claim, err);
+}
+
+static int store_stamp(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err)
+{
+    return volume_store_stamp(((struct world *)arg)->volumes, claim, err);
+}
+
 void world_begin(struct world *w)
 {
     const struct ctr_table_options b = { .volumes = w->volumes,
@@ -606,6 +617,10 @@ void world_begin(struct world *w)
     o.ctr_table = w->ctr_table;
     o.resources = (const char *const[]){ "gpu=a", "gpu=b" };
     o.n_resources = 2;
+    if (w->volumes != NULL) {
+        o.check_claim = check_claim;
+        o.store_stamp = store_stamp;
+    }
     assert_int_equal(worker_new(&w->worker, &o, &err), 0);
     worker_start(w->worker, on_begun, w);
 }

@@ -203,6 +203,35 @@ static void update_of_a_global_task_resumes_when_a_warning_replaces_the_problem(
     model_delete(&m, node); /* a new allocator would remove a problem that it did not find itself */
 }
 
+static void leader_bounds_the_volumes_that_a_node_reports(void **state)
+{
+    Swarm__V1__NodeDescription sent = SWARM__V1__NODE_DESCRIPTION__INIT;
+    Swarm__V1__NodeDescription *d;
+    struct sw_err err;
+
+    (void)state;
+    sent.removed_volumes = (uint64_t[100]){ [99] = 7 };
+    sent.n_removed_volumes = 100;
+    d = pb_clone(&sent);
+    sent.n_removed_volumes = 99;
+    assert_true(description_is_awaited(&sent, d));
+    for (uint64_t id = 0; id < 2; id++) {
+        Swarm__V1__NodeVolume *v = pb_new(&swarm__v1__node_volume__descriptor);
+
+        v->identity = pb_new(&swarm__v1__volume_identity__descriptor);
+        v->identity->id = id;
+        v->identity->stamp = pb_new(&swarm__v1__volume_stamp__descriptor);
+        v->identity->stamp->epoch = UINT64_MAX;
+        pb_add(&d->n_volumes, &d->volumes, v);
+    }
+    assert_int_equal(description_fit(d, &err), 0);
+    assert_int_equal(d->n_removed_volumes, 64);
+    assert_int_equal(d->removed_volumes[63], 7);
+    assert_null(d->volumes[0]->identity);
+    assert_null(d->volumes[1]->identity->stamp);
+    pb_free(d);
+}
+
 static void leader_bounds_the_problems_that_a_node_reports(void **state)
 {
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
@@ -257,6 +286,7 @@ int main(void)
         T(update_keeps_a_global_task_until_its_node_can_start_the_next),
         T(update_of_a_global_task_resumes_when_a_warning_replaces_the_problem),
         T(leader_bounds_the_problems_that_a_node_reports),
+        cmocka_unit_test(leader_bounds_the_volumes_that_a_node_reports),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
