@@ -7,12 +7,15 @@
 #include <unistd.h>
 
 #include "agent/net/kernel/kern.h"
+#include "agent/netd/netd_pipe.h"
 #include "agent/sandbox/stop_all.h"
 #include "agent/socket/holder.h"
 #include "common/base/alloc.h"
 #include "common/base/process.h"
 #include "common/io/unixsock.h"
 #include "common/log/log.h"
+#include "proto/pb.h"
+#include "swarm/v1/netd.pb-c.h"
 
 /* TimeoutStopSec= in swarm-node.service must be longer than these timeouts. */
 #define CONTAINERS_MS 300000
@@ -40,6 +43,31 @@ static void end_listener(const char *path, const char *name)
     }
 }
 
+/* swarm-netd runs until the last container has stopped. The leader must not take its answers for a
+ * restart of swarmd, or it would replace the tasks only then. */
+static void announce_stopping(const char *netd_path)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf frame = SW_BUF_INIT;
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    Swarm__V1__NetdRequest request = SWARM__V1__NETD_REQUEST__INIT;
+    Swarm__V1__NetdHello hello = SWARM__V1__NETD_HELLO__INIT;
+    struct netd_pipe out;
+    struct sw_err err;
+
+    hello.version = 1;
+    hello.stopping = true;
+    request.seq = 1;
+    request.what_case = SWARM__V1__NETD_REQUEST__WHAT_HELLO;
+    request.hello = &hello;
+    if (sw_unix_connect(netd_path, &fd, &err) < 0 || pb_pack(&request, &frame) < 0)
+        return;
+    netd_pipe_init(&out, fd);
+    if (netd_pipe_write(&out, frame.data, frame.len, NULL, 0, &err) < 0 ||
+        netd_pipe_flush(&out, &err) < 0)
+        log_warn("cannot notify swarm-netd of the shutdown: %s", err.msg);
+    netd_pipe_fini(&out);
+}
+
 static int remove_networks(const struct agent_options *o, struct sw_err *err)
 {
     const struct kern_options ko = { .state_dir = o->state_dir };
@@ -63,6 +91,7 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
     int r;
 
     socket_holder_stop(o->run_dir); /* first, so that no container waits for the API */
+    announce_stopping(netd);
     r = container_stop_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
     end_listener(manager, "swarm-manager");
     end_listener(netd, "swarm-netd");

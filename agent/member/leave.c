@@ -8,6 +8,7 @@
 
 #include "agent/member/files.h"
 #include "agent/member/member_priv.h"
+#include "agent/net/net_paths.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -106,6 +107,7 @@ static void leave(struct member *m, const json_t *force, member_answer *answer, 
     m->member_request.answer = answer;
     m->member_request.answer_arg = arg;
     duplicate_reset(m);
+    net_announce_stopping(m->with.net);
     member_active_end(m);
     worker_forget_all(m->with.worker, TASKS_MS, on_tasks_gone, m);
 }

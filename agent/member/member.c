@@ -95,7 +95,9 @@ static void on_describe(void *arg)
     volumes_refresh(m->with.volumes);
     session_describe(m->session);
     lock_save(m);
-    net_netd_upgrade(m->with.net);
+    /* Without a session, a new swarm-netd could not publish its keys, and would reach no peer. */
+    if (session_is_up(m->session) || !member_active_belongs(m))
+        net_netd_upgrade(m->with.net);
     sw_timer_start(&m->describe, DESCRIBE_MS);
 }
 

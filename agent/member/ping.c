@@ -71,5 +71,7 @@ void ping_on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, voi
         return;
     }
     sw_rpc_stream_set_cb(s, &cb, p);
-    sw_timer_start(&p->wait, NET_PING_MS);
+    sw_timer_start(&p->wait, p->request->wait_ms != 0
+                                 ? SW_MIN(p->request->wait_ms, (uint32_t)NET_PING_MS)
+                                 : NET_PING_MS);
 }

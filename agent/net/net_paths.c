@@ -41,6 +41,19 @@ int net_start_ping(struct net *net, Swarm__V1__PathsRequest *m, struct sw_err *e
     return ask(net, &q, NULL, NULL, err);
 }
 
+void net_announce_stopping(struct net *net)
+{
+    Swarm__V1__NetdHello hello = SWARM__V1__NETD_HELLO__INIT;
+    request q = SWARM__V1__NETD_REQUEST__INIT;
+    struct sw_err ignored; /* a swarm-netd that is not running answers no pings */
+
+    hello.version = 1;
+    hello.stopping = true;
+    q.what_case = SWARM__V1__NETD_REQUEST__WHAT_HELLO;
+    q.hello = &hello;
+    (void)ask(net, &q, NULL, NULL, &ignored);
+}
+
 static void on_paths(void *ctx, const struct sw_err *status, const Swarm__V1__NetdReply *reply)
 {
     SW_CLEANUP(sw_free_ptr) struct question *q = ctx;

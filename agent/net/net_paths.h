@@ -14,6 +14,10 @@ struct net;
  * complete after NET_PING_MS. Return: 0; SW_E_UNAVAILABLE if swarm-netd is not running; -ENOMEM. */
 int net_start_ping(struct net *net, Swarm__V1__PathsRequest *m, struct sw_err *err);
 
+/** net_announce_stopping() - have swarm-netd answer pings with "stopping" until it is restarted, so
+ * that the leader does not keep this node's tasks. */
+void net_announce_stopping(struct net *net);
+
 /** @report is NULL if the request failed with @err. Both are borrowed for the call. */
 typedef void net_paths_done(void *arg, const Swarm__V1__PathsReport *report,
                             const struct sw_err *err);

@@ -404,6 +404,11 @@ void netd_prober_ping(struct netd_prober *pr, int64_t now_us, const Swarm__V1__P
     }
 }
 
+void netd_prober_set_stopping(struct netd_prober *pr, bool stopping)
+{
+    pr->env.stopping = stopping;
+}
+
 static Swarm__V1__PeerPath__Kind kind_of(const struct peer *p)
 {
     if (p->send == NULL)
@@ -440,6 +445,7 @@ static Swarm__V1__PeerPath *describe(const struct peer *p)
     m->relay = up ? path->current.route.relay : 0;
     m->sent = path->ping.sent;
     m->received = path->ping.received;
+    m->stopping = m->received != 0 && path->ping.stopping;
     m->rtt_us = m->received != 0 ? (uint32_t)(path->ping.rtt_sum_us / m->received) : 0;
     m->mtu = up ? path_mtu_of(path) : 0;
     return sw_steal(m);

@@ -53,6 +53,8 @@ void netd_prober_receive(struct netd_prober *pr, int64_t now_us, uint64_t node,
 
 /** netd_prober_ping() - begin a series of probes to the peers that @m selects. */
 void netd_prober_ping(struct netd_prober *pr, int64_t now_us, const Swarm__V1__PathsRequest *m);
+/** netd_prober_set_stopping() - whether answers to probes say that this node is stopping its tasks. */
+void netd_prober_set_stopping(struct netd_prober *pr, bool stopping);
 /** netd_prober_report() - describe the paths to the peers that @m selects.
  * Return: returned, pb_free(); NULL if out of memory. */
 Swarm__V1__PathsReport *netd_prober_report(const struct netd_prober *pr,

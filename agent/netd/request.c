@@ -83,6 +83,7 @@ static int do_hello(struct netd_control *c, const Swarm__V1__NetdHello *m, struc
 
     if (m->version != 1)
         return sw_err_set(err, SW_E_UNSUPPORTED, "swarm-netd speaks version 1, not %u", m->version);
+    netd_prober_set_stopping(c->prober, m->stopping);
     h->version = 1;
     h->pid = (uint32_t)getpid();
     h->instance.data = c->instance;

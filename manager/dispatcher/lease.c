@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/dispatcher/lease.h"
 
+#include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "manager/dispatcher/liveness.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/level.h"
 
@@ -30,6 +32,14 @@
 /* Anybody who can reach the port can keep the handshake slots in use. That must not hide the failure
  * of a node for long. */
 #define EXTENDED_MAX_NS (60 * SW_NS_PER_S)
+
+/* The check of the data plane starts this long before a lease expires, so that its result does not
+ * delay the expiry. */
+#define LIVENESS_LEAD_NS   (2600 * SW_NS_PER_MS)
+#define ANSWER_VALID_NS    (3800 * SW_NS_PER_MS) /* three further pings */
+#define REPORT_WAIT_MAX_NS (4 * SW_NS_PER_S)
+/* Nothing restarts the failed tasks of a disconnected node, so it must not keep them forever. */
+#define DISCONNECTED_MAX_NS (90 * SW_NS_PER_S)
 
 /* ---- durations ------------------------------------------------------------------------------- */
 
@@ -65,6 +75,21 @@ static int64_t short_ns(const struct lease *l)
     return l->interval_ns + SW_MAX(MARGIN_MIN_NS, margin_ns);
 }
 
+static int64_t answer_valid_ns(const struct dispatcher *d)
+{
+    return allows_short(d) ? ANSWER_VALID_NS : full_ns(d);
+}
+
+/* Return: how long before the due time of @state the check of the data plane starts; 0: never. */
+static int64_t liveness_lead_ns(const struct session *s, enum lease_state state)
+{
+    if (s->stream == NULL)
+        return state == LEASE_SHORT ? LIVENESS_LEAD_NS - PROBE_NS : LIVENESS_LEAD_NS;
+    /* With a short lease, TCP shows whether the machine is alive. With a full one, the check must not
+     * start between two punctual heartbeats. */
+    return state == LEASE_FULL ? SW_MIN(LIVENESS_LEAD_NS, full_ns(s->d) * 2 / 5) : 0;
+}
+
 void lease_fill_info(const struct dispatcher *d, Swarm__V1__SessionInfo *info)
 {
     int64_t fast_ms = SW_MAX((int64_t)d->by_node.len * 1000 / HEARTBEATS_PER_S, 1000);
@@ -83,15 +108,20 @@ static int64_t clock_ns(const struct leases *all)
     return SW_MIN(sw_mono_ns(), all->looked_ns + CHECK_NS) - all->paused_ns;
 }
 
-static void schedule(struct session *s, enum lease_state state, int64_t due_ns)
+static void visit_at(struct session *s, int64_t at_ns)
 {
     struct leases *all = &s->d->leases;
-    int64_t slot = SW_MAX(due_ns / CHECK_NS, all->next_slot);
+    int64_t slot = SW_MAX(at_ns / CHECK_NS, all->next_slot);
 
-    s->lease.state = state;
-    s->lease.due_ns = due_ns;
     sw_list_del(&s->lease.slot);
     sw_list_push_back(&all->wheel[slot % LEASE_SLOTS], &s->lease.slot);
+}
+
+static void schedule(struct session *s, enum lease_state state, int64_t due_ns)
+{
+    s->lease.state = state;
+    s->lease.due_ns = due_ns;
+    visit_at(s, s->lease.liveness != NULL ? due_ns : due_ns - liveness_lead_ns(s, state));
 }
 
 static void move_all(struct sw_list *to, struct sw_list *from)
@@ -113,8 +143,21 @@ void lease_init(struct session *s)
     sw_list_init(&s->lease.deferred);
 }
 
+static void stop_liveness(struct lease *l)
+{
+    liveness_free(sw_steal(l->liveness));
+    l->report_wait_ns = 0;
+}
+
+bool lease_is_responsive(const struct session *s)
+{
+    return s->up && s->lease.liveness == NULL &&
+           (s->lease.state == LEASE_SHORT || s->lease.state == LEASE_FULL);
+}
+
 void lease_fini(struct session *s)
 {
+    stop_liveness(&s->lease);
     s->lease.state = LEASE_NONE;
     sw_list_del(&s->lease.slot);
     sw_list_del(&s->lease.deferred);
@@ -150,6 +193,7 @@ void session_touch(struct session *s)
         all->busy_ns = add_return(s->d, all->busy_ns);
     l->heard_ns = clock_ns(all);
     l->extended_ns = 0;
+    stop_liveness(l);
     if (l->interval_ns == 0 || l->interval_ns + MARGIN_NS >= full_ns(s->d) || !allows_short(s->d))
         grant_full(s);
     else
@@ -202,6 +246,8 @@ void lease_retry(struct session *s)
 {
     if (s->lease.state == LEASE_NONE)
         schedule(s, LEASE_FULL, 0);
+    else if (s->lease.state == LEASE_DISCONNECTED)
+        schedule(s, LEASE_DISCONNECTED, 0);
 }
 
 void lease_defer(struct session *s)
@@ -228,14 +274,85 @@ static bool manager_is_reachable(const struct session *s)
            o->is_reachable(o->arg, n->n->manager->raft_id);
 }
 
-static void expire(struct session *s)
+static void end_session(struct session *s)
 {
     struct sw_err err;
 
-    s->lease.state = LEASE_NONE;
     (void)sw_err_set(&err, SW_E_DEADLINE, "no heartbeat");
     session_close(s, &err);
     register_down(s);
+}
+
+static void expire(struct session *s)
+{
+    s->lease.state = LEASE_NONE;
+    stop_liveness(&s->lease);
+    end_session(s);
+}
+
+static bool is_disconnected(const struct view_node *n)
+{
+    return n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED;
+}
+
+static void keep_disconnected(struct session *s, int64_t ns)
+{
+    struct lease *l = &s->lease;
+    int64_t clock = clock_ns(&s->d->leases);
+    bool first = l->state != LEASE_DISCONNECTED;
+
+    if (first)
+        l->limit_ns = clock + DISCONNECTED_MAX_NS;
+    l->report_wait_ns = 0;
+    schedule(s, LEASE_DISCONNECTED, SW_MIN(clock + ns, l->limit_ns));
+    if (first || !is_disconnected(view_node(s->d->view, s->node)))
+        end_session(s);
+}
+
+/* The sessions are scanned at most once per check. */
+static bool any_node_is_responsive(struct dispatcher *d)
+{
+    struct leases *all = &d->leases;
+
+    if (all->scanned_ns == all->looked_ns)
+        return all->any_responsive;
+    all->scanned_ns = all->looked_ns;
+    sw_list_each(l, &d->sessions)
+    {
+        all->any_responsive = lease_is_responsive(sw_list_entry(l, struct session, link));
+        if (all->any_responsive)
+            break;
+    }
+    return all->any_responsive;
+}
+
+/* Return: true if the lease, which is due, has been extended because the machine may be alive. */
+static bool extend_by_liveness(struct session *s, int64_t now_ns)
+{
+    struct lease *l = &s->lease;
+    int64_t clock = clock_ns(&s->d->leases);
+    struct liveness_result r;
+
+    if (l->liveness == NULL || (l->state == LEASE_DISCONNECTED && clock >= l->limit_ns))
+        return false;
+    r = liveness_poll(l->liveness);
+    if (r.answered_ns != 0 && r.answered_ns + answer_valid_ns(s->d) > now_ns) {
+        keep_disconnected(s, r.answered_ns + answer_valid_ns(s->d) - now_ns);
+        return true;
+    }
+    if (r.failed || l->report_wait_ns >= REPORT_WAIT_MAX_NS)
+        return false;
+    if (r.has_peer) {
+        l->report_wait_ns += CHECK_NS;
+        schedule(s, l->state, clock + CHECK_NS / 2);
+        return true;
+    }
+    /* No peer can be asked. If swarmd is away on all nodes, none could take the tasks now, and the
+     * first one to return must not be given all of them. */
+    if (s->d->by_node.len == 1 || any_node_is_responsive(s->d))
+        return false;
+    keep_disconnected(s, PROBE_NS);
+    return true;
 }
 
 /* Return: true if the node's silence may be the fault of the leader. */
@@ -267,9 +384,27 @@ static void on_due(struct session *s, int64_t now_ns)
     } else if (l->state == LEASE_PROBED &&
                (probe_was_acknowledged(s, now_ns) || is_blocked(s) || manager_is_reachable(s))) {
         grant_full(s); /* a blocked stream carries no probe, so the silence proves nothing */
-    } else {
+    } else if (!extend_by_liveness(s, now_ns)) {
         expire(s);
     }
+}
+
+static void visit(struct session *s, int64_t clock, int64_t now_ns)
+{
+    struct lease *l = &s->lease;
+    int64_t lead_ns = liveness_lead_ns(s, l->state);
+
+    if (l->due_ns - lead_ns > clock) { /* later in this slot, or in a later round of the wheel */
+        schedule(s, l->state, l->due_ns);
+        return;
+    }
+    /* A due time of 0 is set by lease_retry(), when the decision has already been made. */
+    if (lead_ns > 0 && l->liveness == NULL && l->due_ns != 0)
+        l->liveness = liveness_new(s);
+    if (l->due_ns > clock)
+        visit_at(s, l->due_ns);
+    else
+        on_due(s, now_ns);
 }
 
 /* ---- all leases ------------------------------------------------------------------------------ */
@@ -315,13 +450,8 @@ void dispatcher_look(struct dispatcher *d, int64_t now_ns)
     while (all->next_slot <= clock / CHECK_NS)
         move_all(&all->due, &all->wheel[all->next_slot++ % LEASE_SLOTS]);
     for (unsigned n = 0; n < CHECK_MAX && (l = sw_list_pop_front(&all->due)) != NULL; n++) {
-        struct session *s = sw_list_entry(l, struct session, lease.slot);
-
         all->visits++;
-        if (s->lease.due_ns > clock) /* later in this slot, or in a later round of the wheel */
-            schedule(s, s->lease.state, s->lease.due_ns);
-        else
-            on_due(s, now_ns);
+        visit(sw_list_entry(l, struct session, lease.slot), clock, now_ns);
     }
     retry_deferred(all);
 }
@@ -367,7 +497,9 @@ void leases_start(struct dispatcher *d)
         if (n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
             continue;
         s = session_get(d, n->o->key);
-        if (s != NULL) /* twice the full lease, because it has to find the new leader first */
+        if (s != NULL && is_disconnected(n))
+            schedule(s, LEASE_GRACE, now_ns + answer_valid_ns(d));
+        else if (s != NULL) /* twice the full lease, because it has to find the new leader first */
             schedule(s, LEASE_GRACE, now_ns + 2 * full_ns(d));
     }
     sw_timer_start(&all->timer, CHECK_MS);

@@ -14,6 +14,9 @@
  * while this process is stalled, and while nodes are reconnecting after an election. No lease
  * expires while its node is waiting for the leader.
  *
+ * A node whose lease expires while its data plane answers (liveness.h) is marked disconnected
+ * instead of down. It keeps its tasks until the answers stop, for 90 s at most.
+ *
  * Leases are kept in a timer wheel, so a check visits only those that are due. */
 #ifndef SWARM_MANAGER_DISPATCHER_LEASE_H
 #define SWARM_MANAGER_DISPATCHER_LEASE_H
@@ -29,6 +32,7 @@
 #define LEASE_SLOTS 256
 
 struct dispatcher;
+struct liveness;
 struct session;
 
 enum lease_state {
@@ -37,6 +41,7 @@ enum lease_state {
     LEASE_SHORT,  /* when due, a probe is sent */
     LEASE_PROBED, /* when due, it expires unless the node's kernel has acknowledged the probe */
     LEASE_FULL,
+    LEASE_DISCONNECTED, /* when due, it is extended if the data plane still answers */
 };
 
 struct lease {               /* part of a session */
@@ -50,6 +55,10 @@ struct lease {               /* part of a session */
     int64_t interval_ns;  /* as announced by the last heartbeat; 0: the full lease applies */
     int64_t late_ns;      /* recent peak of the heartbeats' lateness */
     int64_t extended_ns;  /* since the last message, because the leader was behind */
+
+    struct liveness *liveness; /* owned; NULL unless the data plane is being checked */
+    int64_t report_wait_ns;    /* for how long the expiry has waited for a result of that check */
+    int64_t limit_ns;          /* lease clock: the end of LEASE_DISCONNECTED */
 };
 
 struct leases { /* part of the dispatcher */
@@ -62,7 +71,9 @@ struct leases { /* part of the dispatcher */
     int64_t paused_ns;       /* the monotonic clock minus the lease clock */
     int64_t busy_ns;         /* how much longer the lease clock stays stopped */
     int64_t reconnects_ns;   /* grows with each new session; while positive, more are expected */
-    uint64_t visits;         /* leases examined by checks, for tests */
+    int64_t scanned_ns;      /* the value of @looked_ns for which @any_responsive holds */
+    bool any_responsive;
+    uint64_t visits; /* leases examined by checks, for tests */
 };
 
 void leases_init(struct dispatcher *d);
@@ -87,8 +98,10 @@ void session_touch(struct session *s);
 void lease_on_heartbeat(struct session *s, const Swarm__V1__Heartbeat *heartbeat);
 /** lease_on_close() - the stream has ended. @err is NULL if either side ended it on purpose. */
 void lease_on_close(struct session *s, const struct sw_err *err);
-/** lease_retry() - the down state could not be written: try again at the next check, unless the
- * node has come back. */
+/** lease_is_responsive() - true if the node has a session and its heartbeats are not overdue. */
+bool lease_is_responsive(const struct session *s);
+/** lease_retry() - the down or disconnected state could not be written: try again at the next
+ * check, unless the node has come back. */
 void lease_retry(struct session *s);
 /** lease_defer() - call register_node() at a later check if @s->put_off is still set. */
 void lease_defer(struct session *s);

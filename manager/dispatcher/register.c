@@ -331,6 +331,10 @@ static void on_down(void *arg, uint64_t index, const struct sw_err *err)
 
 void register_down(struct session *s)
 {
+    bool down = s->lease.state != LEASE_DISCONNECTED;
+    Swarm__V1__NodeState state =
+        down ? SWARM__V1__NODE_STATE__NODE_DOWN : SWARM__V1__NODE_STATE__NODE_DISCONNECTED;
+    const char *message = down ? "heartbeat failure" : "swarmd does not answer; its tasks are kept";
     struct view_node *n = view_node(s->d->view, s->node);
     struct sw_err err;
     struct txn *x;
@@ -345,12 +349,11 @@ void register_down(struct session *s)
     pb_free(sw_steal(s->request)); /* a deferred update would mark the node ready again */
     pb_free(sw_steal(s->said));
     image_index_update(s->d, s->node);
-    log_info("node down node=%s hostname=%s: heartbeat failure", n->o->id,
-             description_hostname(n->n->description));
+    log_info("node %s node=%s hostname=%s: %s", down ? "down" : "disconnected", n->o->id,
+             description_hostname(n->n->description), message);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
     copy = x != NULL ? txn_edit_node(x, n) : NULL;
-    if (copy == NULL ||
-        set_status(copy, SWARM__V1__NODE_STATE__NODE_DOWN, "heartbeat failure") < 0) {
+    if (copy == NULL || set_status(copy, state, message) < 0) {
         txn_free(x);
         lease_retry(s);
         return;

@@ -81,6 +81,6 @@ void register_node(struct session *s); /* READY, address, description, keys */
 /* register_describe() - queue the description @d (owned, may be NULL) for the next
  * register_node(). */
 void register_describe(struct session *s, Swarm__V1__NodeDescription *d);
-void register_down(struct session *s); /* the lease ran out */
+void register_down(struct session *s); /* the lease ran out: DOWN, or DISCONNECTED (lease.h) */
 
 #endif

@@ -25,6 +25,13 @@ static bool has_installed(const Swarm__V1__Node *n, uint64_t epoch)
     return n->data_epoch >= epoch;
 }
 
+/* The tasks of a disconnected node still exchange packets with the keys that it has. */
+static bool carries_traffic(const Swarm__V1__Node *n)
+{
+    return n->status != NULL && (n->status->state == SWARM__V1__NODE_STATE__NODE_READY ||
+                                 n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED);
+}
+
 static bool every_node(const struct view *v, bool (*is)(const Swarm__V1__Node *, uint64_t),
                        uint64_t epoch)
 {
@@ -32,8 +39,7 @@ static bool every_node(const struct view *v, bool (*is)(const Swarm__V1__Node *,
     {
         const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
 
-        if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY &&
-            n->n_data_keys > 0 && !is(n, epoch))
+        if (carries_traffic(n) && n->n_data_keys > 0 && !is(n, epoch))
             return false;
     }
     return true;

@@ -14,7 +14,8 @@ enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint
         return FIT_NO;
     if (s->constraints_bad || !constraint_match(&s->constraints, vn->n))
         return FIT_NO;
-    if (vn->n->status != NULL && vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
+    if (vn->n->status != NULL && (vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN ||
+                                  vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED))
         return FIT_AWAY;
     if (vn->n->spec != NULL &&
         vn->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE)

@@ -9,7 +9,8 @@
  *            own restart delay must pass first, so a missing image does not cause a hot loop.
  *   away     Its node is DOWN. It is replaced but stays wanted: if the node returns before the
  *            replacement runs, the task continues and the replacement is dropped. A task that
- *            no other node can take is therefore left alone.
+ *            no other node can take is therefore left alone. The same holds for a task that has not
+ *            started on a node that is DISCONNECTED.
  *   leaving  Its node is drained or no longer meets the constraints. It is replaced, and is told
  *            to stop when the replacement has taken over (succeed.c) or there can be none.
  *
@@ -31,6 +32,21 @@ Swarm__V1__TaskState slot_running(const struct svc *s)
                                                            : SWARM__V1__TASK_STATE__TASK_RUNNING;
 }
 
+/* A disconnected node can neither start nor stop a task. One that should stop gets no new
+ * connections, so its successor waits for it only if the two could write to the same files. */
+static bool is_kept_while_disconnected(const struct orch_step *x, const Swarm__V1__Task *t)
+{
+    const struct view_task *vt = view_task(x->view, t->meta->key);
+    const Swarm__V1__TaskSpec *spec = vt != NULL ? view_task_spec(vt, NULL) : NULL;
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+
+    if (status_state(t) < SWARM__V1__TASK_STATE__TASK_STARTING)
+        return false;
+    if (c != NULL && c->exclusive_lease_ns != 0 && t->lease == NULL)
+        return false; /* its shim has stopped it */
+    return status_wanted(t) || (c != NULL && c->n_mounts > 0);
+}
+
 bool slot_node_dead(const struct orch_step *x, const Swarm__V1__Task *t)
 {
     const struct view_node *vn;
@@ -38,6 +54,9 @@ bool slot_node_dead(const struct orch_step *x, const Swarm__V1__Task *t)
     if (t->node == 0)
         return false;
     vn = view_node(x->view, t->node);
+    if (vn != NULL && vn->n->status != NULL &&
+        vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED)
+        return !is_kept_while_disconnected(x, t);
     return vn == NULL ||
            (vn->n->status != NULL && vn->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN);
 }

@@ -84,7 +84,8 @@ bool slot_is_delayed(struct slot_eval *v, const Swarm__V1__Task *t);
 /** slot_is_better() - of two acceptable tasks, prefer the one that has progressed further, then the
  * newer one. */
 bool slot_is_better(const struct entry *e, const struct entry *than);
-/** slot_node_dead() - DOWN or removed: its tasks will not report; _lost() - or drained, unless
+/** slot_node_dead() - DOWN or removed, or DISCONNECTED while the task is to start or, without
+ * mounts, to stop: no report is awaited; _lost() - or drained, unless
  * the task stays there until its volumes are moved. */
 bool slot_node_dead(const struct orch_step *x, const Swarm__V1__Task *t);
 bool slot_node_lost(const struct orch_step *x, const Swarm__V1__Task *t);

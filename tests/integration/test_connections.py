@@ -246,8 +246,11 @@ def test_database_clients_outlive_swarmd_and_are_reset_when_the_node_dies(lab):
         wait_for("all sessions", lambda: sessions() == "18", every=0.3)
 
         cleanup.callback(restart, lab, 3)
+        # If the leader saw the connection close, the node would be disconnected for 90 s before it is down.
+        lab.run("exec", 3, "--", "nft", "table inet lab { chain session { type filter hook output priority 0; "
+                "tcp dport 2377 drop; }; }")
         lab.run("kill", 3, "swarmd")
-        wait_for("the node to be down", lambda: lab.api("GET", "/nodes/node3")["Status"]["State"] == "down")
+        wait_for("the node to be down", lambda: lab.api("GET", "/nodes/node3")["Status"]["State"] == "down", 120)
         wait_for("the task to leave DNS", lambda: not client_resolves(lab, "tasks.db"))
         assert sessions() == "18"
         assert [name for name, p in clients.items() if p.poll() is not None] == []

@@ -23,10 +23,11 @@
 
 #define PATH_MSG_BYTES 48u
 
-#define PATH_F_SEARCH  0x01u /* the sender is looking for a route, or for a better one */
-#define PATH_F_FAILED  0x02u /* its route has stopped working */
-#define PATH_F_INVITED 0x04u /* the receiver's probe started this search */
-#define PATH_F_NAT     0x08u /* the sender is behind NAT */
+#define PATH_F_SEARCH   0x01u /* the sender is looking for a route, or for a better one */
+#define PATH_F_FAILED   0x02u /* its route has stopped working */
+#define PATH_F_INVITED  0x04u /* the receiver's probe started this search */
+#define PATH_F_NAT      0x08u /* the sender is behind NAT */
+#define PATH_F_STOPPING 0x10u /* in an acknowledgement: the sender is stopping its tasks */
 
 enum path_msg_type { PATH_PROBE = 1, PATH_ACK = 2 };
 

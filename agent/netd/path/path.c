@@ -281,7 +281,8 @@ static void acknowledge(const struct path *p, const struct path_env *env, const 
     struct path_msg ack = *m;
 
     ack.type = PATH_ACK;
-    ack.flags = env->behind_nat ? PATH_F_NAT : 0;
+    ack.flags =
+        (uint8_t)((env->behind_nat ? PATH_F_NAT : 0) | (env->stopping ? PATH_F_STOPPING : 0));
     ack.size = (uint16_t)SW_MIN(size, UINT16_MAX);
     ack.addr = from;
     if (m->way == PATH_PLAIN)
@@ -387,6 +388,7 @@ static void on_ack(struct path *p, const struct path_env *env, const struct path
     if (m->nonce == p->ping.nonce && p->ping.received < p->ping.sent) {
         p->ping.received++;
         p->ping.rtt_sum_us += rtt_us;
+        p->ping.stopping = (m->flags & PATH_F_STOPPING) != 0;
     }
     if (c == NULL)
         return;

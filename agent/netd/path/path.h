@@ -74,6 +74,7 @@ struct path { /* the owner may read the fields */
         unsigned left, sent, received;
         uint64_t nonce;
         uint64_t rtt_sum_us;
+        bool stopping; /* the last answer had PATH_F_STOPPING */
     } ping;
 };
 
@@ -81,6 +82,7 @@ struct path_env {
     int64_t now_us; /* monotonic */
     bool eager;     /* there are few peers, so even idle ones are probed once */
     bool behind_nat;
+    bool stopping;          /* acknowledgements have PATH_F_STOPPING */
     uint16_t max_size;      /* the largest packet that is of use, in bytes */
     const uint64_t *relays; /* peers with a direct route, the best first */
     size_t n_relays;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/member/join.h"
+#include "agent/netd/netd_client.h"
 #include "agent/session/content.h"
 #include "agent/worker/resources.h"
 #include "agent/worker/sample.h"
@@ -14,6 +15,7 @@
 #include "common/crypto/token.h"
 #include "proto/pb.h"
 #include "tests/sim/system/cluster.h"
+#include "tests/sim/system/data_plane.h"
 #include "tests/sim/system/wrap.h"
 
 #define DATA_PORT 4789
@@ -84,12 +86,14 @@ static void follow_epochs(struct node *n, const Swarm__V1__DataPlaneKeys *plane)
         material[i][1] = n->host.index;
         swarm__v1__node_data_key__init(&keys[i]);
         keys[i].epoch = epochs[i];
+        keys[i].suites = NETD_SUITE_PATHS;
         keys[i].start_key = (ProtobufCBinaryData){ 32, (uint8_t *)material[i] };
         keys[i].signature = (ProtobufCBinaryData){ 64, (uint8_t *)material[i] };
     }
     if (memcmp(epochs, n->key_epochs, sizeof(epochs)) != 0)
         (void)session_data_keys(n->session, count, list);
     memcpy(n->key_epochs, epochs, sizeof(epochs));
+    n->has_data_plane = count > 0;
     if (count > 0)
         session_epoch_installed(n->session, epochs[count - 1]);
 }
@@ -261,6 +265,8 @@ static void open_session(void *arg)
                                              .on_state = on_state,
                                              .on_refused = on_refused,
                                              .self = own_address,
+                                             .methods = &data_plane_ping,
+                                             .n_methods = 1,
                                              .arg = n };
     struct sw_err err;
 

@@ -72,6 +72,8 @@ struct node {
     unsigned failing_updates; /* the next so many changes of a network cannot be applied */
     uint64_t key_epochs[2];   /* for which it has published a data plane key */
 
+    bool has_data_plane; /* swarm-netd has keys; see data_plane.h */
+
     /* For check_session.c. */
     bool had_session, lost_after_removal;
 

@@ -89,6 +89,11 @@ void network_block(const struct host *from, const struct host *to)
     blocked[from->index][to->index] = from != to;
 }
 
+bool network_is_blocked(const struct host *from, const struct host *to)
+{
+    return blocked[from->index][to->index];
+}
+
 void network_unblock_all(void)
 {
     memset(blocked, 0, n_hosts * sizeof(blocked[0]));

@@ -21,6 +21,7 @@ extern struct network_settings network;
 void network_add(struct host *h);
 /** network_block() - drop all packets from @from to @to. The other direction is not affected. */
 void network_block(const struct host *from, const struct host *to);
+bool network_is_blocked(const struct host *from, const struct host *to);
 void network_unblock_all(void);
 /** network_reset() - reset each connection of @p with a probability of @percent. */
 void network_reset(struct process *p, unsigned percent);

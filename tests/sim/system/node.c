@@ -93,6 +93,7 @@ void node_kill_manager(struct node *n)
 void node_power_off(struct node *n)
 {
     n->host.powered = false;
+    n->has_data_plane = false;
     node_kill_agent(n);
     node_kill_manager(n);
     containers_power_off(n->containers);

@@ -5,6 +5,7 @@
 
 #include "tests/sim/system/autoscale.h"
 #include "tests/sim/system/cluster.h"
+#include "tests/sim/system/data_plane.h"
 #include "tests/sim/system/network.h"
 
 #define LARGE_EVERY  50 /* seeds that are a multiple of this have hundreds of nodes */
@@ -139,8 +140,10 @@ static void lose_node(void)
         managers += cluster.managers[i]->is_manager;
     if (cluster.plan.calm || node_object(n) == NULL || (n->is_manager && managers < 3))
         return;
-    sim_note("fault: %s fails for good", n->host.name);
     n->retired = true;
+    if (sim_chance(30) && data_plane_check_absent_agent(n))
+        deadline_ns = sim.now_ns + (manager_leads(n) ? NODE_DOWN_NS : SIM_S(5));
+    sim_note("fault: %s fails for good", n->host.name);
     node_power_off(n);
     while (node_object(n)->n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN) {
         if (sim.now_ns > deadline_ns)

@@ -383,12 +383,27 @@ static void loss_is_measured_and_changes_neither_route_nor_mtu(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void ping_reports_that_the_peer_is_stopping(void **state)
+{
+    struct fixture *f = *state;
+    struct end *e = &f->ends[0];
+
+    for (int stopping = 1; stopping >= 0; stopping--) {
+        f->ends[1].env.stopping = stopping;
+        path_ping(&e->path, &e->env);
+        run(f, 2000);
+        assert_int_equal(e->path.ping.received, 10);
+        assert_int_equal(e->path.ping.stopping, stopping);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(idle_public_nodes_probe_once_and_then_never),
         TEST(idle_peers_of_a_large_cluster_are_not_probed),
         TEST(node_behind_nat_is_reached_at_its_mapping),
+        TEST(ping_reports_that_the_peer_is_stopping),
         TEST(changed_mapping_is_followed),
         TEST(two_nats_that_keep_the_port_get_a_direct_path),
         TEST(other_nats_stay_on_the_relay_and_search_rarely),

@@ -58,6 +58,8 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     struct sw_err err;
 
     (void)s;
+    if (len == 0) /* the answer to a heartbeat */
+        return;
     assert_int_equal(pb_unpack(&swarm__v1__session_down__descriptor, bytes, len, &down, &err), 0);
     assert_int_equal(down->sequence, ++n->sequence);
     if (down->acknowledge)
@@ -177,7 +179,7 @@ void cluster_connect(struct cluster *c, struct node *n)
     Swarm__V1__SessionRequest *request = pb_new(&swarm__v1__session_request__descriptor);
     struct sw_rpc_open open = { .method = c->method.method, .cb = &node_cb, .arg = n };
     struct sw_rpc_end leader = { .methods = &c->method, .n_methods = 1 };
-    struct sw_rpc_end node = { 0 };
+    struct sw_rpc_end node = { .methods = n->method, .n_methods = n->method != NULL };
     struct sw_err err;
 
     cluster_disconnect(n);

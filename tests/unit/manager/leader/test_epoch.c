@@ -200,6 +200,17 @@ static void a_node_that_is_down_or_has_no_data_plane_is_not_waited_for(void **st
     assert_true(newest(f)->send_ns != 0);
 }
 
+static void disconnected_node_is_waited_for(void **state)
+{
+    struct fixture *f = *state;
+
+    model_node_state(&f->m, f->b, NODE_STATE(DISCONNECTED));
+    ask(f);
+    publish(f, f->a, 2);
+    acknowledge(f, f->a, 2);
+    assert_int_equal(newest(f)->send_ns, 0);
+}
+
 static void the_one_before_goes_after_five_minutes(void **state)
 {
     struct fixture *f = *state;
@@ -284,6 +295,7 @@ int main(void)
         T(an_early_acknowledgement_does_not_skip_the_publishing),
         T(a_silent_node_delays_each_stage_by_a_minute_at_most),
         T(a_node_that_is_down_or_has_no_data_plane_is_not_waited_for),
+        T(disconnected_node_is_waited_for),
         T(the_one_before_goes_after_five_minutes),
         T(the_one_before_stays_for_a_node_that_did_not_acknowledge_until_the_next),
         T(the_operators_period_counts),

@@ -6,6 +6,8 @@
 
 #include <cmocka.h>
 
+#include "common/base/alloc.h"
+#include "common/base/level.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -157,6 +159,76 @@ static void tasks_of_a_dead_node_are_replaced_without_delay(void **state)
     assert_int_equal(model_count(&f->m, web, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 3);
 }
 
+static void disconnected_node_keeps_only_tasks_that_have_started(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t old = model_create(&f->m, VIEW_SERVICE, build_service("old", 3));
+    uint64_t fresh;
+
+    model_run(&f->m);
+    fresh = model_create(&f->m, VIEW_SERVICE, build_service("fresh", 3));
+    model_settle(&f->m);
+    model_node_state(&f->m, f->n2, NODE_STATE(DISCONNECTED));
+    model_settle(&f->m);
+    assert_int_equal(model_count(&f->m, old, TASK_STATE(RUNNING), TASK_STATE(NEW)), 3);
+    for (uint64_t slot = 1; slot <= 3; slot++)
+        assert_int_not_equal(model_task(&f->m, model_in_slot(&f->m, fresh, slot))->node, f->n2);
+}
+
+static void exclusive_task_of_a_disconnected_node_is_replaced_when_its_lease_ends(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_service("db", 1);
+    struct txn *x = model_begin(&f->m);
+    uint64_t db, task;
+
+    txn_edit_node(x, view_node(f->m.view, f->n1))->description->feature_level = SW_LEVEL_DATA;
+    model_commit(&f->m, x);
+    s->spec->task->container->exclusive_lease_ns = MODEL_S(10);
+    db = model_create(&f->m, VIEW_SERVICE, s);
+    model_run(&f->m);
+    task = model_in_slot(&f->m, db, 1);
+    x = model_begin(&f->m);
+    txn_edit_task(x, view_task(f->m.view, task))->lease =
+        pb_new(&swarm__v1__task_lease__descriptor);
+    model_commit(&f->m, x);
+    model_node_state(&f->m, model_task(&f->m, task)->node, NODE_STATE(DISCONNECTED));
+    model_settle(&f->m);
+    assert_int_equal(model_in_slot(&f->m, db, 1), task);
+
+    x = model_begin(&f->m);
+    pb_free(sw_steal(txn_edit_task(x, view_task(f->m.view, task))->lease));
+    model_commit(&f->m, x);
+    model_settle(&f->m);
+    assert_int_not_equal(model_in_slot(&f->m, db, 1), task);
+}
+
+/* Return: the desired state of the prepared successor of a task on a drained, disconnected node. */
+static Swarm__V1__TaskState drain_disconnected(struct fixture *f, Swarm__V1__Service *s)
+{
+    uint64_t service = model_create(&f->m, VIEW_SERVICE, s);
+    uint64_t node;
+
+    model_run(&f->m);
+    node = model_task(&f->m, model_in_slot(&f->m, service, 1))->node;
+    model_node_state(&f->m, node, NODE_STATE(DISCONNECTED));
+    model_node_availability(&f->m, node, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+    model_settle(&f->m);
+    model_report(&f->m, model_in_slot(&f->m, service, 1), TASK_STATE(READY));
+    model_settle(&f->m);
+    return model_task(&f->m, model_in_slot(&f->m, service, 1))->desired;
+}
+
+static void successor_waits_for_a_disconnected_node_only_with_mounts(void **state)
+{
+    Swarm__V1__Service *db = build_service("db", 1);
+    Swarm__V1__ContainerSpec *c = db->spec->task->container;
+
+    pb_add(&c->n_mounts, &c->mounts, pb_new(&swarm__v1__mount__descriptor));
+    assert_int_equal(drain_disconnected(*state, build_service("web", 1)), TASK_STATE(RUNNING));
+    assert_int_equal(drain_disconnected(*state, db), TASK_STATE(READY));
+}
+
 static void draining_a_node_moves_its_tasks_and_they_do_not_come_back(void **state)
 {
     struct fixture *f = *state;
@@ -276,6 +348,9 @@ int main(void)
         T(a_number_given_up_is_the_next_to_be_used),
         T(scaling_restarts_nothing),
         T(deleting_the_service_removes_its_tasks_once_they_stopped),
+        T(disconnected_node_keeps_only_tasks_that_have_started),
+        T(successor_waits_for_a_disconnected_node_only_with_mounts),
+        T(exclusive_task_of_a_disconnected_node_is_replaced_when_its_lease_ends),
         T(tasks_of_a_dead_node_are_replaced_without_delay),
         T(draining_a_node_moves_its_tasks_and_they_do_not_come_back),
         T(removing_a_node_orphans_and_replaces_its_tasks),

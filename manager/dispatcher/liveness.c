@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/liveness.h"
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "manager/dispatcher/session.h"
+#include "manager/dispatcher/tables.h"
+#include "proto/pb.h"
+#include "swarm/v1/paths.pb-c.h"
+
+#define PINGS       2 /* so that one slow or failed peer does not delay the result */
+#define TICK_MS     200
+#define INTERVAL_NS (950 * SW_NS_PER_MS) /* five ticks */
+#define WAIT_MS     700                  /* a peer sends a probe every 100 ms */
+#define DEADLINE_MS 4000                 /* earlier versions report after 2 s */
+#define PROBES_MIN  3                    /* fewer unanswered ones only show that the peer is slow */
+#define SEARCH_MAX  256                  /* nodes examined by one search for a peer */
+#define SUITE_PATHS (1u << 16)           /* see NodeDataKey.suites */
+
+struct ping {
+    struct liveness *check;
+    uint64_t peer;              /* 0: none was found */
+    struct sw_rpc_stream *call; /* NULL: none is in progress */
+    int64_t started_ns;
+    bool answered;
+};
+
+struct liveness {
+    struct dispatcher *d;
+    uint64_t node;
+    struct sw_timer timer;
+    struct ping pings[PINGS];
+    size_t network, position;       /* where the next search continues */
+    int64_t answered_ns, failed_ns; /* the start of the last ping with that result */
+    bool stopping;
+};
+
+/* ---- choosing peers -------------------------------------------------------------------------- */
+
+static bool supports_ping(const struct view_node *n)
+{
+    return n != NULL && n->n->n_data_keys > 0 && (n->n->data_keys[0]->suites & SUITE_PATHS) != 0;
+}
+
+static bool can_be_asked(const struct liveness *c, uint64_t peer)
+{
+    const struct session *s = sw_map_get(&c->d->by_node, peer);
+
+    return peer != c->node && s != NULL && lease_is_responsive(s) &&
+           supports_ping(view_node(c->d->view, peer));
+}
+
+static bool is_chosen(const struct liveness *c, uint64_t peer)
+{
+    for (size_t i = 0; i < PINGS; i++) {
+        if (c->pings[i].peer == peer)
+            return true;
+    }
+    return false;
+}
+
+static uint64_t search_feed(struct liveness *c, const struct feed *f, size_t *budget)
+{
+    uint64_t peer;
+
+    for (size_t i = 0; i <= f->n_live && *budget > 0; i++, --*budget) {
+        if (!feed_next_key(f, &c->position, &peer))
+            c->position = 0;
+        else if (!is_chosen(c, peer) && can_be_asked(c, peer))
+            return peer;
+    }
+    return 0;
+}
+
+/* Two nodes have each other's keys if they are in each other's tables (table/subscription.h).
+ * Return: the key of a further peer, or 0. */
+static uint64_t search(struct liveness *c)
+{
+    const struct push *push = &c->d->push;
+    const struct catalog_user *user = catalog_user(push->catalog, c->node);
+    size_t budget = SEARCH_MAX;
+    uint64_t peer = 0;
+
+    for (size_t i = 0; user != NULL && i < user->n_uses && budget > 0 && peer == 0; i++) {
+        const struct catalog_use *use = &user->uses[c->network++ % user->n_uses];
+        const struct catalog_network *n = use->network;
+        bool reduced = push->large && use->endpoints == 0;
+
+        if (n->usable)
+            peer = search_feed(c, reduced ? &n->backends : &n->members, &budget);
+    }
+    return peer;
+}
+
+/* ---- pings ----------------------------------------------------------------------------------- */
+
+static void on_report(const uint8_t *bytes, size_t len, const struct sw_err *failure, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__PathsReport *report = NULL;
+    const Swarm__V1__PeerPath *path;
+    struct ping *p = arg;
+    struct liveness *c = p->check;
+    struct sw_err err;
+
+    p->call = NULL;
+    if (failure != NULL ||
+        pb_unpack(&swarm__v1__paths_report__descriptor, bytes, len, &report, &err) < 0)
+        return; /* this says nothing about the node */
+    path = report->n_paths == 1 && report->paths[0]->node == c->node ? report->paths[0] : NULL;
+    /* Without a key no probe was sent, and the counters are those of an earlier ping. */
+    if (path == NULL || path->kind == SWARM__V1__PEER_PATH__KIND__NO_KEY ||
+        (path->received == 0 && path->sent >= PROBES_MIN)) {
+        c->failed_ns = SW_MAX(c->failed_ns, p->started_ns);
+    } else if (path->received > 0) {
+        p->answered = true;
+        c->answered_ns = SW_MAX(c->answered_ns, p->started_ns);
+        c->stopping |= path->stopping;
+    }
+}
+
+static void ping_start(struct ping *p, int64_t now_ns)
+{
+    struct liveness *c = p->check;
+    Swarm__V1__PathsRequest request = SWARM__V1__PATHS_REQUEST__INIT;
+    const struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_PING_PEERS,
+                                      .priority = SW_RPC_URGENT,
+                                      .deadline_ms = DEADLINE_MS,
+                                      .msg = &request.base,
+                                      .done = on_report,
+                                      .arg = p,
+                                      .handle = &p->call };
+    uint64_t other = p->answered ? 0 : search(c);
+    struct sw_err ignored; /* the next ping uses another peer */
+
+    if (other != 0)
+        p->peer = other;
+    p->started_ns = now_ns;
+    p->answered = false;
+    request.n_nodes = 1;
+    request.nodes = &c->node;
+    request.wait_ms = WAIT_MS;
+    if (p->peer != 0)
+        (void)sw_rpc_call(dispatcher_conn(c->d, p->peer), &call, &ignored);
+}
+
+static void ping_cancel(struct ping *p)
+{
+    if (p->call != NULL)
+        sw_rpc_stream_cancel(p->call);
+    *p = (struct ping){ .check = p->check };
+}
+
+/* @search_now: a ping without a peer does not wait for its interval. Return: true if any has one. */
+static bool start_due_pings(struct liveness *c, bool search_now)
+{
+    int64_t now_ns = sw_mono_ns();
+    bool has_peer = false;
+
+    for (struct ping *p = c->pings; p < c->pings + PINGS; p++) {
+        if (p->peer != 0 && !can_be_asked(c, p->peer))
+            ping_cancel(p);
+        if (p->call == NULL &&
+            (now_ns - p->started_ns >= INTERVAL_NS || (search_now && p->peer == 0)))
+            ping_start(p, now_ns);
+        has_peer |= p->peer != 0;
+    }
+    return has_peer;
+}
+
+static void on_tick(void *arg)
+{
+    struct liveness *c = arg;
+    const struct dispatcher_options *o = &c->d->o;
+
+    sw_timer_start(&c->timer, TICK_MS);
+    /* An overloaded leader extends the leases anyway, and needs no further work. */
+    if (o->is_behind == NULL || !o->is_behind(o->arg))
+        (void)start_due_pings(c, false);
+}
+
+struct liveness *liveness_new(struct session *s)
+{
+    const struct view_node *n = view_node(s->d->view, s->node);
+    struct liveness *c;
+
+    if (!supports_ping(n) || tables_node_is_down(n->n))
+        return NULL;
+    c = sw_calloc(1, sizeof(*c));
+    c->d = s->d;
+    c->node = s->node;
+    c->position = sw_hash_u64(s->node) % s->d->by_node.len; /* spreads the calls over the peers */
+    for (size_t i = 0; i < PINGS; i++)
+        c->pings[i].check = c;
+    sw_timer_init(&c->timer, c->d->loop, on_tick, c);
+    on_tick(c);
+    return c;
+}
+
+void liveness_free(struct liveness *c)
+{
+    if (c == NULL)
+        return;
+    for (size_t i = 0; i < PINGS; i++)
+        ping_cancel(&c->pings[i]);
+    sw_timer_fini(&c->timer);
+    sw_free(c);
+}
+
+struct liveness_result liveness_poll(struct liveness *c)
+{
+    if (c->stopping)
+        return (struct liveness_result){ .failed = true };
+    return (struct liveness_result){ .answered_ns = c->answered_ns,
+                                     .failed = c->failed_ns > c->answered_ns,
+                                     .has_peer = start_due_pings(c, true) };
+}
