@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  * main.c - swarm-manager: parse options, build the manager, run the loop. */
+#include <errno.h>
+#include <fcntl.h>
 #include <jansson.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stddef.h>
+#include <string.h>
 #include <uv.h>
 
 #include "common/base/alloc.h"
@@ -16,6 +19,7 @@
 #include "common/crypto/secret.h"
 #include "common/io/loop.h"
 #include "common/log/log.h"
+#include "common/rules/manager_removed.h"
 #include "manager/daemon/confine.h"
 #include "manager/daemon/manager.h"
 
@@ -73,6 +77,15 @@ static void on_signal(uv_signal_t *h, int signum)
     manager_retire(m);
 }
 
+static void create_removed_file(const char *run_dir)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" SW_MANAGER_REMOVED_FILE, run_dir);
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    if (fd < 0)
+        log_warn("create '%s': %s", path, strerror(errno));
+}
+
 /* A manager allocates and frees millions of small objects. glibc merges all its fast bins whenever
  * a large block is requested, which takes time in proportion to what was freed since. */
 static void tune_heap(void)
@@ -94,6 +107,7 @@ int main(int argc, char **argv)
     if (!sw_conf_program(&conf, sw_version, argc, argv, &o, &status))
         return status;
     sw_log_init("swarm-manager", (enum sw_log_level)o.log_level);
+    o.m.on_removed = create_removed_file;
     tune_heap();
     /* A failed json_object_set_new() would otherwise omit a field without an error. */
     json_set_alloc_funcs(sw_malloc, sw_free);

@@ -18,6 +18,7 @@
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "common/rpc/rpc.h"
+#include "common/rules/manager_removed.h"
 #include "proto/pb.h"
 
 #define TRY_MS   50
@@ -25,6 +26,10 @@
 #define SETUP_MS 30000
 #define LEAVE_MS 10000 /* time for an outdated process to transfer leadership and exit */
 #define GONE_MS  20    /* poll interval for the exit of a process that is not our child */
+
+/* How long a demoted node may take to get its worker certificate. Without one, the manager is
+ * started again, because the node may have been promoted again. */
+#define DEMOTION_MS 10000
 
 static const struct sw_restart_policy policy = { .first_ms = 500,
                                                  .longest_ms = 8000,
@@ -71,6 +76,26 @@ static void report(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
 
 /* ---- the process ----------------------------------------------------------------------------- */
 
+static char *removed_file(const struct manager_process *p)
+{
+    return sw_asprintf("%s/manager/" SW_MANAGER_REMOVED_FILE, p->o.run_dir);
+}
+
+static bool has_removed_file(const struct manager_process *p)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = removed_file(p);
+
+    return access(path, F_OK) == 0;
+}
+
+/* Return: true if it existed. */
+static bool delete_removed_file(const struct manager_process *p)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = removed_file(p);
+
+    return unlink(path) == 0;
+}
+
 /* Signal the current process, if any, and watch for its exit. A process that is not our child is
  * signalled through a pidfd, because the pid that its socket reports may have been reused. */
 static void signal_process(struct manager_process *p, int signal)
@@ -101,6 +126,7 @@ static void ended(struct manager_process *p)
     p->stopped = NULL;
     manager_paths(p, dir, run);
     (void)member_remove_tree(dir);
+    (void)delete_removed_file(p);
     if (p->wanted)
         sw_timer_start(&p->retry.timer, 0);
     if (stopped != NULL)
@@ -109,10 +135,12 @@ static void ended(struct manager_process *p)
 
 static void on_unexpected_exit(struct manager_process *p, int64_t status, int signal)
 {
-    bool had_started = p->running;
+    bool removed = has_removed_file(p);
+    bool had_started = p->running || p->was_running || removed;
     struct sw_err err;
 
-    log_warn("manager process ended status=%lld signal=%d", (long long)status, signal);
+    if (!removed)
+        log_warn("manager process ended status=%lld signal=%d", (long long)status, signal);
     p->running = false;
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
@@ -355,7 +383,9 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
     p->conn = NULL;
     if (p->running) { /* it has exited; this is the only notice if it is not our child */
         p->running = false;
-        log_warn("manager control socket closed: %s", local.msg);
+        p->was_running = true;
+        if (!has_removed_file(p))
+            log_warn("manager control socket closed: %s", local.msg);
         if (p->wanted && p->child == NULL)
             respawn(p);
         return;
@@ -363,6 +393,11 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
     if (!p->wanted)
         return;
     if (p->child == NULL) { /* nothing listens on the socket */
+        if (delete_removed_file(p) && p->done == NULL) {
+            sw_timer_start(&p->retry.timer, DEMOTION_MS);
+            return;
+        }
+        p->was_running = false;
         if (manager_spawn(p, on_process_exit, &local) < 0) {
             p->wanted = p->done == NULL;
             report(p, NULL, &local);

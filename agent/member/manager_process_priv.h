@@ -30,6 +30,7 @@ struct manager_process {
     struct sw_restart retry;
     unsigned tries;
     bool running;          /* the setup has completed */
+    bool was_running;      /* it had, but the control socket has closed since */
     bool unanswered;       /* the setup or unlock was not confirmed: query the status again */
     struct sw_err trouble; /* why the last start failed */
     Swarm__V1__ManagerSetup *setup;

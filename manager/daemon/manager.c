@@ -327,6 +327,7 @@ int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_opti
     m->loop = loop;
     m->state_dir = o->state_dir;
     m->run_dir = o->run_dir;
+    m->on_removed = o->on_removed;
     sw_list_init(&m->observer.link);
     m->turns = sw_turn_queue_new(loop);
     if (sw_dir_make(m->state_dir, 0700, err) < 0 || build_core(m, err) < 0 ||

@@ -26,6 +26,8 @@ struct manager; /* opaque, manager_priv.h */
 struct manager_options {
     const char *state_dir; /* Raft log and manager.pb; borrowed */
     const char *run_dir;   /* manager.sock (HTTP), manager-control.sock (RPC); borrowed */
+    /** on_removed() - this manager was removed from Raft and is about to stop. May be NULL. */
+    void (*on_removed)(const char *run_dir);
 };
 
 int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_options *o,

@@ -50,6 +50,7 @@ struct manager {
     uv_loop_t *loop;
     const char *state_dir;
     const char *run_dir;
+    void (*on_removed)(const char *run_dir);
     enum manager_state state;
     bool stopping;
     bool retiring;

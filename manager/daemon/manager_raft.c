@@ -136,6 +136,8 @@ static void on_removed(void *arg)
     struct manager *m = arg;
 
     log_info("this manager was removed from the cluster");
+    if (m->on_removed != NULL)
+        m->on_removed(m->run_dir);
     manager_stop(m);
 }
 
