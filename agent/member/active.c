@@ -177,6 +177,11 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
     member_request_session_up(m);
 }
 
+static void list_restarting(void *arg, Swarm__V1__SessionRequest *request)
+{
+    worker_list_restarting(((struct member *)arg)->with.worker, request);
+}
+
 static void on_refused(void *arg, const struct sw_err *err)
 {
     struct member *m = arg;
@@ -219,6 +224,7 @@ int member_active_new_session(struct member *m, struct sw_err *err)
         .loop = m->o.loop,
         .identity = identity,
         .describe = describe_node,
+        .list_restarting = list_restarting,
         .on_down = on_down,
         .tables = { on_network, on_keys, peers_on_node_list, on_synced },
         .on_acknowledge = on_acknowledge,

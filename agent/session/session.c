@@ -422,6 +422,8 @@ static int open_stream(struct session *s, struct sw_err *err)
     req->names = names_now(s);
     if (s->o.boot_id != NULL)
         pb_set_string(&req->machine_boot_id, s->o.boot_id);
+    if (s->o.list_restarting != NULL)
+        s->o.list_restarting(s->o.arg, req);
     req->acknowledges = s->o.on_acknowledge != NULL;
     for (size_t i = 0; s->keys != NULL && i < s->keys->n_keys; i++) {
         void *copy = pb_clone(s->keys->keys[i]);

@@ -70,6 +70,7 @@ struct task {
     bool unhealthy;
     bool blocked;         /* see task_block_start() */
     bool held;            /* interrupted, and waiting for the managers to assign it again */
+    bool restart_waits;   /* interrupted, and assigned again with AssignedTask.restart_wait */
     bool again;           /* interrupted, and the new process has not been reported yet */
     int64_t held_till_ns; /* end of that wait; 0 until the first task_step() */
     int64_t retry_ns;     /* no order before; 0: at once */
@@ -96,7 +97,7 @@ static void set_status(struct task *t, Swarm__V1__TaskState state, const char *m
     if (state < t->status->state || (state == t->status->state && t->status->timestamp_ns != 0))
         return; /* never back */
     t->status->state = state;
-    t->status->stopping = false;
+    t->status->stopping = t->status->restarting = false;
     t->status->timestamp_ns = 0; /* task_step() knows the time */
     if (state > STATE(RUNNING) && (state != STATE(FAILED) || t->probe != NULL)) {
         pb_free(t->status->probe);
@@ -145,6 +146,21 @@ static void decide(struct task *t, Swarm__V1__TaskState state, const char *messa
 
 /* ---- life ----------------------------------------------------------------------------------- */
 
+/* The state cannot go back to STARTING, so flags say that the task must get no traffic. */
+static void begin_restart(struct task *t)
+{
+    t->again = true;
+    if (t->status->state != STATE(RUNNING))
+        return;
+    t->status->restarting = t->status->stopping = true;
+    t->status->pid = 0;
+    pb_set_string(&t->status->message, "starting");
+    pb_set_string(&t->status->err, "");
+    pb_free(sw_steal(t->status->probe));
+    t->status->timestamp_ns = 0;
+    t->unreported = true;
+}
+
 static void adopt(struct task *t, const struct task_adopt *a)
 {
     if (t->assigned->desired >= STATE(SHUTDOWN)) /* what ended meanwhile was told to */
@@ -157,13 +173,17 @@ static void adopt(struct task *t, const struct task_adopt *a)
         break;
     case TASK_FOUND_PREPARED:
         t->phase = has_ended(t) ? STOPPED : PREPARED;
-        t->again = t->status->state == STATE(RUNNING);
+        if (t->status->state == STATE(RUNNING))
+            begin_restart(t);
         break;
     case TASK_FOUND_STARTED:
         t->phase = STARTED;
         t->healthy = a->healthy;
+        t->again = t->status->restarting && t->status->stopping;
+        if (t->again)
+            break;
         t->unreported = t->status->stopping; /* the health check decides again */
-        t->status->stopping = false;
+        t->status->stopping = t->status->restarting = false;
         break;
     case TASK_FOUND_EXITED:
         t->phase = has_ended(t) ? STOPPED : STARTED;
@@ -177,8 +197,11 @@ static void adopt(struct task *t, const struct task_adopt *a)
         break;
     case TASK_FOUND_INTERRUPTED:
         t->phase = has_ended(t) ? STOPPED : IDLE;
-        t->held = t->again = !has_ended(t);
-        t->status->interrupted |= t->again;
+        if (has_ended(t))
+            break;
+        t->held = true;
+        t->status->interrupted = true;
+        begin_restart(t);
         break;
     }
 }
@@ -235,6 +258,10 @@ int task_update(struct task *t, const Swarm__V1__AssignedTask *assigned)
         next->desired = t->assigned->desired;
     pb_free(t->assigned);
     t->assigned = next;
+    if ((t->held || t->restart_waits) && !task_is_ending(t)) {
+        t->restart_waits = next->restart_wait[0] != '\0';
+        explain(t, next->restart_wait);
+    }
     t->held = false;
     return 0;
 }
@@ -247,6 +274,11 @@ void task_forget(struct task *t)
 bool task_is_gone(const struct task *t)
 {
     return t->phase == GONE;
+}
+
+bool task_is_restarting(const struct task *t)
+{
+    return t->again && !has_ended(t);
 }
 
 bool task_holds_resources(const struct task *t)
@@ -314,7 +346,7 @@ void task_on_started(struct task *t, int result, const char *container_id, int p
     t->healthy = healthy;
     /* The state does not change before the health check passes, but dependent services wait for the
      * pid. */
-    if (!healthy && t->status->state == STATE(STARTING)) {
+    if (!healthy && (t->status->state == STATE(STARTING) || t->again)) {
         t->status->timestamp_ns = 0;
         t->unreported = true;
     }
@@ -516,7 +548,7 @@ static bool climb(struct task *t)
 {
     switch (t->phase) {
     case IDLE:
-        if (t->assigned->desired <= STATE(ACCEPTED) || t->held)
+        if (t->assigned->desired <= STATE(ACCEPTED) || t->held || t->restart_waits)
             return false;
         set_status(t, STATE(PREPARING), "preparing", "");
         go(t, PREPARING);

@@ -19,7 +19,8 @@
  * A task whose container was interrupted by a shutdown of the node has not failed. It keeps its
  * state, and its container is prepared and started again (TASK_FOUND_INTERRUPTED). First it waits
  * for the managers to assign it again, because a replacement may be running elsewhere. Without
- * managers it continues after TASK_INTERRUPTED_NS.
+ * managers it continues after TASK_INTERRUPTED_NS. If the assignment has a restart_wait, it waits
+ * for one without. A RUNNING task is reported as restarting until the new process is healthy.
  *
  * Once its object is gone (task_forget()) the container is stopped, then removed: task_is_gone().
  *
@@ -89,6 +90,8 @@ int task_update(struct task *t, const Swarm__V1__AssignedTask *assigned);
 void task_forget(struct task *t);
 /** task_is_gone() - forgotten and removed: the owner may free it. */
 bool task_is_gone(const struct task *t);
+/** task_is_restarting() - it was interrupted, and has neither ended nor become healthy again. */
+bool task_is_restarting(const struct task *t);
 /** task_holds_resources() - its secrets and configs are still needed on this node. */
 bool task_holds_resources(const struct task *t);
 /** task_is_ending() - it has ended, is being stopped, or will be stopped by the next task_step(). */

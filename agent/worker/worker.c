@@ -228,6 +228,20 @@ void worker_report_all(struct worker *w)
     }
 }
 
+void worker_list_restarting(const struct worker *w, Swarm__V1__SessionRequest *request)
+{
+    sw_list_each(l, &w->units)
+    {
+        const struct unit *u = sw_list_entry(l, struct unit, link);
+
+        if (u->task == NULL || !task_is_restarting(u->task))
+            continue;
+        if (request->restarting == NULL)
+            request->restarting = sw_calloc(w->by_key.len, sizeof(*request->restarting));
+        request->restarting[request->n_restarting++] = u->key;
+    }
+}
+
 /* ---- leaving --------------------------------------------------------------------------------- */
 
 static void forget_over(struct worker *w)

@@ -67,6 +67,8 @@ void worker_assign(struct worker *w, const Swarm__V1__Assignments *a);
 void worker_drain(struct worker *w, const Swarm__V1__SessionDown *down);
 /** worker_report_all() - a new session: say every status again. */
 void worker_report_all(struct worker *w);
+/** worker_list_restarting() - fill in SessionRequest.restarting. @request owns the array. */
+void worker_list_restarting(const struct worker *w, Swarm__V1__SessionRequest *request);
 /** worker_forget_all() - the node leaves its swarm: stop and remove every task. @done: once, when
  * the last container is gone, or after @limit_ms. */
 void worker_forget_all(struct worker *w, uint64_t limit_ms, void (*done)(void *arg), void *arg);

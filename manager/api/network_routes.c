@@ -205,7 +205,7 @@ static void verbose_step_task(struct verbose *l)
             sw_buf_puts(&l->list.out, "]}");
         return;
     }
-    if (status_state(t->t) != SWARM__V1__TASK_STATE__TASK_RUNNING || view_task_is_away(t))
+    if (status_current_state(t->t) != SWARM__V1__TASK_STATE__TASK_RUNNING || view_task_is_away(t))
         return;
     for (size_t i = 0; i < t->t->n_networks; i++) {
         if (t->t->networks[i]->network == l->network)

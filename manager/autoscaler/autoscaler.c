@@ -117,7 +117,7 @@ static void note_service(void *arg, const struct view_change *c)
 
 static bool is_measured(const Swarm__V1__Task *t)
 {
-    return status_wanted(t) && status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING;
+    return status_wanted(t) && status_current_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING;
 }
 
 void autoscaler_note(struct autoscaler *a, const struct view_change *c)

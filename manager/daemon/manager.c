@@ -156,6 +156,11 @@ static void on_described(void *arg)
     pull_queue_review(((struct manager *)arg)->pull_queue);
 }
 
+static bool is_connected(void *arg, uint64_t node)
+{
+    return dispatcher_is_connected(((struct manager *)arg)->dispatcher, node);
+}
+
 static void request_usage(void *arg, uint64_t node, uint64_t task)
 {
     dispatcher_request_usage(((struct manager *)arg)->dispatcher, node, task);
@@ -239,6 +244,7 @@ static int build_core(struct manager *m, struct sw_err *err)
         return err->code;
     m->leader_announce = leader_announce_new(&y);
     manager_alerts_new(m);
+    driver_set_sessions(m->driver, &(struct orchestrator_sessions){ is_connected, m });
     driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });
     return 0;
 }

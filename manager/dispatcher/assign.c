@@ -64,6 +64,7 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
     a->task.state = task->status->state;
     a->task.spec_version = task->spec_version;
     a->task.in_place = task->in_place;
+    a->task.restart_wait = task->restart_wait;
     a->task.n_networks = task->n_networks;
     a->task.networks = task->networks;
     a->task.n_ports = task->n_ports;
@@ -110,6 +111,8 @@ bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
         return true;
     if (before->desired != after->desired || before->node != after->node ||
         before->n_networks != after->n_networks || before->n_ports != after->n_ports)
+        return true;
+    if (strcmp(before->restart_wait, after->restart_wait) != 0)
         return true;
     for (size_t i = 0; i < after->n_networks; i++) {
         if (before->networks[i]->addr != after->networks[i]->addr ||

@@ -237,6 +237,13 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
     admission_start(s, stream, &peer, on_admitted);
 }
 
+bool dispatcher_is_connected(const struct dispatcher *d, uint64_t node)
+{
+    const struct session *s = sw_map_get(&d->by_node, node);
+
+    return s != NULL && s->up;
+}
+
 struct sw_rpc_conn *dispatcher_conn(struct dispatcher *d, uint64_t node)
 {
     struct session *s = sw_map_get(&d->by_node, node);

@@ -88,6 +88,9 @@ const Swarm__V1__NodeDescription *dispatcher_description(const struct dispatcher
  * Return: 0; SW_E_EXHAUSTED if the node asks too often. */
 int dispatcher_admit_renewal(struct dispatcher *d, const struct sw_id *node, struct sw_err *err);
 
+/** dispatcher_is_connected() - true if @node has a session and has been registered in it. */
+bool dispatcher_is_connected(const struct dispatcher *d, uint64_t node);
+
 /** dispatcher_conn() - the connection of a node's session, to open streams to it; NULL: none. */
 struct sw_rpc_conn *dispatcher_conn(struct dispatcher *d, uint64_t node);
 

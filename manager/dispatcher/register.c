@@ -13,6 +13,7 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/ca/cert_status.h"
+#include "manager/dispatcher/reboot.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
 #include "manager/view/patch.h"
@@ -287,7 +288,7 @@ void register_node(struct session *s)
     struct view_node *n = view_node(s->d->view, s->node);
     struct sw_err err;
 
-    if (n == NULL || s->writing)
+    if (n == NULL || s->writing || reboot_mark_tasks(s))
         return;
     if (s->said != NULL && pb_equal(s->said, n->n->description))
         pb_free(sw_steal(s->said));

@@ -35,6 +35,7 @@ struct session {
     struct lease lease;
     struct write_limit writes; /* rate limit for writes of its node object */
     struct write_limit renewals;
+    struct write_limit reboots; /* see reboot.h */
     /* monotonic time after which @said is written even if nothing waits for it */
     int64_t describe_ns;
     bool describing;   /* the transaction in progress has a new description */

@@ -199,7 +199,7 @@ static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStat
            strcmp(b->container_id, known->container_id) == 0 && b->pid == known->pid &&
            b->has_exit_code == known->has_exit_code && b->exit_code == known->exit_code &&
            b->n_host_ports == known->n_host_ports && b->stopping == known->stopping &&
-           pb_equal(b->probe, known->probe);
+           b->restarting == known->restarting && pb_equal(b->probe, known->probe);
 }
 
 static size_t size_of(const Swarm__V1__TaskStatus *s)

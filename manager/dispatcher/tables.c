@@ -12,6 +12,7 @@
 #include "common/rules/settings/settings.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/hostname.h"
+#include "manager/view/status.h"
 #include "manager/view/subnets.h"
 #include "proto/pb.h"
 
@@ -30,7 +31,7 @@ bool tables_task_serves(const Swarm__V1__Task *t)
 
 static bool task_is_starting(const Swarm__V1__Task *t)
 {
-    return t->status != NULL && t->status->state == SWARM__V1__TASK_STATE__TASK_STARTING &&
+    return status_current_state(t) == SWARM__V1__TASK_STATE__TASK_STARTING &&
            t->desired <= SWARM__V1__TASK_STATE__TASK_COMPLETE;
 }
 

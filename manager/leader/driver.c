@@ -341,6 +341,11 @@ int driver_new(struct driver **out, struct uv_loop_s *loop, struct sw_turn_queue
     return 0;
 }
 
+void driver_set_sessions(struct driver *d, const struct orchestrator_sessions *sessions)
+{
+    orchestrator_set_sessions(d->orchestrator, sessions);
+}
+
 void driver_set_usage_source(struct driver *d, const struct autoscaler_source *source)
 {
     d->usage_source = *source;

@@ -13,6 +13,7 @@
 #include "common/io/turn_queue.h"
 #include "manager/autoscaler/autoscaler.h"
 #include "manager/leader/proposer.h"
+#include "manager/orchestrator/orchestrator.h"
 #include "manager/view/view.h"
 #include "manager/volume/move/volume_move.h"
 
@@ -33,6 +34,8 @@ int driver_new(struct driver **out, struct uv_loop_s *loop, struct sw_turn_queue
 /** driver_free() - memory goes when the loop has run the close callback and the last transaction
  * under way was decided. */
 void driver_free(struct driver *d);
+/** driver_set_sessions() - see orchestrator_set_sessions(). */
+void driver_set_sessions(struct driver *d, const struct orchestrator_sessions *sessions);
 /** driver_set_usage_source() - how the autoscaler requests samples. @source is copied. */
 void driver_set_usage_source(struct driver *d, const struct autoscaler_source *source);
 /** driver_report_usage() - pass the answer @report (borrowed) of @node to the autoscaler. */

@@ -87,7 +87,7 @@ static void add_to_service(struct tally *t, const Swarm__V1__Task *task, int sig
         return;
     s = service_entry(t, task->service);
     s->wanted += (uint64_t)sign;
-    if (status_state(task) == TASK(RUNNING))
+    if (status_current_state(task) == TASK(RUNNING))
         s->running += (uint64_t)sign;
 }
 
@@ -99,7 +99,7 @@ static void add_task(struct tally *t, const Swarm__V1__Task *task, int sign)
 
     if (task == NULL)
         return;
-    state = status_state(task);
+    state = status_current_state(task);
     for (size_t i = 0; i < TALLY_TASK_STATES; i++) {
         if (task_states[i].state == state)
             t->tasks[i] += (uint64_t)sign;

@@ -528,6 +528,7 @@ void cache_note(struct orchestrator *o, const struct view_change *c)
 
 void cache_clear(struct orchestrator *o)
 {
+    struct orchestrator_sessions sessions = o->sessions;
     struct svc *s;
     size_t it = 0;
 
@@ -538,6 +539,7 @@ void cache_clear(struct orchestrator *o)
     sw_free(o->nodes);
     sw_free(o->timers);
     memset(o, 0, sizeof(*o));
+    o->sessions = sessions;
     sw_list_init(&o->dirty_svcs);
     sw_list_init(&o->globals);
     sw_list_init(&o->crons);

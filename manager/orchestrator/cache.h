@@ -126,6 +126,7 @@ struct node_mark { /* a node to be looked at */
 struct orchestrator {
     bool stale; /* rebuild from the view */
     struct view_loader loader;
+    struct orchestrator_sessions sessions;
     uint32_t step; /* the number of the current step; never 0 during one */
     struct sw_map svcs;
     struct sw_list dirty_svcs, globals;

@@ -6,11 +6,16 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/rules/service/depends_on.h"
 #include "manager/view/service_labels.h"
+#include "proto/pb.h"
 
 #define TASK(x) SWARM__V1__TASK_STATE__TASK_##x
 #define REASON  "waiting for service "
+
+#define REASON_MAX      (SW_DEPENDENCY_NAME_MAX + 64)
+#define SESSION_POLL_NS (250 * SW_NS_PER_MS)
 
 struct condition_state {
     uint64_t service;  /* the key of the dependency; 0 if it does not exist */
@@ -42,10 +47,19 @@ static bool has_started(const Swarm__V1__Task *t)
                          (s->has_exit_code && !s->interrupted));
 }
 
-static bool is_healthy(const struct orch_step *x, const Swarm__V1__Task *t)
+static bool is_healthy(const struct orch_step *x, struct svc *s, const Swarm__V1__Task *t)
 {
-    return status_state(t) == TASK(RUNNING) && status_wanted(t) && !t->status->stopping &&
-           !slot_node_dead(x, t);
+    const struct orchestrator_sessions *sessions = &x->o->sessions;
+
+    if (status_state(t) != TASK(RUNNING) || !status_wanted(t) || t->status->stopping ||
+        slot_node_dead(x, t))
+        return false;
+    if (sessions->is_connected == NULL || sessions->is_connected(sessions->arg, t->node))
+        return true;
+    /* After a power failure of all nodes, one that is still off is not marked down at once. A new
+     * session need not change the store, so poll until either has happened. */
+    cache_wake_svc(x->o, s, step_later(x->now_ns, SESSION_POLL_NS));
+    return false;
 }
 
 static bool has_failed(const Swarm__V1__Task *t)
@@ -122,7 +136,7 @@ static struct condition_state read_state(struct orch_step *x, const struct sw_de
         const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
         bool failed = on->optional && has_failed(vt->t);
         bool ready = (on->condition == SW_CONDITION_STARTED && has_started(vt->t)) ||
-                     (on->condition == SW_CONDITION_HEALTHY && is_healthy(x, vt->t));
+                     (on->condition == SW_CONDITION_HEALTHY && is_healthy(x, s, vt->t));
 
         if (state.met_by_clean)
             break;
@@ -184,14 +198,11 @@ static bool is_restart(const struct slot_eval *v)
     return false;
 }
 
-static const struct dependency *first_unmet(const struct slot_eval *v, const struct entry *e)
+static const struct dependency *find_unmet(const struct slot_eval *v, const struct entry *e,
+                                           bool restart)
 {
     struct dependencies *all = v->svc->dependencies;
-    bool restart;
 
-    if (all == NULL || e->t->desired != TASK(READY))
-        return NULL;
-    restart = is_restart(v);
     for (struct dependency *d = all->v; d < all->v + all->n; d++) {
         if (restart && d->on.condition != SW_CONDITION_HEALTHY)
             continue;
@@ -208,6 +219,13 @@ static const struct dependency *first_unmet(const struct slot_eval *v, const str
         return d;
     }
     return NULL;
+}
+
+static const struct dependency *first_unmet(const struct slot_eval *v, const struct entry *e)
+{
+    if (v->svc->dependencies == NULL || e->t->desired != TASK(READY))
+        return NULL;
+    return find_unmet(v, e, is_restart(v));
 }
 
 bool dependency_is_unmet(const struct slot_eval *v, const struct entry *e)
@@ -231,6 +249,11 @@ static const char *awaited_event(const struct dependency *d)
     return d->state.met ? "be updated" : events[d->on.condition];
 }
 
+static void format_reason(const struct dependency *d, char out[REASON_MAX])
+{
+    (void)snprintf(out, REASON_MAX, REASON "%s to %s", d->on.service, awaited_event(d));
+}
+
 /* Only a READY task gets a reason. Before that, the status belongs to the scheduler and the node. */
 static void set_reason(struct slot_eval *v, struct entry *e, const char *reason)
 {
@@ -246,16 +269,43 @@ static void set_reason(struct slot_eval *v, struct entry *e, const char *reason)
 bool dependency_holds(struct slot_eval *v, struct entry *e)
 {
     const struct dependency *d = first_unmet(v, e);
-    char reason[SW_DEPENDENCY_NAME_MAX + 64];
+    char reason[REASON_MAX];
 
     if (d == NULL) {
         if (has_reason(e->t))
             set_reason(v, e, "");
         return false;
     }
-    (void)snprintf(reason, sizeof(reason), REASON "%s to %s", d->on.service, awaited_event(d));
+    format_reason(d, reason);
     set_reason(v, e, reason);
     return true;
+}
+
+static void update_restart_wait(struct slot_eval *v, struct entry *e)
+{
+    const struct dependency *d = NULL;
+    char reason[REASON_MAX] = "";
+    Swarm__V1__Task *t;
+
+    /* It is RUNNING if its node has started it without managers. */
+    if (v->svc->dependencies != NULL && status_wanted(e->t) &&
+        status_current_state(e->t) < TASK(RUNNING))
+        d = find_unmet(v, e, true);
+    if (d != NULL)
+        format_reason(d, reason);
+    if (strcmp(e->t->restart_wait, reason) == 0)
+        return;
+    t = txn_edit_task(v->x->txn, e->vt);
+    pb_set_string(&t->restart_wait, reason);
+    e->t = t;
+}
+
+void dependency_release_restarts(struct slot_eval *v)
+{
+    for (struct entry *e = v->e; e < v->e + v->n; e++) {
+        if (e->t->restart_wait[0] != '\0')
+            update_restart_wait(v, e);
+    }
 }
 
 static void explain_stopped(const struct view *v, const struct view_service *s, struct sw_buf *out)
@@ -284,7 +334,7 @@ void dependency_explain(const struct view *v, const struct view_service *s, int6
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
 
-        if (t->desired == TASK(READY) && has_reason(t)) {
+        if ((t->desired == TASK(READY) || t->restart_wait[0] != '\0') && has_reason(t)) {
             sw_buf_puts(out, t->status->err);
             explain_stopped(v, s, out);
             return;

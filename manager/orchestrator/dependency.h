@@ -7,7 +7,8 @@
  * no longer meets the constraints.
  *
  *   started    a container of the dependency has been started
- *   healthy    a task of it is RUNNING now, which implies that it has passed its health check
+ *   healthy    a task of it is RUNNING now and has passed its health check since its last start,
+ *              on a node that has a session with this leader
  *   completed  every replica of its current specification, or of a job's current run, has exited
  *              with status 0
  *
@@ -18,6 +19,9 @@
  *   that two services which are updated together are updated in order.
  * - A task that replaces one which has run with the same specification waits only for "healthy", and
  *   only for services that exist. Running a job again or removing it does not prevent restarts.
+ *
+ * The latter rule also applies to a task that starts again after a reboot of its node. Its desired
+ * state cannot go back to READY, so the dispatcher sets Task.restart_wait, which is cleared here.
  *
  * The state of a dependency is read from its tasks, at most once in a step. A service that waits is
  * linked to the dependency, and its slots are evaluated again when that state changes. */
@@ -44,6 +48,10 @@ bool dependency_is_unmet(const struct slot_eval *v, const struct entry *e);
 /** dependency_holds() - like dependency_is_unmet(), and keep the reason in the task's status up to
  * date. */
 bool dependency_holds(struct slot_eval *v, struct entry *e);
+
+/** dependency_release_restarts() - clear Task.restart_wait of the slot's tasks that need not wait
+ * any longer, and keep it up to date for the others. */
+void dependency_release_restarts(struct slot_eval *v);
 
 /** dependency_explain() - append to @out what a task of @s waits for, if any does. For
  * manager/why. */

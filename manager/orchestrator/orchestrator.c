@@ -43,6 +43,11 @@ void orchestrator_reset(struct orchestrator *o, const struct view *v)
     o->stale = true;
 }
 
+void orchestrator_set_sessions(struct orchestrator *o, const struct orchestrator_sessions *sessions)
+{
+    o->sessions = *sessions;
+}
+
 void orchestrator_set_clock_lead(struct orchestrator *o, int64_t lead_ns)
 {
     o->clock_lead_ns = lead_ns;

@@ -62,6 +62,17 @@ void orchestrator_reset(struct orchestrator *o, const struct view *v);
 void orchestrator_retry(struct orchestrator *o, const struct view *v,
                         const Swarm__V1__Transaction *failed);
 
+struct orchestrator_sessions {
+    /** is_connected() - true if @node has a session with this leader, so that the stored statuses of
+     * its tasks are from its current boot. */
+    bool (*is_connected)(void *arg, uint64_t node);
+    void *arg;
+};
+
+/** orchestrator_set_sessions() - @sessions is copied. Without it, every node counts as connected. */
+void orchestrator_set_sessions(struct orchestrator *o,
+                               const struct orchestrator_sessions *sessions);
+
 /** orchestrator_set_clock_lead() - for the next step, by how many nanoseconds its @now_ns is ahead
  * of the wall clock, which schedules follow. That happens when the wall clock is set back. */
 void orchestrator_set_clock_lead(struct orchestrator *o, int64_t lead_ns);

@@ -60,7 +60,7 @@ static struct removal_candidate candidate_of(struct orch_step *x, struct slot *s
         if (!status_wanted(e[i].t))
             continue;
         c.node = wanted++ == 0 ? e[i].t->node : 0;
-        c.running |= status_state(e[i].t) == SWARM__V1__TASK_STATE__TASK_RUNNING;
+        c.running |= status_current_state(e[i].t) == SWARM__V1__TASK_STATE__TASK_RUNNING;
     }
     return c;
 }

@@ -405,6 +405,7 @@ void slot_evaluate(struct orch_step *x, struct slot *slot)
         stop_all(&v, SWARM__V1__TASK_STATE__TASK_REMOVE);
     else if (s->msg->stopped_version == 0 || !stop_evaluate(&v))
         evaluate_by_mode(&v);
+    dependency_release_restarts(&v);
     if (s->msg != NULL)
         update_measure(&v);
     reap(&v);

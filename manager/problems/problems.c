@@ -351,7 +351,7 @@ static void add_paused(json_t *list, const struct view_service *v, const struct 
 
 static bool is_stuck(const Swarm__V1__Task *t)
 {
-    return t != NULL && status_wanted(t) && status_state(t) < STATE(RUNNING) &&
+    return t != NULL && status_wanted(t) && status_current_state(t) < STATE(RUNNING) &&
            state_task_error(t)[0] != '\0';
 }
 

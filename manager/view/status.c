@@ -26,6 +26,15 @@ Swarm__V1__TaskState status_state(const Swarm__V1__Task *t)
     return t->status != NULL ? t->status->state : SWARM__V1__TASK_STATE__TASK_NEW;
 }
 
+Swarm__V1__TaskState status_current_state(const Swarm__V1__Task *t)
+{
+    /* A node that was downgraded meanwhile clears only `stopping`. */
+    if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING && t->status->restarting &&
+        t->status->stopping)
+        return SWARM__V1__TASK_STATE__TASK_STARTING;
+    return status_state(t);
+}
+
 bool status_ended(const Swarm__V1__Task *t)
 {
     return status_state(t) > SWARM__V1__TASK_STATE__TASK_RUNNING;

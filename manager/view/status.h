@@ -19,6 +19,9 @@ int status_write(Swarm__V1__Task *t, Swarm__V1__TaskState state, int64_t now_ns,
 
 /** status_state() - NEW when the task has no status yet. */
 Swarm__V1__TaskState status_state(const Swarm__V1__Task *t);
+/** status_current_state() - like status_state(), but STARTING for a RUNNING task that is not healthy
+ * again after a reboot of its node. This is the state that users see, and it can go back. */
+Swarm__V1__TaskState status_current_state(const Swarm__V1__Task *t);
 /** status_ended() - observed beyond RUNNING: it will never run again. */
 bool status_ended(const Swarm__V1__Task *t);
 /** status_wanted() - desired at most COMPLETE: nobody told it to stop. */

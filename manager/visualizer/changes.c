@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/problems/text.h"
+#include "manager/view/status.h"
 #include "manager/visualizer/past.h"
 #include "manager/visualizer/state.h"
 
@@ -284,7 +285,7 @@ static void note_task(struct changes *c, const struct view *v, const struct news
 
 static int observed(const Swarm__V1__Task *t)
 {
-    return t->status != NULL ? (int)t->status->state : 0;
+    return (int)status_current_state(t);
 }
 
 static const char *shown(const Swarm__V1__Task *t)

@@ -195,7 +195,7 @@ json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output)
     state_put_int(j, "slot", (int64_t)t->slot);
     state_put_int(j, "spec", (int64_t)t->spec_version);
     state_put_int(j, "node", (int64_t)t->node);
-    text_put(j, "state", state_task_word(s != NULL ? (int)s->state : 0), STATE_NAME_MAX);
+    text_put(j, "state", state_task_word((int)status_current_state(t)), STATE_NAME_MAX);
     text_put(j, "desired", state_task_word((int)t->desired), STATE_NAME_MAX);
     if (spec != NULL && spec->container != NULL)
         text_put(j, "image", spec->container->image, STATE_IMAGE_MAX);

@@ -44,7 +44,7 @@ static bool is_delayed(const Swarm__V1__Task *t, int64_t now_ns)
 static const char *why_not_running(const struct view *v, const Swarm__V1__Task *t, int64_t now_ns)
 {
     const struct view_task *old = view_task(v, t->replaces);
-    Swarm__V1__TaskState state = status_state(t);
+    Swarm__V1__TaskState state = status_current_state(t);
 
     if (state == STATE(NEW))
         return "waiting for its network addresses";
@@ -77,7 +77,7 @@ static const char *reason_of(const struct view *v, const struct view_task *t, in
         return "its node is down";
     if (s->err[0] != '\0')
         return s->err;
-    if (s->state != STATE(RUNNING))
+    if (status_current_state(t->t) != STATE(RUNNING))
         return why_not_running(v, t->t, now_ns);
     if (s->stopping)
         return "its node is stopping it";
@@ -117,7 +117,7 @@ void why_tasks_add(struct why_tasks *all, const struct view *v, const struct vie
                    int64_t now_ns)
 {
     const char *reason = reason_of(v, t, now_ns);
-    Swarm__V1__TaskState state = status_state(t->t);
+    Swarm__V1__TaskState state = status_current_state(t->t);
     struct why_group one = { 0, t->o->key, since_ns(t->t), 1 };
 
     all->n_running += state == STATE(RUNNING) && !view_task_is_away(t);

@@ -258,7 +258,7 @@ static void put_status(struct task_json *j, struct sw_buf *out, const Swarm__V1_
     PUT(out, "{\"Timestamp\":");
     put_time(out, &j->status, s->timestamp_ns);
     PUT(out, ",\"State\":");
-    put_plain(out, api_task_state((int)s->state));
+    put_plain(out, api_task_state((int)status_current_state(t)));
     if (s->message[0] != '\0') {
         PUT(out, ",\"Message\":");
         put_string(j, out, s->message);

@@ -62,7 +62,7 @@ static void count_task(struct task_counts *c, const struct view_task *t)
 {
     const Swarm__V1__JobStatus *job = t->service->s->job_status;
     Swarm__V1__TaskState desired = api_task_desired(t);
-    Swarm__V1__TaskState state = status_state(t->t);
+    Swarm__V1__TaskState state = status_current_state(t->t);
     bool wanted = desired == SWARM__V1__TASK_STATE__TASK_RUNNING ||
                   (desired == SWARM__V1__TASK_STATE__TASK_COMPLETE && job != NULL);
 

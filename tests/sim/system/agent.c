@@ -178,9 +178,15 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
         return;
     }
     check_session_up(n);
+    containers_check_interrupted(n->containers);
     sim_note("session is up");
     cluster.count.sessions++;
     worker_report_all(n->worker);
+}
+
+static void list_restarting(void *arg, Swarm__V1__SessionRequest *request)
+{
+    worker_list_restarting(((struct node *)arg)->worker, request);
 }
 
 static void on_refused(void *arg, const struct sw_err *err)
@@ -258,6 +264,7 @@ static void open_session(void *arg)
     const struct session_options options = { .loop = &sim.current->loop,
                                              .identity = identity,
                                              .describe = agent_describe,
+                                             .list_restarting = list_restarting,
                                              .on_down = on_down,
                                              .tables = { on_network, on_keys, on_node_list,
                                                          on_synced },

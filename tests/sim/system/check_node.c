@@ -106,7 +106,7 @@ static void expect_endpoint(struct sw_map *entries, const struct view_task *t, u
     e.serving = status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING &&
                 !t->t->status->stopping && status_wanted(t->t) && t->node != NULL &&
                 t->node->n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN;
-    e.starting = status_state(t->t) == SWARM__V1__TASK_STATE__TASK_STARTING &&
+    e.starting = status_current_state(t->t) == SWARM__V1__TASK_STATE__TASK_STARTING &&
                  status_wanted(t->t) && t->node != NULL &&
                  t->node->n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN;
     entries_put_endpoint(entries, &e);

@@ -126,6 +126,8 @@ void role_follow(struct node *n, const Swarm__V1__SessionInfo *info);
 struct ctr_table *containers_new(struct node *n);
 void containers_agent_killed(struct ctr_table *t);
 void containers_power_off(struct ctr_table *t);
+/** containers_check_interrupted() - when a session is up, no interrupted task counts as healthy. */
+void containers_check_interrupted(const struct ctr_table *t);
 unsigned containers_running(const struct ctr_table *t);
 bool containers_task_runs(const struct ctr_table *t, uint64_t task);
 void containers_each_running(const struct ctr_table *t,

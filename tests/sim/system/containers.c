@@ -37,6 +37,7 @@ struct ctr {
     struct container_exit exit;
     int64_t created_ns;
     bool unhealthy;
+    bool awaits_restart; /* this agent found it interrupted, and has not prepared or stopped it */
 };
 
 static void schedule(struct ctr *c, int64_t low_ns, int64_t high_ns, void (*fn)(void *arg))
@@ -151,6 +152,7 @@ static void on_fetched(void *arg)
 void ctr_prepare(struct ctr *c)
 {
     c->requested |= SW_BIT(CTR_PREPARE);
+    c->awaits_restart = false;
     if (c->stage == CTR_IDLE) {
         c->stage = CTR_FETCHING;
         schedule(c, SIM_MS(1), behaves(c, "slow") ? SIM_S(8) : SIM_MS(50), on_fetched);
@@ -248,6 +250,7 @@ static void begin_ending(struct ctr *c, enum ctr_op op, int64_t longest_ns)
     if (c->stage < CTR_PREPARED)
         c->stage = CTR_IDLE;
     c->requested |= SW_BIT(op);
+    c->awaits_restart = false;
     schedule(c, SIM_MS(1), longest_ns, on_ending);
 }
 
@@ -300,6 +303,7 @@ void containers_agent_killed(struct ctr_table *t)
         if (c->stage < CTR_PREPARED)
             c->stage = CTR_IDLE;
         c->requested = 0;
+        c->awaits_restart = false;
         c->ops = NULL;
     }
 }
@@ -314,6 +318,20 @@ void containers_power_off(struct ctr_table *t)
             mark_dead(c, 255);
             c->exit.interrupted = true;
         }
+    }
+}
+
+void containers_check_interrupted(const struct ctr_table *t)
+{
+    sw_list_each(l, &t->all)
+    {
+        const struct ctr *c = sw_list_entry(l, struct ctr, link);
+        const struct view_task *task = view_task(cluster.committed, c->task);
+
+        if (c->awaits_restart && task != NULL && status_wanted(task->t) &&
+            status_current_state(task->t) == SWARM__V1__TASK_STATE__TASK_RUNNING)
+            sim_fail("reboot: %s has a session, and its interrupted task %llu counts as healthy",
+                     t->node->host.name, (unsigned long long)c->task);
     }
 }
 
@@ -416,6 +434,7 @@ struct ctr *ctr_import(struct ctr_table *t, const char *id, Swarm__V1__Container
 
 void ctr_reset(struct ctr *c)
 {
+    c->awaits_restart = true;
     c->stage = CTR_IDLE;
     c->unhealthy = false;
 }

@@ -200,6 +200,12 @@ void session_acknowledge(struct session *s)
     (void)s;
 }
 
+void worker_list_restarting(const struct worker *w, Swarm__V1__SessionRequest *request)
+{
+    (void)w;
+    (void)request;
+}
+
 void worker_report_all(struct worker *w)
 {
     (void)w;

@@ -466,7 +466,7 @@ static void interrupted_task_runs_again_as_the_same_task(void **state)
     prepared(f);
     assert_string_equal(f->orders, "ps");
     started(f, true);
-    assert_string_equal(f->states, "RUNNING "); /* with the new process */
+    assert_string_equal(f->states, "RUNNING RUNNING "); /* restarting, then with the new process */
     assert_int_equal(task_status(f->t)->pid, 42);
     assert_false(task_status(f->t)->has_exit_code);
 }
@@ -484,7 +484,7 @@ static void interrupted_task_that_was_replaced_stays_stopped(void **state)
     assert_string_equal(f->orders, "k");
     task_on_stopped(f->t, 0, NULL);
     (void)step(f);
-    assert_string_equal(f->states, "SHUTDOWN ");
+    assert_string_equal(f->states, "RUNNING SHUTDOWN ");
 }
 
 static void interrupted_task_starts_without_managers_after_a_timeout(void **state)
@@ -506,8 +506,63 @@ static void interrupted_task_starts_without_managers_after_a_timeout(void **stat
     (void)step(f);
     task_on_stopped(f->t, 0, NULL);
     (void)step(f);
-    assert_string_equal(f->states, "FAILED "); /* it did run once */
+    assert_string_equal(f->states, "RUNNING FAILED "); /* it did run once */
     assert_string_equal(f->err, "layer is gone");
+}
+
+static void begin_after_reboot(struct fixture *f)
+{
+    Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
+
+    s.state = STATE(RUNNING);
+    s.timestamp_ns = 5;
+    s.pid = 41;
+    begin(f, STATE(RUNNING), &(struct task_adopt){ .found = TASK_FOUND_INTERRUPTED, .status = &s });
+}
+
+static void assert_restarting(const struct fixture *f, bool restarting)
+{
+    assert_int_equal(task_is_restarting(f->t), restarting);
+    assert_int_equal(task_status(f->t)->restarting, restarting);
+    assert_int_equal(task_status(f->t)->stopping, restarting);
+}
+
+static void interrupted_task_is_restarting_until_healthy_even_if_swarmd_restarts(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TaskStatus *saved = NULL;
+    struct fixture *f = *state;
+
+    begin_after_reboot(f);
+    assert_restarting(f, true);
+    assert_int_equal(task_status(f->t)->pid, 0);
+    desire(f, STATE(RUNNING));
+    prepared(f);
+    started(f, false);
+    assert_restarting(f, true);
+    saved = pb_clone(task_status(f->t));
+    begin(f, STATE(RUNNING), &(struct task_adopt){ .found = TASK_FOUND_STARTED, .status = saved });
+    assert_restarting(f, true);
+    task_on_health(f->t, TASK_HEALTHY);
+    (void)step(f);
+    assert_restarting(f, false);
+}
+
+static void interrupted_task_waits_until_the_managers_clear_restart_wait(void **state)
+{
+    struct fixture *f = *state;
+    char reason[] = "waiting for db";
+
+    begin_after_reboot(f);
+    f->assigned.restart_wait = reason;
+    desire(f, STATE(RUNNING));
+    f->now += 2 * TASK_INTERRUPTED_NS;
+    assert_int_equal(step(f), 0);
+    assert_string_equal(f->orders, "");
+    assert_string_equal(f->err, "waiting for db");
+    reason[0] = '\0';
+    desire(f, STATE(RUNNING));
+    assert_string_equal(f->orders, "p");
+    assert_string_equal(f->err, "");
 }
 
 int main(void)
@@ -544,6 +599,8 @@ int main(void)
         T(without_records_a_started_task_is_not_started_again),
         T(without_records_an_ended_task_is_only_removed),
         T(interrupted_task_runs_again_as_the_same_task),
+        T(interrupted_task_is_restarting_until_healthy_even_if_swarmd_restarts),
+        T(interrupted_task_waits_until_the_managers_clear_restart_wait),
         T(interrupted_task_that_was_replaced_stays_stopped),
         T(interrupted_task_starts_without_managers_after_a_timeout),
     };

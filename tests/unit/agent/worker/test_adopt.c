@@ -194,7 +194,7 @@ static void interrupted_task_runs_again_when_it_is_assigned(void **state)
     shut_down_node(w, world_run(w));
     test_clock_pass(29000);
     world_expect_calls(w, "");
-    world_expect_states(w, "");
+    world_expect_states(w, "RUNNING, "); /* restarting */
     world_assign(w, STATE(RUNNING));
     world_settle(w);
     world_expect_calls(w, "create again, attach 6/32768->80, start, ");

@@ -148,6 +148,64 @@ static void waiting_task_that_is_lost_with_its_node_does_not_count_as_started(vo
     assert_int_equal(running(f, web), 0);
 }
 
+static void set_restarting(struct fixture *f, uint64_t key, bool restarting, const char *wait)
+{
+    struct txn *x = model_begin(&f->m);
+    Swarm__V1__Task *t = txn_edit_task(x, view_task(f->m.view, model_in_slot(&f->m, key, 1)));
+
+    t->status->restarting = t->status->stopping = restarting;
+    pb_set_string(&t->restart_wait, wait);
+    model_commit(&f->m, x);
+}
+
+static const char *restart_wait(struct fixture *f, uint64_t key)
+{
+    model_settle(&f->m);
+    return model_task(&f->m, model_in_slot(&f->m, key, 1))->restart_wait;
+}
+
+static void task_waits_after_a_reboot_only_for_healthy_dependencies(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t db = create(f, build_service("db", 1));
+    uint64_t web = create(f, depending(build_service("web", 1), "db:healthy"));
+    uint64_t other = create(f, depending(build_service("other", 1), "db:started"));
+
+    model_run(&f->m);
+    set_restarting(f, db, true, "");
+    set_restarting(f, web, true, "waiting");
+    set_restarting(f, other, true, "waiting");
+    assert_string_equal(restart_wait(f, other), "");
+    model_new_leader(&f->m);
+    assert_string_equal(restart_wait(f, web), "waiting for service db to become healthy");
+    set_restarting(f, db, false, "");
+    assert_string_equal(restart_wait(f, web), "");
+}
+
+static bool is_connected(void *arg, uint64_t node)
+{
+    (void)node;
+    return *(bool *)arg;
+}
+
+static void dependency_on_a_node_without_a_session_is_not_healthy(void **state)
+{
+    static bool connected;
+    struct fixture *f = *state;
+    uint64_t web = create(f, depending(build_service("web", 1), "db:healthy"));
+
+    (void)create(f, build_service("db", 1));
+    model_run(&f->m);
+    orchestrator_set_sessions(f->m.orch,
+                              &(struct orchestrator_sessions){ is_connected, &connected });
+    orchestrator_reset(f->m.orch, f->m.view);
+    set_restarting(f, web, true, "waiting");
+    assert_string_equal(restart_wait(f, web), "waiting for service db to become healthy");
+    connected = true;
+    f->m.now_ns += 1000000000;
+    assert_string_equal(restart_wait(f, web), "");
+}
+
 static void update_keeps_the_old_task_until_the_dependency_is_updated(void **state)
 {
     struct fixture *f = *state;
@@ -293,6 +351,8 @@ int main(void)
         TEST(reason_follows_a_dependency_that_is_no_longer_met),
         TEST(order_applies_again_after_services_were_stopped),
         TEST(invalid_label_of_an_earlier_build_is_ignored),
+        TEST(task_waits_after_a_reboot_only_for_healthy_dependencies),
+        TEST(dependency_on_a_node_without_a_session_is_not_healthy),
         TEST(cycle_is_found_with_its_path),
     };
 

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Health checks and dependencies after a reboot, and the exit of the manager process at a demotion."""
+import pathlib
+from collections.abc import Iterator
+
+import pytest
+
+from conftest import Lab, make_lab, wait_for
+from task_files import QUICK, swarm
+
+PORT = 8200
+WAITING = "waiting for service db to become healthy"
+
+
+@pytest.fixture(scope="module")
+def lab() -> Iterator[Lab]:
+    lab = make_lab("reboot", 2, managers=1)
+    try:
+        swarm(lab, "update", "--dispatcher-heartbeat", "60s")  # no node is marked down
+        yield lab
+    finally:
+        lab.down()
+
+
+def status(lab: Lab, service: str) -> dict:
+    return min(lab.tasks(service), key=lambda t: t["CreatedAt"])["Status"]
+
+
+def test_traffic_and_dependents_wait_for_health_after_a_power_failure(lab: Lab, tmp_path: pathlib.Path) -> None:
+    healthy, starts = tmp_path / "healthy", tmp_path / "starts"
+    create = ("service", "create", *QUICK, "--mount", f"type=bind,source={tmp_path},target=/shared")
+    healthy.touch()
+    swarm(lab, *create, "--name", "db", "--constraint", "node.hostname==node2", "--publish", f"{PORT}:80",
+          "--health-cmd", "test -e /shared/healthy", "--health-interval", "200ms", "--health-retries", "10000",
+          "busybox:1", "httpd", "-f")
+    swarm(lab, *create, "--name", "app", "--constraint", "node.hostname==node1", "--depends-on", "db:healthy",
+          "busybox:1", "sh", "-c", "echo start >>/shared/starts; exec sleep 1000")
+    app, = lab.wait_running("app", 1, 60)
+    wait_for("both services", lambda: starts.read_text() and lab.get(1, PORT), 60)
+
+    for node in (1, 2):
+        lab.run("kill", node, "all")
+    healthy.unlink()
+    lab.run("start", 1)
+    wait_for("app to wait while node2 is off", lambda: status(lab, "app").get("Err") == WAITING, 60)
+    lab.run("kill", 1, "swarmd")
+    lab.run("start", 1)
+
+    lab.run("start", 2)
+    wait_for("db to start", lambda: status(lab, "db")["State"] == "starting" and lab.api(
+        "GET", "/containers/json", node=2), 60)
+    assert [lab.get(node, PORT, seconds=1) for node in (1, 2)] == [None, None]
+    assert swarm(lab, "service", "ls", "--format", "{{.Replicas}}").stdout.split() == ["0/1", "0/1"]
+    wait_for("the reason", lambda: WAITING in swarm(lab, "service", "why", "app", check=False).stdout)
+    assert starts.read_text() == "start\n"
+
+    healthy.touch()
+    assert lab.wait_running("app", 1, 60)[0]["ID"] == app["ID"]
+    wait_for("both services", lambda: starts.read_text() == "start\n" * 2 and lab.get(1, PORT), 60)
+    assert "Err" not in status(lab, "app")
+
+
+@pytest.mark.parametrize("adopted", [False, True])
+def test_demotion_logs_no_error_and_does_not_restart_the_manager(lab: Lab, adopted: bool) -> None:
+    start = len(lab.log(2))
+    swarm(lab, "node", "promote", "node2")
+    wait_for("the promotion", lambda: "this node is a manager now" in lab.log(2)[start:], 60)
+    if adopted:
+        lab.run("kill", 2, "swarmd")
+        lab.run("start", 2)
+    wait_for("two managers", lambda: str(lab.nodes(2)).count("'reachable'") == 2, 60)
+    start = len(lab.log(2))
+    swarm(lab, "node", "demote", "node2")
+    wait_for("the demotion", lambda: "renewed role=worker" in lab.log(2)[start:] and not lab.manager_pid(2), 60)
+    for text in (" error ", "manager process started", "manager process ended", "control socket closed"):
+        assert text not in lab.log(2)[start:]
