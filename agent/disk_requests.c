@@ -6,6 +6,7 @@
 
 #include "agent/api/volume/leader_list.h"
 #include "agent/image/gc/gc.h"
+#include "agent/image/gc/needed.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
@@ -284,4 +285,14 @@ void disk_request_methods(struct disk_requests *with, struct sw_rpc_method out[M
                                      .allow = SW_RPC_MANAGER,
                                      .on_call = volume_on_leader_list,
                                      .arg = with->api };
+    out[3] = (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_KEEP_IMAGES,
+                                     .name = "node.keep-images",
+                                     .allow = SW_RPC_MANAGER,
+                                     .on_call = image_on_keep_call,
+                                     .arg = with->gc };
+    out[4] = (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_COPY_IMAGE,
+                                     .name = "node.copy-image",
+                                     .allow = SW_RPC_MANAGER,
+                                     .on_call = image_on_copy_call,
+                                     .arg = with->gc };
 }

@@ -22,10 +22,10 @@
 struct pull {
     const struct puller *by;
     char *reference;
-    uint64_t task;   /* 0 for a build */
-    char *auth;      /* registry credentials of the build or of the task's service */
-    bool on_workers; /* only workers have an image with this tag */
-    char *pinned;    /* @reference with the digest that the registry reported */
+    uint64_t task; /* 0 for a build */
+    char *auth;    /* registry credentials of the build or of the task's service */
+    enum image_miss miss;
+    char *pinned; /* @reference with the digest that the registry reported */
     void (*done)(void *done_arg, const struct sw_err *err);
     void *done_arg;
     struct sw_err no_node; /* why no other node supplied the image */
@@ -84,6 +84,8 @@ static void on_pulled(void *arg, const struct sw_err *err)
         (p->no_node.code != SW_E_NOT_FOUND ||
          (!names_registry(p->reference) && !hub_has_a_reason(err))))
         why = p->no_node;
+    else if (why.code != 0 && p->miss == IMAGE_MISS_HOLDER_DOWN)
+        (void)sw_err_set(&why, err->code, "%s, and the pull failed: %s", p->no_node.msg, err->msg);
     if (why.code == -EHOSTUNREACH)
         why.code = SW_E_UNAVAILABLE;
     pull_end(p, &why);
@@ -148,7 +150,7 @@ static void ask_registry(struct pull *p)
     struct image_ref ref;
     struct sw_err ignored;
 
-    if (!p->on_workers || image_ref_parse(&ref, p->reference, &ignored) < 0 ||
+    if (p->miss != IMAGE_MISS_WORKER_TAG || image_ref_parse(&ref, p->reference, &ignored) < 0 ||
         registry_describe(NULL, p->by->registry, p->by->swarm->loop, &ref, p->auth, on_described, p,
                           &ignored) < 0)
         from_registry(p);
@@ -198,7 +200,7 @@ static void on_slot(void *arg, const struct sw_err *err)
     if (err->code != 0 && err->code != SW_E_UNSUPPORTED && p->retries++ < RETRY_MAX)
         sw_timer_start(&p->again, RETRY_MS);
     else
-        image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_peer_result, p);
+        image_locate_and_fetch(p->by->swarm, p->reference, &p->miss, on_peer_result, p);
 }
 
 /* Without a leader the pull proceeds without a slot. Only a pull that was already queued waits for
@@ -212,7 +214,7 @@ static void request_slot(void *arg)
 
     if (s == NULL || image_locate_key(p->reference, key, &err) < 0 ||
         (pull_slot_wait(&p->slot, s, key, on_slot, p, &err) < 0 && p->retries == 0))
-        image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_peer_result, p);
+        image_locate_and_fetch(p->by->swarm, p->reference, &p->miss, on_peer_result, p);
     else if (p->slot == NULL)
         on_slot(p, &err);
 }

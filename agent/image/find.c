@@ -182,5 +182,36 @@ const struct image *image_by_step(const struct image_store *s, const char *key)
 
 bool image_is_step(const struct image *img)
 {
-    return img->step != NULL && img->names.n == 0 && !img->result;
+    return img->step != NULL && img->names.n == 0 && !img->result && !img->needed;
+}
+
+/* A push compresses such layers, so the registry gets another manifest. */
+static bool has_uncompressed_layer(const struct image *img)
+{
+    for (size_t i = 0; i < img->n_layers; i++)
+        if (strcmp(img->layers[i].digest, img->layers[i].diff_id) == 0)
+            return true;
+    return false;
+}
+
+bool image_can_be_pulled(const struct image *img, const char *reference)
+{
+    struct image_ref ref;
+    struct sw_err ignored;
+    size_t len;
+
+    if (!image_is_in_registry(img) || image_ref_parse(&ref, reference, &ignored) < 0)
+        return false;
+    len = strlen(ref.name);
+    for (size_t i = 0; i < img->digests.n; i++) {
+        const char *known = img->digests.v[i];
+
+        if (strncmp(known, ref.name, len) != 0 || known[len] != '@')
+            continue;
+        /* Of a multi-platform image, only the digest of the index is recorded. */
+        if (ref.digest[0] == '\0' || strcmp(known + len + 1, ref.digest) == 0 ||
+            (strcmp(img->manifest, ref.digest) == 0 && !has_uncompressed_layer(img)))
+            return true;
+    }
+    return false;
 }

@@ -106,6 +106,7 @@ struct image {
      * Only such images are garbage collected (gc/gc.h). */
     bool automatic;
     bool peer_pulled; /* it came from another node, which knew that a registry has it */
+    bool needed;      /* the leader last said that a service needs it, and no registry has it */
     int64_t used_ns;  /* of an automatic image: when it was last fetched or used */
 };
 
@@ -122,11 +123,14 @@ uint64_t image_size(const struct image *img); /* unpacked, all layers */
 const struct image *image_by_step(const struct image_store *s, const char *key);
 /** image_is_used() - whether a container uses the image. */
 bool image_is_used(const struct image_store *s, const struct image *img);
-/** image_is_step() - whether the image exists only as build cache: it has no tag and was never
- * returned as a build result. */
+/** image_is_step() - whether the image exists only as build cache: it has no tag, was never
+ * returned as a build result, and no service needs it. */
 bool image_is_step(const struct image *img);
 /** image_is_in_registry() - whether a registry is known to have had the image. */
 bool image_is_in_registry(const struct image *img);
+/** image_can_be_pulled() - like image_is_in_registry(), but the registry must have had it in the
+ * repository of @reference, and under its digest if it has one. */
+bool image_can_be_pulled(const struct image *img, const char *reference);
 
 /* What a container needs to know of its image; see the OCI image specification, config.md. */
 struct image_health {
@@ -351,7 +355,7 @@ struct image_ingest_options {
     uint64_t index_size;
     const struct image_ref *ref; /* the name it gets, may be NULL; copied */
     struct image_source source;  /* copied */
-    bool in_registry;            /* image_is_in_registry() on the peer */
+    bool in_registry;            /* image_can_be_pulled() on the peer */
     image_done *done;
     void *arg;
 };

@@ -34,7 +34,7 @@ struct member; /* opaque */
 
 #define MEMBER_MANAGER_PORT 2377 /* default listen port of managers */
 #define MEMBER_PEER_PORT    7946
-#define MEMBER_DISK_METHODS 3
+#define MEMBER_DISK_METHODS 5
 
 enum member_state { MEMBER_INACTIVE, MEMBER_ENTERING, MEMBER_IN, MEMBER_LEAVING, MEMBER_STATES };
 

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "manager/ca/cert_status.h"
 #include "manager/dispatcher/assign.h"
+#include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
 #include "proto/pb.h"
 
@@ -285,6 +286,7 @@ void dispatcher_start(struct dispatcher *d)
         return;
     d->leading = true;
     names_lead(d->names, true);
+    image_copies_start(d);
     leases_start(d);
     push_start(d);
 }
@@ -299,6 +301,7 @@ void dispatcher_stop(struct dispatcher *d)
     leases_stop(d);
     status_queue_clear(d->statuses);
     names_lead(d->names, false);
+    image_copies_stop(d);
     (void)sw_err_set(&err, SW_E_NO_LEADER, "this manager leads no more");
     sw_list_each_safe(l, &d->sessions)
     {
@@ -325,6 +328,7 @@ void dispatcher_free(struct dispatcher *d)
     view_unobserve(&d->observer);
     status_queue_free(d->statuses);
     names_free(d->names);
+    image_copies_stop(d);
     image_index_free(d->images);
     push_fini(d);
     leases_fini(d);

@@ -62,6 +62,7 @@ struct dispatcher {
     struct status_queue *statuses;
     struct names *names;
     struct image_index *images;
+    struct image_copies *copies; /* NULL on a follower */
     struct sw_list sessions;
     struct sw_map by_node;
     struct leases leases;

@@ -14,7 +14,9 @@ ON_2 = {"Placement": {"Constraints": ["node.hostname==node2"]}}
 
 @pytest.fixture(scope="module")
 def lab():
-    lab = make_lab("fetch", 3, managers=1, images=())
+    with pytest.MonkeyPatch.context() as m:
+        m.setenv("SWARMD_IMAGE_GC_THRESHOLD", "0")  # no node has room for a second copy
+        lab = make_lab("fetch", 3, managers=1, images=())
     lab.images("busybox", node=3)
     yield lab
     lab.down()

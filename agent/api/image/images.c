@@ -6,6 +6,8 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/image/platform_query.h"
+#include "agent/image/gc/prune_check.h"
+#include "agent/member/member.h"
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "common/base/time.h"
@@ -480,10 +482,6 @@ static struct pending *pending_new(struct http_request *req, int status)
 {
     struct pending *p = sw_calloc(1, sizeof(*p));
 
-    if (p == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return NULL;
-    }
     p->req = req;
     p->status = status;
     return p;
@@ -571,7 +569,9 @@ static void on_delete(struct http_request *req, void *arg)
 
 struct prune {
     const struct agent_api *a;
-    const struct docker_filters *f;
+    struct http_request *req;
+    struct docker_filters *f;
+    struct prune_check *check; /* NULL outside a swarm */
     int64_t until_ns;
     bool dangling; /* only those without a name */
 };
@@ -583,7 +583,8 @@ static bool prune_keeps(const struct image *img, void *arg)
     size_t spared;
     bool match;
 
-    if (img->created_ns >= p->until_ns || (p->dangling && image_is_step(img)))
+    if (img->created_ns >= p->until_ns || (p->dangling && image_is_step(img)) ||
+        (p->check != NULL && prune_check_keeps(p->check, img)))
         return true;
     config = load_config(p->a, img);
     match = docker_filters_labels(p->f, "label", label_of, config);
@@ -594,30 +595,26 @@ static bool prune_keeps(const struct image *img, void *arg)
     return !match;
 }
 
-static void on_prune(struct http_request *req, void *arg)
+static void prune_free(struct prune *how)
 {
-    static const char *const allowed[] = { "dangling", "label", "label!", "until", NULL };
-    const struct agent_api *a = arg;
-    struct pending *p = pending_new(req, 200);
-    struct prune how = { .a = a };
+    prune_check_free(how->check);
+    docker_filters_free(how->f);
+    sw_free(how);
+}
+
+static void prune_run(void *arg)
+{
+    struct prune *how = arg;
     struct image_removed removed = { 0 };
-    struct docker_filters *f = NULL;
     struct sw_err err = { 0 };
-    bool dangling = true;
+    struct pending *p;
     int r;
 
-    if (p == NULL)
-        return;
-    r = docker_filters_of(&f, req, allowed, &err);
-    if (r == 0)
-        r = docker_filters_bool(f, "dangling", true, &dangling, &err);
-    if (r == 0)
-        r = docker_filters_until(f, &how.until_ns, &err);
-    how.f = f;
-    how.dangling = dangling;
-    if (r == 0)
-        r = image_prune(a->images, !dangling, prune_keeps, &how, &removed, on_written, p, &err);
-    docker_filters_free(f);
+    http_on_close(how->req, NULL, NULL);
+    p = pending_new(how->req, 200);
+    r = image_prune(how->a->images, !how->dangling, prune_keeps, how, &removed, on_written, p,
+                    &err);
+    prune_free(how);
     if (r < 0) {
         refuse(p, &err);
         return;
@@ -627,6 +624,36 @@ static void on_prune(struct http_request *req, void *arg)
                   removed.untagged.n + removed.deleted.n > 0 ? removed_json(&removed) : json_null(),
                   "SpaceReclaimed", (json_int_t)removed.bytes);
     image_removed_fini(&removed);
+}
+
+static void on_prune_client_gone(struct http_request *req, void *arg)
+{
+    prune_free(arg);
+    http_abort(req);
+}
+
+static void on_prune(struct http_request *req, void *arg)
+{
+    static const char *const allowed[] = { "dangling", "label", "label!", "until", NULL };
+    struct prune *how = sw_calloc(1, sizeof(*how));
+    struct member_facts facts;
+    struct sw_err err = { 0 };
+
+    *how = (struct prune){ .a = arg, .req = req };
+    if (docker_filters_of(&how->f, req, allowed, &err) < 0 ||
+        docker_filters_bool(how->f, "dangling", true, &how->dangling, &err) < 0 ||
+        docker_filters_until(how->f, &how->until_ns, &err) < 0) {
+        http_reply_err(req, &err);
+        prune_free(how);
+        return;
+    }
+    member_facts(how->a->member, &facts);
+    if (!facts.belongs) {
+        prune_run(how);
+        return;
+    }
+    how->check = prune_check_start(how->a->swarm, prune_run, how);
+    http_on_close(req, on_prune_client_gone, how);
 }
 
 static const struct http_route routes[] = {

@@ -31,6 +31,14 @@ struct image_gc {
     unsigned ticks_left;
 };
 
+const struct image_gc_options *gc_options(const struct image_gc *gc, struct sw_err *err)
+{
+    if (gc->stopped.code == 0)
+        return &gc->o;
+    *err = gc->stopped;
+    return NULL;
+}
+
 int image_gc_disk(const struct image_gc *gc, struct image_disk *out, struct sw_err *err)
 {
     struct statvfs fs;

@@ -180,8 +180,7 @@ static int apply_reply(struct image_gc_run *run, const uint8_t *bytes, size_t le
 
 /* ---- asking ---- */
 
-/* digests[0] is the image ID, followed by one entry for each of @img->digests. */
-static void add_to_batch(Swarm__V1__ReleaseImagesRequest *batch, const struct image *img)
+void gc_add_to_batch(Swarm__V1__ReleaseImagesRequest *batch, const struct image *img)
 {
     Swarm__V1__UnusedImage *m = pb_new(&swarm__v1__unused_image__descriptor);
 
@@ -207,7 +206,7 @@ static void fill_batch(struct image_gc_run *run)
         const struct image *img = find_candidate(run, run->candidates[run->next++].id);
 
         if (img != NULL)
-            add_to_batch(run->batch, img);
+            gc_add_to_batch(run->batch, img);
     }
 }
 

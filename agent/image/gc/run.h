@@ -5,6 +5,7 @@
 
 #include "agent/image/gc/gc.h"
 #include "common/base/list.h"
+#include "swarm/v1/disk.pb-c.h"
 
 struct gc_goal {
     uint64_t bytes;         /* the run ends when it has freed this much */
@@ -12,6 +13,12 @@ struct gc_goal {
     image_gc_done *done;
     void *arg;
 };
+
+/** gc_options() - Return: those of @gc, borrowed; NULL with SW_E_CANCELED after image_gc_stop(). */
+const struct image_gc_options *gc_options(const struct image_gc *gc, struct sw_err *err);
+/** gc_add_to_batch() - append @img. Its digests[0] is the image ID, followed by one entry for each of
+ * @img->digests. */
+void gc_add_to_batch(Swarm__V1__ReleaseImagesRequest *batch, const struct image *img);
 
 /** gc_is_candidate() - whether @img is automatic, and unused since @used_before_ns. */
 bool gc_is_candidate(const struct image_store *s, const struct image *img, int64_t used_before_ns);

@@ -81,13 +81,16 @@ struct fetch {
     void *done_arg;
     char reference[IMAGE_REF_MAX + 32];
     char pinned[IMAGE_REF_MAX + 32]; /* "" if the image is fetched by its tag */
-    bool *on_workers;
+    enum image_miss miss;
+    enum image_miss *miss_out;
     struct sw_timer later;
     struct sw_err err;
 };
 
 static void fetch_end(struct fetch *f, const struct sw_err *err)
 {
+    if (f->miss_out != NULL)
+        *f->miss_out = f->miss;
     f->done(f->done_arg, err);
     sw_timer_fini(&f->later);
     sw_free(f);
@@ -118,8 +121,10 @@ static void on_fetched(const struct sw_err *err, void *arg)
     const struct image *here;
     struct image_ref ref;
 
-    if (err != NULL || f->pinned[0] == '\0' ||
-        image_find(s->images, f->reference, &here, &f->err) == 0)
+    if (err != NULL && err->code == SW_E_NOT_FOUND && f->miss == IMAGE_MISS_HOLDER_DOWN)
+        fetch_end(f, &f->err); /* from no_such_image() */
+    else if (err != NULL || f->pinned[0] == '\0' ||
+             image_find(s->images, f->reference, &here, &f->err) == 0)
         on_named(err, f);
     else if (image_ref_parse(&ref, f->reference, &f->err) < 0 ||
              image_tag_fetched(s->images, f->pinned, &ref, on_named, f, &f->err) < 0)
@@ -132,6 +137,7 @@ static void no_such_image(struct fetch *f, const Swarm__V1__LocateImageReply *r)
 {
     const char *name = sw_image_name_familiar(f->reference);
 
+    f->miss = r->n_down > 0 ? IMAGE_MISS_HOLDER_DOWN : IMAGE_MISS_OTHER;
     if (r->n_down > 0)
         (void)sw_err_set(&f->err, SW_E_NOT_FOUND,
                          "No such image: %.160s (%.60s has it, but is down)", name, r->down[0]);
@@ -165,8 +171,8 @@ static void on_located_fetch(const uint8_t *bytes, size_t len, const struct sw_e
                              sw_image_name_familiar(f->reference), err->msg);
         else
             not_located(f, err);
-        if (f->on_workers != NULL)
-            *f->on_workers = err->code == SW_E_NOT_FOUND;
+        if (err->code == SW_E_NOT_FOUND)
+            f->miss = IMAGE_MISS_WORKER_TAG;
         fetch_end(f, &f->err);
         return;
     }
@@ -183,7 +189,8 @@ static void on_located_fetch(const uint8_t *bytes, size_t len, const struct sw_e
     fetch_end(f, &f->err);
 }
 
-void image_locate_and_fetch(const struct image_swarm *s, const char *reference, bool *on_workers,
+void image_locate_and_fetch(const struct image_swarm *s, const char *reference,
+                            enum image_miss *miss,
                             void (*done)(void *done_arg, const struct sw_err *err), void *done_arg)
 {
     struct fetch *f = sw_calloc(1, sizeof(*f));
@@ -192,7 +199,7 @@ void image_locate_and_fetch(const struct image_swarm *s, const char *reference, 
 
     sw_timer_init(&f->later, s->loop, fetch_failed_later, f);
     f->swarm = s;
-    f->on_workers = on_workers;
+    f->miss_out = miss;
     f->done = done;
     f->done_arg = done_arg;
     if (image_ref_parse(&ref, reference, &f->err) == 0) {

@@ -37,15 +37,22 @@ struct image_swarm {
  * Return: 0; SW_E_INVALID. */
 int image_locate_key(const char *reference, char out[IMAGE_REF_MAX + 32], struct sw_err *err);
 
+/* Why no node has supplied an image. */
+enum image_miss {
+    IMAGE_MISS_OTHER,
+    IMAGE_MISS_WORKER_TAG,  /* only workers have the tag; they may not map a tag to a digest */
+    IMAGE_MISS_HOLDER_DOWN, /* a node that has the image is down */
+};
+
 /**
  * image_locate_and_fetch() - fetch an image from a node that has it
- * @on_workers: may be NULL. Set before @done if only workers have the tag; they are not trusted to
- *              map a tag to a digest.
- * @done:       runs once, never from within this call. Its @err has code 0 on success; -EAGAIN if
- *              no manager was reachable, which says nothing about the image; or SW_E_NOT_FOUND,
- *              with a message that names any node that has the image but is down.
+ * @miss: may be NULL; set before @done
+ * @done: runs once, never from within this call. Its @err has code 0 on success; -EAGAIN if
+ *        no manager was reachable, which says nothing about the image; or SW_E_NOT_FOUND,
+ *        with a message that names any node that has the image but is down.
  */
-void image_locate_and_fetch(const struct image_swarm *s, const char *reference, bool *on_workers,
+void image_locate_and_fetch(const struct image_swarm *s, const char *reference,
+                            enum image_miss *miss,
                             void (*done)(void *done_arg, const struct sw_err *err), void *done_arg);
 
 /**

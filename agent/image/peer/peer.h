@@ -60,6 +60,8 @@ struct image_facts {
     uint64_t manifest_size;
     const char *os;
     const char *architecture;
+    uint64_t blob_bytes; /* of all layers */
+    bool in_registry;
 };
 
 /**

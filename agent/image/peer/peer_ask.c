@@ -78,7 +78,9 @@ static void answered(struct question *q, Swarm__V1__ImageGetReply *reply)
                                  .manifest_type = reply->manifest_type,
                                  .manifest_size = reply->manifest_size,
                                  .os = reply->platform,
-                                 .architecture = "" };
+                                 .architecture = "",
+                                 .blob_bytes = reply->bytes,
+                                 .in_registry = reply->in_registry };
 
     if (slash != NULL) {
         *slash = '\0';

@@ -27,7 +27,8 @@ static void fail(struct sw_rpc_stream *s, int code, const char *text)
     sw_rpc_stream_fail(s, &err);
 }
 
-static void reply_image(struct sw_rpc_stream *stream, const struct image *img, uint64_t index_size)
+static void reply_image(struct sw_rpc_stream *stream, const struct image *img,
+                        const char *reference, uint64_t index_size)
 {
     Swarm__V1__ImageGetReply reply = SWARM__V1__IMAGE_GET_REPLY__INIT;
     SW_CLEANUP(sw_free_ptr) char *platform = sw_asprintf("%s/%s", img->os, img->architecture);
@@ -46,7 +47,7 @@ static void reply_image(struct sw_rpc_stream *stream, const struct image *img, u
     reply.platform = platform;
     reply.manifest_type = img->manifest_type;
     reply.index_size = index_size;
-    reply.in_registry = image_is_in_registry(img);
+    reply.in_registry = image_can_be_pulled(img, reference);
     for (size_t i = 0; i < img->n_layers; i++)
         reply.bytes += img->layers[i].size;
     sw_rpc_reply_msg(stream, &reply.base);
@@ -82,7 +83,7 @@ static void on_image_get(struct sw_rpc_stream *stream, const uint8_t *bytes, siz
     if (image_find(s, m->reference, &img, &err) < 0)
         sw_rpc_stream_fail(stream, &err);
     else
-        reply_image(stream, img, index_of(s, m->reference, img));
+        reply_image(stream, img, m->reference, index_of(s, m->reference, img));
     pb_free(m);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
 
@@ -87,6 +88,7 @@ void image_index_update(const struct dispatcher *d, uint64_t node)
 
         update(d, e, node, n != NULL ? n->n : NULL);
     }
+    image_copies_on_node(d, node);
 }
 
 static struct image_nodes *scan(const struct dispatcher *d, const char *reference, bool truncated)

@@ -42,7 +42,8 @@ void image_index_free(struct image_index *index);
 /** image_index_clear() - drop all entries, which invalidates the results of image_index_get().
  */
 void image_index_clear(struct image_index *index);
-/** image_index_update() - the node's state or dispatcher_description() may have changed. */
+/** image_index_update() - the node's state or dispatcher_description() may have changed. This is
+ * passed on to copies.h. */
 void image_index_update(const struct dispatcher *d, uint64_t node);
 /** image_index_get() - the nodes that list @reference; if that is NULL, those whose list may have
  * been truncated. Return: borrowed until the next call of any of these. */

@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
-#include "common/rules/image_ref.h"
+#include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
 
@@ -18,6 +18,7 @@ struct verdict {
 };
 
 struct review {
+    struct dispatcher *d;
     struct sw_map by_reference; /* digest or full name -> struct verdict */
     struct verdict verdicts[RELEASE_IMAGES_MAX];
     size_t n;
@@ -35,10 +36,12 @@ static void add_reference(struct review *r, struct verdict *v, const char *refer
 {
     const struct verdict *known = sw_strmap_get(&r->by_reference, reference);
 
-    if (known == NULL && r->by_reference.len < REFERENCES_MAX)
+    if (known == NULL && r->by_reference.len < REFERENCES_MAX) {
         sw_strmap_set(&r->by_reference, reference, v);
-    else if (known != v)
+        v->in_use = v->in_use || image_copies_is_referenced(r->d, reference);
+    } else if (known != v) {
         v->in_use = true;
+    }
 }
 
 static void add_image(struct review *r, const Swarm__V1__UnusedImage *image)
@@ -51,81 +54,6 @@ static void add_image(struct review *r, const Swarm__V1__UnusedImage *image)
         add_reference(r, v, image->digests[i]);
     for (size_t i = 0; i < image->n_names; i++)
         add_reference(r, v, image->names[i]);
-}
-
-/* ---- services ---- */
-
-static void mark_in_use(struct review *r, const char *reference)
-{
-    struct verdict *v = sw_strmap_get(&r->by_reference, reference);
-
-    if (v != NULL)
-        v->in_use = true;
-}
-
-/* A service may name its image by an ID, or by the beginning of one. */
-static void mark_id_prefix(struct review *r, const char *text)
-{
-    const char *hex = strncmp(text, "sha256:", 7) == 0 ? text + 7 : text;
-    size_t len = strlen(hex);
-
-    if (len == 0 || strspn(hex, "0123456789abcdef") != len)
-        return;
-    for (size_t i = 0; i < r->n; i++) {
-        const Swarm__V1__UnusedImage *image = r->verdicts[i].image;
-
-        for (size_t k = 0; k < image->n_digests; k++)
-            if (strncmp(image->digests[k], "sha256:", 7) == 0 &&
-                strncmp(image->digests[k] + 7, hex, len) == 0)
-                r->verdicts[i].in_use = true;
-    }
-}
-
-/* @text is a reference as the user wrote it. */
-static void mark_reference(struct review *r, const char *text)
-{
-    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(text);
-    SW_CLEANUP(sw_free_ptr) char *name = NULL;
-    struct sw_image_ref ref;
-    struct sw_err ignored;
-
-    mark_id_prefix(r, text);
-    if (sw_image_ref_split(copy, &ref, &ignored) < 0)
-        return;
-    if (ref.digest != NULL) {
-        mark_in_use(r, ref.digest);
-        return;
-    }
-    name = sw_asprintf("%s/%s%s:%s", ref.domain, ref.library, ref.path,
-                       ref.tag != NULL ? ref.tag : "latest");
-    mark_in_use(r, name);
-}
-
-static void mark_task_spec(struct review *r, const Swarm__V1__TaskSpec *task)
-{
-    const Swarm__V1__ContainerSpec *c = task != NULL ? task->container : NULL;
-
-    if (c == NULL)
-        return;
-    mark_reference(r, c->image);
-    if (c->image_digest[0] != '\0')
-        mark_in_use(r, c->image_digest);
-    for (size_t i = 0; i < c->n_mounts; i++)
-        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__IMAGE)
-            mark_reference(r, c->mounts[i]->source);
-}
-
-static void mark_services(struct review *r, const struct view *view)
-{
-    sw_list_each(l, view_list(view, VIEW_SERVICE))
-    {
-        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
-
-        mark_task_spec(r, s->spec != NULL ? s->spec->task : NULL);
-        mark_task_spec(r, s->previous_spec != NULL ? s->previous_spec->task : NULL);
-        for (size_t i = 0; i < s->n_history; i++)
-            mark_task_spec(r, s->history[i]->task);
-    }
 }
 
 /* ---- copies on other nodes ---- */
@@ -216,7 +144,7 @@ static void mark_copies(struct review *r, const struct session *asker, bool for_
 int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__ReleaseImagesRequest *req,
                    protobuf_c_boolean *removable, struct sw_err *err)
 {
-    SW_CLEANUP(review_fini) struct review r = { 0 };
+    SW_CLEANUP(review_fini) struct review r = { .d = d };
     struct session *asker = sw_map_get(&d->by_node, node);
     const struct view_node *n = view_node(d->view, node);
     int64_t now_ns = sw_mono_ns();
@@ -228,7 +156,11 @@ int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__Release
     sw_map_init(&r.by_reference);
     for (size_t i = 0; i < req->n_images; i++)
         add_image(&r, req->images[i]);
-    mark_services(&r, d->view);
+    if (req->for_prune) {
+        for (size_t i = 0; i < r.n; i++)
+            removable[i] = !r.verdicts[i].in_use;
+        return 0;
+    }
     mark_copies(&r, asker, is_manager(n), now_ns);
     /* Copies of a registry's images are noted too: another node may not know of the registry. */
     for (size_t i = 0; i < r.n; i++)

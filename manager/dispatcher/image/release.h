@@ -3,7 +3,7 @@
  *
  * An image must stay if the current, the previous or a still running specification of any service
  * refers to it, on whichever node the service runs. An image that no registry is known to have must
- * also stay unless another node keeps a copy.
+ * also stay unless another node keeps a copy, or the request is for a user's prune.
  *
  * How it works. Two nodes with the last two copies may ask at the same time, and a node's
  * description lists an image for a moment after its removal. The leader therefore remembers what it
@@ -30,7 +30,7 @@ struct released_images {
  * release_images() - answer the request of @node. Call it on the leader only.
  * @removable: filled, one for each image of @req; has room for RELEASE_IMAGES_MAX
  *
- * It visits each service once, and the nodes until it has found the copies that it needs.
+ * It visits the nodes until it has found the copies that it needs.
  * Return: 0; SW_E_UNAVAILABLE if @node has no session; SW_E_INVALID if @req is too long.
  */
 int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__ReleaseImagesRequest *req,

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * copies.h - keep each image that a service needs and no registry has on at least two nodes.
+ *
+ * How it works. The leader keeps an inventory of the needed images and their holders (inventory.h).
+ * It tells each node which of its images are needed (keep.h), and the node protects those that no
+ * registry has from prunes. Every holder does so, not only two, so simultaneous prunes need no
+ * coordination. If fewer than two holders are ready and not drained, another node is asked to fetch
+ * the image (copy_queue.h).
+ *
+ * Nothing is replicated: a new leader loads the inventory from its view, in steps, and tells all
+ * nodes again. Loop thread only. */
+#ifndef SWARM_MANAGER_DISPATCHER_IMAGE_COPIES_H
+#define SWARM_MANAGER_DISPATCHER_IMAGE_COPIES_H
+
+#include "common/base/strs.h"
+#include "manager/dispatcher/dispatcher.h"
+
+struct image_copies; /* opaque */
+
+/** image_copies_start() - set @d->copies and begin to load, unless it is set already. */
+void image_copies_start(struct dispatcher *d);
+/** image_copies_stop() - cancel all calls and free @d->copies, if it is set. */
+void image_copies_stop(struct dispatcher *d);
+/** image_copies_on_node() - the state or dispatcher_description() of @node may have changed. */
+void image_copies_on_node(const struct dispatcher *d, uint64_t node);
+
+/** image_copies_is_referenced() - whether a service refers to @key, a digest or a full tag. If the
+ * services have not been loaded yet, this call loads them. */
+bool image_copies_is_referenced(struct dispatcher *d, const char *key);
+/** image_copies_only_on() - add to the sorted list @out the needed images that @node has, and neither
+ * another ready node nor, as far as is known, a registry.
+ * Return: false if the inventory is not loaded. */
+bool image_copies_only_on(const struct dispatcher *d, uint64_t node, struct sw_strs *out);
+
+#endif

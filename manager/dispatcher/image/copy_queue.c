@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/image/copy_queue.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/io/timer.h"
+#include "common/log/log.h"
+#include "manager/dispatcher/session.h"
+#include "manager/view/description.h"
+#include "manager/view/status.h"
+#include "proto/pb.h"
+
+#define DELAYS             7u
+#define ATTEMPTS_PER_DELAY 3u
+#define DEADLINE_MS        (30 * 60 * 1000)
+#define RUNNING_MIN        4 /* transfers at a time, plus one for every NODES_PER_TRANSFER nodes */
+#define NODES_PER_TRANSFER 200
+#define RUNNING_PER_NODE   2  /* a node fetches three images at a time; one is left for its tasks */
+#define CANDIDATES_MAX     64 /* nodes or tasks that are looked at for one attempt */
+#define JOBS_PER_STEP      1024
+
+struct job {
+    struct sw_list link;
+    struct copy_queue *q;
+    int64_t due_ns; /* monotonic */
+    unsigned attempts;
+    uint64_t node;              /* of the last attempt */
+    struct sw_rpc_stream *call; /* while it is running */
+    bool blocked;
+    char digest[];
+};
+
+struct copy_queue {
+    struct dispatcher *d;
+    struct inventory *inv;
+    struct sw_timer timer;
+    struct sw_map jobs;             /* by digest */
+    struct sw_list delayed[DELAYS]; /* one for each length of delay, so each is sorted */
+    struct sw_list due, running, blocked;
+    size_t n_running;
+};
+
+/* A tag is copied by the digest that the managers have for it. @image may be NULL. */
+static bool lacks_copy(const struct inventory_image *image)
+{
+    return image != NULL && image->n_needs > 0 && image->origin != IMAGE_ORIGIN(REGISTRY) &&
+           image->n_ready > 0 && image->n_counted < IMAGE_COPIES_WANTED &&
+           strchr(image->key, '/') == NULL;
+}
+
+/* ---- jobs ---- */
+
+static void job_move(struct job *j, struct sw_list *list)
+{
+    sw_list_del(&j->link);
+    sw_list_push_back(list, &j->link);
+    j->blocked = list == &j->q->blocked;
+}
+
+static void job_delay(struct job *j)
+{
+    unsigned doublings = SW_MIN(j->attempts / ATTEMPTS_PER_DELAY, DELAYS - 1);
+
+    j->due_ns = sw_mono_ns() + (IMAGE_COPY_DELAY_MS * SW_NS_PER_MS << doublings);
+    job_move(j, &j->q->delayed[doublings]);
+}
+
+static void job_add(struct copy_queue *q, const char *digest)
+{
+    struct job *j = sw_calloc(1, sizeof(*j) + strlen(digest) + 1);
+
+    j->q = q;
+    strcpy(j->digest, digest);
+    sw_list_init(&j->link);
+    sw_strmap_set(&q->jobs, j->digest, j);
+    job_delay(j);
+}
+
+static void job_free(struct job *j)
+{
+    sw_list_del(&j->link);
+    sw_free(sw_strmap_del(&j->q->jobs, j->digest));
+}
+
+/* ---- choosing a node ---- */
+
+static const struct inventory_node *holder_at(struct sw_list *link)
+{
+    return sw_list_entry(link, struct inventory_listing, link)->node;
+}
+
+/* Since a copy is missing, at most one of the targets has the image. Return: it, or NULL. */
+static const struct inventory_node *counted_holder(const struct inventory_image *image)
+{
+    sw_list_each(l, &image->listings)
+    {
+        if (holder_at(l)->counted)
+            return holder_at(l);
+    }
+    return NULL;
+}
+
+static bool is_busy(const struct copy_queue *q, const struct inventory_node *node)
+{
+    unsigned n = 0;
+
+    sw_list_each(l, &q->running) n += sw_list_entry(l, struct job, link)->node == node->key;
+    return n >= RUNNING_PER_NODE;
+}
+
+/* A node with a new task of the service is probably fetching the image already. */
+static struct inventory_node *node_with_task(const struct copy_queue *q,
+                                             const struct inventory_image *image,
+                                             const struct inventory_node *holder)
+{
+    const struct view_service *s = view_service(q->d->view, image->service);
+    size_t looks = 0;
+
+    if (s == NULL)
+        return NULL;
+    for (struct sw_list *l = s->tasks.prev; l != &s->tasks && looks++ < CANDIDATES_MAX;
+         l = l->prev) {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        struct inventory_node *node = sw_map_get(&q->inv->nodes, t->node);
+
+        if (node != NULL && node != holder && status_wanted(t) && !sw_list_empty(&node->target) &&
+            !is_busy(q, node))
+            return node;
+    }
+    return NULL;
+}
+
+/* Goes through the targets in a circle. The first attempts prefer the architecture of a holder, so
+ * that the node can run the image too; any node can serve it. *@busy is set if one was skipped
+ * because of its transfers. */
+static struct inventory_node *next_target(const struct job *j, const struct inventory_image *image,
+                                          const struct inventory_node *holder, bool *busy)
+{
+    struct inventory *inv = j->q->inv;
+    struct inventory_node *last = sw_map_get(&inv->nodes, j->node);
+    struct sw_list *l =
+        last != NULL && !sw_list_empty(&last->target) ? &last->target : &inv->targets;
+    struct inventory_node *other_arch = NULL;
+
+    for (size_t looks = 0; looks < CANDIDATES_MAX; looks++) {
+        struct inventory_node *node;
+
+        l = l->next;
+        if (l == &inv->targets)
+            continue;
+        node = sw_list_entry(l, struct inventory_node, target);
+        if (node == holder)
+            continue;
+        if (is_busy(j->q, node))
+            *busy = true;
+        else if (j->attempts >= ATTEMPTS_PER_DELAY ||
+                 node->arch_hash == holder_at(image->listings.next)->arch_hash)
+            return node;
+        else if (other_arch == NULL)
+            other_arch = node;
+    }
+    return other_arch;
+}
+
+/* ---- one attempt ---- */
+
+static void log_attempt(const struct job *j, const struct sw_err *err)
+{
+    const struct view_node *n = view_node(j->q->d->view, j->node);
+    const char *hostname = description_hostname(n != NULL ? n->n->description : NULL);
+
+    if (err == NULL)
+        log_info("image copied image=%s hostname=%s", j->digest, hostname);
+    else if ((j->attempts & (j->attempts - 1)) == 0) /* attempts 1, 2, 4, 8, ... */
+        log_warn("image not copied image=%s hostname=%s attempt=%u: %s", j->digest, hostname,
+                 j->attempts, err->msg);
+}
+
+static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__CopyImageReply *reply = NULL;
+    struct job *j = arg;
+    struct copy_queue *q = j->q;
+    struct sw_err malformed;
+
+    j->call = NULL;
+    q->n_running--;
+    if (err == NULL &&
+        pb_unpack(&swarm__v1__copy_image_reply__descriptor, bytes, len, &reply, &malformed) < 0)
+        err = &malformed;
+    if (err == NULL && reply->in_registry)
+        inventory_set_origin(q->inv, j->digest, IMAGE_ORIGIN(REGISTRY));
+    else
+        log_attempt(j, err);
+    /* A copy counts only when the node's description lists it. */
+    if (lacks_copy(sw_strmap_get(&q->inv->images, j->digest)))
+        job_delay(j);
+    else
+        job_free(j);
+    sw_timer_start(&q->timer, 1);
+}
+
+static void call_node(struct job *j, const struct inventory_image *image, uint64_t node)
+{
+    Swarm__V1__NeededImage request = SWARM__V1__NEEDED_IMAGE__INIT;
+    const struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_COPY_IMAGE,
+                                      .deadline_ms = DEADLINE_MS,
+                                      .msg = &request.base,
+                                      .done = on_reply,
+                                      .arg = j,
+                                      .handle = &j->call };
+    struct sw_rpc_conn *conn = dispatcher_conn(j->q->d, node);
+    struct sw_err ignored;
+
+    request.reference = image->reference;
+    request.known_local = image->origin == IMAGE_ORIGIN(LOCAL);
+    j->node = node;
+    j->attempts++;
+    if (conn == NULL || sw_rpc_call(conn, &call, &ignored) < 0) {
+        j->call = NULL;
+        job_delay(j);
+        return;
+    }
+    j->q->n_running++;
+    job_move(j, &j->q->running);
+}
+
+/* Return: false if @j stays due, because it has to wait for the end of another transfer. */
+static bool job_run(struct job *j)
+{
+    struct copy_queue *q = j->q;
+    const struct inventory_image *image = sw_strmap_get(&q->inv->images, j->digest);
+    const struct inventory_node *holder;
+    struct inventory_node *node;
+    bool busy = false;
+
+    if (!lacks_copy(image)) {
+        job_free(j);
+        return true;
+    }
+    if (q->n_running >= RUNNING_MIN + q->inv->nodes.len / NODES_PER_TRANSFER)
+        return false;
+    holder = counted_holder(image);
+    node = j->attempts == 0 ? node_with_task(q, image, holder) : NULL;
+    if (node == NULL)
+        node = next_target(j, image, holder, &busy);
+    if (node == NULL) {
+        if (!busy)
+            job_move(j, &q->blocked);
+        return !busy;
+    }
+    /* The next image starts after this node. Moving the head keeps the order of the circle. */
+    sw_list_del(&q->inv->targets);
+    sw_list_insert_after(&node->target, &q->inv->targets);
+    call_node(j, image, node->key);
+    return true;
+}
+
+/* ---- the queue ---- */
+
+static void review(void *arg, const struct inventory_image *image)
+{
+    struct copy_queue *q = arg;
+    struct job *j = sw_strmap_get(&q->jobs, image->key);
+
+    if (j == NULL && lacks_copy(image))
+        job_add(q, image->key);
+    else if (j != NULL && j->call == NULL && !lacks_copy(image))
+        job_free(j);
+    else if (j != NULL && j->blocked)
+        job_delay(j);
+}
+
+/* Return: the time at which the next delay ends; INT64_MAX if there is none. */
+static int64_t end_delays(struct copy_queue *q, int64_t now_ns)
+{
+    int64_t next_ns = INT64_MAX;
+
+    for (size_t i = 0; i < DELAYS; i++) {
+        sw_list_each_safe(l, &q->delayed[i])
+        {
+            struct job *j = sw_list_entry(l, struct job, link);
+
+            if (j->due_ns > now_ns) {
+                next_ns = SW_MIN(next_ns, j->due_ns);
+                break;
+            }
+            job_move(j, &q->due);
+        }
+    }
+    return next_ns;
+}
+
+void copy_queue_step(struct copy_queue *q)
+{
+    int64_t now_ns = sw_mono_ns();
+    size_t budget = JOBS_PER_STEP - inventory_take_changed(q->inv, JOBS_PER_STEP, review, q);
+    int64_t next_ns;
+
+    while (q->inv->target_added && !sw_list_empty(&q->blocked))
+        job_delay(sw_list_entry(q->blocked.next, struct job, link));
+    q->inv->target_added = false;
+    (void)end_delays(q, now_ns);
+    while (budget > 0 && !sw_list_empty(&q->due) &&
+           job_run(sw_list_entry(q->due.next, struct job, link)))
+        budget--;
+    next_ns = budget == 0 ? now_ns : end_delays(q, now_ns);
+    if (next_ns != INT64_MAX)
+        sw_timer_start(&q->timer, (uint64_t)((next_ns - now_ns) / SW_NS_PER_MS) + 1);
+}
+
+static void on_timer(void *arg)
+{
+    copy_queue_step(arg);
+}
+
+struct copy_queue *copy_queue_new(struct dispatcher *d, struct inventory *inv)
+{
+    struct copy_queue *q = sw_calloc(1, sizeof(*q));
+
+    q->d = d;
+    q->inv = inv;
+    sw_timer_init(&q->timer, d->loop, on_timer, q);
+    for (size_t i = 0; i < DELAYS; i++)
+        sw_list_init(&q->delayed[i]);
+    sw_list_init(&q->due);
+    sw_list_init(&q->running);
+    sw_list_init(&q->blocked);
+    return q;
+}
+
+void copy_queue_free(struct copy_queue *q)
+{
+    struct job *j;
+
+    if (q == NULL)
+        return;
+    for (size_t it = 0; (j = sw_map_next(&q->jobs, &it)) != NULL;) {
+        if (j->call != NULL)
+            sw_rpc_stream_cancel(j->call);
+        job_free(j);
+    }
+    sw_map_fini(&q->jobs);
+    sw_timer_fini(&q->timer);
+    sw_free(q);
+}

@@ -1,0 +1,403 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/image/inventory.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/level.h"
+#include "common/rules/image_ref.h"
+#include "manager/view/description.h"
+#include "manager/view/problems.h"
+
+#define ID_DIGITS 64
+
+/* ---- entries ---- */
+
+static struct inventory_image *entry_get(struct inventory *inv, const char *key)
+{
+    struct inventory_image *image = sw_strmap_get(&inv->images, key);
+
+    if (image != NULL)
+        return image;
+    image = sw_calloc(1, sizeof(*image) + strlen(key) + 1);
+    strcpy(image->key, key);
+    sw_list_init(&image->listings);
+    sw_list_init(&image->changed);
+    sw_strmap_set(&inv->images, image->key, image);
+    return image;
+}
+
+static void entry_free(struct inventory_image *image)
+{
+    sw_free(image->digest);
+    sw_free(image->reference);
+    sw_free(image);
+}
+
+static void mark_changed(struct inventory *inv, struct inventory_image *image)
+{
+    if (sw_list_empty(&image->changed))
+        sw_list_push_back(&inv->changed, &image->changed);
+}
+
+/* Call it after each change of @image. It frees an entry that nothing refers to. */
+static void entry_changed(struct inventory *inv, struct inventory_image *image)
+{
+    if (image->n_needs > 0) {
+        mark_changed(inv, image);
+    } else if (image->n_mentions == 0 && image->digest == NULL && sw_list_empty(&image->listings) &&
+               sw_list_empty(&image->changed)) {
+        entry_free(sw_strmap_del(&inv->images, image->key));
+    }
+}
+
+size_t inventory_take_changed(struct inventory *inv, size_t max,
+                              void (*each)(void *arg, const struct inventory_image *image),
+                              void *arg)
+{
+    struct sw_list *l;
+    size_t n = 0;
+
+    for (; n < max && (l = sw_list_pop_front(&inv->changed)) != NULL; n++) {
+        struct inventory_image *image = sw_list_entry(l, struct inventory_image, changed);
+
+        each(arg, image);
+        if (image->n_needs == 0)
+            entry_changed(inv, image);
+    }
+    return n;
+}
+
+static uint64_t hash_of(const char *text)
+{
+    return sw_hash_bytes(text, strlen(text));
+}
+
+void inventory_mark_outdated(struct inventory *inv, struct inventory_node *node)
+{
+    sw_list_del(&node->outdated);
+    if (node->ready && node->supported && node->n_listings > 0)
+        sw_list_push_back(&inv->outdated, &node->outdated);
+}
+
+static void mark_holders_outdated(struct inventory *inv, const struct inventory_image *image)
+{
+    sw_list_each(l, &image->listings)
+    {
+        inventory_mark_outdated(inv, sw_list_entry(l, struct inventory_listing, link)->node);
+    }
+}
+
+/* ---- services and names ---- */
+
+struct need {
+    struct inventory *inv;
+    uint64_t service;
+    bool add; /* otherwise it is removed */
+};
+
+static void count_reference(const struct need *need, const char *text, const char *digest);
+
+static void count_mention(const struct need *need, const char *key)
+{
+    struct inventory_image *image = entry_get(need->inv, key);
+
+    assert(need->add || image->n_mentions > 0);
+    image->n_mentions = need->add ? image->n_mentions + 1 : image->n_mentions - 1;
+    entry_changed(need->inv, image);
+}
+
+static void count_need(const struct need *need, const char *key, const char *reference,
+                       const char *repository)
+{
+    struct inventory_image *image = entry_get(need->inv, key);
+    bool was_needed = image->n_needs > 0;
+
+    assert(need->add || was_needed);
+    image->n_needs = need->add ? image->n_needs + 1 : image->n_needs - 1;
+    if (need->add)
+        image->service = need->service;
+    if (!was_needed) {
+        sw_free(image->reference);
+        image->reference = sw_strdup(reference);
+        image->repository_hash = hash_of(repository);
+        image->several_repositories = false;
+        image->origin = IMAGE_ORIGIN(UNKNOWN);
+    } else if (!image->several_repositories && image->repository_hash != hash_of(repository)) {
+        image->several_repositories = true;
+        mark_holders_outdated(need->inv, image);
+    }
+    if (was_needed != (image->n_needs > 0)) {
+        mark_holders_outdated(need->inv, image);
+        if (image->digest != NULL)
+            count_reference(need, image->key, image->digest);
+    }
+    mark_changed(need->inv, image);
+}
+
+/* @text is a reference as the user wrote it, and @digest what it was resolved to, or "". */
+static void count_reference(const struct need *need, const char *text, const char *digest)
+{
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(text);
+    SW_CLEANUP(sw_free_ptr) char *repository = NULL;
+    SW_CLEANUP(sw_free_ptr) char *tag = NULL;
+    SW_CLEANUP(sw_free_ptr) char *pinned = NULL;
+    const char *hex = strncmp(text, "sha256:", 7) == 0 ? text + 7 : text;
+    struct sw_image_ref ref;
+    struct sw_err ignored;
+
+    if (hex[0] != '\0' && hex[strspn(hex, "0123456789abcdef")] == '\0' &&
+        strlen(hex) <= ID_DIGITS) {
+        size_t *n_ids = &need->inv->n_ids[strlen(hex)];
+
+        *n_ids = need->add ? *n_ids + 1 : *n_ids - 1;
+        count_mention(need, hex);
+    }
+    if (sw_image_ref_split(copy, &ref, &ignored) < 0)
+        return;
+    repository = sw_asprintf("%s/%s%s", ref.domain, ref.library, ref.path);
+    tag = sw_asprintf("%s:%s", repository, ref.tag != NULL ? ref.tag : "latest");
+    if (ref.digest == NULL && digest[0] == '\0') {
+        count_need(need, tag, tag, repository);
+        return;
+    }
+    if (ref.digest == NULL)
+        count_mention(need, tag);
+    else
+        digest = ref.digest;
+    pinned = sw_asprintf("%s@%s", ref.tag != NULL ? tag : repository, digest);
+    count_need(need, digest, pinned, repository);
+}
+
+static void count_task_spec(const struct need *need, const Swarm__V1__TaskSpec *task)
+{
+    const Swarm__V1__ContainerSpec *c = task != NULL ? task->container : NULL;
+
+    if (c == NULL)
+        return;
+    count_reference(need, c->image, c->image_digest);
+    for (size_t i = 0; i < c->n_mounts; i++)
+        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__IMAGE)
+            count_reference(need, c->mounts[i]->source, "");
+}
+
+static void count_service(const struct need *need, const Swarm__V1__Service *s)
+{
+    if (s == NULL)
+        return;
+    count_task_spec(need, s->spec != NULL ? s->spec->task : NULL);
+    count_task_spec(need, s->previous_spec != NULL ? s->previous_spec->task : NULL);
+    for (size_t i = 0; i < s->n_history; i++)
+        count_task_spec(need, s->history[i]->task);
+}
+
+/* @row is NULL if the tag has left the table. */
+static void set_digest(struct inventory *inv, const char *tag, const Swarm__V1__ImageName *row)
+{
+    struct inventory_image *image = entry_get(inv, tag);
+    SW_CLEANUP(sw_free_ptr) char *old = sw_steal(image->digest);
+    const char *digest = row != NULL && row->n_claims > 0 ? row->claims[0]->digest : "";
+
+    /* Only a tag leads to another entry, and only to a digest, so there are no cycles. */
+    if (strchr(tag, '/') != NULL && digest[0] != '\0' && strchr(digest, '/') == NULL)
+        image->digest = sw_strdup(digest);
+    if (image->n_needs > 0 && image->digest != NULL)
+        count_reference(&(struct need){ inv, image->service, true }, tag, image->digest);
+    if (image->n_needs > 0 && old != NULL)
+        count_reference(&(struct need){ inv, image->service, false }, tag, old);
+    entry_changed(inv, image);
+}
+
+void inventory_note(struct inventory *inv, const struct view_change *c)
+{
+    if (c->kind == VIEW_SERVICE) {
+        /* In this order, an image that both versions need stays needed throughout. */
+        count_service(&(struct need){ inv, c->key, true }, c->after);
+        count_service(&(struct need){ inv, c->key, false }, c->before);
+    } else if (c->kind == VIEW_IMAGE_NAME) {
+        const Swarm__V1__ImageName *row = c->after != NULL ? c->after : c->before;
+
+        set_digest(inv, row->name, c->after);
+    }
+}
+
+void inventory_set_origin(struct inventory *inv, const char *reference,
+                          Swarm__V1__KeepImagesReply__Origin origin)
+{
+    const char *at = strchr(reference, '@');
+    struct inventory_image *image = sw_strmap_get(&inv->images, at != NULL ? at + 1 : reference);
+
+    if (image == NULL || image->origin == origin || image->origin == IMAGE_ORIGIN(LOCAL) ||
+        (origin != IMAGE_ORIGIN(LOCAL) && origin != IMAGE_ORIGIN(REGISTRY)))
+        return;
+    image->origin = origin;
+    entry_changed(inv, image);
+}
+
+static bool is_referenced(const struct inventory *inv, const char *key)
+{
+    const struct inventory_image *image = sw_strmap_get(&inv->images, key);
+
+    return image != NULL && (image->n_needs > 0 || image->n_mentions > 0);
+}
+
+bool inventory_is_referenced(const struct inventory *inv, const char *key)
+{
+    char prefix[ID_DIGITS + 1] = "";
+
+    if (is_referenced(inv, key))
+        return true;
+    if (strncmp(key, "sha256:", 7) != 0)
+        return false;
+    for (size_t i = 0; i < ID_DIGITS && key[7 + i] != '\0'; i++) {
+        prefix[i] = key[7 + i];
+        if (inv->n_ids[i + 1] > 0 && is_referenced(inv, prefix))
+            return true;
+    }
+    return false;
+}
+
+/* ---- nodes ---- */
+
+static void remove_listings(struct inventory *inv, struct inventory_node *node)
+{
+    while (node->n_listings > 0) {
+        struct inventory_listing *listing = &node->listings[--node->n_listings];
+
+        if (listing->node == NULL)
+            continue;
+        sw_list_del(&listing->link);
+        listing->image->n_ready -= node->ready;
+        listing->image->n_counted -= node->counted;
+        entry_changed(inv, listing->image);
+    }
+    sw_free(sw_steal(node->listings));
+}
+
+static void add_listings(struct inventory *inv, struct inventory_node *node,
+                         const Swarm__V1__NodeDescription *description)
+{
+    node->n_listings = description->n_images;
+    node->listings = sw_calloc(node->n_listings + 1, sizeof(*node->listings));
+    for (size_t i = 0; i < node->n_listings; i++) {
+        struct inventory_image *image = entry_get(inv, description->images[i]);
+
+        node->listings[i].image = image;
+        /* A digest is listed once for each repository that has it. */
+        if (!sw_list_empty(&image->listings) &&
+            sw_list_entry(image->listings.prev, struct inventory_listing, link)->node == node)
+            continue;
+        node->listings[i].node = node;
+        sw_list_push_back(&image->listings, &node->listings[i].link);
+        image->n_ready += node->ready;
+        image->n_counted += node->counted;
+        entry_changed(inv, image);
+    }
+}
+
+static bool has_same_listings(const struct inventory_node *node,
+                              const Swarm__V1__NodeDescription *description)
+{
+    if (node->n_listings != description->n_images)
+        return false;
+    for (size_t i = 0; i < node->n_listings; i++)
+        if (strcmp(node->listings[i].image->key, description->images[i]) != 0)
+            return false;
+    return true;
+}
+
+/* A full disk and an invalid policy file are such problems. */
+static bool has_problem_for_all_tasks(const Swarm__V1__Node *n)
+{
+    const Swarm__V1__NodeProblem *p;
+
+    for (size_t i = 0; (p = node_problem_at(n, i)) != NULL; i++)
+        if (p->prevents & SWARM__V1__NODE_PROBLEM__PREVENTS__TASKS)
+            return true;
+    return false;
+}
+
+static void update_node(struct inventory *inv, struct inventory_node *node,
+                        const Swarm__V1__Node *n, const Swarm__V1__NodeDescription *description)
+{
+    Swarm__V1__NodeAvailability availability =
+        n->spec != NULL ? n->spec->availability : SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE;
+    bool ready = n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
+    bool counted = ready && availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
+    bool supported = description->feature_level >= SW_LEVEL_DATA;
+
+    if (ready != node->ready || counted != node->counted || supported != node->supported ||
+        !has_same_listings(node, description)) {
+        remove_listings(inv, node);
+        node->ready = ready;
+        node->counted = counted;
+        node->supported = supported;
+        add_listings(inv, node, description);
+        inventory_mark_outdated(inv, node);
+    } else if (!sw_list_empty(&node->outdated)) {
+        inventory_mark_outdated(inv, node); /* if it was postponed, it may have a session now */
+    }
+    node->arch_hash = hash_of(description->arch);
+    /* A node with a full description might not list the copy. */
+    if (!ready || !supported || availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE ||
+        has_problem_for_all_tasks(n) || description_is_full(description)) {
+        sw_list_del(&node->target);
+    } else if (sw_list_empty(&node->target)) {
+        sw_list_push_back(&inv->targets, &node->target);
+        inv->target_added = true;
+    }
+}
+
+void inventory_put_node(struct inventory *inv, uint64_t key, const Swarm__V1__Node *n,
+                        const Swarm__V1__NodeDescription *description)
+{
+    struct inventory_node *node = sw_map_get(&inv->nodes, key);
+
+    if (node == NULL) {
+        node = sw_calloc(1, sizeof(*node));
+        node->key = key;
+        sw_list_init(&node->outdated);
+        sw_list_init(&node->target);
+        sw_map_set(&inv->nodes, key, node);
+    }
+    if (n != NULL && description != NULL) {
+        update_node(inv, node, n, description);
+        return;
+    }
+    remove_listings(inv, node);
+    sw_list_del(&node->outdated);
+    sw_list_del(&node->target);
+    sw_free(sw_map_del(&inv->nodes, key));
+}
+
+/* ---- creation and destruction ---- */
+
+struct inventory *inventory_new(void)
+{
+    struct inventory *inv = sw_calloc(1, sizeof(*inv));
+
+    sw_list_init(&inv->targets);
+    sw_list_init(&inv->changed);
+    sw_list_init(&inv->outdated);
+    sw_list_init(&inv->postponed);
+    return inv;
+}
+
+void inventory_free(struct inventory *inv)
+{
+    struct inventory_image *image;
+    struct inventory_node *node;
+
+    if (inv == NULL)
+        return;
+    for (size_t it = 0; (image = sw_map_next(&inv->images, &it)) != NULL;)
+        entry_free(image);
+    for (size_t it = 0; (node = sw_map_next(&inv->nodes, &it)) != NULL;) {
+        sw_free(node->listings);
+        sw_free(node);
+    }
+    sw_map_fini(&inv->images);
+    sw_map_fini(&inv->nodes);
+    sw_free(inv);
+}

@@ -1,0 +1,366 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Which nodes the leader asks to keep and to fetch the images of services. The calls are faked. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+#include <uv.h>
+
+#include "common/base/alloc.h"
+#include "common/base/level.h"
+#include "manager/dispatcher/image/claims.h"
+#include "manager/dispatcher/image/copies.h"
+#include "manager/dispatcher/image/copy_queue.h"
+#include "manager/dispatcher/session.h"
+#include "proto/pb.h"
+#include "tests/lib/test_clock.h"
+#include "tests/sim/model.h"
+
+#define HEX(s)          s s s s s s s s
+#define A               "sha256:" HEX("aaaa0000")
+#define B               "sha256:" HEX("bbbb1111")
+#define TAG             "docker.io/library/web:1"
+#define AVAILABILITY(x) SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_##x
+#define NODES           5
+#define CALLS           64
+
+struct node {
+    uint64_t key;
+    Swarm__V1__KeepImagesReply__Origin origin;
+    bool fails, slow;
+    size_t n_kept;
+    unsigned keep_calls, copy_calls;
+};
+
+struct call {
+    struct node *node; /* NULL: unused */
+    struct sw_rpc_call call;
+    void *request;
+};
+
+static struct {
+    uv_loop_t loop;
+    struct model m;
+    struct dispatcher *d;
+    struct node n[NODES];
+    struct call calls[CALLS];
+} f;
+
+__typeof__(dispatcher_conn) __wrap_dispatcher_conn;
+__typeof__(sw_rpc_call) __wrap_sw_rpc_call;
+__typeof__(sw_rpc_stream_cancel) __wrap_sw_rpc_stream_cancel;
+
+struct sw_rpc_conn *__wrap_dispatcher_conn(struct dispatcher *d, uint64_t node)
+{
+    (void)d;
+    for (size_t i = 0; i < NODES; i++)
+        if (f.n[i].key == node)
+            return (void *)&f.n[i];
+    return NULL;
+}
+
+int __wrap_sw_rpc_call(struct sw_rpc_conn *conn, const struct sw_rpc_call *call, struct sw_err *err)
+{
+    struct call *c = f.calls;
+
+    (void)err;
+    while (c->node != NULL)
+        assert_true(++c < f.calls + CALLS);
+    *c = (struct call){ (void *)conn, *call, pb_clone(call->msg) };
+    c->node->keep_calls += call->method == SWARM__V1__METHOD__METHOD_KEEP_IMAGES;
+    c->node->copy_calls += call->method == SWARM__V1__METHOD__METHOD_COPY_IMAGE;
+    *call->handle = (void *)c;
+    return 0;
+}
+
+void __wrap_sw_rpc_stream_cancel(struct sw_rpc_stream *s)
+{
+    struct call *c = (void *)s;
+
+    pb_free(c->request);
+    c->node = NULL;
+}
+
+/* Runs @statement with the description "d" of @node, and commits the change. */
+#define DESCRIBE(node, statement)                                                                  \
+    do {                                                                                           \
+        struct txn *x = model_begin(&f.m);                                                         \
+        Swarm__V1__NodeDescription *d =                                                            \
+            txn_edit_node(x, view_node(f.m.view, (node)->key))->description;                       \
+        statement;                                                                                 \
+        model_commit(&f.m, x);                                                                     \
+    } while (0)
+
+static void add_image(const struct node *n, const char *key)
+{
+    DESCRIBE(n, pb_add(&d->n_images, &d->images, sw_strdup(key)));
+}
+
+static void answer(struct call *c)
+{
+    static const struct sw_err failed = { SW_E_EXHAUSTED, "failed" };
+    Swarm__V1__KeepImagesReply reply = SWARM__V1__KEEP_IMAGES_REPLY__INIT;
+    Swarm__V1__KeepImagesReply__Origin origins[32];
+    uint8_t bytes[128] = { 0 };
+
+    if (c->node->fails) {
+        c->call.done(NULL, 0, &failed, c->call.arg);
+    } else if (c->call.method == SWARM__V1__METHOD__METHOD_COPY_IMAGE) {
+        add_image(c->node, strchr(((Swarm__V1__NeededImage *)c->request)->reference, '@') + 1);
+        c->call.done(bytes, 0, NULL, c->call.arg);
+    } else {
+        reply.n_origins = c->node->n_kept = ((Swarm__V1__KeepImagesRequest *)c->request)->n_images;
+        reply.origins = origins;
+        for (size_t i = 0; i < SW_ARRAY_LEN(origins); i++)
+            origins[i] = c->node->origin;
+        c->call.done(bytes, protobuf_c_message_pack(&reply.base, bytes), NULL, c->call.arg);
+    }
+    __wrap_sw_rpc_stream_cancel((void *)c);
+}
+
+static void pass_s(unsigned seconds)
+{
+    for (unsigned i = 0; i < 10 * seconds; i++) {
+        test_clock_pass(100);
+        for (struct call *c = f.calls; c < f.calls + CALLS; c++)
+            if (c->node != NULL && !c->node->slow)
+                answer(c);
+    }
+}
+
+/* Return: one digit for each node: how often it was asked to fetch an image. */
+static const char *copies_after(unsigned seconds)
+{
+    static char text[NODES + 1];
+
+    pass_s(seconds);
+    for (size_t i = 0; i < NODES; i++)
+        text[i] = (char)('0' + f.n[i].copy_calls);
+    return text;
+}
+
+static uint64_t create(const char *name, const char *image)
+{
+    Swarm__V1__Service *s = build_service(name, 0);
+
+    build_image(s, image);
+    return model_create(&f.m, VIEW_SERVICE, s);
+}
+
+static size_t only_on(size_t node)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs images = { 0 };
+
+    assert_true(image_copies_only_on(f.d, f.n[node].key, &images));
+    return images.n;
+}
+
+/* The first node has the image A. */
+static int setup(void **state)
+{
+    struct sw_err err;
+
+    (void)state;
+    test_clock_reset();
+    memset(&f, 0, sizeof(f));
+    assert_int_equal(uv_loop_init(&f.loop), 0);
+    model_init(&f.m, 3);
+    for (unsigned i = 0; i < NODES; i++) {
+        f.n[i].key = model_node(&f.m, (char[]){ 'n', (char)('0' + i), '\0' }, 1, 1);
+        f.n[i].origin = IMAGE_ORIGIN(LOCAL);
+        DESCRIBE(&f.n[i], d->feature_level = SW_LEVEL_DATA);
+    }
+    add_image(&f.n[0], A);
+    assert_int_equal(
+        dispatcher_new(&f.d, &(struct dispatcher_options){ .loop = &f.loop, .view = f.m.view },
+                       &err),
+        0);
+    image_copies_start(f.d);
+    pass_s(1);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    dispatcher_free(f.d);
+    for (size_t i = 0; i < CALLS; i++)
+        assert_null(f.calls[i].node);
+    model_fini(&f.m);
+    (void)uv_run(&f.loop, UV_RUN_NOWAIT);
+    return uv_loop_close(&f.loop);
+}
+
+static void image_is_copied_again_when_a_holder_is_down_drained_or_removed(void **state)
+{
+    (void)state;
+    add_image(&f.n[0], A); /* a repeated listing is not a second copy */
+    assert_string_equal(copies_after(60), "00000");
+    create("s", "web@" A);
+    assert_string_equal(copies_after(4), "00000");
+    assert_int_equal(only_on(0), 1);
+    assert_string_equal(copies_after(60), "01000");
+    assert_int_equal(only_on(0), 0);
+    model_node_state(&f.m, f.n[0].key, NODE_STATE(DOWN));
+    assert_string_equal(copies_after(6), "01100");
+    model_node_availability(&f.m, f.n[1].key, AVAILABILITY(DRAIN));
+    assert_string_equal(copies_after(6), "01110");
+    model_node_remove(&f.m, f.n[2].key);
+    assert_string_equal(copies_after(6), "01111");
+}
+
+static void rollback_target_is_kept_until_the_service_is_removed(void **state)
+{
+    uint64_t key = create("s", "web@" A);
+    Swarm__V1__Service *s = model_edit(&f.m, key);
+
+    (void)state;
+    add_image(&f.n[0], B);
+    build_image(s, "web@" B);
+    model_update(&f.m, s);
+    assert_string_equal(copies_after(6), "01100");
+    assert_int_equal(f.n[0].n_kept, 2);
+    assert_int_equal(f.n[1].n_kept, 1);
+    model_delete(&f.m, key);
+    pass_s(1);
+    assert_int_equal(f.n[0].n_kept + f.n[1].n_kept + f.n[2].n_kept, 0);
+}
+
+static void image_in_a_registry_is_not_copied(void **state)
+{
+    (void)state;
+    f.n[0].origin = IMAGE_ORIGIN(REGISTRY);
+    create("s", "web@" A);
+    assert_string_equal(copies_after(60), "00000");
+    assert_int_equal(only_on(0), 0);
+}
+
+static void tag_is_copied_only_by_its_digest_in_the_table_of_names(void **state)
+{
+    Swarm__V1__ImageName *row = claims_new(TAG);
+    uint64_t key;
+
+    (void)state;
+    add_image(&f.n[0], TAG);
+    create("s", "web:1");
+    assert_string_equal(copies_after(60), "00000");
+    assert_int_equal(f.n[0].n_kept, 1);
+    claims_leave(row, A);
+    key = model_create(&f.m, VIEW_IMAGE_NAME, row);
+    assert_string_equal(copies_after(6), "01000");
+    assert_int_equal(only_on(0), 0);
+    model_delete(&f.m, key);
+    assert_false(image_copies_is_referenced(f.d, A));
+}
+
+static void older_paused_drained_and_full_nodes_get_no_copy(void **state)
+{
+    Swarm__V1__NodeProblem *full = pb_new(&swarm__v1__node_problem__descriptor);
+
+    (void)state;
+    full->prevents = SWARM__V1__NODE_PROBLEM__PREVENTS__TASKS;
+    DESCRIBE(&f.n[1], d->feature_level = SW_LEVEL_DATA - 1);
+    DESCRIBE(&f.n[2], pb_add(&d->n_problems, &d->problems, full));
+    model_node_availability(&f.m, f.n[3].key, AVAILABILITY(PAUSE));
+    model_node_availability(&f.m, f.n[4].key, AVAILABILITY(DRAIN));
+    create("s", "web@" A);
+    assert_string_equal(copies_after(60), "00000");
+    model_node_availability(&f.m, f.n[4].key, AVAILABILITY(ACTIVE));
+    assert_string_equal(copies_after(6), "00001");
+}
+
+static void image_of_an_older_node_is_copied_to_its_architecture(void **state)
+{
+    (void)state;
+    DESCRIBE(&f.n[0], d->feature_level = SW_LEVEL_DATA - 1; pb_set_string(&d->arch, "riscv64"));
+    DESCRIBE(&f.n[3], pb_set_string(&d->arch, "riscv64"));
+    create("s", "web@" A);
+    assert_string_equal(copies_after(6), "00010");
+    assert_int_equal(f.n[0].n_kept, 0);
+}
+
+static void node_with_a_task_of_the_service_is_preferred(void **state)
+{
+    Swarm__V1__Service *s = build_service("s", 1);
+
+    (void)state;
+    build_image(s, "web@" A);
+    build_constraint(s, "node.hostname==n3");
+    model_create(&f.m, VIEW_SERVICE, s);
+    model_settle(&f.m);
+    assert_string_equal(copies_after(6), "00010");
+}
+
+static void failed_calls_are_repeated_with_backoff(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < NODES; i++)
+        f.n[i].fails = true;
+    create("s", "web@" A);
+    assert_string_equal(copies_after(20), "01110");
+    /* 18 attempts take 945 s, and each further one 320 s. */
+    assert_string_equal(copies_after(1700), "05555");
+    f.n[0].fails = false;
+    pass_s(11);
+    assert_int_equal(f.n[0].n_kept, 1);
+}
+
+static void transfers_are_limited_and_a_new_leader_completes_them(void **state)
+{
+    char name[8], image[80];
+
+    (void)state;
+    for (unsigned i = 0; i < 8; i++) {
+        (void)snprintf(name, sizeof(name), "s%u", i);
+        (void)snprintf(image, sizeof(image), "web@sha256:%064u", i);
+        add_image(&f.n[0], image + 4);
+        create(name, image);
+    }
+    for (size_t i = 1; i < NODES; i++)
+        f.n[i].slow = true;
+    assert_string_equal(copies_after(60), "01111");
+    image_copies_stop(f.d);
+    image_copies_start(f.d);
+    for (size_t i = 1; i < NODES; i++)
+        f.n[i].slow = false;
+    assert_string_equal(copies_after(7), "03333");
+    assert_int_equal(only_on(0), 0);
+}
+
+static void change_that_needs_no_other_image_calls_no_node(void **state)
+{
+    uint64_t key = create("s", "web@" A);
+
+    (void)state;
+    pass_s(10);
+    f.n[0].keep_calls = 0;
+    model_scale(&f.m, key, 3);
+    create("same", "web@" A);
+    create("other", "web@" B);
+    model_node_label(&f.m, f.n[0].key, "zone", "a");
+    assert_string_equal(copies_after(60), "01000");
+    assert_int_equal(f.n[0].keep_calls, 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(image_is_copied_again_when_a_holder_is_down_drained_or_removed),
+        TEST(rollback_target_is_kept_until_the_service_is_removed),
+        TEST(image_in_a_registry_is_not_copied),
+        TEST(tag_is_copied_only_by_its_digest_in_the_table_of_names),
+        TEST(older_paused_drained_and_full_nodes_get_no_copy),
+        TEST(image_of_an_older_node_is_copied_to_its_architecture),
+        TEST(node_with_a_task_of_the_service_is_preferred),
+        TEST(failed_calls_are_repeated_with_backoff),
+        TEST(transfers_are_limited_and_a_new_leader_completes_them),
+        TEST(change_that_needs_no_other_image_calls_no_node),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
