@@ -41,6 +41,8 @@ void report_add(struct judge *j, const struct finding *f, const json_t *node, co
                 ...) __attribute__((format(printf, 4, 5)));
 /** report_finish() - Return: the report; release with json_decref(). */
 json_t *report_finish(const struct judge *j);
+/** report_text() - Return: @text as a string of printable ASCII; release with json_decref(). */
+json_t *report_text(const char *text);
 /** is_word() - true if @s has no special meaning for a shell, for nft, or as an option. */
 bool is_word(const char *s);
 /** is_equal() - true if the member @path of @object is the string @value. */

@@ -4,6 +4,7 @@
 
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/judge.h"
+#include "cli/doctor/node_failure.h"
 
 #define NAMES_SHOWN   8u /* on one line */
 #define DETAILS_SHOWN 5u /* lines of one finding */
@@ -89,6 +90,7 @@ void doctor_print(struct sw_buf *out, const json_t *report)
 
     json_array_foreach(js_get(report, "Findings"), i, f) print_finding(out, f);
     json_array_foreach(js_get(report, "Unchecked"), i, f) print_finding(out, f);
+    doctor_print_node_failure(out, report);
     sw_buf_printf(out, "Checked %zu node%s: ", nodes, plural(nodes));
     if (findings > 0)
         sw_buf_printf(out, "%zu finding%s", findings, plural(findings));

@@ -6,6 +6,7 @@
 
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/judge.h"
+#include "cli/doctor/node_failure.h"
 
 #define WORD_MAX   127
 #define DETAIL_MAX 512 /* bytes of one detail; further ones are appended up to this length */
@@ -39,14 +40,19 @@ bool node_is_down(const json_t *node)
 
 /* Control characters could move the cursor or fake a line of the report, and some other Unicode
  * characters reorder the text. */
-static void set_text(json_t *object, const char *key, const char *text)
+json_t *report_text(const char *text)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = cli_strdup(text);
 
     for (char *c = copy; *c != '\0'; c++)
         if ((unsigned char)*c < 0x20 || (unsigned char)*c > 0x7e)
             *c = *c == '\n' ? ' ' : '?';
-    js_put(object, key, copy);
+    return json_string(copy);
+}
+
+static void set_text(json_t *object, const char *key, const char *text)
+{
+    json_object_set_new(object, key, report_text(text));
 }
 
 static json_t *finding_json(const struct finding *f, bool has_node)
@@ -159,5 +165,6 @@ json_t *report_finish(const struct judge *j)
     }
     js_set_int(report, "NodesChecked", checked);
     js_set_str(report, "Status", statuses[doctor_status(report)]);
+    doctor_add_node_failure(report, j->facts);
     return report;
 }

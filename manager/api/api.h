@@ -16,6 +16,7 @@
 #include "manager/control/control.h"
 #include "manager/view/view.h"
 
+struct sw_strs;
 struct sw_turn_queue;
 struct volume_moves;
 struct api; /* opaque */
@@ -49,6 +50,8 @@ struct api_options {
     struct sw_id (*self)(void *arg); /* this node */
     /** node_conn() - the connection of a node's session, NULL: it has none now. */
     struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
+    /** images_only_on() - image_copies_only_on() of the dispatcher. May be NULL. */
+    bool (*images_only_on)(void *arg, uint64_t node, struct sw_strs *out);
     /** webhook_conn() - a connection to a swarmd that can post an alert; NULL if there is none.
      * @attempts: how often the message has failed so far */
     struct sw_rpc_conn *(*webhook_conn)(void *arg, uint32_t attempts);

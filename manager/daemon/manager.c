@@ -12,6 +12,7 @@
 #include "common/log/log.h"
 #include "manager/ca/cert_status.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/dispatcher/image/copies.h"
 #include "manager/metrics/metrics.h"
 #include "proto/pb.h"
 
@@ -249,6 +250,11 @@ static int build_core(struct manager *m, struct sw_err *err)
     return 0;
 }
 
+static bool images_only_on(void *arg, uint64_t node, struct sw_strs *out)
+{
+    return image_copies_only_on(((struct manager *)arg)->dispatcher, node, out);
+}
+
 static int build_api(struct manager *m, struct sw_err *err)
 {
     static const struct http_route backup = { "GET", "/swarm/backup", manager_on_backup,
@@ -267,6 +273,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .leader = leader,
                              .self = self,
                              .node_conn = node_conn,
+                             .images_only_on = images_only_on,
                              .visualizer_addr = visualizer_addr,
                              .lock = manager_autolock_state,
                              .unlock_key = manager_autolock_fetch,

@@ -14,6 +14,7 @@
 #include "manager/scheduler/inspect.h"
 #include "manager/view/cursor.h"
 #include "manager/view/status.h"
+#include "manager/why/node_failure.h"
 #include "manager/why/notes.h"
 #include "manager/why/tasks.h"
 #include "manager/why/text.h"
@@ -28,6 +29,7 @@ struct why_report {
     struct why_options o;
     struct view_observer observer;
     struct scheduler *scheduler;
+    struct node_failure *node_failure; /* if it is set, the following members are unused */
     enum phase phase;
     struct view_cursor cursor;
     uint64_t end_key; /* objects from this key on are newer than the report */
@@ -57,6 +59,7 @@ struct why_report *why_report_new(struct view *v, const struct why_options *o)
     r->scheduler = scheduler_new();
     r->view = v;
     r->o = *o;
+    r->node_failure = o->node_failure ? node_failure_new(v, &r->o) : NULL;
     r->observer = (struct view_observer){ .on_change = on_change, .on_reset = on_reset, .arg = r };
     view_observe(v, &r->observer);
     return r;
@@ -73,6 +76,7 @@ void why_report_free(struct why_report *r)
         return;
     view_unobserve(&r->observer);
     view_cursor_close(&r->cursor);
+    node_failure_free(r->node_failure);
     scheduler_free(r->scheduler);
     sw_buf_fini(&r->out);
     sw_free(r);
@@ -221,6 +225,8 @@ int why_report_step(struct why_report *r, int64_t now_ns, struct sw_buf *json, s
 {
     const struct view_service *s = view_service(r->view, r->o.service);
 
+    if (r->node_failure != NULL)
+        return node_failure_step(r->node_failure, r->scheduler, json, err);
     if (s == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "the service does not exist any more");
     if (!inspect_load(r->scheduler, r->view))

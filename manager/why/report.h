@@ -8,11 +8,19 @@
 #include "common/base/buf.h"
 #include "manager/view/view.h"
 
+struct sw_strs;
+
 struct why_options {
     uint64_t service; /* key */
     size_t max_nodes; /* that are listed; the others are only counted. 0: no limit */
     bool output;      /* include what tasks and health probes have printed */
     bool labels;      /* include the names and values of labels */
+
+    bool node_failure; /* make the report of node_failure.h instead, with the following options */
+    uint64_t node;     /* the key of the only node to report; 0: all */
+    /** images_only_on() - as image_copies_only_on() of the dispatcher. May be NULL. */
+    bool (*images_only_on)(void *arg, uint64_t node, struct sw_strs *out);
+    void *arg;
 };
 
 struct why_report; /* opaque */

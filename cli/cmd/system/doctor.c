@@ -33,7 +33,8 @@ const struct option doctor_options[] = {
 const char doctor_more[] =
     "Checks the kernel, cgroups, disk, firewall, ports between nodes, MTU, clocks,\n"
     "certificates, quorum and versions. Each finding comes with a command that fixes\n"
-    "it or shows more. The checks change nothing.\n"
+    "it or shows more. The checks change nothing. On a manager, it also shows what\n"
+    "the failure of each node would affect, which does not change the exit status.\n"
     "\n"
     "On a manager, it checks the whole swarm or the given nodes. On a worker, without\n"
     "a leader, or without a running swarmd, it checks what it can of this node and\n"
@@ -187,6 +188,30 @@ static int collect_nodes(struct cli *cli, const struct strv *names, json_t *node
     return 0;
 }
 
+/* The leader reports either on all nodes or on one. */
+static void collect_node_failure(struct client *c, json_t *facts, bool one_node)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    const char *id = "";
+    json_t *answer = NULL;
+    struct sw_err err;
+    json_t *node;
+    size_t i;
+
+    json_array_foreach(js_get(facts, "Nodes"), i, node)
+    {
+        if (one_node && js_bool(node, "Selected"))
+            id = js_str(node, "ID");
+    }
+    path = cli_printf("/nodes/failure/impact%s%s", id[0] != '\0' ? "?node=" : "", id);
+    if (client_call(c, "GET", path, NULL, &answer, &err) == 0)
+        js_set(facts, "NodeFailure", answer);
+    else if (err.code == SW_E_NOT_FOUND || err.code == SW_E_UNSUPPORTED)
+        js_set_str(facts, "NodeFailure.Error", "the leader runs an earlier version");
+    else
+        js_set_str(facts, "NodeFailure.Error", err.msg);
+}
+
 /* A manager's /info has an error of its own only while it knows no leader. Other errors, which come
  * from its node, do not keep the leader from answering. */
 static bool has_no_leader(const json_t *swarm)
@@ -239,7 +264,10 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
     nodes = args_bool(args, "local") ? NULL : list_nodes(c, facts);
     if (nodes != NULL) {
         js_set(facts, "Nodes", nodes);
-        return collect_nodes(cli, &args->pos, nodes, err);
+        if (collect_nodes(cli, &args->pos, nodes, err) < 0)
+            return err->code;
+        collect_node_failure(c, facts, args->pos.n == 1);
+        return 0;
     }
     if (args->pos.n > 0 && js_get(facts, "ClusterError") == NULL)
         return sw_err_set(err, SW_E_INVALID,

@@ -7,6 +7,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/node/node_diagnose.h"
 #include "manager/api/node/node_disk.h"
+#include "manager/why/why.h"
 #include "proto/pb.h"
 
 const char *api_node_host(const struct view_node *n)
@@ -253,9 +254,31 @@ static void remove_node(struct http_request *req, void *arg)
         api_refuse(w, &err);
 }
 
+static void failure_impact(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    const char *node = http_query(req, "node");
+    struct view_object *o = NULL;
+    struct sw_err err;
+
+    if (!api_enter(a, req))
+        return;
+    if (node != NULL && api_find_node(a->view, node, false, &o, &err) < 0)
+        http_reply_err(req, &err);
+    else if (a->why == NULL)
+        http_reply_error(req, 503, "this manager is stopping");
+    else
+        why_serve(a->why, req,
+                  &(struct why_options){ .node_failure = true,
+                                         .node = o != NULL ? o->key : 0,
+                                         .images_only_on = a->o.images_only_on,
+                                         .arg = a->o.arg });
+}
+
 const struct http_route api_node_routes[] = {
     { "GET", "/nodes", list, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/{id}", inspect, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/nodes/failure/impact", failure_impact, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/diagnose", api_on_node_diagnose, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/df", api_on_node_df, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/prune", api_on_node_prune, HTTP_BODY_WHOLE, 0 },

@@ -461,6 +461,46 @@ static void equal_findings_of_many_nodes_are_printed_once(void **state)
         "Checked 300 nodes: 1 finding.\n");
 }
 
+static void expect_text(const char *expected)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    expect("Findings", "");
+    assert_int_equal(doctor_status(report), DOCTOR_HEALTHY);
+    doctor_print(&text, report);
+    if (strstr(sw_buf_str(&text), expected) == NULL || text.len > 1000)
+        fail_msg("%s", sw_buf_str(&text));
+}
+
+static void advice_on_node_failures_is_short_and_no_finding(void **state)
+{
+    (void)state;
+    make_swarm(300, 3);
+    for (int n = 1; n < 300; n++)
+        json_array_append_new(js_arr(facts, "NodeFailure.Nodes"),
+                              parse("{'ID':'id%d','Services':[%s]}", n, n > 3 ? "'web'" : ""));
+    json_array_append_new(js_arr(facts, "NodeFailure.Nodes"),
+                          parse("{'ID':'id300','Volumes':['a\\u001b','b','c','d','e','f'],"
+                                "'Unschedulable':[{'Service':'db','Tasks':2,'Reason':'why'}]}"));
+    expect_text("ADVICE What if a node dies?\n"
+                "  - node300:\n"
+                "      Volumes with their only copy there: a?, b, c, d, e and 1 more\n"
+                "      2 tasks of db would be pending: why\n"
+                "  - node4:\n");
+    expect_text("  - 292 more like these");
+    assert_int_equal(js_len(report, "NodeFailure.Nodes"), 300);
+
+    make_swarm(3, 1);
+    js_set(facts, "NodeFailure", parse("{'Nodes':[{'ID':'id1'},{'ID':'id2'}]}"));
+    expect_text("lose its quorum, and no task would be replaced.\n  - Any other checked node:");
+
+    make_swarm(1, 1);
+    js_set(facts, "NodeFailure", parse("{'Nodes':[{'ID':'id1','Services':['web']}]}"));
+    expect_text("It is the only node, so all services would stop.\n\nChecked 1 node");
+    js_set(facts, "NodeFailure", parse("{'Error':'timeout'}"));
+    expect_text("  - Unknown: timeout\n");
+}
+
 static void node_without_peers_is_unchecked_only_in_a_small_swarm(void **state)
 {
     (void)state;
@@ -502,6 +542,7 @@ int main(void)
         TEST(output_filter_is_attributed_to_the_source),
         TEST(worker_behind_nat_needs_no_open_port),
         TEST(closed_overlay_port_is_attributed_to_one_node),
+        TEST(advice_on_node_failures_is_short_and_no_finding),
         TEST(node_without_peers_is_unchecked_only_in_a_small_swarm),
         TEST(closed_port_of_unencrypted_networks_is_attributed_to_one_node),
         TEST(path_problem_counts_unless_all_pairs_were_probed),

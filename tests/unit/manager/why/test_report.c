@@ -315,9 +315,95 @@ static void report_follows_changes_between_its_steps(void **state)
 
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+/* ---- the failure of a node ---- */
+
+/* @expected is JSON with ' for ". */
+static void expect_impact(size_t node, const char *member, const char *expected)
+{
+    char got[512] = "";
+
+    (void)finish(why_report_new(m.view, &(struct why_options){ .node_failure = true }));
+    (void)json_dumpb(
+        json_object_get(json_array_get(json_object_get(report, "Nodes"), node), member), got,
+        sizeof(got) - 1, JSON_COMPACT);
+    for (char *c = got; (c = strchr(c, '"')) != NULL;)
+        *c = '\'';
+    assert_string_equal(got, expected);
+}
+
+static void set_others(Swarm__V1__NodeAvailability availability)
+{
+    model_node_availability(&m, n[1], availability);
+    model_node_availability(&m, n[2], availability);
+}
+
+static void tasks_of_a_failed_node_must_fit_elsewhere_together(void **state)
+{
+    Swarm__V1__Service *big = build_service("big", 4);
+    Swarm__V1__Service *tied = build_service("tied", 2);
+
+    (void)state;
+    build_reserve(big, CPU, 2 * GIB); /* two fit on n1, and one on n2 */
+    build_constraint(tied, "node.hostname==n1");
+    set_others(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    create(big);
+    set_others(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    create(tied);
+    create(build_global("agent"));
+    create(build_service("spread", 3));
+    expect_impact(0, "Services", "['big']");
+    expect_impact(0, "Unschedulable",
+                  "[{'Service':'big','Tasks':1,'Reason':"
+                  "'no suitable node (insufficient resources on 2 nodes)'}]");
+    expect_impact(1, "Unschedulable",
+                  "[{'Service':'tied','Tasks':2,'Reason':"
+                  "'no suitable node (scheduling constraints not satisfied on 2 nodes)'}]");
+    expect_impact(2, "Services", "[]");
+    expect_impact(2, "Unschedulable", "[]");
+}
+
+static void task_with_an_affinity_follows_the_replacement(void **state)
+{
+    Swarm__V1__Service *follower = build_service("follower", 1);
+
+    (void)state;
+    build_label(follower, "swarm.affinity", "db");
+    build_reserve(follower, CPU, GIB); /* so that it is tried first */
+    set_others(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    create(build_service("db", 1));
+    create(follower);
+    set_others(SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
+    expect_impact(0, "Services", "['db','follower']");
+    expect_impact(0, "Unschedulable", "[]");
+}
+
+static void unused_copies_of_volumes_are_not_reported(void **state)
+{
+    Swarm__V1__Volume *v = pb_new(&swarm__v1__volume__descriptor);
+
+    (void)state;
+    v->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    pb_set_string(&v->annotations->name, "data");
+    pb_set_string(&v->name, "data");
+    for (size_t i = 0; i < 2; i++) {
+        pb_add(&v->n_copies, &v->copies, pb_new(&swarm__v1__volume_copy__descriptor));
+        v->copies[i]->node = n[i];
+    }
+    pb_add(&v->copies[1]->n_users, &v->copies[1]->users,
+           pb_new(&swarm__v1__volume_user__descriptor));
+    model_create(&m, VIEW_VOLUME, v);
+    expect_impact(0, "Volumes", "[]");
+    expect_impact(1, "Volumes", "['data']");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(tasks_of_a_failed_node_must_fit_elsewhere_together, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(task_with_an_affinity_follows_the_replacement, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(unused_copies_of_volumes_are_not_reported, setup, teardown),
         T(every_filter_has_a_name_and_a_description),
         T(each_node_says_which_resource_it_lacks),
         T(all_refusing_filters_of_a_node_are_listed),
