@@ -9,6 +9,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/node/node_batch.h"
 #include "manager/api/volume/resolve.h"
+#include "manager/api/volume/use_route.h"
 #include "proto/pb.h"
 #include "swarm/v1/disk.pb-c.h"
 #include "swarm/v1/dispatcher.pb-c.h"
@@ -162,6 +163,7 @@ static void on_transfer(struct http_request *req, void *arg)
 const struct http_route api_volume_routes[] = {
     { "POST", "/nodes/volumes", on_list, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/volumes/locate", on_locate, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/volumes/use", api_on_volume_use, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/export", on_transfer, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/import", on_transfer, HTTP_BODY_STREAM, 0 },
 };

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/volume/use_route.h"
+
+#include <string.h>
+
+#include "common/base/time.h"
+#include "common/http/object_name.h"
+#include "manager/api/api_priv.h"
+#include "manager/api/volume/resolve.h"
+#include "manager/control/volume_use.h"
+#include "manager/volume/record.h"
+#include "manager/why/text.h"
+
+/* A node that was removed is known only by the hostname in the record. */
+static const char *hostname_of(const struct view *v, const char *volume, const char *node)
+{
+    const Swarm__V1__Volume *record = volume_record(v, volume);
+    struct view_object *o;
+    struct sw_err ignored;
+
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        if (strcmp(record->copies[i]->hostname, node) == 0)
+            return node;
+    }
+    return api_find_node(v, node, false, &o, &ignored) == 0 ? volume_node_name(view_as_node(o))
+                                                            : node;
+}
+
+/* @out borrows from @body and @v. */
+static int read_request(const struct view *v, json_t *body, struct volume_use_request *out,
+                        struct sw_err *err)
+{
+    struct resolved_volume volume;
+    const char *from = "";
+    const char *ref;
+    json_error_t why;
+
+    if (json_unpack_ex(body, &why, JSON_STRICT, "{s:s,s?s}", "Volume", &ref, "From", &from) < 0)
+        return sw_err_set(err, SW_E_INVALID, "invalid request: %s", why.text);
+    if (strchr(ref, '/') == NULL)
+        return sw_err_set(err, SW_E_INVALID, "invalid volume \"%.200s\": expected NODE/NAME", ref);
+    if (volume_resolve(v, ref, &volume, err) < 0)
+        return err->code;
+    *out = (struct volume_use_request){
+        .volume = volume.name,
+        .node = volume.node->o->key,
+        .from = from[0] != '\0' ? hostname_of(v, volume.name, from) : NULL,
+        .now_ns = sw_now_ns(),
+    };
+    return 0;
+}
+
+void api_on_volume_use(struct http_request *req, void *arg)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs notes = { 0 };
+    struct volume_use_request request = { 0 };
+    json_auto_t *body = NULL;
+    struct api *a = arg;
+    struct api_write *w;
+    struct sw_err err;
+    json_t *warnings;
+
+    if (!api_enter(a, req))
+        return;
+    if (http_body_json(req, false, &body, &err) < 0 ||
+        read_request(a->view, body, &request, &err) < 0 ||
+        volume_use(a->view, &request, NULL, &notes, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    http_set_object_name(req, json_string_value(json_object_get(body, "Volume")));
+    warnings = json_array();
+    for (size_t i = 0; i < notes.n; i++)
+        (void)json_array_append_new(warnings, why_text(notes.v[i]));
+    w = api_write_new(a, req, api_ok_warnings);
+    api_write_warn(w, warnings);
+    if (control_volume_use(a->control, &request, api_done, w, &err) < 0)
+        api_refuse(w, &err);
+}
