@@ -218,7 +218,9 @@ static enum volume_verdict judge_awaiting_move(struct volume_need *n, const stru
     bool is_ready =
         node->n->status != NULL && node->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
 
-    n->why = is_ready ? fit->refusal_if_active : "is down";
+    n->why = fit->refusal_if_active;
+    if (!is_ready)
+        n->why = volume_node_is_down(node) ? "is down" : "is disconnected";
     return n->why != NULL ? VOLUME_CROWDED : VOLUME_GO;
 }
 
