@@ -7,6 +7,7 @@
 #include "common/base/time.h"
 #include "common/io/hostport.h"
 #include "common/log/log.h"
+#include "manager/dispatcher/liveness.h"
 #include "manager/dispatcher/session.h"
 #include "proto/machine.h"
 #include "proto/pb.h"
@@ -29,12 +30,14 @@ struct candidate {
     unsigned waited_ms; /* counted in checks, so that a stall of this process does not count */
     struct sw_rpc_stream *probe; /* the call to the machine that has the session */
     int64_t probed_ns;           /* monotonic */
+    struct liveness *liveness;   /* may be NULL */
 };
 
 static void candidate_free(struct candidate *c)
 {
     if (c->probe != NULL)
         sw_rpc_stream_cancel(c->probe);
+    liveness_free(c->liveness);
     sw_list_del(&c->link);
     sw_timer_fini(&c->timer);
     pb_free(c->request);
@@ -172,6 +175,19 @@ static bool other_seems_alive(const struct candidate *c, const Swarm__V1__Node *
            o->is_reachable(o->arg, n->manager->raft_id);
 }
 
+/* The keys of a data plane do not survive a reboot, so an answer cannot come from the candidate. */
+static bool other_data_plane_answers(struct candidate *c)
+{
+    const Swarm__V1__Machine *last = c->s->admission.machine;
+
+    if (last == NULL || last->boot_id[0] == '\0' || c->machine->boot_id[0] == '\0' ||
+        has_same_boot(c))
+        return false;
+    if (c->liveness == NULL)
+        c->liveness = liveness_new(c->s);
+    return c->liveness != NULL && liveness_poll(c->liveness).answered_ns != 0;
+}
+
 static bool must_wait(const struct candidate *c, const Swarm__V1__Node *n)
 {
     const struct session *s = c->s;
@@ -189,6 +205,10 @@ static void check(void *arg)
 
     if (!must_wait(c, n) || (expired && !other_seems_alive(c, n))) {
         accept_candidate(c);
+        return;
+    }
+    if (other_data_plane_answers(c)) {
+        refuse(c, c->s->admission.machine);
         return;
     }
     if (expired) {

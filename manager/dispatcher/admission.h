@@ -5,10 +5,10 @@
  * admitted at once if it has the boot ID and address of the current session, or if there is no
  * session and the node has not moved. Otherwise it waits, and the node's lease is renewed:
  *
- * - If there is a session, its machine is called. An answer proves that two machines are running,
- *   and is the only reason for a final refusal. A machine that has rebooted or moved cannot answer
- *   on its old connection.
- * - If there is none, as after an election, the machine at the registered address gets a few seconds
+ * - The previous machine is called over its session, and its data plane is pinged if the boot ID
+ *   differs. A machine that has rebooted or moved cannot answer there. So an answer proves that two
+ *   machines are running, and is the only reason for a final refusal.
+ * - Without a session, as after an election, the machine at the registered address gets five seconds
  *   to open one. For a manager that is its Raft address, so Raft and the session use one machine.
  *
  * Loop thread only. */

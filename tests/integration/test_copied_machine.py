@@ -77,6 +77,19 @@ def test_copy_of_a_worker_is_refused_and_can_join_as_a_new_node(lab: Lab) -> Non
 
 
 @pytest.mark.slow
+def test_copy_is_refused_while_swarmd_of_the_original_is_stopped(lab: Lab) -> None:
+    join(lab, 2, "Worker")
+    lab.create("web", command=("httpd", "-f"), ports=[(8200, 80)], Placement={"Constraints": ["node.role==worker"]})
+    lab.wait_running("web", 1)
+    copy_disk(lab, 2)
+    start_connected(lab, 2)
+    wait_for("the data plane", lambda: lab.get(1, 8200) is not None)
+    lab.run("kill", 2, "swarmd")
+    start_refused(lab, COPY)
+    start_connected(lab, 2)
+
+
+@pytest.mark.slow
 def test_refused_worker_takes_over_only_on_request(lab: Lab) -> None:
     join(lab, 2, "Worker")
     copy_disk(lab, 2)
