@@ -191,8 +191,8 @@ struct ctr_ops {
     uint64_t (*pull_task)(void *arg);
     /** probed() - a health probe has ended; health() follows if it is due. @probe: borrowed. */
     void (*probed)(void *arg, const struct ctr_probe *probe);
-    /** check_volumes() - missing named volumes are about to be created, for a sandbox or for access
-     * to the files of a stopped container. May be NULL. Return: 0; < 0 fails that operation. */
+    /** check_volumes() - missing named volumes are about to be created. May be NULL.
+     * Return: 0; < 0 fails the prepare operation. */
     int (*check_volumes)(void *arg, struct sw_err *err);
 };
 

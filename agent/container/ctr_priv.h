@@ -152,8 +152,9 @@ struct container_events ctr_sandbox_events(struct ctr *ctr);
 
 /* prepare.c */
 struct spec;
-/** ctr_make_volumes() - create the volumes and directories that the mounts of @s need. */
-int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err *err);
+/** ctr_make_volumes() - create the named volumes of @c, and the directories that the mounts of @s need. */
+int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, const struct spec *s,
+                     struct sw_err *err);
 void ctr_drop_files(struct ctr *ctr);
 void ctr_drop_fetch(struct ctr *ctr);
 /** ctr_cancel_inputs() - stop waiting for DNS, the image or the owner's files, and go to CTR_IDLE.

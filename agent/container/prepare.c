@@ -17,16 +17,15 @@
 /* ---- the sandbox ----------------------------------------------------------------------------- */
 
 /* Anonymous volumes are directories in the bundle. */
-int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err *err)
+int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, const struct spec *s,
+                     struct sw_err *err)
 {
     const char *const *dirs;
     size_t n = spec_volumes(s, &dirs);
     int r = 0;
 
-    if (ctr->ops != NULL && ctr->ops->check_volumes != NULL)
-        r = ctr->ops->check_volumes(ctr->arg, err);
-    if (r == 0 && ctr->table->o.volumes != NULL)
-        r = volumes_provide(ctr->table->o.volumes, ctr_spec(ctr)->container, err);
+    if (ctr->table->o.volumes != NULL)
+        r = volumes_provide(ctr->table->o.volumes, c, err);
     for (size_t i = 0; r == 0 && i < n; i++)
         r = sw_dir_make(dirs[i], 0755, err);
     return r;
@@ -123,8 +122,10 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
         r = spec_build(&spec, &in, err);
     if (r == 0)
         r = sw_dir_make(bundle, 0700, err);
+    if (r == 0 && ctr->ops->check_volumes != NULL)
+        r = ctr->ops->check_volumes(ctr->arg, err);
     if (r == 0)
-        r = ctr_make_volumes(ctr, spec, err);
+        r = ctr_make_volumes(ctr, in.ctr->container, spec, err);
     if (r == 0)
         r = save_record(ctr, image->id, err);
     if (r == 0)

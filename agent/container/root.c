@@ -10,6 +10,7 @@
 #include "agent/sandbox/core/user.h"
 #include "agent/sandbox/isolation.h"
 #include "agent/sandbox/root_writable.h"
+#include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "common/io/work.h"
@@ -32,6 +33,33 @@ static void built_fini(struct built *m)
     sw_free(m->volumes);
 }
 
+/* Reading the files of a stopped task must not create an empty copy of a volume that has been moved
+ * or removed, so such a volume is not mounted. */
+static void drop_missing_volumes(struct volumes *volumes, Swarm__V1__ContainerSpec *c)
+{
+    Swarm__V1__VolumeClaim claim = SWARM__V1__VOLUME_CLAIM__INIT;
+    struct sw_err ignored;
+    size_t kept = 0;
+
+    claim.must_exist = true;
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        Swarm__V1__Mount *m = c->mounts[i];
+
+        claim.name = m->source;
+        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
+            volume_check_claim(volumes, &claim, &ignored) < 0)
+            pb_free(m);
+        else
+            c->mounts[kept++] = m;
+    }
+    c->n_mounts = kept;
+}
+
+static bool is_stopped(const struct ctr *ctr)
+{
+    return ctr->container == NULL || container_pid(ctr->container) == 0;
+}
+
 static int build(const struct ctr *ctr, struct built *m, struct sw_err *err)
 {
     struct spec_input in = { .node_hostname = ctr->table->hostname,
@@ -43,6 +71,8 @@ static int build(const struct ctr *ctr, struct built *m, struct sw_err *err)
     *m = (struct built){ .bundle = ctr_bundle(ctr),
                          .volumes = sw_asprintf("%s/volumes", ctr->table->data_dir),
                          .ctr = pb_clone(ctr_spec(ctr)) };
+    if (m->ctr->owner[0] != '\0' && is_stopped(ctr) && ctr->table->o.volumes != NULL)
+        drop_missing_volumes(ctr->table->o.volumes, m->ctr->container);
     in.ctr = m->ctr;
     r = image_resolve(ctr->table->o.images,
                       image != NULL && *image != '\0' ? image : in.ctr->container->image, &m->image,
@@ -74,7 +104,7 @@ void ctr_files_free(struct ctr_files *f)
 int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *err)
 {
     struct ctr_files *f = sw_calloc(1, sizeof(*f));
-    bool stopped = ctr->container == NULL || container_pid(ctr->container) == 0;
+    bool stopped = is_stopped(ctr);
     int r;
 
     f->root = -1;
@@ -82,7 +112,7 @@ int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *
     if (r == 0 && stopped) /* it may never have been started */
         r = sw_dir_make(f->built.bundle, 0700, err);
     if (r == 0 && stopped)
-        r = ctr_make_volumes(ctr, f->built.spec, err);
+        r = ctr_make_volumes(ctr, f->built.ctr->container, f->built.spec, err);
     if (r == 0 && stopped)
         r = container_ids(ctr->table->o.host, spec_container(f->built.spec), &f->isolation.ids,
                           err);

@@ -70,13 +70,10 @@ static int check_mounts_exist(const struct unit *u, struct sw_err *err)
     return 0;
 }
 
-/* A task creates volumes only before its first start, whatever its claims allow. An ended task gets
- * here through "docker cp". */
+/* A task creates volumes only before its first start, whatever its claims allow. */
 int unit_check_volumes(const struct unit *u, struct sw_err *err)
 {
-    if (u->task == NULL)
-        return check_mounts_exist(u, err);
-    if (task_holds_resources(u->task) && check_claims(u, err) < 0)
+    if (check_claims(u, err) < 0)
         return err->code;
     return task_status(u->task)->state >= SWARM__V1__TASK_STATE__TASK_STARTING
                ? check_mounts_exist(u, err)
