@@ -7,6 +7,7 @@
  *
  *   NODES     find the nodes that are down, and the replicas that were on them
  *   MOVES     find the newest task of each such replica, in the tasks of its service
+ *   VOLUMES   only after a reset: find the records that have a diverged copy
  *   SERVICES  for each dirty service, find the newest task of each replica that has failed, and
  *             then group the tasks by problem
  *
@@ -16,11 +17,14 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "manager/problems/diverged.h"
+#include "manager/problems/failed_drain.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/text.h"
 #include "manager/view/cursor.h"
 #include "manager/view/problems.h"
 #include "manager/view/status.h"
+#include "manager/volume/moving_volume.h"
 
 #define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
 
@@ -28,7 +32,7 @@
 #define REPLICAS_IN_ALL  10000 /* after a round has listed this many replicas, */
 #define REPLICAS_AT_LAST 10    /* each further problem lists only this many */
 
-enum phase { PHASE_IDLE, PHASE_NODES, PHASE_MOVES, PHASE_SERVICES };
+enum phase { PHASE_IDLE, PHASE_NODES, PHASE_MOVES, PHASE_VOLUMES, PHASE_SERVICES };
 
 /* What has become of a replica that was on a node that is down. */
 enum move { MOVE_NONE, MOVE_STARTING, MOVE_RUNNING, MOVES };
@@ -80,8 +84,10 @@ struct problems {
     bool nodes_dirty;
     uint64_t unseen_key;    /* all services from this key on are dirty */
     struct sw_map findings; /* service key -> struct finding, owned */
+    struct diverged_index diverged;
 
     json_t *of_nodes;
+    bool watches_drain; /* failed_drain_is_possible() for some node */
     struct down_node down[PROBLEMS_MAX];
     size_t n_down;
     struct sw_map stranded;          /* failures_replica() -> the struct tally that counts it */
@@ -138,7 +144,7 @@ static void add_to_result(struct problems *p, const json_t *list)
 static void enter_services(struct problems *p)
 {
     add_to_result(p, p->of_nodes);
-    p->phase = PHASE_SERVICES;
+    p->phase = PHASE_VOLUMES;
     view_cursor_open(&p->owners, p->view, VIEW_SERVICE);
 }
 
@@ -158,6 +164,7 @@ static void forget_nodes(struct problems *p)
 {
     json_decref(sw_steal(p->of_nodes));
     p->n_down = 0;
+    p->watches_drain = false;
     sw_map_fini(&p->stranded);
     sw_map_init(&p->stranded);
     sw_map_fini(&p->stranded_services);
@@ -187,6 +194,19 @@ static void add_node(struct problems *p, const struct view_node *n)
     for (size_t i = 0; i < MOVES; i++)
         d->replicas[i] = (struct tally){ d, 0 };
     view_cursor_open_tasks(&p->tasks, p->view, n->o->key);
+}
+
+static void add_drain(struct problems *p, const struct view_node *n)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const Swarm__V1__VolumeMove *move = failed_drain_find(p->view, n, &text);
+
+    p->watches_drain = true;
+    p->steps += PROBLEM_STEPS;
+    if (move != NULL)
+        text_put(
+            add(p->of_nodes, "drain", n->o->key, move->source_hostname, state_ms(move->stage_ns)),
+            "error", sw_buf_str(&text), STATE_ERROR_MAX);
 }
 
 static void count_replica(struct problems *p, const Swarm__V1__Task *t, struct tally *in)
@@ -226,6 +246,8 @@ static void step_nodes(struct problems *p)
     if (n != NULL && json_array_size(p->of_nodes) < PROBLEMS_MAX) {
         if (node_has_problem(n->n))
             add_node(p, n);
+        if (failed_drain_is_possible(p->view, n))
+            add_drain(p, n);
         return;
     }
     p->phase = PHASE_MOVES;
@@ -291,6 +313,11 @@ static void group_set_error(struct group *g, int64_t at_ms, const char *error, i
     sw_buf_puts(&g->error, error != NULL ? error : "");
 }
 
+static size_t replicas_to_list(const struct problems *p)
+{
+    return p->n_replicas < REPLICAS_IN_ALL ? PROBLEMS_REPLICAS_MAX : REPLICAS_AT_LAST;
+}
+
 /* Adds a replica to the group. The error is taken from @r, or from the task if @r is NULL. */
 static void group_add(const struct problems *p, struct group *g, const Swarm__V1__Task *t,
                       const struct failed_replica *r, int64_t since_ms, int64_t last_ms)
@@ -299,7 +326,7 @@ static void group_add(const struct problems *p, struct group *g, const Swarm__V1
         g->replicas = json_array();
         g->since_ms = since_ms;
     }
-    if (g->count <= (p->n_replicas < REPLICAS_IN_ALL ? PROBLEMS_REPLICAS_MAX : REPLICAS_AT_LAST))
+    if ((size_t)g->count <= replicas_to_list(p))
         (void)json_array_append_new(g->replicas,
                                     json_integer((json_int_t)(t->slot != 0 ? t->slot : t->node)));
     g->since_ms = SW_MIN(g->since_ms, since_ms);
@@ -347,6 +374,23 @@ static void add_paused(json_t *list, const struct view_service *v, const struct 
     text_put(j, "error", failed ? sw_buf_str(&latest->error) : v->s->update_status->message,
              STATE_ERROR_MAX);
     state_put_int(j, "exit", failed ? latest->exit_code : 0);
+}
+
+static void add_diverged(struct problems *p, json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *slots = json_array();
+    struct diverged d = diverged_find(&p->diverged, p->view, v, slots, replicas_to_list(p));
+    json_t *j;
+
+    if (d.n_copies == 0)
+        return;
+    p->steps += d.n_copies + d.n_slots;
+    diverged_describe(p->view, v, &d, &text);
+    j = add(list, "volume", v->o->key, state_service_name(v->s), state_ms(d.copy->departed_ns));
+    (void)json_object_set(j, "replicas", slots);
+    state_put_int(j, "count", (int64_t)d.n_slots);
+    text_put(j, "error", sw_buf_str(&text), DIVERGED_TEXT_MAX);
 }
 
 static bool is_stuck(const Swarm__V1__Task *t)
@@ -427,6 +471,7 @@ static void end_scan(struct problems *p, uint64_t key)
         json_decref(f->problems);
         f->problems = json_array();
         f->due_ms = p->scan.due_ms;
+        add_diverged(p, f->problems, v);
         add_paused(f->problems, v, &p->scan.latest);
         add_group(f->problems, "loop", v, &p->scan.loop);
         add_group(f->problems, "failed", v, &p->scan.failed);
@@ -530,8 +575,10 @@ int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **o
             step_nodes(p);
         else if (p->phase == PHASE_MOVES)
             step_moves(p);
-        else
+        else if (p->phase == PHASE_SERVICES)
             step_services(p);
+        else if (diverged_index_load(&p->diverged, p->view))
+            p->phase = PHASE_SERVICES;
     }
     *out = sw_steal(p->found);
     return 0;
@@ -576,20 +623,64 @@ static void task_changed(struct problems *p, const Swarm__V1__Task *before,
     }
 }
 
+static void mark_service_named(struct problems *p, const char *name)
+{
+    const struct view_object *o = view_by_name(p->view, VIEW_SERVICE, name);
+
+    if (o != NULL)
+        mark_service(p, o->key);
+}
+
+static void mark_departed(struct problems *p, const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        for (size_t k = 0; k < record->copies[i]->n_departed; k++)
+            mark_service_named(p, record->copies[i]->departed[k]->service);
+    }
+}
+
+static void node_changed(struct problems *p, const Swarm__V1__Node *before,
+                         const Swarm__V1__Node *after)
+{
+    const char *service;
+
+    if (node_has_problem(before) || node_has_problem(after))
+        mark_nodes(p);
+    if (before == NULL || after == NULL ||
+        (is_down(before) == is_down(after) && before->spec_base == after->spec_base))
+        return;
+    /* The advice for a diverged copy depends on the state of its node. */
+    for (size_t it = 0; (service = diverged_index_next(&p->diverged, &it)) != NULL;)
+        mark_service_named(p, service);
+}
+
+static bool may_be_diverged(const struct problems *p, uint64_t service)
+{
+    const struct view_object *o = view_object(p->view, service);
+
+    return o != NULL && diverged_index_has(&p->diverged, o->name);
+}
+
 void problems_note(struct problems *p, const struct view_change *c)
 {
+    if ((p->watches_drain && c->kind != VIEW_TASK) ||
+        (c->kind == VIEW_CLUSTER && moving_volume_changed(c->before, c->after)))
+        mark_nodes(p);
     if (c->kind == VIEW_TASK) {
         task_changed(p, c->before, c->after);
     } else if (c->kind == VIEW_NODE) {
-        if (node_has_problem(c->before) || node_has_problem(c->after))
-            mark_nodes(p);
+        node_changed(p, c->before, c->after);
+    } else if (c->kind == VIEW_VOLUME) {
+        diverged_index_note(&p->diverged, c);
+        mark_departed(p, c->before);
+        mark_departed(p, c->after);
     } else if (c->kind == VIEW_SERVICE && c->after == NULL) {
         p->dirty |= sw_map_get(&p->findings, c->key) != NULL;
         finding_free(sw_map_del(&p->findings, c->key));
         if (sw_map_get(&p->stranded_services, c->key) != NULL)
             mark_nodes(p);
-    } else if (c->kind == VIEW_SERVICE &&
-               (is_paused(c->after) || sw_map_get(&p->findings, c->key) != NULL)) {
+    } else if (c->kind == VIEW_SERVICE && (is_paused(c->after) || may_be_diverged(p, c->key) ||
+                                           sw_map_get(&p->findings, c->key) != NULL)) {
         mark_service(p, c->key);
     }
 }
@@ -602,6 +693,7 @@ void problems_reset(struct problems *p)
         finding_free(f);
     sw_map_fini(&p->findings);
     sw_map_init(&p->findings);
+    diverged_index_fini(&p->diverged);
     forget_nodes(p);
     scan_clear(&p->scan);
     view_cursor_close(&p->owners);

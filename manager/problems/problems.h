@@ -8,13 +8,15 @@
  *   down     a node is down. moved: its replicas that have a new task; running: those that run
  *   impaired a node has a problem that prevents tasks (manager/view/problems.h)
  *   warning  a node has only problems that prevent none
+ *   drain    the drain of a node cannot move a volume (failed_drain.h)
  *   paused   a service's update or rollback is paused
  *   loop     replicas in a crash loop (failures.h). failures: their total; last: the latest, in ms;
  *            completed: 1 if the latest was an exit with 0
  *   failed   replicas that failed and will not be restarted
  *   waiting  replicas that cannot be scheduled or prepared
+ *   volume   replicas that have left data in another copy of a volume (diverged.h)
  *
- * The last three also have "count" and "replicas", which lists slots, or node keys for a global
+ * The last four also have "count" and "replicas", which lists slots, or node keys for a global
  * service. */
 #ifndef SWARM_MANAGER_PROBLEMS_PROBLEMS_H
 #define SWARM_MANAGER_PROBLEMS_PROBLEMS_H
@@ -35,7 +37,8 @@ struct problems; /* opaque */
 /** problems_new() - @v and @failures are borrowed. */
 struct problems *problems_new(const struct view *v, struct failures *failures);
 void problems_free(struct problems *p); /* NULL is legal */
-/** problems_note() - look at one applied change, after failures_add(). It takes constant time. */
+/** problems_note() - look at one applied change, after failures_add(). It must get the changes
+ * of all kinds of object, and searches nothing. */
 void problems_note(struct problems *p, const struct view_change *c);
 /** problems_reset() - everything was replaced: the next round searches all objects. */
 void problems_reset(struct problems *p);

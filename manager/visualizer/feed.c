@@ -297,8 +297,10 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
 
     if (c->kind == VIEW_VOLUME && volumes_service_of(v, c) != 0)
         dirty(f, volumes_service_of(v, c));
-    if (fields[c->kind] == NULL)
+    if (fields[c->kind] == NULL) {
+        problems_note(f->problems, c);
         return;
+    }
     now_ms = f->o.now_ms();
     if (!is_replayed(f))
         remember(f, c, now_ms);

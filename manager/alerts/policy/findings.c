@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/problems/failed_drain.h"
 #include "manager/problems/problems.h"
 #include "manager/view/problems.h"
 #include "proto/pb.h"
@@ -45,7 +46,7 @@ static int64_t hold_node(const Swarm__V1__Node *n, const char *kind)
 
     if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
         return ALERT_NEVER;
-    if (worst == NULL || strcmp(kind, "down") == 0)
+    if (worst == NULL || strcmp(kind, "down") == 0 || strcmp(kind, "drain") == 0)
         return 0;
     return strcmp(kind, "warning") == 0 || node_problem_prevents_tasks(worst) ? ALERT_NEVER : 0;
 }
@@ -74,6 +75,9 @@ static int64_t hold_until(const void *arg, const Swarm__V1__AlertProblem *p)
     const struct view_node *n = view_node(f->view, p->key);
     const struct view_service *s = view_service(f->view, p->key);
 
+    if (n != NULL && f->n_found == PROBLEMS_MAX && failed_drain_find(f->view, n, NULL) != NULL &&
+        strcmp(p->kind, "drain") == 0)
+        return ALERT_NEVER;
     if (n != NULL)
         return hold_node(n->n, p->kind);
     if (s == NULL)

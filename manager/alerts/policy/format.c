@@ -31,10 +31,12 @@ static const struct kind {
     { "down", "node-down", "Node", "is down" },
     { "impaired", "node-impaired", "Node", "cannot run some tasks" },
     { "warning", "node-warning", "Node", "has a warning" },
+    { "drain", "drain-blocked", "Node", "cannot be drained" },
     { "paused", "update-paused", "Service", "has a paused update" },
     { "loop", "crash-loop", "Service", "is in a crash loop" },
     { "failed", "replicas-failed", "Service", "has failed replicas" },
     { "waiting", "replicas-waiting", "Service", "has replicas that cannot start" },
+    { "volume", "volume-diverged", "Service", "has left data behind" },
     { "", "other", "Object", "has a problem" }, /* stored by a later version */
 };
 

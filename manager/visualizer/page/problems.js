@@ -11,8 +11,10 @@ export const KINDS = {
   cut: { is: 'sees no leader', over: 'sees a leader again', glyph: 'unknown' },
   down: { is: 'down', over: 'is no longer down', glyph: 'failed' },
   impaired: { is: 'impaired', over: 'is no longer impaired', glyph: 'failed' },
+  volume: { is: 'has left data behind', over: 'no longer has a diverged volume', glyph: 'failed' },
   loop: { is: 'restarting', over: 'is no longer restarting', glyph: 'restarting' },
   failed: { is: 'failed', over: 'is no longer failed', glyph: 'failed' },
+  drain: { is: 'cannot be drained', over: 'no longer has a blocked drain', glyph: 'paused', mild: true },
   paused: { is: 'update paused', over: 'is no longer paused', glyph: 'paused', mild: true },
   waiting: { is: 'waiting', over: 'is no longer waiting', glyph: 'pending', mild: true },
   warning: { is: 'has a warning', over: 'no longer has a warning', glyph: 'unknown', mild: true },
@@ -23,7 +25,7 @@ export const idOf = p => `${p.kind} ${p.key}`;
 /** @param {Named} p */
 export const subject = p => p.kind === 'cut' || p.kind === 'gap' ? 'This manager' : p.name || '?';
 /** @param {Named} p */
-export const isOfNode = p => ['cut', 'down', 'impaired', 'warning'].includes(p.kind);
+export const isOfNode = p => ['cut', 'down', 'impaired', 'warning', 'drain'].includes(p.kind);
 /** @param {Named} p */
 export const tone = p => p.kind === 'gap' ? 'gap' : KINDS[p.kind].mild ? 'mild' : 'bad';
 
@@ -41,6 +43,8 @@ export function predicate(model, p) {
     case 'impaired':
       return dotted(`${is} ${lasts}`, p.error);
     case 'warning':
+    case 'drain':
+    case 'volume':
       return dotted(is, p.error);
     case 'loop':
       return dotted(is, p.count !== 1 && `${p.count} replicas`,
@@ -64,7 +68,7 @@ export const spanText = s =>
 function target(model, p) {
   if (p.kind === 'cut') return `node ${[...model.nodes.values()].find(n => n.raft === model.self)?.key}`;
   if (isOfNode(p)) return `node ${p.key}`;
-  return p.replicas?.length === 1 ? `replica ${p.key}/${p.replicas[0]}` : `service ${p.key}`;
+  return p.kind !== 'volume' && p.replicas?.length === 1 ? `replica ${p.key}/${p.replicas[0]}` : `service ${p.key}`;
 }
 
 /** @param {Model} model */
