@@ -18,6 +18,7 @@ static const char *const unlogged_posts[] = {
     "/containers/*/wait", "/containers/*/resize", "/exec/*/resize",
     "/session",           "/configs/*/compare",   "/nodes/df",
     "/nodes/volumes",     "/nodes/diagnose",      "/nodes/*/ping",
+    "/services/preview",
 };
 
 /* GET routes that return data or keys. Here '*' matches any text. */

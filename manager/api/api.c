@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
 #include "common/io/timer.h"
+#include "common/rules/shown_text.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/barrier.h"
 #include "manager/api/forward.h"
@@ -247,6 +248,18 @@ struct api_write *api_write_new(struct api *a, struct http_request *req,
 void api_write_warn(struct api_write *w, json_t *warnings)
 {
     w->warnings = warnings;
+}
+
+json_t *api_warnings_json(const struct sw_strs *texts)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < texts->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *text = sw_shown_copy(texts->v[i]);
+
+        (void)json_array_append_new(list, json_string(text));
+    }
+    return list;
 }
 
 static void reply_committed(const struct api_write *w, const char *id)

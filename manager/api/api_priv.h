@@ -53,6 +53,8 @@ struct api_write *api_write_new(struct api *a, struct http_request *req,
 /** api_write_warn() - add the array @warnings (owned) to the response of api_ok_created() or
  * api_ok_warnings(), unless it is empty. That of api_ok_network() gets the first one. */
 void api_write_warn(struct api_write *w, json_t *warnings);
+/** api_warnings_json() - @texts as an array for api_write_warn(), without control characters. Returned. */
+json_t *api_warnings_json(const struct sw_strs *texts);
 control_done api_done; /* control's callback; its arg is the api_write */
 /** api_create_done() - api_done() for a new object that may raise the feature level. If that lost a
  * race with another change of the cluster object, the handler runs again. */

@@ -7,6 +7,7 @@
 #include "common/log/log.h"
 #include "manager/api/api_priv.h"
 #include "manager/ca/ca.h"
+#include "manager/control/volume_defaults.h"
 #include "manager/leader/rotation.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
@@ -115,6 +116,7 @@ static int read_update(const struct api *a, struct http_request *req,
 
 static void update(struct http_request *req, void *arg)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     struct control_cluster_update u = { 0 };
     struct api *a = arg;
     struct api_write *w;
@@ -127,9 +129,9 @@ static void update(struct http_request *req, void *arg)
         return;
     }
     w = api_write_new(a, req, api_ok_empty);
-    if (w == NULL)
-        pb_free(u.spec);
-    else if (control_cluster_update(a->control, &u, api_done, w, &err) < 0)
+    volume_defaults_warn(u.spec, &warnings);
+    api_write_warn(w, api_warnings_json(&warnings));
+    if (control_cluster_update(a->control, &u, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 

@@ -6,6 +6,7 @@
 #include "common/base/time.h"
 #include "common/crypto/token.h"
 #include "manager/control/submit.h"
+#include "manager/control/volume_defaults.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
 
@@ -89,6 +90,8 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     if (r == 0 && u->spec != NULL && cur->spec != NULL &&
         u->spec->force_rotate != cur->spec->force_rotate)
         r = level_use(c->view, &new_root, x, err);
+    if (r == 0 && u->spec != NULL)
+        r = volume_defaults_use(c->view, u->spec, x, err);
     if (r == 0)
         r = control_autolock(c, u, x, err);
     if (r < 0)

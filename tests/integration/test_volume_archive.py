@@ -254,7 +254,9 @@ def test_force_restarts_the_users_with_the_new_files(lab):
     lab.docker("create", "--name", "waiting", "--network=none", "-v", "used:/v", "busybox:1", "cat", "/v/f",
                node=WORKER)
     listed = succeeds(lab, "ls", "--all-nodes", "--filter", "name=^used$").decode().splitlines()
-    assert [line.split() for line in listed[1:]] == [["node3", "used", "3B", f"used.1.{first['ID']},", "1", "stopped"]]
+    assert [line.split() for line in listed[1:]] == [
+        ["node3", "used", "3B", f"used.1.{first['ID']},", "1", "stopped", "current", "now"]]
+    assert "is the current copy for service used" in refusal(lab, "rm", "node3/used")
     assert "is in use by container" in refusal(lab, "import", "--replace", "node3/used", stdin=archive(f=b"new"))
     succeeds(lab, "import", "--replace", "--force", "node3/used", stdin=archive(f=b"new"))
     second = wait_for("another task", lambda: [t for t in lab.running("used") if t["ID"] != first["ID"]])[0]
@@ -373,6 +375,8 @@ def test_policy_must_allow_transfers(lab):
         lab.policy.write_text("exec = true\n")
         assert 'has no "volume-transfer = true"' in refusal(lab, "export", "node3/guarded")
         assert 'has no "volume-transfer = true"' in refusal(lab, "import", "node3/other", stdin=archive())
+        assert 'has no "volume-transfer = true"' in refusal(lab, "inspect", "node3/guarded")
+        assert 'has no "volume-transfer = true"' in refusal(lab, "rm", "node3/guarded")
         node = lab.api("GET", "/nodes/node3")["ID"]
         volumes = lab.api("POST", "/nodes/volumes", {"Nodes": [{"ID": node}]})["Nodes"][0]["Volumes"]
         assert "guarded" in str(volumes) and "private" not in str(volumes) and all(len(v["Name"]) < 64 for v in volumes)

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * archive.c - the routes of export and import, for this node's clients and for the leader. */
+ * archive.c - the routes of export and import, for this node's clients and for the leader,
+ * and the leader's routes to inspect and remove a volume. */
 #include "agent/api/volume/archive.h"
 
+#include "agent/api/volume/volumes.h"
 #include "agent/worker/policy.h"
 
 static void run_if_allowed(struct http_request *req, struct agent_api *a, http_handler *handler)
@@ -24,6 +26,17 @@ static void on_leader_import(struct http_request *req, void *arg)
     run_if_allowed(req, arg, volume_on_import);
 }
 
+/* The driver options may contain a password. */
+static void on_leader_inspect(struct http_request *req, void *arg)
+{
+    run_if_allowed(req, arg, volume_on_inspect);
+}
+
+static void on_leader_delete(struct http_request *req, void *arg)
+{
+    run_if_allowed(req, arg, volume_on_delete);
+}
+
 int volume_archive_add_routes(struct agent_api *a, struct sw_err *err)
 {
     static const struct http_route from_clients[] = {
@@ -31,6 +44,8 @@ int volume_archive_add_routes(struct agent_api *a, struct sw_err *err)
         { "POST", "/volumes/{name}/import", volume_on_import, HTTP_BODY_STREAM, 0 },
     };
     static const struct http_route from_leader[] = {
+        { "GET", "/nodes/{id}/volumes/{name}", on_leader_inspect, HTTP_BODY_WHOLE, 0 },
+        { "DELETE", "/nodes/{id}/volumes/{name}", on_leader_delete, HTTP_BODY_WHOLE, 0 },
         { "POST", "/nodes/{id}/volumes/{name}/export", on_leader_export, HTTP_BODY_WHOLE, 0 },
         { "POST", "/nodes/{id}/volumes/{name}/import", on_leader_import, HTTP_BODY_STREAM, 0 },
     };

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/api/volume/list.h"
+#include "agent/api/volume/volumes.h"
 #include "agent/sandbox/container.h"
 #include "common/base/alloc.h"
 #include "common/base/pattern.h"
@@ -154,7 +155,7 @@ static void on_list(struct http_request *req, void *arg)
         http_reply_json(req, 200, json_pack("{s:o, s:n}", "Volumes", list, "Warnings"));
 }
 
-static void on_inspect(struct http_request *req, void *arg)
+void volume_on_inspect(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     const char *name = http_arg(req, "name");
@@ -252,7 +253,7 @@ static void on_create(struct http_request *req, void *arg)
 
 /* ---- delete, prune --------------------------------------------------------------------------- */
 
-static void on_delete(struct http_request *req, void *arg)
+void volume_on_delete(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     struct search s = { .name = http_arg(req, "name") };
@@ -334,7 +335,7 @@ static const struct http_route routes[] = {
     { "GET", "/volumes", on_list, HTTP_BODY_WHOLE, 0 },
     { "POST", "/volumes/create", on_create, HTTP_BODY_WHOLE, 0 },
     { "POST", "/volumes/prune", on_prune, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/volumes/{name}", on_inspect, HTTP_BODY_WHOLE, 0 },
-    { "DELETE", "/volumes/{name}", on_delete, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/volumes/{name}", volume_on_inspect, HTTP_BODY_WHOLE, 0 },
+    { "DELETE", "/volumes/{name}", volume_on_delete, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_volumes = { routes, SW_ARRAY_LEN(routes) };

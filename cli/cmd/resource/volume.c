@@ -4,6 +4,7 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/resource/volume_cluster.h"
+#include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/resource/volume_move.h"
 #include "cli/cmd/system/prune.h"
 #include "cli/spec/parts.h"
@@ -71,24 +72,16 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
     return 0;
 }
 
-static int check_local(const char *name, struct sw_err *err)
-{
-    if (strchr(name, '/') == NULL)
-        return 0;
-    return sw_err_set(err, SW_E_INVALID,
-                      "%s: this command does not take NODE/NAME; run it on the volume's node, with "
-                      "the name alone",
-                      name);
-}
-
 static int remove_one(struct cli *cli, const struct args *args, const char *name,
                       struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     struct client *c = NULL;
 
+    if (strchr(name, '/') != NULL)
+        return volume_copy_remove(cli, name, args_bool(args, "force"), err);
     url_path(&url, "/volumes/", name, args_bool(args, "force") ? "?force=1" : "");
-    if (check_local(name, err) < 0 || cli_client(cli, &c, err) < 0 ||
+    if (cli_client(cli, &c, err) < 0 ||
         client_call(c, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
         return err->code;
     printf("%s\n", name);
@@ -103,8 +96,8 @@ static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
 
 static int get_volume(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
 {
-    return check_local(name, err) < 0 ? err->code
-                                      : inspect_path(cli, "/volumes/", name, "", raw, err);
+    return strchr(name, '/') != NULL ? volume_copy_inspect(cli, name, raw, err)
+                                     : inspect_path(cli, "/volumes/", name, "", raw, err);
 }
 
 static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -113,8 +106,8 @@ static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *
 }
 
 static const struct option ls_options[] = {
-    { "all-nodes", 0, OPT_BOOL, NULL, "List the volumes of all nodes, with their size and users",
-      NULL, NULL, false },
+    { "all-nodes", 0, OPT_BOOL, NULL,
+      "List the volumes of all nodes, with their size, users and state", NULL, NULL, false },
     OPTION_FILTER,
     OPTION_FORMAT,
     { "quiet", 'q', OPT_BOOL, NULL, "Only display volume names", NULL, NULL, false },
@@ -139,6 +132,12 @@ static const struct option import_options[] = {
     { "input", 'i', OPT_STRING, NULL, "Read from a file, instead of STDIN", NULL, NULL, false },
     { "replace", 0, OPT_BOOL, NULL, "Accept a volume that has files, and discard them", NULL, NULL,
       false },
+    { "use", 0, OPT_BOOL, NULL, "Make the imported copy the current one", NULL, NULL, false },
+    OPTION_END,
+};
+static const struct option use_options[] = {
+    { "from", 0, OPT_STRING, "node", "Replace the copy on this node, if replicas have several",
+      NULL, NULL, false },
     OPTION_END,
 };
 static const struct option rm_options[] = {
@@ -171,6 +170,7 @@ const struct command cmd_volume[] = {
     { .name = "inspect",
       .usage = "[OPTIONS] VOLUME [VOLUME...]",
       .summary = "Display detailed information on one or more volumes",
+      .more = "On a manager, NODE/VOLUME is the copy on that node.",
       .options = inspect_options,
       .min = 1,
       .max = CMD_ANY,
@@ -205,10 +205,21 @@ const struct command cmd_volume[] = {
       .aliases = "remove",
       .usage = "[OPTIONS] VOLUME [VOLUME...]",
       .summary = "Remove one or more volumes",
+      .more = "On a manager, NODE/VOLUME is the copy on that node. Removing the current copy of a\n"
+              "service that way needs --force.",
       .options = rm_options,
       .min = 1,
       .max = CMD_ANY,
       .run = run_rm },
     COMMAND_REFUSED("update", "cluster volumes are not available"),
+    { .name = "use",
+      .usage = "[OPTIONS] NODE/VOLUME",
+      .summary = "Make a copy of a volume the current one",
+      .more =
+          "The services that use the volume restart on that node. No data is copied or deleted.",
+      .options = use_options,
+      .min = 1,
+      .max = 1,
+      .run = volume_use_run },
     { .name = NULL },
 };

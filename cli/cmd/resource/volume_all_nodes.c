@@ -1,22 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0
  * volume_all_nodes.c - swarm volume ls --all-nodes. */
+#include <string.h>
+
 #include "cli/cmd/natural.h"
 #include "cli/cmd/resource/volume_cluster.h"
+#include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/render/gojson.h"
 #include "cli/render/human.h"
 #include "common/base/macro.h"
+#include "common/base/pattern.h"
 #include "common/rules/shown_text.h"
 
 static const struct table_column columns[] = {
     { "Node", "NODE" },           { "NodeID", "NODE ID" }, { "Name", "VOLUME NAME" },
     { "Reference", "REFERENCE" }, { "Size", "SIZE" },      { "Links", "LINKS" },
-    { "UsedBy", "USED BY" },
+    { "UsedBy", "USED BY" },      { "State", "STATE" },    { "LastUsed", "LAST USED" },
 };
 static const struct table table = {
     columns,
     SW_ARRAY_LEN(columns),
-    "{{.Node}}\t{{.Name}}\t{{.Size}}\t{{.UsedBy}}",
+    "{{.Node}}\t{{.Name}}\t{{.Size}}\t{{.UsedBy}}\t{{.State}}\t{{.LastUsed}}",
     "Reference",
 };
 
@@ -52,7 +56,20 @@ static void add_users(struct sw_buf *out, const json_t *volume)
                       rest_is_stopped ? "stopped" : "more");
 }
 
-static json_t *volume_row(const json_t *node, const json_t *volume)
+/* The leader knows only the tasks that follow a volume, so it may call a copy unused that is not. */
+static void set_state(json_t *row, const json_t *volume, const json_t *copy)
+{
+    bool running = js_bool(json_array_get(js_get(volume, "Users"), 0), "Running");
+    int64_t used_ns = cmd_time(copy, "LastUsedAt");
+    SW_CLEANUP(sw_free_ptr) char *ago = used_ns != 0 ? cmd_ago(used_ns) : cli_strdup("");
+    const char *state = js_str(copy, "State");
+
+    set_shown(row, "State", running && strcmp(state, "unused") == 0 ? "" : state);
+    js_set_str(row, "LastUsed", running || js_bool(copy, "InUse") ? "now" : ago);
+}
+
+/* @copy: what the leader knows about @volume, or NULL. */
+static json_t *volume_row(const json_t *node, const json_t *volume, const json_t *copy)
 {
     SW_CLEANUP(sw_free_ptr)
     char *reference = cli_printf("%s/%s", js_str(node, "Hostname"), js_str(volume, "Name"));
@@ -74,7 +91,91 @@ static json_t *volume_row(const json_t *node, const json_t *volume)
     js_set_str(row, "NodeID", js_str(node, "ID"));
     js_set_str(row, "Size", sw_buf_str(&size));
     js_set_str(row, "Links", links);
+    set_state(row, volume, copy);
     return row;
+}
+
+/* The leader knows neither the labels of a volume nor all its users. */
+static bool matches_filters(const struct args *args, const char *name)
+{
+    const struct strv *filters = args_list(args, "filter");
+    bool by_name = false;
+    bool found = false;
+
+    for (size_t i = 0; i < filters->n; i++) {
+        const char *filter = filters->v[i];
+        regex_t re;
+
+        if (strcmp(filter, "driver=local") == 0)
+            continue;
+        if (strncmp(filter, "name=", strlen("name=")) != 0)
+            return false;
+        by_name = true;
+        if (sw_pattern_compile(&re, filter + strlen("name="))) {
+            found |= regexec(&re, name, 0, NULL, 0) == 0;
+            regfree(&re);
+        }
+    }
+    return found || !by_name;
+}
+
+static void add_unavailable(json_t *rows, const json_t *copy, const struct args *args)
+{
+    json_auto_t *node =
+        json_pack("{s:s,s:s}", "ID", js_str(copy, "NodeID"), "Hostname", js_str(copy, "Hostname"));
+    json_auto_t *volume = json_pack("{s:s,s:i}", "Name", js_str(copy, "Name"), "Size", -1);
+
+    if (matches_filters(args, js_str(copy, "Name")))
+        json_array_append_new(rows, volume_row(node, volume, copy));
+}
+
+/* @copies: those of @node by name, or NULL. */
+static void add_node(json_t *rows, const json_t *node, json_t *copies, const struct args *args)
+{
+    json_auto_t *of_node = json_array();
+    const json_t *each;
+    const char *name;
+    size_t i;
+
+    json_array_foreach(js_get(node, "Volumes"), i, each) json_array_append_new(
+        of_node, volume_row(node, each, json_object_get(copies, js_str(each, "Name"))));
+    if (!all_nodes_answered(node)) {
+        json_object_foreach(copies, name, each) add_unavailable(of_node, each, args);
+    }
+    natural_sort(of_node, "Name");
+    json_array_extend(rows, of_node);
+}
+
+static void add_rows(json_t *rows, const json_t *nodes, const json_t *copies,
+                     const struct args *args)
+{
+    json_auto_t *by_node = json_object();
+    json_auto_t *lost = json_array();
+    json_t *each;
+    size_t i;
+
+    json_array_foreach(copies, i, each)
+    {
+        if (*js_str(each, "NodeID") == '\0')
+            add_unavailable(lost, each, args);
+        else
+            json_object_set(js_obj(by_node, js_str(each, "NodeID")), js_str(each, "Name"), each);
+    }
+    json_array_foreach(nodes, i, each)
+        add_node(rows, each, json_object_get(by_node, js_str(each, "ID")), args);
+    natural_sort(lost, "Reference");
+    json_array_extend(rows, lost);
+}
+
+/* Other output is used by scripts that export each listed volume, so it has no unavailable copies. */
+static bool shows_state(const struct args *args)
+{
+    const char *format = args_str(args, "format");
+
+    if (*format == '\0' || strcmp(format, "table") == 0)
+        return !args_bool(args, "quiet");
+    return strstr(format, "json") != NULL || strstr(format, ".State") != NULL ||
+           strstr(format, ".LastUsed") != NULL;
 }
 
 int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -84,8 +185,7 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
     json_auto_t *rows = json_array();
     json_auto_t *filters = NULL;
     json_auto_t *nodes = NULL;
-    const json_t *node, *volume;
-    size_t i, k;
+    json_auto_t *copies = NULL;
 
     if (cmd_filters(args, &filters, err) < 0)
         return err->code;
@@ -93,14 +193,9 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
     js_set_str(body, "Filters", sw_buf_str(&text));
     if (all_nodes_ask(cli, "/nodes/volumes", body, &nodes, err) < 0)
         return err->code;
-    json_array_foreach(nodes, i, node)
-    {
-        json_auto_t *of_node = json_array();
-
-        json_array_foreach(js_get(node, "Volumes"), k, volume)
-            json_array_append_new(of_node, volume_row(node, volume));
-        natural_sort(of_node, "Name");
-        json_array_extend(rows, of_node);
-    }
+    if (shows_state(args) && volume_copies_get(cli, NULL, &copies, err) < 0 &&
+        err->code != SW_E_UNSUPPORTED)
+        return err->code;
+    add_rows(rows, nodes, copies, args);
     return cmd_table(&table, rows, args, err) < 0 ? err->code : all_nodes_report(nodes);
 }

@@ -7,6 +7,7 @@
 
 #include "cli/cmd/output_file.h"
 #include "cli/cmd/resource/volume_cluster.h"
+#include "cli/cmd/resource/volume_copy.h"
 #include "common/base/fd.h"
 
 /* ---- the volume's node ----------------------------------------------------------------------- */
@@ -80,6 +81,8 @@ static int locate(struct cli *cli, const char *ref, bool create, struct sw_buf *
             return locate_locally(info, ref, url, err);
         return explain_missing_route(err->code, "this manager and on the leader", err);
     }
+    if (!create)
+        cmd_warnings(found);
     if (strcmp(js_str(found, "NodeID"), js_str(info, "Swarm.NodeID")) != 0)
         url_path(url, "/nodes/", js_str(found, "NodeID"), "");
     url_path(url, "/volumes/", js_str(found, "Name"), "");
@@ -190,6 +193,8 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
                                .content_type = "application/x-tar",
                                .arg = &source };
 
+    if (args_bool(args, "use") && volume_use_check(cli, args->pos.v[0], err) < 0)
+        return sw_err_wrap(err, "--use");
     if (open_input(args_str(args, "input"), &fd, err) < 0 ||
         locate(cli, args->pos.v[0], true, &url, err) < 0)
         return err->code;
@@ -202,6 +207,8 @@ int volume_import_run(struct cli *cli, const struct args *args, struct sw_err *e
     s.path = sw_buf_str(&url);
     if (transfer(cli, &s, err) < 0)
         return source.error != 0 ? sw_err_errno(err, source.error, "read the archive") : err->code;
+    if (args_bool(args, "use"))
+        return volume_use_imported(cli, args->pos.v[0], err);
     printf("%s\n", args->pos.v[0]);
     return 0;
 }

@@ -105,10 +105,49 @@ static void add_rows(json_t *rows, const json_t *entry, const struct args *args)
     }
 }
 
+static void add_move(json_t *rows, const json_t *move)
+{
+    SW_CLEANUP(sw_free_ptr) char *since = cmd_ago(cmd_time(move, "StartedAt"));
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_t *row = json_pack("{s:s,s:s,s:s,s:s}", "Version", "", "CreatedSince", since, "Action",
+                            "volume-move", "Author", js_bool(move, "Drain") ? "(drain)" : "");
+    const json_t *name;
+    size_t i;
+
+    json_array_foreach(js_get(move, "Volumes"), i, name)
+        sw_buf_printf(&text, "%s%s", i > 0 ? ", " : "", js_text(name));
+    sw_buf_printf(&text, ": %s -> %s (%s)", js_str(move, "Source.Hostname"),
+                  js_str(move, "Target.Hostname"), js_str(move, "Stage"));
+    js_set_str(row, "Changes", sw_buf_str(&text));
+    json_array_append_new(rows, row);
+}
+
+/* Adds the service's moves that started between the versions @entry and @next, which may be NULL. */
+static void add_moves(json_t *rows, const json_t *moves, const json_t *entry, const json_t *next)
+{
+    const json_t *move, *service;
+    size_t i, k;
+
+    json_array_foreach(moves, i, move)
+    {
+        int64_t started_ns = cmd_time(move, "StartedAt");
+
+        if (started_ns < cmd_time(entry, "CreatedAt") ||
+            (next != NULL && started_ns >= cmd_time(next, "CreatedAt")))
+            continue;
+        json_array_foreach(js_get(move, "Services"), k, service)
+        {
+            if (strcmp(js_text(service), js_str(entry, "Spec.Name")) == 0)
+                add_move(rows, move);
+        }
+    }
+}
+
 int service_run_history(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *entries = NULL;
+    json_auto_t *moves = NULL;
     json_auto_t *rows = json_array();
     json_t *entry;
     size_t i;
@@ -116,6 +155,14 @@ int service_run_history(struct cli *cli, const struct args *args, struct sw_err 
     url_path(&url, "/services/", args->pos.v[0], "/history");
     if (cmd_list(cli, sw_buf_str(&url), NULL, &entries, err) < 0)
         return service_explain_missing_route(cli, args->pos.v[0], "history", err);
-    json_array_foreach(entries, i, entry) add_rows(rows, entry, args);
+    /* A move is not a version, so only the default table has it. An earlier release has no moves. */
+    if (!args_set(args, "format") && !args_bool(args, "quiet") &&
+        cli_get(cli, "/nodes/volumes/moves", &moves, err) < 0 && err->code != SW_E_NOT_FOUND)
+        return err->code;
+    json_array_foreach(entries, i, entry)
+    {
+        add_rows(rows, entry, args);
+        add_moves(rows, moves, entry, json_array_get(entries, i + 1));
+    }
     return cmd_table(&history_table, rows, args, err);
 }

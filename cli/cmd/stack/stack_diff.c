@@ -6,6 +6,7 @@
 #include "cli/base/text.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/stack/stack_deploy.h"
+#include "cli/render/escape.h"
 #include "common/json/spec_diff.h"
 #include "common/rules/shown_text.h"
 
@@ -96,6 +97,33 @@ static const char *reason_without_change(const json_t *spec, const json_t *old)
     return NULL;
 }
 
+/* Return: what the leader expects for the tasks and volumes of @spec, or NULL. */
+static json_t *get_preview(const struct deploy *d, const json_t *spec)
+{
+    json_t *preview = NULL;
+    struct sw_err err;
+
+    if (js_len(spec, "TaskTemplate.Placement.Constraints") +
+            js_len(spec, "TaskTemplate.ContainerSpec.Mounts") ==
+        0)
+        return NULL;
+    /* An earlier release does not have the route. */
+    if (client_call(d->client, "POST", "/services/preview", spec, &preview, &err) < 0 &&
+        err.code != SW_E_NOT_FOUND)
+        escape_printf(stderr, "cannot check the placement of service %s: %s\n",
+                      js_str(spec, "Name"), err.msg);
+    return preview;
+}
+
+static void print_preview(const json_t *preview)
+{
+    const json_t *line;
+    size_t i;
+
+    json_array_foreach(js_get(preview, "Warnings"), i, line)
+        escape_printf(stdout, "        %s\n", js_text(line));
+}
+
 static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
 {
     struct deploy *d = x->d;
@@ -105,9 +133,12 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     const char *reason = reason_without_change(spec, old);
     SW_CLEANUP(sw_free_ptr) char *auth = NULL;
     json_auto_t *changes = NULL;
+    json_auto_t *preview = NULL;
 
     if (old == NULL) {
+        preview = get_preview(d, spec);
         print_action(x, CREATE, "service", name);
+        print_preview(preview);
         return 0;
     }
     if (args_bool(d->args, "with-registry-auth"))
@@ -115,17 +146,21 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     stack_pin_image(d, spec, old, auth);
     if (stack_compare_service(d, spec, old, &changes, err) < 0)
         return stack_fail(d, "service", name, "compare", err);
+    if (json_array_size(changes) > 0)
+        preview = get_preview(d, spec);
     if (js_get(old, "StoppedAt") != NULL) { /* a deploy does not start it */
         if (json_array_size(changes) > 0)
             print_action(x, CHANGE, "service", name);
         print_changes(changes);
+        print_preview(preview);
         return 0;
     }
-    if (reason != NULL || strv_has(&d->restarted, name))
+    if (reason != NULL || strv_has(&d->restarted, name) || js_bool(preview, "EvictsTasks"))
         print_action(x, RESTART, "service", name);
     else if (json_array_size(changes) > 0)
         print_action(x, CHANGE, "service", name);
     print_changes(changes);
+    print_preview(preview);
     if (reason != NULL)
         printf("        %s\n", reason);
     if (dependency != NULL)

@@ -344,12 +344,14 @@ static int remove_one(struct cli *cli, const struct args *args, const char *name
                       struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *answer = NULL;
     struct client *c = NULL;
 
     url_path(&url, "/nodes/", name, args_bool(args, "force") ? "?force=1" : "");
     if (cli_client(cli, &c, err) < 0 ||
-        client_call(c, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
+        client_call(c, "DELETE", sw_buf_str(&url), NULL, &answer, err) < 0)
         return err->code;
+    cmd_warnings(answer);
     printf("%s\n", name);
     return 0;
 }

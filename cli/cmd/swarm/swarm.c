@@ -5,8 +5,10 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"
+#include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/swarm/setup.h"
 #include "common/crypto/token.h"
+#include "common/rules/service/volume.h"
 
 #define TOKEN_FILE_MAX 4096
 #define LISTEN         "0.0.0.0:2377"
@@ -267,6 +269,30 @@ static int run_leave(struct cli *cli, const struct args *args, struct sw_err *er
     return 0;
 }
 
+/* Sets the cluster's label @key from the option of the same name. An empty value removes it. */
+static int set_volume_default(struct cli *cli, json_t *cluster, const struct args *args,
+                              const char *key, struct sw_err *err)
+{
+    const char *option = key + strlen("swarm.");
+    const struct sw_label label = { key, args_str(args, option) };
+    json_auto_t *copies = NULL;
+    struct sw_label_err invalid;
+
+    if (!args_set(args, option))
+        return 0;
+    if (*label.value == '\0') {
+        json_object_del(js_get(cluster, "Spec.Labels"), key);
+        return 0;
+    }
+    if (sw_volume_default_check(label, &invalid) < 0)
+        return sw_err_set(err, SW_E_INVALID, "--%s: %.400s", option, invalid.err.msg);
+    /* A leader without this route would store the label and ignore it. */
+    if (volume_copies_get(cli, "-", &copies, err) < 0)
+        return sw_err_wrap(err, "--%s", option);
+    js_put(js_obj(cluster, "Spec.Labels"), key, label.value);
+    return 0;
+}
+
 static int run_update(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *cluster = NULL;
@@ -281,6 +307,9 @@ static int run_update(struct cli *cli, const struct args *args, struct sw_err *e
         return err->code;
     was_locked = js_bool(cluster, "Spec.EncryptionConfig.AutoLockManagers");
     swarm_settings(js_obj(cluster, "Spec"), args);
+    if (set_volume_default(cli, cluster, args, SW_LABEL_LOST_VOLUME, err) < 0 ||
+        set_volume_default(cli, cluster, args, SW_LABEL_DRAIN_VOLUME, err) < 0)
+        return err->code;
     if (swarm_update(cli, cluster, args_bool(args, "rotate-data-keys") ? "DataKeys" : "", err) < 0)
         return err->code;
     printf("Swarm updated.\n");
@@ -322,6 +351,12 @@ static const struct option update_options[] = {
     SWARM_OPTIONS,
     { "data-key-period", 0, OPT_DURATION, NULL,
       "How long keys of the overlay networks are used, at least 10s (ns|us|ms|s|m|h)", "12h0m0s",
+      NULL, false },
+    { "drain-volume", 0, OPT_STRING, NULL,
+      "Default for what a drain does with local volumes (\"leave\", \"move\")", "leave", NULL,
+      false },
+    { "lost-volume", 0, OPT_STRING, NULL,
+      "Default for how long a task waits for its data (\"new\", \"wait\" or a duration)", "10m",
       NULL, false },
     { "rotate-data-keys", 0, OPT_BOOL, NULL, "Replace the keys of the overlay networks now", NULL,
       NULL, false },

@@ -11,6 +11,7 @@
 #include "cli/render/human.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
+#include "common/rules/service/volume.h"
 
 static const char server_template[] =
     "\nServer:\n Containers: {{.Containers}}\n  Running: {{.ContainersRunning}}\n  Paused: "
@@ -38,6 +39,8 @@ static const char server_template[] =
     "{{- if .Swarm.Cluster.DataPathPort}}\n  Data Path Port: "
     "{{.Swarm.Cluster.DataPathPort}}{{end}}\n"
     "  Orchestration:\n   Task History Retention Limit: {{.History}}\n"
+    "{{- if .LostVolume}}\n   Lost Volume: {{.LostVolume}}{{end}}\n"
+    "{{- if .DrainVolume}}\n   Drain Volume: {{.DrainVolume}}{{end}}\n"
     "  Raft:\n   Snapshot Interval: {{.Raft.SnapshotInterval}}\n"
     "{{- if .HasOld}}\n   Number of Old Snapshots to Retain: {{.Raft.KeepOldSnapshots}}{{end}}\n"
     "   Heartbeat Tick: {{.Raft.HeartbeatTick}}\n   Election Tick: {{.Raft.ElectionTick}}\n"
@@ -89,6 +92,10 @@ static void cluster(json_t *c)
     }
     js_set_str(c, "Pools", sw_buf_str(&pools));
     js_set_int(c, "History", js_int(spec, "Orchestration.TaskHistoryRetentionLimit"));
+    js_set_str(c, "LostVolume",
+               js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_LOST_VOLUME)));
+    js_set_str(c, "DrainVolume",
+               js_text(json_object_get(js_get(spec, "Labels"), SW_LABEL_DRAIN_VOLUME)));
     js_set_int(raft, "SnapshotInterval", js_int(spec, "Raft.SnapshotInterval"));
     js_set_int(raft, "KeepOldSnapshots", js_int(spec, "Raft.KeepOldSnapshots"));
     js_set_int(raft, "HeartbeatTick", js_int(spec, "Raft.HeartbeatTick"));

@@ -79,3 +79,18 @@ bool sw_drain_moves_volumes(const struct sw_labels *l)
 
     return parse(l, &moves, &e) == 0 && moves;
 }
+
+static struct sw_label only_label(const void *label, size_t i)
+{
+    (void)i;
+    return *(const struct sw_label *)label;
+}
+
+int sw_volume_default_check(struct sw_label label, struct sw_label_err *e)
+{
+    const struct sw_labels l = {
+        .n = 1, .at = only_label, .source = &label, .mode = SW_SERVICE_REPLICATED
+    };
+
+    return sw_setting_check(&l, label, e);
+}

@@ -26,4 +26,8 @@ int sw_drain_volume_check(const struct sw_labels *l, struct sw_label label, stru
  * invalid. */
 bool sw_drain_moves_volumes(const struct sw_labels *l);
 
+/** sw_volume_default_check() - check swarm.lost-volume or swarm.drain-volume as a label of the cluster.
+ * Return: 0; SW_E_INVALID. */
+int sw_volume_default_check(struct sw_label label, struct sw_label_err *e);
+
 #endif

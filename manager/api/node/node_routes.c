@@ -7,6 +7,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/node/node_diagnose.h"
 #include "manager/api/node/node_disk.h"
+#include "manager/control/volume_warnings.h"
 #include "manager/why/why.h"
 #include "proto/pb.h"
 
@@ -235,6 +236,7 @@ static void update(struct http_request *req, void *arg)
 
 static void remove_node(struct http_request *req, void *arg)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     struct view_object *o;
     struct api *a = arg;
     struct api_write *w;
@@ -249,8 +251,10 @@ static void remove_node(struct http_request *req, void *arg)
     }
     http_set_object_name(req, api_node_name(view_as_node(o)));
     w = api_write_new(a, req, api_ok_empty);
-    if (w != NULL && control_node_remove(a->control, o->id, http_query_bool(req, "force", false),
-                                         api_done, w, &err) < 0)
+    volume_warn_node_removal(a->view, view_as_node(o), &warnings);
+    api_write_warn(w, api_warnings_json(&warnings));
+    if (control_node_remove(a->control, o->id, http_query_bool(req, "force", false), api_done, w,
+                            &err) < 0)
         api_refuse(w, &err);
 }
 

@@ -11,6 +11,7 @@
 #include "common/json/spec_diff.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
+#include "manager/api/service/warnings.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
 #include "proto/pb.h"
@@ -125,15 +126,6 @@ static void history(struct http_request *req, void *arg)
 
 /* ---- rollback -------------------------------------------------------------------------------- */
 
-static void ok_with_newer_content(struct http_request *req, const char *id)
-{
-    (void)id;
-    http_reply_json(req, 200,
-                    json_pack("{s:[s]}", "Warnings",
-                              "The content that a secret or config had in that version is no "
-                              "longer kept. The service uses the newest content."));
-}
-
 static int read_target(struct http_request *req, uint64_t *out, struct sw_err *err)
 {
     const char *text = http_query(req, "to");
@@ -154,7 +146,6 @@ static void rollback(struct http_request *req, void *arg)
     struct control_service_update u = { .rollback = true, .author = http_author(req) };
     struct api_write *w;
     struct sw_err err;
-    bool exact = true;
 
     if (o == NULL)
         return;
@@ -163,10 +154,9 @@ static void rollback(struct http_request *req, void *arg)
         http_reply_err(req, &err);
         return;
     }
-    for (size_t i = 0; i < revision_refs(spec->task); i++)
-        exact = exact && rollout_can_restore(a->view, o->msg, revision_ref_at(spec->task, i));
-    w = api_write_new(a, req, exact ? api_ok_warnings : ok_with_newer_content);
-    if (w != NULL && control_service_update(a->control, &u, api_done, w, &err) < 0)
+    w = api_write_new(a, req, api_ok_warnings);
+    api_write_warn(w, api_rollback_warnings(a, view_as_service(o), spec));
+    if (control_service_update(a->control, &u, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }
 

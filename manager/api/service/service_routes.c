@@ -346,11 +346,26 @@ static void update(struct http_request *req, void *arg)
     if (w != NULL && u.spec != NULL)
         api_write_warn(w, api_service_warnings(a, u.spec, view_as_service(o)->s->spec, &warnings));
     else if (w != NULL)
-        api_write_warn(w, api_rollback_warnings(view_as_service(o)->s));
+        api_write_warn(
+            w, api_rollback_warnings(a, view_as_service(o), view_as_service(o)->s->previous_spec));
     if (w == NULL)
         pb_free(u.spec);
     else if (control_service_update(a->control, &u, api_done, w, &err) < 0)
         api_refuse(w, &err);
+}
+
+static void preview(struct http_request *req, void *arg)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs ignored = { 0 };
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
+    struct sw_err err;
+
+    if (!api_enter(arg, req))
+        return;
+    if (read_spec(req, NULL, &spec, &ignored, &err) < 0)
+        http_reply_err(req, &err);
+    else
+        http_reply_json(req, 200, api_service_preview(arg, spec));
 }
 
 static void remove_service(struct http_request *req, void *arg)
@@ -408,6 +423,7 @@ static void task_logs(struct http_request *req, void *arg)
 const struct http_route api_service_routes[] = {
     { "GET", "/services", list, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/create", create, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/services/preview", preview, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}", inspect, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/update", update, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/services/{id}", remove_service, HTTP_BODY_WHOLE, 0 },

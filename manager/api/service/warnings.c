@@ -1,19 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/service/warnings.h"
 
+#include "common/base/time.h"
 #include "common/io/hostport.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/limit.h"
 #include "common/rules/service/cron.h"
 #include "common/rules/settings/warnings.h"
-#include "common/rules/shown_text.h"
 #include "manager/autoscaler/policy.h"
 #include "manager/control/host_ip.h"
 #include "manager/control/label_settings.h"
 #include "manager/control/templates.h"
 #include "manager/control/unusable_fields.h"
+#include "manager/control/volume_warnings.h"
 #include "manager/scheduler/preference.h"
+#include "manager/view/rollout.h"
 #include "manager/view/service_labels.h"
+#include "manager/volume/use/preview.h"
 #include "proto/pb.h"
 
 #define VISUALIZER_WARNING                                                                         \
@@ -75,13 +78,13 @@ static void warn_of_labels(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__
                                       cron.zone_name, sw_cron_group.if_invalid));
 }
 
-static void append_shown(json_t *list, const struct sw_strs *texts)
+/* Return: the service that has the name of @spec; NULL if there is none, or @spec is NULL. */
+static const struct view_service *service_of(const struct api *a,
+                                             const Swarm__V1__ServiceSpec *spec)
 {
-    for (size_t i = 0; i < texts->n; i++) {
-        SW_CLEANUP(sw_free_ptr) char *text = sw_shown_copy(texts->v[i]);
-
-        (void)json_array_append_new(list, json_string(text));
-    }
+    if (spec == NULL || spec->annotations == NULL)
+        return NULL;
+    return view_as_service(view_by_name(a->view, VIEW_SERVICE, spec->annotations->name));
 }
 
 json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *request,
@@ -89,11 +92,10 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = pb_clone(request);
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
-    json_t *list = json_array();
     struct sw_err refused;
 
     if (host_ip_resolve(spec, was, &refused) < 0)
-        return list;
+        return json_array();
     if (hides_visualizer(a, spec) && !hides_visualizer(a, was))
         sw_strs_add(&found, VISUALIZER_WARNING);
     if (autoscale_overrides_count(was, spec))
@@ -112,18 +114,44 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     label_settings_drop_cycles(a->view, spec, was, &found);
     warn_of_labels(spec, was, &found);
     templates_warn(a->view, spec, &found);
-    append_shown(list, &found);
-    return list;
+    volume_warn_options(a->view, spec, was, &found);
+    volume_preview_warn(
+        &(struct volume_preview){ a->view, service_of(a, was), spec, false, sw_now_ns() }, &found);
+    return api_warnings_json(&found);
 }
 
-json_t *api_rollback_warnings(const Swarm__V1__Service *s)
+static bool restores_content(const struct view *v, const Swarm__V1__Service *s,
+                             const Swarm__V1__ServiceSpec *spec)
+{
+    for (size_t i = 0; i < revision_refs(spec->task); i++) {
+        if (!rollout_can_restore(v, s, revision_ref_at(spec->task, i)))
+            return false;
+    }
+    return true;
+}
+
+json_t *api_rollback_warnings(const struct api *a, const struct view_service *s,
+                              const Swarm__V1__ServiceSpec *spec)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
-    const Swarm__V1__ServiceSpec *spec = s->previous_spec;
-    json_t *list = json_array();
 
-    if (spec != NULL && spec->task != NULL && spec->task->container != NULL)
-        warn_of_labels(spec, s->spec, &found);
-    append_shown(list, &found);
-    return list;
+    if (spec == NULL || spec->task == NULL || spec->task->container == NULL)
+        return json_array();
+    if (spec != s->s->previous_spec && !restores_content(a->view, s->s, spec))
+        sw_strs_add(&found, "The content that a secret or config had in that version is no longer "
+                            "kept. The service uses the newest content.");
+    warn_of_labels(spec, s->s->spec, &found);
+    volume_preview_warn(&(struct volume_preview){ a->view, s, spec, true, sw_now_ns() }, &found);
+    return api_warnings_json(&found);
+}
+
+json_t *api_service_preview(const struct api *a, const Swarm__V1__ServiceSpec *spec)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+    const struct volume_preview preview = { a->view, service_of(a, spec), spec, false,
+                                            sw_now_ns() };
+
+    volume_preview_warn(&preview, &found);
+    return json_pack("{s:b,s:o}", "EvictsTasks", volume_preview_evicts(&preview), "Warnings",
+                     api_warnings_json(&found));
 }

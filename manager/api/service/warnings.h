@@ -12,7 +12,12 @@
 json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *request,
                              const Swarm__V1__ServiceSpec *was, const struct sw_strs *ignored);
 
-/** api_rollback_warnings() - likewise for the labels that a rollback of @s restores. */
-json_t *api_rollback_warnings(const Swarm__V1__Service *s);
+/** api_rollback_warnings() - likewise for a rollback of @s to @spec, which may be NULL. */
+json_t *api_rollback_warnings(const struct api *a, const struct view_service *s,
+                              const Swarm__V1__ServiceSpec *spec);
+
+/** api_service_preview() - the response to POST /services/preview: what creating or updating the
+ * service that @spec names would do to its tasks and volumes. Release with json_decref(). */
+json_t *api_service_preview(const struct api *a, const Swarm__V1__ServiceSpec *spec);
 
 #endif

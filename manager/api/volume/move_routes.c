@@ -131,7 +131,7 @@ static int read_request(const struct api *a, json_t *body, struct volume_move_re
         return sw_err_set(err, SW_E_INVALID, "MaxPause must be between 0 and 24 hours");
     if (node[0] == '\0')
         return sw_err_set(err, SW_E_INVALID, "Node must not be empty");
-    if (volume_resolve(a->view, ref, &volume, err) < 0 ||
+    if (volume_resolve_current(a->view, ref, &volume, err) < 0 ||
         api_find_node(a->view, node, false, &target, err) < 0)
         return err->code;
     /* An anonymous volume is not listed either. No later task would use it. */

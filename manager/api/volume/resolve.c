@@ -8,6 +8,7 @@
 #include "common/base/buf.h"
 #include "manager/api/api_priv.h"
 #include "manager/view/problems.h"
+#include "manager/volume/record.h"
 
 #define NAMED_MAX 4 /* nodes that a message names */
 
@@ -116,5 +117,23 @@ int volume_resolve(const struct view *v, const char *ref, struct resolved_volume
         return r;
     assert(node != NULL);
     *out = (struct resolved_volume){ node, name, listed_on(node, name) };
+    return 0;
+}
+
+int volume_resolve_current(const struct view *v, const char *ref, struct resolved_volume *out,
+                           struct sw_err *err)
+{
+    int r = volume_resolve(v, ref, out, err);
+    const Swarm__V1__Volume *record = r == SW_E_CONFLICT ? volume_record(v, ref) : NULL;
+    const struct view_node *node = NULL;
+    size_t n_current = 0;
+
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        if (record->copies[i]->n_users > 0 && n_current++ == 0)
+            node = view_node(v, record->copies[i]->node);
+    }
+    if (n_current != 1 || node == NULL)
+        return r;
+    *out = (struct resolved_volume){ node, ref, listed_on(node, ref) };
     return 0;
 }

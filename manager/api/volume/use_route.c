@@ -9,7 +9,6 @@
 #include "manager/api/volume/resolve.h"
 #include "manager/control/volume_use.h"
 #include "manager/volume/record.h"
-#include "manager/why/text.h"
 
 /* A node that was removed is known only by the hostname in the record. */
 static const char *hostname_of(const struct view *v, const char *volume, const char *node)
@@ -58,7 +57,6 @@ void api_on_volume_use(struct http_request *req, void *arg)
     struct api *a = arg;
     struct api_write *w;
     struct sw_err err;
-    json_t *warnings;
 
     if (!api_enter(a, req))
         return;
@@ -69,11 +67,8 @@ void api_on_volume_use(struct http_request *req, void *arg)
         return;
     }
     http_set_object_name(req, json_string_value(json_object_get(body, "Volume")));
-    warnings = json_array();
-    for (size_t i = 0; i < notes.n; i++)
-        (void)json_array_append_new(warnings, why_text(notes.v[i]));
     w = api_write_new(a, req, api_ok_warnings);
-    api_write_warn(w, warnings);
+    api_write_warn(w, api_warnings_json(&notes));
     if (control_volume_use(a->control, &request, api_done, w, &err) < 0)
         api_refuse(w, &err);
 }

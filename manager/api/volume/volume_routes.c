@@ -8,8 +8,11 @@
 #include "common/json/member.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/node/node_batch.h"
+#include "manager/api/volume/copies_route.h"
 #include "manager/api/volume/resolve.h"
 #include "manager/api/volume/use_route.h"
+#include "manager/view/level.h"
+#include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "swarm/v1/disk.pb-c.h"
 #include "swarm/v1/dispatcher.pb-c.h"
@@ -113,29 +116,52 @@ static int place_new(const struct view *v, const char *name, struct resolved_vol
     return 0;
 }
 
+/* After a failover, a backup by name may get a copy that lacks most of the data. */
+static json_t *other_data_warnings(const struct view *v, const char *ref,
+                                   const struct resolved_volume *found)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs lines = { 0 };
+    const Swarm__V1__Volume *record = strchr(ref, '/') == NULL ? volume_record(v, ref) : NULL;
+
+    for (size_t i = 0; record != NULL && i < record->n_copies && lines.n == 0; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (copy->node != found->node->o->key && copy->n_users + copy->n_departed > 0)
+            sw_strs_take(
+                &lines,
+                sw_asprintf("using volume %s on %s, which lacks the data of the %s copy on %s", ref,
+                            api_node_name(found->node),
+                            copy->node != 0 ? volume_copy_state(copy) : "lost", copy->hostname));
+    }
+    return api_warnings_json(&lines);
+}
+
 /* It also works without a leader, so that a manager's own volumes can be saved after a loss of
  * quorum. */
 static void on_locate(struct http_request *req, void *arg)
 {
     struct api *a = arg;
     const char *ref = http_query(req, "name") != NULL ? http_query(req, "name") : "";
+    bool create = http_query_bool(req, "create", false);
     struct resolved_volume found = { 0 };
     struct sw_err err;
     int r;
 
     if (!api_enter_reading(a, req))
         return;
-    r = volume_resolve(a->view, ref, &found, &err);
+    r = create ? volume_resolve(a->view, ref, &found, &err)
+               : volume_resolve_current(a->view, ref, &found, &err);
     if (r == SW_E_NOT_FOUND && strchr(ref, '/') == NULL &&
-        (http_query_bool(req, "create", false) || view_count(a->view, VIEW_NODE) == 1))
+        (create || view_count(a->view, VIEW_NODE) == 1))
         r = place_new(a->view, ref, &found, &err);
     if (r < 0)
         http_reply_err(req, &err);
     else
         http_reply_json(req, 200,
-                        json_pack("{s:s,s:o,s:o}", "NodeID", found.node->o->id, "Node",
+                        json_pack("{s:s,s:o,s:o,s:b,s:o}", "NodeID", found.node->o->id, "Node",
                                   node_batch_text(api_node_name(found.node)), "Name",
-                                  node_batch_text(found.name)));
+                                  node_batch_text(found.name), "Reported", found.listed != NULL,
+                                  "Warnings", other_data_warnings(a->view, ref, &found)));
 }
 
 /* ---- POST /nodes/{id}/volumes/{name}/export and import --------------------------------------- */
@@ -160,10 +186,77 @@ static void on_transfer(struct http_request *req, void *arg)
         api_tunnel_to_node(a, req, n);
 }
 
+/* ---- GET and DELETE /nodes/{id}/volumes/{name} ----------------------------------------------- */
+
+/* Return: NULL if the request has been answered. */
+static const struct view_node *find_upgraded_node(struct api *a, struct http_request *req)
+{
+    struct view_object *o;
+    struct sw_err err;
+
+    if (api_find_node(a->view, http_arg(req, "id"), false, &o, &err) < 0) {
+        http_reply_err(req, &err);
+        return NULL;
+    }
+    if (level_of_node(o->msg) >= SW_LEVEL_DATA)
+        return view_as_node(o);
+    http_reply_error(req, 501,
+                     "node %s runs an earlier release: upgrade it, or run the command there with "
+                     "the volume's name alone",
+                     api_node_name(view_as_node(o)));
+    return NULL;
+}
+
+static void on_inspect(struct http_request *req, void *arg)
+{
+    const struct view_node *n = find_upgraded_node(arg, req);
+
+    if (n != NULL)
+        api_tunnel_to_node(arg, req, n);
+}
+
+static int check_not_current(const struct view *v, const struct view_node *n, const char *name,
+                             struct sw_err *err)
+{
+    const Swarm__V1__Volume *record = volume_record(v, name);
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, n->o->key);
+
+    for (size_t i = 0; copy != NULL && i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s != NULL)
+            return sw_err_set(
+                err, SW_E_CONFLICT,
+                "%s/%s is the current copy for service %s: use --force to remove its data",
+                api_node_name(n), name, s->s->spec->annotations->name);
+    }
+    return 0;
+}
+
+/* A follower's records may be stale, so it tunnels the request to this handler on the leader. */
+static void on_remove(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    bool leads = a->o.is_leader(a->o.arg);
+    const struct view_node *n = !leads || api_enter(a, req) ? find_upgraded_node(a, req) : NULL;
+    struct sw_err err;
+
+    if (n == NULL)
+        return;
+    if (leads && !http_query_bool(req, "force", false) &&
+        check_not_current(a->view, n, http_arg(req, "name"), &err) < 0)
+        http_reply_err(req, &err);
+    else
+        api_tunnel_to_node(a, req, n);
+}
+
 const struct http_route api_volume_routes[] = {
     { "POST", "/nodes/volumes", on_list, HTTP_BODY_WHOLE, 0 },
     { "GET", "/nodes/volumes/locate", on_locate, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/volumes/use", api_on_volume_use, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/nodes/volumes/copies", api_on_volume_copies, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/nodes/{id}/volumes/{name}", on_inspect, HTTP_BODY_WHOLE, 0 },
+    { "DELETE", "/nodes/{id}/volumes/{name}", on_remove, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/export", on_transfer, HTTP_BODY_WHOLE, 0 },
     { "POST", "/nodes/{id}/volumes/{name}/import", on_transfer, HTTP_BODY_STREAM, 0 },
 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volume_routes.h - the routes that list, locate, export and import the volumes of all nodes. */
+ * volume_routes.h - the routes that list, locate, inspect, remove, export and import
+ * the volumes of all nodes. */
 #ifndef SWARM_MANAGER_API_VOLUME_VOLUME_ROUTES_H
 #define SWARM_MANAGER_API_VOLUME_VOLUME_ROUTES_H
 

@@ -297,6 +297,21 @@ static int check_mounted_volumes(const struct move_plan *p, const struct move_us
     return 0;
 }
 
+static int refuse_existing(const struct view *v, const struct view_node *target, const char *name,
+                           struct sw_err *err)
+{
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_record(v, name), target->o->key);
+
+    if (copy != NULL && copy->n_users > 0)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "node %s already has a volume named %s, which is current for service %s",
+                          hostname(target), name, copy->users[0]->service);
+    return sw_err_set(err, SW_E_CONFLICT,
+                      "node %s already has a volume named %s: if you do not need its data, run "
+                      "\"swarm volume rm %s/%s\"",
+                      hostname(target), name, hostname(target), name);
+}
+
 int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
                       const struct view_node *target, struct sw_err *err)
 {
@@ -307,8 +322,7 @@ int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,
         return err->code;
     for (size_t i = 0; i < p->n_volumes; i++) {
         if (local_volume_on(target, p->volumes[i]) != NULL)
-            return sw_err_set(err, SW_E_CONFLICT, "node %s already has a volume named %s",
-                              hostname(target), p->volumes[i]);
+            return refuse_existing(p->view, target, p->volumes[i], err);
     }
     for (size_t i = 0; i < p->n_users; i++) {
         if (check_mounted_volumes(p, &p->users[i], target, err) < 0)

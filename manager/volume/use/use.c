@@ -161,7 +161,8 @@ static int check_target(const struct use *u, const Swarm__V1__Volume *record, st
                           "volume %s has driver options, so its data is not stored on %s",
                           record->name, volume_node_name(u->node));
     if (reported != NULL || (copy != NULL && copy->has_data) ||
-        !local_volume_list_is_complete(u->node))
+        (!local_volume_list_is_complete(u->node) &&
+         volume_record(u->batch.view, record->name) != NULL))
         return 0;
     if (record == u->batch.records[0])
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s has no volume named %s",
@@ -330,8 +331,8 @@ constrained_copy(const struct use *u, const Swarm__V1__Volume *record, struct vo
     return found;
 }
 
-static bool use_for_slot(const struct use *update, uint64_t number, struct txn *x,
-                         struct sw_strs *notes)
+static const Swarm__V1__VolumeCopy *use_for_slot(const struct use *update, uint64_t number,
+                                                 struct txn *x, struct sw_strs *notes)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     const struct volume_slot slot = { update->updated->o->name, number };
@@ -348,16 +349,18 @@ static bool use_for_slot(const struct use *update, uint64_t number, struct txn *
         u.node = view_node(u.batch.view, copy->node);
         u.from = volume_copy_of(record, slot)->hostname;
         if (switch_all(&u, record->name, &ignored) < 0)
-            return false;
+            return NULL;
         finish(&u, x, notes);
-        return true;
+        return volume_copy_of(record, slot);
     }
-    return false;
+    return NULL;
 }
 
-bool volume_use_by_constraint(const struct view *v, const struct view_service *s,
-                              const Swarm__V1__ServiceSpec *next, int64_t now_ns, struct txn *x,
-                              struct sw_strs *notes)
+const Swarm__V1__VolumeCopy *volume_use_by_constraint(const struct view *v,
+                                                      const struct view_service *s,
+                                                      const Swarm__V1__ServiceSpec *next,
+                                                      int64_t now_ns, struct txn *x,
+                                                      struct sw_strs *notes)
 {
     const struct use update = { .batch = { .view = v, .now_ns = now_ns },
                                 .updated = s,
@@ -365,10 +368,12 @@ bool volume_use_by_constraint(const struct view *v, const struct view_service *s
 
     if (!local_volume_any(next->task) || !volume_policy_follows(next) ||
         !constraint_history_adds_new(s->s, next))
-        return false;
+        return NULL;
     for (uint64_t slot = 0; slot <= CONSTRAINED_SLOTS_MAX; slot++) {
-        if (use_for_slot(&update, slot, x, notes))
-            return true;
+        const Swarm__V1__VolumeCopy *former = use_for_slot(&update, slot, x, notes);
+
+        if (former != NULL)
+            return former;
     }
-    return false;
+    return NULL;
 }

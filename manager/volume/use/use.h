@@ -29,11 +29,13 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
  * that leads away from its current copy and to exactly one other. Not for a rollback.
  * @x, @notes: as above; @notes may be NULL
  *
- * Return: true if it did.
+ * Return: the copy that was current until now, borrowed from @v; NULL if nothing changes.
  */
-bool volume_use_by_constraint(const struct view *v, const struct view_service *s,
-                              const Swarm__V1__ServiceSpec *next, int64_t now_ns, struct txn *x,
-                              struct sw_strs *notes);
+const Swarm__V1__VolumeCopy *volume_use_by_constraint(const struct view *v,
+                                                      const struct view_service *s,
+                                                      const Swarm__V1__ServiceSpec *next,
+                                                      int64_t now_ns, struct txn *x,
+                                                      struct sw_strs *notes);
 
 /** volume_use_allows() - true if the constraints of @spec allow @node; false if that is NULL. */
 bool volume_use_allows(const Swarm__V1__ServiceSpec *spec, const struct view_node *node);

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * volume_copy.h - the commands for one copy of a volume, which is written NODE/NAME. They need a
+ * manager. Each function returns 0, or < 0 with @err. */
+#ifndef SWARM_CLI_CMD_RESOURCE_VOLUME_COPY_H
+#define SWARM_CLI_CMD_RESOURCE_VOLUME_COPY_H
+
+#include "cli/cmd/common.h"
+
+/** volume_copies_get() - the copies of the volume @name, or of all volumes if it is NULL.
+ * @out: returned, json_decref(). The error is SW_E_UNSUPPORTED if the leader is an earlier release. */
+int volume_copies_get(struct cli *cli, const char *name, json_t **out, struct sw_err *err);
+
+/** volume_copy_remove() - "volume rm" for the copy @ref. */
+int volume_copy_remove(struct cli *cli, const char *ref, bool force, struct sw_err *err);
+/** volume_copy_inspect() - an inspect_get for the copy @ref. Its state is in the member "Status". */
+int volume_copy_inspect(struct cli *cli, const char *ref, struct sw_buf *raw, struct sw_err *err);
+
+/** volume_use_run() - "volume use". */
+int volume_use_run(struct cli *cli, const struct args *args, struct sw_err *err);
+/** volume_use_check() - fail if "volume use" is not available for @ref, before a long import. */
+int volume_use_check(struct cli *cli, const char *ref, struct sw_err *err);
+/** volume_use_imported() - "volume use", as soon as the node has reported the copy @ref. */
+int volume_use_imported(struct cli *cli, const char *ref, struct sw_err *err);
+
+#endif

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/volume/copies_route.h"
+
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "manager/api/api_priv.h"
+#include "manager/volume/record.h"
+#include "manager/why/text.h"
+
+#define WORK_OF_COPY (64 * API_WORK_OBJECT) /* its last use is found among the node's tasks */
+
+struct copy_list {
+    struct api_list list;
+    struct view_cursor nodes; /* opened after the last record */
+};
+
+static json_t *location_json(const char *name, const struct view_node *node, const char *hostname)
+{
+    return json_pack("{s:o,s:s,s:o}", "Name", why_text(name), "NodeID",
+                     node != NULL ? node->o->id : "", "Hostname", why_text(hostname));
+}
+
+static json_t *copy_json(const struct view *v, const Swarm__V1__Volume *record,
+                         const Swarm__V1__VolumeCopy *copy)
+{
+    const struct view_node *node = view_node(v, copy->node);
+    int64_t now_ns = sw_now_ns();
+    int64_t used_ns = volume_copy_last_used_ns(v, record, copy, now_ns);
+    json_t *j = location_json(record->name, node, copy->hostname);
+    json_t *services = json_array();
+
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s != NULL)
+            (void)json_array_append_new(services, why_text(s->s->spec->annotations->name));
+    }
+    (void)json_object_set_new(j, "State",
+                              json_string(node != NULL ? volume_copy_state(copy) : "lost"));
+    (void)json_object_set_new(j, "Services", services);
+    (void)json_object_set_new(j, "InUse", json_boolean(used_ns == now_ns));
+    if (used_ns > 0)
+        api_set_time(j, "LastUsedAt", (uint64_t)used_ns);
+    return j;
+}
+
+static void add_record(struct api_list *l, const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        api_list_add(l, copy_json(l->a->view, record, record->copies[i]));
+        l->work += WORK_OF_COPY;
+    }
+}
+
+static void add_unrecorded(struct api_list *l, const struct view_node *node)
+{
+    const Swarm__V1__NodeDescription *d = node->n->description;
+
+    for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
+        if (volume_copy_on(volume_record(l->a->view, d->volumes[i]->name), node->o->key) == NULL)
+            api_list_add(l, location_json(d->volumes[i]->name, node, d->hostname));
+    }
+}
+
+static int step(struct api_list *l, struct sw_err *err)
+{
+    struct view_cursor *nodes = &sw_container_of(l, struct copy_list, list)->nodes;
+    const char *name = http_query(l->req, "name");
+    const struct view_object *o;
+
+    (void)err;
+    if (name != NULL) {
+        add_record(l, volume_record(l->a->view, name));
+        return API_LIST_END;
+    }
+    if (nodes->view == NULL) {
+        o = api_list_next(l, VIEW_VOLUME);
+        if (o != NULL)
+            add_record(l, o->msg);
+        else
+            view_cursor_open(nodes, l->a->view, VIEW_NODE);
+        return API_LIST_MORE;
+    }
+    o = api_list_advance(l, nodes);
+    if (o != NULL && l->a->o.node_conn(l->a->o.arg, o->key) == NULL)
+        add_unrecorded(l, view_as_node(o));
+    return o != NULL ? API_LIST_MORE : API_LIST_END;
+}
+
+static void fini(struct api_list *l)
+{
+    view_cursor_close(&sw_container_of(l, struct copy_list, list)->nodes);
+}
+
+void api_on_volume_copies(struct http_request *req, void *arg)
+{
+    static const char *const no_filters[] = { NULL };
+    static const struct api_list_ops ops = { sizeof(struct copy_list), no_filters, step, fini };
+    struct api *a = arg;
+    struct api_list *l = api_enter(a, req) ? api_list_new(a, req, &ops) : NULL;
+
+    if (l != NULL)
+        api_list_start(l, http_query(req, "name") != NULL ? 1 : view_count(a->view, VIEW_VOLUME));
+}
