@@ -73,7 +73,7 @@ def test_invalid_lost_volume_label_gets_a_warning(lab):
 
 
 def test_lost_volume_label_decides_between_waiting_and_an_empty_volume(lab):
-    begin_on_node2(lab, "hasty")
+    begin_on_node2(lab, "hasty", "--label", "swarm.lost-volume=new")
     begin_on_node2(lab, "patient", "--label", "swarm.lost-volume=wait")
     lab.docker("volume", "create", "restored-data", node=2)
     lab.run("kill", 2, "all")

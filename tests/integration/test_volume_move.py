@@ -77,7 +77,7 @@ def test_invalid_request_is_refused(lab, body, status, text):
     assert e.value.status == status and text in e.value.message
 
 
-def test_task_is_rejected_after_a_restore_of_a_backup_from_before_its_move(lab, tmp_path):
+def test_task_follows_its_data_after_a_restore_of_a_backup_from_before_its_move(lab, tmp_path):
     """The swarm is restored on the same manager, so this test comes last."""
     def constrain(*constraints):
         lab.update("files", lambda spec: spec["TaskTemplate"].update(Placement={"Constraints": list(constraints)}))
@@ -94,11 +94,8 @@ def test_task_is_rejected_after_a_restore_of_a_backup_from_before_its_move(lab, 
     swarm(lab, "volume", "move", "node2/files", "node1")
     swarm(lab, "leave", "--force")
     swarm(lab, "restore", "--advertise-addr", lab.ip(1), str(tmp_path / "backup"), stdin=key)
-    wait_for("the rejection", lambda: [t for t in lab.tasks("files")
-                                       if "volume files was moved to node1" in t["Status"].get("Err", "")])
+    wait_for("the task on the target", runs_with_its_data, 90)
     assert "files" not in [v["Name"] for v in lab.api("GET", "/volumes", node=2)["Volumes"]]
-    constrain("node.hostname==node1")
-    wait_for("the task on the target", runs_with_its_data)
     constrain("node.hostname==node2")  # the user asks for it, so it starts with an empty volume
     wait_for("the task on the source", lambda: lab.running("files") and not runs_with_its_data()
              and "files" in [v["Name"] for v in lab.api("GET", "/volumes", node=2)["Volumes"]])
