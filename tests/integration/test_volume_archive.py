@@ -233,7 +233,7 @@ def test_name_on_several_nodes_must_be_qualified(lab):
     assert "only a manager" in refusal(lab, "export", "node2/twice", node=WORKER)
     assert "specify the node as NODE/new" in refusal(lab, "import", "new", stdin=archive())
     assert "no such volume on node node3" in refusal(lab, "export", "node3/new")
-    assert "run it on the volume's node" in refusal(lab, "rm", "node3/twice")
+    assert b"node3/twice" in succeeds(lab, "rm", "node3/twice")
 
 
 def start_user(lab, name, **more):
