@@ -197,6 +197,7 @@ json_t *doctor_judge(const json_t *facts)
     judge_ports(&j);
     judge_cluster(&j);
     judge_overlay(&j);
+    judge_volumes(&j);
     json_array_foreach(j.nodes, i, node) judge_node(&j, node);
     return report_finish(&j);
 }

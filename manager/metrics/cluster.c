@@ -9,6 +9,7 @@
 #include "common/base/macro.h"
 #include "common/metrics/text.h"
 #include "common/rules/label.h"
+#include "manager/problems/failed_drain.h"
 #include "manager/view/description.h"
 #include "manager/view/problems.h"
 
@@ -109,6 +110,13 @@ static void service_update_state(struct sample *s)
     put(s, 1);
 }
 
+static void service_diverged(struct sample *s)
+{
+    const struct view_service *service = view_as_service(s->o);
+
+    put(s, diverged_find(&s->report->diverged, s->report->view, service, NULL, 0).n_copies);
+}
+
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
 static const char *const node_states[CLUSTER_NODE_STATES] = {
@@ -169,6 +177,11 @@ static void node_problems(struct sample *s)
     }
 }
 
+static void node_drain_blocked(struct sample *s)
+{
+    put(s, failed_drain_find(s->report->view, view_as_node(s->o), NULL) != NULL);
+}
+
 static void node_certificate(struct sample *s)
 {
     const Swarm__V1__NodeCertificate *c = ((const Swarm__V1__Node *)s->o->msg)->certificate;
@@ -214,6 +227,10 @@ static const struct family {
     { VIEW_SERVICE,
       service_update_state,
       { "swarm_service_update_state", SW_METRIC_GAUGE, "The state of the latest update." } },
+    { VIEW_SERVICE,
+      service_diverged,
+      { "swarm_service_diverged_volume_copies", SW_METRIC_GAUGE,
+        "Copies of volumes in which the service has left data behind." } },
     { VIEW_NODE,
       node_info,
       { "swarm_cluster_node_info", SW_METRIC_GAUGE,
@@ -225,6 +242,10 @@ static const struct family {
       node_problems,
       { "swarm_cluster_node_problem", SW_METRIC_GAUGE,
         "Present while the node has a problem of this kind." } },
+    { VIEW_NODE,
+      node_drain_blocked,
+      { "swarm_cluster_node_drain_blocked", SW_METRIC_GAUGE,
+        "1 if the drain of the node cannot move a volume." } },
     { VIEW_NODE,
       node_certificate,
       { "swarm_cluster_node_certificate_remaining_seconds", SW_METRIC_GAUGE,
@@ -290,6 +311,7 @@ void cluster_report_init(struct cluster_report *r, const struct view *v, struct 
 void cluster_report_fini(struct cluster_report *r)
 {
     view_cursor_close(&r->cursor);
+    diverged_index_fini(&r->diverged);
 }
 
 int cluster_report_step(struct cluster_report *r, struct sw_buf *out)
@@ -298,6 +320,8 @@ int cluster_report_step(struct cluster_report *r, struct sw_buf *out)
     const struct view_object *o;
 
     if (tally_count(r->tally) != TALLY_COMPLETE) /* it may start again between any two steps */
+        return CLUSTER_REPORT_MORE;
+    if (!diverged_index_load(&r->diverged, r->view))
         return CLUSTER_REPORT_MORE;
     if (r->cursor.view == NULL) {
         sw_metric_header(out, &f->metric);

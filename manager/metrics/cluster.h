@@ -8,6 +8,7 @@
 
 #include "common/base/buf.h"
 #include "manager/metrics/tally.h"
+#include "manager/problems/diverged.h"
 #include "manager/view/cursor.h"
 
 #define CLUSTER_NODE_STATES 4
@@ -21,6 +22,7 @@ struct cluster_report { /* private */
     uint64_t end_key; /* objects from this key on are newer than the report */
     size_t family;    /* the metric that is being written */
     struct view_cursor cursor;
+    struct diverged_index diverged;
     uint64_t named; /* objects with a name that @cursor has passed */
     uint64_t nodes[CLUSTER_NODE_STATES];
 };
@@ -30,7 +32,7 @@ struct cluster_report { /* private */
 void cluster_report_init(struct cluster_report *r, const struct view *v, struct tally *tally,
                          int64_t now_ns);
 void cluster_report_fini(struct cluster_report *r); /* legal on a zeroed struct */
-/** cluster_report_step() - count one task, or append the samples of one object to @out.
+/** cluster_report_step() - count one task, read one record of a volume, or append the samples of one object to @out.
  * Return: CLUSTER_REPORT_MORE; CLUSTER_REPORT_END. */
 int cluster_report_step(struct cluster_report *r, struct sw_buf *out);
 

@@ -110,6 +110,7 @@ static void on_metrics(struct http_request *req, void *arg)
     if (s->leading) {
         cluster_report_init(&s->report, v, m->tally, sw_now_ns());
         n_objects = view_count(v, VIEW_SERVICE) + view_count(v, VIEW_NODE) +
+                    view_count(v, VIEW_VOLUME) +
                     (tally_is_complete(m->tally) ? 0 : view_count(v, VIEW_TASK));
     }
     api_list_start(&s->list, n_objects);

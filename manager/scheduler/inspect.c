@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/scheduler/inspect.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "manager/scheduler/scheduler_priv.h"
 #include "manager/scheduler/volume_affinity.h"
 #include "manager/view/description.h"
+#include "manager/view/status.h"
 #include "proto/pb.h"
 
 bool inspect_load(struct scheduler *s, const struct view *v)
@@ -29,18 +33,49 @@ static struct filter_run run_of(const struct scheduler *s, const struct view *v,
                                 .spec = svc != NULL ? specs_find(svc, version) : NULL };
 }
 
-uint64_t inspect_volume_node(const struct scheduler *s, const struct view *v,
-                             const struct view_task *t, int64_t now_ns)
+/* The reason is stored only as the text of volume_answer_explain(). */
+bool inspect_waits_for_volume(const Swarm__V1__Task *t)
+{
+    static const char prefix[] = "waiting for volume ";
+
+    return status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING && status_wanted(t) &&
+           strncmp(t->status->err, prefix, sizeof(prefix) - 1) == 0 &&
+           strstr(t->status->err, ": it") != NULL;
+}
+
+struct inspect_volume inspect_volume(const struct scheduler *s, const struct view *v,
+                                     const struct view_task *t, int64_t now_ns)
 {
     SW_CLEANUP(volume_answer_fini) struct volume_answer affinity = { 0 };
     struct filter_run f = run_of(s, v, t->t->service, t->t->spec_version);
+    struct inspect_volume found = { 0 };
 
     if (f.spec == NULL)
-        return 0;
+        return found;
     volume_affinity_find(&s->volumes, &f, t, now_ns, &affinity);
-    if (affinity.verdict <= VOLUME_LEAVE)
-        return 0;
-    return affinity.node == 0 && affinity.move == NULL ? INSPECT_VOLUME_LOST : affinity.node;
+    /* A new leader begins a limited wait again, which only the task's status shows here. */
+    if (affinity.verdict == VOLUME_ANYWHERE ||
+        (affinity.verdict == VOLUME_LEAVE && !inspect_waits_for_volume(t->t)))
+        return found;
+    found.node = affinity.cause->node;
+    if (affinity.move == NULL && view_node(v, found.node) == NULL)
+        found.node = INSPECT_VOLUME_LOST;
+    (void)snprintf(found.name, sizeof(found.name), "%s", affinity.cause->name);
+    return found;
+}
+
+static void refuse_for_volume(const struct inspect_query *q, uint64_t node)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf reason = SW_BUF_INIT;
+    const struct view_node *holder = view_node(q->view, q->volume.node);
+
+    if (holder != NULL)
+        sw_buf_printf(&reason, "the task's data is on %s", volume_node_name(holder));
+    else
+        sw_buf_puts(&reason, "no node has the task's data");
+    if (volume_copy_on(volume_record(q->view, q->volume.name), node) != NULL)
+        sw_buf_printf(&reason, "; this node has another copy of volume %s", q->volume.name);
+    q->refuses(q->arg, "volume", sw_buf_str(&reason));
 }
 
 uint32_t inspect_count(const struct scheduler *s, uint64_t service, uint64_t node)
@@ -69,8 +104,8 @@ void inspect_node(const struct scheduler *s, const struct inspect_query *q, uint
             sw_out_of_memory();
         q->refuses(q->arg, t->name, sw_buf_str(&reason));
     }
-    if (q->volume_node != 0 && q->volume_node != node)
-        q->refuses(q->arg, "volume", "the task's data is on another node");
+    if (q->volume.node != 0 && q->volume.node != node)
+        refuse_for_volume(q, node);
 }
 
 /* ---- several tasks together ------------------------------------------------------------------ */

@@ -10,12 +10,18 @@
 
 #define INSPECT_VOLUME_LOST UINT64_MAX /* the task waits for a copy that no node has */
 
+struct inspect_volume { /* that a pending task waits for */
+    uint64_t
+        node; /* the key of the node that has it; INSPECT_VOLUME_LOST; 0: the task does not wait */
+    char name[256];
+};
+
 struct inspect_query {
     const struct view *view;
     uint64_t service;
-    uint64_t version;     /* of the specification to place */
-    uint64_t volume_node; /* the task waits for its volume on this node; 0: it does not */
-    bool redact;          /* leave out the names and values of labels */
+    uint64_t version; /* of the specification to place */
+    struct inspect_volume volume;
+    bool redact; /* leave out the names and values of labels */
     /** refuses() - called for each filter that rejects the node. Both texts are borrowed. */
     void (*refuses)(void *arg, const char *filter, const char *reason);
     void *arg;
@@ -28,10 +34,12 @@ bool inspect_load(struct scheduler *s, const struct view *v);
  * has little left to do. */
 bool inspect_unload(struct scheduler *s);
 
-/** inspect_volume_node() - the key of the node that a local volume ties the pending task @t to; 0
- * if there is none; INSPECT_VOLUME_LOST. @now_ns: wall clock. */
-uint64_t inspect_volume_node(const struct scheduler *s, const struct view *v,
-                             const struct view_task *t, int64_t now_ns);
+/** inspect_waits_for_volume() - true if the leader has left @t pending because it cannot run where its
+ * data is. The waits for a move and for a task that is stopping do not count. */
+bool inspect_waits_for_volume(const Swarm__V1__Task *t);
+/** inspect_volume() - the local volume that ties the pending task @t to a node. @now_ns: wall clock. */
+struct inspect_volume inspect_volume(const struct scheduler *s, const struct view *v,
+                                     const struct view_task *t, int64_t now_ns);
 /** inspect_count() - the number of the service's tasks that are assigned to @node and wanted. */
 uint32_t inspect_count(const struct scheduler *s, uint64_t service, uint64_t node);
 /** inspect_node() - run all filters on the node with the key @node. */

@@ -275,6 +275,15 @@ static void dirty(struct feed *f, uint64_t key)
     f->dirty[f->n_dirty++] = key;
 }
 
+static void dirty_service(void *arg, const char *name)
+{
+    struct feed *f = arg;
+    const struct view_object *service = view_by_name(f->o.view, VIEW_SERVICE, name);
+
+    if (service != NULL)
+        dirty(f, service->key);
+}
+
 void feed_forget(struct feed *f)
 {
     sw_map_fini(&f->is_dirty);
@@ -295,8 +304,10 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     struct feed *f = arg;
     int64_t now_ms;
 
-    if (c->kind == VIEW_VOLUME && volumes_service_of(v, c) != 0)
-        dirty(f, volumes_service_of(v, c));
+    if (c->kind == VIEW_VOLUME) {
+        volumes_visit_services(c->before, dirty_service, f);
+        volumes_visit_services(c->after, dirty_service, f);
+    }
     if (fields[c->kind] == NULL) {
         problems_note(f->problems, c);
         return;

@@ -11,6 +11,9 @@
 
 /* Raise it when an earlier page could not show what is saved, such as a new kind of problem. */
 #define HISTORY_FORMAT 1
+/* The same, with a problem of the kind "volume" or "drain". The page of a manager below feature level 8
+ * fails on those, so after a downgrade such a file must be discarded. */
+#define HISTORY_FORMAT_VOLUMES 2
 
 struct history {
     struct past *past; /* all borrowed */

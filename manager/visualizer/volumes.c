@@ -3,8 +3,11 @@
 
 #include <stdio.h>
 
+#include "common/base/alloc.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/text.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
 
 static bool is_local_volume(const Swarm__V1__Mount *m)
 {
@@ -12,16 +15,15 @@ static bool is_local_volume(const Swarm__V1__Mount *m)
            m->n_volume_driver_opts == 0;
 }
 
-/* Replicas on one node may share a volume. @record: NULL for a global service. */
-static void add_once(json_t *list, const char *name, const Swarm__V1__Volume *record)
+/* Replicas on one node may share a volume. @hostname: NULL for a global service. */
+static void add_once(json_t *list, const char *name, uint64_t node, const char *hostname, bool lost)
 {
     json_auto_t *volume = json_object();
 
     text_put(volume, "name", name, STATE_NAME_MAX);
-    if (record != NULL) {
-        state_put_int(volume, "node", (int64_t)record->node);
-        text_put(volume, "hostname", record->hostname, STATE_NAME_MAX);
-    }
+    state_put_int(volume, "node", (int64_t)node);
+    text_put(volume, "hostname", hostname, STATE_NAME_MAX);
+    state_put_int(volume, "lost", lost);
     for (size_t i = 0; i < json_array_size(list); i++)
         if (json_equal(json_array_get(list, i), volume))
             return;
@@ -33,8 +35,35 @@ static bool has_room(const json_t *list)
     return json_array_size(list) < VOLUMES_SHOWN_MAX;
 }
 
-/* Slots may have gaps, and keep their records when the service is scaled down. */
-static void add_recorded(json_t *list, const struct view *v, const char *service)
+static void add_copies(json_t *list, const Swarm__V1__Volume *record, const char *service)
+{
+    for (size_t i = 0; record != NULL && i < record->n_copies && has_room(list); i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (volume_users_find(copy->users, copy->n_users, service) != NULL)
+            add_once(list, record->name, copy->node != 0 ? copy->node : copy->former_node,
+                     copy->hostname, copy->node == 0);
+    }
+}
+
+/* Slots may have gaps, and keep their copies when the service is scaled down. */
+static void add_current(json_t *list, const struct view *v, const Swarm__V1__Service *s)
+{
+    const struct view_object *o = view_object(v, s->meta->key);
+    bool more = o != NULL && volume_policy_follows(s->spec);
+
+    for (unsigned slot = 0; more && slot <= VOLUMES_SLOTS_MAX && has_room(list); slot++) {
+        SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+
+        local_volumes_of_slot(s->spec, o->id, slot, &volumes);
+        for (size_t i = 0; i < volumes.n; i++)
+            add_copies(list, volume_record(v, volumes.names[i]), o->name);
+        more = volumes.of_slot;
+    }
+}
+
+/* A leader below feature level 8 writes only these. */
+static void add_slot_records(json_t *list, const struct view *v, const char *service)
 {
     for (unsigned slot = 1; slot <= VOLUMES_SLOTS_MAX && has_room(list); slot++) {
         const struct view_object *o;
@@ -45,7 +74,7 @@ static void add_recorded(json_t *list, const struct view *v, const char *service
         o = view_by_name(v, VIEW_VOLUME, name);
         record = o != NULL ? o->msg : NULL;
         for (size_t i = 0; record != NULL && i < record->n_names && has_room(list); i++)
-            add_once(list, record->names[i], record);
+            add_once(list, record->names[i], record->node, record->hostname, false);
     }
 }
 
@@ -61,9 +90,11 @@ void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service
         if (list == NULL)
             list = json_array();
         if (s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL) {
-            add_once(list, c->mounts[i]->source, NULL);
+            add_once(list, c->mounts[i]->source, 0, NULL, false);
         } else {
-            add_recorded(list, v, state_service_name(s));
+            add_current(list, v, s);
+            if (json_array_size(list) == 0)
+                add_slot_records(list, v, state_service_name(s));
             break;
         }
     }
@@ -71,10 +102,15 @@ void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service
         (void)json_object_set(service, "volumes", list);
 }
 
-uint64_t volumes_service_of(const struct view *v, const struct view_change *c)
+void volumes_visit_services(const Swarm__V1__Volume *record,
+                            void (*visit)(void *arg, const char *service), void *arg)
 {
-    const Swarm__V1__Volume *record = c->after != NULL ? c->after : c->before;
-    const struct view_object *service = view_by_name(v, VIEW_SERVICE, record->service);
-
-    return service != NULL ? service->key : 0;
+    if (record == NULL)
+        return;
+    if (record->service[0] != '\0')
+        visit(arg, record->service);
+    for (size_t i = 0; i < record->n_copies; i++) {
+        for (size_t k = 0; k < record->copies[i]->n_users; k++)
+            visit(arg, record->copies[i]->users[k]->service);
+    }
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * volumes.h - which nodes hold the local volumes of a service. Pure.
  *
- * The source is what the scheduler has recorded for each slot, so it is also known while the service
+ * The source is the record of each volume (manager/volume), so it is also known while the service
  * has no task. */
 #ifndef SWARM_MANAGER_VISUALIZER_VOLUMES_H
 #define SWARM_MANAGER_VISUALIZER_VOLUMES_H
@@ -15,11 +15,13 @@
 
 /** volumes_put() - set the member "volumes" of @service, the JSON of @s, unless it has none. Each
  * element has "name", "node" (a key) and "hostname", which outlives the node. A global service has
- * its volumes on every node, so its elements have only "name". */
+ * its volumes on every node, so its elements have only "name". "lost" is 1 if the node was
+ * removed or no longer has the volume. */
 void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service *s);
 
-/** volumes_service_of() - the key of the service to which the changed Volume object belongs; 0 if that
- * service does not exist. */
-uint64_t volumes_service_of(const struct view *v, const struct view_change *c);
+/** volumes_visit_services() - call @visit with the name of each service whose "volumes" depend on
+ * @record, which may be NULL. A name may repeat, and its service need not exist. */
+void volumes_visit_services(const Swarm__V1__Volume *record,
+                            void (*visit)(void *arg, const char *service), void *arg);
 
 #endif

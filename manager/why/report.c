@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/http/docker.h"
+#include "manager/problems/diverged.h"
 #include "manager/scheduler/inspect.h"
 #include "manager/view/cursor.h"
 #include "manager/view/status.h"
@@ -18,6 +19,7 @@
 #include "manager/why/notes.h"
 #include "manager/why/tasks.h"
 #include "manager/why/text.h"
+#include "manager/why/volumes.h"
 
 #define TASKS_PER_STEP 4096
 #define NODE_COST      16 /* in tasks; a filter may also go over the node's tasks */
@@ -34,6 +36,7 @@ struct why_report {
     struct view_cursor cursor;
     uint64_t end_key; /* objects from this key on are newer than the report */
     struct why_tasks tasks;
+    struct diverged_index diverged;
     struct inspect_query query;
     json_t *refusals; /* of the current node; borrowed */
     size_t n_nodes;
@@ -76,6 +79,7 @@ void why_report_free(struct why_report *r)
         return;
     view_unobserve(&r->observer);
     view_cursor_close(&r->cursor);
+    diverged_index_fini(&r->diverged);
     node_failure_free(r->node_failure);
     scheduler_free(r->scheduler);
     sw_buf_fini(&r->out);
@@ -91,6 +95,32 @@ static const struct view_object *next_object(struct why_report *r)
 
 /* ---- the service and its tasks --------------------------------------------------------------- */
 
+/* Return: true when all records have been read. */
+static bool load_diverged(struct why_report *r)
+{
+    for (size_t n = 0; n < TASKS_PER_STEP; n++) {
+        if (diverged_index_load(&r->diverged, r->view))
+            return true;
+    }
+    return false;
+}
+
+static void add_volume_notes(const struct why_report *r, const struct view_service *s,
+                             json_t *notes)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct diverged d = diverged_find(&r->diverged, r->view, s, NULL, 0);
+
+    if (d.n_copies > 0) {
+        diverged_describe(r->view, s, &d, &text);
+        (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
+        sw_buf_clear(&text);
+    }
+    why_volume_advice(r->view, &r->query.volume, &text);
+    if (text.len > 0)
+        (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
+}
+
 static void write_notes(struct why_report *r, const struct view_service *s, int64_t now_ns)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -103,6 +133,7 @@ static void write_notes(struct why_report *r, const struct view_service *s, int6
         if (text.len > 0)
             (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
     }
+    add_volume_notes(r, s, notes);
     http_json_append(&r->out, notes);
 }
 
@@ -129,7 +160,7 @@ static void on_refusal(void *arg, const char *filter, const char *reason)
     (void)json_array_append_new(r->refusals, refusal);
 }
 
-static void begin_nodes(struct why_report *r, const struct view_service *s, int64_t now_ns)
+static void make_query(struct why_report *r, const struct view_service *s, int64_t now_ns)
 {
     const struct view_task *t = view_task(r->view, r->tasks.unplaced);
 
@@ -137,11 +168,18 @@ static void begin_nodes(struct why_report *r, const struct view_service *s, int6
         .view = r->view,
         .service = s->o->key,
         .version = t != NULL ? t->t->spec_version : s->s->spec_version,
-        .volume_node = t != NULL ? inspect_volume_node(r->scheduler, r->view, t, now_ns) : 0,
         .redact = !r->o.labels,
         .refuses = on_refusal,
         .arg = r,
     };
+    if (t != NULL)
+        r->query.volume = inspect_volume(r->scheduler, r->view, t, now_ns);
+}
+
+static void begin_nodes(struct why_report *r)
+{
+    const struct view_task *t = view_task(r->view, r->tasks.unplaced);
+
     sw_buf_printf(&r->out, ",\"PendingTask\":\"%s\",\"Nodes\":[", t != NULL ? t->o->id : "");
     view_cursor_open(&r->cursor, r->view, VIEW_NODE);
     r->phase = PHASE_NODES;
@@ -196,8 +234,9 @@ static void step_tasks(struct why_report *r, const struct view_service *s, int64
         const struct view_object *o = next_object(r);
 
         if (o == NULL) {
+            make_query(r, s, now_ns);
             write_service(r, s, now_ns);
-            begin_nodes(r, s, now_ns);
+            begin_nodes(r);
             return;
         }
         why_tasks_add(&r->tasks, r->view, view_as_task(o), now_ns);
@@ -229,7 +268,7 @@ int why_report_step(struct why_report *r, int64_t now_ns, struct sw_buf *json, s
         return node_failure_step(r->node_failure, r->scheduler, json, err);
     if (s == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "the service does not exist any more");
-    if (!inspect_load(r->scheduler, r->view))
+    if (!inspect_load(r->scheduler, r->view) || !load_diverged(r))
         return WHY_MORE;
     if (r->phase == PHASE_TASKS) {
         step_tasks(r, s, now_ns);

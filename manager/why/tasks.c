@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/time.h"
+#include "manager/problems/diverged.h"
 #include "manager/view/status.h"
 #include "manager/why/text.h"
 
@@ -83,7 +84,7 @@ static const char *reason_of(const struct view *v, const struct view_task *t, in
         return "its node is stopping it";
     if (s->probe != NULL)
         return "its health check is failing";
-    return t->t->volume != NULL && t->t->volume->left ? t->t->volume->note : NULL;
+    return diverged_task_note(v, t);
 }
 
 /* ---- groups ---------------------------------------------------------------------------------- */

@@ -101,6 +101,9 @@ int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args, b
 extern const struct table service_table;
 /** services_rows() - rows of "service ls" out of the API's list. Returned. */
 json_t *services_rows(const json_t *services);
+/** services_print() - print those rows, and on stderr a warning for each service that has left data
+ * behind. Return: as cmd_table_configured(). */
+int services_print(const json_t *services, const struct args *args, struct sw_err *err);
 
 int service_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_update(struct cli *cli, const struct args *args, struct sw_err *err);

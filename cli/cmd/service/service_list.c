@@ -151,15 +151,33 @@ json_t *services_rows(const json_t *services)
     return rows;
 }
 
+int services_print(const json_t *services, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *rows = services_rows(services);
+    int r = cmd_table_configured(&service_table, rows, args, "servicesFormat", err);
+    size_t i;
+    json_t *s;
+
+    if (r != 0 || args_bool(args, "quiet"))
+        return r;
+    json_array_foreach(services, i, s)
+    {
+        if (js_get(s, "ServiceStatus.VolumeDiverged") == NULL)
+            continue;
+        (void)fflush(stdout);
+        fprintf(stderr, "WARNING: service %s has left data behind: %s\n", js_str(s, "Spec.Name"),
+                js_str(s, "ServiceStatus.VolumeDiverged"));
+    }
+    return 0;
+}
+
 int service_run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *filters = NULL;
     json_auto_t *services = NULL;
-    json_auto_t *rows = NULL;
 
     if (cmd_filters(args, &filters, err) < 0 ||
         cmd_list(cli, "/services?status=true", filters, &services, err) < 0)
         return err->code;
-    rows = services_rows(services);
-    return cmd_table_configured(&service_table, rows, args, "servicesFormat", err);
+    return services_print(services, args, err);
 }

@@ -80,7 +80,6 @@ static int run_services(struct cli *cli, const struct args *args, struct sw_err 
     const char *stack = args->pos.v[0];
     json_auto_t *filters = NULL;
     json_auto_t *services = NULL;
-    json_auto_t *rows = NULL;
 
     if (stack_filter(args, stack, &filters, err) < 0 ||
         cmd_list(cli, "/services?status=true", filters, &services, err) < 0)
@@ -89,8 +88,7 @@ static int run_services(struct cli *cli, const struct args *args, struct sw_err 
         fprintf(stderr, "Nothing found in stack: %s\n", stack);
         return 0;
     }
-    rows = services_rows(services);
-    return cmd_table_configured(&service_table, rows, args, "servicesFormat", err);
+    return services_print(services, args, err);
 }
 
 static int run_config(struct cli *cli, const struct args *args, struct sw_err *err)

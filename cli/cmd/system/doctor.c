@@ -32,9 +32,10 @@ const struct option doctor_options[] = {
 
 const char doctor_more[] =
     "Checks the kernel, cgroups, disk, firewall, ports between nodes, MTU, clocks,\n"
-    "certificates, quorum and versions. Each finding comes with a command that fixes\n"
-    "it or shows more. The checks change nothing. On a manager, it also shows what\n"
-    "the failure of each node would affect, which does not change the exit status.\n"
+    "certificates, quorum, versions and volumes. Each finding comes with a command\n"
+    "that fixes it or shows more. The checks change nothing. On a manager, it also\n"
+    "shows what the failure of each node would affect, which does not change the exit\n"
+    "status.\n"
     "\n"
     "On a manager, it checks the whole swarm or the given nodes. On a worker, without\n"
     "a leader, or without a running swarmd, it checks what it can of this node and\n"
@@ -212,6 +213,17 @@ static void collect_node_failure(struct client *c, json_t *facts, bool one_node)
         js_set_str(facts, "NodeFailure.Error", err.msg);
 }
 
+static void collect_services(struct client *c, json_t *facts)
+{
+    json_t *services = NULL;
+    struct sw_err err;
+
+    if (client_call(c, "GET", "/services?status=true", NULL, &services, &err) == 0)
+        js_set(facts, "Services", services);
+    else
+        js_set_str(facts, "ServicesError", err.msg);
+}
+
 /* A manager's /info has an error of its own only while it knows no leader. Other errors, which come
  * from its node, do not keep the leader from answering. */
 static bool has_no_leader(const json_t *swarm)
@@ -266,6 +278,8 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
         js_set(facts, "Nodes", nodes);
         if (collect_nodes(cli, &args->pos, nodes, err) < 0)
             return err->code;
+        if (args->pos.n == 0)
+            collect_services(c, facts);
         collect_node_failure(c, facts, args->pos.n == 1);
         return 0;
     }

@@ -105,6 +105,19 @@ groups:
         annotations:
           summary: The update of {{ $labels.service }} is paused after a failure.
 
+      - alert: SwarmVolumeDiverged
+        expr: max by (service) (swarm_service_diverged_volume_copies) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Service {{ $labels.service }} has left data behind in another copy of a volume.
+
+      - alert: SwarmDrainBlocked
+        expr: max by (node, node_id) (swarm_cluster_node_drain_blocked) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The drain of {{ $labels.node }} cannot move a volume.
+
       - alert: SwarmContainerNearMemoryLimit
         expr: swarm_container_memory_working_set_bytes / swarm_container_memory_limit_bytes > 0.9
         for: 10m

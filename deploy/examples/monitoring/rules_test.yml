@@ -78,6 +78,31 @@ tests:
             exp_annotations:
               summary: The update of web is paused after a failure.
 
+  - name: volumes
+    interval: 1m
+    input_series:
+      - series: swarm_service_diverged_volume_copies{service="db"}
+        values: 1x10
+      - series: swarm_service_diverged_volume_copies{service="web"}
+        values: 0x10
+      - series: swarm_cluster_node_drain_blocked{node="a",node_id="1"}
+        values: 1x10
+      - series: swarm_cluster_node_drain_blocked{node="b",node_id="2"}
+        values: 0x10
+    alert_rule_test:
+      - alertname: SwarmVolumeDiverged
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, service: db}
+            exp_annotations:
+              summary: Service db has left data behind in another copy of a volume.
+      - alertname: SwarmDrainBlocked
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, node: a, node_id: "1"}
+            exp_annotations:
+              summary: The drain of a cannot move a volume.
+
   - name: managers
     interval: 1m
     input_series:

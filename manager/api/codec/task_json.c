@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
+#include "manager/problems/diverged.h"
 #include "manager/view/status.h"
 #include "manager/view/subnets.h"
 
@@ -226,8 +227,9 @@ static void describe_probe(const Swarm__V1__TaskProbe *p, struct sw_buf *out)
 }
 
 /* If the task's data was left on another node, the note about that also becomes the task's error,
- * which every client shows. */
-static void put_error(struct task_json *j, struct sw_buf *out, const Swarm__V1__Task *t)
+ * which every client shows. @left is that note, or NULL. */
+static void put_error(struct task_json *j, struct sw_buf *out, const Swarm__V1__Task *t,
+                      const char *left)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf unhealthy = SW_BUF_INIT;
     const char *error = t->status != NULL ? t->status->err : "";
@@ -237,21 +239,22 @@ static void put_error(struct task_json *j, struct sw_buf *out, const Swarm__V1__
         describe_probe(t->status->probe, &unhealthy);
         error = sw_buf_str(&unhealthy);
     }
-    if (error[0] == '\0' && t->volume != NULL && t->volume->left)
-        error = t->volume->note;
+    if (error[0] == '\0' && left != NULL)
+        error = left;
     if (error[0] == '\0')
         return;
     PUT(out, ",\"Err\":");
     put_string(j, out, error);
 }
 
-static void put_status(struct task_json *j, struct sw_buf *out, const Swarm__V1__Task *t)
+static void put_status(struct task_json *j, struct sw_buf *out, const Swarm__V1__Task *t,
+                       const char *left)
 {
     const Swarm__V1__TaskStatus *s = t->status;
 
     if (s == NULL) {
         PUT(out, "{\"State\":\"new\"");
-        put_error(j, out, t);
+        put_error(j, out, t, left);
         PUT(out, ",\"PortStatus\":{}}");
         return;
     }
@@ -263,7 +266,7 @@ static void put_status(struct task_json *j, struct sw_buf *out, const Swarm__V1_
         PUT(out, ",\"Message\":");
         put_string(j, out, s->message);
     }
-    put_error(j, out, t);
+    put_error(j, out, t, left);
     if (s->container_id[0] != '\0') {
         PUT(out, ",\"ContainerStatus\":{\"ContainerID\":");
         put_string(j, out, s->container_id);
@@ -379,6 +382,7 @@ Swarm__V1__TaskState api_task_desired(const struct view_task *t)
 size_t task_json_write(struct task_json *j, const struct view_task *t, struct sw_buf *out)
 {
     const Swarm__V1__Task *task = t->t;
+    const char *left = diverged_task_note(j->view, t);
 
     j->work = TASK_WORK;
     put_head(j, out, t);
@@ -386,10 +390,11 @@ size_t task_json_write(struct task_json *j, const struct view_task *t, struct sw
     put_spec(j, out, t);
     put_placement(out, t);
     PUT(out, ",\"Status\":");
-    put_status(j, out, task);
+    put_status(j, out, task, left);
     PUT(out, ",\"DesiredState\":");
     put_plain(out, api_task_state((int)api_task_desired(t)));
-    if (task->volume != NULL && task->volume->note[0] != '\0') { /* an extension */
+    if (task->volume != NULL && task->volume->note[0] != '\0' &&
+        (!task->volume->left || left != NULL)) { /* an extension */
         PUT(out, ",\"VolumeNote\":");
         put_string(j, out, task->volume->note);
     }

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
+#include "manager/problems/failed_drain.h"
 #include "manager/view/problems.h"
 #include "manager/volume/move/left_behind.h"
 #include "manager/why/text.h"
@@ -83,11 +84,14 @@ static void add_problems(const struct view *v, const Swarm__V1__Node *n, json_t 
         (void)json_object_set_new(status, "Message", json_string(node_problem_worst(n)->message));
 }
 
-/* "DrainWarning" is an extension. Other clients show "Message". */
+/* "DrainError" and "DrainWarning" are extensions. Other clients show "Message". */
 static void add_drain_warning(const struct view *v, const struct view_node *n, json_t *status)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
+    if (failed_drain_find(v, n, &text) != NULL)
+        (void)json_object_set_new(status, "DrainError", why_text(sw_buf_str(&text)));
+    sw_buf_clear(&text);
     left_behind_describe(v, n, &text);
     if (text.len == 0)
         return;

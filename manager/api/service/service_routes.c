@@ -12,8 +12,12 @@
 #include "manager/control/host_ip.h"
 #include "manager/control/host_options.h"
 #include "manager/control/label_settings.h"
+#include "manager/problems/diverged.h"
+#include "manager/scheduler/inspect.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
+#include "manager/volume/local_volume.h"
+#include "manager/why/text.h"
 #include "manager/why/why.h"
 #include "proto/pb.h"
 
@@ -46,7 +50,9 @@ struct service_list {
         uint64_t running;
         uint64_t desired;
         uint64_t completed;
+        uint64_t waiting_task; /* the key of one that waits for its volume, or 0 */
     } counts;
+    struct diverged_index diverged; /* loaded at the first service that has a local volume */
 };
 
 static bool matches(const struct docker_filters *f, const struct view_service *s)
@@ -70,6 +76,8 @@ static void count_task(struct task_counts *c, const struct view_task *t)
     c->desired += wanted && state <= SWARM__V1__TASK_STATE__TASK_RUNNING;
     c->completed += state == SWARM__V1__TASK_STATE__TASK_COMPLETE && job != NULL &&
                     t->t->job_iteration == job->iteration;
+    if (c->waiting_task == 0 && inspect_waits_for_volume(t->t))
+        c->waiting_task = t->o->key;
 }
 
 static json_t *status_json(const Swarm__V1__Service *s, const struct task_counts *c)
@@ -87,6 +95,23 @@ static json_t *status_json(const Swarm__V1__Service *s, const struct task_counts
                      (json_int_t)desired, "CompletedTasks", (json_int_t)c->completed);
 }
 
+/* Both members are extensions. */
+static void add_volume_status(const struct service_list *l, const struct view_service *s,
+                              json_t *status)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const struct view *v = l->list.a->view;
+    const struct view_task *t = view_task(v, l->counts.waiting_task);
+    struct diverged d = diverged_find(&l->diverged, v, s, NULL, 0);
+
+    if (t != NULL && inspect_waits_for_volume(t->t))
+        (void)json_object_set_new(status, "VolumeWait", why_text(t->t->status->err));
+    if (d.n_copies == 0)
+        return;
+    diverged_describe(v, s, &d, &text);
+    (void)json_object_set_new(status, "VolumeDiverged", why_text(sw_buf_str(&text)));
+}
+
 /* Counts one more task, or adds the service once all are counted. */
 static void step_status(struct service_list *l)
 {
@@ -99,11 +124,15 @@ static void step_status(struct service_list *l)
         return;
     }
     s = view_service(l->list.a->view, l->tasks.owner);
+    if (s != NULL && local_volume_any(s->s->spec->task) &&
+        !diverged_index_load(&l->diverged, l->list.a->view))
+        return;
     view_cursor_close(&l->tasks);
     if (s == NULL || !matches(l->list.filters, s))
         return; /* it was removed or changed in the meantime */
     j = api_service_json(l->list.a, s, false);
     (void)json_object_set_new(j, "ServiceStatus", status_json(s->s, &l->counts));
+    add_volume_status(l, s, json_object_get(j, "ServiceStatus"));
     api_list_add(&l->list, j);
 }
 
@@ -133,7 +162,10 @@ static int step(struct api_list *list, struct sw_err *err)
 
 static void fini(struct api_list *list)
 {
-    view_cursor_close(&sw_container_of(list, struct service_list, list)->tasks);
+    struct service_list *l = sw_container_of(list, struct service_list, list);
+
+    view_cursor_close(&l->tasks);
+    diverged_index_fini(&l->diverged);
 }
 
 static void list(struct http_request *req, void *arg)

@@ -18,13 +18,13 @@ export const unfolded = new Map();
 function task({ scene, overview, shown }, c) {
   const lit = !overview || !choice.isNarrowed() ? '' : choice.wants(scene, c) ? ' lit' : ' unlit';
   const attributes = {
-    class: `task ${c.phase} ${colour(c.task.service)}${lit}`, tabindex: -1, 'data-stop': c.id,
+    class: `task ${c.look} ${colour(c.task.service)}${lit}`, tabindex: -1, 'data-stop': c.id,
     'data-show': `replica ${c.replica}`, 'aria-expanded': shown === `replica ${c.replica}`,
     'aria-label': dotted(c.name, c.phase === 'restarting' ? 'crash loop' : c.state, c.error),
   };
   return h('li', { key: c.id }, overview ? h('button', attributes) : h('button', attributes,
     h('span', 'top', h('b', '', cuttable(c.name)), h('span', 'age', duration(scene.model.clock() - c.task.since))),
-    h('span', 'line', glyph(c.phase), h('span', 'state', c.state), h('span', 'image', cuttable(shortImage(c.task.image)))),
+    h('span', 'line', glyph(c.look), h('span', 'state', c.state), h('span', 'image', cuttable(shortImage(c.task.image)))),
     c.error && h('span', 'error', cause(c))));
 }
 

@@ -75,9 +75,9 @@ function output({ model }, tasks, service) {
 /** @param {Card[]} cards @param {(c: Card) => string} aside */
 function cardList(cards, aside) {
   const sorted = [...cards.filter(isBad), ...cards.filter(c => !isBad(c))];
-  return h('ul', 'rows', ...sorted.slice(0, LISTED_MAX).map(c => h('li', { key: c.id }, glyph(c.phase),
+  return h('ul', 'rows', ...sorted.slice(0, LISTED_MAX).map(c => h('li', { key: c.id }, glyph(c.look),
     link(`replica ${c.replica}`, cuttable(c.name)), h('span', 'age', aside(c)),
-    c.phase !== 'running' && h('span', isBad(c) ? 'more bad' : 'more', dotted(c.state, cause(c))))),
+    c.look !== 'running' && h('span', isBad(c) ? 'more bad' : 'more', dotted(c.state, cause(c))))),
   cards.length > LISTED_MAX && h('li', '', h('span', 'more', `and ${cards.length - LISTED_MAX} more`)));
 }
 

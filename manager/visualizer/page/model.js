@@ -8,7 +8,7 @@
  * @typedef {{key: number, id: string, name?: string, mode: string, replicas?: number, image?: string,
  *   ports?: string[], update?: string, updateMessage?: string, specs?: number[], stopped?: number,
  *   volumes?: Volume[]}} Service
- * @typedef {{name: string, node?: number, hostname?: string}} Volume
+ * @typedef {{name: string, node?: number, hostname?: string, lost?: number}} Volume
  * @typedef {{key: number, id: string, service: number, slot?: number, node?: number, state: string,
  *   desired: string, image?: string, since: number, error?: string, exit?: number, cpus?: number,
  *   memory?: number, spec?: number, output?: string, halted?: number, restarts?: number}} Task

@@ -13,6 +13,7 @@ import { dotted, order, plural } from './words.js';
  * @property {string} name
  * @property {number} node    the node under which it is drawn; 0 if it is not scheduled
  * @property {string} phase   one of PHASES
+ * @property {string} look    the phase whose colour and symbol it has
  * @property {string} state   the text to display
  * @property {string} error
  */
@@ -42,7 +43,7 @@ export const stateOf = t => t.halted && ENDED.has(t.state) ? 'interrupted' : t.s
 /** @param {Card[]} cards @param {string} phase */
 export const count = (cards, phase) => cards.reduce((n, c) => n + Number(c.phase === phase), 0);
 /** @param {Card} c */
-export const isBad = c => c.phase === 'failed' || c.phase === 'restarting';
+export const isBad = c => c.look === 'failed' || c.look === 'restarting';
 
 /** "1 failed · 40 running"
  * @param {Card[]} cards */
@@ -71,6 +72,8 @@ export class Scene {
     /** Replica -> its problem. */
     this.loops = new Map(model.problems.filter(p => p.kind === 'loop')
       .flatMap(p => (p.replicas || []).map(place => [`${p.key}/${place}`, p])));
+    /** Service -> the slots that have left data behind. */
+    this.diverged = new Map(model.problems.filter(p => p.kind === 'volume').map(p => [p.key, p.replicas || []]));
     /** Replica -> its attempts, newest first, except that a live one goes before newer ones that have ended. */
     this.replicas = groups([...model.tasks.values()].sort((a, b) => b.key - a.key),
       t => `${t.service}/${t.slot || t.node || 0}`);
@@ -110,8 +113,11 @@ export class Scene {
       state = 'crash loop';
       error ||= (attempts.find(t => t.error) || loop).error;
     }
+    const diverged = ['running', 'complete'].includes(phase) && this.diverged.get(task.service)?.includes(task.slot || 0);
+    if (diverged) error ||= 'has left data behind';
     return {
       id: newest ? replica : `${replica}#${task.key}`, replica, task, name: taskName(task), phase,
+      look: diverged ? 'failed' : phase,
       node: this.model.nodes.has(node) ? node : 0,
       state: dotted(state, task.restarts && plural(task.restarts, 'restart')), error: error || '',
     };

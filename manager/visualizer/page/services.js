@@ -20,7 +20,9 @@ function dataText({ model }, s) {
 function chip(scene, s) {
   const name = serviceName(s.key), cards = scene.byService.get(s.key) || [], pressed = choice.services.has(name);
   if (!pressed && !choice.finds(name) && !cards.some(c => choice.wants(scene, c))) return null;
-  const bad = tally(cards.filter(isBad)), progress = scene.progress(s);
+  const bad = dotted(tally(cards.filter(c => isBad(c) && c.look === c.phase)),
+    scene.diverged.has(s.key) && 'data left behind');
+  const progress = scene.progress(s);
   const n = dotted(s.stopped ? 'stopped' : `${scene.blind ? '?' : count(cards, 'running')}/${scene.wanted(s)}`, bad);
   const data = dataText(scene, s);
   const ports = (s.ports || []).map(p => p.replace('/tcp', '')).join(' ');

@@ -10,7 +10,7 @@ import { serviceName } from './model.js';
 export function holderName(model, v) {
   const n = model.nodes.get(v.node || 0);
   if (!n) return `${v.hostname} (removed)`;
-  return model.nodeName(v.node) + (n.state === 'down' ? ' (down)' : '');
+  return model.nodeName(v.node) + (v.lost ? ' (missing)' : n.state === 'down' ? ' (down)' : '');
 }
 
 /** @param {Volume} v @param {string} text @param {string | false} what the panel that the text opens */
@@ -26,4 +26,4 @@ export const ofService = (model, s) => section((s.volumes || []).map(v =>
 
 /** @param {Model} model @param {number} node */
 export const ofNode = (model, node) => section([...model.services.values()].flatMap(s =>
-  (s.volumes || []).filter(v => v.node === node).map(v => row(v, serviceName(s.key), `service ${s.key}`))));
+  (s.volumes || []).filter(v => v.node === node && !v.lost).map(v => row(v, serviceName(s.key), `service ${s.key}`))));

@@ -393,6 +393,21 @@ static void old_node_is_unchecked_but_its_problems_are_shown(void **state)
                        "warning versions node4: swarm node upgrade --all PACKAGE");
 }
 
+static void diverged_and_awaited_volumes_and_blocked_drains_are_findings(void **state)
+{
+    (void)state;
+    js_set(facts, "Services",
+           parse("[{'Spec':{'Name':'db'},'ServiceStatus':{'VolumeDiverged':'x'}},"
+                 "{'Spec':{'Name':'queue'},'ServiceStatus':{'VolumeWait':'x'}},"
+                 "{'Spec':{'Name':'web'},'ServiceStatus':{}}]"));
+    set(4, "Status.DrainError", "'x'");
+    expect("Findings", "error volumes: swarm service why db\n"
+                       "error volumes: swarm service why queue\n"
+                       "warning volumes node4: swarm volume moves");
+    js_set_str(facts, "ServicesError", "timeout");
+    expect("Unchecked", "unchecked volumes: swarm service ls");
+}
+
 static void part_that_failed_is_not_called_healthy(void **state)
 {
     (void)state;
@@ -554,6 +569,7 @@ int main(void)
         TEST(node_that_is_down_causes_no_findings_on_others),
         TEST(closed_port_of_the_only_manager_is_inferred),
         TEST(two_managers_are_a_warning),
+        TEST(diverged_and_awaited_volumes_and_blocked_drains_are_findings),
         TEST(old_node_is_unchecked_but_its_problems_are_shown),
         TEST(part_that_failed_is_not_called_healthy),
         TEST(own_manager_that_is_locked_or_silent_is_found_without_a_leader),

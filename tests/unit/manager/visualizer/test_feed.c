@@ -295,9 +295,8 @@ static void usage_is_told_when_it_moved(void **state)
     silent(f);
 }
 
-static void service_is_sent_again_when_its_volume_gets_a_node(void **state)
+static void expect_volume_of_db(struct fixture *f, void (*record)(struct fixture *f))
 {
-    struct fixture *f = *state;
     Swarm__V1__Service *s = build_service("db", 2);
     Swarm__V1__ContainerSpec *c = s->spec->task->container;
     Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
@@ -310,6 +309,14 @@ static void service_is_sent_again_when_its_volume_gets_a_node(void **state)
     assert_int_equal(pb_add(&c->n_mounts, &c->mounts, m), 0);
     (void)model_create(&f->m, VIEW_SERVICE, s);
     feed_forget(f->feed);
+    record(f);
+    j = change(f);
+    assert_true(json_equal(
+        json_object_get(json_array_get(json_object_get(j, "services"), 0), "volumes"), expected));
+}
+
+static void write_slot_records(struct fixture *f)
+{
     for (int slot = 1; slot <= 3; slot += 2) {
         Swarm__V1__Volume *record = pb_new(&swarm__v1__volume__descriptor);
 
@@ -321,9 +328,21 @@ static void service_is_sent_again_when_its_volume_gets_a_node(void **state)
         assert_int_equal(pb_add(&record->n_names, &record->names, sw_strdup("data")), 0);
         (void)model_create(&f->m, VIEW_VOLUME, record);
     }
-    j = change(f);
-    assert_true(json_equal(
-        json_object_get(json_array_get(json_object_get(j, "services"), 0), "volumes"), expected));
+}
+
+static void run_tasks(struct fixture *f)
+{
+    model_run(&f->m);
+}
+
+static void service_is_sent_again_when_its_volume_gets_a_node(void **state)
+{
+    expect_volume_of_db(*state, run_tasks);
+}
+
+static void slot_records_of_an_earlier_leader_are_shown(void **state)
+{
+    expect_volume_of_db(*state, write_slot_records);
 }
 
 int main(void)
@@ -341,6 +360,7 @@ int main(void)
         CASE(a_restored_snapshot_asks_for_the_whole_state),
         CASE(a_new_leader_is_told),
         CASE(usage_is_told_when_it_moved),
+        CASE(slot_records_of_an_earlier_leader_are_shown),
         CASE(service_is_sent_again_when_its_volume_gets_a_node),
     };
 

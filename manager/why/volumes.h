@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * volumes.h - the other copies of a volume that a task waits for, and the next step. Pure. */
+#ifndef SWARM_MANAGER_WHY_VOLUMES_H
+#define SWARM_MANAGER_WHY_VOLUMES_H
+
+#include "common/base/buf.h"
+#include "manager/scheduler/inspect.h"
+
+/** why_volume_advice() - append a note as in notes.h to @out. Nothing is appended if the task waits
+ * for no volume, or for one that is being moved. */
+void why_volume_advice(const struct view *v, const struct inspect_volume *awaited,
+                       struct sw_buf *out);
+
+#endif

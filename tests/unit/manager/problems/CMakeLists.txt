@@ -1,0 +1,1 @@
+swarm_test(test_volume_problems SOURCES test_volume_problems.c USES sim_model manager_problems manager_why manager_volume_move)
