@@ -125,10 +125,14 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
 /* An empty directory must not be taken for the copy whose files have vanished. */
 static int recreate_data(struct volumes *all, struct volume *v, bool requested, struct sw_err *err)
 {
-    if (volume_check_not_reserved(all, v->name, err) < 0)
+    if (volume_check_not_reserved(all, v->name, err) < 0 || volume_identity_revoke(all, v, err) < 0)
         return err->code;
-    if (mkdir(v->path, 0755) < 0)
-        return sw_err_errno(err, errno, "make '%s'", v->path);
+    if (mkdir(v->path, 0755) < 0) {
+        const int error = errno;
+
+        volume_identity_end_revocation(all, v);
+        return sw_err_errno(err, error, "make '%s'", v->path);
+    }
     v->missing = false;
     volume_identity_renew(all, v, requested);
     volumes_notify(all);

@@ -3,9 +3,14 @@
  *
  * The identity is part of the record. A volume without a readable record has it in a separate file,
  * because a new record would override the driver options in its mounts. */
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
 #include "agent/volume/claim.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/fd.h"
 #include "common/base/id.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
@@ -19,6 +24,45 @@ Swarm__V1__VolumeIdentity *volume_identity_new(void)
     while (identity->id == 0)
         sw_random(&identity->id, sizeof(identity->id));
     return identity;
+}
+
+/* ---- revoked ids ----------------------------------------------------------------------------- */
+
+/* The name contains the id, so a marker that outlasts a power failure does not affect the next id. */
+static char *revocation_path(const struct volumes *all, const struct volume *v, uint64_t id)
+{
+    return sw_asprintf("%s/%s/revoked-%016llx", all->dir, v->name, (unsigned long long)id);
+}
+
+static bool is_revoked(const struct volumes *all, const struct volume *v)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = revocation_path(all, v, v->identity->id);
+
+    return access(path, F_OK) == 0;
+}
+
+int volume_identity_revoke(struct volumes *all, struct volume *v, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+
+    if (v->identity == NULL)
+        return 0;
+    path = revocation_path(all, v, v->identity->id);
+    fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return sw_err_errno(err, errno, "create '%s'", path);
+    v->save.revoked_id = v->identity->id;
+    return 0;
+}
+
+void volume_identity_end_revocation(struct volumes *all, struct volume *v)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = revocation_path(all, v, v->save.revoked_id);
+
+    if (v->save.revoked_id != 0)
+        (void)unlink(path);
+    v->save.revoked_id = 0;
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -69,7 +113,9 @@ void volume_identity_load(struct volumes *all, struct volume *v)
         log_error("cannot read the identity of a volume volume=%s: %s", v->name, err.msg);
         return;
     }
-    if (v->identity == NULL || v->identity->id == 0) {
+    if (v->identity != NULL && is_revoked(all, v))
+        v->save.revoked_id = v->identity->id;
+    if (v->identity == NULL || v->identity->id == 0 || v->save.revoked_id != 0) {
         volume_identity_renew(all, v, false);
         return;
     }

@@ -137,6 +137,7 @@ static void finish_item(struct volumes *all, struct save_item *item)
         pb_free(v->durable);
         v->durable = sw_steal(item->identity);
         v->save.stamp_error = 0;
+        volume_identity_end_revocation(all, v);
     } else if (!v->save.failed) {
         log_warn("cannot save the identity of a volume volume=%s: %s", v->name,
                  strerror(-item->result));

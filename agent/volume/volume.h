@@ -35,6 +35,7 @@ struct volume_save {
     bool written;        /* the file has volume.identity, at least in the page cache */
     bool failed;         /* the last attempt has failed */
     bool new_stamp;      /* a task waits for the stamp in volume.identity */
+    uint64_t revoked_id; /* the file may still have this former id; 0: none */
     int stamp_error;     /* -errno for the next volume_store_stamp(); or 0 */
 };
 

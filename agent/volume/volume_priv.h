@@ -72,6 +72,11 @@ Swarm__V1__VolumeIdentity *volume_identity_new(void);
 void volume_identity_load(struct volumes *all, struct volume *v);
 /** volume_identity_was_replaced() - whether another program has changed the stored identity. */
 bool volume_identity_was_replaced(const struct volumes *all, const struct volume *v);
+/** volume_identity_revoke() - leave a marker that makes a later load of @v replace its present id.
+ * Return: 0, or < 0 with @err set. */
+int volume_identity_revoke(struct volumes *all, struct volume *v, struct sw_err *err);
+/** volume_identity_end_revocation() - remove that marker, if @v has one. */
+void volume_identity_end_revocation(struct volumes *all, struct volume *v);
 /** volume_identity_renew() - give @v a new identity, because its files are lost. */
 void volume_identity_renew(struct volumes *all, struct volume *v, bool requested);
 /** volume_identity_note_import() - record that an import has replaced the files of @v. */

@@ -835,6 +835,25 @@ static void recreated_or_replaced_directory_is_another_copy(void **state)
     assert_non_null(strstr(f->err.msg, "is not the copy"));
 }
 
+static void recreated_data_does_not_get_the_former_id_after_a_restart(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t id;
+
+    assert_int_equal(create(f, "data"), 0);
+    id = synced_id(f);
+    assert_int_equal(rmdir(at(f, "data/_data")), 0);
+    assert_int_equal(mkdir(at(f, "data/volume.pb.tmp"), 0700), 0); /* makes writes fail */
+    assert_int_equal(create(f, "data"), 0);
+    settle(f);
+    assert_int_equal(rmdir(at(f, "data/volume.pb.tmp")), 0);
+    restart(f);
+    assert_int_equal(claim(f, id), SW_E_PRECONDITION);
+    id = synced_id(f);
+    restart(f);
+    assert_int_equal(claim(f, id), 0);
+}
+
 static void last_removed_ids_are_reported_after_a_restart(void **state)
 {
     struct fixture *f = *state;
@@ -914,6 +933,7 @@ int main(void)
         T(import_keeps_the_id_and_records_its_time),
         T(vanished_directory_is_not_reported_until_it_returns),
         T(recreated_or_replaced_directory_is_another_copy),
+        T(recreated_data_does_not_get_the_former_id_after_a_restart),
         T(last_removed_ids_are_reported_after_a_restart),
         T(volumes_of_tasks_are_reported_when_not_all_fit),
         T(ended_tasks_prevent_a_prune_but_not_a_removal),
