@@ -271,7 +271,7 @@ static bool is_undecided(const Swarm__V1__Volume *record, const struct view_task
     return current->epoch <= t->t->meta->created_ns / SW_NS_PER_MS + 1;
 }
 
-const char *diverged_task_note(const struct view *v, const struct view_task *t)
+static const char *stored_note(const struct view *v, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     bool recorded = false;
@@ -291,4 +291,44 @@ const char *diverged_task_note(const struct view *v, const struct view_task *t)
         recorded |= record != NULL;
     }
     return recorded ? NULL : t->t->volume->note;
+}
+
+/* True if @holds for an existing node with a copy that the slot of @t has left, or is about to leave. */
+static bool holds_for_former_node(const struct view *v, const struct view_task *t,
+                                  bool (*holds)(const struct view_node *node))
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+    const struct volume_slot slot = { t->service->o->name, t->t->slot };
+
+    local_volumes_of(t, &volumes);
+    for (size_t i = 0; i < volumes.n; i++) {
+        const Swarm__V1__Volume *record = volume_record(v, volumes.names[i]);
+
+        for (size_t k = 0; record != NULL && k < record->n_copies; k++) {
+            const Swarm__V1__VolumeCopy *copy = record->copies[k];
+            const struct view_node *node = view_node(v, copy->node);
+
+            if (node != NULL && node != t->node && holds(node) &&
+                (volume_users_have(copy->departed, copy->n_departed, slot) ||
+                 volume_users_have(copy->users, copy->n_users, slot)))
+                return true;
+        }
+    }
+    return false;
+}
+
+const char *diverged_task_note(const struct view *v, const struct view_task *t, struct sw_buf *text)
+{
+    static const char clause[] = ", which is ";
+    const char *note = stored_note(v, t);
+    const char *at = note != NULL && t->service != NULL ? strstr(note, clause) : NULL;
+    const char *state = at != NULL ? at + strlen(clause) : "";
+
+    if ((strcmp(state, "down") == 0 && !holds_for_former_node(v, t, volume_node_is_down)) ||
+        (strcmp(state, "drained") == 0 && !holds_for_former_node(v, t, moving_volume_is_drained))) {
+        sw_buf_clear(text);
+        sw_buf_printf(text, "%.*s, which was %s", (int)(at - note), note, state);
+        return sw_buf_str(text);
+    }
+    return note;
 }

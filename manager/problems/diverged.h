@@ -53,8 +53,10 @@ void diverged_describe(const struct view *v, const struct view_service *s, const
  * the hostname has a special meaning for a shell or a terminal. Borrowed. */
 const char *diverged_node_name(const struct view *v, const Swarm__V1__VolumeCopy *copy);
 
-/** diverged_task_note() - the note of a task that was placed without its data, borrowed. NULL for
- * other tasks, and once a user has decided which copy counts. */
-const char *diverged_task_note(const struct view *v, const struct view_task *t);
+/** diverged_task_note() - the note of a task that was placed without its data. NULL for
+ * other tasks, and once a user has decided which copy counts. It is borrowed from @t, or from
+ * @text if it had to be reworded because the node with the data is no longer down or drained. */
+const char *diverged_task_note(const struct view *v, const struct view_task *t,
+                               struct sw_buf *text);
 
 #endif

@@ -65,8 +65,9 @@ static const char *why_not_running(const struct view *v, const Swarm__V1__Task *
     return "waiting to be started";
 }
 
-/* Return: borrowed from @t or static; NULL if the task needs no explanation. */
-static const char *reason_of(const struct view *v, const struct view_task *t, int64_t now_ns)
+/* Return: borrowed from @t or @text, or static; NULL if the task needs no explanation. */
+static const char *reason_of(const struct view *v, const struct view_task *t, int64_t now_ns,
+                             struct sw_buf *text)
 {
     const Swarm__V1__TaskStatus *s = status_of(t->t);
 
@@ -84,7 +85,7 @@ static const char *reason_of(const struct view *v, const struct view_task *t, in
         return "its node is stopping it";
     if (s->probe != NULL)
         return "its health check is failing";
-    return diverged_task_note(v, t);
+    return diverged_task_note(v, t, text);
 }
 
 /* ---- groups ---------------------------------------------------------------------------------- */
@@ -117,7 +118,8 @@ static size_t groups_add(struct why_groups *g, struct why_group one)
 void why_tasks_add(struct why_tasks *all, const struct view *v, const struct view_task *t,
                    int64_t now_ns)
 {
-    const char *reason = reason_of(v, t, now_ns);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const char *reason = reason_of(v, t, now_ns, &text);
     Swarm__V1__TaskState state = status_current_state(t->t);
     struct why_group one = { 0, t->o->key, since_ns(t->t), 1 };
 
@@ -176,7 +178,8 @@ static json_t *task_json(const struct view *v, const struct view_task *t, size_t
                          bool output, int64_t now_ns)
 {
     const Swarm__V1__TaskStatus *s = status_of(t->t);
-    const char *reason = reason_of(v, t, now_ns);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const char *reason = reason_of(v, t, now_ns, &text);
     bool exited = s->has_exit_code && !s->interrupted; /* otherwise the code is made up */
 
     return json_pack("{s:s,s:o,s:o*,s:o,s:o,s:o,s:I,s:o*,s:o*,s:o*,s:o*}", "ID", t->o->id, "Name",

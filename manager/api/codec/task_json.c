@@ -382,7 +382,8 @@ Swarm__V1__TaskState api_task_desired(const struct view_task *t)
 size_t task_json_write(struct task_json *j, const struct view_task *t, struct sw_buf *out)
 {
     const Swarm__V1__Task *task = t->t;
-    const char *left = diverged_task_note(j->view, t);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const char *left = diverged_task_note(j->view, t, &text);
 
     j->work = TASK_WORK;
     put_head(j, out, t);

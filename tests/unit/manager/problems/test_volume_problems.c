@@ -159,11 +159,13 @@ static const struct view_task *task(uint64_t service)
 
 static void diverged_copy_is_a_problem_until_a_user_decides(void **state)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     uint64_t db = create("DB", "data", "new");
 
     (void)state;
     model_node_state(&m, n[0], NODE_STATE(DOWN));
     expect_part(problem("volume"), "bring the node back");
+    expect_why(db, "its data is on n0, which is down");
     model_node_state(&m, n[0], NODE_STATE(READY));
     assert_string_equal(
         problem("volume"),
@@ -173,10 +175,10 @@ static void diverged_copy_is_a_problem_until_a_user_decides(void **state)
     problems_reset(problems);
     expect_part(problem("volume"), "n0/data");
     expect_why(db, "swarm volume use n0/data");
-    assert_non_null(diverged_task_note(m.view, task(db)));
+    expect_part(diverged_task_note(m.view, task(db), &text), "its data is on n0, which was down");
     use(n[1], NULL);
     assert_string_equal(problem("volume"), "");
-    assert_null(diverged_task_note(m.view, task(db)));
+    assert_null(diverged_task_note(m.view, task(db), &text));
 }
 
 static void lost_copy_is_a_problem_while_the_service_follows_the_volume(void **state)
