@@ -110,6 +110,13 @@ static void report(void *arg, uint64_t task, const Swarm__V1__TaskStatus *status
     sw_timer_start(&a->tidy, TIDY_MS);
 }
 
+static struct sw_rpc_conn *leader_conn(void *arg)
+{
+    const struct agent *a = arg;
+
+    return a->member != NULL ? session_conn(member_session(a->member)) : NULL;
+}
+
 static int ask_content(void *arg, const Swarm__V1__ContentRequest *req,
                        void (*done)(void *done_arg, const Swarm__V1__ContentReply *reply,
                                     const struct sw_err *err),
@@ -466,6 +473,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
         .n_resources = a->o.resources.n,
         .cdi_dirs = a->o.containers.cdi_dirs,
         .report = report,
+        .leader = leader_conn,
         .ask_content = ask_content,
         .check_volume = check_volume,
         .check_claim = check_claim,

@@ -132,6 +132,7 @@ static bool read_exit(struct container *c)
     c->exit = (struct container_exit){ .code = x.code,
                                        .signal = x.signal,
                                        .oom_killed = x.oom_killed,
+                                       .lease_expired = x.lease_expired,
                                        .started = x.started,
                                        .interrupted = was_interrupted(c),
                                        .lost = c->exit.lost,
@@ -214,6 +215,7 @@ static void on_event(const Swarm__V1__ShimEvent *ev, void *arg)
 
     switch (ev->kind_case) {
     case SWARM__V1__SHIM_EVENT__KIND_CREATED:
+        c->supports_lease = ev->created->supports_lease;
         on_created(c, ev->created->pid);
         break;
     case SWARM__V1__SHIM_EVENT__KIND_STARTED:
@@ -227,6 +229,7 @@ static void on_event(const Swarm__V1__ShimEvent *ev, void *arg)
         c->exit = (struct container_exit){ .code = ev->exited->code,
                                            .signal = ev->exited->signal,
                                            .oom_killed = ev->exited->oom_killed,
+                                           .lease_expired = ev->exited->lease_expired,
                                            .started = ev->exited->started,
                                            .interrupted = was_interrupted(c),
                                            .started_ns = ev->exited->started_ns,
@@ -487,6 +490,22 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
         pause_end(c, -ESRCH);
     }
     return r;
+}
+
+int container_set_lease(struct container *c, int64_t stop_at_ns, int64_t kill_at_ns,
+                        struct sw_err *err)
+{
+    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
+    Swarm__V1__ShimLease lease = SWARM__V1__SHIM_LEASE__INIT;
+
+    if (!c->supports_lease)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "the installed swarm-shim is too old for exclusive tasks");
+    lease.stop_at_ns = stop_at_ns;
+    lease.kill_at_ns = kill_at_ns;
+    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_LEASE;
+    req.lease = &lease;
+    return container_send(c, &req, NULL, 0, err);
 }
 
 int container_resize(struct container *c, unsigned rows, unsigned cols, struct sw_err *err)

@@ -345,6 +345,7 @@ struct container_exit {
     /* stopped by a shutdown, a power failure or container_stop_all(); @code is meaningless */
     bool interrupted;
     bool lost;          /* its shim died without an exit status; @code is CONTAINER_EXIT_LOST */
+    bool lease_expired; /* its shim stopped it; see container_set_lease() */
     int64_t started_ns; /* CLOCK_REALTIME; 0: never */
     int64_t finished_ns;
 };
@@ -421,6 +422,15 @@ int container_signal(struct container *c, int signo, struct sw_err *err);
  * Return: 0; SW_E_NOT_MODIFIED when it is dead already.
  */
 int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_err *err);
+
+/**
+ * container_set_lease() - let the shim stop the container unless this is called again in time
+ * @stop_at_ns, @kill_at_ns: when it sends the stop signal and SIGKILL, by boottime_ns()
+ *
+ * Return: 0; SW_E_UNSUPPORTED if the shim is of an earlier version; SW_E_CONFLICT if it has ended.
+ */
+int container_set_lease(struct container *c, int64_t stop_at_ns, int64_t kill_at_ns,
+                        struct sw_err *err);
 
 int container_resize(struct container *c, unsigned rows, unsigned cols, struct sw_err *err);
 

@@ -25,6 +25,7 @@ struct container {
     bool adopted;      /* the shim was there before us */
     bool told_created; /* events have been given out */
     bool told_started;
+    bool supports_lease;
     bool paused;              /* set by container_set_paused() */
     int64_t paused_at_ns;     /* monotonic: when @paused was last set */
     int64_t paused_before_ns; /* the duration of all earlier pauses */

@@ -224,6 +224,7 @@ static void answer_hello(struct shim *s, struct conn *c)
     if (s->state == SHIM_CREATING || s->state == SHIM_DYING)
         return; /* the events themselves are still to come, or are in the file "exit" */
     created.pid = started.pid = s->pid;
+    created.supports_lease = true;
     ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_CREATED;
     ev.created = &created;
     (void)wire_add(&c->tx, &ev.base);
@@ -291,6 +292,8 @@ static void handle(struct shim *s, struct conn *c, const Swarm__V1__ShimRequest 
             memmove(c->fds, c->fds + 1, --c->n_fds * sizeof(c->fds[0]));
         break;
     case SWARM__V1__SHIM_REQUEST__KIND_LEASE:
+        shim_lease_extend(s, req->lease);
+        break;
     case SWARM__V1__SHIM_REQUEST__KIND__NOT_SET:
     case _SWARM__V1__SHIM_REQUEST__KIND__CASE_IS_INT_SIZE:
         break; /* from a newer agent: not ours to judge */

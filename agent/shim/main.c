@@ -87,6 +87,7 @@ static void event_created(struct shim *s)
     Swarm__V1__ShimEvent ev = SWARM__V1__SHIM_EVENT__INIT;
 
     m.pid = s->pid;
+    m.supports_lease = true;
     ev.kind_case = SWARM__V1__SHIM_EVENT__KIND_CREATED;
     ev.created = &m;
     ctl_event(s, &ev);
@@ -112,6 +113,7 @@ static void event_exited(struct shim *s)
     m.code = s->exit.code;
     m.signal = s->exit.signal;
     m.oom_killed = s->exit.oom_killed;
+    m.lease_expired = s->exit.lease_expired;
     m.started = s->exit.started;
     m.started_ns = s->exit.started_ns;
     m.finished_ns = s->exit.finished_ns;
@@ -149,7 +151,8 @@ void shim_start(struct shim *s)
 {
     struct child_msg msg = { 0 };
 
-    if (s->state != SHIM_CREATED)
+    shim_lease_check(s);
+    if (s->state != SHIM_CREATED || s->exit.lease_expired)
         return;
     shim_go(s, SHIM_STARTING);
     (void)child_send(s->sync, &msg, -1);
@@ -266,6 +269,8 @@ static void reap(struct shim *s)
             continue;
         if (pid == s->pid)
             first_reaped(s, status);
+        else if (pid == s->lease.watchdog)
+            s->lease.watchdog = 0;
         else
             exec_reaped(s, pid, status);
     }
@@ -287,6 +292,7 @@ static void finish(struct shim *s)
     stdio_close(s);
     if (s->cg.version != 0)
         (void)cgroup_remove(&s->cg);
+    shim_lease_end(s);
     (void)wire_exit_write(s->bundle, &s->exit);
     if (s->listen_fd >= 0)
         (void)close(s->listen_fd);
@@ -328,7 +334,7 @@ static int timeout_ms(const struct shim *s)
 
 /* Leave the cgroup of swarmd's unit. This takes milliseconds, so it is delayed until the container
  * has started. */
-static void leave_unit_cgroup(struct shim *s)
+void shim_leave_unit_cgroup(struct shim *s)
 {
     struct cgroup group = s->cg;
 
@@ -356,7 +362,7 @@ static void handle_signals(struct shim *s)
 static void turn(struct shim *s, struct pollfd *fds)
 {
     bool blocked = ctl_blocked(s);
-    size_t n = 4;
+    size_t n = 5;
     size_t execs;
     size_t conns;
     size_t ports;
@@ -365,6 +371,7 @@ static void turn(struct shim *s, struct pollfd *fds)
     fds[1] = (struct pollfd){ .fd = s->sync, .events = POLLIN };
     for (int i = 0; i < 2; i++)
         fds[2 + i] = (struct pollfd){ .fd = blocked ? -1 : s->out[i].fd, .events = POLLIN };
+    fds[4] = (struct pollfd){ .fd = shim_lease_fd(s), .events = POLLIN };
     conns = n;
     n += ctl_poll(s, fds + n);
     execs = n;
@@ -385,11 +392,12 @@ static void turn(struct shim *s, struct pollfd *fds)
     ctl_handle(s, fds + conns);
     if (fds[0].revents != 0)
         handle_signals(s);
+    shim_lease_check(s);
     reap(s);
     if (s->kill_at_ms != 0 && s->now_ms >= s->kill_at_ms)
         kill_now(s);
     if (s->shelter_at_ms != 0 && s->now_ms >= s->shelter_at_ms)
-        leave_unit_cgroup(s);
+        shim_leave_unit_cgroup(s);
     ctl_timeout(s);
     ctl_sweep(s);
 }
@@ -400,7 +408,7 @@ static void run(struct shim *s)
     size_t cap = 0;
 
     while (s->state != SHIM_DYING || !(output_ended(s) || s->now_ms >= s->finish_at_ms)) {
-        size_t need = 8 + ctl_conns(s) + exec_count(s) + s->n_ports;
+        size_t need = 9 + ctl_conns(s) + exec_count(s) + s->n_ports;
 
         if (need > cap || fds == NULL) {
             struct pollfd *more = sw_try_realloc(fds, need * sizeof(*fds));

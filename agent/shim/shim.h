@@ -58,6 +58,12 @@ struct shim_port {
     struct sockaddr_in to;
 };
 
+struct shim_lease {                 /* all zero: the container has none */
+    int64_t stop_at_ns, kill_at_ns; /* CLOCK_BOOTTIME */
+    int timer, watchdog_timer;      /* timerfds */
+    pid_t watchdog;                 /* <= 0: not running */
+};
+
 struct shim {
     enum shim_state state;
     int bundle; /* directory */
@@ -85,6 +91,7 @@ struct shim {
     int64_t kill_at_ms;    /* 0: no stop is running */
     int64_t finish_at_ms;  /* DYING: the end waits no longer than this */
     int64_t shelter_at_ms; /* when to leave the cgroup of swarmd's unit; 0: done */
+    struct shim_lease lease;
 
     struct logfile log;
     struct shim_out out[2];
@@ -109,6 +116,18 @@ void shim_fail(struct shim *s, int code, int exit_code, const char *msg);
 void shim_start(struct shim *s);
 void shim_stop(struct shim *s, int signo, int64_t grace_ms);
 int64_t shim_now_ms(void);
+void shim_leave_unit_cgroup(struct shim *s);
+
+/* ---- lease.c ---- */
+/** shim_lease_extend() - set or extend the lease. One that has expired stays expired. */
+void shim_lease_extend(struct shim *s, const Swarm__V1__ShimLease *req);
+/** shim_lease_check() - send the stop signal or SIGKILL if it is due. */
+void shim_lease_check(struct shim *s);
+/** shim_lease_fd() - a descriptor that becomes readable when a check is due, or -1. */
+int shim_lease_fd(const struct shim *s);
+/** shim_lease_end() - end the watchdog, before another container can get the same cgroup. */
+void shim_lease_end(struct shim *s);
+
 /* ---- spec_read.c ---- */
 /** shim_spec_read() - decode spec.pb into fresh memory that is never freed piece by piece. */
 int shim_spec_read(int bundle, Swarm__V1__ShimSpec **out, void **arena, size_t *arena_len,

@@ -433,6 +433,16 @@ void task_on_exited(struct task *t, int exit_code, const char *why)
     }
 }
 
+void task_on_lease_expired(struct task *t)
+{
+    if (has_ended(t))
+        return;
+    t->verdict = STATE(NEW);
+    t->status->lease_expired = true;
+    decide(t, STATE(SHUTDOWN), "shutdown",
+           "exclusive: stopped because its node could not renew the lease");
+}
+
 bool task_is_failing(const struct task *t)
 {
     return t->verdict == STATE(FAILED) && t->status->has_exit_code && !has_ended(t);

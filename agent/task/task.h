@@ -142,6 +142,9 @@ void task_on_warning(struct task *t, const char *what);
 /** task_on_exited() - the process ended, by itself or by stop(). @why: extra text such as "out of
  * memory", or NULL. */
 void task_on_exited(struct task *t, int exit_code, const char *why);
+/** task_on_lease_expired() - the container has ended because its lease was not renewed. The task
+ * becomes SHUTDOWN whatever the exit code was. Call it before the task_step() that follows the exit. */
+void task_on_lease_expired(struct task *t);
 /** task_is_failing() - its process has exited, and it will be reported as FAILED after the stop. */
 bool task_is_failing(const struct task *t);
 /** task_set_output() - put the last lines of the log into the status. @text: copied. */

@@ -74,6 +74,14 @@ static bool has_ended(const struct unit *u)
     return u->old_status != NULL && u->old_status->state > SWARM__V1__TASK_STATE__TASK_RUNNING;
 }
 
+/* Adoption gives up on a shim that does not answer, although its container may still be running. The
+ * leader must then wait for the lease of an exclusive task to expire. */
+static bool may_still_use_lease(const struct ctr_info *i)
+{
+    return i->exit->code == CONTAINER_EXIT_LOST && i->exit->finished_ns == 0 &&
+           i->spec->container != NULL && i->spec->container->exclusive_lease_ns != 0;
+}
+
 static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_adopt *out)
 {
     if (i->stage == CTR_PREPARED) {
@@ -87,7 +95,7 @@ static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_a
     } else if (i->stage == CTR_DEAD) {
         out->found = TASK_FOUND_EXITED;
         out->exit_code = i->exit->code;
-        out->with_node = i->exit->lost;
+        out->with_node = i->exit->lost || may_still_use_lease(i);
         out->why = ctr_exit_reason(i->exit);
     }
 }

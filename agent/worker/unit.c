@@ -76,6 +76,7 @@ struct unit *unit_new(struct worker *w, uint64_t key)
     sw_list_init(&u->unlisted);
     sw_list_init(&u->resource_link);
     sw_list_init(&u->requests);
+    sw_list_init(&u->lease.link);
     sw_timer_init(&u->step, w->o.loop, on_step, u);
     sw_timer_init(&u->answer, w->o.loop, on_answer, u);
     sw_map_set(&w->by_key, key, u);
@@ -93,6 +94,7 @@ void unit_free(struct unit *u)
     (void)unit_cancel_start(u);
     volume_wait_remove(u);
     resource_wait_remove(u);
+    task_lease_remove(u);
     contents_free(u->contents);
     log_tail_free(u->log_tail);
     contents_free(u->reloading);
@@ -114,7 +116,7 @@ void unit_run(struct unit *u)
     struct worker *w = u->w;
     int64_t next;
 
-    if (!resource_wait_check(u))
+    if (!task_lease_check(u) && !resource_wait_check(u))
         volume_wait_check(u);
     next = task_step(u->task, now);
     volume_wait_update(u);

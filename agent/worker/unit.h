@@ -13,6 +13,7 @@
 #include "agent/worker/devices.h"
 #include "agent/worker/log_tail.h"
 #include "agent/worker/resource_wait.h"
+#include "agent/worker/task_lease.h"
 #include "agent/worker/translate.h"
 #include "agent/worker/volume_wait.h"
 #include "agent/worker/worker.h"
@@ -43,6 +44,7 @@ struct unit {
     struct sw_list resource_link;        /* worker.resource_holders or worker.resource_waiters */
     struct delayed_start *delayed_start; /* see unit_volumes.c; or NULL */
     bool start_canceled;                 /* a stop has canceled @delayed_start */
+    struct task_lease lease;
     /* Loaded from the database, and kept until @task is created. */
     Swarm__V1__AssignedTask *old_task;
     Swarm__V1__TaskStatus *old_status;
@@ -60,6 +62,7 @@ struct worker {
     Swarm__V1__Resources *offered;   /* the node's generic resources */
     struct sw_list resource_holders; /* see resource_wait.c */
     struct sw_list resource_waiters;
+    struct task_leases leases;
     bool started;
     uint64_t completes;      /* complete assignments so far */
     struct sw_list unlisted; /* units that are forgotten a few in each turn of the loop */

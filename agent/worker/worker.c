@@ -33,6 +33,7 @@ int worker_new(struct worker **out, const struct worker_options *o, struct sw_er
     (void)uname(&w->machine);
     sw_timer_init(&w->forget_limit, o->loop, on_forget_limit, w);
     sw_timer_init(&w->forget_more, o->loop, forget_some, w);
+    task_leases_init(w);
     r = resources_parse(&w->offered, o->resources, o->n_resources, err);
     if (r == 0)
         r = db_open(&w->db, ctr_table_db(o->ctr_table), err);
@@ -51,6 +52,7 @@ void worker_free(struct worker *w)
     sw_list_each_safe(l, &w->units) unit_free(sw_list_entry(l, struct unit, link));
     sw_timer_fini(&w->forget_limit);
     sw_timer_fini(&w->forget_more);
+    task_leases_fini(w);
     sw_map_fini(&w->by_key);
     sw_map_fini(&w->volumes);
     db_close(&w->db);
@@ -219,6 +221,7 @@ void worker_drain(struct worker *w, const Swarm__V1__SessionDown *down)
 
 void worker_report_all(struct worker *w)
 {
+    task_leases_on_session(w);
     sw_list_each(l, &w->units)
     {
         struct unit *u = sw_list_entry(l, struct unit, link);

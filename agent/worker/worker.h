@@ -27,6 +27,9 @@ struct worker_options {
     struct cdi_dirs cdi_dirs; /* borrowed */
     /** report() - a task's status changed; @status is borrowed. */
     void (*report)(void *arg, uint64_t task, const Swarm__V1__TaskStatus *status);
+    /** leader() - the connection of the node's session, or NULL if it has none. Without this function,
+     * exclusive tasks never start. */
+    struct sw_rpc_conn *(*leader)(void *arg);
     /** ask_content() - request the content of a task's secret or config. @done: called once, never
      * inside this call. On success @err has the code 0, and @reply is borrowed and wiped
      * afterwards. Return: 0; < 0 if no manager is reachable, in which case @done is not called. */
@@ -65,7 +68,7 @@ void worker_assign(struct worker *w, const Swarm__V1__Assignments *a);
 /** worker_drain() - handle `draining` and `drained` of @down, which is borrowed. Call it before
  * worker_assign() for the same message. Unknown tasks are ignored. */
 void worker_drain(struct worker *w, const Swarm__V1__SessionDown *down);
-/** worker_report_all() - a new session: say every status again. */
+/** worker_report_all() - a new session: say every status again, and renew the leases. */
 void worker_report_all(struct worker *w);
 /** worker_list_restarting() - fill in SessionRequest.restarting. @request owns the array. */
 void worker_list_restarting(const struct worker *w, Swarm__V1__SessionRequest *request);

@@ -11,6 +11,7 @@
 #include "common/json/spec_diff.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/service/autoscale.h"
+#include "common/rules/service/exclusive.h"
 #include "common/rules/service/host_options.h"
 
 #define TASK      "TaskTemplate."
@@ -126,9 +127,11 @@ bool compare_replaces_tasks(const json_t *changes)
 {
     for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
         SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("Labels[%s]", s->key);
+        bool replaces = s->group == &sw_host_options_group ||
+                        strcmp(s->key, SW_LABEL_EXCLUSIVE) == 0 ||
+                        strcmp(s->key, SW_LABEL_EXCLUSIVE_LEASE) == 0;
 
-        for (size_t i = 0; s->group == &sw_host_options_group && i < json_array_size(changes);
-             i++) {
+        for (size_t i = 0; replaces && i < json_array_size(changes); i++) {
             if (strcmp(js_str(json_array_get(changes, i), "Path"), path) == 0)
                 return true;
         }

@@ -9,6 +9,7 @@
 #include "common/rules/host_ip.h"
 #include "common/rules/predefined.h"
 #include "manager/autoscaler/policy.h"
+#include "manager/control/exclusive.h"
 #include "manager/control/host_ip.h"
 #include "manager/control/host_options.h"
 #include "manager/control/label_settings.h"
@@ -231,6 +232,7 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
         return r;
     label_settings_drop_cycles(c->view, spec, was, NULL);
     host_options_resolve(spec);
+    exclusive_resolve(c->view, spec);
     r = resolve_networks(c, spec->task, err);
     if (r == 0)
         r = check_exclusive_network(c, spec, err);
@@ -323,7 +325,7 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
     if ((host_ip_is_used(spec) && level_use(c->view, &host_ip_feature, x, err) < 0) ||
         network_settings_use(c->view, spec, NULL, x, err) < 0 ||
         label_settings_use(c->view, spec, NULL, x, err) < 0 ||
-        host_options_use(c->view, spec, x, err) < 0 ||
+        host_options_use(c->view, spec, x, err) < 0 || exclusive_use(c->view, spec, x, err) < 0 ||
         templates_use(c->view, spec, NULL, x, err) < 0 ||
         mount_options_use(c->view, spec, x, err) < 0) {
         txn_free(x);
@@ -514,6 +516,8 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
         r = label_settings_use(c->view, next, vs->s->spec, x, err);
     if (r == 0 && !u->rollback)
         r = host_options_use(c->view, next, x, err);
+    if (r == 0)
+        r = exclusive_use(c->view, next, x, err);
     if (r < 0)
         return r;
     if (!u->rollback)

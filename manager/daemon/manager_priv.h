@@ -87,7 +87,7 @@ struct manager {
     struct http_server *http;
     struct sw_rpc_server *local;  /* control socket */
     struct sw_rpc_server *server; /* 2377 */
-    struct sw_rpc_method methods[19];
+    struct sw_rpc_method methods[20];
     struct sw_rpc_method local_methods[5];
     struct sw_timer outcast_timer;
     struct sw_timer sweep_timer;
@@ -223,6 +223,9 @@ bool manager_is_current(struct manager *m);
 
 /* manager_session.c */
 void manager_on_session(struct sw_rpc_stream *stream, void *arg);
+
+/* manager_task_leases.c */
+void manager_on_task_leases(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 
 /* manager_usage.c */
 void manager_on_usage(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);

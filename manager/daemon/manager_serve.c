@@ -254,7 +254,7 @@ static bool is_manager_host(const char *host, void *arg)
     return false;
 }
 
-enum { METHODS = 19 };
+enum { METHODS = 20 };
 
 static void fill_methods(struct manager *m)
 {
@@ -277,6 +277,8 @@ static void fill_methods(struct manager *m)
         { SWARM__V1__METHOD__METHOD_BLOB_GET, "image.blob", SW_RPC_MEMBER, 0, on_blob_get, NULL,
           m },
         { SWARM__V1__METHOD__METHOD_CONTENT, "content", SW_RPC_MEMBER, 0, NULL, on_content, m },
+        { SWARM__V1__METHOD__METHOD_TASK_LEASES, "task.leases", SW_RPC_MEMBER, 0, NULL,
+          manager_on_task_leases, m },
         { SWARM__V1__METHOD__METHOD_IMAGE_TURN, "image.turn", SW_RPC_MEMBER, 0, on_pull_slot, NULL,
           m },
         { SWARM__V1__METHOD__METHOD_RELEASE_IMAGES, "image.release", SW_RPC_MEMBER, 0, NULL,

@@ -11,6 +11,7 @@
 #include "common/log/log.h"
 #include "common/metrics/histogram.h"
 #include "manager/allocator/allocator.h"
+#include "manager/exclusive/exclusive.h"
 #include "manager/leader/epoch.h"
 #include "manager/leader/predefined.h"
 #include "manager/leader/rotation.h"
@@ -39,6 +40,7 @@ struct driver {
     struct scheduler *scheduler;
     struct orchestrator *orchestrator;
     struct autoscaler *autoscaler;
+    struct exclusive *exclusive; /* NULL unless it leads */
     struct volume_moves *volume_moves;
     struct autoscaler_source usage_source;
     bool leading;
@@ -170,6 +172,14 @@ static void fill_id(void *arg, void *out, size_t n)
     memcpy(out, ids->bytes + ids->left, n);
 }
 
+/* Leases use the monotonic clock, because the clock of the other loops follows jumps forward. */
+static int64_t step_leases(struct driver *d, struct txn *x)
+{
+    int64_t delay_ns = exclusive_step(d->exclusive, d->clock.mono_ns, x);
+
+    return delay_ns != 0 ? d->clock.now_ns + delay_ns : 0;
+}
+
 static void run(void *arg)
 {
     struct driver *d = arg;
@@ -194,6 +204,7 @@ static void run(void *arg)
     next = earlier(next, scheduler_step(d->scheduler, d->view, now, x));
     next = earlier(next, volume_moves_step(d->volume_moves, d->view, now, x));
     next = earlier(next, autoscaler_step(d->autoscaler, d->view, now, &d->usage_source, x));
+    next = earlier(next, step_leases(d, x));
     next = earlier(next, epoch_step(d->view, now, proposer_random(), x));
     predefined_step(d->view, x);
     if (rotation_step(d->view, now, proposer_random(), x, &err) < 0)
@@ -305,6 +316,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     allocator_note(d->allocator, c);
     scheduler_note(d->scheduler, c);
     autoscaler_note(d->autoscaler, c);
+    exclusive_note(d->exclusive, c);
     volume_moves_note(d->volume_moves, c);
 }
 
@@ -356,6 +368,14 @@ void driver_report_usage(struct driver *d, uint64_t node, const Swarm__V1__TaskU
     autoscaler_report(d->autoscaler, d->view, node, report);
 }
 
+void driver_answer_leases(struct driver *d, uint64_t node,
+                          const Swarm__V1__TaskLeaseRequest *request,
+                          Swarm__V1__TaskLeaseReply *reply)
+{
+    if (d->leading && exclusive_answer(d->exclusive, node, request, sw_mono_ns(), reply))
+        wake(d, 0);
+}
+
 void driver_measure(struct driver *d, struct sw_histogram *h)
 {
     d->rounds = h;
@@ -376,6 +396,8 @@ struct volume_moves *driver_volume_moves(const struct driver *d)
 void driver_start(struct driver *d)
 {
     d->leading = true;
+    exclusive_free(d->exclusive);
+    d->exclusive = exclusive_new(d->view, sw_mono_ns());
     volume_moves_reset(d->volume_moves);
     d->sweep = true;
     orchestrator_reset(d->orchestrator, d->view);
@@ -387,6 +409,7 @@ void driver_start(struct driver *d)
 void driver_stop(struct driver *d)
 {
     d->leading = false;
+    exclusive_free(sw_steal(d->exclusive));
     autoscaler_reset(d->autoscaler);
     (void)uv_timer_stop(&d->timer);
 }

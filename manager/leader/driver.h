@@ -40,6 +40,10 @@ void driver_set_sessions(struct driver *d, const struct orchestrator_sessions *s
 void driver_set_usage_source(struct driver *d, const struct autoscaler_source *source);
 /** driver_report_usage() - pass the answer @report (borrowed) of @node to the autoscaler. */
 void driver_report_usage(struct driver *d, uint64_t node, const Swarm__V1__TaskUsageReport *report);
+/** driver_answer_leases() - exclusive_answer(). @reply stays empty unless this manager leads. */
+void driver_answer_leases(struct driver *d, uint64_t node,
+                          const Swarm__V1__TaskLeaseRequest *request,
+                          Swarm__V1__TaskLeaseReply *reply);
 /** driver_measure() - add the duration of each further round to @h, which is borrowed until
  * driver_free(). */
 void driver_measure(struct driver *d, struct sw_histogram *h);

@@ -10,6 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/orchestrator/step.h"
+#include "manager/view/exclusive.h"
 
 struct room { /* what the node has left for the tasks not looked at yet */
     int64_t cpu, mem;
@@ -89,7 +90,7 @@ bool enforce_is_gradual(const struct svc *s, const struct entry *e)
         if (!c->mounts[i]->read_only && c->mounts[i]->source[0] != '\0')
             return true;
     }
-    return update_start_first(s);
+    return update_start_first(s) || exclusive_service(s->msg);
 }
 
 static bool fits(const struct view_task *vt, struct room *r)

@@ -15,9 +15,10 @@ static uint64_t iteration_of(const struct svc *s)
 
 /* A scheduled run is not repeated unless the user has given a restart policy. With the default one,
  * a run that always fails would never end, and all later ones would be skipped. */
-static bool may_restart(const struct svc *s)
+static bool may_restart(const struct svc *s, const Swarm__V1__Task *t)
 {
-    return s->cron == NULL || s->msg->spec->task->restart != NULL;
+    return s->cron == NULL || s->msg->spec->task->restart != NULL ||
+           (t->status != NULL && t->status->lease_expired);
 }
 
 /* The task of a scheduled run waits until that of an earlier run has stopped; see promote(). */
@@ -80,7 +81,7 @@ static void evaluate(struct slot_eval *v, bool may_create, bool fresh)
     }
     if (live != NULL && !status_ended(live->t))
         promote(v, live);
-    if (live == NULL && newest != NULL && may_create && may_restart(v->svc)) {
+    if (live == NULL && newest != NULL && may_create && may_restart(v->svc, newest->t)) {
         restart_or_end(v, newest, NULL);
     } else if (newest == NULL && may_create && fresh) {
         plan.desired = first_desired(v->x, v->svc, v->slot);

@@ -9,6 +9,7 @@
 #include "common/rules/service/placement.h"
 #include "manager/orchestrator/dependency.h"
 #include "manager/orchestrator/step.h"
+#include "manager/view/exclusive.h"
 
 struct move {
     struct entry *old;
@@ -42,6 +43,8 @@ static bool is_start_first(const struct slot_eval *v)
 {
     const char *rebalance = view_label(v->msg->spec->annotations, SW_LABEL_REBALANCE);
 
+    if (exclusive_service(v->msg))
+        return false;
     return sw_setting_value(SW_LABEL_REBALANCE, rebalance) || update_start_first(v->svc);
 }
 

@@ -86,6 +86,10 @@ void reap(struct slot_eval *v)
     for (uint32_t i = 0; i < v->n; i++) {
         const Swarm__V1__Task *t = v->e[i].t;
 
+        if (t->lease != NULL && status_ended(t)) {
+            v->e[i].evidence = true; /* it may still be running, as on a node that was removed */
+            continue;
+        }
         if ((never_started(t) && !status_wanted(t)) ||
             (status_ended(t) && t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)) {
             txn_delete(v->x->txn, VIEW_TASK, v->e[i].vt->t);

@@ -6,6 +6,7 @@
  * The reaper keeps enough of them. */
 #include "common/base/time.h"
 #include "manager/orchestrator/step.h"
+#include "manager/view/exclusive.h"
 
 #define BACKOFF_MIN_NS (100 * SW_NS_PER_MS) /* a restart delay of 0 could not be doubled */
 
@@ -64,6 +65,15 @@ static bool ended_by_itself(const Swarm__V1__Task *t)
            s == SWARM__V1__TASK_STATE__TASK_REJECTED;
 }
 
+/* An exclusive task without a lease has been stopped, even if its node cannot report that. The task of
+ * a job may have completed first, so only the report counts for it. */
+static bool lost_its_lease(const struct entry *e, bool job)
+{
+    if (ended_by_itself(e->t) || !exclusive_task(e->vt))
+        return false;
+    return e->t->status->lease_expired || (!job && e->t->lease == NULL);
+}
+
 bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest)
 {
     const Swarm__V1__RestartPolicy *p = policy_of(newest);
@@ -71,7 +81,7 @@ bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest)
     bool completed = status_state(newest->t) == SWARM__V1__TASK_STATE__TASK_COMPLETE;
 
     if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__NONE)
-        return false;
+        return lost_its_lease(newest, job);
     if (completed && (job || p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE))
         return false;
     return p->max_attempts == 0 || !ended_by_itself(newest->t) ||

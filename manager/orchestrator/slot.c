@@ -24,6 +24,7 @@
 #include "manager/orchestrator/cron.h"
 #include "manager/orchestrator/dependency.h"
 #include "manager/orchestrator/step.h"
+#include "manager/view/exclusive.h"
 #include "manager/volume/moving_volume.h"
 
 Swarm__V1__TaskState slot_running(const struct svc *s)
@@ -190,6 +191,9 @@ static bool runs(const struct entry *e)
 
 static int progress(const struct entry *e)
 {
+    /* The status of a node that has just returned is out of date, but the lease is not. */
+    if (status_state(e->t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED && exclusive_task(e->vt))
+        return e->t->lease != NULL ? 2 : 1;
     return runs(e) ? 2 : status_state(e->t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED;
 }
 

@@ -30,6 +30,7 @@
 #include "common/base/time.h"
 #include "manager/autoscaler/policy.h"
 #include "manager/orchestrator/step.h"
+#include "manager/view/exclusive.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
 #include "proto/pb.h"
@@ -64,7 +65,8 @@ static const Swarm__V1__UpdateConfig *config_of(const struct svc *s)
 
 bool update_start_first(const struct svc *s)
 {
-    return s->msg != NULL && config_of(s)->order == SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    return s->msg != NULL && !exclusive_service(s->msg) &&
+           config_of(s)->order == SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
 }
 
 static int64_t monitor_of(const Swarm__V1__UpdateConfig *c)

@@ -8,6 +8,7 @@
 #include "common/rules/host_ip.h"
 #include "manager/scheduler/policy/affinity.h"
 #include "manager/scheduler/shortage.h"
+#include "manager/view/exclusive.h"
 #include "manager/view/level.h"
 #include "manager/view/problems.h"
 #include "manager/view/status.h"
@@ -251,6 +252,17 @@ static void describe_host_options(const struct filter_run *f, uint32_t i, struct
                   level_of_node(node_of(f, i)));
 }
 
+static bool leases_supported(const struct filter_run *f, uint32_t i)
+{
+    return exclusive_lease_ns(f->spec->task) == 0 || level_of_node(node_of(f, i)) >= SW_LEVEL_DATA;
+}
+
+static void describe_leases(const struct filter_run *f, uint32_t i, struct sw_buf *out)
+{
+    sw_buf_printf(out, "exclusive tasks need feature level %d, has %u", SW_LEVEL_DATA,
+                  level_of_node(node_of(f, i)));
+}
+
 /* ---- host-mode ports ------------------------------------------------------------------------- */
 
 static bool ports_free(const struct filter_run *f, uint32_t i)
@@ -371,6 +383,9 @@ const struct filter_type filter_types[FILTERS] = {
     [FILTER_HOST_OPTIONS] = { "host-options", host_options_supported, describe_host_options,
                               "devices and host options need a newer version",
                               "does not support the devices or host options of the service" },
+    [FILTER_EXCLUSIVE] = { "exclusive", leases_supported, describe_leases,
+                           "exclusive tasks need a newer version",
+                           "does not support exclusive tasks" },
     [FILTER_PROBLEM] = { "node-problem", has_no_problem, describe_problem, NULL, "has a problem" },
     [FILTER_HOST_PORT] = { "host-port", ports_free, describe_ports, "host-mode port already in use",
                            "has the host-mode port in use" },

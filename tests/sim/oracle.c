@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/scheduler/constraint.h"
+#include "manager/view/exclusive.h"
 #include "proto/pb.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/oracle_placement.h"
@@ -196,6 +197,7 @@ static void check_policy(struct oracle *o, const struct view_task *vt, const str
         oracle_fail(o->w, "O9: restart %lu of service %lu slot %lu, %lu allowed", ul(so_far + 1),
                     ul(vt->t->service), ul(vt->t->slot), ul(p->max_attempts));
     if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__NONE &&
+        !(exclusive_task(vt) && vt->t->moved) &&
         vt->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL)
         oracle_fail(o->w, "11.3: task %lu restarted though the condition is none", ul(vt->o->key));
     /* A task that lost its node may complete while its replacement is being committed. */

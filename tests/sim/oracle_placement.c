@@ -8,6 +8,7 @@
 
 #include "common/base/parse.h"
 #include "manager/scheduler/constraint.h"
+#include "manager/view/exclusive.h"
 
 #define each_task(l, vs) sw_list_each(l, &(vs)->tasks)
 
@@ -150,7 +151,8 @@ void oracle_placement_change(struct oracle *o, const struct view_task *vt,
         (t->moved && status_wanted(before) && !status_ended(before) && status_ended(t)))
         (void)count(&o->failed_moves, t->service);
     if (t->move_to != 0 && status_wanted(before) && t->desired == TASK_STATE(SHUTDOWN) &&
-        rebalances(vt->service) && vt->service->s->stopped_ns == 0 && !o->w->disturbed)
+        rebalances(vt->service) && !exclusive_task(vt) && vt->service->s->stopped_ns == 0 &&
+        !o->w->disturbed)
         check_start_first(o, vt);
 }
 

@@ -2,6 +2,7 @@
  * oracle_turn.c - checks that a running task is not stopped before its slot has a replacement, and
  * the parts of O7 that hold even while nodes and containers fail. */
 #include "manager/scheduler/constraint.h"
+#include "manager/view/exclusive.h"
 #include "tests/sim/oracle.h"
 
 /* Return: true if @t is ready to start, or cannot start until the old task has stopped. */
@@ -49,7 +50,7 @@ static void check_order(struct oracle *o, const struct view_task *old, const str
     const Swarm__V1__UpdateConfig *c = update_of(next);
 
     if (c != NULL && c->order == SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST &&
-        !next->t->in_place && status_state(next->t) != TASK_STATE(RUNNING))
+        !exclusive_task(next) && !next->t->in_place && status_state(next->t) != TASK_STATE(RUNNING))
         oracle_fail(o->w, "O7: start-first stops task %lu before task %lu runs", ul(old->o->key),
                     ul(next->o->key));
 }
@@ -83,6 +84,8 @@ void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__
         vt->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
         !may_stay(vt))
         return;
+    if (exclusive_task(vt) && vt->t->lease == NULL)
+        return; /* its shim has already stopped it */
     sw_list_each(l, &vt->service->tasks)
     {
         const struct view_task *other = sw_list_entry(l, struct view_task, of_service);

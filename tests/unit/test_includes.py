@@ -58,7 +58,7 @@ PURE = ["manager/autoscaler", "manager/volume", "common/metrics", "manager/probl
         "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/stackfile", "cli/composefile",
         "agent/netd/path", "cli/base", "cli/yaml", "cli/schema", "cli/spec", "agent/net/model", "agent/container/spec",
         "common/rules", "common/template", "common/json", "agent/dockerd", "cli/doctor",
-        "manager/alerts/policy"]
+        "manager/exclusive", "manager/alerts/policy"]
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"
                       r"fcntl\.h|sys/stat\.h")

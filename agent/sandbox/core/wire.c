@@ -7,7 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define EXIT_FORM "swarm-exit 1 %d %d %d %d %lld %lld\n"
+#define EXIT_FORM     "swarm-exit 1 %d %d %d %d %lld %lld\n"
+#define LEASE_EXPIRED "lease-expired\n" /* an optional second line */
 
 int wire_add(struct sw_buf *b, const ProtobufCMessage *msg)
 {
@@ -43,8 +44,9 @@ void wire_address(int dir, char out[64])
 int wire_exit_write(int dir, const struct wire_exit *x)
 {
     char text[160];
-    int len = snprintf(text, sizeof(text), EXIT_FORM, x->code, x->signal, x->oom_killed, x->started,
-                       (long long)x->started_ns, (long long)x->finished_ns);
+    int len = snprintf(text, sizeof(text), EXIT_FORM "%s", x->code, x->signal, x->oom_killed,
+                       x->started, (long long)x->started_ns, (long long)x->finished_ns,
+                       x->lease_expired ? LEASE_EXPIRED : "");
     int fd = openat(dir, WIRE_EXIT ".tmp", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     int r = 0;
 
@@ -79,6 +81,7 @@ int wire_exit_read(int dir, struct wire_exit *x)
         6)
         return SW_E_CORRUPT;
     x->oom_killed = oom != 0;
+    x->lease_expired = strstr(text, LEASE_EXPIRED) != NULL;
     x->started = started != 0;
     x->started_ns = started_ns;
     x->finished_ns = finished_ns;

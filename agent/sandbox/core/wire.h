@@ -45,6 +45,7 @@ struct wire_exit {
     int code, signal;
     bool oom_killed, started;
     int64_t started_ns, finished_ns;
+    bool lease_expired;
 };
 /** wire_exit_write() - atomic; no fsync. Return: 0 or -errno. */
 int wire_exit_write(int dir, const struct wire_exit *x);

@@ -8,6 +8,7 @@
 #include "common/rules/service/cron.h"
 #include "common/rules/settings/warnings.h"
 #include "manager/autoscaler/policy.h"
+#include "manager/control/exclusive.h"
 #include "manager/control/host_ip.h"
 #include "manager/control/label_settings.h"
 #include "manager/control/templates.h"
@@ -110,6 +111,7 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     for (size_t i = 0; i < ignored->n; i++)
         sw_strs_add(&found, ignored->v[i]);
     unusable_fields_drop(spec, was, &found);
+    exclusive_warn(a->view, spec, &found);
     host_ip_warn(a->view, spec, was, &found);
     label_settings_drop_cycles(a->view, spec, was, &found);
     warn_of_labels(spec, was, &found);

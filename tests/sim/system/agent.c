@@ -208,6 +208,13 @@ static void report(void *arg, uint64_t task, const Swarm__V1__TaskStatus *status
         session_report(n->session, task, status);
 }
 
+static struct sw_rpc_conn *leader_conn(void *arg)
+{
+    const struct node *n = arg;
+
+    return n->session != NULL ? session_conn(n->session) : NULL;
+}
+
 static int ask_content(void *arg, const Swarm__V1__ContentRequest *request,
                        void (*done)(void *done_arg, const Swarm__V1__ContentReply *reply,
                                     const struct sw_err *err),
@@ -355,6 +362,7 @@ static void agent_main(void *arg)
                                       .ctr_table = n->containers,
                                       .hostname = n->host.name,
                                       .report = report,
+                                      .leader = leader_conn,
                                       .ask_content = ask_content,
                                       .arg = n };
     struct sw_err err;

@@ -144,6 +144,14 @@ void exclusive_move_gpus(void);
 /** exclusive_check_start() - O13 and O14 for a container that is about to run on @n. */
 void exclusive_check_start(const struct node *n, const Swarm__V1__ContainerConfig *ctr);
 
+/* exclusive_slots.c */
+#define EXCLUSIVE_SERVICE "singleton" /* the start of the names of its services */
+/** exclusive_slots_act() - create, change or remove a service with swarm.exclusive. */
+void exclusive_slots_act(void);
+/** exclusive_slots_check_start() - O15 for a container that is about to run on @n. */
+void exclusive_slots_check_start(const struct node *n, const Swarm__V1__ContainerConfig *ctr,
+                                 bool has_lease);
+
 /* manager.c */
 void manager_process_run(struct node *n);
 /** manager_process_terminate() - as SIGTERM does: hand over the leadership and stop. */

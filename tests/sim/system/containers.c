@@ -38,6 +38,8 @@ struct ctr {
     int64_t created_ns;
     bool unhealthy;
     bool awaits_restart; /* this agent found it interrupted, and has not prepared or stopped it */
+    struct sim_event *lease_end; /* belongs to the shim, so it outlives the agent */
+    int64_t lease_stop_ns;       /* by the monotonic clock of the host */
 };
 
 static void schedule(struct ctr *c, int64_t low_ns, int64_t high_ns, void (*fn)(void *arg))
@@ -65,6 +67,7 @@ static void answer(struct ctr *c, enum ctr_op op, int code)
 
 static void destroy(struct ctr *c)
 {
+    sim_cancel(&c->lease_end);
     sim_cancel(&c->next);
     sw_list_del(&c->link);
     pb_free(c->spec);
@@ -73,6 +76,8 @@ static void destroy(struct ctr *c)
 
 static void mark_dead(struct ctr *c, int code)
 {
+    sim_cancel(&c->lease_end);
+    c->exit.lease_expired = false;
     c->exit.started = c->stage == CTR_RUNNING;
     c->exit.code = code;
     c->exit.finished_ns = host_wall_ns(&c->table->node->host);
@@ -190,6 +195,7 @@ static void on_started(void *arg)
     if (containers_task_runs(c->table, c->task))
         sim_fail("O1: task %llu has two running containers", (unsigned long long)c->task);
     exclusive_check_start(c->table->node, c->spec);
+    exclusive_slots_check_start(c->table->node, c->spec, c->lease_end != NULL);
     cluster.count.containers++;
     c->stage = CTR_RUNNING;
     c->exit = (struct container_exit){ .started_ns = host_wall_ns(sim.current->host) };
@@ -276,6 +282,49 @@ void ctr_remove(struct ctr *c)
     begin_ending(c, CTR_REMOVE, SIM_MS(100));
 }
 
+/* ---- leases, as swarm-shim enforces them ----------------------------------------------------- */
+
+static void report_lease_end(void *arg)
+{
+    struct ctr *c = arg;
+
+    c->next = NULL;
+    if (c->requested != 0)
+        on_ending(c);
+    else
+        c->ops->ended(c->arg, &c->exit);
+}
+
+static void on_lease_end(void *arg)
+{
+    struct ctr *c = arg;
+    const struct node *n = c->table->node;
+
+    c->lease_end = NULL;
+    sim_note("%s: the lease of task %llu has expired", n->host.name, (unsigned long long)c->task);
+    mark_dead(c, sim_chance(50) ? 0 : 137);
+    c->exit.lease_expired = true;
+    sim_cancel(&c->next);
+    if (c->ops != NULL && n->session != NULL) /* otherwise adoption finds it */
+        c->next = sim_post(n->agent, SIM_US(50), report_lease_end, c);
+}
+
+/* The worst case: the process ignores its stop signal, and the node's clock is 4 % slow. */
+int __wrap_container_set_lease(struct container *sandbox, int64_t stop_at_ns, int64_t kill_at_ns,
+                               struct sw_err *err)
+{
+    struct ctr *c = (struct ctr *)sandbox;
+    int64_t now_ns = host_mono_ns(&c->table->node->host);
+
+    (void)err;
+    if (c->lease_end != NULL && now_ns >= c->lease_stop_ns)
+        return 0;
+    sim_cancel(&c->lease_end);
+    c->lease_stop_ns = stop_at_ns;
+    c->lease_end = sim_post(NULL, (kill_at_ns - now_ns) * 104 / 100, on_lease_end, c);
+    return 0;
+}
+
 /* ---- the table ------------------------------------------------------------------------------- */
 
 struct ctr_table *containers_new(struct node *n)
@@ -300,8 +349,8 @@ void containers_agent_killed(struct ctr_table *t)
         sim_cancel(&c->next);
         if ((c->requested & SW_BIT(CTR_STOP)) != 0 && c->stage == CTR_RUNNING && sim_chance(50))
             mark_dead(c, 143);
-        if (c->stage < CTR_PREPARED)
-            c->stage = CTR_IDLE;
+        if (c->stage < CTR_PREPARED) /* ctr_reset() leaves the exit status in the bundle */
+            c->stage = c->exit.interrupted ? CTR_DEAD : CTR_IDLE;
         c->requested = 0;
         c->awaits_restart = false;
         c->ops = NULL;
@@ -447,7 +496,7 @@ void ctr_get_info(const struct ctr *c, struct ctr_info *out)
                               .stage = c->stage,
                               .pid = 1000,
                               .container =
-                                  (struct container *)(uintptr_t)c, /* for container_stats() only */
+                                  (struct container *)(uintptr_t)c, /* for the wrappers only */
                               .created_ns = c->created_ns,
                               .started_ns = c->exit.started_ns,
                               .finished_ns = c->exit.finished_ns,

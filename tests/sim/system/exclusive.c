@@ -30,7 +30,8 @@ size_t exclusive_resources(const struct node *n, const char *const **items)
 
 bool exclusive_owns(const struct view_object *service)
 {
-    return strcmp(service->name, DATABASE) == 0;
+    return strcmp(service->name, DATABASE) == 0 ||
+           strncmp(service->name, EXCLUSIVE_SERVICE, strlen(EXCLUSIVE_SERVICE)) == 0;
 }
 
 /* ---- actions --------------------------------------------------------------------------------- */

@@ -22,7 +22,7 @@
 
 static const char usage[] =
     "usage: sim_system [--seed N] [--seeds COUNT] [--replay] [--keep-going] [--summary] [-v]\n"
-    "                  [--replaced-leader] [--cron]\n"
+    "                  [--replaced-leader] [--cron] [--exclusive]\n"
     "  --seed N        the first seed (default 1)\n"
     "  --seeds COUNT   how many consecutive seeds to run (default 1)\n"
     "  --replay        run each seed twice and compare the hashes of the traces\n"
@@ -30,11 +30,12 @@ static const char usage[] =
     "  --summary       print a line for each seed that passes\n"
     "  -v              print all faults, requests, changes and log lines\n"
     "  --replaced-leader  run a fixed scenario instead of random faults\n"
+    "  --exclusive     run only exclusive services, with many partitions\n"
     "  --cron          run scheduled jobs instead of the random operator\n";
 
 struct options {
     uint64_t seed, seeds;
-    bool replay, keep_going, summary, verbose, replaced_leader, cron;
+    bool replay, keep_going, summary, verbose, replaced_leader, cron, exclusive;
 };
 
 static void print_summary(void)
@@ -62,6 +63,8 @@ static void run_child(const struct options *o, uint64_t seed, const char *dir, u
         scenario_replaced_leader();
     else if (o->cron)
         scenario_cron();
+    else if (o->exclusive)
+        scenario_exclusive();
     else
         scenario_run();
     *trace = sim.trace;
@@ -126,10 +129,15 @@ static bool parse_number(const char *text, uint64_t *out)
 static bool parse_options(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        { "seed", required_argument, NULL, 's' }, { "seeds", required_argument, NULL, 'n' },
-        { "replay", no_argument, NULL, 'r' },     { "keep-going", no_argument, NULL, 'k' },
-        { "summary", no_argument, NULL, 'm' },    { "replaced-leader", no_argument, NULL, 'l' },
-        { "cron", no_argument, NULL, 'c' },       { NULL, 0, NULL, 0 },
+        { "seed", required_argument, NULL, 's' },
+        { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },
+        { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },
+        { "replaced-leader", no_argument, NULL, 'l' },
+        { "cron", no_argument, NULL, 'c' },
+        { "exclusive", no_argument, NULL, 'x' },
+        { NULL, 0, NULL, 0 },
     };
     int c;
 
@@ -142,6 +150,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
         o->summary |= c == 'm';
         o->replaced_leader |= c == 'l';
         o->cron |= c == 'c';
+        o->exclusive |= c == 'x';
         o->verbose |= c == 'v';
     }
     return optind == argc;
@@ -165,6 +174,7 @@ int main(int argc, char **argv)
         printf("FAILED; to repeat it: %s --seed %" PRIu64 "%s -v\n", argv[0], o.seed + i,
                o.replaced_leader ? " --replaced-leader"
                : o.cron          ? " --cron"
+               : o.exclusive     ? " --exclusive"
                                  : "");
         failed++;
     }

@@ -10,6 +10,8 @@ void scenario_run(void);
 void scenario_replaced_leader(void);
 /** scenario_cron() - the same for the scheduled jobs of cron.c. */
 void scenario_cron(void);
+/** scenario_exclusive() - the same for the exclusive services of exclusive_slots.c. */
+void scenario_exclusive(void);
 
 /** scenario_form_cluster() - start the managers and workers of cluster.plan. */
 void scenario_form_cluster(void);

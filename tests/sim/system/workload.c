@@ -366,6 +366,7 @@ static void act(void *arg)
         { update_node, 12, false },
         { exclusive_restart_database, 8, false },
         { exclusive_move_gpus, 4, false },
+        { exclusive_slots_act, 8, false },
         { add_node, 5, true },
         { remove_node, 2, false },
         { rotate_keys, 3, true },

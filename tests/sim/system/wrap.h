@@ -70,6 +70,7 @@ WRAP(locked_buf_free);
 
 /* containers.c */
 WRAP(container_stats);
+WRAP(container_set_lease);
 
 /* agent.c */
 WRAP(usage_sample);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * After a restart of the agent. */
+#include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -11,8 +12,10 @@
 
 #include <cmocka.h>
 
+#include "agent/sandbox/core/boottime.h"
 #include "agent/sandbox/stop_all.h"
 #include "common/base/alloc.h"
+#include "common/base/process.h"
 #include "common/io/file.h"
 #include "tests/unit/agent/sandbox/box.h"
 
@@ -318,6 +321,105 @@ static void paused_container_is_adopted_as_paused(void **state)
     }
 }
 
+#define HOUR_NS (3600 * SW_NS_PER_S)
+
+static void set_lease(struct box *b, int64_t stop_in_ns, int64_t kill_in_ns)
+{
+    int64_t now_ns = boottime_ns();
+
+    assert_int_equal(container_set_lease(b->c, now_ns + stop_in_ns, now_ns + kill_in_ns, &b->err),
+                     0);
+}
+
+static void start_until_output(struct box *b, const char *script)
+{
+    struct container_spec spec;
+    const char *argv[4];
+
+    box_sh(b, &spec, argv, script);
+    box_start(b, &spec);
+    for (int i = 0; i < 2000 && b->out.len == 0; i++) {
+        (void)usleep(10000);
+        box_read_log(b);
+    }
+}
+
+static bool wait_for_exit(int pidfd)
+{
+    bool exited = poll(&(struct pollfd){ .fd = pidfd, .events = POLLIN }, 1, 20000) == 1;
+
+    (void)close(pidfd);
+    return exited;
+}
+
+static void expired_lease_sends_the_stop_signal_without_swarmd(void **state)
+{
+    struct box *b = box_needed(state);
+    struct container_events ev;
+    int shim;
+
+    start_until_output(b, "trap 'exit 7' TERM; echo up; sleep 1000 & wait");
+    shim = sw_process_open(container_shim_pid(b->c));
+    set_lease(b, 100 * SW_NS_PER_MS, HOUR_NS);
+    container_free(b->c);
+    assert_true(wait_for_exit(shim));
+    adopt_events(b, &ev);
+    assert_int_equal(container_adopt(&b->c, b->host, b->id, b->bundle, &ev, &b->err), 0);
+    assert_true(box_until(b, &b->exited));
+    assert_int_equal(b->exit.code, 7);
+    assert_true(b->exit.lease_expired);
+}
+
+static void expired_lease_cannot_be_extended(void **state)
+{
+    struct box *b = box_needed(state);
+
+    start_until_output(b, "echo up; sleep 1000");
+    set_lease(b, 0, 100 * SW_NS_PER_MS);
+    set_lease(b, HOUR_NS, HOUR_NS);
+    assert_true(box_until(b, &b->exited));
+    assert_int_equal(b->exit.code, 137);
+    assert_true(b->exit.lease_expired);
+}
+
+static void container_does_not_start_after_its_lease(void **state)
+{
+    struct box *b = box_needed(state);
+    struct container_spec spec;
+    const char *argv[4];
+
+    box_sh(b, &spec, argv, "true");
+    assert_int_equal(box_create(b, &spec), 0);
+    assert_true(box_until(b, &b->created));
+    set_lease(b, 0, HOUR_NS);
+    assert_int_equal(container_start(b->c, &b->err), 0);
+    assert_true(box_until(b, &b->exited));
+    assert_false(b->exit.started);
+    assert_true(b->exit.lease_expired);
+}
+
+static void lease_is_enforced_while_the_shim_is_blocked(void **state)
+{
+    struct box *b = box_needed(state);
+    bool exited;
+    int process;
+
+    start_until_output(b, "trap 'echo stop' TERM; echo up; while :; do sleep 1000 & wait; done");
+    process = sw_process_open(b->pid);
+    set_lease(b, 0, SW_NS_PER_S);
+    /* The reaction to the stop signal shows that the shim has the lease. */
+    while (strstr(box_out(b), "stop") == NULL && !sw_process_has_ended(process)) {
+        (void)usleep(10000);
+        box_read_log(b);
+    }
+    (void)kill(container_shim_pid(b->c), SIGSTOP);
+    exited = wait_for_exit(process);
+    (void)kill(container_shim_pid(b->c), SIGCONT);
+    assert_true(exited);
+    assert_true(box_until(b, &b->exited));
+    assert_true(b->exit.lease_expired);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -330,6 +432,10 @@ int main(void)
         BOX_CASE(stop_all_uses_the_stop_signal_and_marks_the_container),
         BOX_CASE(the_sweep_ends_what_nobody_knows),
         BOX_CASE(paused_container_is_adopted_as_paused),
+        BOX_CASE(expired_lease_sends_the_stop_signal_without_swarmd),
+        BOX_CASE(expired_lease_cannot_be_extended),
+        BOX_CASE(container_does_not_start_after_its_lease),
+        BOX_CASE(lease_is_enforced_while_the_shim_is_blocked),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -211,6 +211,17 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
     return 0;
 }
 
+int container_set_lease(struct container *c, int64_t stop_at_ns, int64_t kill_at_ns,
+                        struct sw_err *err)
+{
+    (void)c;
+    (void)stop_at_ns;
+    (void)kill_at_ns;
+    (void)err;
+    record_call("lease");
+    return 0;
+}
+
 bool container_is_paused(const struct container *c)
 {
     (void)c;

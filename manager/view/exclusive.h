@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * exclusive.h - recognize exclusive services and tasks (manager/exclusive/README.md). Pure. */
+#ifndef SWARM_MANAGER_VIEW_EXCLUSIVE_H
+#define SWARM_MANAGER_VIEW_EXCLUSIVE_H
+
+#include "manager/view/view.h"
+
+/** exclusive_lease_ns() - the duration of the lease that a task of @spec needs; 0 if it needs none or
+ * @spec is NULL. */
+static inline int64_t exclusive_lease_ns(const Swarm__V1__TaskSpec *spec)
+{
+    return spec != NULL && spec->container != NULL ? spec->container->exclusive_lease_ns : 0;
+}
+
+/** exclusive_service() - true if the new tasks of @s, which may be NULL, need a lease. */
+static inline bool exclusive_service(const Swarm__V1__Service *s)
+{
+    return s != NULL && s->spec != NULL && exclusive_lease_ns(s->spec->task) != 0;
+}
+
+/** exclusive_task() - true if @t runs only with a lease. */
+static inline bool exclusive_task(const struct view_task *t)
+{
+    return exclusive_lease_ns(view_task_spec(t, NULL)) != 0;
+}
+
+#endif
