@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * node_failure.c - one cursor groups the volumes by node, and then another goes over the nodes. */
+ * node_failure.c - a cursor groups the volumes by node, then finds where each service runs, and then
+ * goes over the nodes. */
 #include "manager/why/node_failure.h"
 
 #include "common/base/alloc.h"
@@ -20,11 +21,16 @@
 #define REPORT_COST_MAX  40000000u
 #define NODE_LOOKS_LATER 1000u /* once the report has cost REPORT_COST_MAX */
 
+struct running_on {
+    uint64_t node; /* key; 0 if there are several */
+};
+
 struct node_failure {
     const struct view *view;
     const struct why_options *o;
     struct view_cursor cursor;
-    struct sw_map volumes; /* node key -> JSON object whose keys are names */
+    struct sw_map volumes;  /* node key -> JSON object whose keys are names */
+    struct sw_map services; /* service key -> struct running_on; only those with running tasks */
     size_t cost;
     size_t n_written;
     struct sw_buf out;
@@ -43,6 +49,7 @@ struct node_failure *node_failure_new(const struct view *v, const struct why_opt
 
 void node_failure_free(struct node_failure *r)
 {
+    struct running_on *on;
     json_t *names;
 
     if (r == NULL)
@@ -50,6 +57,9 @@ void node_failure_free(struct node_failure *r)
     for (size_t it = 0; (names = sw_map_next(&r->volumes, &it)) != NULL;)
         json_decref(names);
     sw_map_fini(&r->volumes);
+    for (size_t it = 0; (on = sw_map_next(&r->services, &it)) != NULL;)
+        sw_free(on);
+    sw_map_fini(&r->services);
     view_cursor_close(&r->cursor);
     sw_buf_fini(&r->out);
     sw_free(r);
@@ -94,34 +104,36 @@ static bool is_running(const struct view_task *t)
            status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING && !view_task_is_away(t);
 }
 
-/* Newest first, because the older tasks have mostly ended. */
-static bool runs_elsewhere(struct node_failure *r, const struct view_service *s,
-                           const struct view_node *n)
+static void add_task(struct node_failure *r, const struct view_task *t)
 {
-    for (struct sw_list *l = s->tasks.prev; l != &s->tasks; l = l->prev, r->cost++) {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+    struct running_on *on = sw_map_get(&r->services, t->t->service);
 
-        if (t->node != n && is_running(t))
-            return true;
+    r->cost += OBJECT_COST;
+    if (t->service == NULL || !is_running(t))
+        return;
+    if (on == NULL) {
+        on = sw_malloc(sizeof(*on));
+        on->node = t->t->node;
+        sw_map_set(&r->services, t->t->service, on);
+    } else if (on->node != t->t->node) {
+        on->node = 0;
     }
-    return false;
 }
 
 /* Jobs are left out: the desired state of their tasks is COMPLETE. */
 static json_t *services_only_on(struct node_failure *r, const struct view_node *n)
 {
-    SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
     json_t *list = json_array();
 
     sw_list_each(l, &n->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+        const struct running_on *on = sw_map_get(&r->services, t->t->service);
 
-        if (t->service == NULL || !is_running(t) || sw_map_get(&seen, t->t->service) != NULL)
+        if (t->service == NULL || on == NULL || on->node != n->o->key)
             continue;
-        sw_map_set(&seen, t->t->service, t->service);
-        if (!runs_elsewhere(r, t->service, n))
-            json_array_append_new(list, why_text(t->service->s->spec->annotations->name));
+        sw_free(sw_map_del(&r->services, t->t->service)); /* so that it is listed once */
+        json_array_append_new(list, why_text(t->service->s->spec->annotations->name));
     }
     return list;
 }
@@ -191,6 +203,10 @@ int node_failure_step(struct node_failure *r, struct scheduler *s, struct sw_buf
         if (r->cursor.kind == VIEW_VOLUME && o != NULL) {
             add_volume(r, o->msg);
         } else if (r->cursor.kind == VIEW_VOLUME) {
+            view_cursor_open(&r->cursor, r->view, VIEW_TASK);
+        } else if (r->cursor.kind == VIEW_TASK && o != NULL) {
+            add_task(r, view_as_task(o));
+        } else if (r->cursor.kind == VIEW_TASK) {
             view_cursor_open(&r->cursor, r->view, VIEW_NODE);
         } else if (o == NULL) {
             sw_buf_puts(&r->out, "]}\n");

@@ -377,6 +377,24 @@ static void task_with_an_affinity_follows_the_replacement(void **state)
     expect_impact(0, "Unschedulable", "[]");
 }
 
+static void pending_tasks_are_not_visited_once_for_each_node(void **state)
+{
+    Swarm__V1__Service *s = build_service("web", 3000);
+    char name[16];
+
+    (void)state;
+    for (unsigned i = 3; i < 300; i++) {
+        (void)snprintf(name, sizeof(name), "n%u", i);
+        (void)model_node(&m, name, CPU, GIB);
+    }
+    build_reserve(s, CPU, GIB);
+    create(s);
+    /* That would take 40 steps more. */
+    assert_in_range(finish(why_report_new(m.view, &(struct why_options){ .node_failure = true })),
+                    1, 25);
+    expect_impact(0, "Services", "[]");
+}
+
 static void unused_copies_of_volumes_are_not_reported(void **state)
 {
     Swarm__V1__Volume *v = pb_new(&swarm__v1__volume__descriptor);
@@ -404,6 +422,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(task_with_an_affinity_follows_the_replacement, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(unused_copies_of_volumes_are_not_reported, setup, teardown),
+        T(pending_tasks_are_not_visited_once_for_each_node),
         T(every_filter_has_a_name_and_a_description),
         T(each_node_says_which_resource_it_lacks),
         T(all_refusing_filters_of_a_node_are_listed),
