@@ -68,7 +68,19 @@ def restart(lab, node, **options):
     wait_for("a new session", lambda: lab.log(node).count("session with the leader is up") > sessions)
 
 
-def test_a_node_above_the_threshold_removes_only_what_is_safe_to_remove(lab, tmp_path):
+@pytest.fixture
+def node3_paused(lab):
+    """Keeps node 3 from getting copies of images if node 2 is slow, because a later test counts its images."""
+    def update(availability):
+        wait_for("the update", lambda: swarm(
+            lab, "node", "update", "--availability", availability, "node3").returncode == 0)
+
+    update("pause")
+    yield
+    update("active")
+
+
+def test_a_node_above_the_threshold_removes_only_what_is_safe_to_remove(lab, tmp_path, node3_paused):
     made = {name: import_image(lab, tmp_path, name) for name in ("unused", "last", "previous", "scaled")}
     mine = import_image(lab, tmp_path, "mine", node=2)
     for name in made:
