@@ -166,6 +166,7 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
     struct member *m = arg;
 
     if (!up) {
+        worker_on_session_lost(m->with.worker);
         m->trouble = *err;
         return;
     }

@@ -110,6 +110,7 @@ static void on_check(void *arg)
         return;
     w->missing = false;
     manager_process_check_address(m->manager);
+    worker_on_session_lost(m->with.worker);
     session_again(m->session); /* its connection has the old source address */
 }
 

@@ -266,6 +266,15 @@ int task_update(struct task *t, const Swarm__V1__AssignedTask *assigned)
     return 0;
 }
 
+bool task_on_session_lost(struct task *t)
+{
+    if (!t->restart_waits || t->held || task_is_ending(t))
+        return false;
+    t->held = true;
+    t->held_till_ns = 0;
+    return true;
+}
+
 void task_forget(struct task *t)
 {
     t->forgotten = true;
@@ -644,8 +653,11 @@ static int64_t hold(struct task *t, int64_t now_ns)
 {
     if (t->held && t->held_till_ns == 0)
         t->held_till_ns = now_ns + TASK_INTERRUPTED_NS;
-    if (now_ns >= t->held_till_ns)
-        t->held = false;
+    if (t->held && now_ns >= t->held_till_ns) {
+        if (t->restart_waits && !task_is_ending(t))
+            explain(t, "");
+        t->held = t->restart_waits = false;
+    }
     return t->held && t->phase == IDLE ? t->held_till_ns : 0;
 }
 

@@ -86,6 +86,9 @@ const Swarm__V1__TaskStatus *task_status(const struct task *t);
 /** task_update() - the manager sent the task again. Only a higher desired state and new addresses
  * count. @assigned: copied. Return: 0 or -ENOMEM. Call task_step() next. */
 int task_update(struct task *t, const Swarm__V1__AssignedTask *assigned);
+/** task_on_session_lost() - a task that waits because of its restart_wait starts after
+ * TASK_INTERRUPTED_NS, unless it is assigned again before. Return: true if task_step() is due. */
+bool task_on_session_lost(struct task *t);
 /** task_forget() - its object is gone: stop if need be, remove. Call task_step() next. */
 void task_forget(struct task *t);
 /** task_is_gone() - forgotten and removed: the owner may free it. */

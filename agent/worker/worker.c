@@ -203,6 +203,17 @@ void worker_assign(struct worker *w, const Swarm__V1__Assignments *a)
     }
 }
 
+void worker_on_session_lost(struct worker *w)
+{
+    sw_list_each(l, &w->units)
+    {
+        struct unit *u = sw_list_entry(l, struct unit, link);
+
+        if (u->task != NULL && task_on_session_lost(u->task))
+            sw_timer_start(&u->step, 0);
+    }
+}
+
 static void set_draining(struct worker *w, const uint64_t *tasks, size_t n, bool draining)
 {
     for (size_t i = 0; i < n; i++) {

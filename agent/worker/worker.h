@@ -65,6 +65,8 @@ void worker_start(struct worker *w, void (*done)(void *arg), void *arg);
 /** worker_assign() - what the managers want; complete or a change. Borrowed. Its tasks are handled
  * at once, so the caller passes a large set in slices (Assignments.kept). */
 void worker_assign(struct worker *w, const Swarm__V1__Assignments *a);
+/** worker_on_session_lost() - limit the time for which interrupted tasks wait for the managers. */
+void worker_on_session_lost(struct worker *w);
 /** worker_drain() - handle `draining` and `drained` of @down, which is borrowed. Call it before
  * worker_assign() for the same message. Unknown tasks are ignored. */
 void worker_drain(struct worker *w, const Swarm__V1__SessionDown *down);

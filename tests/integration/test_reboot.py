@@ -74,3 +74,30 @@ def test_demotion_logs_no_error_and_does_not_restart_the_manager(lab: Lab, adopt
     wait_for("the demotion", lambda: "renewed role=worker" in lab.log(2)[start:] and not lab.manager_pid(2), 60)
     for text in (" error ", "manager process started", "manager process ended", "control socket closed"):
         assert text not in lab.log(2)[start:]
+
+
+@pytest.mark.slow
+def test_waiting_task_starts_when_the_only_manager_fails(lab: Lab, tmp_path: pathlib.Path) -> None:
+    healthy, starts = tmp_path / "healthy", tmp_path / "starts"
+    create = ("service", "create", *QUICK, "--mount", f"type=bind,source={tmp_path},target=/shared",
+              "--constraint", "node.hostname==node2")
+    healthy.touch()
+    starts.touch()
+    swarm(lab, *create, "--name", "cache", "--health-cmd", "test -e /shared/healthy", "--health-interval", "200ms",
+          "--health-retries", "10000", "busybox:1", "sleep", "1000")
+    swarm(lab, *create, "--name", "web", "--depends-on", "cache:healthy",
+          "busybox:1", "sh", "-c", "echo start >>/shared/starts; exec sleep 1000")
+    lab.wait_running("web", 1, 60)
+    wait_for("the first start", starts.read_text, 60)
+
+    lab.run("kill", 2, "all")
+    healthy.unlink()
+    lab.run("start", 2)
+    wait_for("web to wait", lambda: "waiting for service cache" in status(lab, "web").get("Err", ""), 60)
+    lab.run("kill", 1, "all")
+    try:
+        healthy.touch()
+        wait_for("the second start", lambda: starts.read_text() == "start\n" * 2, 120)
+    finally:
+        lab.run("start", 1)
+    lab.wait_running("web", 1, 60)

@@ -174,6 +174,7 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
 
     (void)err;
     if (!up) {
+        worker_on_session_lost(n->worker);
         check_session_lost(n);
         return;
     }

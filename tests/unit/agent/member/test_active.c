@@ -206,6 +206,11 @@ void worker_list_restarting(const struct worker *w, Swarm__V1__SessionRequest *r
     (void)request;
 }
 
+void worker_on_session_lost(struct worker *w)
+{
+    (void)w;
+}
+
 void worker_report_all(struct worker *w)
 {
     (void)w;

@@ -68,6 +68,11 @@ void manager_process_check_address(struct manager_process *p)
     (void)p;
 }
 
+void worker_on_session_lost(struct worker *w)
+{
+    (void)w;
+}
+
 void session_again(struct session *s)
 {
     (void)s;

@@ -211,6 +211,26 @@ static void interrupted_task_runs_again_without_managers_after_a_timeout(void **
     world_expect_calls(w, "create again, ");
 }
 
+static void wait_for_dependencies_ends_after_a_timeout_without_a_session(void **state)
+{
+    static char reason[] = "waiting for db";
+    struct world *w = *state;
+
+    shut_down_node(w, world_run(w));
+    w->task.restart_wait = reason;
+    world_assign(w, STATE(RUNNING));
+    worker_on_session_lost(w->worker);
+    test_clock_pass(29000);
+    world_assign(w, STATE(RUNNING)); /* by the next leader */
+    test_clock_pass(60000);
+    worker_on_session_lost(w->worker);
+    test_clock_pass(29000);
+    world_expect_calls(w, "");
+    worker_on_session_lost(w->worker); /* a session that ended before its first assignment */
+    test_clock_pass(2000);
+    world_expect_calls(w, "create again, ");
+}
+
 static void lost_network_is_attached_again(void **state)
 {
     struct world *w = *state;
@@ -293,6 +313,7 @@ int main(void)
         WORLD_CASE(removed_task_is_not_restored),
         WORLD_CASE(interrupted_task_runs_again_when_it_is_assigned),
         WORLD_CASE(interrupted_task_runs_again_without_managers_after_a_timeout),
+        WORLD_CASE(wait_for_dependencies_ends_after_a_timeout_without_a_session),
         WORLD_CASE(lost_network_is_attached_again),
         WORLD_CASE(task_fails_if_its_network_cannot_be_attached_again),
         WORLD_CASE(swarmd_may_exit_during_adoption),
