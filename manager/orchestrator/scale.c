@@ -5,6 +5,8 @@
 #include "common/base/macro.h"
 #include "manager/orchestrator/removal_order.h"
 #include "manager/orchestrator/step.h"
+#include "manager/volume/policy.h"
+#include "manager/volume/record.h"
 
 uint64_t scale_lowest_free(struct svc *s)
 {
@@ -49,6 +51,24 @@ static void scale_up(struct orch_step *x, struct svc *s, uint64_t missing)
         cache_dirty_svc(x->o, s);
 }
 
+/* Return: the node that has or had the data of the slot of @t; 0 if it has none. */
+static uint64_t node_with_data(const struct view *v, const struct view_task *t)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+
+    if (t->service != NULL && volume_policy_follows(t->service->s->spec))
+        local_volumes_of(t, &volumes);
+    for (size_t i = 0; i < volumes.n; i++) {
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_of(volume_record(v, volumes.names[i]),
+                           (struct volume_slot){ t->service->o->name, t->t->slot });
+
+        if (copy != NULL && copy->has_data)
+            return copy->node != 0 ? copy->node : copy->former_node;
+    }
+    return 0;
+}
+
 static struct removal_candidate candidate_of(struct orch_step *x, struct slot *slot)
 {
     SW_CLEANUP(sw_free_ptr) struct entry *e = NULL;
@@ -61,6 +81,14 @@ static struct removal_candidate candidate_of(struct orch_step *x, struct slot *s
             continue;
         c.node = wanted++ == 0 ? e[i].t->node : 0;
         c.running |= status_current_state(e[i].t) == SWARM__V1__TASK_STATE__TASK_RUNNING;
+    }
+    /* A database that was scaled up by mistake keeps its first slot, even if that waits for its data. */
+    if (n > 0 && slot->id == 1 && slot->svc->msg->spec->replicated != NULL &&
+        slot->svc->msg->spec->replicated->replicas == 1) {
+        uint64_t node = node_with_data(x->view, e[n - 1].vt);
+
+        if (node != 0)
+            c = (struct removal_candidate){ .slot = slot->id, .node = node, .running = true };
     }
     return c;
 }

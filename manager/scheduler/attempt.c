@@ -16,6 +16,8 @@
 /* In a larger group of pending tasks, a status is not rewritten just because another amount of a
  * resource is free now. */
 #define REFRESHED_TASKS_MAX 16
+/* So many copies of a volume are examined in the time of placing one task. */
+#define COPIES_PER_TASK 256
 
 static const Swarm__V1__Task *current(const struct attempt *a, const struct view_task *vt)
 {
@@ -236,7 +238,7 @@ static void retry_volumes_at(struct scheduler *s, int64_t at_ns)
 }
 
 /* Return: false if no volume ties the task to a node, so that it is placed normally. */
-static bool try_volume_node(struct attempt *a, const struct view_task *vt)
+static bool try_volume_node(struct attempt *a, const struct view_task *vt, size_t *cost)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     SW_CLEANUP(volume_answer_fini) struct volume_answer answer = { 0 };
@@ -248,6 +250,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt)
         return true;
     }
     volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &answer);
+    *cost += answer.n_copies / COPIES_PER_TASK;
     if (answer.verdict <= VOLUME_GO) {
         if (answer.node != 0)
             assign_with(a, vt, nodes_find(&a->s->nodes, answer.node), false, &answer);
@@ -441,7 +444,8 @@ size_t attempt_run(struct attempt *a, size_t budget)
         sw_map_set(&seen, key, p);
         if (t->node != 0)
             try_preassigned(a, vt);
-        else if (!waits_for_writer(a, vt) && !try_volume_node(a, vt) && !try_followed_node(a, vt))
+        else if (!waits_for_writer(a, vt) && !try_volume_node(a, vt, &looked) &&
+                 !try_followed_node(a, vt))
             todo[n++] = vt;
     }
     if (n == 0)

@@ -42,25 +42,36 @@ static bool has_other(const Swarm__V1__ServiceSpec *spec, const struct sw_map *s
     return false;
 }
 
+static void add_former_hashes(struct sw_map *set, const Swarm__V1__Service *s)
+{
+    for (size_t i = 0; i < s->n_former_constraints; i++)
+        sw_map_set(set, s->former_constraints[i], set);
+    /* Leaders below feature level 8 do not maintain that list. */
+    add_hashes(set, s->previous_spec);
+    for (size_t i = 0; i < s->n_spec_history; i++) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = spec_history_spec(s, i);
+
+        add_hashes(set, spec);
+    }
+}
+
 bool constraint_history_adds_new(const Swarm__V1__Service *was, const Swarm__V1__ServiceSpec *next)
 {
-    SW_CLEANUP(sw_map_fini) struct sw_map known = { 0 };
+    SW_CLEANUP(sw_map_fini) struct sw_map present = { 0 };
+    SW_CLEANUP(sw_map_fini) struct sw_map former = { 0 };
 
-    add_hashes(&known, was->spec);
-    if (!has_other(next, &known))
+    add_hashes(&present, was->spec);
+    if (!has_other(next, &present))
         return false;
-    if (view_label(next->annotations, "com.docker.stack.namespace") == NULL)
-        return true;
-    for (size_t i = 0; i < was->n_former_constraints; i++)
-        sw_map_set(&known, was->former_constraints[i], &known);
-    /* Leaders below feature level 8 do not maintain that list. */
-    add_hashes(&known, was->previous_spec);
-    for (size_t i = 0; i < was->n_spec_history; i++) {
-        SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = spec_history_spec(was, i);
+    if (view_label(next->annotations, "com.docker.stack.namespace") != NULL)
+        add_former_hashes(&former, was);
+    for (size_t i = 0; constraint_at(next, i) != NULL; i++) {
+        uint64_t hash = hash_of(constraint_at(next, i));
 
-        add_hashes(&known, spec);
+        if (sw_map_get(&present, hash) == NULL && sw_map_get(&former, hash) != NULL)
+            return false;
     }
-    return has_other(next, &known);
+    return true;
 }
 
 static void remember(Swarm__V1__Service *s, uint64_t hash)
@@ -86,7 +97,9 @@ void constraint_history_record(Swarm__V1__Service *edit, const Swarm__V1__Servic
     add_hashes(&before, was->spec);
     add_hashes(&after, edit->spec);
     if (has_other(edit->spec, &before))
-        edit->constraints_restored = rollback || !constraint_history_adds_new(was, edit->spec);
+        edit->constraints_restored =
+            rollback || !constraint_history_adds_new(was, edit->spec) ||
+            (was->constraints_restored && before.len > 0 && !has_other(was->spec, &after));
     for (size_t i = 0; constraint_at(was->spec, i) != NULL; i++) {
         uint64_t hash = hash_of(constraint_at(was->spec, i));
 

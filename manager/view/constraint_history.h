@@ -14,11 +14,11 @@
 
 #define CONSTRAINT_HISTORY_MAX 64
 
-/** constraint_history_adds_new() - true if an update of @was to @next adds a new constraint. */
+/** constraint_history_adds_new() - true if an update of @was to @next adds constraints, and all of them are new. */
 bool constraint_history_adds_new(const Swarm__V1__Service *was, const Swarm__V1__ServiceSpec *next);
 
 /** constraint_history_record() - record the change from @was in @edit, a copy of it with a new
- * specification. Service.constraints_restored says whether the last constraints that were added had all been brought back. */
+ * specification. Service.constraints_restored is set when a constraint is brought back, and cleared when new ones replace it. */
 void constraint_history_record(Swarm__V1__Service *edit, const Swarm__V1__Service *was,
                                bool rollback);
 

@@ -118,5 +118,12 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
     if (!placed->left && a->cause != NULL && a->cause->node == edit->node)
         placed->note =
             sw_asprintf("placed on %s, which has volume %s", a->cause->hostname, a->cause->name);
-    volume_usage_apply(&t->batch, &t->holders, task, edit);
+    for (const struct volume_need *n = a->needs;
+         n < a->needs + a->volumes.n && placed->note[0] == '\0'; n++) {
+        const Swarm__V1__VolumeCopy *here = volume_copy_on(n->record, edit->node);
+
+        if (here != NULL && here->outdated)
+            placed->note = sw_asprintf("started with an outdated copy of volume %s", n->name);
+    }
+    (void)volume_usage_apply(&t->batch, &t->holders, task, edit);
 }

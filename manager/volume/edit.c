@@ -8,6 +8,8 @@
 #include "common/base/time.h"
 #include "proto/pb.h"
 
+#define EPOCH_AHEAD_MAX_MS 86400000
+
 /* The clock makes sure that a store which was restored from a backup reuses no epoch. */
 uint64_t volume_epoch_after(const Swarm__V1__Volume *record, int64_t now_ns)
 {
@@ -39,8 +41,10 @@ void volume_edit_learn(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
     }
     pb_free(copy->identity);
     copy->identity = pb_clone(identity);
-    /* A node must not be able to make the epochs overflow. */
-    if (identity->stamp != NULL && identity->stamp->epoch > INT64_MAX)
+    /* A node must not be able to take the epochs far ahead of the clock. */
+    if (identity->stamp != NULL &&
+        identity->stamp->epoch >
+            SW_MAX(record->epoch, (uint64_t)(now_ns / SW_NS_PER_MS) + EPOCH_AHEAD_MAX_MS))
         pb_free(sw_steal(copy->identity->stamp));
     if (copy->identity->stamp != NULL)
         record->epoch = SW_MAX(record->epoch, copy->identity->stamp->epoch);

@@ -10,6 +10,7 @@
 #include "manager/volume/recognize.h"
 #include "proto/pb.h"
 
+#define MISSING_KEPT_NS   (86400 * SW_NS_PER_S)
 #define UNUSED_COPIES_MAX 1024
 #define REMOVED_USERS_MAX 16 /* of one copy; such a service may be created again */
 
@@ -127,7 +128,8 @@ static bool is_awaited(const struct view *v, const Swarm__V1__Volume *record,
 }
 
 /* Drops the users that no longer matter. Return: false if the whole entry does not. */
-static bool tidy(const struct view *v, const Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy)
+static bool tidy(const struct view *v, int64_t now_ns, const Swarm__V1__Volume *record,
+                 Swarm__V1__VolumeCopy *copy)
 {
     const struct view_node *node = view_node(v, copy->node);
     const Swarm__V1__NodeVolume *reported = local_volume_on(node, record->name);
@@ -136,6 +138,10 @@ static bool tidy(const struct view *v, const Swarm__V1__Volume *record, Swarm__V
 
     if (copy->loss == VOLUME_LOSS(REMOVED_BY_USER))
         return is_awaited(v, record, copy);
+    /* Users may try "stack rm" and "stack deploy" when a task waits for a missing volume. */
+    if (copy->loss == VOLUME_LOSS(MISSING) && copy->n_users > 0 &&
+        now_ns < (int64_t)copy->since_ns + MISSING_KEPT_NS)
+        return copy->has_data;
     if (node == NULL)
         return copy->has_data && (has_service || was_left);
     if (reported != NULL && reported->mounted)
@@ -188,7 +194,7 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
     if (move == NULL)
         volume_recognize(b->view, record, b->now_ns);
     for (size_t i = record->n_copies; i-- > 0;) {
-        if (!tidy(b->view, record, record->copies[i]))
+        if (!tidy(b->view, b->now_ns, record, record->copies[i]))
             volume_edit_remove_copy(record, i);
     }
     if (move != NULL || is_informative(record))

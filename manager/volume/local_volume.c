@@ -74,10 +74,8 @@ static void collect(const Swarm__V1__TaskSpec *spec, const Swarm__V1__Annotation
     for (size_t i = 0; i < spec->container->n_mounts; i++) {
         const Swarm__V1__Mount *m = spec->container->mounts[i];
 
-        if (is_local(m)) {
+        if (is_local(m))
             add(out, m->source, &values);
-            out->writable |= !m->read_only;
-        }
     }
 }
 
@@ -102,6 +100,24 @@ bool local_volumes_has(const struct local_volumes *l, const char *name)
             return true;
     }
     return false;
+}
+
+bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
+        return true;
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const char *source = c->mounts[i]->source;
+        size_t literal =
+            strcspn(source, "{"); /* a template may stand for any name with its prefix */
+
+        if (is_local(c->mounts[i]) && !c->mounts[i]->read_only &&
+            strncmp(source, name, literal + (source[literal] == '\0')) == 0)
+            return false;
+    }
+    return true;
 }
 
 bool local_volume_task_has_run(const Swarm__V1__Task *t)

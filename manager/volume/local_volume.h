@@ -12,8 +12,7 @@ bool local_volume_any(const Swarm__V1__TaskSpec *spec);
 struct local_volumes { /* {0} is the empty list */
     char **names;
     size_t n;
-    bool of_slot;  /* one of the names contains the slot number */
-    bool writable; /* one of them is mounted for writing */
+    bool of_slot; /* one of the names contains the slot number */
 };
 
 /** local_volumes_of() - the local volumes of @t, with templates expanded. A volume that is named
@@ -27,6 +26,9 @@ void local_volumes_fini(struct local_volumes *l);
 /** local_volumes_has() - true if @name is in @l. */
 bool local_volumes_has(const struct local_volumes *l, const char *name);
 
+/** local_volume_is_follower() - true if @spec is a job, or mounts the volume @name only read-only. Such
+ * a service needs the data of others, and has no use for a copy of its own. */
+bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name);
 /** local_volume_task_has_run() - true if the task's process has started, and so may have written data. */
 bool local_volume_task_has_run(const Swarm__V1__Task *t);
 /** local_volume_is_mounted_by() - true if @name is one of the local volumes of @t. */

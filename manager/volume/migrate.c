@@ -5,6 +5,7 @@
 
 #include "common/base/macro.h"
 #include "common/base/parse.h"
+#include "common/base/time.h"
 #include "manager/view/level.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/moving_volume.h"
@@ -65,6 +66,8 @@ void volume_migrate_import(struct volume_batch *b, const struct volume_holders *
         record = volume_inventory_open(b, h, old->names[i]);
         copy = copy_for(b, record, old);
         copy->has_data = true;
+        copy->epoch = SW_MAX(copy->epoch, old->meta->updated_ns / SW_NS_PER_MS);
+        record->epoch = SW_MAX(record->epoch, copy->epoch);
         copy->used_ns = SW_MAX(copy->used_ns, old->meta->updated_ns);
         volume_edit_bind(NULL, copy, slot_of(old));
     }

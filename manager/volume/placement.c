@@ -7,9 +7,8 @@
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/recognize.h"
 
-/* After a restore, the nodes get this long to report what the backup has missed. */
-#define RESTORE_HOLD_NS (20 * SW_NS_PER_S)
 /* A new leader does not know for how long the cluster was off, so it waits up to this long itself. */
 #define NEW_LEADER_WAIT_NS (600 * SW_NS_PER_S)
 
@@ -51,6 +50,15 @@ static bool is_shared(const struct placement *p, const struct volume_need *n,
     return copy != NULL && volume_copy_has_replicas(p->q->view, n->record, copy, p->slot.service);
 }
 
+/* Services that must run on different nodes may each write to their own copy under one name. */
+static bool may_have_own_copy(const struct placement *p, const struct volume_need *n)
+{
+    if (n->is_bound || local_volume_is_follower(p->service->spec, n->name))
+        return false;
+    return is_shared(p, n, n->copy) ||
+           !volume_copy_is_valuable(n->copy, view_node(p->q->view, n->node), n->name);
+}
+
 static void want(const struct placement *p, struct volume_need *n,
                  const Swarm__V1__VolumeCopy *copy, uint64_t node)
 {
@@ -63,12 +71,13 @@ static void want(const struct placement *p, struct volume_need *n,
 /* ---- the copy for a slot that has none ------------------------------------------------------- */
 
 /* The first slot must have existing data. Further ones only prefer it, so that replicas still spread.
- * All runs of a job need the data of the service that they share the volume with. */
+ * All slots of a job need it if they run one after the other, or share the volume with a service. */
 static bool insists(const struct placement *p, const struct volume_need *n,
                     const Swarm__V1__VolumeCopy *copy)
 {
     return p->slot.number == (p->is_job ? 0 : 1) || p->answer->volumes.of_slot ||
-           (p->is_job && is_shared(p, n, copy));
+           (p->is_job &&
+            (p->service->spec->replicated_job->max_concurrent == 1 || is_shared(p, n, copy)));
 }
 
 /* Return: the rank of the copy on @node, of which lower is better; UINT64_MAX if it is no choice. */
@@ -95,7 +104,9 @@ static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
     /* A task that failed there may have created the volume itself. */
     if (fit.has_failed && !(required && has_data))
         return UINT64_MAX;
-    if ((fit.refusal != NULL && !required) || (fit.excluded != NULL && !is_current))
+    if ((fit.refusal != NULL && !required) ||
+        (fit.excluded != NULL && !is_current &&
+         !volume_copy_is_valuable(copy, view_node(p->q->view, node), n->name)))
         return UINT64_MAX;
     const bool drawbacks[] = {
         /* the worst first */
@@ -123,8 +134,13 @@ static void choose(const struct placement *p, struct volume_need *n)
     for (size_t i = 0; i < (recorded ? n->record->n_copies : n_holders); i++) {
         const Swarm__V1__VolumeCopy *copy = recorded ? n->record->copies[i] : NULL;
         uint64_t node = recorded ? copy->node : holders[i];
-        uint64_t rank = rank_of(p, n, copy, node);
+        uint64_t rank;
 
+        /* This is most copies of a large service. */
+        if (copy != NULL && !insists(p, n, copy) &&
+            volume_users_find(copy->users, copy->n_users, p->slot.service) != NULL)
+            continue;
+        rank = rank_of(p, n, copy, node);
         if (rank < best) {
             best = rank;
             want(p, n, copy, node);
@@ -169,6 +185,17 @@ static enum volume_verdict judge_unavailable(const struct placement *p, struct v
                                 p->tracker->awake_ns + SW_MIN(n->wait_ns, NEW_LEADER_WAIT_NS)));
 }
 
+static enum volume_verdict judge_down(const struct placement *p, struct volume_need *n,
+                                      const struct view_node *node)
+{
+    for (size_t i = 0; n->record != NULL && i < n->record->n_copies; i++) {
+        if (n->record->copies[i]->candidate)
+            n->advice =
+                "another node now has a copy: run \"swarm volume use\" to continue with that";
+    }
+    return judge_unavailable(p, n, "is down", (int64_t)node->n->status->since_ns);
+}
+
 static enum volume_verdict judge_lost(const struct placement *p, struct volume_need *n)
 {
     if (n->copy->loss == VOLUME_LOSS(NONE) || n->copy->loss == VOLUME_LOSS(NODE_REMOVED))
@@ -179,11 +206,23 @@ static enum volume_verdict judge_lost(const struct placement *p, struct volume_n
                                                                    : -1);
 }
 
-static bool can_return(const struct placement *p, const struct volume_need *n)
+/* True if an update took the slot away from its data, failed, and was rolled back automatically. */
+static bool undoes_failed_update(const struct placement *p, const struct volume_need *n)
 {
+    size_t last = p->service->n_spec_history;
+    const Swarm__V1__SpecChange *update =
+        last >= 2 ? p->service->spec_history[last - 2]->change : NULL;
+    const Swarm__V1__SpecChange *rollback =
+        last >= 2 ? p->service->spec_history[last - 1]->change : NULL;
+
+    if (update == NULL || rollback == NULL ||
+        rollback->action != SWARM__V1__SPEC_CHANGE__ACTION__AUTOMATIC_ROLLBACK)
+        return false;
     for (size_t i = 0; i < n->record->n_copies; i++) {
-        if (has_left(p, n->record->copies[i]) &&
-            fit_of(p, n->record->copies[i]->node).refusal == NULL)
+        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
+
+        if (has_left(p, copy) && copy->departed_ns >= update->time_ns &&
+            fit_of(p, copy->node).refusal == NULL)
             return true;
     }
     return false;
@@ -194,8 +233,7 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
 {
     int64_t wait_ns = volume_policy_wait_ns(p->q->view, p->service->spec, n->record, n->copy);
 
-    /* Services that are constrained to different nodes may each have their own copy. */
-    if (!n->is_bound && !p->is_job && p->answer->volumes.writable && is_shared(p, n, n->copy))
+    if (may_have_own_copy(p, n))
         return VOLUME_ANYWHERE;
     n->why = fit->excluded;
     n->advice = ADVICE_MOVE;
@@ -205,8 +243,8 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
     }
     if (!n->is_bound || wait_ns == 0)
         return VOLUME_LEAVE;
-    /* Nobody has asked for these constraints now. A rollback may undo a departure, though. */
-    return fit->allowed_later || (p->service->constraints_restored && !can_return(p, n))
+    /* Nobody has asked for these constraints now. */
+    return fit->allowed_later || (p->service->constraints_restored && !undoes_failed_update(p, n))
                ? VOLUME_WAIT
                : VOLUME_LEAVE;
 }
@@ -244,7 +282,7 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
     struct volume_fit fit = fit_of(p, n->node);
 
     if (restored_ns != 0 && restored_ns <= p->q->now_ns && view_count(v, VIEW_NODE) > 1 &&
-        wait_until(p, restored_ns + RESTORE_HOLD_NS) == VOLUME_WAIT) {
+        wait_until(p, restored_ns + VOLUME_RESTORE_HOLD_NS) == VOLUME_WAIT) {
         n->why = "may be out of date, because the swarm has just been restored";
         return VOLUME_WAIT;
     }
@@ -259,7 +297,7 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
         return judge_unavailable(p, n, volume_node_is_down(node) ? "is down" : "is drained", -1);
     }
     if (volume_node_is_down(node))
-        return judge_unavailable(p, n, "is down", (int64_t)node->n->status->since_ns);
+        return judge_down(p, n, node);
     if (fit.displaced != NULL && !p->is_job)
         return judge_unavailable(p, n, fit.displaced, -1);
     return fit.refusal == NULL ? VOLUME_GO : judge_crowded(p, n, &fit);
@@ -278,16 +316,32 @@ static bool holds_slot(const struct placement *p, const Swarm__V1__VolumeCopy *c
     return before != NULL && before->t->node == copy->node && !status_ended(before->t);
 }
 
+/* A job does not stay with the copy of a replica that no longer exists. */
+static bool has_lost_its_replica(const struct placement *p, const struct volume_need *n,
+                                 const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; p->is_job && p->slot.number == 0 && i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(p->q->view, n->record, copy->users[i]);
+
+        if (s != NULL && volume_user_is_scaled_away(s, copy->users[i]))
+            return !is_shared(p, n, copy);
+    }
+    return false;
+}
+
 static void add_need(const struct placement *p, struct volume_need *n)
 {
     struct volume_answer *a = p->answer;
+    bool is_apart = a->node != 0 && a->node != n->node;
+    bool is_current = n->copy != NULL && n->copy->n_users > 0;
 
+    if (is_apart && (may_have_own_copy(p, n) || !(is_current || n->must_exist) ||
+                     !(n->is_bound || insists(p, n, n->copy))))
+        return;
     n->verdict = judge(p, n);
-    if ((n->verdict == VOLUME_GO || n->verdict == VOLUME_CROWDED) && a->node != 0 &&
-        a->node != n->node) {
+    if (is_apart && (n->verdict == VOLUME_GO || n->verdict == VOLUME_CROWDED)) {
         n->advice = "run \"swarm volume move\"";
-        n->verdict = n->must_exist ? judge_unavailable(p, n, "lacks the task's other volumes", -1)
-                                   : VOLUME_ANYWHERE;
+        n->verdict = judge_unavailable(p, n, "lacks the task's other volumes", -1);
     }
     if (n->verdict <= a->verdict)
         return;
@@ -357,7 +411,8 @@ static void add_needs(const struct placement *p)
 
         n->record = volume_batch_get(&records, n->name);
         bound = volume_copy_of(n->record, p->slot);
-        n->is_bound = bound != NULL && holds_slot(p, bound);
+        n->is_bound = bound != NULL && holds_slot(p, bound) && !has_lost_its_replica(p, n, bound);
+        p->answer->n_copies += n->record != NULL ? n->record->n_copies : 0;
         if (n->is_bound) {
             want(p, n, bound, bound->node);
             add_need(p, n);

@@ -60,6 +60,7 @@ struct volume_answer {
     int64_t retry_ns;                  /* when the answer may change by itself; 0: never */
     const struct volume_need *cause;   /* NULL with VOLUME_ANYWHERE */
     const Swarm__V1__VolumeMove *move; /* for whose sake it waits, or NULL */
+    size_t n_copies;                   /* that were examined */
     struct local_volumes volumes;
     struct volume_need *needs; /* one for each of @volumes */
 };

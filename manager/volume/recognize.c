@@ -57,6 +57,16 @@ static void mark_diverged(const Swarm__V1__VolumeCopy *copy, Swarm__V1__VolumeCo
     }
 }
 
+/* At first, the store still has the tasks of the backup, which may have ended long ago. */
+static bool was_used_since_restore(const struct view *v, const Swarm__V1__Volume *record,
+                                   const Swarm__V1__VolumeCopy *copy, int64_t now_ns)
+{
+    uint64_t restored_ns = view_cluster(v)->restored_ns;
+
+    return copy->used_ns >= restored_ns || volume_copy_last_used_ns(v, record, copy, now_ns) >
+                                               (int64_t)restored_ns + VOLUME_RESTORE_HOLD_NS;
+}
+
 /* @other is not current, but its disk may say that it has replaced a current copy. */
 static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *other,
                      int64_t now_ns)
@@ -66,10 +76,11 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
     for (size_t i = 0; i < record->n_copies && other->n_users == 0; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
         bool moved = was_moved_to(copy, other);
-        bool unused = copy->used_ns < view_cluster(v)->restored_ns;
+        bool unused;
 
         if (copy == other || !(moved || was_replaced_by(copy, other)))
             continue;
+        unused = !was_used_since_restore(v, record, copy, now_ns);
         if (moved ? unused || copy->node == 0 : unused && !stamp->failover && copy->n_users > 0) {
             uint64_t epoch = copy->epoch;
 
@@ -100,10 +111,10 @@ static int64_t unavailable_since_ns(const struct view *v, const Swarm__V1__Volum
 /* Nodes below feature level 8 report no identity, so the hostname has to do. */
 static bool is_same_data(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
 {
-    if (copy->identity == NULL || other->identity == NULL)
-        return strcmp(copy->hostname, other->hostname) == 0;
-    return copy->identity->id == other->identity->id &&
-           copy->identity->move == other->identity->move;
+    if (copy->identity == NULL)
+        return copy->node == 0 && strcmp(copy->hostname, other->hostname) == 0;
+    return copy->identity->id == volume_copy_id(other) &&
+           copy->identity->move == identity_of(other)->move;
 }
 
 /* A copy that existed beside the current one, such as a clone or an earlier import, is stale. */
@@ -154,10 +165,24 @@ static void replace(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
     Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
 
     volume_edit_hand_over(record, copy, other, now_ns);
+    copy->successor = other->node;
     stamp.lineage = volume_copy_lineage(copy);
     stamp.epoch = other->epoch;
     if (stamp.lineage != 0 && !is_same_data(copy, other))
         volume_edit_set_stamp(other, &stamp);
+}
+
+/* If the node returns whose copy was taken to have rejoined, the other machine was a clone. */
+static void check_return(const struct view *v, const Swarm__V1__Volume *record,
+                         Swarm__V1__VolumeCopy *copy, int64_t now_ns)
+{
+    const Swarm__V1__VolumeCopy *successor = volume_copy_on(record, copy->successor);
+
+    if (successor != NULL && is_same_data(copy, successor) &&
+        !volume_copy_is_unavailable(v, copy)) {
+        mark_diverged(successor, copy, now_ns);
+        copy->successor = 0;
+    }
 }
 
 void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns)
@@ -171,6 +196,8 @@ void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t n
         if (copy->node != 0 && (identity_of(copy)->move > copy->last_move ||
                                 epoch_of(identity_of(copy)->stamp) > copy->epoch))
             catch_up(v, record, copy, now_ns);
+        if (copy->outdated)
+            check_return(v, record, copy, now_ns);
     }
     for (size_t i = 0; i < record->n_copies; i++) {
         unused += record->copies[i]->n_users == 0;

@@ -4,7 +4,11 @@
 #ifndef SWARM_MANAGER_VOLUME_RECOGNIZE_H
 #define SWARM_MANAGER_VOLUME_RECOGNIZE_H
 
+#include "common/base/time.h"
 #include "manager/view/view.h"
+
+/* After a restore, the nodes get this long to report what the backup has missed. */
+#define VOLUME_RESTORE_HOLD_NS (20 * SW_NS_PER_S)
 
 /** volume_recognize() - apply the rules to @record, which is being edited and lists all reported copies. */
 void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns);

@@ -9,6 +9,9 @@
 #include "manager/view/status.h"
 #include "manager/volume/policy.h"
 
+#define TASKS_SEARCHED_MAX 256
+#define FIRST_DEPLOY_NS    (UINT64_C(600) * 1000000000)
+
 /* The store compares names without case, but volumes differ by it. The name is therefore followed by
  * a slash, which no slot record has, and one bit for the case of each character. */
 void volume_object_name(const char *name, char out[VOLUME_OBJECT_NAME_BYTES])
@@ -161,6 +164,53 @@ bool volume_copy_is_unavailable(const struct view *v, const Swarm__V1__VolumeCop
     return volume_node_is_down(view_node(v, copy->node));
 }
 
+bool volume_user_is_scaled_away(const struct view_service *s, const Swarm__V1__VolumeUser *user)
+{
+    bool has_others = false;
+
+    if (s->n_tasks > TASKS_SEARCHED_MAX ||
+        s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+        return false;
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        size_t at = volume_user_position(user, t->slot);
+
+        if (t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
+            continue;
+        if (at < user->n_slots && user->slots[at] == t->slot)
+            return false;
+        has_others = true;
+    }
+    return has_others;
+}
+
+bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct view_node *node,
+                             const char *name)
+{
+    const Swarm__V1__NodeVolume *reported = local_volume_on(node, name);
+
+    return (copy != NULL && copy->has_data) ||
+           (reported != NULL && reported->identity != NULL && reported->identity->imported_ns != 0);
+}
+
+bool volume_copy_is_unwritten(const struct view *v, const Swarm__V1__Volume *record,
+                              const Swarm__V1__VolumeCopy *copy)
+{
+    if (copy->identity != NULL && (copy->identity->requested || copy->identity->imported_ns != 0))
+        return false;
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s == NULL || !local_volume_is_follower(s->s->spec, record->name) ||
+            s->s->meta->created_ns + FIRST_DEPLOY_NS < (uint64_t)view_time(v) ||
+            (copy->has_data &&
+             s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB))
+            return false;
+    }
+    return copy->n_users > 0 && copy->n_departed == 0;
+}
+
 bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *record,
                               const Swarm__V1__VolumeCopy *copy, const char *except)
 {
@@ -170,7 +220,8 @@ bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *rec
         if (strcmp(copy->users[i]->service, except) == 0)
             continue;
         s = volume_user_service(v, record, copy->users[i]);
-        if (s != NULL && s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
+        if (s != NULL && s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB &&
+            !volume_user_is_scaled_away(s, copy->users[i]))
             return true;
     }
     return false;

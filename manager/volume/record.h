@@ -39,6 +39,14 @@ bool volume_copy_is_unavailable(const struct view *v, const Swarm__V1__VolumeCop
  * named @except. */
 bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *record,
                               const Swarm__V1__VolumeCopy *copy, const char *except);
+/** volume_copy_is_valuable() - true if a task has used the volume @name on @node, or a user has imported or
+ * chosen it. @copy is its entry; both may be NULL. */
+bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct view_node *node,
+                             const char *name);
+/** volume_copy_is_unwritten() - true if only followers (local_volume.h) of the last ten minutes use it, and none has
+ * written to it. That happens when a first deploy places them before the service that writes. */
+bool volume_copy_is_unwritten(const struct view *v, const Swarm__V1__Volume *record,
+                              const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_last_used_ns() - when a task last used it: @now_ns if one does, 0 if none has. The time
  * is proportional to the tasks of its node. */
 int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,
@@ -56,6 +64,8 @@ size_t volume_user_position(const Swarm__V1__VolumeUser *user, uint64_t number);
 const struct view_service *volume_user_service(const struct view *v,
                                                const Swarm__V1__Volume *record,
                                                const Swarm__V1__VolumeUser *user);
+/** volume_user_is_scaled_away() - true if @s, the service of @user, now has only other slots. Always false for a service with hundreds of tasks. */
+bool volume_user_is_scaled_away(const struct view_service *s, const Swarm__V1__VolumeUser *user);
 
 struct volume_visit {
     const Swarm__V1__Volume *record;

@@ -11,8 +11,9 @@
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
 
-#define ITEMS_PER_STEP 2000 /* of each kind of work */
-#define SWEPT_PER_STEP 200
+#define ITEMS_PER_STEP  2000 /* of each kind of work */
+#define COPIES_PER_ITEM 256
+#define SWEPT_PER_STEP  200
 
 static void work_fini(struct volume_work *w)
 {
@@ -216,7 +217,8 @@ static void apply_tasks(struct volume_tracker *t, const struct txn *x)
         } else if (vt != NULL) {
             const Swarm__V1__Task *edited = txn_peek(x, key);
 
-            volume_usage_apply(&t->batch, &t->holders, vt, edited != NULL ? edited : vt->t);
+            n += volume_usage_apply(&t->batch, &t->holders, vt, edited != NULL ? edited : vt->t) /
+                 COPIES_PER_ITEM;
             keys_push(&t->proposed.tasks, key);
         }
     }

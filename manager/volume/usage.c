@@ -115,6 +115,25 @@ static Swarm__V1__VolumeCopy *left_copy(const struct usage *u)
     return found;
 }
 
+/* Followers that were placed before the first writer join it. */
+static void fetch_followers(const struct usage *u)
+{
+    if (u->slot.number != 1 || local_volume_is_follower(u->service->s->spec, u->record->name) ||
+        u->record->n_copies != 2)
+        return;
+    for (size_t i = 0; i < u->record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = u->record->copies[i];
+
+        if (copy == u->here || u->here->n_users > 1 ||
+            !volume_copy_is_unwritten(u->view, u->record, copy))
+            continue;
+        while (copy->n_users > 0)
+            volume_edit_bind_user(copy, 0, u->here);
+        copy->outdated = true;
+        copy->epoch = u->here->epoch;
+    }
+}
+
 /* A slot that leaves its data stays bound to it until the task runs, since the task may be rejected or
  * the node may return. Other slots are bound at once, so that services which share a new volume meet. */
 static void on_assigned(struct usage *u)
@@ -134,6 +153,7 @@ static void on_assigned(struct usage *u)
         volume_edit_bind(u->bound, u->here, u->slot);
         u->here->has_data |= u->claim.must_exist;
         u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
+        fetch_followers(u);
     }
 }
 
@@ -206,7 +226,8 @@ static void on_run(struct usage *u)
         volume_edit_new_epoch(u->record, u->bound, u->now_ns);
         return;
     }
-    if (left == NULL && u->bound != NULL && u->bound->has_data && u->claim.name[0] != '\0')
+    if (left == NULL && u->bound != NULL && u->bound->has_data && u->claim.name[0] != '\0' &&
+        !u->claim.must_exist)
         left = u->bound; /* its first task was reported only after this one had been placed */
     if (u->here->n_users == 0 && u->claim.stamp != NULL)
         volume_edit_set_stamp(u->here, u->claim.stamp);
@@ -259,8 +280,8 @@ static void apply(struct usage *u)
         u->here->listed = true;
 }
 
-void volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,
-                        const struct view_task *vt, const Swarm__V1__Task *t)
+size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,
+                          const struct view_task *vt, const Swarm__V1__Task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     struct usage u = { .view = b->view,
@@ -269,10 +290,11 @@ void volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,
                        .node = view_node(b->view, t->node),
                        .task = t,
                        .slot = { vt->service != NULL ? vt->service->o->name : "", t->slot } };
+    size_t n_copies = 0;
 
     if (u.node == NULL || t->slot > VOLUME_SLOTS_MAX ||
         (u.service != NULL && !volume_policy_follows(u.service->s->spec)))
-        return;
+        return 0;
     local_volumes_of(vt, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
         const Swarm__V1__Volume *known = volume_batch_get(b, volumes.names[i]);
@@ -290,5 +312,7 @@ void volume_usage_apply(struct volume_batch *b, const struct volume_holders *h,
         u.bound = volume_copy_of(u.record, u.slot);
         u.here = volume_copy_on(u.record, t->node);
         apply(&u);
+        n_copies += u.record->n_copies;
     }
+    return n_copies;
 }

@@ -106,10 +106,10 @@ static void check_bound(struct preview *p, const Swarm__V1__Volume *record,
     if (node == NULL || allows(p, node) || (p->switched != NULL && p->switched->node == copy->node))
         return;
     wait_ns = volume_policy_wait_ns(p->view, &p->spec, record, copy);
-    if (wait_ns != SW_LOST_VOLUME_WAIT && can_return(p, record))
-        result = "its task returns to its earlier copy, without what it has written since";
-    else if (wait_ns == SW_LOST_VOLUME_WAIT || (wait_ns != 0 && p->restored))
+    if (wait_ns == SW_LOST_VOLUME_WAIT || (wait_ns != 0 && p->restored))
         result = WAITS;
+    else if (can_return(p, record))
+        result = "its task returns to its earlier copy, without what it has written since";
     warn_excluded(p, record->name, copy->hostname, result);
 }
 
@@ -144,6 +144,13 @@ static const struct view_service *find_other_service(const struct preview *p, co
     return NULL;
 }
 
+static bool is_awaited(const struct preview *p, const struct view_node *holder, const char *volume)
+{
+    return volume_policy_wait_ns(p->view, &p->spec, NULL, NULL) == SW_LOST_VOLUME_WAIT &&
+           volume_copy_is_valuable(volume_copy_on(volume_record(p->view, volume), holder->o->key),
+                                   holder, volume);
+}
+
 /* No copy is current. The volume may have been imported, or belong to a service of the same deploy
  * whose task has not been placed yet. */
 static void check_unused(struct preview *p, const char *volume)
@@ -167,7 +174,8 @@ static void check_unused(struct preview *p, const char *volume)
     if (disjoint)
         warn_separate(p, volume, other->s->spec->annotations->name);
     else if (holder != NULL)
-        warn_excluded(p, volume, volume_node_name(holder), LEAVES);
+        warn_excluded(p, volume, volume_node_name(holder),
+                      is_awaited(p, holder, volume) ? WAITS : LEAVES);
 }
 
 static void check_unbound(struct preview *p, const char *volume, const Swarm__V1__Volume *record)
@@ -190,7 +198,10 @@ static void check_unbound(struct preview *p, const char *volume, const Swarm__V1
         return;
     }
     other = other_user(p, record, current);
-    if (other != NULL && !p->is_job && p->volumes.writable)
+    if (!local_volume_is_follower(&p->spec, volume) &&
+        volume_copy_is_unwritten(p->view, record, current))
+        return;
+    if (other != NULL && !local_volume_is_follower(&p->spec, volume))
         warn_separate(p, volume, other);
     else
         warn_excluded(p, volume, current->hostname,

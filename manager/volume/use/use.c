@@ -139,6 +139,7 @@ static void record_decision(const struct choice *c, int64_t now_ns)
         accept_departures(c->target, copy);
         if (copy->n_users + copy->n_departed == 0) {
             copy->outdated = true;
+            copy->successor = 0;
             copy->epoch = stamp.epoch;
         }
         /* A restored store must not send the users that have stayed there to the target. */
@@ -302,6 +303,30 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
     return 0;
 }
 
+/* A broad constraint does not select a stray copy, and one that is added to the constraint that
+ * already leads there selects nothing. */
+static bool is_intended(const struct use *u, const Swarm__V1__VolumeCopy *bound,
+                        const Swarm__V1__VolumeCopy *found)
+{
+    const struct view *v = u->batch.view;
+    const Swarm__V1__ServiceSpec *was = u->updated->s->spec;
+
+    if (bound->node != 0 && !volume_use_allows(was, view_node(v, bound->node)) &&
+        volume_use_allows(was, view_node(v, found->node)))
+        return false;
+    if (found->n_departed > 0 || found->candidate)
+        return true;
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (node->o->key != found->node && !volume_node_is_down(node) &&
+            volume_use_allows(u->next, node))
+            return false;
+    }
+    return true;
+}
+
 /* Return: the copy that the new constraints select instead of @bound, or NULL. */
 static const Swarm__V1__VolumeCopy *
 constrained_copy(const struct use *u, const Swarm__V1__Volume *record, struct volume_slot slot)
@@ -328,7 +353,7 @@ constrained_copy(const struct use *u, const Swarm__V1__Volume *record, struct vo
         volume_copy_has_replicas(v, record, bound, slot.service) &&
         !volume_users_have(found->departed, found->n_departed, slot))
         return NULL;
-    return found;
+    return found != NULL && is_intended(u, bound, found) ? found : NULL;
 }
 
 static const Swarm__V1__VolumeCopy *use_for_slot(const struct use *update, uint64_t number,

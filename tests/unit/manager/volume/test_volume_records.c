@@ -70,7 +70,7 @@ static void report(uint64_t node, const char *name, const Swarm__V1__VolumeIdent
     Swarm__V1__NodeVolume *v = pb_new(&swarm__v1__node_volume__descriptor);
 
     v->name = sw_strdup(name);
-    v->identity = pb_clone(identity);
+    v->identity = identity != NULL ? pb_clone(identity) : NULL;
     pb_add(&d->n_volumes, &d->volumes, v);
     model_commit(&m, x);
 }
@@ -143,6 +143,20 @@ static uint64_t create(Swarm__V1__Service *s, const char *policy)
     key = model_create(&m, VIEW_SERVICE, mounting(s, "data"));
     run();
     return key;
+}
+
+static Swarm__V1__Service *on_n2(Swarm__V1__Service *s)
+{
+    build_constraint(s, "node.hostname==n2");
+    return s;
+}
+
+static Swarm__V1__Service *reader(void)
+{
+    Swarm__V1__Service *s = mounting(build_service("reader", 1), "data");
+
+    s->spec->task->container->mounts[0]->read_only = true;
+    return s;
 }
 
 static uint64_t database(const char *policy)
@@ -296,6 +310,18 @@ static void cluster_default_applies_to_services_without_the_label(void **state)
     assert_int_equal(task(db, 1)->node, n[1]);
 }
 
+static void scaling_down_in_an_outage_keeps_the_slot_with_the_data(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    scale(db, 2);
+    scale(db, 1);
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
 /* ---- shared volumes and jobs ----------------------------------------------------------------- */
 
 static void services_that_share_a_new_volume_start_and_fail_over_together(void **state)
@@ -374,6 +400,73 @@ static void volumes_that_differ_by_case_have_their_own_records(void **state)
     assert_string_equal(volume_record(m.view, "Data")->name, "Data");
 }
 
+static void job_ignores_the_copy_of_a_replica_that_was_scaled_away(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    scale(db, 2);
+    scale(db, 1);
+    assert_int_equal(task(create(build_job("backup", 1, 1), NULL), 0)->node, n[0]);
+}
+
+static void second_completion_of_a_job_waits_for_the_data_of_the_first(void **state)
+{
+    uint64_t job = create(build_job("dump", 1, 2), "wait");
+
+    (void)state;
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_int_equal(task(job, 1)->node, 0);
+}
+
+static void reader_that_was_placed_first_joins_the_writer(void **state)
+{
+    uint64_t first = model_create(&m, VIEW_SERVICE, reader());
+
+    (void)state;
+    run();
+    (void)create(on_n2(build_service("db", 1)), "wait");
+    assert_int_equal(task(first, 1)->node, n[2]);
+    assert_string_equal(state_on(n[0]), "outdated");
+}
+
+static void job_that_was_placed_first_does_not_block_the_writer(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    (void)model_create(&m, VIEW_SERVICE, mounting(build_job("backup", 1, 1), "data"));
+    model_settle(&m);
+    db = create(on_n2(build_service("db", 1)), "wait");
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void reader_with_another_writable_volume_gets_no_copy_of_its_own(void **state)
+{
+    uint64_t backup;
+
+    (void)state;
+    (void)database("wait");
+    backup = model_create(&m, VIEW_SERVICE, on_n2(mounting(reader(), "dumps")));
+    run();
+    assert_int_equal(task(backup, 1)->node, 0);
+}
+
+static void new_mount_does_not_take_a_database_from_its_node(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    (void)model_create(&m, VIEW_SERVICE, mounting(build_service("web", 1), "logs"));
+    report(n[2], "tmp", IDENTITY(.id = 7));
+    set_state(n[2], NODE_STATE(DOWN));
+    model_update(&m, mounting(mounting(model_edit(&m, db), "logs"), "tmp"));
+    run();
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_int_equal(task(db, 1)->volume->n_claims, 3);
+}
+
 /* ---- decisions ------------------------------------------------------------------------------- */
 
 static void new_constraint_chooses_a_copy_but_a_rollback_does_not(void **state)
@@ -412,7 +505,7 @@ static void repeated_deploy_does_not_change_the_current_copy(void **state)
     assert_string_equal(state_on(n[2]), "current");
 }
 
-static void rollback_of_a_wrong_constraint_returns_to_the_data(void **state)
+static void rollback_of_a_wrong_constraint_waits_for_a_decision(void **state)
 {
     uint64_t db = database(NULL);
 
@@ -420,8 +513,9 @@ static void rollback_of_a_wrong_constraint_returns_to_the_data(void **state)
     constrain(db, "node.hostname==n1", false);
     assert_true(task(db, 1)->volume->left);
     constrain(db, "node.hostname==n0", true);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(use(n[0], NULL), "");
     assert_int_equal(task(db, 1)->node, n[0]);
-    assert_string_equal(state_on(n[1]), "diverged");
 }
 
 static void choice_needs_all_volumes_of_the_task(void **state)
@@ -446,6 +540,27 @@ static void choice_leaves_other_replicas_alone(void **state)
     assert_string_equal(use(n[2], "n1"), "");
     assert_int_equal(task(db, 1)->node, n[0]);
     assert_int_equal(task(db, 2)->node, n[2]);
+}
+
+static void broad_constraint_does_not_choose_a_stray_copy(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    run();
+    constrain(db, "node.hostname!=n0", false);
+    assert_int_equal(task(db, 1)->node, 0);
+}
+
+static void constraint_does_not_bypass_an_import(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    report(n[0], "data", IDENTITY(.id = 7, .imported_ns = m.now_ns));
+    db = create(on_n2(build_service("db", 1)), "wait");
+    assert_int_equal(task(db, 1)->node, 0);
 }
 
 /* ---- identity -------------------------------------------------------------------------------- */
@@ -581,6 +696,60 @@ static void choice_that_is_reported_too_late_after_a_restore_is_diverged(void **
     assert_string_equal(state_on(n[2]), "diverged");
 }
 
+static void stray_volume_without_an_identity_is_not_used(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    scale(db, 0);
+    vanish(n[0], false);
+    scale(db, 1);
+    report(n[0], "data", NULL);
+    run();
+    assert_int_equal(task(db, 1)->node, 0);
+}
+
+static void original_that_returns_after_its_clone_has_joined_is_diverged(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    report(join("n0"), "data", IDENTITY(.id = 101));
+    run();
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_not_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[0]), "diverged");
+}
+
+static void move_that_is_reported_long_after_a_restore_stops_no_task(void **state)
+{
+    uint64_t db = database("wait");
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    edit_cluster(x)->restored_ns = m.now_ns;
+    model_commit(&m, x);
+    pass(3600);
+    report(n[2], "data", IDENTITY(.id = 101, .move = 5));
+    run();
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
+static void missing_volume_is_still_awaited_when_the_service_is_created_again(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    scale(db, 0);
+    vanish(n[0], false);
+    model_delete(&m, db);
+    run();
+    db = database("wait");
+    assert_int_equal(task(db, 1)->node, 0);
+}
+
 /* ---- upgrades -------------------------------------------------------------------------------- */
 
 static void set_manager_level(uint32_t level)
@@ -652,7 +821,7 @@ int main(void)
         T(volumes_that_differ_by_case_have_their_own_records),
         T(new_constraint_chooses_a_copy_but_a_rollback_does_not),
         T(repeated_deploy_does_not_change_the_current_copy),
-        T(rollback_of_a_wrong_constraint_returns_to_the_data),
+        T(rollback_of_a_wrong_constraint_waits_for_a_decision),
         T(choice_needs_all_volumes_of_the_task),
         T(choice_leaves_other_replicas_alone),
         T(rejoined_node_is_recognized_and_other_copies_are_not),
@@ -665,6 +834,19 @@ int main(void)
         T(choice_that_is_reported_too_late_after_a_restore_is_diverged),
         T(slot_record_is_imported_and_kept_until_all_managers_are_upgraded),
         T(record_that_an_earlier_leader_deleted_is_rebuilt_without_a_restart),
+        T(stray_volume_without_an_identity_is_not_used),
+        T(original_that_returns_after_its_clone_has_joined_is_diverged),
+        T(move_that_is_reported_long_after_a_restore_stops_no_task),
+        T(missing_volume_is_still_awaited_when_the_service_is_created_again),
+        T(broad_constraint_does_not_choose_a_stray_copy),
+        T(constraint_does_not_bypass_an_import),
+        T(job_ignores_the_copy_of_a_replica_that_was_scaled_away),
+        T(second_completion_of_a_job_waits_for_the_data_of_the_first),
+        T(reader_that_was_placed_first_joins_the_writer),
+        T(job_that_was_placed_first_does_not_block_the_writer),
+        T(reader_with_another_writable_volume_gets_no_copy_of_its_own),
+        T(new_mount_does_not_take_a_database_from_its_node),
+        T(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
