@@ -260,6 +260,20 @@ static void note_time(const struct usage *u)
         u->here->used_ns = at_ns;
 }
 
+/* An earlier leader noted a departure only in the task. Its source is known if the migration found just
+ * one other copy. */
+static void import_departure(const struct usage *u)
+{
+    for (size_t i = 0; u->record->n_copies == 2 && i < 2; i++) {
+        Swarm__V1__VolumeCopy *copy = u->record->copies[i];
+
+        if (copy->n_users == 0 && !copy->outdated && copy->since_ns == u->here->since_ns) {
+            copy->has_data = true;
+            volume_edit_depart(copy, u->slot, u->now_ns);
+        }
+    }
+}
+
 static void apply(struct usage *u)
 {
     bool has_run = local_volume_task_has_run(u->task);
@@ -274,6 +288,8 @@ static void apply(struct usage *u)
         return;
     if (has_run)
         note_time(u);
+    if (u->claim.left && u->claim.name[0] == '\0' && u->here == u->bound && is_live(u->task))
+        import_departure(u);
     /* The volume may have vanished before its node first reported it. From now on, the list decides. */
     if (status_state(u->task) == SWARM__V1__TASK_STATE__TASK_REJECTED && u->claim.must_exist &&
         u->claim.epoch == u->here->epoch)

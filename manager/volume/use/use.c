@@ -174,6 +174,31 @@ static int check_target(const struct use *u, const Swarm__V1__Volume *record, st
                       record->name, volume_node_name(u->node));
 }
 
+/* True if a user of @target has left its data in @copy. */
+static bool was_left_for(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *target)
+{
+    for (size_t i = 0; i < copy->n_departed; i++) {
+        if (volume_users_find(target->users, target->n_users, copy->departed[i]->service) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Slots that had left the target may have no copy at all, because theirs was removed. */
+static void bind_unbound(const struct choice *c)
+{
+    for (size_t i = c->target->n_departed; i-- > 0;) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeUser *user = pb_clone(c->target->departed[i]);
+
+        for (size_t k = 0; k < user->n_slots; k++) {
+            const struct volume_slot slot = { user->service, user->slots[k] };
+
+            if (volume_copy_of(c->record, slot) == NULL)
+                volume_edit_bind(NULL, c->target, slot);
+        }
+    }
+}
+
 static int switch_users(struct use *u, struct choice *c, struct sw_err *err)
 {
     bool found = false;
@@ -184,11 +209,22 @@ static int switch_users(struct use *u, struct choice *c, struct sw_err *err)
         if (from == c->target || (u->from != NULL && strcmp(u->from, from->hostname) != 0))
             continue;
         found |= from->n_users > 0;
+        /* Accepting the failover of one service must not take the others off their data. */
+        if (u->from == NULL && c->was_current && c->target->n_departed == 0 &&
+            was_left_for(from, c->target) &&
+            volume_copy_has_replicas(u->batch.view, c->record, from, "")) {
+            sw_strs_take(
+                &u->notes,
+                sw_asprintf("other tasks keep volume %s on %s: to switch them too, add --from %s",
+                            c->record->name, from->hostname, from->hostname));
+            continue;
+        }
         for (size_t k = from->n_users; k-- > 0;) {
             if (switch_user(u, c, from, k, err) < 0)
                 return err->code;
         }
     }
+    bind_unbound(c);
     if (u->from != NULL && !found && !c->was_current)
         return sw_err_set(err, SW_E_PRECONDITION, "volume %s has no current copy on %s",
                           c->record->name, u->from);

@@ -563,6 +563,20 @@ static void constraint_does_not_bypass_an_import(void **state)
     assert_int_equal(task(db, 1)->node, 0);
 }
 
+static void accepting_the_failover_of_one_service_leaves_the_other_with_its_data(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    (void)create(build_service("web", 1), "new");
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_string_equal(use(n[1], NULL), "");
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(use(n[1], "n0"), "");
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
 /* ---- identity -------------------------------------------------------------------------------- */
 
 static void rejoined_node_is_recognized_and_other_copies_are_not(void **state)
@@ -752,6 +766,13 @@ static void missing_volume_is_still_awaited_when_the_service_is_created_again(vo
 
 /* ---- upgrades -------------------------------------------------------------------------------- */
 
+static Swarm__V1__Volume *slot_record(uint64_t node)
+{
+    Swarm__V1__Volume *old = pb_new(&swarm__v1__volume__descriptor);
+
+    return old;
+}
+
 static void set_manager_level(uint32_t level)
 {
     struct txn *x = model_begin(&m);
@@ -763,7 +784,7 @@ static void set_manager_level(uint32_t level)
 
 static void slot_record_is_imported_and_kept_until_all_managers_are_upgraded(void **state)
 {
-    Swarm__V1__Volume *old = pb_new(&swarm__v1__volume__descriptor);
+    Swarm__V1__Volume *old = slot_record(n[2]);
     uint64_t db, key;
 
     (void)state;
@@ -800,6 +821,28 @@ static void record_that_an_earlier_leader_deleted_is_rebuilt_without_a_restart(v
     run();
     assert_int_equal(model_in_slot(&m, db, 1), running);
     assert_string_equal(state_on(n[1]), "current");
+}
+
+static void departure_under_an_earlier_leader_is_diverged(void **state)
+{
+    uint64_t db = database("new");
+    Swarm__V1__Volume *old = slot_record(n[1]);
+    Swarm__V1__TaskVolume *placed;
+    struct txn *x;
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    x = model_begin(&m);
+    placed = txn_edit_task(x, view_task(m.view, model_in_slot(&m, db, 1)))->volume;
+    pb_free(placed->claims[--placed->n_claims]);
+    pb_free(sw_steal(describe(x, n[1])->volumes[0]->identity));
+    txn_delete(x, VIEW_VOLUME, volume_record(m.view, "data"));
+    (void)txn_create(x, VIEW_VOLUME, old);
+    model_commit(&m, x);
+    model_new_leader(&m);
+    run();
+    assert_string_equal(state_on(n[0]), "diverged");
+    assert_string_equal(use(n[1], NULL), "");
 }
 
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
@@ -847,6 +890,8 @@ int main(void)
         T(reader_with_another_writable_volume_gets_no_copy_of_its_own),
         T(new_mount_does_not_take_a_database_from_its_node),
         T(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
+        T(accepting_the_failover_of_one_service_leaves_the_other_with_its_data),
+        T(departure_under_an_earlier_leader_is_diverged),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
