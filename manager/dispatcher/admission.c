@@ -17,6 +17,7 @@
 #define WAIT_MS        5000 /* longer than a node's reconnect back-off */
 /* With an unchanged boot ID the machine has moved, unless a VM was copied with its memory. */
 #define SAME_BOOT_WAIT_MS 1000
+#define CONFLICT_NS       (30 * SW_NS_PER_S) /* longer than the time between two rejections */
 
 struct candidate {
     struct sw_list link;
@@ -45,6 +46,16 @@ static void candidate_free(struct candidate *c)
     sw_free(c);
 }
 
+static void note_conflict(struct session *s)
+{
+    s->admission.conflict_until_ns = sw_mono_ns() + CONFLICT_NS;
+}
+
+static bool has_conflict(const struct session *s)
+{
+    return sw_mono_ns() < s->admission.conflict_until_ns;
+}
+
 /* The node tries again. */
 static void postpone(struct candidate *c, const char *why)
 {
@@ -66,6 +77,7 @@ static void refuse(struct candidate *c, Swarm__V1__Machine *first)
         log_warn("second machine with the identity of a node refused node=%s first=%s second=%s",
                  id, first->peer_addr, c->machine->peer_addr);
     c->s->admission.warned = true;
+    note_conflict(c->s);
     down.duplicate_of = first;
     (void)sw_rpc_stream_send_msg(c->stream, &down.base, &err);
     /* A node of an earlier version only shows this error, and keeps trying. */
@@ -91,6 +103,7 @@ static void accept_candidate(struct candidate *c)
     pb_free(a->machine);
     a->machine = sw_steal(c->machine);
     a->warned = false;
+    a->conflict_until_ns = 0;
     if (c->waited_ms > 0)
         sw_rpc_stream_resume(c->stream);
     c->admit(c->s, c->stream, &c->peer, sw_steal(c->request));
@@ -176,16 +189,16 @@ static bool other_seems_alive(const struct candidate *c, const Swarm__V1__Node *
 }
 
 /* The keys of a data plane do not survive a reboot, so an answer cannot come from the candidate. */
-static bool other_data_plane_answers(struct candidate *c)
+static struct liveness_result ping_other_machine(struct candidate *c)
 {
     const Swarm__V1__Machine *last = c->s->admission.machine;
 
     if (last == NULL || last->boot_id[0] == '\0' || c->machine->boot_id[0] == '\0' ||
         has_same_boot(c))
-        return false;
+        return (struct liveness_result){ 0 };
     if (c->liveness == NULL)
-        c->liveness = liveness_new(c->s);
-    return c->liveness != NULL && liveness_poll(c->liveness).answered_ns != 0;
+        c->liveness = liveness_new(c->s, LIVENESS_WITH_MANAGER);
+    return c->liveness != NULL ? liveness_poll(c->liveness) : (struct liveness_result){ 0 };
 }
 
 static bool must_wait(const struct candidate *c, const Swarm__V1__Node *n)
@@ -202,16 +215,19 @@ static void check(void *arg)
     struct candidate *c = arg;
     const Swarm__V1__Node *n = view_node(c->s->d->view, c->s->node)->n;
     bool expired = c->waited_ms >= (has_same_boot(c) ? SAME_BOOT_WAIT_MS : WAIT_MS);
+    bool waits = must_wait(c, n);
+    struct liveness_result ping = waits ? ping_other_machine(c) : (struct liveness_result){ 0 };
 
-    if (!must_wait(c, n) || (expired && !other_seems_alive(c, n))) {
+    if (!waits || (expired && ping.answered_ns == 0 && !other_seems_alive(c, n))) {
         accept_candidate(c);
         return;
     }
-    if (other_data_plane_answers(c)) {
+    if (ping.confirmed) {
         refuse(c, c->s->admission.machine);
         return;
     }
     if (expired) {
+        note_conflict(c->s);
         postpone(c, "another machine may be running with the identity of this node");
         return;
     }
@@ -221,7 +237,7 @@ static void check(void *arg)
     }
     if (c->s->stream != NULL && c->probe == NULL)
         probe(c);
-    if (!is_down(n))
+    if (!is_down(n) && !has_conflict(c->s))
         session_touch(c->s);
     c->waited_ms += CHECK_MS;
     sw_timer_start(&c->timer, CHECK_MS);
@@ -267,6 +283,8 @@ void admission_start(struct session *s, struct sw_rpc_stream *stream,
     struct candidate *c = sw_malloc(sizeof(*c));
     size_t n = 0;
 
+    if (!has_conflict(s))
+        lease_on_open(s);
     sw_list_each(l, all) n++;
     if (n == CANDIDATES_MAX)
         postpone(sw_list_entry(all->next, struct candidate, link), "too many new sessions");

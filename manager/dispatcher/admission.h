@@ -3,13 +3,17 @@
  *
  * A copy of a machine has the node's key, so the certificate does not settle this. A stream is
  * admitted at once if it has the boot ID and address of the current session, or if there is no
- * session and the node has not moved. Otherwise it waits, and the node's lease is renewed:
+ * session and the node has not moved. Otherwise it waits:
  *
  * - The previous machine is called over its session, and its data plane is pinged if the boot ID
  *   differs. A machine that has rebooted or moved cannot answer there. So an answer proves that two
- *   machines are running, and is the only reason for a final refusal.
+ *   machines are running, and is the only reason for a final refusal. A worker could make up the
+ *   answer to a ping, so its report only postpones the stream.
  * - Without a session, as after an election, the machine at the registered address gets five seconds
  *   to open one. For a manager that is its Raft address, so Raft and the session use one machine.
+ *
+ * A waiting stream renews the node's lease, unless one was rejected recently. So a machine that keeps
+ * trying does not keep a node ready whose swarmd is away, and is not postponed forever.
  *
  * Loop thread only. */
 #ifndef SWARM_MANAGER_DISPATCHER_ADMISSION_H
@@ -25,6 +29,7 @@ struct admission {               /* part of a session */
     struct sw_list candidates;   /* streams that await a decision, oldest first */
     Swarm__V1__Machine *machine; /* of the last stream that was admitted; NULL: none yet */
     bool warned;                 /* a refusal has been logged since then */
+    int64_t conflict_until_ns;   /* monotonic; until then, waiting streams do not renew the lease */
 };
 
 /** Takes over @stream. @request, its first message, is owned. @peer is borrowed. */

@@ -234,7 +234,6 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
         sw_rpc_stream_fail(stream, &err);
         return;
     }
-    lease_on_open(s);
     admission_start(s, stream, &peer, on_admitted);
 }
 

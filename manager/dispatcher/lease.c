@@ -309,8 +309,7 @@ static void keep_disconnected(struct session *s, int64_t ns)
         end_session(s);
 }
 
-/* The sessions are scanned at most once per check. */
-static bool any_node_is_responsive(struct dispatcher *d)
+bool leases_any_responsive(struct dispatcher *d)
 {
     struct leases *all = &d->leases;
 
@@ -349,7 +348,7 @@ static bool extend_by_liveness(struct session *s, int64_t now_ns)
     }
     /* No peer can be asked. If swarmd is away on all nodes, none could take the tasks now, and the
      * first one to return must not be given all of them. */
-    if (s->d->by_node.len == 1 || any_node_is_responsive(s->d))
+    if (s->d->by_node.len == 1 || leases_any_responsive(s->d))
         return false;
     keep_disconnected(s, PROBE_NS);
     return true;
@@ -400,7 +399,7 @@ static void visit(struct session *s, int64_t clock, int64_t now_ns)
     }
     /* A due time of 0 is set by lease_retry(), when the decision has already been made. */
     if (lead_ns > 0 && l->liveness == NULL && l->due_ns != 0)
-        l->liveness = liveness_new(s);
+        l->liveness = liveness_new(s, LIVENESS_ANY_PEERS);
     if (l->due_ns > clock)
         visit_at(s, l->due_ns);
     else

@@ -82,6 +82,9 @@ void leases_fini(struct dispatcher *d);
 void leases_start(struct dispatcher *d);
 /** leases_stop() - stop the checks. The leases themselves end with lease_fini(). */
 void leases_stop(struct dispatcher *d);
+/** leases_any_responsive() - true if lease_is_responsive() holds for some node. The result is cached
+ * until the next check. */
+bool leases_any_responsive(struct dispatcher *d);
 /** dispatcher_look() - mark the nodes whose lease has expired as down. @now_ns is monotonic. */
 void dispatcher_look(struct dispatcher *d, int64_t now_ns);
 /** lease_fill_info() - set the heartbeat intervals, which are the same for all nodes. */

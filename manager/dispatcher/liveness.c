@@ -23,6 +23,7 @@ struct ping {
     struct sw_rpc_stream *call; /* NULL: none is in progress */
     int64_t started_ns;
     bool answered;
+    bool manager_only;
 };
 
 struct liveness {
@@ -33,6 +34,7 @@ struct liveness {
     size_t network, position;       /* where the next search continues */
     int64_t answered_ns, failed_ns; /* the start of the last ping with that result */
     bool stopping;
+    bool confirmed;
 };
 
 /* ---- choosing peers -------------------------------------------------------------------------- */
@@ -50,6 +52,13 @@ static bool can_be_asked(const struct liveness *c, uint64_t peer)
            supports_ping(view_node(c->d->view, peer));
 }
 
+static bool is_manager(const struct liveness *c, uint64_t peer)
+{
+    const struct view_node *n = view_node(c->d->view, peer);
+
+    return n != NULL && n->n->manager != NULL;
+}
+
 static bool is_chosen(const struct liveness *c, uint64_t peer)
 {
     for (size_t i = 0; i < PINGS; i++) {
@@ -59,14 +68,16 @@ static bool is_chosen(const struct liveness *c, uint64_t peer)
     return false;
 }
 
-static uint64_t search_feed(struct liveness *c, const struct feed *f, size_t *budget)
+static uint64_t search_feed(const struct ping *p, const struct feed *f, size_t *budget)
 {
+    struct liveness *c = p->check;
     uint64_t peer;
 
     for (size_t i = 0; i <= f->n_live && *budget > 0; i++, --*budget) {
         if (!feed_next_key(f, &c->position, &peer))
             c->position = 0;
-        else if (!is_chosen(c, peer) && can_be_asked(c, peer))
+        else if (!is_chosen(c, peer) && can_be_asked(c, peer) &&
+                 (!p->manager_only || is_manager(c, peer)))
             return peer;
     }
     return 0;
@@ -74,20 +85,24 @@ static uint64_t search_feed(struct liveness *c, const struct feed *f, size_t *bu
 
 /* Two nodes have each other's keys if they are in each other's tables (table/subscription.h).
  * Return: the key of a further peer, or 0. */
-static uint64_t search(struct liveness *c)
+static uint64_t search(const struct ping *p)
 {
+    struct liveness *c = p->check;
     const struct push *push = &c->d->push;
     const struct catalog_user *user = catalog_user(push->catalog, c->node);
     size_t budget = SEARCH_MAX;
     uint64_t peer = 0;
 
+    /* Otherwise every node's check would use up its budget each second. */
+    if (!leases_any_responsive(c->d))
+        return 0;
     for (size_t i = 0; user != NULL && i < user->n_uses && budget > 0 && peer == 0; i++) {
         const struct catalog_use *use = &user->uses[c->network++ % user->n_uses];
         const struct catalog_network *n = use->network;
         bool reduced = push->large && use->endpoints == 0;
 
         if (n->usable)
-            peer = search_feed(c, reduced ? &n->backends : &n->members, &budget);
+            peer = search_feed(p, reduced ? &n->backends : &n->members, &budget);
     }
     return peer;
 }
@@ -109,12 +124,14 @@ static void on_report(const uint8_t *bytes, size_t len, const struct sw_err *fai
     path = report->n_paths == 1 && report->paths[0]->node == c->node ? report->paths[0] : NULL;
     /* Without a key no probe was sent, and the counters are those of an earlier ping. */
     if (path == NULL || path->kind == SWARM__V1__PEER_PATH__KIND__NO_KEY ||
+        path->kind == SWARM__V1__PEER_PATH__KIND__NOT_PROBED ||
         (path->received == 0 && path->sent >= PROBES_MIN)) {
         c->failed_ns = SW_MAX(c->failed_ns, p->started_ns);
     } else if (path->received > 0) {
         p->answered = true;
         c->answered_ns = SW_MAX(c->answered_ns, p->started_ns);
         c->stopping |= path->stopping;
+        c->confirmed |= is_manager(c, p->peer);
     }
 }
 
@@ -129,7 +146,7 @@ static void ping_start(struct ping *p, int64_t now_ns)
                                       .done = on_report,
                                       .arg = p,
                                       .handle = &p->call };
-    uint64_t other = p->answered ? 0 : search(c);
+    uint64_t other = p->answered ? 0 : search(p);
     struct sw_err ignored; /* the next ping uses another peer */
 
     if (other != 0)
@@ -147,7 +164,7 @@ static void ping_cancel(struct ping *p)
 {
     if (p->call != NULL)
         sw_rpc_stream_cancel(p->call);
-    *p = (struct ping){ .check = p->check };
+    *p = (struct ping){ .check = p->check, .manager_only = p->manager_only };
 }
 
 /* @search_now: a ping without a peer does not wait for its interval. Return: true if any has one. */
@@ -178,7 +195,7 @@ static void on_tick(void *arg)
         (void)start_due_pings(c, false);
 }
 
-struct liveness *liveness_new(struct session *s)
+struct liveness *liveness_new(struct session *s, enum liveness_peers peers)
 {
     const struct view_node *n = view_node(s->d->view, s->node);
     struct liveness *c;
@@ -191,6 +208,7 @@ struct liveness *liveness_new(struct session *s)
     c->position = sw_hash_u64(s->node) % s->d->by_node.len; /* spreads the calls over the peers */
     for (size_t i = 0; i < PINGS; i++)
         c->pings[i].check = c;
+    c->pings[0].manager_only = peers == LIVENESS_WITH_MANAGER;
     sw_timer_init(&c->timer, c->d->loop, on_tick, c);
     on_tick(c);
     return c;
@@ -212,5 +230,6 @@ struct liveness_result liveness_poll(struct liveness *c)
         return (struct liveness_result){ .failed = true };
     return (struct liveness_result){ .answered_ns = c->answered_ns,
                                      .failed = c->failed_ns > c->answered_ns,
-                                     .has_peer = start_due_pings(c, true) };
+                                     .has_peer = start_due_pings(c, true),
+                                     .confirmed = c->confirmed };
 }

@@ -17,11 +17,17 @@ struct liveness_result {
     int64_t answered_ns; /* monotonic start of the last ping that was answered; 0: none */
     bool failed;         /* a later ping was not answered, or the node is stopping its tasks */
     bool has_peer;       /* some peer is being asked */
+    bool confirmed;      /* a manager has reported an answer */
+};
+
+enum liveness_peers {
+    LIVENESS_ANY_PEERS,
+    LIVENESS_WITH_MANAGER, /* one of the two pings is reserved for a manager */
 };
 
 /** liveness_new() - start checking the node of @s, which is borrowed.
  * Return: returned, liveness_free(); NULL if the node is down or its data plane cannot be pinged. */
-struct liveness *liveness_new(struct session *s);
+struct liveness *liveness_new(struct session *s, enum liveness_peers peers);
 /** liveness_free() - cancel the calls in progress. @c may be NULL. */
 void liveness_free(struct liveness *c);
 /** liveness_poll() - what is known so far. If no peer is being asked, it looks for one first. */

@@ -251,6 +251,17 @@ static void stalled_agent_keeps_its_session_without_a_final_refusal(void **state
     assert_false(second->refused);
 }
 
+static void retries_of_a_copy_do_not_keep_a_stalled_node_ready(void **state)
+{
+    (void)state;
+    first->silent = f.acknowledged = true;
+    for (unsigned i = 0; i < 4 && has_session(first); i++) {
+        open_session(second, "b", NEW);
+        pass(5100);
+    }
+    assert_false(has_session(first));
+}
+
 static void copy_that_is_first_after_an_election_is_refused(void **state)
 {
     (void)state;
@@ -295,6 +306,7 @@ int main(void)
         T(rebooted_machine_is_admitted_when_its_old_connection_is_reset),
         T(reboot_with_a_new_address_keeps_the_node_ready),
         T(stalled_agent_keeps_its_session_without_a_final_refusal),
+        T(retries_of_a_copy_do_not_keep_a_stalled_node_ready),
         T(copy_that_is_first_after_an_election_is_refused),
         T(node_that_is_down_moves_without_delay),
         T(lost_leadership_ends_the_wait),

@@ -34,6 +34,7 @@ static struct {
     struct machine m[NODES];
     unsigned report_ms; /* 0: as requested */
     unsigned now_ms;
+    int session_error; /* of the last stream of open_session() */
 } f;
 
 static void on_ping_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
@@ -306,6 +307,81 @@ static void large_cluster_asks_a_node_with_a_published_task(void **state)
     assert_int_equal(f.m[4].pings, pings());
 }
 
+static void ignore_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    (void)s;
+    (void)bytes;
+    (void)len;
+    (void)arg;
+}
+
+static void on_session_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
+{
+    (void)s;
+    (void)arg;
+    f.session_error = err != NULL ? err->code : 0;
+}
+
+/* Opens a stream as the first node, and ends it after the decision. Return: 0 if it was admitted. */
+static int open_session(const char *boot_id, const char *addr)
+{
+    static const struct sw_rpc_stream_cb cb = { .on_message = ignore_message,
+                                                .on_close = on_session_close };
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__SessionRequest *request = pb_new(&swarm__v1__session_request__descriptor);
+    const struct sw_rpc_open open = { .method = f.c->method.method, .cb = &cb };
+    struct node *n = &f.c->n[0];
+    struct sw_rpc_stream *stream;
+    struct sw_err err;
+
+    request->description = pb_clone(view_node(f.c->m.view, n->key)->n->description);
+    pb_set_string(&request->description->peer_addr, addr);
+    pb_set_string(&request->machine_boot_id, boot_id);
+    f.session_error = 0;
+    assert_int_equal(sw_rpc_stream_open(&stream, n->ends[1], &open, &err), 0);
+    assert_int_equal(sw_rpc_stream_send_msg(stream, &request->base, &err), 0);
+    for (unsigned i = 0; f.session_error == 0 && !cluster_session(f.c, n)->up; i++) {
+        assert_true(i < 200);
+        pass(STEP_MS);
+    }
+    if (f.session_error != 0)
+        return f.session_error;
+    sw_rpc_stream_cancel(stream);
+    pass(STEP_MS);
+    return 0;
+}
+
+static void stop_swarmd_of_a_known_machine(void)
+{
+    sw_rpc_stream_cancel(sw_steal(f.c->n[0].stream));
+    pass(STEP_MS);
+    assert_int_equal(open_session("a", "10.0.0.1:7946"), 0);
+}
+
+static void reports_of_workers_only_delay_a_machine_with_a_new_address(void **state)
+{
+    int r = SW_E_UNAVAILABLE;
+
+    (void)state;
+    stop_swarmd_of_a_known_machine();
+    while (r == SW_E_UNAVAILABLE && f.now_ms < 200000)
+        r = open_session("b", "10.0.0.2:7946");
+    assert_int_equal(r, 0);
+    assert_in_range(f.now_ms, 90000, 130000);
+}
+
+static void report_of_a_manager_refuses_a_copy(void **state)
+{
+    struct txn *x = model_begin(&f.c->m);
+
+    (void)state;
+    txn_edit_node(x, view_node(f.c->m.view, f.c->n[3].key))->manager =
+        pb_new(&swarm__v1__manager_status__descriptor);
+    model_commit(&f.c->m, x);
+    stop_swarmd_of_a_known_machine();
+    assert_int_equal(open_session("b", "10.0.0.2:7946"), SW_E_PERMISSION);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -322,6 +398,8 @@ int main(void)
         T(new_leader_continues_the_check),
         T(nodes_are_kept_while_swarmd_is_away_on_all),
         T(node_can_be_removed_during_the_check),
+        T(reports_of_workers_only_delay_a_machine_with_a_new_address),
+        T(report_of_a_manager_refuses_a_copy),
         cmocka_unit_test_teardown(large_cluster_asks_a_node_with_a_published_task, teardown),
     };
 
