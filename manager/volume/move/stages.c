@@ -102,6 +102,15 @@ static int check_node(const struct view_node *node, const char *hostname,
     return 0;
 }
 
+/* A node is disconnected for 90 s before it is down. Stopped tasks must not wait that long for the
+ * target, because they can run on the source. */
+static int check_target_connected(const struct move *m, struct sw_err *err)
+{
+    if (m->record->stage == MOVE_STAGE(COPYING) || plan_node_is_ready(m->target))
+        return 0;
+    return sw_err_set(err, SW_E_UNAVAILABLE, "node %s is disconnected", m->record->target_hostname);
+}
+
 static int check_deadline(const struct move *m, struct sw_err *err)
 {
     const Swarm__V1__VolumeMove *move = m->record;
@@ -128,7 +137,7 @@ static bool abort_on_failure(const struct move *m)
 
     if (check_node(m->source, m->record->source_hostname, &m->reports->source, &err) == 0 &&
         check_node(m->target, m->record->target_hostname, &m->reports->target, &err) == 0 &&
-        check_deadline(m, &err) == 0)
+        check_target_connected(m, &err) == 0 && check_deadline(m, &err) == 0)
         return false;
     abort_move(m, err.msg);
     return true;

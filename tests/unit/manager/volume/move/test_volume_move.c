@@ -429,6 +429,21 @@ static void source_keeps_its_old_copy_if_the_target_was_removed(void **state)
     assert_int_equal(w.nodes[0].copies[0].frozen_by, 0);
 }
 
+static void stopped_task_does_not_wait_for_a_disconnected_target(void **state)
+{
+    uint64_t db = database(NULL);
+    struct txn *x;
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(STOPPING));
+    world_kill(&w, &w.nodes[1]);
+    x = model_begin(&w.m);
+    txn_edit_node(x, view_node(w.m.view, w.nodes[1].key))->status->state = NODE_STATE(DISCONNECTED);
+    model_commit(&w.m, x);
+    ticks(20);
+    assert_runs_on(db, 0);
+}
+
 static void task_waits_for_a_node_that_died_after_its_last_report(void **state)
 {
     uint64_t db = database(NULL);
@@ -785,6 +800,7 @@ int main(void)
         TEST(report_of_a_third_node_is_ignored),
         TEST(removing_the_target_before_it_has_installed_returns_the_task),
         TEST(source_keeps_its_old_copy_if_the_target_was_removed),
+        TEST(stopped_task_does_not_wait_for_a_disconnected_target),
         TEST(task_waits_for_a_node_that_died_after_its_last_report),
         TEST(drain_moves_the_volume_while_all_its_users_run),
         TEST(drain_waits_for_a_target_and_tries_another_after_a_failure),
