@@ -125,6 +125,24 @@ static void suspect_leader(struct judge *j, const json_t *down)
     }
 }
 
+#define KEEPS_TASKS "Its tasks still run, and are replaced after 90 seconds."
+
+/* The machine is running, so the advice must not be to start or remove it. */
+static const struct finding *disconnected_finding(struct judge *j, const json_t *node)
+{
+    static const struct finding stopped = {
+        SEVERITY_ERROR, "nodes", "A node is disconnected, because its swarmd is not running",
+        .advice = KEEPS_TASKS, .fix = "systemctl start swarmd"
+    };
+    static const struct finding silent = {
+        SEVERITY_ERROR, "nodes", "A node is disconnected",
+        .advice = "Its swarmd is stopped or stalled, or cannot reach the managers. " KEEPS_TASKS,
+        .inspect = "swarm doctor --local"
+    };
+
+    return ports_saw(j, node, false, "refused") ? &stopped : &silent;
+}
+
 static void judge_down(struct judge *j, const json_t *node, bool *suspected)
 {
     static const struct finding running = { SEVERITY_ERROR, "nodes",
@@ -153,7 +171,8 @@ static void judge_down(struct judge *j, const json_t *node, bool *suspected)
         f = &running;
     else if (ports_saw(j, node, false, "refused"))
         f = autolock && js_get(node, "ManagerStatus") != NULL ? &locked : &stopped;
-    report_add(j, f, node, "%s", js_str(node, "Status.Addr"));
+    report_add(j, node_is_disconnected(node) && f != &locked ? disconnected_finding(j, node) : f,
+               node, "%s", js_str(node, "Status.Addr"));
     if (f == &running && !*suspected) {
         suspect_leader(j, node);
         *suspected = true;

@@ -143,6 +143,9 @@ static void judge_without_facts(struct judge *j, const json_t *node)
 {
     static const struct finding down = { SEVERITY_UNCHECKED, "nodes", "Nodes that are down",
                                          .inspect = "swarm doctor --local" };
+    static const struct finding disconnected = { SEVERITY_UNCHECKED, "nodes",
+                                                 "Nodes that are disconnected",
+                                                 .inspect = "swarm doctor --local" };
     static const struct finding old = {
         SEVERITY_UNCHECKED,
         "versions",
@@ -155,7 +158,7 @@ static void judge_without_facts(struct judge *j, const json_t *node)
                                            .inspect = "swarm doctor --local" };
 
     if (node_is_down(node))
-        report_add(j, &down, node, "%s", "");
+        report_add(j, node_is_disconnected(node) ? &disconnected : &down, node, "%s", "");
     else if (is_equal(node, "Reason", "unsupported"))
         report_add(j, &old, node, "version %s", js_str(node, "Description.Engine.EngineVersion"));
     else

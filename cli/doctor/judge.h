@@ -50,6 +50,8 @@ bool is_equal(const json_t *object, const char *path, const char *value);
 const char *node_name(const json_t *node); /* borrowed */
 /** node_is_down() - true if the leader has no session with @node. */
 bool node_is_down(const json_t *node);
+/** node_is_disconnected() - true if @node has no session but keeps its tasks. Implies node_is_down(). */
+bool node_is_disconnected(const json_t *node);
 
 /* ---- firewall.c ---- */
 

@@ -38,6 +38,11 @@ bool node_is_down(const json_t *node)
            (js_get(node, "Status") != NULL && !is_equal(node, "Status.State", "ready"));
 }
 
+bool node_is_disconnected(const json_t *node)
+{
+    return is_equal(node, "Status.State", "disconnected");
+}
+
 /* Control characters could move the cursor or fake a line of the report, and some other Unicode
  * characters reorder the text. */
 json_t *report_text(const char *text)

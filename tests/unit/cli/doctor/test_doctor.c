@@ -359,6 +359,21 @@ static void node_that_is_down_causes_no_findings_on_others(void **state)
     expect("Findings", "error nodes node3: systemctl start swarmd && swarm unlock");
 }
 
+static void disconnected_node_is_not_called_down(void **state)
+{
+    (void)state;
+    make_swarm(3, 1);
+    take_down(2, "refused");
+    set(2, "Status.State", "'disconnected'");
+    expect("Findings", "error nodes node2: systemctl start swarmd");
+    assert_string_equal(js_str(json_array_get(js_get(report, "Findings"), 0), "Summary"),
+                        "A node is disconnected, because its swarmd is not running");
+    assert_string_equal(js_str(json_array_get(js_get(report, "Unchecked"), 0), "Summary"),
+                        "Nodes that are disconnected");
+    change_connections(0, 2, "{'Result':'timeout'}");
+    expect("Findings", "error nodes node2: swarm doctor --local");
+}
+
 static void closed_port_of_the_only_manager_is_inferred(void **state)
 {
     (void)state;
@@ -567,6 +582,7 @@ int main(void)
         TEST(slow_answer_is_not_a_clock_offset),
         TEST(expired_and_overdue_certificates_are_found),
         TEST(node_that_is_down_causes_no_findings_on_others),
+        TEST(disconnected_node_is_not_called_down),
         TEST(closed_port_of_the_only_manager_is_inferred),
         TEST(two_managers_are_a_warning),
         TEST(diverged_and_awaited_volumes_and_blocked_drains_are_findings),
