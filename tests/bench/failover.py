@@ -133,7 +133,8 @@ def busy_processes(n: int) -> Iterator[None]:
 
 def bench_overload() -> bool:
     """Scales a service up and down beside 40 busy processes. Fails after any election or node down."""
-    events = {"elections": "raft leadership gained", "nodes_down": "node down node=", "sessions_lost": "session lost"}
+    events = {"elections": "raft leadership gained", "nodes_down": "node down node=", "sessions_lost": "session lost",
+              "nodes_disconnected": "node disconnected node="}
     with Cluster("bench") as lab:
         lab.settle()
         lab.create("web", replicas=0)

@@ -144,6 +144,9 @@ class Run:
     def logged(self, text: str, nodes: tuple[int, ...] = MANAGERS) -> int:
         return sum(self.lab.log(i).count(text) for i in nodes)
 
+    def expired_leases(self) -> int:
+        return self.logged("node down node=") + self.logged("node disconnected node=")
+
     def find_leader(self, node: int) -> int:
         for i, node_id in self.node_ids.items():
             if self.lab.api("GET", f"/nodes/{node_id}", node=node)["ManagerStatus"].get("Leader"):
@@ -185,7 +188,7 @@ class Run:
     def phase(self, name: str) -> Iterator[None]:
         """Reports what all phases have in common, also if the phase fails."""
         self.leader = wait_for("a leader", lambda: self.find_leader(1), TIMEOUT)
-        elections, down = self.logged("raft leadership gained"), self.logged("node down node=")
+        elections, down = self.logged("raft leadership gained"), self.expired_leases()
         netd = self.logged("swarm-netd ended")
         cpu = {pid: cpu_seconds(pid) for pid in self.pids.values()}
         slow = {pid: turns.read(pid, reset=True)[0].above(20) for pid in self.pids.values()}
@@ -198,7 +201,7 @@ class Run:
         finally:
             reads.stop()
             self.emit(f"{name}.elections", self.logged("raft leadership gained") - elections, "count")
-            self.emit(f"{name}.nodes_declared_down", self.logged("node down node=") - down, "count")
+            self.emit(f"{name}.nodes_declared_down", self.expired_leases() - down, "count")
             self.emit(f"{name}.netd_restarts", self.logged("swarm-netd ended") - netd, "count")
             # A manager that was killed answers nothing until it has loaded its state again.
             results = [r for i in MANAGERS if self.pids.get(i) == pids[i] for r in reads.results[i]]
@@ -240,7 +243,7 @@ class Run:
         self.emit("idle.leader.longest_turn_cpu", turns.read(self.pids[self.leader])[0].longest_ms, "ms")
         self.emit("idle.leader.memory", memory_bytes(self.pids[self.leader]) / 2**20, "MiB")
         self.emit("idle.sessions_lost", self.agents.counters()["sessions_lost"], "count")
-        self.emit("idle.nodes_declared_down", self.logged("node down node="), "count")
+        self.emit("idle.nodes_declared_down", self.expired_leases(), "count")
 
     def running(self) -> int:
         return sum(s["ServiceStatus"]["RunningTasks"] for s in self.api("GET", "/services?status=true"))

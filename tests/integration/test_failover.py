@@ -72,7 +72,7 @@ def test_nothing_is_given_up_with_a_round_trip_of_200_ms(lab):
     with round_trip(lab.name, 4, 0.2):
         lab.create("first", replicas=0)
         leader = healthy_leader(lab)
-        events = ("raft leadership gained", "node down", "session lost")
+        events = ("raft leadership gained", "node down", "session lost", "node disconnected")
         before = [logged(lab, text) for text in events]
         end = time.monotonic() + 10
         while time.monotonic() < end:
@@ -88,3 +88,4 @@ def test_nothing_is_given_up_with_a_round_trip_of_200_ms(lab):
         healthy_leader(lab)
         time.sleep(6)  # longer than the grace period of the old leader's node
         assert logged(lab, "node down") == before[1]
+        assert logged(lab, "node disconnected") == before[3]

@@ -90,3 +90,4 @@ def test_no_request_is_lost_and_no_node_goes_down(lab):
     for i in NODES:
         log = lab.log(i)[seen[i]:]
         assert "certificate renewed" in log and "node down" not in log and "cannot be verified" not in log
+        assert "node disconnected" not in log
