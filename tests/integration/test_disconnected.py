@@ -36,13 +36,16 @@ def task_on_each_node(lab: Lab, name: str) -> Iterator[set[str]]:
 
 
 def test_stalled_node_keeps_its_tasks_until_it_dies(lab: Lab) -> None:
-    with task_on_each_node(lab, "kept") as before:
+    with task_on_each_node(lab, "kept") as before, task_on_each_node(lab, "stopped"):
         lab.run("kill", 2, "swarmd", "STOP")
         lab.create("new", replicas=2)  # one task is assigned to the stalled node
         wait_for_state(lab, 2, "disconnected")
         lab.wait_running("new", 2)
         assert "Disconnected" in lab.docker("node", "ls").stdout
         assert task_ids(lab, "kept") == before
+        stop = subprocess.run([f"{TODAYS}/swarm", "-H", f"unix://{lab.sock(1)}", "service", "stop", "stopped"],
+                              capture_output=True, text=True, timeout=60)
+        assert stop.returncode == 0 and "disconnected" in stop.stderr, stop.stderr
 
         lab.run("kill", 2, "all")
         wait_for_state(lab, 2, "down")

@@ -16,15 +16,18 @@
 
 typedef int wait_function(struct cli *cli, const char *service, bool quiet, struct sw_err *err);
 
-static bool is_down(const json_t *nodes, const char *id)
+static bool is_unreachable(const json_t *nodes, const char *id)
 {
     size_t i;
     json_t *node;
 
     json_array_foreach(nodes, i, node)
     {
+        const char *state = js_str(node, "Status.State");
+
         if (strcmp(js_str(node, "ID"), id) == 0)
-            return strncmp(js_str(node, "Status.State"), "down", strlen("down")) == 0;
+            return strncmp(state, "down", strlen("down")) == 0 ||
+                   strncmp(state, "disconnected", strlen("disconnected")) == 0;
     }
     return true;
 }
@@ -43,7 +46,7 @@ static bool has_ended(const json_t *task)
 
 struct remaining {
     long reachable;
-    long unreachable; /* on nodes that are down */
+    long unreachable; /* on nodes that are down or disconnected */
     int64_t grace_ns; /* the longest of the reachable ones */
 };
 
@@ -65,7 +68,7 @@ static int count_remaining(struct cli *cli, const char *id, struct remaining *ou
     {
         if (has_ended(task) || *js_str(task, "NodeID") == '\0')
             continue;
-        if (is_down(nodes, js_str(task, "NodeID"))) {
+        if (is_unreachable(nodes, js_str(task, "NodeID"))) {
             out->unreachable++;
             continue;
         }
@@ -97,10 +100,10 @@ static int wait_stopped(struct cli *cli, const char *name, bool quiet, struct sw
                               left.reachable);
     }
     if (left.unreachable > 0)
-        fprintf(
-            stderr,
-            "WARNING: %s has tasks on nodes that are down. They stop when their nodes return.\n",
-            name);
+        fprintf(stderr,
+                "WARNING: %s has tasks on nodes that are down or disconnected. They stop when "
+                "their nodes return.\n",
+                name);
     return 0;
 }
 

@@ -212,6 +212,9 @@ static void send_to_node(struct api *a, struct http_request *req, const struct v
         send_on(a, req, conn, false);
     } else if (n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN) {
         http_reply_error(req, 503, "cannot reach node %s: it is down", api_node_name(n));
+    } else if (n->n->status != NULL &&
+               n->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED) {
+        http_reply_error(req, 503, "cannot reach node %s: it is disconnected", api_node_name(n));
     } else { /* after an election, the nodes need a moment to reconnect */
         (void)sw_err_set(&err, SW_E_UNAVAILABLE,
                          "cannot reach node %s: it is not connected to the leader",

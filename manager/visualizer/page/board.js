@@ -47,7 +47,7 @@ function meter(label, [used, reserved, all], { show, unit }) {
 /** @param {Scene} scene @param {Node} n */
 export function meters(scene, n) {
   const live = (scene.byNode.get(n.key) || []).map(c => c.task).filter(isLive);
-  const heard = n.state !== 'down' && !scene.blind;
+  const heard = n.state !== 'down' && n.state !== 'disconnected' && !scene.blind;
   /** @param {'cpus' | 'memory'} what */
   const amounts = (what, used = 0) => [heard ? used : 0, live.reduce((sum, t) => sum + (t[what] || 0), 0), n[what] || 0];
   return h('div', 'meters', meter('CPU', amounts('cpus', n.usedCpus), { show: cpus, unit: '' }),

@@ -172,6 +172,18 @@ static void node_that_is_down_is_named(void **state)
     answer_is(&a, 503, "cannot reach node a: it is down");
 }
 
+static void disconnected_node_is_not_waited_for(void **state)
+{
+    struct answer a;
+
+    (void)state;
+    sw_rpc_conn_close(sw_steal(t.conn[0]));
+    ((Swarm__V1__Node *)t.task[0]->node->o->msg)->status->state =
+        SWARM__V1__NODE_STATE__NODE_DISCONNECTED;
+    ask_for_task(&a, t.task[0]->o->id);
+    answer_is(&a, 503, "cannot reach node a: it is disconnected");
+}
+
 static void unknown_task_has_no_container(void **state)
 {
     struct answer a;
@@ -190,6 +202,7 @@ int main(void)
         T(tasks_of_the_managers_own_node_are_not_found),
         T(node_with_an_earlier_version_is_named),
         T(node_that_is_down_is_named),
+        T(disconnected_node_is_not_waited_for),
         T(unknown_task_has_no_container),
     };
 
