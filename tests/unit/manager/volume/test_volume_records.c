@@ -770,6 +770,11 @@ static Swarm__V1__Volume *slot_record(uint64_t node)
 {
     Swarm__V1__Volume *old = pb_new(&swarm__v1__volume__descriptor);
 
+    old->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    old->annotations->name = sw_strdup("db.1");
+    old->service = sw_strdup("db");
+    old->node = node;
+    pb_add(&old->n_names, &old->names, sw_strdup("data"));
     return old;
 }
 
@@ -791,11 +796,6 @@ static void slot_record_is_imported_and_kept_until_all_managers_are_upgraded(voi
     set_manager_level(SW_LEVEL_OPERATIONS);
     report(n[1], "data", IDENTITY(.id = 7));
     report(n[2], "data", IDENTITY(.id = 8));
-    old->annotations = pb_new(&swarm__v1__annotations__descriptor);
-    old->annotations->name = sw_strdup("db.1");
-    old->service = sw_strdup("db");
-    old->node = n[2];
-    pb_add(&old->n_names, &old->names, sw_strdup("data"));
     key = model_create(&m, VIEW_VOLUME, old);
     model_new_leader(&m);
     db = database(NULL);
