@@ -90,3 +90,16 @@ def test_rebooted_node_does_not_start_its_task_without_a_lease(lab: Lab, tmp_pat
     wait_for_starts(tmp_path, 2)
     time.sleep(max(0, unmanaged_start - time.monotonic()))
     assert (tmp_path / "starts").read_text() == "alone\nalone\n"
+
+
+@pytest.mark.slow
+def test_lease_outlives_its_node_its_service_and_a_new_cluster(lab: Lab, tmp_path: Path) -> None:
+    create_on_node2(lab, tmp_path, "--exclusive-lease=15s")
+    spec = lab.service("db")["Spec"]
+    lab.run("partition", 2)
+    swarm(lab, "node", "rm", "--force", "node2")
+    swarm(lab, "service", "rm", "db")
+    lab.api("POST", "/services/create", spec)
+    wait_for("the reason", lambda: has_error(lab, "on a removed node"))
+    swarm(lab, "init", "--force-new-cluster", "--advertise-addr", lab.ip(1))
+    wait_for_starts(tmp_path, 2)

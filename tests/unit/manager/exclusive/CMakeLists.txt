@@ -1,1 +1,1 @@
-swarm_test(test_exclusive SOURCES test_exclusive.c USES sim_model manager_control manager_exclusive)
+swarm_test(test_exclusive SOURCES test_exclusive.c USES sim_model manager_exclusive)

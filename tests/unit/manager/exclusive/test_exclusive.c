@@ -10,8 +10,8 @@
 #include <cmocka.h>
 
 #include "common/base/level.h"
-#include "manager/control/exclusive.h"
 #include "manager/exclusive/exclusive.h"
+#include "manager/exclusive/labels.h"
 #include "manager/view/exclusive.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * exclusive.h - copies the labels swarm.exclusive* into ContainerSpec.exclusive_lease_ns, so that a
+ * labels.h - copies the labels swarm.exclusive* into ContainerSpec.exclusive_lease_ns, so that a
  * change of them replaces the tasks, and warns of updates that allow two writers. */
-#ifndef SWARM_MANAGER_CONTROL_EXCLUSIVE_H
-#define SWARM_MANAGER_CONTROL_EXCLUSIVE_H
+#ifndef SWARM_MANAGER_EXCLUSIVE_LABELS_H
+#define SWARM_MANAGER_EXCLUSIVE_LABELS_H
 
 #include "common/base/strs.h"
 #include "manager/view/txn.h"

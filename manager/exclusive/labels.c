@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/control/exclusive.h"
+#include "manager/exclusive/labels.h"
 
 #include <string.h>
 
