@@ -9,6 +9,8 @@
 #include "manager/volume/policy.h"
 #include "manager/volume/recognize.h"
 
+/* A node that is removed this soon after a restore is assumed to be one of the other managers. */
+#define RESTORE_REMOVAL_NS (60 * SW_NS_PER_S)
 /* A new leader does not know for how long the cluster was off, so it waits up to this long itself. */
 #define NEW_LEADER_WAIT_NS (600 * SW_NS_PER_S)
 
@@ -196,10 +198,22 @@ static enum volume_verdict judge_down(const struct placement *p, struct volume_n
     return judge_unavailable(p, n, "is down", (int64_t)node->n->status->since_ns);
 }
 
+/* A restore or --force-new-cluster removes the other managers, which may join again with their data. */
+static enum volume_verdict judge_removed(const struct placement *p, struct volume_need *n)
+{
+    int64_t restored_ns = (int64_t)view_cluster(p->q->view)->restored_ns;
+    int64_t removed_ns =
+        n->copy->loss == VOLUME_LOSS(NONE) ? p->q->now_ns : (int64_t)n->copy->since_ns;
+    bool by_restore = restored_ns != 0 && removed_ns >= restored_ns &&
+                      removed_ns - restored_ns < RESTORE_REMOVAL_NS;
+
+    return judge_unavailable(p, n, "was removed", by_restore ? removed_ns : -1);
+}
+
 static enum volume_verdict judge_lost(const struct placement *p, struct volume_need *n)
 {
     if (n->copy->loss == VOLUME_LOSS(NONE) || n->copy->loss == VOLUME_LOSS(NODE_REMOVED))
-        return judge_unavailable(p, n, "was removed", -1);
+        return judge_removed(p, n);
     n->advice = "import or create the volume there, or run \"swarm volume use\"";
     return judge_unavailable(p, n, "no longer has it",
                              n->copy->loss == VOLUME_LOSS(MISSING) ? (int64_t)n->copy->since_ns

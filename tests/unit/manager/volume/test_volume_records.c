@@ -667,6 +667,25 @@ static uint64_t restored_database(void)
     return db;
 }
 
+static void task_waits_for_a_manager_that_a_restore_has_removed(void **state)
+{
+    uint64_t db = database(NULL);
+    struct txn *x = model_begin(&m);
+    uint64_t again;
+
+    (void)state;
+    edit_cluster(x)->restored_ns = m.now_ns;
+    model_commit(&m, x);
+    model_node_remove(&m, n[0]);
+    run();
+    pass(300);
+    assert_int_equal(task(db, 1)->node, 0);
+    again = join("n0");
+    report(again, "data", IDENTITY(.id = 101));
+    run();
+    assert_int_equal(task(db, 1)->node, again);
+}
+
 static void report_later_choice(uint64_t node)
 {
     Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
@@ -873,6 +892,7 @@ int main(void)
         T(removed_volume_is_forgotten),
         T(removed_volume_must_be_created_again_for_a_service_that_waits),
         T(restored_store_learns_of_a_move),
+        T(task_waits_for_a_manager_that_a_restore_has_removed),
         T(restored_store_learns_of_a_choice),
         T(choice_that_is_reported_too_late_after_a_restore_is_diverged),
         T(slot_record_is_imported_and_kept_until_all_managers_are_upgraded),
