@@ -130,6 +130,25 @@ def test_new_constraint_selects_another_copy_and_a_rollback_does_not(lab: Lab) -
     wait_pending(lab, "pinned")
 
 
+def test_rollback_to_the_node_of_a_diverged_copy_waits_for_a_choice(lab: Lab) -> None:
+    start_on_node2(lab, "split")
+    update(lab, "split", "--constraint-add", ON_1)
+    wait_states(lab, "split", node1="current", node2="diverged")
+    assert "its task waits" in swarm(lab, "service", "rollback", "--detach", "--to", "1", "split").stderr
+    wait_pending(lab, "split")
+    swarm(lab, "volume", "use", "node2/split")
+    wait_log(lab, "split", 2, 2)
+
+
+def test_new_service_that_cannot_reach_an_import_gets_a_warning(lab: Lab, tmp_path: pathlib.Path) -> None:
+    lab.docker("volume", "create", "original")
+    swarm(lab, "volume", "export", "-o", str(tmp_path / "data.tar"), "node1/original")
+    swarm(lab, "volume", "import", "-i", str(tmp_path / "data.tar"), "node2/imported")
+    wait_reported(lab, "node2/imported")
+    assert "its task waits" in create(lab, "far", "imported", "--constraint", ON_1, "--label", "swarm.lost-volume=wait")
+    wait_pending(lab, "far")
+
+
 def test_constraint_that_returns_after_a_move_gets_a_warning(lab: Lab, tmp_path: pathlib.Path) -> None:
     (tmp_path / "stack.yaml").write_text(STACK)
     stack = ("--resolve-image", "never", "-c", str(tmp_path / "stack.yaml"), "shop")
