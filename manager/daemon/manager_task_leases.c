@@ -30,7 +30,9 @@ static void answer(const struct held_request *h, bool confirmed)
     sw_rpc_stream_set_cb(h->stream, &answered, NULL);
     if (confirmed && !h->m->stopping)
         n = view_node_by_id(h->m->view, sw_rpc_stream_peer(h->stream)->node_id.b);
-    if (n == NULL) {
+    /* A copy of the machine may have taken over the session since the request was sent. */
+    if (n == NULL ||
+        dispatcher_conn(h->m->dispatcher, n->o->key) != sw_rpc_stream_conn(h->stream)) {
         (void)sw_err_set(&err, SW_E_UNAVAILABLE, "this manager cannot grant leases to the node");
         sw_rpc_stream_fail(h->stream, &err);
         return;

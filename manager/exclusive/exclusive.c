@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/exclusive/exclusive.h"
 
+#include <string.h>
+
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -82,8 +84,35 @@ static void note_task(void *arg, const struct view_change *c)
         mark_changed(e, c->key);
 }
 
+static const char *address_of(const Swarm__V1__Node *n)
+{
+    return n->description != NULL ? n->description->peer_addr : "";
+}
+
+/* The machine at a new address may be a copy, while the original is cut off and runs the tasks. */
+static void note_node(struct exclusive *e, const struct view_change *c)
+{
+    const struct view_node *node = view_node(e->view, c->key);
+
+    if (node == NULL || c->before == NULL || c->after == NULL ||
+        strcmp(address_of(c->before), address_of(c->after)) == 0)
+        return;
+    sw_list_each(l, &node->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (t->t->lease == NULL)
+            continue;
+        if (!e->active)
+            load(e);
+        occupants_update(&e->occupants, t->o->key, t)->node_moved = true;
+    }
+}
+
 void exclusive_note(struct exclusive *e, const struct view_change *c)
 {
+    if (c->kind == VIEW_NODE)
+        note_node(e, c);
     if (!e->active)
         return;
     if (c->kind == VIEW_TASK)
@@ -145,9 +174,13 @@ static char *describe_occupant(const struct exclusive *e, const struct occupant 
 static char *reason_to_wait(const struct exclusive *e, const struct view_task *t, int64_t now_ns)
 {
     const struct occupant *other = occupants_other(&e->occupants, t);
+    const struct occupant *own = sw_map_get(&e->occupants.by_task, t->o->key);
 
     if (other != NULL)
         return describe_occupant(e, other);
+    if (own != NULL && own->node_moved)
+        return sw_strdup(
+            "exclusive: waiting for the lease of the node's previous address to expire");
     if (may_lack_leases(e) &&
         now_ns < e->elected_ns + with_margin(exclusive_lease_ns(view_task_spec(t, NULL))))
         return sw_strdup(
@@ -170,6 +203,7 @@ static void renew(struct exclusive *e, const struct view_task *t, int64_t now_ns
     if (has_expired(o, now_ns) || status_ended(t->t))
         return;
     extend(e, o, t->t, now_ns);
+    o->node_moved = false;
     reply->granted[reply->n_granted++] = t->o->key;
 }
 
@@ -254,7 +288,7 @@ static void end_leases(struct exclusive *e, int64_t now_ns, struct txn *x)
             continue;
         if (o->expires_ns == 0) /* the previous leader may have renewed it just now */
             extend(e, o, t->t, now_ns);
-        if (!has_expired(o, now_ns) && !has_reported_exit(t->t))
+        if (!has_expired(o, now_ns) && (o->node_moved || !has_reported_exit(t->t)))
             continue;
         edit = txn_edit_task(x, t);
         pb_free(sw_steal(edit->lease));

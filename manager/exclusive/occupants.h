@@ -11,6 +11,7 @@ struct occupant {
     struct occupied_slot *slot;
     uint64_t task;
     bool has_lease;
+    bool node_moved;    /* its node has a new address, and has not renewed the lease from there */
     int64_t expires_ns; /* of the lease; 0 until the owner of the index sets it */
 };
 

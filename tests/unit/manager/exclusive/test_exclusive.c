@@ -263,6 +263,48 @@ static void task_that_lost_its_lease_is_replaced_despite_its_restart_policy(void
     assert_int_equal(newest(service), 0);
 }
 
+static void change_address(uint64_t node)
+{
+    struct txn *x = model_begin(&m);
+
+    pb_set_string(&txn_edit_node(x, view_node(m.view, node))->description->peer_addr,
+                  "192.0.2.9:7946");
+    model_commit(&m, x);
+}
+
+static void copied_machine_waits_for_the_lease_of_the_original(void **state)
+{
+    uint64_t task = run(create("db"));
+
+    (void)state;
+    assert_true(ask(node_of(task), task, false)); /* a reboot with the same address */
+    change_address(node_of(task));
+    expect_wait(task, 22, "previous address");
+}
+
+static void exit_reported_by_a_copied_machine_does_not_end_the_lease(void **state)
+{
+    uint64_t service = create("db");
+    uint64_t old = run(service);
+
+    (void)state;
+    change_address(node_of(old));
+    model_report(&m, old, TASK_STATE(FAILED));
+    expect_wait(newest(service), 22, "to expire");
+}
+
+static void running_task_keeps_its_lease_at_a_new_address(void **state)
+{
+    uint64_t task = run(create("db"));
+
+    (void)state;
+    change_address(node_of(task));
+    assert_true(ask(node_of(task), task, true));
+    model_report(&m, task, TASK_STATE(FAILED));
+    model_settle(&m);
+    assert_null(model_task(&m, task)->lease);
+}
+
 static void earlier_node_gets_no_exclusive_task(void **state)
 {
     Swarm__V1__Service *s = make_exclusive(build_service("db", 1));
@@ -330,6 +372,9 @@ int main(void)
         CASE(task_from_before_the_label_is_waited_for_without_limit),
         CASE(restore_delays_starts_but_not_renewals),
         CASE(task_that_lost_its_lease_is_replaced_despite_its_restart_policy),
+        CASE(copied_machine_waits_for_the_lease_of_the_original),
+        CASE(exit_reported_by_a_copied_machine_does_not_end_the_lease),
+        CASE(running_task_keeps_its_lease_at_a_new_address),
         CASE(earlier_node_gets_no_exclusive_task),
         CASE(invalid_values_fail_closed),
         CASE(start_first_with_a_writable_volume_gets_a_warning),
