@@ -6,6 +6,8 @@
  * stored as an aborted move, so that users can see it. An attempt that failed is repeated with
  * exponential backoff, and one that was canceled only when the node is updated again. */
 
+#include <string.h>
+
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/view/service_labels.h"
@@ -20,6 +22,19 @@
 #define RETRY_NS           (60 * SW_NS_PER_S)
 #define DOUBLINGS_MAX      6
 #define REFUSALS_MAX       (VOLUME_MOVES_KEPT / 2)
+#define REASON_INTERVAL_NS                                                                         \
+    (10 * SW_NS_PER_S) /* a reason may contain a number that keeps changing */
+
+struct node_search { /* one pass over the volumes of a drained node */
+    struct move_step *step;
+    bool is_blocked;        /* a volume has been refused in this pass */
+    struct sw_map compared; /* ids of the stored refusals whose reason has been checked */
+};
+
+static void node_search_fini(struct node_search *n)
+{
+    sw_map_fini(&n->compared);
+}
 
 static bool has_label(const Swarm__V1__Service *s)
 {
@@ -58,9 +73,9 @@ static bool has_failed_on(const struct move_plan *p, const struct view_node *tar
 }
 
 struct attempts {
-    int64_t next_ns;   /* no new one before this time; INT64_MAX: never */
-    bool was_refused;  /* the last one found no target */
-    uint32_t failures; /* without the refusals */
+    int64_t next_ns;                      /* no new one before this time; INT64_MAX: never */
+    const Swarm__V1__VolumeMove *refusal; /* the last one if it found no target, or NULL */
+    uint32_t failures;                    /* without the refusals */
 };
 
 static struct attempts find_attempts(const struct move_plan *p)
@@ -71,8 +86,8 @@ static struct attempts find_attempts(const struct move_plan *p)
     for (size_t i = 0; (move = moving_volume_at(p->view, i)) != NULL; i++) {
         if (!is_failed_attempt(p, move))
             continue;
-        a.was_refused = move->target == 0;
-        if (a.was_refused)
+        a.refusal = move->target == 0 ? move : NULL;
+        if (a.refusal != NULL)
             continue;
         a.failures = move->earlier_failures + 1;
         if (move->canceled)
@@ -85,7 +100,8 @@ static struct attempts find_attempts(const struct move_plan *p)
 }
 
 /* Only the last moves are kept. Without a limit, the refusals of many volumes would displace each
- * other, and be written again for as long as the drain lasts. */
+ * other, and be written again for as long as the drain lasts. The first blocked volume of each node
+ * is exempt, because the node would otherwise get no alert. */
 static bool may_record_refusal(const struct view *v)
 {
     const Swarm__V1__VolumeMove *move;
@@ -133,27 +149,64 @@ static int choose_target(const struct move_step *s, const struct move_plan *p,
     return *out != NULL ? 0 : err->code;
 }
 
-/* Return: true if a record was written. */
-static bool try_volume(struct move_step *s, const struct view_node *source, char *name)
+static void retry_at(struct drain_state *d, int64_t at_ns)
 {
+    if (at_ns != INT64_MAX && (d->retry_ns == 0 || at_ns < d->retry_ns))
+        d->retry_ns = at_ns;
+}
+
+/* Each volume of a group may give another reason. Only the first counts, or they would alternate. */
+static void update_reason(struct node_search *n, const Swarm__V1__VolumeMove *refusal,
+                          const char *why)
+{
+    struct move_step *s = n->step;
+    struct drain_state *d = &s->m->drain;
+
+    if (sw_map_get(&n->compared, refusal->id) != NULL)
+        return;
+    sw_map_set(&n->compared, refusal->id, n);
+    if (strcmp(refusal->error, why) == 0)
+        return;
+    if (d->reasons_ns == s->now_ns || s->now_ns - d->reasons_ns >= REASON_INTERVAL_NS) {
+        record_set_error(s->view, refusal, why, s->txn);
+        d->reasons_ns = s->now_ns;
+    }
+    retry_at(d, d->reasons_ns + REASON_INTERVAL_NS);
+}
+
+/* Return: true if the refusal needs a new record. @stored may be NULL. */
+static bool note_refusal(struct node_search *n, const Swarm__V1__VolumeMove *stored,
+                         const char *why)
+{
+    bool is_first = !n->is_blocked;
+
+    n->is_blocked = true;
+    if (stored == NULL)
+        return is_first || may_record_refusal(n->step->view);
+    update_reason(n, stored, why);
+    return false;
+}
+
+/* Return: true if a record was added. */
+static bool try_volume(struct node_search *n, const struct view_node *source, char *name)
+{
+    struct move_step *s = n->step;
     SW_CLEANUP(plan_fini) struct move_plan plan = { 0 };
     const struct view_node *target = NULL;
     Swarm__V1__VolumeMove *move;
     struct sw_err err;
     int r = plan_make(&plan, s->view, source, &name, 1, 0, &err);
     struct attempts earlier = find_attempts(&plan);
-    int64_t *retry_ns = &s->m->drain.retry_ns;
 
     if (earlier.next_ns > s->now_ns) {
-        if (earlier.next_ns != INT64_MAX && (*retry_ns == 0 || earlier.next_ns < *retry_ns))
-            *retry_ns = earlier.next_ns;
+        retry_at(&s->m->drain, earlier.next_ns);
         return false;
     }
     if (r == 0)
         r = plan_check_source(&plan, &err);
     if (r == 0)
         r = choose_target(s, &plan, &target, &err);
-    if (r < 0 && (earlier.was_refused || !may_record_refusal(s->view)))
+    if (r < 0 && !note_refusal(n, earlier.refusal, err.msg))
         return false;
     move = record_add(&plan, target, s->now_ns, s->txn);
     move->for_drain = true;
@@ -168,11 +221,11 @@ static bool try_volume(struct move_step *s, const struct view_node *source, char
 
 /* ---- the search ------------------------------------------------------------------------------ */
 
-static bool try_task(struct move_step *s, const struct view_task *t)
+static bool try_task(struct node_search *n, const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
 
-    if (!moving_volume_wants_drain(s->view, t))
+    if (!moving_volume_wants_drain(n->step->view, t))
         return false;
     local_volumes_of(t, &volumes);
     for (size_t i = 0; i < volumes.n; i++) {
@@ -180,7 +233,7 @@ static bool try_task(struct move_step *s, const struct view_task *t)
 
         if (there != NULL ? !there->mounted
                           : local_volume_task_has_run(t->t) && !status_ended(t->t))
-            return try_volume(s, t->node, volumes.names[i]);
+            return try_volume(n, t->node, volumes.names[i]);
     }
     return false;
 }
@@ -202,29 +255,31 @@ static bool may_start(const struct view *v, const struct view_node *source)
 /* A service that is scaled to zero has no tasks, but its slots are still recorded. */
 static bool try_slot(void *arg, const struct volume_visit *at)
 {
-    struct move_step *s = arg;
+    struct node_search *n = arg;
+    const struct move_step *s = n->step;
     const struct view_node *node = view_node(s->view, at->copy->node);
 
     return at->service != NULL && volume_policy_drain_moves(s->view, at->service->s->spec) &&
-           local_volume_on(node, at->record->name) != NULL && try_volume(s, node, at->record->name);
+           local_volume_on(node, at->record->name) != NULL && try_volume(n, node, at->record->name);
 }
 
-/* Writes at most one record, since the checks do not see the others of the same step. */
+/* Adds at most one record, since the checks do not see the others of the same step. */
 static bool search(struct move_step *s)
 {
     sw_list_each(l, view_list(s->view, VIEW_NODE))
     {
         const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+        SW_CLEANUP(node_search_fini) struct node_search n = { .step = s };
 
         if (!moving_volume_is_drained(node) || !plan_node_is_ready(node) ||
             !may_start(s->view, node))
             continue;
         sw_list_each(k, &node->tasks)
         {
-            if (try_task(s, sw_list_entry(k, struct view_task, of_node)))
+            if (try_task(&n, sw_list_entry(k, struct view_task, of_node)))
                 return true;
         }
-        if (volume_visit_users(s->view, node->o->key, try_slot, s))
+        if (volume_visit_users(s->view, node->o->key, try_slot, &n))
             return true;
     }
     return false;

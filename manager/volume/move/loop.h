@@ -24,7 +24,8 @@ struct drain_state {
     size_t n_services; /* with swarm.drain-volume=move */
     bool changed;      /* since the last search */
     int64_t searched_ns;
-    int64_t retry_ns; /* of the earliest failed move; 0: none */
+    int64_t retry_ns;   /* of the earliest failed move; 0: none */
+    int64_t reasons_ns; /* when the reason of a stored refusal was last updated */
 };
 
 struct volume_moves {

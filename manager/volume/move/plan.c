@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/move/plan.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -297,6 +298,17 @@ static int check_mounted_volumes(const struct move_plan *p, const struct move_us
     return 0;
 }
 
+/* A node chooses its hostname, and users paste the suggested command into a shell. */
+static const char *command_argument(const struct view_node *node)
+{
+    const char *name = hostname(node);
+    bool plain = isalnum((unsigned char)name[0]);
+
+    for (const char *c = name; *c != '\0'; c++)
+        plain &= isalnum((unsigned char)*c) || strchr("._-", *c) != NULL;
+    return plain ? name : node->o->id;
+}
+
 static int refuse_existing(const struct view *v, const struct view_node *target, const char *name,
                            struct sw_err *err)
 {
@@ -309,7 +321,7 @@ static int refuse_existing(const struct view *v, const struct view_node *target,
     return sw_err_set(err, SW_E_CONFLICT,
                       "node %s already has a volume named %s: if you do not need its data, run "
                       "\"swarm volume rm %s/%s\"",
-                      hostname(target), name, hostname(target), name);
+                      hostname(target), name, command_argument(target), name);
 }
 
 int plan_check_target(const struct move_plan *p, struct scheduler *scheduler,

@@ -63,6 +63,21 @@ static bool delays_drain(const struct view *v, const Swarm__V1__Cluster *c, size
     return true;
 }
 
+/* True if move number @i is the last refusal in a drain that goes on. The node's alert depends on it. */
+static bool is_last_refusal(const struct view *v, const Swarm__V1__Cluster *c, size_t i)
+{
+    const Swarm__V1__VolumeMove *move = c->volume_moves[i];
+    const struct view_node *source = view_node(v, move->source);
+
+    if (move->target != 0 || source == NULL || source->n->spec_base != move->drain_version)
+        return false;
+    while (++i < c->n_volume_moves) {
+        if (c->volume_moves[i]->source == move->source && c->volume_moves[i]->target == 0)
+            return false;
+    }
+    return true;
+}
+
 static void drop_old(const struct view *v, Swarm__V1__Cluster *c)
 {
     size_t ended = 0;  /* from the present record to the end of the list */
@@ -78,7 +93,7 @@ static void drop_old(const struct view *v, Swarm__V1__Cluster *c)
         const bool is_active = moving_volume_is_active(move);
         const bool delays = delays_drain(v, c, i);
 
-        if (is_active || ended <= VOLUME_MOVES_KEPT ||
+        if (is_active || ended <= VOLUME_MOVES_KEPT || is_last_refusal(v, c, i) ||
             (delays && (move->canceled || failed <= VOLUME_MOVES_FAILED_KEPT)))
             c->volume_moves[kept++] = move;
         else
@@ -153,6 +168,17 @@ Swarm__V1__VolumeMove *record_set_stage(const struct view *v, const Swarm__V1__V
     if (copy->stopped_ns != 0 && copy->resumed_ns == 0 && !moving_volume_holds_tasks(copy))
         copy->resumed_ns = (uint64_t)now_ns;
     return copy;
+}
+
+void record_set_error(const struct view *v, const Swarm__V1__VolumeMove *move, const char *why,
+                      struct txn *x)
+{
+    Swarm__V1__Cluster *c = edit_cluster(v, x);
+
+    for (size_t i = 0; i < c->n_volume_moves; i++) {
+        if (c->volume_moves[i]->id == move->id)
+            pb_set_string(&c->volume_moves[i]->error, why);
+    }
 }
 
 Swarm__V1__VolumeMove *record_abort(const struct view *v, const Swarm__V1__VolumeMove *move,

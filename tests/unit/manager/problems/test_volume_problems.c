@@ -9,6 +9,7 @@
 
 #include "common/base/level.h"
 #include "manager/problems/diverged.h"
+#include "manager/problems/failed_drain.h"
 #include "manager/problems/problems.h"
 #include "manager/volume/move/volume_move.h"
 #include "manager/volume/use/use.h"
@@ -264,6 +265,70 @@ static void drain_that_cannot_move_a_volume_is_a_problem(void **state)
     assert_string_equal(problem("drain"), "");
 }
 
+static int64_t step_moves(void *arg, struct model *model, struct txn *x)
+{
+    struct volume_moves *moves = volume_moves_new(model->sched);
+
+    (void)arg;
+    (void)volume_moves_step(moves, model->view, model->now_ns, x);
+    volume_moves_free(moves);
+    return 0;
+}
+
+static void blocked_drain_shows_the_present_reason(void **state)
+{
+    uint64_t db = create("db", "data", NULL);
+
+    (void)state;
+    report_volume(n[0]);
+    report_volume(n[1]);
+    set_label(db, "swarm.drain-volume", "move");
+    m.step = step_moves;
+    model_node_availability(&m, n[0], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+    expect_part(problem("drain"), "no suitable node");
+    model_node_availability(&m, n[1], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    expect_part(problem("drain"), "no other node is active");
+    assert_int_equal(view_cluster(m.view)->n_volume_moves, 1);
+}
+
+static void suggested_command_omits_a_hostname_with_shell_syntax(void **state)
+{
+    uint64_t db = create("db", "data", NULL);
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    pb_set_string(&txn_edit_node(x, view_node(m.view, n[1]))->description->hostname, "a;b");
+    model_commit(&m, x);
+    report_volume(n[0]);
+    report_volume(n[1]);
+    set_label(db, "swarm.drain-volume", "move");
+    m.step = step_moves;
+    model_node_availability(&m, n[0], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+    expect_part(problem("drain"), view_node(m.view, n[1])->o->id);
+}
+
+static void each_of_many_blocked_drains_is_a_problem(void **state)
+{
+    enum { BLOCKED = VOLUME_MOVES_KEPT + 4 };
+    uint64_t nodes[BLOCKED];
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++)
+        model_node_availability(&m, n[i], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    for (size_t i = 0; i < BLOCKED; i++) {
+        const char name[] = { 'v', (char)('a' + i), '\0' };
+
+        nodes[i] = model_node(&m, name, 0, 0);
+        set_label(create(name, name, NULL), "swarm.drain-volume", "move");
+        model_node_availability(&m, nodes[i], SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+    }
+    m.step = step_moves;
+    run();
+    for (size_t i = 0; i < BLOCKED; i++)
+        assert_non_null(failed_drain_find(m.view, view_node(m.view, nodes[i]), NULL));
+    assert_int_equal(view_cluster(m.view)->n_volume_moves, BLOCKED);
+}
+
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
 int main(void)
@@ -274,6 +339,9 @@ int main(void)
         T(advice_for_separate_copies_keeps_the_other_service_on_its_data),
         T(waiting_task_names_the_node_and_the_other_copies),
         T(why_knows_that_a_new_leader_waits_again),
+        T(blocked_drain_shows_the_present_reason),
+        T(suggested_command_omits_a_hostname_with_shell_syntax),
+        T(each_of_many_blocked_drains_is_a_problem),
         T(drain_that_cannot_move_a_volume_is_a_problem),
     };
 
