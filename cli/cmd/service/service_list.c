@@ -6,6 +6,7 @@
 
 #include "cli/cmd/natural.h"
 #include "cli/cmd/service/service.h"
+#include "cli/render/escape.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/ports.h"
 #include "common/base/macro.h"
@@ -165,8 +166,8 @@ int services_print(const json_t *services, const struct args *args, struct sw_er
         if (js_get(s, "ServiceStatus.VolumeDiverged") == NULL)
             continue;
         (void)fflush(stdout);
-        fprintf(stderr, "WARNING: service %s has left data behind: %s\n", js_str(s, "Spec.Name"),
-                js_str(s, "ServiceStatus.VolumeDiverged"));
+        escape_print_line(stderr, "WARNING: service %s has left data behind: %s",
+                          js_str(s, "Spec.Name"), js_str(s, "ServiceStatus.VolumeDiverged"));
     }
     return 0;
 }
