@@ -317,7 +317,7 @@ static int read_spec(struct http_request *req, Swarm__V1__NetworkSpec **out,
 static void create(struct http_request *req, void *arg)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
-    Swarm__V1__NetworkSpec *spec;
+    Swarm__V1__NetworkSpec *spec = NULL;
     struct api *a = arg;
     struct api_write *w;
     struct sw_err err;
