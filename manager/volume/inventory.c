@@ -191,8 +191,7 @@ void volume_inventory_update(struct volume_batch *b, const struct volume_holders
             compare_with_node(b, record, record->copies[i]);
     }
     add_reported(b, h, record);
-    if (move == NULL)
-        volume_recognize(b->view, record, b->now_ns);
+    volume_recognize(b->view, record, b->now_ns);
     for (size_t i = record->n_copies; i-- > 0;) {
         if (!tidy(b->view, b->now_ns, record, record->copies[i]))
             volume_edit_remove_copy(record, i);

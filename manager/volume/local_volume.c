@@ -104,10 +104,14 @@ bool local_volumes_has(const struct local_volumes *l, const char *name)
 
 bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name)
 {
+    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
+           local_volume_is_read_only(spec, name);
+}
+
+bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *name)
+{
     const Swarm__V1__ContainerSpec *c = spec->task->container;
 
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
-        return true;
     for (size_t i = 0; i < c->n_mounts; i++) {
         const char *source = c->mounts[i]->source;
         size_t literal =

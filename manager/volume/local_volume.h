@@ -26,6 +26,8 @@ void local_volumes_fini(struct local_volumes *l);
 /** local_volumes_has() - true if @name is in @l. */
 bool local_volumes_has(const struct local_volumes *l, const char *name);
 
+/** local_volume_is_read_only() - true unless @spec may mount the volume @name for writing. */
+bool local_volume_is_read_only(const Swarm__V1__ServiceSpec *spec, const char *name);
 /** local_volume_is_follower() - true if @spec is a job, or mounts the volume @name only read-only. Such
  * a service needs the data of others, and has no use for a copy of its own. */
 bool local_volume_is_follower(const Swarm__V1__ServiceSpec *spec, const char *name);

@@ -6,6 +6,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/volume/edit.h"
+#include "manager/volume/moving_volume.h"
 #include "proto/pb.h"
 
 /* A machine can join again this long before its former node is declared down. */
@@ -22,6 +23,14 @@ static const Swarm__V1__VolumeIdentity *identity_of(const Swarm__V1__VolumeCopy 
 static uint64_t epoch_of(const Swarm__V1__VolumeStamp *stamp)
 {
     return stamp != NULL ? stamp->epoch : 0;
+}
+
+/* The move decides what becomes of such a copy, also if its node has been removed. */
+static bool is_being_moved(const struct view *v, const Swarm__V1__Volume *record,
+                           const Swarm__V1__VolumeCopy *copy)
+{
+    return moving_volume_find(v, record->name, copy->node != 0 ? copy->node : copy->former_node) !=
+           NULL;
 }
 
 /* ---- changes that a restored store has missed ------------------------------------------------ */
@@ -78,7 +87,8 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
         bool moved = was_moved_to(copy, other);
         bool unused;
 
-        if (copy == other || !(moved || was_replaced_by(copy, other)))
+        if (copy == other || is_being_moved(v, record, copy) ||
+            !(moved || was_replaced_by(copy, other)))
             continue;
         unused = !was_used_since_restore(v, record, copy, now_ns);
         if (moved ? unused || copy->node == 0 : unused && !stamp->failover && copy->n_users > 0) {
@@ -129,6 +139,15 @@ static bool has_appeared_since(const Swarm__V1__VolumeCopy *copy,
            imported_ns >= since_ns - CLOCK_SKEW_NS;
 }
 
+/* True if @other seems to be @copy, on a machine that joined again shortly before @since_ns or later. */
+static bool has_rejoined_as(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other,
+                            int64_t since_ns)
+{
+    return other->node > SW_MAX(copy->node, copy->former_node) && !other->outdated &&
+           is_same_data(copy, other) && strcmp(copy->hostname, other->hostname) == 0 &&
+           has_appeared_since(copy, other, since_ns);
+}
+
 /* Return: the copy that takes the place of the unavailable @copy, or NULL. @is_only: no other current
  * copy is unavailable, so an import can only be meant for this one. */
 static Swarm__V1__VolumeCopy *find_replacement(const struct view *v,
@@ -137,15 +156,20 @@ static Swarm__V1__VolumeCopy *find_replacement(const struct view *v,
 {
     Swarm__V1__VolumeCopy *supplied = NULL;
     size_t n_supplied = 0;
+    int64_t since_ns = unavailable_since_ns(v, copy);
 
     for (size_t i = 0; i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *other = record->copies[i];
         const Swarm__V1__VolumeIdentity *identity = identity_of(other);
 
+        /* Another slot may have been placed there before the former node was declared down. */
+        if (other->n_users > 0 && copy->identity != NULL &&
+            has_rejoined_as(copy, other, since_ns) && !volume_copy_is_unavailable(v, other))
+            return other;
         if (other->n_users > 0 || !other->listed || other->outdated ||
             volume_copy_is_unavailable(v, other))
             continue;
-        other->candidate |= has_appeared_since(copy, other, unavailable_since_ns(v, copy));
+        other->candidate |= has_appeared_since(copy, other, since_ns);
         if (other->candidate && is_same_data(copy, other) &&
             (copy->node == 0 || strcmp(copy->hostname, other->hostname) == 0))
             return other;
@@ -185,30 +209,43 @@ static void check_return(const struct view *v, const Swarm__V1__Volume *record,
     }
 }
 
+bool volume_recognize_is_pending(const Swarm__V1__Volume *record, uint64_t node, int64_t now_ns)
+{
+    const Swarm__V1__VolumeCopy *other = volume_copy_on(record, node);
+
+    for (size_t i = 0; other != NULL && i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (copy->n_users + copy->n_departed > 0 && has_rejoined_as(copy, other, now_ns))
+            return true;
+    }
+    return false;
+}
+
 void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns)
 {
     size_t unavailable = 0;
-    size_t unused = 0;
 
     for (size_t i = 0; i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->node != 0 && (identity_of(copy)->move > copy->last_move ||
-                                epoch_of(identity_of(copy)->stamp) > copy->epoch))
+        if (copy->node != 0 && !is_being_moved(v, record, copy) &&
+            (identity_of(copy)->move > copy->last_move ||
+             epoch_of(identity_of(copy)->stamp) > copy->epoch))
             catch_up(v, record, copy, now_ns);
         if (copy->outdated)
             check_return(v, record, copy, now_ns);
     }
     for (size_t i = 0; i < record->n_copies; i++) {
-        unused += record->copies[i]->n_users == 0;
         unavailable +=
             record->copies[i]->n_users > 0 && volume_copy_is_unavailable(v, record->copies[i]);
     }
-    for (size_t i = 0; unused > 0 && i < record->n_copies; i++) {
+    for (size_t i = 0; i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
         Swarm__V1__VolumeCopy *other;
 
-        if (copy->n_users + copy->n_departed == 0 || !volume_copy_is_unavailable(v, copy))
+        if (copy->n_users + copy->n_departed == 0 || !volume_copy_is_unavailable(v, copy) ||
+            is_being_moved(v, record, copy))
             continue;
         other = find_replacement(v, record, copy, unavailable == 1);
         if (other != NULL)

@@ -12,5 +12,8 @@
 
 /** volume_recognize() - apply the rules to @record, which is being edited and lists all reported copies. */
 void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns);
+/** volume_recognize_is_pending() - true if the machine with the node key @node seems to have rejoined with a copy
+ * that is still recorded for its former node, which has not been declared down yet. */
+bool volume_recognize_is_pending(const Swarm__V1__Volume *record, uint64_t node, int64_t now_ns);
 
 #endif

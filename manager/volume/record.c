@@ -227,6 +227,23 @@ bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *rec
     return false;
 }
 
+bool volume_copy_has_only_readers(const struct view *v, const Swarm__V1__Volume *record,
+                                  const Swarm__V1__VolumeCopy *copy)
+{
+    if (copy->identity != NULL && (copy->identity->requested || copy->identity->imported_ns != 0))
+        return false;
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
+
+        if (s == NULL || s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
+            (s->s->spec->task->placement != NULL && s->s->spec->task->placement->n_constraints > 0))
+            return false;
+        if (!local_volume_is_read_only(s->s->spec, record->name))
+            return false;
+    }
+    return copy->n_users > 0 && copy->n_departed == 0;
+}
+
 int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,
                                  const Swarm__V1__VolumeCopy *copy, int64_t now_ns)
 {

@@ -47,6 +47,9 @@ bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct vie
  * written to it. That happens when a first deploy places them before the service that writes. */
 bool volume_copy_is_unwritten(const struct view *v, const Swarm__V1__Volume *record,
                               const Swarm__V1__VolumeCopy *copy);
+/** volume_copy_has_only_readers() - true if it is current, but only for jobs that have no constraints and mount it read-only. False if a user has created or imported it. */
+bool volume_copy_has_only_readers(const struct view *v, const Swarm__V1__Volume *record,
+                                  const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_last_used_ns() - when a task last used it: @now_ns if one does, 0 if none has. The time
  * is proportional to the tasks of its node. */
 int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,

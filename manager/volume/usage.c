@@ -134,6 +134,21 @@ static void fetch_followers(const struct usage *u)
     }
 }
 
+/* A read-only job has nothing to lose, so it joins the writer however long it has run without one. */
+static void rebind_read_only_jobs(const struct usage *u)
+{
+    if (u->slot.number != 1 || local_volume_is_follower(u->service->s->spec, u->record->name))
+        return;
+    for (size_t i = 0; i < u->record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = u->record->copies[i];
+
+        if (copy == u->here || !volume_copy_has_only_readers(u->view, u->record, copy))
+            continue;
+        while (copy->n_users > 0)
+            volume_edit_bind_user(copy, 0, u->here);
+    }
+}
+
 /* A slot that leaves its data stays bound to it until the task runs, since the task may be rejected or
  * the node may return. Other slots are bound at once, so that services which share a new volume meet. */
 static void on_assigned(struct usage *u)
@@ -154,6 +169,7 @@ static void on_assigned(struct usage *u)
         u->here->has_data |= u->claim.must_exist;
         u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
         fetch_followers(u);
+        rebind_read_only_jobs(u);
     }
 }
 
@@ -175,17 +191,17 @@ static bool stays_in_use(const struct usage *u)
 }
 
 /* When the last replica has left a copy, a job that stayed would work on stale data. */
-static void take_jobs_along(const struct usage *u)
+static void take_jobs_along(const struct usage *u, Swarm__V1__VolumeCopy *from)
 {
     if (u->service->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
-        volume_copy_has_replicas(u->view, u->record, u->bound, ""))
+        volume_copy_has_replicas(u->view, u->record, from, ""))
         return;
-    for (size_t i = u->bound->n_users; i-- > 0;) {
-        const struct view_service *s = volume_user_service(u->view, u->record, u->bound->users[i]);
+    for (size_t i = from->n_users; i-- > 0;) {
+        const struct view_service *s = volume_user_service(u->view, u->record, from->users[i]);
 
         if (s == NULL ||
             volume_policy_wait_ns(u->view, s->s->spec, NULL, NULL) != SW_LOST_VOLUME_WAIT)
-            volume_edit_bind_user(u->bound, i, u->here);
+            volume_edit_bind_user(from, i, u->here);
     }
 }
 
@@ -237,8 +253,9 @@ static void on_run(struct usage *u)
         left->has_data |= left->listed;
         volume_edit_depart(left, u->slot, u->now_ns);
     }
-    if (u->bound != NULL)
-        take_jobs_along(u);
+    if (u->bound != NULL || left != NULL)
+        take_jobs_along(u, u->bound != NULL ? u->bound : left);
+    rebind_read_only_jobs(u);
 }
 
 static void note_time(const struct usage *u)

@@ -3,6 +3,7 @@
 
 #include "manager/view/level.h"
 #include "manager/volume/edit.h"
+#include "manager/volume/recognize.h"
 #include "proto/pb.h"
 
 bool transfer_is_possible(const struct view *v, const Swarm__V1__VolumeMove *move,
@@ -12,7 +13,8 @@ bool transfer_is_possible(const struct view *v, const Swarm__V1__VolumeMove *mov
         const Swarm__V1__Volume *record = volume_record(v, move->volumes[i]);
 
         if (record == NULL || txn_peek(x, record->meta->key) != NULL ||
-            txn_is_deleted(x, record->meta->key))
+            txn_is_deleted(x, record->meta->key) ||
+            volume_recognize_is_pending(record, move->source, view_time(v)))
             return false;
     }
     return true;

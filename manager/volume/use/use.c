@@ -10,6 +10,7 @@
 #include "manager/volume/edit.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/recognize.h"
 #include "proto/pb.h"
 
 #define CONSTRAINED_SLOTS_MAX 64 /* that are examined for a new constraint */
@@ -137,7 +138,8 @@ static void record_decision(const struct choice *c, int64_t now_ns)
         if (copy == c->target)
             continue;
         accept_departures(c->target, copy);
-        if (copy->n_users + copy->n_departed == 0) {
+        if (copy->n_users + copy->n_departed == 0 &&
+            !volume_recognize_is_pending(c->record, copy->node, now_ns)) {
             copy->outdated = true;
             copy->successor = 0;
             copy->epoch = stamp.epoch;

@@ -1,1 +1,1 @@
-swarm_test(test_volume_records SOURCES test_volume_records.c USES sim_model manager_volume_use)
+swarm_test(test_volume_records SOURCES test_volume_records.c USES sim_model manager_volume_move manager_volume_use)

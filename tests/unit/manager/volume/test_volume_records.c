@@ -9,6 +9,7 @@
 
 #include "common/base/level.h"
 #include "manager/view/constraint_history.h"
+#include "manager/volume/move/transfer.h"
 #include "manager/volume/record.h"
 #include "manager/volume/use/use.h"
 #include "proto/pb.h"
@@ -379,6 +380,34 @@ static void job_stays_with_the_data_after_a_failure_and_follows_the_database(voi
     assert_int_equal(task(job, 0)->node, n[1]);
 }
 
+static void check_job_that_ran_first_follows(bool read_only, const char *policy)
+{
+    Swarm__V1__Service *s = mounting(build_job("backup", 1, 1), "data");
+    uint64_t job;
+
+    s->spec->task->container->mounts[0]->read_only = read_only;
+    job = model_create(&m, VIEW_SERVICE, s);
+    run();
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    assert_int_equal(task(create(on_n2(build_service("db", 1)), policy), 1)->node, n[2]);
+    model_update(&m, model_edit(&m, job));
+    run();
+    assert_int_equal(task(job, 0)->node, n[2]);
+}
+
+static void read_only_job_that_ran_first_follows_the_database(void **state)
+{
+    (void)state;
+    check_job_that_ran_first_follows(true, "wait");
+}
+
+static void writing_job_that_ran_first_follows_and_its_copy_is_diverged(void **state)
+{
+    (void)state;
+    check_job_that_ran_first_follows(false, NULL);
+    assert_string_equal(state_on(n[0]), "diverged");
+}
+
 static void job_does_not_run_empty_while_the_database_cannot_leave(void **state)
 {
     (void)state;
@@ -594,6 +623,82 @@ static void rejoined_node_is_recognized_and_other_copies_are_not(void **state)
     again = join("renamed");
     report(again, "data", IDENTITY(.id = 101));
     run();
+    assert_int_equal(task(db, 1)->node, again);
+}
+
+static uint64_t rejoin_n0(void)
+{
+    uint64_t again = join("n0");
+
+    report(again, "data", IDENTITY(.id = 101));
+    run();
+    return again;
+}
+
+/* The model has no loop for moves, so it stays in its first stage. */
+static void start_move(uint64_t source, uint64_t target)
+{
+    Swarm__V1__VolumeMove *move = pb_new(&swarm__v1__volume_move__descriptor);
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Cluster *c = edit_cluster(x);
+
+    move->id = 1;
+    move->source = source;
+    move->target = target;
+    pb_add(&move->n_volumes, &move->volumes, sw_strdup("data"));
+    pb_add(&c->n_volume_moves, &c->volume_moves, move);
+    model_commit(&m, x);
+}
+
+static void rejoined_node_is_recognized_while_another_copy_is_moved(void **state)
+{
+    uint64_t db = database(NULL);
+    uint64_t again = rejoin_n0();
+
+    (void)state;
+    report(n[1], "data", IDENTITY(.id = 7));
+    start_move(n[1], n[2]);
+    model_node_remove(&m, n[0]);
+    run();
+    assert_int_equal(task(db, 1)->node, again);
+    assert_false(task(db, 1)->volume->left);
+}
+
+static void rejoined_node_is_recognized_before_its_move_is_committed(void **state)
+{
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    (void)database(NULL);
+    start_move(rejoin_n0(), n[2]);
+    assert_false(transfer_is_possible(m.view, view_cluster(m.view)->volume_moves[0], x));
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_true(transfer_is_possible(m.view, view_cluster(m.view)->volume_moves[0], x));
+    txn_free(x);
+}
+
+static void rejoined_node_is_recognized_after_a_decision_for_another_replica(void **state)
+{
+    uint64_t db = database("wait");
+    uint64_t again;
+
+    (void)state;
+    scale(db, 2);
+    again = rejoin_n0();
+    assert_string_equal(use(task(db, 2)->node, NULL), "");
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_int_equal(task(db, 1)->node, again);
+}
+
+static void rejoined_node_is_recognized_after_another_replica_was_placed_there(void **state)
+{
+    uint64_t db = database("wait");
+    uint64_t again = rejoin_n0();
+
+    (void)state;
+    scale(db, 2);
+    assert_int_equal(task(db, 2)->node, again);
+    set_state(n[0], NODE_STATE(DOWN));
     assert_int_equal(task(db, 1)->node, again);
 }
 
@@ -879,6 +984,8 @@ int main(void)
         T(service_without_the_label_waits_as_long_as_the_database),
         T(services_on_different_nodes_may_each_have_a_copy),
         T(job_stays_with_the_data_after_a_failure_and_follows_the_database),
+        T(read_only_job_that_ran_first_follows_the_database),
+        T(writing_job_that_ran_first_follows_and_its_copy_is_diverged),
         T(job_does_not_run_empty_while_the_database_cannot_leave),
         T(volumes_that_differ_by_case_have_their_own_records),
         T(new_constraint_chooses_a_copy_but_a_rollback_does_not),
@@ -887,6 +994,10 @@ int main(void)
         T(choice_needs_all_volumes_of_the_task),
         T(choice_leaves_other_replicas_alone),
         T(rejoined_node_is_recognized_and_other_copies_are_not),
+        T(rejoined_node_is_recognized_while_another_copy_is_moved),
+        T(rejoined_node_is_recognized_before_its_move_is_committed),
+        T(rejoined_node_is_recognized_after_a_decision_for_another_replica),
+        T(rejoined_node_is_recognized_after_another_replica_was_placed_there),
         T(import_during_an_outage_is_used_when_the_node_is_removed),
         T(vanished_volume_is_waited_for_and_a_stray_one_is_not_used),
         T(removed_volume_is_forgotten),
