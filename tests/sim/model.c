@@ -268,6 +268,20 @@ static bool is_only_a_reason(struct model *m, const Swarm__V1__Change *c)
            c->task->status->err[0] != '\0';
 }
 
+/* VolumeCopy.used_ns is approximate, and its resolution depends on the number of copies. */
+static bool is_only_a_time_of_use(const struct model *m, const Swarm__V1__Change *c)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Volume *stored = NULL;
+
+    if (c->object_case != SWARM__V1__CHANGE__OBJECT_VOLUME ||
+        c->action != SWARM__V1__CHANGE__ACTION__UPDATE)
+        return false;
+    stored = pb_clone(view_object(m->view, c->volume->meta->key)->msg);
+    for (size_t i = 0; i < stored->n_copies && i < c->volume->n_copies; i++)
+        stored->copies[i]->used_ns = c->volume->copies[i]->used_ns;
+    return pb_equal(stored, c->volume);
+}
+
 static size_t take_stock(struct model *m, struct txn *x, const char *whose)
 {
     Swarm__V1__Transaction *t;
@@ -275,7 +289,7 @@ static size_t take_stock(struct model *m, struct txn *x, const char *whose)
 
     while (txn_take(x, &t) == 0) {
         for (size_t i = 0; i < t->n_changes; i++) {
-            if (is_only_a_reason(m, t->changes[i]))
+            if (is_only_a_reason(m, t->changes[i]) || is_only_a_time_of_use(m, t->changes[i]))
                 continue;
             n++;
             if (m->silent)

@@ -107,6 +107,27 @@ static bool is_replaced_in_place(const struct view_node *vn, const struct view_t
     return false;
 }
 
+static const char *first_mount(const Swarm__V1__TaskSpec *spec)
+{
+    return spec != NULL && spec->container != NULL && spec->container->n_mounts > 0
+               ? spec->container->mounts[0]->source
+               : "";
+}
+
+bool oracle_awaits_move(const struct oracle *o, const struct view_task *vt)
+{
+    sw_list_each(l, view_list(o->w->m.view, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (view_label(s->spec->annotations, "swarm.drain-volume") != NULL &&
+            strcmp(first_mount(s->spec->task), first_mount(view_task_spec(vt, NULL))) == 0)
+            return vt->node->n->spec->availability ==
+                   SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
+    }
+    return false;
+}
+
 static void check_assignment(struct oracle *o, const struct view_task *vt)
 {
     const struct view_node *vn = vt->node;
@@ -140,7 +161,8 @@ static void check_assignment(struct oracle *o, const struct view_task *vt)
         oracle_fail(o->w, "O4: node %lu has more memory reserved than it has", ul(vn->o->key));
     check_generic(o, vn);
     if (vn->n->status->state != NODE_STATE(READY) ||
-        vn->n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
+        (vn->n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
+         !oracle_awaits_move(o, vt)))
         oracle_fail(o->w, "13.2: task %lu assigned to node %lu, which takes none", ul(vt->o->key),
                     ul(vn->o->key));
     if (spec->placement == NULL)

@@ -33,6 +33,10 @@ struct oracle {
  * ready. */
 void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__Task *before);
 
+/** oracle_awaits_move() - true if a service with swarm.drain-volume=move has the first volume of @vt,
+ * which may then run on a drained node. */
+bool oracle_awaits_move(const struct oracle *o, const struct view_task *vt);
+
 /** oracle_parallelism() - check that a new task does not exceed the parallelism of its update. */
 void oracle_parallelism(struct oracle *o, const struct view_task *created);
 

@@ -158,7 +158,8 @@ static void check_wanted_task(struct oracle *o, const struct view_service *vs,
             oracle_fail(o->w, "O2: task %lu runs with desired state %d", key, (int)vt->t->desired);
         if (vt->node == NULL || vt->node->n->status->state != NODE_STATE(READY))
             oracle_fail(o->w, "O2: task %lu runs on a node that is not ready", key);
-        if (vt->node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+        if (vt->node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN &&
+            !oracle_awaits_move(o, vt))
             oracle_fail(o->w, "O2: task %lu runs on a drained node", key);
         if (vt->t->spec_version == vs->s->spec_version && takes_tasks(vt->node) &&
             !allowed(vs, vt->node))
@@ -183,8 +184,8 @@ static void check_pending_is_justified(struct oracle *o, const struct view_servi
 {
     const Swarm__V1__TaskSpec *spec = view_task_spec(vt, NULL);
 
-    if (status_state(vt->t) != TASK_STATE(PENDING) || spec == NULL || spec->resources != NULL ||
-        vs->s->spec->endpoint != NULL ||
+    if (status_state(vt->t) != TASK_STATE(PENDING) || o->w->volumes || spec == NULL ||
+        spec->resources != NULL || vs->s->spec->endpoint != NULL ||
         (spec->placement != NULL && spec->placement->max_replicas != 0))
         return;
     sw_list_each(l, view_list(o->w->m.view, VIEW_NODE))

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * oracle_turn.c - checks that a running task is not stopped before its slot has a replacement, and
  * the parts of O7 that hold even while nodes and containers fail. */
+#include <string.h>
+
 #include "manager/scheduler/constraint.h"
 #include "manager/view/exclusive.h"
 #include "tests/sim/oracle.h"
@@ -84,6 +86,8 @@ void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__
         vt->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
         !may_stay(vt))
         return;
+    if (vt->t->volume != NULL && strncmp(vt->t->volume->note, "stopped ", 8) == 0)
+        return; /* its volume is moved, or another copy has become current */
     if (exclusive_task(vt) && vt->t->lease == NULL)
         return; /* its shim has already stopped it */
     sw_list_each(l, &vt->service->tasks)

@@ -75,6 +75,7 @@ struct world {
     uint64_t order;
     struct sw_list agents;
     int64_t round_at_ns; /* of the earliest EVENT_ROUND, 0: none */
+    bool volumes;        /* system/volume decides whether a task may wait for a volume */
     bool calm;           /* nothing fails, one update at a time: for O7 */
     bool steady;         /* no service fails by itself: the end leaves all as it is */
     bool ending;         /* users and faults have stopped */

@@ -1,9 +1,9 @@
 # The simulator of the whole system. It defines the functions of libuv, libraft's disk and agent/container that it
 # replaces; the others are redirected with --wrap.
-file(GLOB sources CONFIGURE_DEPENDS *.c ${CMAKE_SOURCE_DIR}/agent/session/*.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/session/*.c)
 add_executable(sim_system ${sources} ${CMAKE_SOURCE_DIR}/tests/unit/manager/consensus/memdisk.c
                ${CMAKE_SOURCE_DIR}/agent/member/join.c ${CMAKE_SOURCE_DIR}/agent/member/role.c)
-target_link_libraries(sim_system PRIVATE sim_oracle sim_history manager_daemon agent_worker agent_net swarm_version)
+target_link_libraries(sim_system PRIVATE sim_oracle sim_history manager_daemon agent_worker agent_net agent_volume swarm_version)
 # The manager has a function of the same name, so agent/session is compiled again here.
 target_compile_definitions(sim_system PRIVATE session_free=agent_session_free)
 set_target_properties(sim_system PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
@@ -27,6 +27,7 @@ else()
     sim_system_test(sim_system_replaced_leader --replaced-leader --seeds 3)
     sim_system_test(sim_system_cron --cron --seeds 6)
     sim_system_test(sim_system_exclusive --exclusive --seeds 4)
+    sim_system_test(sim_system_volumes --volumes --seeds 9)
     sim_system_test(sim_system_replay --seed 31 --seeds 1 --replay)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS seeds.txt)
     file(STRINGS seeds.txt lines REGEX "^[0-9]")

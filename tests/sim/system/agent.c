@@ -16,6 +16,8 @@
 #include "proto/pb.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/data_plane.h"
+#include "tests/sim/system/volume/copies.h"
+#include "tests/sim/system/volume/moves.h"
 #include "tests/sim/system/wrap.h"
 
 #define DATA_PORT 4789
@@ -63,6 +65,7 @@ Swarm__V1__NodeDescription *agent_describe(void *node)
     (void)pb_set_string(&d->data_addr, n->host.address);
     add_plugin(d, "Log", "json-file");
     add_plugin(d, "Network", "overlay");
+    copies_describe(n, d);
     if (n->host.index % 3 != 0)
         (void)pb_add(&d->n_images, &d->images, sw_strdup("base:latest"));
     if (n->identity != NULL)
@@ -119,6 +122,8 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
     worker_drain(n->worker, down);
     if (down->assignments != NULL)
         worker_assign(n->worker, down->assignments);
+    if (down->volume_moves != NULL)
+        moves_follow(n, down->volume_moves);
     if (down->info != NULL) {
         save_managers(n);
         role_follow(n, down->info);
@@ -318,7 +323,7 @@ static void token_for(const struct node *n, char out[SW_TOKEN_CHARS + 1])
     const Swarm__V1__RootCa *ca = view_cluster(cluster.committed)->root_ca;
     struct sw_token token;
 
-    memcpy(token.digest, cluster.nodes[0]->identity->roots[0].digest, sizeof(token.digest));
+    memcpy(token.digest, manager_root()->digest, sizeof(token.digest));
     memcpy(token.secret, (n->is_manager ? ca->manager_token_secret : ca->worker_token_secret).data,
            sizeof(token.secret));
     sw_token_format(&token, out);
@@ -365,6 +370,8 @@ static void agent_main(void *arg)
                                       .report = report,
                                       .leader = leader_conn,
                                       .ask_content = ask_content,
+                                      .check_claim = copies_check_claim,
+                                      .store_stamp = copies_store_stamp,
                                       .arg = n };
     struct sw_err err;
 

@@ -40,6 +40,9 @@ struct log_entry {
     uint64_t previous; /* indexes have gaps */
     uint64_t digest;   /* of the state after it */
     uint64_t step;
+    struct sw_buf data;
+    uint64_t decided_index;
+    bool disturbed;
 };
 
 /* What an object of the reference store was from an index on; only to explain a difference. */
@@ -180,12 +183,38 @@ void check_log_init(void)
     model_init(&world.m, sim.seed);
     world.m.view = cluster.committed;
     world.m.orchestrator_first = true;
+    world.volumes = cluster.plan.volumes;
     world.calm = cluster.plan.calm;
     sw_list_init(&world.agents);
     world.oracle = oracle_new(&world);
     digest_observe(&reference, cluster.committed);
     oracle_observer.on_change = on_committed_change;
     view_observe(cluster.committed, &oracle_observer);
+}
+
+/* The remaining entries are applied to a new store, so that the oracles forget the others too. */
+void check_log_rewind(uint64_t index)
+{
+    const bool verbose = sim.verbose;
+    struct sw_err result;
+    struct sw_err err;
+
+    while (last_index > index)
+        last_index = ((struct log_entry *)sw_map_del(&entries, last_index))->previous;
+    reference = (struct digest){ 0 };
+    check_log_init();
+    sim.verbose = false;
+    for (uint64_t i = 1; i <= last_index; i++) {
+        const struct log_entry *e = sw_map_get(&entries, i);
+
+        if (e == NULL)
+            continue;
+        world.decided_index = e->decided_index;
+        world.disturbed = e->disturbed;
+        if (store_apply(store, i, e->data.data, e->data.len, &result, &err) < 0)
+            sim_fail("log: entry %" PRIu64 " cannot be applied again: %s", i, err.msg);
+    }
+    sim.verbose = verbose;
 }
 
 int __wrap_consensus_propose(struct consensus *c, const void *data, size_t len,
@@ -239,7 +268,7 @@ static void commit(uint64_t index, const uint8_t *data, size_t len, uint64_t has
     check_durable(index);
     sim_note("entry %" PRIu64 " is committed", index);
     committing = index;
-    world.decided_index = p->seen;
+    cluster.decided_index = world.decided_index = p->seen;
     world.disturbed = was_overtaken(p);
     if (store_apply(store, index, data, len, &result, &err) < 0)
         sim_fail("log: entry %" PRIu64 " cannot be applied: %s", index, err.msg);
@@ -247,7 +276,9 @@ static void commit(uint64_t index, const uint8_t *data, size_t len, uint64_t has
         sim_note("  refused: %s", result.msg);
     if (cluster.committed_ns == sim.now_ns)
         oracle_scan(world.oracle);
-    *e = (struct log_entry){ hash, last_index, reference.sum, p->step };
+    *e = (struct log_entry){ hash,        last_index, reference.sum,  p->step,
+                             SW_BUF_INIT, p->seen,    world.disturbed };
+    sw_buf_add(&e->data, data, len);
     put(&entries, index, e);
     last_index = index;
     cluster.count.entries++;

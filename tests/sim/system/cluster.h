@@ -47,6 +47,7 @@ struct plan {
     bool stable;          /* containers do not fail by themselves */
     bool role_changes;    /* nodes are promoted and demoted */
     bool late_manager;    /* one more manager joins during the faults */
+    bool volumes;         /* the scenario of volume/ */
 };
 
 struct node {
@@ -61,6 +62,7 @@ struct node {
     struct ctr_table *containers;
     unsigned promotions;     /* each has a new state directory */
     unsigned manager_starts; /* since the last promotion */
+    bool forces_new_cluster; /* at the next start of its manager */
 
     /* swarmd. */
     struct process *agent;
@@ -93,9 +95,13 @@ struct cluster {
     bool healed;            /* nothing fails any more, not even a container */
     struct view *committed; /* the state after the newest entry that any manager has applied */
     int64_t committed_ns;   /* when that entry was applied */
+    uint64_t decided_index; /* the last entry that its proposer had applied */
+    int64_t backup_ns, restored_ns; /* see recovery.h; 0: never */
+    uint64_t restored_key;          /* objects with lower keys come from the backup */
     struct {
         unsigned faults, entries, promotions, demotions, restores, sessions, containers, operations,
-            updates, refusals, sessions_at_old_leader;
+            updates, refusals, sessions_at_old_leader, rejoins, volumes_moved, volumes_chosen,
+            volumes_left;
     } count;
 };
 
@@ -130,6 +136,8 @@ void containers_power_off(struct ctr_table *t);
 void containers_check_interrupted(const struct ctr_table *t);
 unsigned containers_running(const struct ctr_table *t);
 bool containers_task_runs(const struct ctr_table *t, uint64_t task);
+/** containers_mount() - true if a container that has not exited has the volume @name. */
+bool containers_mount(const struct ctr_table *t, const char *name);
 void containers_each_running(const struct ctr_table *t,
                              void (*visit)(void *arg, const Swarm__V1__ContainerConfig *ctr),
                              void *arg);
@@ -160,6 +168,7 @@ void manager_process_terminate(struct node *n);
 void manager_process_new_identity(struct node *n);
 /** manager_first_identity() - create the root CA and the identity of the first node. */
 void manager_first_identity(struct node *n);
+const struct sw_root *manager_root(void);
 /** manager_leader() - the running manager that leads in the highest term, or NULL. */
 struct node *manager_leader(void);
 bool manager_leads(const struct node *n); /* in its own opinion */
@@ -202,6 +211,8 @@ void faults_heal(void);
 /* check_log.c */
 struct consensus_fsm;
 void check_log_init(void);
+/** check_log_rewind() - forget the entries after @index. cluster.committed becomes a new view. */
+void check_log_rewind(uint64_t index);
 /** check_log_attach() - check everything that the manager on @n applies through @fsm. */
 void check_log_attach(struct node *n, struct consensus_fsm *fsm);
 /** check_managers_at_rest() - all managers have the committed state, and the loops are done. */

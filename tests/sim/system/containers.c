@@ -3,7 +3,7 @@
  *
  * The name of the image selects the behaviour: "slow" takes long to fetch, "missing" cannot be
  * fetched, "exits" and "crashes" end with status 0 and 1, and "unhealthy" fails its health check.
- * "finishes" ends with status 0 even after the faults.
+ * "finishes" ends with status 0 even after the faults, or with 1 while it also "crashes".
  * Containers and the node's database outlive the agent. */
 #include <sqlite3.h>
 #include <stdio.h>
@@ -14,6 +14,7 @@
 #include "proto/pb.h"
 #include "tests/sim/system/autoscale.h"
 #include "tests/sim/system/cluster.h"
+#include "tests/sim/system/volume/check.h"
 #include "tests/sim/system/wrap.h"
 
 struct ctr_table {
@@ -108,6 +109,12 @@ static void create(struct ctr *c)
 {
     struct sw_err err;
 
+    if (c->ops->check_volumes(c->arg, &err) < 0 ||
+        copies_provide(c->table->node, c->spec->container, &err) < 0) {
+        sim_note("task %llu: %s", (unsigned long long)c->task, err.msg);
+        answer(c, CTR_PREPARE, err.code);
+        return;
+    }
     if (c->id[0] == '\0') {
         (void)snprintf(c->id, sizeof(c->id), "%032x%032x", c->table->node->host.index,
                        ++c->table->created);
@@ -175,7 +182,7 @@ static void on_trouble(void *arg)
         c->unhealthy = true;
         c->ops->health(c->arg, false);
     } else if (strstr(c->spec->container->image, "finishes") != NULL) {
-        mark_dead(c, 0);
+        mark_dead(c, behaves(c, "crashes"));
         c->ops->ended(c->arg, &c->exit);
     } else if (behaves(c, "exits") || behaves(c, "crashes")) {
         mark_dead(c, behaves(c, "exits") ? 0 : 1);
@@ -196,6 +203,7 @@ static void on_started(void *arg)
         sim_fail("O1: task %llu has two running containers", (unsigned long long)c->task);
     exclusive_check_start(c->table->node, c->spec);
     exclusive_slots_check_start(c->table->node, c->spec, c->lease_end != NULL);
+    volume_check_start(c->table->node, c->task);
     cluster.count.containers++;
     c->stage = CTR_RUNNING;
     c->exit = (struct container_exit){ .started_ns = host_wall_ns(sim.current->host) };
@@ -211,13 +219,14 @@ void ctr_start(struct ctr *c)
 
 /* ---- stop and remove ------------------------------------------------------------------------- */
 
-/* A desired state never goes back, and no node knows more than what is committed. */
+/* A desired state never goes back, and no node knows more than what is committed, except
+ * after a restore. */
 static void check_may_end(const struct ctr *c)
 {
     const struct view_task *t = view_task(cluster.committed, c->task);
 
     if (c->stage == CTR_RUNNING && !c->unhealthy && t != NULL && t->node != NULL &&
-        status_wanted(t->t) && !status_ended(t->t))
+        c->task >= cluster.restored_key && status_wanted(t->t) && !status_ended(t->t))
         sim_fail("assignment: %s stops the container of task %llu, which should run",
                  c->table->node->host.name, (unsigned long long)c->task);
 }
@@ -400,6 +409,22 @@ bool containers_task_runs(const struct ctr_table *t, uint64_t task)
 
         if (c->task == task && c->stage == CTR_RUNNING)
             return true;
+    }
+    return false;
+}
+
+bool containers_mount(const struct ctr_table *t, const char *name)
+{
+    sw_list_each(l, &t->all)
+    {
+        const struct ctr *c = sw_list_entry(l, struct ctr, link);
+
+        if (c->stage != CTR_CREATING && c->stage != CTR_PREPARED && c->stage != CTR_RUNNING)
+            continue;
+        for (size_t i = 0; i < c->spec->container->n_mounts; i++) {
+            if (strcmp(c->spec->container->mounts[i]->source, name) == 0)
+                return true;
+        }
     }
     return false;
 }

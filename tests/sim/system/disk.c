@@ -59,6 +59,50 @@ struct disk *disk_new(int64_t latency_ns)
     return d;
 }
 
+static void *duplicate(const void *bytes, size_t len)
+{
+    return len > 0 ? memcpy(raft_malloc(len), bytes, len) : NULL;
+}
+
+static void add_entry(struct memdisk *mem, struct mem_entry e)
+{
+    mem->entries = realloc(mem->entries, (mem->n + 1) * sizeof(e));
+    if (mem->entries == NULL)
+        abort();
+    e.data = duplicate(e.data, e.len);
+    mem->entries[mem->n++] = e;
+}
+
+struct disk *disk_clone(const struct disk *d)
+{
+    struct disk *clone = disk_new(d->usual_ns);
+    struct memdisk *mem = &clone->mem;
+
+    mem->term = d->mem.term;
+    mem->vote = d->mem.vote;
+    mem->start = d->mem.start;
+    mem->snap = d->mem.snap;
+    mem->snap.conf.base = duplicate(mem->snap.conf.base, mem->snap.conf.len);
+    mem->snap.data.base = duplicate(mem->snap.data.base, mem->snap.data.len);
+    for (size_t i = 0; i < d->mem.n; i++)
+        add_entry(mem, d->mem.entries[i]);
+    return clone;
+}
+
+void disk_recover(struct disk *d, uint64_t member, const char *address)
+{
+    struct raft_configuration conf;
+    struct raft_buffer b;
+
+    raft_configuration_init(&conf);
+    if (raft_configuration_add(&conf, member, address, RAFT_VOTER) != 0 ||
+        raft_configuration_encode(&conf, &b) != 0)
+        abort();
+    add_entry(&d->mem, (struct mem_entry){ d->mem.term, RAFT_CHANGE, b.base, b.len });
+    raft_free(b.base);
+    raft_configuration_close(&conf);
+}
+
 void disk_set_latency(struct disk *d, int64_t latency_ns)
 {
     d->latency_ns = latency_ns != 0 ? latency_ns : d->usual_ns;

@@ -17,6 +17,10 @@ enum disk_space {
 };
 
 struct disk *disk_new(int64_t latency_ns);
+/** disk_clone() - a new disk with the durable contents of @d. */
+struct disk *disk_clone(const struct disk *d);
+/** disk_recover() - append a configuration in which @member is the only voter. */
+void disk_recover(struct disk *d, uint64_t member, const char *address);
 /** disk_set_latency() - the typical duration of a write; 0 restores that of disk_new(). */
 void disk_set_latency(struct disk *d, int64_t latency_ns);
 void disk_set_space(struct disk *d, enum disk_space space);

@@ -22,7 +22,7 @@
 
 static const char usage[] =
     "usage: sim_system [--seed N] [--seeds COUNT] [--replay] [--keep-going] [--summary] [-v]\n"
-    "                  [--replaced-leader] [--cron] [--exclusive]\n"
+    "                  [--replaced-leader] [--cron] [--exclusive] [--volumes]\n"
     "  --seed N        the first seed (default 1)\n"
     "  --seeds COUNT   how many consecutive seeds to run (default 1)\n"
     "  --replay        run each seed twice and compare the hashes of the traces\n"
@@ -31,23 +31,27 @@ static const char usage[] =
     "  -v              print all faults, requests, changes and log lines\n"
     "  --replaced-leader  run a fixed scenario instead of random faults\n"
     "  --exclusive     run only exclusive services, with many partitions\n"
+    "  --volumes       run services with local volumes, and check their data\n"
     "  --cron          run scheduled jobs instead of the random operator\n";
 
 struct options {
     uint64_t seed, seeds;
-    bool replay, keep_going, summary, verbose, replaced_leader, cron, exclusive;
+    bool replay, keep_going, summary, verbose, replaced_leader, cron, exclusive, volumes;
 };
 
 static void print_summary(void)
 {
     printf("seed %" PRIu64 " passed: managers=%u nodes=%u seconds=%" PRId64 " events=%" PRIu64
            " faults=%u entries=%u restores=%u sessions=%u containers=%u updates=%u operations=%u"
-           " promotions=%u demotions=%u refusals=%u trace=%016" PRIx64 "\n",
+           " promotions=%u demotions=%u refusals=%u rejoins=%u backups_restored=%d"
+           " volumes_moved=%u volumes_chosen=%u volumes_left=%u trace=%016" PRIx64 "\n",
            sim.seed, cluster.n_managers, cluster.n_nodes, sim.now_ns / SIM_S(1), sim.steps,
            cluster.count.faults, cluster.count.entries, cluster.count.restores,
            cluster.count.sessions, cluster.count.containers, cluster.count.updates,
            cluster.count.operations, cluster.count.promotions, cluster.count.demotions,
-           cluster.count.refusals, sim.trace);
+           cluster.count.refusals, cluster.count.rejoins, cluster.restored_ns != 0,
+           cluster.count.volumes_moved, cluster.count.volumes_chosen, cluster.count.volumes_left,
+           sim.trace);
 }
 
 /* The child ends with _exit(): killed processes leave their memory behind, so a leak check would
@@ -65,6 +69,8 @@ static void run_child(const struct options *o, uint64_t seed, const char *dir, u
         scenario_cron();
     else if (o->exclusive)
         scenario_exclusive();
+    else if (o->volumes)
+        scenario_volumes();
     else
         scenario_run();
     *trace = sim.trace;
@@ -129,15 +135,11 @@ static bool parse_number(const char *text, uint64_t *out)
 static bool parse_options(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        { "seed", required_argument, NULL, 's' },
-        { "seeds", required_argument, NULL, 'n' },
-        { "replay", no_argument, NULL, 'r' },
-        { "keep-going", no_argument, NULL, 'k' },
-        { "summary", no_argument, NULL, 'm' },
-        { "replaced-leader", no_argument, NULL, 'l' },
-        { "cron", no_argument, NULL, 'c' },
-        { "exclusive", no_argument, NULL, 'x' },
-        { NULL, 0, NULL, 0 },
+        { "seed", required_argument, NULL, 's' }, { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },     { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },    { "replaced-leader", no_argument, NULL, 'l' },
+        { "cron", no_argument, NULL, 'c' },       { "exclusive", no_argument, NULL, 'x' },
+        { "volumes", no_argument, NULL, 'o' },    { NULL, 0, NULL, 0 },
     };
     int c;
 
@@ -151,6 +153,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
         o->replaced_leader |= c == 'l';
         o->cron |= c == 'c';
         o->exclusive |= c == 'x';
+        o->volumes |= c == 'o';
         o->verbose |= c == 'v';
     }
     return optind == argc;
@@ -175,6 +178,7 @@ int main(int argc, char **argv)
                o.replaced_leader ? " --replaced-leader"
                : o.cron          ? " --cron"
                : o.exclusive     ? " --exclusive"
+               : o.volumes       ? " --volumes"
                                  : "");
         failed++;
     }

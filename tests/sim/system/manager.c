@@ -68,6 +68,19 @@ int __wrap_consensus_start(struct consensus **out, const struct consensus_option
     return __real_consensus_start(out, &checked, done, arg, err);
 }
 
+/* The real function looks for libraft's files. */
+int __wrap_consensus_recover(const char *dir, uint64_t member, const char *address,
+                             struct sw_err *err)
+{
+    struct node *n = sim.current->owner;
+
+    (void)dir;
+    (void)err;
+    disk_recover(n->host.disk, member, address);
+    n->forces_new_cluster = false;
+    return 0;
+}
+
 /* The next three lower some thresholds, so that small clusters use the code for large ones. */
 int __wrap_dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o,
                           struct sw_err *err)
@@ -117,6 +130,11 @@ void manager_first_identity(struct node *n)
     sw_strs_add(&n->managers, address);
 }
 
+const struct sw_root *manager_root(void)
+{
+    return &root.root;
+}
+
 static Swarm__V1__Bootstrap *bootstrap_of(struct node *n)
 {
     Swarm__V1__Bootstrap *b = pb_new(&swarm__v1__bootstrap__descriptor);
@@ -152,6 +170,8 @@ static Swarm__V1__ManagerSetup *setup_of(struct node *n)
         (void)pb_set_string(&peer->addr, n->managers.v[i]);
         (void)pb_add(&s->n_managers, &s->managers, peer);
     }
+    if (n->forces_new_cluster)
+        s->mode = SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW;
     if (n->manager_starts++ > 0)
         return s;
     s->mode = SWARM__V1__MANAGER_SETUP__MODE__JOIN;

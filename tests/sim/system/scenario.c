@@ -14,7 +14,7 @@
 #define REST_NS      SIM_S(600)    /* after which they must have passed */
 #define NODE_DOWN_NS SIM_MS(17500) /* O10: Docker's grace period and one batch */
 
-static void choose_plan(void)
+void scenario_choose_plan(void)
 {
     static const unsigned managers[] = { 1, 2, 3, 3, 3, 3, 3, 5, 5 };
     struct plan *p = &cluster.plan;
@@ -82,7 +82,7 @@ static void check_at_rest(void)
 
 /* Restart delays and monitor periods make a cluster look quiet before it is, so a check that fails
  * is repeated until the deadline. Nothing reconnects meanwhile, so a wrong table stays wrong. */
-static void settle(void (*check)(void))
+void scenario_settle_with(void (*check)(void))
 {
     const int64_t start_ns = sim.now_ns;
     const char *failure = "liveness: the leader does not stop writing";
@@ -105,7 +105,7 @@ static void settle(void (*check)(void))
 
 void scenario_settle(void)
 {
-    settle(check_at_rest);
+    scenario_settle_with(check_at_rest);
 }
 
 /* The clients go on for a while after the faults. Otherwise the complete copies at the start of the
@@ -150,12 +150,12 @@ static void lose_node(void)
             sim_fail("O10: %s has failed and is not marked down", n->host.name);
         sim_run(SIM_MS(100));
     }
-    settle(check_nodes);
+    scenario_settle_with(check_nodes);
 }
 
 void scenario_run(void)
 {
-    choose_plan();
+    scenario_choose_plan();
     scenario_form_cluster();
     workload_start();
     autoscale_start();

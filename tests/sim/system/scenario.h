@@ -12,10 +12,16 @@ void scenario_replaced_leader(void);
 void scenario_cron(void);
 /** scenario_exclusive() - the same for the exclusive services of exclusive_slots.c. */
 void scenario_exclusive(void);
+/** scenario_volumes() - the same for the services with local volumes of volume/. */
+void scenario_volumes(void);
 
+/** scenario_choose_plan() - choose cluster.plan and the settings of the network at random. */
+void scenario_choose_plan(void);
 /** scenario_form_cluster() - start the managers and workers of cluster.plan. */
 void scenario_form_cluster(void);
 /** scenario_settle() - run until the cluster is at rest and passes all checks. */
 void scenario_settle(void);
+/** scenario_settle_with() - likewise, with @check in place of those checks. */
+void scenario_settle_with(void (*check)(void));
 
 #endif

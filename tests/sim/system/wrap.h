@@ -53,6 +53,7 @@ WRAP(http_server_listen_unix);
 WRAP(http_server_close);
 WRAP(sw_rpc_server_new);
 WRAP(consensus_start);
+WRAP(consensus_recover);
 WRAP(dispatcher_new);
 WRAP(subscriptions_write);
 WRAP(task_stream_write);

@@ -1,0 +1,504 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * check.c - see check.h.
+ *
+ * The oracle keeps a list of *uses* of each volume: the assignments of tasks, and the decisions of the
+ * operator. Each start of a task adds a write to its copies, and a decision adds one to the chosen copy
+ * as a marker. A use is *confirmed* when the managers have committed that the task has run, or have
+ * acknowledged the decision.
+ *
+ * The *predecessors* of a task are the last use for its slot that was confirmed when it was placed, and
+ * the later ones, whose outcome the managers could not know. Its copy must have the last write of one of
+ * them, unless its policy allows it to leave the host with that write. */
+#include "tests/sim/system/volume/check.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "manager/problems/problems.h"
+#include "manager/view/status.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/record.h"
+#include "tests/sim/system/volume/policy.h"
+
+#define UNANSWERED_NS SIM_S(30) /* a request without a response may still take effect */
+#define STATE(x)      SWARM__V1__TASK_STATE__TASK_##x
+
+struct use {
+    struct use *older;
+    char volume[32];
+    const struct data_service *service;
+    uint64_t task; /* 0: a decision, which concerns all slots */
+    uint64_t slot;
+    const struct node *node;  /* of a task; after a restore, it may be assigned again */
+    unsigned write;           /* its last one; 0: it has not started, or was refused */
+    int64_t begin_ns, end_ns; /* it was committed in this interval */
+    uint64_t decided_index;   /* the last entry that the leader knew when it placed the task */
+    uint64_t confirmed_index; /* or 0 */
+    struct permission may_leave;
+};
+
+struct predecessors {
+    const struct use *v[256];
+    size_t n;
+};
+
+static struct use *uses; /* newest first */
+static bool is_marker[WRITES_MAX];
+static unsigned n_writes;
+
+/* ---- recording ------------------------------------------------------------------------------- */
+
+static size_t count_volumes(const struct data_service *d)
+{
+    return d->volumes[1] != NULL ? 2 : 1;
+}
+
+static bool mounts(const struct data_service *d, const char *volume)
+{
+    return strncmp(volume, d->volumes[0], strlen(d->volumes[0])) == 0 ||
+           (d->volumes[1] != NULL && strcmp(volume, d->volumes[1]) == 0);
+}
+
+/* A use of volume number @i by @t, as if it were assigned now. */
+static struct use use_by(const struct data_service *d, const struct view_task *t, size_t i)
+{
+    struct use u = { .older = uses,
+                     .service = d,
+                     .task = t->o->key,
+                     .slot = t->t->slot,
+                     .begin_ns = sim.now_ns,
+                     .end_ns = sim.now_ns,
+                     .decided_index = UINT64_MAX };
+
+    if (d->per_slot)
+        (void)snprintf(u.volume, sizeof(u.volume), "%s%" PRIu64, d->volumes[i], u.slot);
+    else
+        (void)snprintf(u.volume, sizeof(u.volume), "%s", d->volumes[i]);
+    return u;
+}
+
+static struct use *add_use(struct use u)
+{
+    u.older = uses;
+    uses = sim_alloc(sizeof(u));
+    *uses = u;
+    return uses;
+}
+
+static void write_to(struct copy *c, struct use *u)
+{
+    if (++n_writes == WRITES_MAX)
+        sim_fail("the run has too many writes to volumes");
+    u->write = n_writes;
+    c->has_write[n_writes] = true;
+    is_marker[n_writes] = u->task == 0;
+}
+
+static void add_decision(const struct data_service *d, struct copy *c, int64_t end_ns)
+{
+    struct use *u = add_use((struct use){ .service = d, .begin_ns = sim.now_ns, .end_ns = end_ns });
+
+    sim_note("the operator chooses volume %s on %s", c->name, c->node->host.name);
+    (void)snprintf(u->volume, sizeof(u->volume), "%s", c->name);
+    write_to(c, u);
+}
+
+void *volume_check_use_requested(const struct copy *chosen)
+{
+    const struct data_service *d = data_services;
+
+    while (!mounts(d, chosen->name))
+        d++;
+    for (struct copy *c = copies; c != NULL; c = c->next) {
+        if (c == chosen ||
+            (c->node == chosen->node && c->deleted_ns == 0 && !d->per_slot && mounts(d, c->name)))
+            add_decision(d, c, INT64_MAX);
+    }
+    return uses;
+}
+
+void volume_check_use_answered(void *arg, int status, json_t *body)
+{
+    const struct use request = *(struct use *)arg;
+    const struct data_service *d = request.service;
+    /* Of several slots with one volume name, some may keep their own copies. */
+    bool is_binding = d->shares_with == NULL && (!d->scales || d->per_slot);
+
+    (void)body;
+    cluster.count.volumes_chosen += status == 200;
+    for (struct use *u = arg; u != NULL && u->task == 0 && u->begin_ns == request.begin_ns;
+         u = u->older) {
+        u->end_ns = sim.now_ns + (status == 200 ? 0 : UNANSWERED_NS);
+        if (status >= 400 && status < 500)
+            u->write = 0;
+        if (status == 200 && is_binding && u->begin_ns > cluster.restored_ns)
+            u->confirmed_index = view_index(cluster.committed);
+    }
+}
+
+static void record_task(const struct data_service *d, const struct view_task *t,
+                        const Swarm__V1__Task *before)
+{
+    bool is_assigned = t->node != NULL && (before == NULL || before->node == 0);
+
+    for (size_t i = 0; is_assigned && i < count_volumes(d); i++) {
+        struct use *u = add_use(use_by(d, t, i));
+
+        u->node = policy_host_of(t->node);
+        u->decided_index = cluster.decided_index;
+        u->may_leave = policy_permission(d, view_task_spec(t, NULL));
+    }
+    if (!status_wanted(t->t) || status_state(t->t) != STATE(RUNNING))
+        return;
+    for (struct use *u = uses; u != NULL; u = u->older) {
+        if (u->task == t->o->key && u->confirmed_index == 0)
+            u->confirmed_index = t->t->meta->version;
+    }
+}
+
+static void note_record(const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *c = record->copies[i];
+
+        sim_note("    %s on %s: node=%" PRIu64 " %s users=%zu departed=%zu data=%d id=%" PRIx64,
+                 record->name, c->hostname, c->node, volume_copy_state(c), c->n_users,
+                 c->n_departed, c->has_data, volume_copy_id(c));
+    }
+}
+
+static void on_change(void *arg, const struct view *v, const struct view_change *c)
+{
+    const struct view_task *t = c->after != NULL ? view_task(v, c->key) : NULL;
+
+    (void)arg;
+    if (c->kind == VIEW_VOLUME)
+        note_record(c->after);
+    for (size_t i = 0; t != NULL && t->service != NULL && i < DATA_SERVICES; i++) {
+        if (strcmp(t->service->o->name, data_services[i].name) == 0)
+            record_task(&data_services[i], t, c->before);
+    }
+}
+
+/* A new constraint may choose a copy on a node that it allows. */
+static void on_commit(void *arg, const struct view *v)
+{
+    unsigned constrained = policy_record();
+
+    (void)arg;
+    (void)v;
+    for (size_t i = 0; i < DATA_SERVICES; i++) {
+        const struct data_service *d = &data_services[i];
+
+        for (struct copy *c = copies; (constrained & SW_BIT(i)) != 0 && c != NULL; c = c->next) {
+            host_set excluded = policy_excluded(data_service_object(d)->s->spec->task);
+
+            if (c->deleted_ns == 0 && mounts(d, c->name) &&
+                (excluded & SW_BIT(c->node->host.index)) == 0)
+                add_decision(d, c, sim.now_ns);
+        }
+    }
+}
+
+void volume_check_observe(void)
+{
+    static struct view_observer observer;
+    uint64_t index = view_index(cluster.committed);
+
+    observer = (struct view_observer){ .on_change = on_change, .on_commit = on_commit };
+    view_observe(cluster.committed, &observer);
+    policy_rewind(index);
+    for (struct use *u = uses; u != NULL; u = u->older) {
+        if (u->confirmed_index > index)
+            u->confirmed_index = 0;
+        u->decided_index = SW_MIN(u->decided_index, index);
+    }
+}
+
+/* ---- V1: the copy of a task ------------------------------------------------------------------ */
+
+static bool concerns(const struct use *p, const struct use *u)
+{
+    return p->write != 0 && strcmp(p->volume, u->volume) == 0 &&
+           (p->task == 0 || (p->service == u->service && p->slot == u->slot));
+}
+
+static bool has_written_before(const struct use *u, const struct copy *only)
+{
+    for (const struct use *p = u->older; p != NULL; p = p->older) {
+        if (p->task != 0 && concerns(p, u) && (only == NULL || only->has_write[p->write]))
+            return true;
+    }
+    return false;
+}
+
+/* Return: @u, or the same for the other service whose data it needs. */
+static struct use owner_of(const struct use *u)
+{
+    struct use owner = *u;
+
+    if (u->service->shares_with != NULL && !has_written_before(u, NULL)) {
+        owner.service = u->service->shares_with;
+        owner.slot = 1;
+        owner.may_leave.always |= u->may_leave.excluded; /* it gets its own copy */
+    }
+    return owner;
+}
+
+static struct predecessors predecessors_of(const struct use *u)
+{
+    struct predecessors found = { .n = 0 };
+    int64_t since_ns = 0;
+
+    for (const struct use *p = u->older; p != NULL && found.n < SW_ARRAY_LEN(found.v);
+         p = p->older) {
+        if (!concerns(p, u) || p->end_ns < since_ns)
+            continue;
+        found.v[found.n++] = p;
+        if (since_ns == 0 && p->confirmed_index != 0 && p->confirmed_index <= u->decided_index)
+            since_ns = p->begin_ns;
+    }
+    return found;
+}
+
+static bool may_do_without(const struct use *u, const struct copy *own, unsigned write)
+{
+    host_set allowed =
+        u->may_leave.always | (has_written_before(u, own) ? u->may_leave.to_return : 0);
+
+    for (const struct copy *c = copies; c != NULL; c = c->next) {
+        bool missed_by_backup =
+            c->deleted_ns > cluster.backup_ns && c->deleted_ns < cluster.restored_ns;
+
+        if (!c->has_write[write] ||
+            (c->deleted_ns != 0 && c->deleted_ns < u->begin_ns && !missed_by_backup))
+            continue;
+        if ((allowed & SW_BIT(c->node->host.index)) != 0 ||
+            (missed_by_backup && u->may_leave.if_missing))
+            return true;
+    }
+    return false;
+}
+
+static void check_copy(const struct use *use, const struct copy *c)
+{
+    const struct use u = owner_of(use);
+    const struct predecessors before = predecessors_of(&u);
+    bool allowed = false;
+
+    if (before.n == 0 || !has_written_before(&u, NULL))
+        return;
+    for (size_t i = 0; i < before.n; i++) {
+        if (c->has_write[before.v[i]->write])
+            return;
+        allowed |= may_do_without(&u, c, before.v[i]->write);
+    }
+    if (!allowed)
+        sim_fail("V1: task %" PRIu64 " of %s runs on %s with an empty or stale copy of volume %s "
+                 "(last used by task %" PRIu64 ")",
+                 u.task, use->service->name, c->node->host.name, c->name, before.v[0]->task);
+    cluster.count.volumes_left++;
+}
+
+void volume_check_start(const struct node *n, uint64_t task)
+{
+    for (struct use *u = uses; u != NULL; u = u->older) {
+        struct copy *c;
+
+        if (u->task != task || u->node != n)
+            continue;
+        sim_note("task %" PRIu64 " starts with volume %s", task, u->volume);
+        c = copy_find(n, u->volume);
+        if (c == NULL || (u->write != 0 && !c->has_write[u->write]))
+            sim_fail("V1: task %" PRIu64 " has lost its volume %s", task, u->volume);
+        if (u->write == 0)
+            check_copy(u, c);
+        if (!u->service->read_only)
+            write_to(c, u);
+    }
+}
+
+/* ---- V3: deletions --------------------------------------------------------------------------- */
+
+static bool includes(const struct copy *c, const struct copy *part)
+{
+    for (unsigned i = 1; i <= n_writes; i++) {
+        if (part->has_write[i] && !c->has_write[i] && !is_marker[i])
+            return false;
+    }
+    return strcmp(c->name, part->name) == 0;
+}
+
+void volume_check_deletion(const struct copy *c)
+{
+    if (containers_mount(c->node->containers, c->name))
+        sim_fail("V3: %s deletes volume %s, which is in use", c->node->host.name, c->name);
+    for (const struct copy *other = copies; other != NULL; other = other->next) {
+        if (other != c && other->deleted_ns == 0 && includes(other, c))
+            return;
+    }
+    sim_fail("V3: %s deletes volume %s, and no other copy has all of its writes",
+             c->node->host.name, c->name);
+}
+
+/* ---- V2 and V4: at rest ---------------------------------------------------------------------- */
+
+static bool has_volume_problem(const char *service)
+{
+    struct failures failures = { 0 };
+    struct problems *p = problems_new(cluster.committed, &failures);
+    json_t *all = NULL;
+    bool found = false;
+
+    failures_reset(&failures, cluster.committed);
+    problems_reset(p);
+    while (problems_find(p, host_wall_ns(NULL) / SIM_MS(1), 0, &all) == PROBLEMS_MORE)
+        continue;
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const char *kind;
+        const char *name;
+
+        found |=
+            json_unpack(json_array_get(all, i), "{s:s,s:s}", "kind", &kind, "name", &name) == 0 &&
+            strcmp(kind, "volume") == 0 && strcmp(name, service) == 0;
+    }
+    json_decref(all);
+    problems_free(p);
+    failures_fini(&failures);
+    return found;
+}
+
+/* A run that the managers do not know of leaves no stamp on the copy of another slot. */
+static bool is_undetectable(const struct use *p)
+{
+    for (const struct copy *c = copies; p->confirmed_index == 0 && c != NULL; c = c->next) {
+        for (const struct use *q = uses; c->has_write[p->write] && q != NULL; q = q->older) {
+            if (c->has_write[q->write] && !concerns(q, p))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A decision gives up the writes of the tasks that were assigned before it. */
+static void check_problem(const struct use *u, const struct copy *c)
+{
+    int64_t decided_ns = 0;
+
+    for (const struct use *p = uses; p != NULL; p = p->older) {
+        if (p->task == 0 && concerns(p, u))
+            decided_ns = SW_MAX(decided_ns, p->end_ns);
+    }
+    for (const struct use *p = uses; p != NULL && p->begin_ns > decided_ns; p = p->older) {
+        if (concerns(p, u) && !c->has_write[p->write] && !is_undetectable(p) &&
+            !has_volume_problem(u->service->name))
+            sim_fail("V2: volume %s on %s lacks the writes of task %" PRIu64
+                     ", and %s has no problem",
+                     c->name, c->node->host.name, p->task, u->service->name);
+    }
+}
+
+/* Return: the hosts that may have the data for @use; 0 if it has none. */
+static host_set hosts_with_data(const struct use *use)
+{
+    const struct use u = owner_of(use);
+    const struct predecessors before = predecessors_of(&u);
+    host_set hosts = 0;
+
+    for (const struct copy *c = copies; c != NULL; c = c->next) {
+        if (c->deleted_ns != 0 || strcmp(c->name, u.volume) != 0)
+            continue;
+        if (!has_written_before(&u, NULL)) /* a new slot may wait for any copy */
+            hosts |= SW_BIT(c->node->host.index);
+        for (size_t i = 0; i < before.n; i++)
+            hosts |= c->has_write[before.v[i]->write] ? SW_BIT(c->node->host.index) : 0;
+    }
+    return hosts;
+}
+
+/* If a node left before it reported @volume, only the hostname connects it with its successor. */
+static bool may_exist_on_former_node(const char *volume)
+{
+    for (const struct use *p = uses; p != NULL; p = p->older) {
+        const struct view_task *t = view_task(cluster.committed, p->task);
+
+        if (t != NULL && strcmp(p->volume, volume) == 0 && t->node != NULL &&
+            t->node != node_object(p->node) && local_volume_on(t->node, volume) == NULL &&
+            (!status_ended(t->t) || (p->write != 0 && copy_find(p->node, volume) != NULL)))
+            return true;
+    }
+    return false;
+}
+
+/* A move waits until such a node is removed. */
+static bool is_moved_by_former_node(const char *volume)
+{
+    sw_list_each(l, view_list(cluster.committed, VIEW_NODE))
+    {
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (node_object(policy_host_of(n)) != n &&
+            moving_volume_find(cluster.committed, volume, n->o->key) != NULL)
+            return true;
+    }
+    return false;
+}
+
+static void check_pending(const struct data_service *d, const struct view_task *t)
+{
+    host_set usable = 0;
+    host_set needed = 0;
+
+    for (unsigned i = 0; i < cluster.n_nodes; i++) {
+        const struct view_node *n = node_object(cluster.nodes[i]);
+
+        if (n != NULL &&
+            n->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
+            usable |= SW_BIT(i);
+    }
+    usable &= ~policy_excluded(view_task_spec(t, NULL));
+    for (size_t i = 0; i < count_volumes(d); i++) {
+        const struct use u = use_by(d, t, i);
+
+        if (may_exist_on_former_node(u.volume) || is_moved_by_former_node(u.volume))
+            return;
+        needed |= hosts_with_data(&u);
+    }
+    if (usable != 0 && (needed & ~usable) == 0)
+        sim_fail("V4: task %" PRIu64 " of %s does not run, although its data is available: %s",
+                 t->o->key, d->name, t->t->status->err);
+}
+
+static void check_task_at_rest(const struct data_service *d, const struct view_task *t)
+{
+    bool runs = status_state(t->t) == STATE(RUNNING);
+    bool is_last_run = d->is_job && status_state(t->t) == STATE(COMPLETE) &&
+                       t->t->spec_version == t->service->s->spec_version;
+
+    if (!status_wanted(t->t))
+        return;
+    if (status_state(t->t) <= STATE(PENDING))
+        check_pending(d, t);
+    for (size_t i = 0; (runs || is_last_run) && t->node != NULL && i < count_volumes(d); i++) {
+        const struct use u = use_by(d, t, i);
+        const struct copy *c = copy_find(policy_host_of(t->node), u.volume);
+
+        if (c != NULL && !d->is_job)
+            check_copy(&u, c);
+        if (c != NULL)
+            check_problem(&u, c);
+    }
+}
+
+void volume_check_at_rest(void)
+{
+    for (const struct data_service *d = data_services; d < data_services + DATA_SERVICES; d++) {
+        const struct view_service *s = data_service_object(d);
+
+        if (s == NULL)
+            continue;
+        sw_list_each(l, &s->tasks)
+            check_task_at_rest(d, sw_list_entry(l, struct view_task, of_service));
+    }
+}
