@@ -184,10 +184,33 @@ static bool only_target_has_volumes(const struct move *m)
     return true;
 }
 
+/* True if a node reports each volume as the result of a later move. */
+static bool has_moved_on(const struct move *m)
+{
+    for (size_t i = 0; i < m->record->n_volumes; i++) {
+        const Swarm__V1__Volume *record = volume_record(m->s->view, m->record->volumes[i]);
+        const Swarm__V1__VolumeCopy *moved = volume_copy_on(record, m->record->target);
+        bool found = false;
+
+        for (size_t k = 0; moved != NULL && k < record->n_copies; k++) {
+            const Swarm__V1__VolumeIdentity *identity = record->copies[k]->identity;
+
+            found |= identity != NULL && identity->id == volume_copy_id(moved) &&
+                     identity->move > m->record->id;
+        }
+        if (!found)
+            return false;
+    }
+    return true;
+}
+
 /* The store may have been restored from a backup that was taken in the stage COMMITTED. If the nodes
- * have ended the move since, the target refuses INSTALL, because it already has these volumes. */
+ * have ended the move since, the target refuses INSTALL, because it already has these volumes.
+ * If they have moved on from there, only the source fails, because it has nothing to freeze. */
 static bool has_already_ended(const struct move *m)
 {
+    if ((m->source == NULL || m->reports->source.error[0] != '\0') && has_moved_on(m))
+        return true;
     return m->reports->target.error[0] != '\0' && only_target_has_volumes(m);
 }
 

@@ -13,6 +13,7 @@
 #include "common/base/level.h"
 #include "common/base/parse.h"
 #include "manager/volume/move/left_behind.h"
+#include "manager/volume/record.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/volume/move/world.h"
 
@@ -379,6 +380,36 @@ static void restored_move_ends_if_only_the_target_has_the_volume(void **state)
     ticks(5);
     assert_runs_on(db, 1);
     assert_only_copy_on(0, 1);
+}
+
+static void restored_move_ends_if_the_volume_was_moved_again(void **state)
+{
+    Swarm__V1__VolumeIdentity identity = SWARM__V1__VOLUME_IDENTITY__INIT;
+    uint64_t db = database(NULL);
+    Swarm__V1__Volume *record;
+    struct txn *x;
+
+    (void)state;
+    move_until(0, 1, MOVE_STAGE(COMMITTED));
+    w.nodes[0].copies[0] = w.nodes[1].copies[0] = (struct copy){ 0 };
+    w.nodes[0].error = "the source node has no volume named a";
+    w.nodes[1].slow = true;
+    w.nodes[2].copies[0] = (struct copy){ .exists = true, .writes = w.writes[0] };
+    wait_s(60);
+    assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED)); /* it may be other data */
+    x = model_begin(&w.m);
+    ((Swarm__V1__Cluster *)txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key)))
+        ->restored_ns = w.m.now_ns;
+    record = txn_edit(x, view_object(w.m.view, volume_record(w.m.view, "a")->meta->key));
+    identity.id = 7;
+    volume_copy_on(record, w.nodes[1].key)->identity = pb_clone(&identity);
+    identity.move = world_last_move(&w)->id + 1;
+    volume_copy_on(record, w.nodes[2].key)->identity = pb_clone(&identity);
+    model_commit(&w.m, x);
+    until_stage(MOVE_STAGE(COMPLETE));
+    wait_s(30);
+    ticks(5);
+    assert_runs_on(db, 2);
 }
 
 static void report_of_a_third_node_is_ignored(void **state)
@@ -797,6 +828,7 @@ int main(void)
         TEST(error_and_deadlines_abort),
         TEST(stall_is_measured_from_the_last_progress),
         TEST(restored_move_ends_if_only_the_target_has_the_volume),
+        TEST(restored_move_ends_if_the_volume_was_moved_again),
         TEST(report_of_a_third_node_is_ignored),
         TEST(removing_the_target_before_it_has_installed_returns_the_task),
         TEST(source_keeps_its_old_copy_if_the_target_was_removed),
