@@ -54,6 +54,20 @@ static bool was_replaced_by(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__
            stamp->epoch > SW_MAX(epoch_of(copy->stamp), epoch_of(identity_of(copy)->stamp));
 }
 
+/* True if @other has an unknown stamp, and a later failover, but no decision, has led to @copy. */
+static bool was_used_in_between(const Swarm__V1__VolumeCopy *copy,
+                                const Swarm__V1__VolumeCopy *other)
+{
+    const Swarm__V1__VolumeStamp *stamp = identity_of(other)->stamp;
+    const Swarm__V1__VolumeStamp *last = identity_of(copy)->stamp;
+
+    if (epoch_of(copy->stamp) > epoch_of(last))
+        last = copy->stamp;
+    return stamp != NULL && last != NULL && last->failover && stamp->lineage == last->lineage &&
+           stamp->epoch > other->epoch && stamp->epoch < last->epoch &&
+           volume_copy_id(copy) != volume_copy_id(other);
+}
+
 static void mark_diverged(const Swarm__V1__VolumeCopy *copy, Swarm__V1__VolumeCopy *other,
                           int64_t now_ns)
 {
@@ -87,6 +101,10 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
         bool moved = was_moved_to(copy, other);
         bool unused;
 
+        if (copy->n_users > 0 && was_used_in_between(copy, other)) {
+            mark_diverged(copy, other, now_ns);
+            other->epoch = epoch_of(stamp);
+        }
         if (copy == other || is_being_moved(v, record, copy) ||
             !(moved || was_replaced_by(copy, other)))
             continue;

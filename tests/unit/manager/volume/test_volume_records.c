@@ -823,6 +823,26 @@ static void restored_store_learns_of_a_choice(void **state)
     assert_string_equal(state_on(n[0]), "outdated");
 }
 
+static void failover_and_return_that_a_restore_has_lost_leave_a_diverged_copy(void **state)
+{
+    Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
+    uint64_t db = restored_database();
+
+    (void)state;
+    stamp.lineage = 101;
+    stamp.failover = true;
+    stamp.epoch = volume_record(m.view, "data")->epoch + 2;
+    vanish(n[0], false);
+    report(n[0], "data", IDENTITY(.id = 101, .stamp = &stamp));
+    stamp.epoch--;
+    report(n[2], "data", IDENTITY(.id = 7, .stamp = &stamp));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[2]), "diverged");
+    assert_string_equal(use(n[0], NULL), "");
+    assert_string_equal(state_on(n[2]), "outdated");
+}
+
 static void choice_that_is_reported_too_late_after_a_restore_is_diverged(void **state)
 {
     uint64_t db = restored_database();
@@ -1005,6 +1025,7 @@ int main(void)
         T(restored_store_learns_of_a_move),
         T(task_waits_for_a_manager_that_a_restore_has_removed),
         T(restored_store_learns_of_a_choice),
+        T(failover_and_return_that_a_restore_has_lost_leave_a_diverged_copy),
         T(choice_that_is_reported_too_late_after_a_restore_is_diverged),
         T(slot_record_is_imported_and_kept_until_all_managers_are_upgraded),
         T(record_that_an_earlier_leader_deleted_is_rebuilt_without_a_restart),
