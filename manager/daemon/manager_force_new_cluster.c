@@ -22,6 +22,7 @@
 #include "manager/control/control.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/volume/batch.h"
 
 #define LOST_MIN 1000000
 #define RETRY_MS 100
@@ -144,6 +145,8 @@ static void write_restored(void *arg)
     x = txn_new(proposer_keys(m->proposer), now_ns, proposer_random());
     edit = txn_edit(x, view_object(m->view, cluster->meta->key));
     edit->restored_ns = (uint64_t)now_ns;
+    /* Only a new object stores the gap in the keys, which must survive a restart. */
+    volume_batch_consume_key(m->view, x);
     if (proposer_propose_all(m->proposer, x, on_restored_written, m, &err) < 0)
         on_restored_written(m, 0, &err);
 }

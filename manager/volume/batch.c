@@ -56,6 +56,14 @@ void volume_batch_write(struct volume_batch *b, struct txn *x, bool separately)
     volume_batch_fini(b);
 }
 
+void volume_batch_consume_key(const struct view *v, struct txn *x)
+{
+    static const char name[] = ".placeholder"; /* not a valid name for a volume */
+
+    if (volume_record(v, name) == NULL)
+        (void)txn_create(x, VIEW_VOLUME, record_new(name));
+}
+
 void volume_batch_fini(struct volume_batch *b)
 {
     while (b->n_records > 0)

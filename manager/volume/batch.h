@@ -23,5 +23,8 @@ Swarm__V1__Volume *volume_batch_edit(struct volume_batch *b, const char *name);
 void volume_batch_write(struct volume_batch *b, struct txn *x, bool separately);
 /** volume_batch_fini() - discard the changes. */
 void volume_batch_fini(struct volume_batch *b);
+/** volume_batch_consume_key() - make the store use the next key of @x, by creating a record without
+ * copies, which the tracker soon deletes. Does nothing while an earlier one exists. */
+void volume_batch_consume_key(const struct view *v, struct txn *x);
 
 #endif

@@ -61,6 +61,7 @@ static struct world world;
 static struct sw_map entries;   /* by index */
 static struct sw_map proposals; /* by the hash of their bytes */
 static uint64_t last_index;
+static uint64_t lost_keys_end; /* the entries that a restore has lost used keys below this one */
 
 static void put(struct sw_map *m, uint64_t key, void *value)
 {
@@ -165,6 +166,8 @@ static void on_committed_change(void *arg, const struct view *v, const struct vi
         put(&versions, c->key, now);
         note_change(c);
     }
+    if (c->before == NULL && c->key < lost_keys_end)
+        sim_fail("restore: the key %" PRIu64 " is used again", c->key);
     if (c->after != NULL) /* the loops decide by the leader's clock */
         world.m.now_ns = (int64_t)view_meta(c->after)->updated_ns;
     if (c->kind != VIEW_CONFIG)
@@ -196,6 +199,7 @@ void check_log_init(void)
 void check_log_rewind(uint64_t index)
 {
     const bool verbose = sim.verbose;
+    const uint64_t next_key = view_next_key(cluster.committed);
     struct sw_err result;
     struct sw_err err;
 
@@ -215,6 +219,7 @@ void check_log_rewind(uint64_t index)
             sim_fail("log: entry %" PRIu64 " cannot be applied again: %s", i, err.msg);
     }
     sim.verbose = verbose;
+    lost_keys_end = next_key;
 }
 
 int __wrap_consensus_propose(struct consensus *c, const void *data, size_t len,

@@ -22,6 +22,16 @@ static void check_at_rest(void)
     volume_check_at_rest();
 }
 
+/* Everything that a recovery has decided must be on disk when it ends. */
+static void restart_manager(void)
+{
+    struct node *n = client_any_manager();
+
+    sim_run(SIM_MS(500));
+    node_kill_manager(n);
+    node_start(n);
+}
+
 static void run_round(bool restores)
 {
     faults_start();
@@ -31,6 +41,8 @@ static void run_round(bool restores)
     if (restores) {
         recovery_restore();
         volume_check_observe();
+        if (sim.seed % 2 == 0)
+            restart_manager();
         act_for(sim_between(0, SIM_S(40)));
     }
     faults_heal();
