@@ -418,6 +418,33 @@ static void wait_for_move(const struct view *v, struct volume_answer *a,
     }
 }
 
+/* The current copy was removed. On a node with an outdated one, the task would not start empty but with
+ * data that the user has rejected. */
+static void wait_if_only_outdated(const struct placement *p, struct volume_need *n)
+{
+    const Swarm__V1__VolumeCopy *found = NULL;
+
+    if (n->record == NULL || !insists(p, n, NULL) ||
+        volume_policy_wait_ns(p->q->view, p->service->spec, NULL, NULL) == 0)
+        return;
+    for (size_t i = 0; i < n->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
+
+        if (copy->n_users > 0)
+            return;
+        if (copy->outdated && copy->has_data && fit_of(p, copy->node).refusal == NULL)
+            found = copy;
+    }
+    if (found == NULL)
+        return;
+    want(p, n, found, found->node);
+    n->why = "has only an outdated copy";
+    n->advice = "run \"swarm volume use\" to start with it, or \"swarm volume rm\" to start empty";
+    p->answer->verdict = n->verdict = VOLUME_WAIT;
+    p->answer->node = n->node;
+    p->answer->cause = n;
+}
+
 /* Volumes that the slot has used decide before those that are new to it. */
 static void add_needs(const struct placement *p)
 {
@@ -443,6 +470,8 @@ static void add_needs(const struct placement *p)
         choose(p, n);
         if (n->hostname != NULL)
             add_need(p, n);
+        else
+            wait_if_only_outdated(p, n);
     }
 }
 

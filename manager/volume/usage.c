@@ -11,7 +11,8 @@
 #include "proto/pb.h"
 
 /* For each copy of the volume, so that restarts rewrite a large record less often. */
-#define USED_RESOLUTION_NS (60 * SW_NS_PER_S)
+#define USED_RESOLUTION_NS  (60 * SW_NS_PER_S)
+#define SMALL_RECORD_COPIES 16
 
 struct usage { /* of one volume by one task */
     const struct view *view;
@@ -130,6 +131,7 @@ static void fetch_followers(const struct usage *u)
         while (copy->n_users > 0)
             volume_edit_bind_user(copy, 0, u->here);
         copy->outdated = true;
+        copy->has_data = false;
         copy->epoch = u->here->epoch;
     }
 }
@@ -164,7 +166,8 @@ static void on_assigned(struct usage *u)
         if (left != NULL)
             left->successor = u->here->node;
     } else if ((u->bound == NULL || !u->bound->has_data) &&
-               (u->claim.must_exist || !u->here->has_data)) {
+               (u->claim.must_exist || !u->here->has_data ||
+                (u->slot.number == 1 && u->here->outdated))) {
         volume_edit_bind(u->bound, u->here, u->slot);
         u->here->has_data |= u->claim.must_exist;
         u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
@@ -190,17 +193,36 @@ static bool stays_in_use(const struct usage *u)
     return false;
 }
 
-/* When the last replica has left a copy, a job that stayed would work on stale data. */
-static void take_jobs_along(const struct usage *u, Swarm__V1__VolumeCopy *from)
+static bool has_writer(const struct usage *u, const Swarm__V1__VolumeCopy *copy)
 {
-    if (u->service->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
-        volume_copy_has_replicas(u->view, u->record, from, ""))
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(u->view, u->record, copy->users[i]);
+
+        if (s != NULL && !local_volume_is_follower(s->s->spec, u->record->name) &&
+            !volume_user_is_scaled_away(s, copy->users[i]))
+            return true;
+    }
+    return false;
+}
+
+/* When the last writer has left a copy, a follower that stayed would work on stale data. A job that
+ * writes for read-only replicas follows the last of those. */
+static void take_followers_along(const struct usage *u, Swarm__V1__VolumeCopy *from)
+{
+    const Swarm__V1__ServiceSpec *spec = u->service->s->spec;
+
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
+        (local_volume_is_follower(spec, u->record->name)
+             ? volume_copy_has_replicas(u->view, u->record, from, "")
+             : has_writer(u, from)))
         return;
     for (size_t i = from->n_users; i-- > 0;) {
         const struct view_service *s = volume_user_service(u->view, u->record, from->users[i]);
+        const char *label =
+            s != NULL ? view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME) : NULL;
 
-        if (s == NULL ||
-            volume_policy_wait_ns(u->view, s->s->spec, NULL, NULL) != SW_LOST_VOLUME_WAIT)
+        if (s == NULL || (local_volume_is_follower(s->s->spec, u->record->name) &&
+                          sw_lost_volume_ns(label) != SW_LOST_VOLUME_WAIT))
             volume_edit_bind_user(from, i, u->here);
     }
 }
@@ -254,7 +276,7 @@ static void on_run(struct usage *u)
         volume_edit_depart(left, u->slot, u->now_ns);
     }
     if (u->bound != NULL || left != NULL)
-        take_jobs_along(u, u->bound != NULL ? u->bound : left);
+        take_followers_along(u, u->bound != NULL ? u->bound : left);
     rebind_read_only_jobs(u);
 }
 
@@ -271,7 +293,11 @@ static void note_time(const struct usage *u)
 
     if (status_ended(u->task) && status->applied_ns < u->here->since_ns && u->here != u->bound)
         return;
-    u->here->has_data = true;
+    u->here->has_data |= !u->here->outdated;
+    /* The time is otherwise found in the task history, which a task that is removed does not enter. */
+    if (status_ended(u->task) && u->task->desired == SWARM__V1__TASK_STATE__TASK_REMOVE &&
+        u->record->n_copies <= SMALL_RECORD_COPIES)
+        u->here->used_ns = SW_MAX(u->here->used_ns, at_ns);
     if (at_ns > u->here->used_ns + u->record->n_copies * (uint64_t)USED_RESOLUTION_NS ||
         u->here->used_ns == 0 || (u->here->used_ns < mark_ns && at_ns >= mark_ns))
         u->here->used_ns = at_ns;

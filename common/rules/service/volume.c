@@ -20,7 +20,7 @@ int sw_lost_volume_check(const struct sw_labels *l, struct sw_label label, struc
         return 0;
     return sw_label_fail(
         e, label.key,
-        "must be new or wait, not \"%.64s\" (or a duration such as 30m, up to a year)",
+        "must be new or wait, not \"%.64s\" (or a duration such as 30m or 48h, up to 8784h)",
         label.value);
 }
 

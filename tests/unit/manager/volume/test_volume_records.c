@@ -496,6 +496,22 @@ static void new_mount_does_not_take_a_database_from_its_node(void **state)
     assert_int_equal(task(db, 1)->volume->n_claims, 3);
 }
 
+static void reader_goes_along_when_the_writer_leaves(void **state)
+{
+    uint64_t db = database("5s");
+    uint64_t sidecar = model_create(&m, VIEW_SERVICE, reader());
+
+    (void)state;
+    run();
+    set_state(n[0], NODE_STATE(DOWN));
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_int_equal(task(sidecar, 1)->node, n[1]);
+    assert_string_equal(state_on(n[0]), "diverged");
+    assert_string_equal(use(n[0], NULL), "");
+    assert_int_equal(task(sidecar, 1)->node, n[0]);
+}
+
 /* ---- decisions ------------------------------------------------------------------------------- */
 
 static void new_constraint_chooses_a_copy_but_a_rollback_does_not(void **state)
@@ -604,6 +620,23 @@ static void accepting_the_failover_of_one_service_leaves_the_other_with_its_data
     assert_int_equal(task(db, 1)->node, n[0]);
     assert_string_equal(use(n[1], "n0"), "");
     assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+static void outdated_copy_is_not_used_after_the_current_one_was_removed(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    assert_string_equal(use(n[2], NULL), "");
+    model_delete(&m, db);
+    run();
+    vanish(n[2], true);
+    db = database(NULL);
+    assert_non_null(strstr(task(db, 1)->status->err, "n0, which has only an outdated copy"));
+    vanish(n[0], true);
+    run();
+    assert_int_equal(task(db, 1)->status->state, TASK_STATE(RUNNING));
 }
 
 /* ---- identity -------------------------------------------------------------------------------- */
@@ -908,6 +941,20 @@ static void missing_volume_is_still_awaited_when_the_service_is_created_again(vo
     assert_int_equal(task(db, 1)->node, 0);
 }
 
+static void last_use_is_known_after_the_node_was_removed(void **state)
+{
+    int64_t down_ns;
+
+    (void)state;
+    (void)database("wait");
+    pass(3600);
+    down_ns = m.now_ns;
+    set_state(n[0], NODE_STATE(DOWN));
+    model_node_remove(&m, n[0]);
+    run();
+    assert_int_equal(volume_record(m.view, "data")->copies[0]->used_ns, down_ns);
+}
+
 /* ---- upgrades -------------------------------------------------------------------------------- */
 
 static Swarm__V1__Volume *slot_record(uint64_t node)
@@ -1007,6 +1054,9 @@ int main(void)
         T(read_only_job_that_ran_first_follows_the_database),
         T(writing_job_that_ran_first_follows_and_its_copy_is_diverged),
         T(job_does_not_run_empty_while_the_database_cannot_leave),
+        T(reader_goes_along_when_the_writer_leaves),
+        T(outdated_copy_is_not_used_after_the_current_one_was_removed),
+        T(last_use_is_known_after_the_node_was_removed),
         T(volumes_that_differ_by_case_have_their_own_records),
         T(new_constraint_chooses_a_copy_but_a_rollback_does_not),
         T(repeated_deploy_does_not_change_the_current_copy),
