@@ -66,6 +66,8 @@ static Swarm__V1__VolumeClaim *claim_new(const struct volume_need *n, uint64_t n
     claim->must_exist = arrives && n->must_exist;
     claim->left = !arrives && n->verdict == VOLUME_LEAVE;
     claim->epoch = arrives && n->is_bound ? n->copy->epoch : volume_epoch_after(n->record, now_ns);
+    /* Otherwise an empty volume would be taken for the current copy of the other slots. */
+    claim->must_exist |= claim->left && here != NULL && here->n_users > 0 && here->has_data;
     if (claim->must_exist && here != NULL)
         claim->id = volume_copy_id(here);
     if (here != NULL && here->n_users > 0) {

@@ -136,18 +136,30 @@ static void fetch_followers(const struct usage *u)
     }
 }
 
-/* A read-only job has nothing to lose, so it joins the writer however long it has run without one. */
+/* The epoch keeps a run that is still on @from from binding the job to it again. */
+static void rebind_follower(const struct usage *u, Swarm__V1__VolumeCopy *from, size_t i,
+                            Swarm__V1__VolumeCopy *to)
+{
+    volume_edit_bind_user(from, i, to);
+    to->epoch = u->record->epoch;
+}
+
+/* A read-only job has nothing to lose, so it joins the writer, whichever of them is bound first. */
 static void rebind_read_only_jobs(const struct usage *u)
 {
-    if (u->slot.number != 1 || local_volume_is_follower(u->service->s->spec, u->record->name))
+    bool is_writer = !local_volume_is_follower(u->service->s->spec, u->record->name);
+
+    if (is_writer ? u->slot.number != 1 : u->claim.left)
         return;
     for (size_t i = 0; i < u->record->n_copies; i++) {
-        Swarm__V1__VolumeCopy *copy = u->record->copies[i];
+        Swarm__V1__VolumeCopy *from = is_writer ? u->record->copies[i] : u->here;
+        Swarm__V1__VolumeCopy *to = is_writer ? u->here : u->record->copies[i];
 
-        if (copy == u->here || !volume_copy_has_only_readers(u->view, u->record, copy))
+        if (!volume_copy_has_only_readers(u->view, u->record, from) ||
+            !volume_copy_has_replicas(u->view, u->record, to, ""))
             continue;
-        while (copy->n_users > 0)
-            volume_edit_bind_user(copy, 0, u->here);
+        while (from->n_users > 0)
+            rebind_follower(u, from, 0, to);
     }
 }
 
@@ -223,7 +235,7 @@ static void take_followers_along(const struct usage *u, Swarm__V1__VolumeCopy *f
 
         if (s == NULL || (local_volume_is_follower(s->s->spec, u->record->name) &&
                           sw_lost_volume_ns(label) != SW_LOST_VOLUME_WAIT))
-            volume_edit_bind_user(from, i, u->here);
+            rebind_follower(u, from, i, u->here);
     }
 }
 

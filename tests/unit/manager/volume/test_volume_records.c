@@ -408,6 +408,35 @@ static void writing_job_that_ran_first_follows_and_its_copy_is_diverged(void **s
     assert_string_equal(state_on(n[0]), "diverged");
 }
 
+static void end_of_a_run_on_the_former_copy_does_not_bind_the_job_to_it(void **state)
+{
+    uint64_t db = database(NULL);
+    uint64_t job;
+
+    (void)state;
+    model_update(&m, on_n2(model_edit(&m, db)));
+    model_settle(&m); /* the new task is placed, but does not run yet */
+    job = model_create(&m, VIEW_SERVICE, mounting(build_job("backup", 1, 1), "data"));
+    model_settle(&m);
+    assert_int_equal(task(job, 0)->node, n[0]);
+    run();
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    run();
+    assert_string_equal(state_on(n[0]), "diverged");
+}
+
+static void task_that_fails_over_to_a_current_copy_does_not_create_it(void **state)
+{
+    uint64_t db = database("new");
+
+    (void)state;
+    (void)create(on_n2(build_service("other", 1)), NULL);
+    set_state(n[1], NODE_STATE(DOWN));
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_true(task(db, 1)->volume->claims[0]->must_exist);
+    assert_int_equal(task(db, 1)->volume->claims[0]->id, 102);
+}
+
 static void job_does_not_run_empty_while_the_database_cannot_leave(void **state)
 {
     (void)state;
@@ -1053,6 +1082,8 @@ int main(void)
         T(job_stays_with_the_data_after_a_failure_and_follows_the_database),
         T(read_only_job_that_ran_first_follows_the_database),
         T(writing_job_that_ran_first_follows_and_its_copy_is_diverged),
+        T(end_of_a_run_on_the_former_copy_does_not_bind_the_job_to_it),
+        T(task_that_fails_over_to_a_current_copy_does_not_create_it),
         T(job_does_not_run_empty_while_the_database_cannot_leave),
         T(reader_goes_along_when_the_writer_leaves),
         T(outdated_copy_is_not_used_after_the_current_one_was_removed),
