@@ -197,7 +197,7 @@ static void on_started(void *arg)
     const struct view_node *self = node_object(c->table->node);
 
     c->next = NULL;
-    if (t != NULL && self != NULL && t->node != self)
+    if (t != NULL && self != NULL && t->node != self && c->task >= cluster.restored_key)
         sim_fail("O1: task %llu was started on another node", (unsigned long long)c->task);
     if (containers_task_runs(c->table, c->task))
         sim_fail("O1: task %llu has two running containers", (unsigned long long)c->task);

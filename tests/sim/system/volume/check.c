@@ -152,7 +152,8 @@ static void record_task(const struct data_service *d, const struct view_task *t,
     if (!status_wanted(t->t) || status_state(t->t) != STATE(RUNNING))
         return;
     for (struct use *u = uses; u != NULL; u = u->older) {
-        if (u->task == t->o->key && u->confirmed_index == 0)
+        if (u->task == t->o->key && t->node != NULL && u->node == policy_host_of(t->node) &&
+            u->confirmed_index == 0)
             u->confirmed_index = t->t->meta->version;
     }
 }
@@ -242,6 +243,8 @@ static struct use owner_of(const struct use *u)
         owner.service = u->service->shares_with;
         owner.slot = 1;
         owner.may_leave.always |= u->may_leave.excluded; /* it gets its own copy */
+        if (!u->service->read_only) /* it may have waited for a copy that the other one has left */
+            owner.decided_index = 0;
     }
     return owner;
 }
