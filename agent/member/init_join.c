@@ -363,7 +363,7 @@ static int begin_join(struct member *m, const json_t *body, struct sw_err *err)
     return 0;
 }
 
-/* No manager of this swarm answered at the given addresses: return to the known ones. */
+/* No manager at the given addresses has accepted this node: return to the known ones. */
 static void on_redirect_timeout(struct member *m)
 {
     struct sw_err err;
@@ -371,10 +371,12 @@ static void on_redirect_timeout(struct member *m)
     if (session_start(m->session, (const char *const *)m->node->managers, m->node->n_managers,
                       &err) < 0)
         log_error("%s", err.msg);
-    (void)sw_err_set(&err, SW_E_UNAVAILABLE,
-                     "This node is already part of a swarm, and no manager of that swarm answers "
-                     "at %.127s. To join another swarm, leave this one first.",
-                     m->member_request.remotes[0]);
+    (void)sw_err_set(
+        &err, SW_E_UNAVAILABLE,
+        "This node is already part of a swarm, and no manager of that swarm answers "
+        "at %.127s, or this node was removed with \"swarm node rm\". To join again or to "
+        "join another swarm, run \"swarm leave\" first, which keeps the node's volumes.",
+        m->member_request.remotes[0]);
     member_request_end(m, NULL, &err);
 }
 

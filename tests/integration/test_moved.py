@@ -179,5 +179,6 @@ def test_a_worker_can_be_told_where_the_manager_is(single):
     with pytest.raises(ApiError) as e:
         lab.api("POST", "/swarm/join", {"RemoteAddrs": [lab.ip(3)]}, node=2)
     assert "no manager of that swarm answers" in e.value.message
+    assert "or this node was removed" in e.value.message and "keeps the node's volumes" in e.value.message
     lab.docker("swarm", "join", lab.ip(111) + ":2377", node=2)
     wait_for("all are there", lambda: ready(lab) == ["node1", "node2", "node3"], 60)
