@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/problems/diverged.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "manager/view/description.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
@@ -169,11 +169,8 @@ struct diverged diverged_find(const struct diverged_index *x, const struct view 
 const char *diverged_node_name(const struct view *v, const Swarm__V1__VolumeCopy *copy)
 {
     const struct view_node *node = view_node(v, copy->node);
-    bool plain = isalnum((unsigned char)copy->hostname[0]);
 
-    for (const char *c = copy->hostname; *c != '\0'; c++)
-        plain &= isalnum((unsigned char)*c) || strchr("._-", *c) != NULL;
-    if (plain)
+    if (description_hostname_is_plain(copy->hostname))
         return copy->hostname;
     return node != NULL ? node->o->id : "another node";
 }

@@ -40,20 +40,25 @@ static bool is_superseded(const struct view *v, size_t i)
     return false;
 }
 
-/* Return: a service that wants the volume @name moved from @node, or NULL. */
+/* Return: a service that wants the volume @name moved from @node, preferably one that writes to
+ * it; or NULL. */
 static const struct view_service *waiting_service(const struct view *v, const char *name,
                                                   uint64_t node)
 {
     const Swarm__V1__Volume *record = volume_record(v, name);
     const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node);
+    const struct view_service *found = NULL;
 
     for (size_t i = 0; copy != NULL && i < copy->n_users; i++) {
         const struct view_service *s = volume_user_service(v, record, copy->users[i]);
 
-        if (s != NULL && volume_policy_drain_moves(v, s->s->spec))
+        if (s == NULL || !volume_policy_drain_moves(v, s->s->spec))
+            continue;
+        if (!local_volume_is_follower(s->s->spec, name))
             return s;
+        found = s;
     }
-    return NULL;
+    return found;
 }
 
 const Swarm__V1__VolumeMove *failed_drain_find(const struct view *v, const struct view_node *node,

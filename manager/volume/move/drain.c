@@ -122,7 +122,8 @@ static uint64_t rank_of(const struct move_plan *p, const struct view_node *node)
     return (uint64_t)has_failed_on(p, node) << 32 | node->n_tasks;
 }
 
-/* Return: 0; otherwise the refusal of the first node that is active. */
+/* Return: 0; otherwise the refusal of the first node that could run the services but has a
+ * conflicting copy or move, or else that of the first node that is active. */
 static int choose_target(const struct move_step *s, const struct move_plan *p,
                          const struct view_node **out, struct sw_err *err)
 {
@@ -141,7 +142,12 @@ static int choose_target(const struct move_step *s, const struct move_plan *p,
             continue;
         if (plan_check_target(p, s->m->scheduler, node, &why) == 0) {
             *out = node;
-        } else if (!explained) {
+            continue;
+        }
+        /* Removing a copy is bad advice if the services cannot run there anyway. */
+        if (why.code == SW_E_CONFLICT)
+            (void)plan_check_users(p, s->m->scheduler, node, &why);
+        if (!explained || (why.code == SW_E_CONFLICT && err->code != SW_E_CONFLICT)) {
             (void)sw_err_set(err, why.code, "no suitable node: %s", why.msg);
             explained = true;
         }

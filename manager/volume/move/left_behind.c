@@ -68,6 +68,13 @@ static bool add_current(void *arg, const struct volume_visit *at)
     return false;
 }
 
+static bool add_written(void *arg, const struct volume_visit *at)
+{
+    return at->service != NULL &&
+           !local_volume_is_follower(at->service->s->spec, at->record->name) &&
+           add_current(arg, at);
+}
+
 /* Adds the volumes that are not current: those of tasks that have already left, or do not follow them. */
 static void add_former(struct survey *s, const struct view_task *t)
 {
@@ -116,18 +123,25 @@ static const char *last_error(const struct view *v, const struct view_node *node
 void left_behind_describe(const struct view *v, const struct view_node *node, struct sw_buf *out)
 {
     SW_CLEANUP(survey_fini) struct survey s = { .view = v, .node = node };
+    bool is_down = volume_node_is_down(node);
     const char *error;
 
     if (!moving_volume_is_drained(node) || node->n->description == NULL ||
         node->n->description->n_volumes == 0)
         return;
+    /* A volume is listed once, preferably with a service that writes to it. */
+    (void)volume_visit_users(v, node->o->key, add_written, &s);
     (void)volume_visit_users(v, node->o->key, add_current, &s);
     sw_list_each(l, &node->tasks) add_former(&s, sw_list_entry(l, struct view_task, of_node));
     append(out, "the drain leaves volumes behind, and their tasks start elsewhere without the data",
            &s.left, "; to avoid that, " REMEDY " before a drain");
     append(out, "the drain leaves volumes behind, and their tasks stay pending", &s.awaited,
-           "; to move them, " REMEDY);
-    append(out, "the drain has yet to move volumes, and their tasks stay on the node until then",
+           is_down ? "; to move them, bring the node back, then " REMEDY
+                   : "; to move them, " REMEDY);
+    append(out,
+           is_down
+               ? "the drain cannot move volumes while the node is down"
+               : "the drain has yet to move volumes, and their tasks stay on the node until then",
            &s.moving, "");
     error = s.moving.n > 0 ? last_error(v, node) : NULL;
     if (error != NULL)

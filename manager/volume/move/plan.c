@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/move/plan.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -298,15 +297,9 @@ static int check_mounted_volumes(const struct move_plan *p, const struct move_us
     return 0;
 }
 
-/* A node chooses its hostname, and users paste the suggested command into a shell. */
 static const char *command_argument(const struct view_node *node)
 {
-    const char *name = hostname(node);
-    bool plain = isalnum((unsigned char)name[0]);
-
-    for (const char *c = name; *c != '\0'; c++)
-        plain &= isalnum((unsigned char)*c) || strchr("._-", *c) != NULL;
-    return plain ? name : node->o->id;
+    return description_hostname_is_plain(hostname(node)) ? hostname(node) : node->o->id;
 }
 
 static int refuse_existing(const struct view *v, const struct view_node *target, const char *name,

@@ -399,7 +399,7 @@ static void restored_move_ends_if_the_volume_was_moved_again(void **state)
     assert_int_equal(world_last_move(&w)->stage, MOVE_STAGE(COMMITTED)); /* it may be other data */
     x = model_begin(&w.m);
     ((Swarm__V1__Cluster *)txn_edit(x, view_object(w.m.view, view_cluster(w.m.view)->meta->key)))
-        ->restored_ns = w.m.now_ns;
+        ->restored_ns = (uint64_t)w.m.now_ns;
     record = txn_edit(x, view_object(w.m.view, volume_record(w.m.view, "a")->meta->key));
     identity.id = 7;
     volume_copy_on(record, w.nodes[1].key)->identity = pb_clone(&identity);
@@ -542,6 +542,36 @@ static void drain_waits_for_a_target_and_tries_another_after_a_failure(void **st
     wait_s(10);
     until_stage(MOVE_STAGE(COMPLETE));
     assert_runs_on(db, 2);
+}
+
+static void blocked_drain_names_the_writer_and_the_copy_on_the_eligible_node(void **state)
+{
+    Swarm__V1__Service *reader = world_service(build_service("backup", 1), "a");
+    Swarm__V1__Service *db = build_service("db", 1);
+
+    (void)state;
+    reader->spec->task->container->mounts[0]->read_only = true;
+    (void)create_on_n0(reader, "");
+    build_label(db, "swarm.drain-volume", "move");
+    build_constraint(db, "node.hostname!=n1");
+    (void)create_on_n0(db, "a");
+    w.nodes[1].copies[0].exists = w.nodes[2].copies[0].exists = true;
+    ticks(5);
+    set_availability(0, AVAILABILITY(DRAIN));
+    wait_s(30);
+    assert_drain_warning(
+        YET_TO_MOVE
+        "a (service db); the last attempt failed: no suitable node: node n2 already has a volume "
+        "named a: if you do not need its data, run \"swarm volume rm n2/a\"");
+}
+
+static void drain_of_a_down_node_says_that_it_cannot_move_volumes(void **state)
+{
+    (void)state;
+    (void)database("move");
+    fail_node(0);
+    set_availability(0, AVAILABILITY(DRAIN));
+    assert_drain_warning("the drain cannot move volumes while the node is down: a (service db)");
 }
 
 #define MANY_VOLUMES (VOLUME_MOVES_KEPT + 4)
@@ -836,6 +866,8 @@ int main(void)
         TEST(task_waits_for_a_node_that_died_after_its_last_report),
         TEST(drain_moves_the_volume_while_all_its_users_run),
         TEST(drain_waits_for_a_target_and_tries_another_after_a_failure),
+        TEST(blocked_drain_names_the_writer_and_the_copy_on_the_eligible_node),
+        TEST(drain_of_a_down_node_says_that_it_cannot_move_volumes),
         TEST(drain_without_a_target_stops_writing_refusals),
         TEST(backoff_and_cancel_are_kept_when_many_moves_of_a_drain_fail),
         TEST(canceled_drain_move_is_not_repeated),
