@@ -55,8 +55,6 @@ void why_volume_advice(const struct view *v, const struct inspect_volume *awaite
                       choice, awaited->name);
     else if (volume_node_is_down(node))
         sw_buf_printf(
-            out,
-            "; to continue from a backup, run \"swarm volume import -i FILE NODE/%s\" and "
-            "\"swarm volume use NODE/%s\"",
-            awaited->name, awaited->name);
+            out, "; to continue from a backup, run \"swarm volume import --use -i FILE NODE/%s\"",
+            awaited->name);
 }

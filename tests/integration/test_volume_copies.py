@@ -99,11 +99,25 @@ def test_use_returns_a_service_to_the_copy_that_it_left(lab: Lab, tmp_path: path
     assert '"swarm volume rm node1/db"' in refusal(lab, "volume", "move", "db", "node1")
     swarm(lab, "volume", "rm", "node1/db")
     wait_states(lab, "db", node2="current")
+    assert "no current copy on node1" in refusal(lab, "volume", "use", "--from", "node1", "node2/db")
+    assert swarm(lab, "volume", "use", "--from", "node2", "node2/db").stdout == "node2/db is the current copy\n"
+
+
+def test_use_switches_all_volumes_of_a_task(lab: Lab, tmp_path: pathlib.Path) -> None:
+    start_on_node2(lab, "tables", "--mount", "source=wal,target=/wal")
+    wait_reported(lab, "node2/wal")
+    swarm(lab, "volume", "export", "-o", str(tmp_path / "data.tar"), "tables")
+    restore = ("volume", "import", "--use", "-i", str(tmp_path / "data.tar"))
+    assert "no service uses a volume named tabels" in swarm(lab, *restore, "node1/tabels").stdout
+    assert 'repeat only "swarm volume use node1/tables"' in refusal(lab, *restore, "node1/tables")
+    said = swarm(lab, *restore, "node1/wal").stdout
+    assert "node2/tables is outdated" in said and "node2/wal is outdated" in said
 
 
 def test_current_copy_is_removed_only_with_force_and_without_a_running_task(lab: Lab) -> None:
     start_on_node2(lab, "cache")
     assert "in use" in refusal(lab, "volume", "rm", "--force", "node2/cache")
+    assert "stop its services first" in refusal(lab, "volume", "rm", "node2/cache")
     update(lab, "cache", "--replicas", "0")
     assert "current copy for service cache" in refusal(lab, "volume", "rm", "node2/cache")
     wait_for("the removal", lambda: swarm(lab, "volume", "rm", "--force", "node2/cache", check=False).returncode == 0)
@@ -167,6 +181,7 @@ def test_constraint_that_returns_after_a_move_gets_a_warning(lab: Lab, tmp_path:
     assert warning in lab.docker("service", "rollback", "--detach", "shop_db").stderr
     assert warning in swarm(lab, "stack", "deploy", "--detach", *stack).stderr
     wait_pending(lab, "shop_db")
+    assert f"keep    service shop_db\n        {warning}" in swarm(lab, "stack", "diff", "--exit-code", *stack).stdout
 
 
 def test_volume_that_is_not_shared_gets_a_warning(lab: Lab) -> None:
@@ -201,6 +216,15 @@ def test_defaults_of_the_cluster_are_validated_and_kept(lab: Lab) -> None:
     assert not lab.api("GET", "/swarm")["Spec"]["Labels"]
 
 
+def test_list_suggests_removing_the_former_entry_of_a_rejoined_node(lab: Lab) -> None:
+    former = lab.api("GET", "/nodes/node2")["ID"]
+    manager = lab.api("GET", "/nodes/node1")["ManagerStatus"]["Addr"]
+    lab.docker("swarm", "leave", node=2)
+    lab.docker("swarm", "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], manager, node=2)
+    wait_for("the advice", lambda: f'"swarm node rm {former}"' in refusal(lab, "volume", "ls", "--all-nodes"))
+    swarm(lab, "node", "rm", "--force", former)
+
+
 def test_import_replaces_the_copy_of_a_removed_node(lab: Lab, tmp_path: pathlib.Path) -> None:
     swarm(lab, "update", "--lost-volume", "wait")
     start_on_node2(lab, "ledger")
@@ -213,6 +237,10 @@ def test_import_replaces_the_copy_of_a_removed_node(lab: Lab, tmp_path: pathlib.
     wait_states(lab, "standalone", node2="")
     quiet = swarm(lab, "volume", "ls", "--all-nodes", "--quiet", check=False)
     assert quiet.returncode == 1 and "node2/" not in quiet.stdout
+    assert swarm(lab, "volume", "inspect", "-f", "{{.Status.State}}", "node2/ledger").stdout == "current\n"
+    assert "it is down" in refusal(lab, "volume", "inspect", "node2/absent")
+    assert "while its node is down" in refusal(lab, "volume", "rm", "node2/ledger")
+    wait_for("the advice", lambda: "import --use" in swarm(lab, "service", "why", "ledger", check=False).stdout)
 
     said = swarm(lab, "node", "rm", "node2").stderr
     assert "node node2 has the only copy of volume ledger: service ledger waits" in said

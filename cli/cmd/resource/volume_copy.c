@@ -96,17 +96,32 @@ int volume_copy_remove(struct cli *cli, const char *ref, bool force, struct sw_e
     return 0;
 }
 
-int volume_copy_inspect(struct cli *cli, const char *ref, struct sw_buf *raw, struct sw_err *err)
+/* @out: returned. For a node that cannot be reached, it has only what the leader knows. */
+static int inspect_on_node(struct cli *cli, const json_t *found, json_t **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+    if (call(cli, "GET", path_of(found, "", &url), NULL, out, err) == 0)
+        return 0;
+    if (err->code != SW_E_UNAVAILABLE || !js_bool(found, "Reported"))
+        return err->code;
+    escape_printf(stderr,
+                  "WARNING: node %s cannot be reached, so only the recorded state is shown\n",
+                  js_str(found, "Node"));
+    *out = json_pack("{s:s,s:s,s:s}", "Name", js_str(found, "Name"), "Driver", "local", "Scope",
+                     "local");
+    return 0;
+}
+
+int volume_copy_inspect(struct cli *cli, const char *ref, struct sw_buf *raw, struct sw_err *err)
+{
     json_auto_t *found = NULL;
     json_auto_t *volume = NULL;
     json_auto_t *copies = NULL;
     json_t *copy;
     size_t i;
 
-    if (locate(cli, ref, &found, err) < 0 ||
-        call(cli, "GET", path_of(found, "", &url), NULL, &volume, err) < 0 ||
+    if (locate(cli, ref, &found, err) < 0 || inspect_on_node(cli, found, &volume, err) < 0 ||
         volume_copies_get(cli, js_str(found, "Name"), &copies, err) < 0)
         return err->code;
     json_object_del(volume, "Status"); /* only the leader knows it */
@@ -120,24 +135,6 @@ int volume_copy_inspect(struct cli *cli, const char *ref, struct sw_buf *raw, st
 }
 
 /* ---- use ------------------------------------------------------------------------------------- */
-
-static void print_outdated(struct cli *cli, const char *name)
-{
-    json_auto_t *copies = NULL;
-    struct sw_err ignored; /* the change is committed */
-    const json_t *copy;
-    size_t i;
-
-    (void)volume_copies_get(cli, name, &copies, &ignored);
-    json_array_foreach(copies, i, copy)
-    {
-        if (strcmp(js_str(copy, "State"), "outdated") == 0)
-            escape_printf(
-                stdout,
-                "%s/%s is outdated, and is kept until you remove it with \"%s volume rm\"\n",
-                js_str(copy, "Hostname"), name, cli->program);
-    }
-}
 
 static int use(struct cli *cli, const char *ref, const char *from, struct sw_err *err)
 {
@@ -154,7 +151,6 @@ static int use(struct cli *cli, const char *ref, const char *from, struct sw_err
     escape_printf(stdout, "%s is the current copy\n", ref);
     json_array_foreach(js_get(answer, "Warnings"), i, change)
         escape_printf(stdout, "%s\n", js_text(change));
-    print_outdated(cli, name);
     return 0;
 }
 
@@ -175,6 +171,9 @@ int volume_use_imported(struct cli *cli, const char *ref, struct sw_err *err)
 {
     wait_for_report(cli, ref, true, IMPORT_REPORT_MS);
     if (use(cli, ref, "", err) < 0)
-        return sw_err_wrap(err, "%s was imported, but \"volume use\" failed", ref);
+        return sw_err_wrap(err,
+                           "%s was imported, but \"volume use\" failed (repeat only \"%s volume "
+                           "use %s\", not the import)",
+                           ref, cli->program, ref);
     return 0;
 }

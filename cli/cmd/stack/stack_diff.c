@@ -134,6 +134,8 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *auth = NULL;
     json_auto_t *changes = NULL;
     json_auto_t *preview = NULL;
+    bool stopped = js_get(old, "StoppedAt") != NULL; /* a deploy does not start it */
+    bool changed;
 
     if (old == NULL) {
         preview = get_preview(d, spec);
@@ -146,21 +148,19 @@ static int diff_service(struct diff *x, json_t *spec, struct sw_err *err)
     stack_pin_image(d, spec, old, auth);
     if (stack_compare_service(d, spec, old, &changes, err) < 0)
         return stack_fail(d, "service", name, "compare", err);
-    if (json_array_size(changes) > 0)
-        preview = get_preview(d, spec);
-    if (js_get(old, "StoppedAt") != NULL) { /* a deploy does not start it */
-        if (json_array_size(changes) > 0)
-            print_action(x, CHANGE, "service", name);
-        print_changes(changes);
-        print_preview(preview);
-        return 0;
-    }
-    if (reason != NULL || strv_has(&d->restarted, name) || js_bool(preview, "EvictsTasks"))
+    preview = get_preview(d, spec);
+    changed = json_array_size(changes) > 0;
+    if (!stopped && (reason != NULL || strv_has(&d->restarted, name) ||
+                     (changed && js_bool(preview, "EvictsTasks"))))
         print_action(x, RESTART, "service", name);
-    else if (json_array_size(changes) > 0)
+    else if (changed)
         print_action(x, CHANGE, "service", name);
+    else if (js_len(preview, "Warnings") > 0)
+        printf("keep    service %s\n", name);
     print_changes(changes);
     print_preview(preview);
+    if (stopped)
+        return 0;
     if (reason != NULL)
         printf("        %s\n", reason);
     if (dependency != NULL)

@@ -215,6 +215,15 @@ static void on_inspect(struct http_request *req, void *arg)
         api_tunnel_to_node(arg, req, n);
 }
 
+static const char *removal_advice(const struct view_node *n, const char *name)
+{
+    if (volume_node_is_down(n))
+        return "it cannot be removed while its node is down";
+    if (local_volume_is_in_use(n, name))
+        return "it is in use, so stop its services first";
+    return "use --force to remove its data";
+}
+
 static int check_not_current(const struct view *v, const struct view_node *n, const char *name,
                              struct sw_err *err)
 {
@@ -225,10 +234,9 @@ static int check_not_current(const struct view *v, const struct view_node *n, co
         const struct view_service *s = volume_user_service(v, record, copy->users[i]);
 
         if (s != NULL)
-            return sw_err_set(
-                err, SW_E_CONFLICT,
-                "%s/%s is the current copy for service %s: use --force to remove its data",
-                api_node_name(n), name, s->s->spec->annotations->name);
+            return sw_err_set(err, SW_E_CONFLICT, "%s/%s is the current copy for service %s: %s",
+                              api_node_name(n), name, s->s->spec->annotations->name,
+                              removal_advice(n, name));
     }
     return 0;
 }

@@ -201,6 +201,15 @@ static void bind_unbound(const struct choice *c)
     }
 }
 
+static bool has_copy_on(const Swarm__V1__Volume *record, const char *hostname)
+{
+    for (size_t i = 0; i < record->n_copies; i++) {
+        if (strcmp(record->copies[i]->hostname, hostname) == 0)
+            return true;
+    }
+    return false;
+}
+
 static int switch_users(struct use *u, struct choice *c, struct sw_err *err)
 {
     bool found = false;
@@ -227,7 +236,8 @@ static int switch_users(struct use *u, struct choice *c, struct sw_err *err)
         }
     }
     bind_unbound(c);
-    if (u->from != NULL && !found && !c->was_current)
+    if (u->from != NULL && !found &&
+        (!c->was_current || (c->record == u->batch.records[0] && !has_copy_on(c->record, u->from))))
         return sw_err_set(err, SW_E_PRECONDITION, "volume %s has no current copy on %s",
                           c->record->name, u->from);
     if (c->target->n_users == 0 && c->n_current > 0)
@@ -316,6 +326,43 @@ static void finish(struct use *u, struct txn *x, struct sw_strs *notes)
         sw_strs_take(notes, sw_strdup(u->notes.v[i]));
 }
 
+/* The record lacks global services, and those that have not had a task yet. */
+static bool has_service(const struct use *u, const Swarm__V1__Volume *record)
+{
+    const Swarm__V1__VolumeCopy *target = volume_copy_on(record, u->node->o->key);
+
+    for (size_t i = 0; i < target->n_users; i++) {
+        if (volume_user_service(u->batch.view, record, target->users[i]) != NULL)
+            return true;
+    }
+    sw_list_each(l, view_list(u->batch.view, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__ContainerSpec *c = s->spec->task->container;
+
+        for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+            if (strcmp(c->mounts[i]->source, record->name) == 0)
+                return true;
+        }
+    }
+    return local_volume_is_in_use(u->node, record->name);
+}
+
+/* After a rejoin, the former node has the same hostname, and NODE/NAME means the current copy. */
+static void note_outdated(struct use *u, const Swarm__V1__Volume *record)
+{
+    for (size_t i = 0; i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (view_node(u->batch.view, copy->node) != NULL &&
+            strcmp(volume_copy_state(copy), "outdated") == 0 &&
+            strcmp(copy->hostname, volume_node_name(u->node)) != 0)
+            sw_strs_take(&u->notes, sw_asprintf("%s/%s is outdated, and is kept until you remove "
+                                                "it with \"swarm volume rm\"",
+                                                copy->hostname, record->name));
+    }
+}
+
 int volume_use(const struct view *v, const struct volume_use_request *request, struct txn *x,
                struct sw_strs *notes, struct sw_err *err)
 {
@@ -337,6 +384,10 @@ int volume_use(const struct view *v, const struct volume_use_request *request, s
     if (switch_all(&u, request->volume, err) < 0 ||
         (x != NULL ? level_use(v, &feature, x, err) : level_check(v, &feature, err)) < 0)
         return err->code;
+    if (!has_service(&u, u.batch.records[0]))
+        sw_strs_take(&u.notes, sw_asprintf("no service uses a volume named %s", request->volume));
+    for (size_t i = 0; i < u.batch.n_records; i++)
+        note_outdated(&u, u.batch.records[i]);
     finish(&u, x, notes);
     return 0;
 }

@@ -16,7 +16,8 @@ struct volume_use_request { /* the strings are borrowed */
 /**
  * volume_use() - make a copy the current one, together with the other volumes of its users
  * @x:     gets the changes, without a txn_mark(); NULL: only check
- * @notes: on success, gets a line for each service that changes its copy or cannot follow
+ * @notes: on success, gets a line for each service that changes its copy or cannot follow, for each
+ *         outdated copy, and if no service uses the volume
  *
  * Return: 0; SW_E_NOT_FOUND if the node has no such volume; SW_E_CONFLICT during a move;
  * SW_E_PRECONDITION with the reason and the next step.
