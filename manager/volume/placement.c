@@ -103,8 +103,9 @@ static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
         volume_users_find(copy->users, 1, p->slot.service) != NULL && has_replica)
         return UINT64_MAX;
     fit = fit_of(p, node);
-    /* A task that failed there may have created the volume itself. */
-    if (fit.has_failed && !(required && has_data))
+    /* A task that failed there may have created the volume itself. If another service
+     * is on its way there, avoiding the node would split their volume. */
+    if (fit.has_failed && !(required && (has_data || is_shared(p, n, copy))))
         return UINT64_MAX;
     if ((fit.refusal != NULL && !required) ||
         (fit.excluded != NULL && !is_current &&

@@ -437,6 +437,19 @@ static void task_that_fails_over_to_a_current_copy_does_not_create_it(void **sta
     assert_int_equal(task(db, 1)->volume->claims[0]->id, 102);
 }
 
+static void rejected_task_stays_with_the_service_that_shares_its_new_volume(void **state)
+{
+    uint64_t app = model_create(&m, VIEW_SERVICE, mounting(build_service("app", 1), "data"));
+    uint64_t other = model_create(&m, VIEW_SERVICE, mounting(build_service("other", 1), "data"));
+
+    (void)state;
+    model_settle(&m);
+    model_report(&m, model_in_slot(&m, app, 1), TASK_STATE(REJECTED));
+    model_settle(&m);
+    run();
+    assert_int_equal(task(app, 1)->node, task(other, 1)->node);
+}
+
 static void job_does_not_run_empty_while_the_database_cannot_leave(void **state)
 {
     (void)state;
@@ -1084,6 +1097,7 @@ int main(void)
         T(writing_job_that_ran_first_follows_and_its_copy_is_diverged),
         T(end_of_a_run_on_the_former_copy_does_not_bind_the_job_to_it),
         T(task_that_fails_over_to_a_current_copy_does_not_create_it),
+        T(rejected_task_stays_with_the_service_that_shares_its_new_volume),
         T(job_does_not_run_empty_while_the_database_cannot_leave),
         T(reader_goes_along_when_the_writer_leaves),
         T(outdated_copy_is_not_used_after_the_current_one_was_removed),
