@@ -137,6 +137,29 @@ void volume_check_use_answered(void *arg, int status, json_t *body)
     }
 }
 
+static bool concerns(const struct use *p, const struct use *u)
+{
+    return p->write != 0 && strcmp(p->volume, u->volume) == 0 &&
+           (p->task == 0 || (p->service == u->service && p->slot == u->slot));
+}
+
+/* If a restore has lost all runs of a slot, the managers see only a volume that nobody uses. They
+ * ignore it if its node has not reported it or is excluded. */
+static void forget_lost_runs(const struct use *u)
+{
+    for (const struct use *p = u->older; p != NULL; p = p->older) {
+        if (p->task != 0 && concerns(p, u) &&
+            (p->begin_ns <= cluster.backup_ns || p->begin_ns > cluster.restored_ns))
+            return;
+    }
+    for (struct use *p = u->older; p != NULL; p = p->older) {
+        if (p->task != 0 && concerns(p, u) &&
+            ((u->may_leave.excluded & SW_BIT(p->node->host.index)) != 0 ||
+             local_volume_on(node_object(p->node), p->volume) == NULL))
+            p->write = 0;
+    }
+}
+
 static void record_task(const struct data_service *d, const struct view_task *t,
                         const Swarm__V1__Task *before)
 {
@@ -148,6 +171,7 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         u->node = policy_host_of(t->node);
         u->decided_index = cluster.decided_index;
         u->may_leave = policy_permission(d, view_task_spec(t, NULL));
+        forget_lost_runs(u);
     }
     if (!status_wanted(t->t) || status_state(t->t) != STATE(RUNNING))
         return;
@@ -218,12 +242,6 @@ void volume_check_observe(void)
 }
 
 /* ---- V1: the copy of a task ------------------------------------------------------------------ */
-
-static bool concerns(const struct use *p, const struct use *u)
-{
-    return p->write != 0 && strcmp(p->volume, u->volume) == 0 &&
-           (p->task == 0 || (p->service == u->service && p->slot == u->slot));
-}
 
 static bool has_written_before(const struct use *u, const struct copy *only)
 {
