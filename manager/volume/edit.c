@@ -169,7 +169,7 @@ void volume_edit_hand_over(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *fro
                                (int64_t)from->departed_ns);
         volume_edit_remove_user(from->departed, &from->n_departed, 0);
     }
-    to->has_data = true;
+    to->has_data = from->has_data || !from->outdated;
     to->used_ns = SW_MAX(to->used_ns, from->used_ns);
     to->last_move = SW_MAX(to->last_move, from->last_move);
     volume_edit_set_stamp(to, from->stamp);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/placement.h"
 
+#include <assert.h>
+
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -291,7 +293,10 @@ static enum volume_verdict judge_crowded(const struct placement *p, struct volum
     if (n->is_bound || wait_ns == SW_LOST_VOLUME_WAIT)
         return VOLUME_CROWDED;
     /* It may never fit beside the other service, because of a port or an anti-affinity. */
-    return wait_ns == 0 || (!p->is_job && is_shared(p, n, n->copy)) ? VOLUME_LEAVE : VOLUME_CROWDED;
+    return wait_ns == 0 ||
+                   (!p->is_job && fit->refusal_if_active != NULL && is_shared(p, n, n->copy))
+               ? VOLUME_LEAVE
+               : VOLUME_CROWDED;
 }
 
 static enum volume_verdict judge(const struct placement *p, struct volume_need *n)
@@ -306,8 +311,10 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
         n->why = "may be out of date, because the swarm has just been restored";
         return VOLUME_WAIT;
     }
-    if (node == NULL)
+    if (node == NULL) {
+        assert(n->copy != NULL); /* the index of holders has only existing nodes */
         return judge_lost(p, n);
+    }
     if (fit.excluded != NULL)
         return judge_excluded(p, n, &fit);
     if (moving_volume_is_drained(node)) {

@@ -219,6 +219,7 @@ static void on_committed(const struct move *m)
 {
     const Swarm__V1__VolumeMove *move = m->record;
     struct sw_err why;
+    bool can_undo;
 
     if (m->target != NULL) {
         if (m->reports->target.reached == MOVE_STEP(INSTALL))
@@ -227,11 +228,13 @@ static void on_committed(const struct move *m)
             (void)enter(m, MOVE_STAGE(COMPLETE)); /* without CLEANING, which deletes volumes */
         return;
     }
-    if (m->source != NULL && !transfer_is_possible(m->s->view, move, m->s->txn))
+    can_undo = transfer_is_possible(m->s->view, move, m->s->txn);
+    /* Without either node, a volume may have no record any more. */
+    if (!can_undo && (m->source != NULL || txn_len(m->s->txn) > 0))
         return;
     (void)sw_err_set(&why, SW_E_UNAVAILABLE, "node %s was removed", move->target_hostname);
     abort_move(m, why.msg);
-    if (m->source != NULL)
+    if (can_undo)
         transfer_undo(m->s->view, move, m->s->now_ns, m->s->txn);
 }
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/move/transfer.h"
 
+#include <string.h>
+
 #include "manager/view/level.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/recognize.h"
@@ -48,14 +50,37 @@ void transfer_commit(const struct view *v, const Swarm__V1__VolumeMove *move, in
     }
 }
 
+/* Return: the copy on the source, which may have joined again as another node; or NULL. */
+static Swarm__V1__VolumeCopy *source_copy(const struct view *v, const Swarm__V1__VolumeMove *move,
+                                          Swarm__V1__Volume *record, int64_t now_ns)
+{
+    uint64_t id = 0;
+
+    if (view_node(v, move->source) != NULL)
+        return volume_edit_add_copy(record, view_node(v, move->source), now_ns);
+    for (size_t i = 0; i < record->n_copies; i++) {
+        if (record->copies[i]->former_node == move->target)
+            id = volume_copy_id(record->copies[i]);
+    }
+    for (size_t i = 0; id != 0 && i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (copy->node >= move->committed_key && volume_copy_id(copy) == id &&
+            strcmp(copy->hostname, move->source_hostname) == 0)
+            return copy;
+    }
+    return NULL;
+}
+
 void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int64_t now_ns,
                    struct txn *x)
 {
     for (size_t i = 0; i < move->n_volumes; i++) {
         Swarm__V1__Volume *record = edit(v, move->volumes[i], x);
-        Swarm__V1__VolumeCopy *to =
-            volume_edit_add_copy(record, view_node(v, move->source), now_ns);
+        Swarm__V1__VolumeCopy *to = source_copy(v, move, record, now_ns);
 
+        if (to == NULL)
+            continue;
         to->outdated = false;
         for (size_t k = 0; k < record->n_copies; k++) {
             if (record->copies[k]->node == move->target ||

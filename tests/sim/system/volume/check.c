@@ -160,6 +160,20 @@ static void forget_lost_runs(const struct use *u)
     }
 }
 
+/* True if another host with the volume has rejoined since the task of @u was created. */
+static bool races_with_rejoin(const struct use *u)
+{
+    for (const struct copy *c = copies; c != NULL; c = c->next) {
+        const struct view_node *n = node_object(c->node);
+
+        if (c->node != u->node && c->deleted_ns == 0 && strcmp(c->name, u->volume) == 0 &&
+            n != NULL && n->o->key > u->task &&
+            (u->may_leave.always & SW_BIT(c->node->host.index)) != 0)
+            return true;
+    }
+    return false;
+}
+
 static void record_task(const struct data_service *d, const struct view_task *t,
                         const Swarm__V1__Task *before)
 {
@@ -177,7 +191,7 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         return;
     for (struct use *u = uses; u != NULL; u = u->older) {
         if (u->task == t->o->key && t->node != NULL && u->node == policy_host_of(t->node) &&
-            u->confirmed_index == 0)
+            u->confirmed_index == 0 && !races_with_rejoin(u))
             u->confirmed_index = t->t->meta->version;
     }
 }

@@ -554,6 +554,19 @@ static void reader_goes_along_when_the_writer_leaves(void **state)
     assert_int_equal(task(sidecar, 1)->node, n[0]);
 }
 
+static void new_user_of_a_shared_volume_waits_for_a_disconnected_node(void **state)
+{
+    uint64_t app;
+
+    (void)state;
+    (void)database(NULL);
+    set_state(n[0], NODE_STATE(DISCONNECTED));
+    app = create(build_service("app", 1), NULL);
+    assert_int_equal(task(app, 1)->node, 0);
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(app, 1)->node, n[0]);
+}
+
 /* ---- decisions ------------------------------------------------------------------------------- */
 
 static void new_constraint_chooses_a_copy_but_a_rollback_does_not(void **state)
@@ -1102,6 +1115,7 @@ int main(void)
         T(reader_goes_along_when_the_writer_leaves),
         T(outdated_copy_is_not_used_after_the_current_one_was_removed),
         T(last_use_is_known_after_the_node_was_removed),
+        T(new_user_of_a_shared_volume_waits_for_a_disconnected_node),
         T(volumes_that_differ_by_case_have_their_own_records),
         T(new_constraint_chooses_a_copy_but_a_rollback_does_not),
         T(repeated_deploy_does_not_change_the_current_copy),
