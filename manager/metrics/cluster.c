@@ -12,6 +12,7 @@
 #include "manager/problems/failed_drain.h"
 #include "manager/view/description.h"
 #include "manager/view/problems.h"
+#include "manager/volume/moving_volume.h"
 
 #define LABELS_MAX 5
 
@@ -179,7 +180,8 @@ static void node_problems(struct sample *s)
 
 static void node_drain_blocked(struct sample *s)
 {
-    put(s, failed_drain_find(s->report->view, view_as_node(s->o), NULL) != NULL);
+    if (moving_volume_is_drained(view_as_node(s->o)))
+        put(s, failed_drain_find(s->report->view, view_as_node(s->o), NULL) != NULL);
 }
 
 static void node_certificate(struct sample *s)
