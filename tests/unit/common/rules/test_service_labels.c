@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/service/depends_on.h"
+#include "common/rules/service/volume.h"
 #include "tests/unit/common/rules/first_warning.h"
 
 #define LABELS(...)                                                                                \
@@ -47,7 +48,9 @@ static void invalid_value_gets_a_warning_with_its_consequence(void **state)
         { "swarm.depends-on", "", "\"\" is not a valid service name; it is ignored" },
         { "swarm.depends-on", "a,WEB", "label swarm.depends-on: dependency cycle: web -> web" },
         { "swarm.depends-on", "a:ready", "unexpected \"ready\" after a" },
-        { "swarm.lost-volume", "weight", "new or wait, not \"weight\"; tasks wait" },
+        { "swarm.lost-volume", "weight",
+          "new or wait, not \"weight\" (or a duration such as 30m or 48h, up to 8784h); tasks "
+          "wait" },
         { "swarm.prefer-local", "\x1b", "must be true or false, not \"\\x1b\"" },
         { "swarm.userns", "true", "must be remap or host" },
         { "swarm.host-ip.80", "eth0", "published on 127.0.0.1 only" },
@@ -136,8 +139,11 @@ static void rows_are_unique_and_have_valid_defaults(void **state)
         assert_ptr_equal(sw_setting_find(s->key), s);
         assert_int_equal(sw_setting_read(&none, s->key, &n, &e), 0);
     }
-    assert_int_equal(sw_setting_value("swarm.lost-volume", NULL), 0);
-    assert_int_equal(sw_setting_value("swarm.lost-volume", "weight"), 1);
+    assert_int_equal(sw_lost_volume_ns(NULL), 600000000000);
+    assert_int_equal(sw_lost_volume_ns("New"), 0);
+    assert_int_equal(sw_lost_volume_ns("90s"), 90000000000);
+    assert_int_equal(sw_lost_volume_ns("-1s"), SW_LOST_VOLUME_WAIT);
+    assert_int_equal(sw_lost_volume_ns("weight"), SW_LOST_VOLUME_WAIT);
     assert_int_equal(sw_setting_value("swarm.follow-volume", "no"), 1);
 }
 
