@@ -2,6 +2,7 @@
 #include "manager/volume/placement.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -84,6 +85,15 @@ static bool insists(const struct placement *p, const struct volume_need *n,
             (p->service->spec->replicated_job->max_concurrent == 1 || is_shared(p, n, copy)));
 }
 
+/* Without a current copy, as after a restore, one that has replaced another is probably the latest. */
+static bool has_replaced_another(const struct placement *p, const char *name, uint64_t node)
+{
+    const Swarm__V1__NodeVolume *reported = local_volume_on(view_node(p->q->view, node), name);
+
+    return reported != NULL && reported->identity != NULL &&
+           (reported->identity->move != 0 || reported->identity->stamp != NULL);
+}
+
 /* Return: the rank of the copy on @node, of which lower is better; UINT64_MAX if it is no choice. */
 static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
                         const Swarm__V1__VolumeCopy *copy, uint64_t node)
@@ -125,6 +135,7 @@ static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
         !has_left(p, copy),
         !is_shared(p, n, copy),
         node != p->answer->node,
+        !is_current && required && !has_replaced_another(p, n->name, node),
         fit.refusal != NULL,
         has_replica,
         !is_current && !local_volume_is_in_use(view_node(p->q->view, node), n->name),
@@ -387,9 +398,12 @@ static uint64_t preferred_node(const struct placement *p, const struct volume_ne
     for (size_t i = 0; n->copy != NULL && i < n->record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
         bool is_successor = copy->node == n->copy->successor;
+        bool may_have_rejoined =
+            n->copy->identity == NULL && strcmp(copy->hostname, n->hostname) == 0;
         struct volume_fit fit;
 
-        if (copy == n->copy || !(has_left(p, copy) || copy->candidate || is_successor))
+        if (copy == n->copy ||
+            !(has_left(p, copy) || copy->candidate || is_successor || may_have_rejoined))
             continue;
         fit = fit_of(p, copy->node);
         if (fit.refusal != NULL ||

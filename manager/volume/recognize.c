@@ -227,6 +227,21 @@ static void check_return(const struct view *v, const Swarm__V1__Volume *record,
     }
 }
 
+/* A node that left before its first session is never declared down. */
+static void skip_unused_node(const struct view *v, Swarm__V1__Volume *record,
+                             Swarm__V1__VolumeCopy *copy, int64_t now_ns)
+{
+    const struct view_node *node = view_node(v, copy->node);
+
+    if (node == NULL || node->n->status == NULL ||
+        node->n->status->state != SWARM__V1__NODE_STATE__NODE_UNKNOWN)
+        return;
+    for (size_t i = 0; i < record->n_copies && copy->n_users + copy->n_departed > 0; i++) {
+        if (has_rejoined_as(copy, record->copies[i], 0))
+            volume_edit_hand_over(record, copy, record->copies[i], now_ns);
+    }
+}
+
 bool volume_recognize_is_pending(const Swarm__V1__Volume *record, uint64_t node, int64_t now_ns)
 {
     const Swarm__V1__VolumeCopy *other = volume_copy_on(record, node);
@@ -253,6 +268,7 @@ void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t n
             catch_up(v, record, copy, now_ns);
         if (copy->outdated)
             check_return(v, record, copy, now_ns);
+        skip_unused_node(v, record, copy, now_ns);
     }
     for (size_t i = 0; i < record->n_copies; i++) {
         unavailable +=

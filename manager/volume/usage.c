@@ -257,6 +257,9 @@ static bool is_evidence(const struct usage *u)
         return has_claim || u->bound == NULL || !volume_node_is_down(u->node);
     if (u->here == NULL)
         return false;
+    if (has_claim && u->bound == NULL && !u->claim.left && u->claim.epoch < u->record->epoch &&
+        local_volume_is_read_only(u->service->s->spec, u->record->name))
+        return false; /* it has no data there, and later placements know better */
     if (has_claim)
         return u->task->status->applied_ns >= u->here->since_ns ||
                u->claim.epoch > u->record->epoch;

@@ -416,6 +416,16 @@ static bool is_undetectable(const struct use *p)
     return false;
 }
 
+/* True if a restore has lost the run @p, and every other run of its slot until then. */
+static bool is_unknown_to_backup(const struct use *p)
+{
+    for (const struct use *q = uses; q != NULL; q = q->older) {
+        if (concerns(q, p) && q->begin_ns <= cluster.backup_ns && q->confirmed_index != 0)
+            return false;
+    }
+    return p->begin_ns < cluster.restored_ns;
+}
+
 /* A decision gives up the writes of the tasks that were assigned before it. */
 static void check_problem(const struct use *u, const struct copy *c)
 {
@@ -427,7 +437,7 @@ static void check_problem(const struct use *u, const struct copy *c)
     }
     for (const struct use *p = uses; p != NULL && p->begin_ns > decided_ns; p = p->older) {
         if (concerns(p, u) && !c->has_write[p->write] && !is_undetectable(p) &&
-            !has_volume_problem(u->service->name))
+            !is_unknown_to_backup(p) && !has_volume_problem(u->service->name))
             sim_fail("V2: volume %s on %s lacks the writes of task %" PRIu64
                      ", and %s has no problem",
                      c->name, c->node->host.name, p->task, u->service->name);

@@ -22,6 +22,7 @@ struct state {
     uint64_t index;
     host_set members, up, drained; /* after a rejoin: by any node of the host */
     int64_t down_since_ns[HOSTS_MAX];
+    uint64_t latest_node[HOSTS_MAX];
     struct service_state services[DATA_SERVICES];
 };
 
@@ -58,7 +59,10 @@ static void record_node(struct state *s, const Swarm__V1__Node *n)
 {
     unsigned host = host_named(n->description->hostname);
 
-    s->members |= SW_BIT(host);
+    /* If its latest node was removed, the entries from before a rejoin do not count. */
+    s->latest_node[host] = SW_MAX(s->latest_node[host], n->meta->key);
+    if (n->meta->key == s->latest_node[host])
+        s->members |= SW_BIT(host);
     if (n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
         s->drained |= SW_BIT(host);
     if (n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN)
@@ -94,6 +98,7 @@ unsigned policy_record(void)
     unsigned constrained = 0;
 
     s->previous = latest;
+    memcpy(s->latest_node, latest->latest_node, sizeof(s->latest_node));
     s->index = view_index(cluster.committed);
     sw_list_each(l, view_list(cluster.committed, VIEW_NODE))
         record_node(s, sw_list_entry(l, struct view_object, link)->msg);
