@@ -154,7 +154,8 @@ def test_rules_dashboard_and_manual_name_the_metrics_that_exist(scrapes):
     declared = set(re.findall(r"^# TYPE (\w+)", text, re.M))
     sampled = set(re.findall(r"^\w+", text, re.M))
     used = set(METRIC.findall((EXAMPLE / "rules.yml").read_text() + (EXAMPLE / "dashboard.json").read_text()))
-    assert used - sampled <= {"swarm_cluster_node_problem"} <= declared  # a healthy node has no sample
+    # A healthy, active node has no sample of these.
+    assert used - sampled <= {"swarm_cluster_node_problem", "swarm_cluster_node_drain_blocked"} <= declared
     manual = pathlib.Path(TOP, "deploy/docs/monitoring.md").read_text()
     assert set(METRIC.findall("".join(re.findall(r"^\| `[^|]*", manual, re.M)))) == declared
 
