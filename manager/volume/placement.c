@@ -397,7 +397,8 @@ static uint64_t preferred_node(const struct placement *p, const struct volume_ne
 
     for (size_t i = 0; n->copy != NULL && i < n->record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
-        bool is_successor = copy->node == n->copy->successor;
+        bool is_successor =
+            copy->node == n->copy->successor || (!n->copy->has_data && is_shared(p, n, copy));
         bool may_have_rejoined =
             n->copy->identity == NULL && strcmp(copy->hostname, n->hostname) == 0;
         struct volume_fit fit;

@@ -316,6 +316,16 @@ static bool may_do_without(const struct use *u, const struct copy *own, unsigned
     return false;
 }
 
+/* True if a restore has lost the run @p, and every other run of its slot until then. */
+static bool is_unknown_to_backup(const struct use *p)
+{
+    for (const struct use *q = uses; q != NULL; q = q->older) {
+        if (concerns(q, p) && q->begin_ns <= cluster.backup_ns && q->confirmed_index != 0)
+            return false;
+    }
+    return p->begin_ns < cluster.restored_ns;
+}
+
 static void check_copy(const struct use *use, const struct copy *c)
 {
     const struct use u = owner_of(use);
@@ -327,7 +337,8 @@ static void check_copy(const struct use *use, const struct copy *c)
     for (size_t i = 0; i < before.n; i++) {
         if (c->has_write[before.v[i]->write])
             return;
-        allowed |= may_do_without(&u, c, before.v[i]->write);
+        allowed |= may_do_without(&u, c, before.v[i]->write) ||
+                   (u.service != use->service && is_unknown_to_backup(before.v[i]));
     }
     if (!allowed)
         sim_fail("V1: task %" PRIu64 " of %s runs on %s with an empty or stale copy of volume %s "
@@ -414,16 +425,6 @@ static bool is_undetectable(const struct use *p)
         }
     }
     return false;
-}
-
-/* True if a restore has lost the run @p, and every other run of its slot until then. */
-static bool is_unknown_to_backup(const struct use *p)
-{
-    for (const struct use *q = uses; q != NULL; q = q->older) {
-        if (concerns(q, p) && q->begin_ns <= cluster.backup_ns && q->confirmed_index != 0)
-            return false;
-    }
-    return p->begin_ns < cluster.restored_ns;
 }
 
 /* A decision gives up the writes of the tasks that were assigned before it. */
