@@ -91,11 +91,18 @@ int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup, const struct
     return 0;
 }
 
+/* leader/roles.c demotes a manager whose Raft ID was removed, and then promotes it again. */
+static bool is_between_roles(const Swarm__V1__Node *n)
+{
+    return n->spec != NULL && n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER &&
+           n->certificate != NULL && n->certificate->min_serial > n->certificate->serial;
+}
+
 static bool is_lost(const Swarm__V1__Node *n, const uint64_t *members, size_t n_members)
 {
     /* It was joining Raft: either the lost cluster or, if there are other members, this one. */
     if (n->manager == NULL)
-        return n->role == SWARM__V1__NODE_ROLE__MANAGER && n_members == 1;
+        return (n->role == SWARM__V1__NODE_ROLE__MANAGER || is_between_roles(n)) && n_members == 1;
     for (size_t i = 0; i < n_members; i++) {
         if (members[i] == n->manager->raft_id)
             return false;

@@ -267,6 +267,24 @@ static void managers_outside_the_configuration_are_lost(void **state)
                      view_node(f->m.view, f->other));
 }
 
+static void manager_that_has_just_lost_its_role_is_lost(void **state)
+{
+    struct fixture *f = *state;
+    const uint64_t alone[] = { 10 };
+    struct sw_id self = id_of(f, f->self);
+    struct txn *x = model_begin(&f->m);
+    Swarm__V1__Node *n = txn_edit_node(x, view_node(f->m.view, f->other));
+
+    n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
+    n->role = SWARM__V1__NODE_ROLE__WORKER;
+    pb_free(n->certificate);
+    n->certificate = pb_new(&swarm__v1__node_certificate__descriptor);
+    n->certificate->min_serial = 1;
+    model_commit(&f->m, x);
+    assert_ptr_equal(manager_members_lost(f->m.view, &self, alone, 1),
+                     view_node(f->m.view, f->other));
+}
+
 /* After --force-new-cluster this manager's state may not change for a long time. Meanwhile the old
  * cluster admits a new manager, which finds this one's address in its configuration. */
 static void forced_new_cluster_refuses_managers_of_the_old_one(void **state)
@@ -368,6 +386,7 @@ int main(void)
         T(expired_certificate_is_accepted_only_from_known_members),
         T(one_that_was_removed_stays_out),
         T(managers_outside_the_configuration_are_lost),
+        T(manager_that_has_just_lost_its_role_is_lost),
         T(forced_new_cluster_refuses_managers_of_the_old_one),
         T(joiner_accepts_only_managers_that_the_leader_listed),
         T(joiner_ignores_replies_from_removed_or_outdated_managers),
