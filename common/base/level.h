@@ -17,8 +17,9 @@ enum sw_level {
     SW_LEVEL_SERVICES = 6, /* service settings that earlier nodes would ignore; see the manual */
     /* alerts, volume moves and access rights that earlier builds would ignore; see the manual */
     SW_LEVEL_OPERATIONS = 7,
-    SW_LEVEL_DATA = 8, /* identities of volumes, "volume use", exclusive tasks; see the manual */
-    SW_LEVEL_OWN = SW_LEVEL_DATA,
+    SW_LEVEL_DATA = 8,    /* identities of volumes, "volume use", exclusive tasks; see the manual */
+    SW_LEVEL_PLUGINS = 9, /* volume plugins, manual and time-limited job runs; see the manual */
+    SW_LEVEL_OWN = SW_LEVEL_PLUGINS,
 };
 
 #endif
