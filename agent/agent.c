@@ -27,6 +27,7 @@
 #include "agent/member/member.h"
 #include "agent/metrics/metrics.h"
 #include "agent/net/net.h"
+#include "agent/plugin/plugin.h"
 #include "agent/registry/registry.h"
 #include "agent/sandbox/container.h"
 #include "agent/session/content.h"
@@ -77,6 +78,7 @@ struct agent {
     struct disk_requests disk_requests;
     struct webhook_requests webhook_requests;
     struct net *net;
+    struct plugins *plugins;
     struct volumes *volumes;
     struct volume_mover mover;
     struct ctr_table *ctr_table;
@@ -412,6 +414,13 @@ static bool task_has_ended(void *arg, const char *container_id)
     return a->worker != NULL && worker_task_has_ended(a->worker, container_id);
 }
 
+static void build_plugins(struct agent *a)
+{
+    const struct plugins_options o = { .loop = a->loop, .on_change = describe_again, .arg = a };
+
+    a->plugins = plugins_new(&o);
+}
+
 static int build_volumes(struct agent *a, struct sw_err *err)
 {
     char dir[512];
@@ -707,6 +716,8 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     if (r == 0)
         r = build_net(a, err);
     if (r == 0)
+        build_plugins(a);
+    if (r == 0)
         r = build_volumes(a, err);
     if (r == 0)
         r = build_containers(a, err);
@@ -762,6 +773,7 @@ static void on_end(void *arg)
     ctr_table_free(a->ctr_table);
     a->ctr_table = NULL;
     volumes_free(a->volumes);
+    plugins_free(sw_steal(a->plugins));
     sw_timer_fini(&a->tidy);
     sw_timer_fini(&a->end);
     sw_timer_fini(&a->hold);

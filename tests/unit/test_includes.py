@@ -50,7 +50,7 @@ AGENT_LAYERS = [
     ["agent/registry", "agent/move"],
     ["agent/image", "agent/volume", "agent/net"],
     ["agent/event", "agent/session", "agent/task", "agent/dockerfile", "agent/shim", "agent/netd", "agent/unpack",
-     "agent/logger", "agent/tls", "agent/socket", "agent/dockerd", "agent/cdi"],
+     "agent/logger", "agent/tls", "agent/socket", "agent/dockerd", "agent/cdi", "agent/plugin"],
     ["agent/sandbox", "agent/problem"],
 ]
 PURE = ["manager/autoscaler", "manager/volume", "common/metrics", "manager/problems",

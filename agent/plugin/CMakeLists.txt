@@ -1,0 +1,1 @@
+swarm_library(agent_plugin USES swarm_base)
