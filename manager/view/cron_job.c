@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
@@ -82,6 +83,25 @@ void cron_job_respecify(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *was
     if (s->cron == NULL)
         s->cron = pb_new(&swarm__v1__cron_status__descriptor);
     s->cron->cursor_s = now_ns / SW_NS_PER_S;
+}
+
+uint64_t cron_job_last_success_ns(const Swarm__V1__CronStatus *status)
+{
+    /* The records come first, because a leader of an earlier release writes only those. */
+    for (size_t i = status->n_runs; i-- > 0;) {
+        if (status->runs[i]->state == CRON_RUN(COMPLETE))
+            return SW_MAX(status->runs[i]->ended_ns, status->last_success_ns);
+    }
+    return status->last_success_ns;
+}
+
+const Swarm__V1__CronRun *cron_job_last_ended(const Swarm__V1__CronStatus *status)
+{
+    for (size_t i = status->n_runs; i-- > 0;) {
+        if (status->runs[i]->iteration != 0 && status->runs[i]->state != CRON_RUN(RUNNING))
+            return status->runs[i];
+    }
+    return NULL;
 }
 
 void cron_job_explain(const struct view *v, const struct view_service *s, int64_t now_ns,

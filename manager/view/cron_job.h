@@ -11,7 +11,8 @@
 #include "common/rules/service/cron.h"
 #include "manager/view/view.h"
 
-#define CRON_RUN(x) SWARM__V1__CRON_RUN__STATE__##x
+#define CRON_RUN(x)   SWARM__V1__CRON_RUN__STATE__##x
+#define CRON_CAUSE(x) SWARM__V1__CRON_RUN__CAUSE__##x
 
 struct cron_job {
     struct sw_cron settings;
@@ -34,6 +35,13 @@ int64_t cron_job_next(const struct cron_job *job, const Swarm__V1__CronStatus *s
  * @now_ns: the wall clock. A new or changed schedule applies from this time on.
  */
 void cron_job_respecify(Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *was, int64_t now_ns);
+
+/** cron_job_last_success_ns() - when a run last completed, in ns since 1970, even if its record is
+ * no longer kept; 0 if none has. */
+uint64_t cron_job_last_success_ns(const Swarm__V1__CronStatus *status);
+
+/** cron_job_last_ended() - the newest kept run that started and has ended. Borrowed; or NULL. */
+const Swarm__V1__CronRun *cron_job_last_ended(const Swarm__V1__CronStatus *status);
 
 /** cron_job_explain() - if @s has a schedule and is not stopped, append a sentence about its next
  * firing to @out. */

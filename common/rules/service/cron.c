@@ -66,6 +66,13 @@ int sw_cron_parse(const struct sw_labels *l, struct sw_cron *out, struct sw_labe
     return 0;
 }
 
+int sw_cron_timeout_check(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
+{
+    if (sw_label_get(l, SW_CRON) == NULL)
+        return sw_label_fail(e, label.key, "applies only to a job with " SW_CRON);
+    return 0;
+}
+
 static int check(const struct sw_labels *l, struct sw_label_err *e)
 {
     struct sw_cron ignored;

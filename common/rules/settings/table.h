@@ -23,6 +23,9 @@
     FLAG("swarm.cron.deadline", DURATION, NULL, "cron-deadline", "duration",                       \
          "How late a scheduled run may start (default no limit)",                                  \
          SERVICE(SERVICES), GROUP(cron), SECONDS(1, 366 * DAY))                                    \
+    FLAG("swarm.cron.timeout", DURATION, NULL, "cron-timeout", "duration",                         \
+         "Stop and fail a run that takes longer than this (default no limit)",                     \
+         SERVICE(PLUGINS), SECONDS(1, 366 * DAY), .check = sw_cron_timeout_check)                  \
     FLAG("swarm.cron.history", NUMBER, "5", "cron-history", "uint",                                \
          "Number of ended runs to keep", SERVICE(SERVICES), GROUP(cron), RANGE(1, 100))            \
     /* autoscaling; an earlier worker reports no usage, and a window needs three samples */        \
@@ -44,6 +47,9 @@
     FLAG("swarm.autoscale.up-window", DURATION, "15s", "autoscale-up-window", "duration",          \
          "How long usage must stay high before scaling up",                                        \
          SERVICE(SERVICES), WORKERS, GROUP(autoscale), SECONDS(3, DAY))                            \
+    FLAG("swarm.autoscale.warm-up", DURATION, "1m", "autoscale-warm-up", "duration",               \
+         "How long the high CPU usage of a new task is ignored",                                   \
+         SERVICE(PLUGINS), SECONDS(0, DAY))                                                        \
     /* start order, restarts and updates */                                                        \
     FLAG("swarm.depends-on", LIST, NULL, "depends-on", "service",                                  \
          "Start tasks only after this service (NAME[:started|healthy|completed][:optional])",      \
