@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/buf.h"
 #include "manager/problems/problems.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
@@ -196,14 +197,33 @@ static void record_task(const struct data_service *d, const struct view_task *t,
     }
 }
 
+static void print_slots(struct sw_buf *out, const char *label, Swarm__V1__VolumeUser *const *users,
+                        size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        for (size_t k = 0; k < users[i]->n_slots; k++)
+            sw_buf_printf(out, "%s%s.%" PRIu64, i + k == 0 ? label : ",", users[i]->service,
+                          users[i]->slots[k]);
+    }
+}
+
 static void note_record(const Swarm__V1__Volume *record)
 {
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf line = { 0 };
         const Swarm__V1__VolumeCopy *c = record->copies[i];
+        const Swarm__V1__VolumeStamp *stamp = c->identity != NULL ? c->identity->stamp : NULL;
 
-        sim_note("    %s on %s: node=%" PRIu64 " %s users=%zu departed=%zu data=%d id=%" PRIx64,
-                 record->name, c->hostname, c->node, volume_copy_state(c), c->n_users,
-                 c->n_departed, c->has_data, volume_copy_id(c));
+        sw_buf_printf(&line, "node=%" PRIu64 " %s data=%d epoch=%" PRIu64 " id=%" PRIx64, c->node,
+                      volume_copy_state(c), c->has_data, c->epoch, volume_copy_id(c));
+        print_slots(&line, " users=", c->users, c->n_users);
+        print_slots(&line, " departed=", c->departed, c->n_departed);
+        if (c->identity != NULL && c->identity->move != 0)
+            sw_buf_printf(&line, " move=%" PRIu64, c->identity->move);
+        if (stamp != NULL)
+            sw_buf_printf(&line, " %s=%" PRIx64 "@%" PRIu64, stamp->failover ? "failover" : "chosen",
+                          stamp->lineage, stamp->epoch);
+        sim_note("    %s on %s: %.*s", record->name, c->hostname, (int)line.len, (char *)line.data);
     }
 }
 
