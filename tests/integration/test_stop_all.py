@@ -70,6 +70,15 @@ def notes(lab):
         return len(f.readlines())
 
 
+def wait_until_resumed(lab, noted):
+    """Until the node reports the new process, the manager still lists the one from before the shutdown as running."""
+    def resumed():
+        tasks = lab.running("noted")
+        return identity(tasks) == noted and 0 < lab.container_pid(tasks[0], 1) == tasks[0]["Status"]["ContainerStatus"]["PID"]
+
+    wait_for("the same task with its current process", resumed)
+
+
 @pytest.fixture(scope="module")
 def noted(lab):
     """The service "noted" on node 1. Returns the container ID of its task, by task ID."""
@@ -93,7 +102,7 @@ def test_tasks_resume_after_stop_all(lab, noted):
     assert ": sw" not in lab.run("exec", 1, "--", "ip", "-o", "link")
     lab.run("start", 1)
     wait_for("another start", lambda: notes(lab) == began + 1)
-    wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
+    wait_until_resumed(lab, noted)
     assert "bye" in lab.docker("service", "logs", "--raw", "noted").stdout
 
 
@@ -102,7 +111,7 @@ def test_tasks_resume_after_a_power_failure(lab, noted):
     lab.run("kill", 1, "all")
     lab.run("start", 1)
     wait_for("another start", lambda: notes(lab) == began + 1)
-    wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
+    wait_until_resumed(lab, noted)
 
 
 @pytest.mark.slow
@@ -129,11 +138,12 @@ def test_swarmd_starts_on_a_full_disk(lab, noted):
     stop_all(lab)
     lab.run("exec", 1, "--", "sh", "-c", SMALL_DISK, "sh", state(lab), lab.name)
     lab.run("start", 1)
-    wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
+    wait_until_resumed(lab, noted)
     lab.run("exec", 1, "--", "dd", "if=/dev/zero", f"of={state(lab)}/filler", "bs=4k", check=False)
     lab.run("kill", 1, "swarmd")
+    warnings = lab.log(1).count("are free in")
     lab.run("start", 1)
-    wait_for("the warning", lambda: "are free in" in lab.log(1))
+    wait_for("the warning", lambda: lab.log(1).count("are free in") > warnings)
     assert "overlayfs does not work" not in lab.log(1)
-    wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
+    wait_until_resumed(lab, noted)
     lab.run("exec", 1, "--", "rm", f"{state(lab)}/filler")
