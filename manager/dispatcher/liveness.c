@@ -99,7 +99,7 @@ static uint64_t search(const struct ping *p)
     for (size_t i = 0; user != NULL && i < user->n_uses && budget > 0 && peer == 0; i++) {
         const struct catalog_use *use = &user->uses[c->network++ % user->n_uses];
         const struct catalog_network *n = use->network;
-        bool reduced = push->large && use->endpoints == 0;
+        bool reduced = push->large && !catalog_needs_all_members(user, use);
 
         if (n->usable)
             peer = search_feed(p, reduced ? &n->backends : &n->members, &budget);

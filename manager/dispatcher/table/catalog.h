@@ -24,7 +24,7 @@ struct catalog_network {
     bool ingress;
     struct feed settings;
     struct feed members;  /* every node that takes part, with its data plane keys */
-    struct feed backends; /* ingress only: the members that have an endpoint on it */
+    struct feed backends; /* ingress only: the members that know all others */
     struct feed entries;  /* services and endpoints */
 };
 
@@ -39,6 +39,7 @@ struct catalog_user {    /* a node or a service */
     uint64_t key;
     struct catalog_use *uses;
     size_t n_uses;
+    bool is_manager;
     struct sw_map standalone; /* of a node; see catalog_node.c */
 };
 
@@ -94,6 +95,9 @@ void catalog_refresh_nodes(struct catalog *c);
 
 /** catalog_user() - the networks of a node or service, borrowed until the next change; or NULL. */
 const struct catalog_user *catalog_user(const struct catalog *c, uint64_t key);
+/** catalog_needs_all_members() - true if @node exchanges packets with every member of the network
+ * of @use: it has an endpoint there, or it is a manager, which may have to ping any node. */
+bool catalog_needs_all_members(const struct catalog_user *node, const struct catalog_use *use);
 /** catalog_put_member() - put the entry of @node on @network into @f, or remove it if the node has
  * none. Without a network (NULL), the entry has only the node's keys. */
 void catalog_put_member(struct catalog *c, struct feed *f, const struct catalog_network *network,

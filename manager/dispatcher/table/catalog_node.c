@@ -57,11 +57,16 @@ void catalog_put_member(struct catalog *c, struct feed *f, const struct catalog_
     catalog_put(c, f, node, &u);
 }
 
+bool catalog_needs_all_members(const struct catalog_user *node, const struct catalog_use *use)
+{
+    return use->endpoints > 0 || node->is_manager;
+}
+
 void catalog_node_refresh_use(struct catalog *c, struct catalog_user *node, struct catalog_use *use)
 {
     struct catalog_network *n = use->network;
 
-    if (n->ingress && use->endpoints > 0)
+    if (n->ingress && catalog_needs_all_members(node, use))
         catalog_put_member(c, &n->backends, n, node->key);
     else
         remove_member(c, &n->backends, node->key);
@@ -188,6 +193,7 @@ size_t catalog_node_refresh(struct catalog *c, uint64_t node)
     struct catalog_user *user = catalog_user_get(c, node);
     size_t work;
 
+    user->is_manager = n != NULL && n->n->role == SWARM__V1__NODE_ROLE__MANAGER;
     if (n != NULL)
         list(c, n->n);
     catalog_put_member(c, &c->peers, NULL, node);

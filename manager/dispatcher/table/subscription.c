@@ -92,7 +92,8 @@ static void want_network(struct subscriptions *all, struct catalog *c,
                          const struct subscription_needs *needs, const struct catalog_use *use)
 {
     struct catalog_network *n = use->network;
-    struct subscription *s = want(all, n, use->endpoints == 0 && !needs->all_members);
+    bool full = needs->all_members || catalog_needs_all_members(catalog_user(c, needs->node), use);
+    struct subscription *s = want(all, n, !full);
 
     if (s->reduced && s->self == NULL) {
         s->self = sw_malloc(sizeof(*s->self));

@@ -4,8 +4,9 @@
  * A node follows the node list and the table of each network that it takes part in. In a large
  * cluster, two of them are reduced to what the node can use:
  *
- * - Ingress traffic flows only to and from nodes that have a published task. A node without one
- *   gets those nodes and itself as the members of the ingress network.
+ * - Ingress traffic flows only to and from nodes that have a published task. A worker without one
+ *   gets those nodes, the managers and itself as the members of the ingress network. The managers
+ *   are there so that every node has a peer that can ping it (liveness.h).
  * - The node list authorizes nodes that fetch images. A worker without images gets only the entries
  *   of present and former managers. */
 #ifndef SWARM_MANAGER_DISPATCHER_TABLE_SUBSCRIPTION_H

@@ -184,13 +184,15 @@ static bool is_small_cluster(void)
     return view_count(cluster.committed, VIEW_NODE) <= cluster.plan.small_cluster;
 }
 
-/* In a large cluster, two nodes without a task on the ingress network do not know each other. */
+/* In a large cluster, two workers without a task on the ingress network do not know each other. */
 static bool sees(const struct view_node *self, const struct view_node *other,
                  const Swarm__V1__Network *net)
 {
     if (has_task_on(other, net->meta->key) || other == self)
         return true;
-    return net->spec->ingress && (is_small_cluster() || has_task_on(self, net->meta->key));
+    return net->spec->ingress && (is_small_cluster() || has_task_on(self, net->meta->key) ||
+                                  self->n->role == SWARM__V1__NODE_ROLE__MANAGER ||
+                                  other->n->role == SWARM__V1__NODE_ROLE__MANAGER);
 }
 
 static void check_network(const struct node *n, const Swarm__V1__Network *net, struct sw_map *peers)

@@ -293,20 +293,21 @@ static const char *check_tasks(const struct replica *r, const struct view_node *
     return count == r->tasks.len ? NULL : "a task was not removed";
 }
 
-static bool has_endpoint_of(const Swarm__V1__NetworkTable *t, uint64_t node)
+static bool knows_all_members(const struct view *v, const Swarm__V1__NetworkTable *t, uint64_t node)
 {
     for (size_t i = 0; i < t->n_endpoints; i++) {
         if (t->endpoints[i]->node == node)
             return true;
     }
-    return false;
+    return view_node(v, node)->n->role == SWARM__V1__NODE_ROLE__MANAGER;
 }
 
 /* Adds the nodes that the table must list to @members. */
-static const char *check_network(const struct replica_table *has, const Swarm__V1__NetworkTable *t,
-                                 const struct replica_expect *x, struct sw_map *members)
+static const char *check_network(const struct replica_table *has, const struct view *v,
+                                 const Swarm__V1__NetworkTable *t, const struct replica_expect *x,
+                                 struct sw_map *members)
 {
-    bool reduced = t->ingress && x->large && !x->whole && !has_endpoint_of(t, x->node);
+    bool reduced = t->ingress && x->large && !x->whole && !knows_all_members(v, t, x->node);
     Swarm__V1__NetworkTable settings = *t;
     size_t n_nodes = 0;
 
@@ -327,7 +328,7 @@ static const char *check_network(const struct replica_table *has, const Swarm__V
     for (size_t i = 0; i < t->n_nodes; i++) {
         uint64_t key = t->nodes[i]->key;
 
-        if (reduced && key != x->node && !has_endpoint_of(t, key))
+        if (reduced && key != x->node && !knows_all_members(v, t, key))
             continue;
         if (!pb_equal(sw_map_get(&has->entries[REPLICA_NODES], key), t->nodes[i]))
             return "a member differs or is missing";
@@ -359,7 +360,7 @@ static const char *check_networks(const struct replica *r, const struct view *v,
             return "a network is missing";
         count++;
         want = tables_network(v, net);
-        difference = check_network(&s->live, want, x, members);
+        difference = check_network(&s->live, v, want, x, members);
         if (difference != NULL)
             return difference;
     }

@@ -307,6 +307,29 @@ static void large_cluster_asks_a_node_with_a_published_task(void **state)
     assert_int_equal(f.m[4].pings, pings());
 }
 
+static void set_role(size_t i, Swarm__V1__NodeRole role)
+{
+    struct txn *x = model_begin(&f.c->m);
+
+    txn_edit_node(x, view_node(f.c->m.view, f.c->n[i].key))->role = role;
+    model_commit(&f.c->m, x);
+    pass(1000);
+    cluster_check(f.c);
+}
+
+static void large_cluster_without_a_published_task_asks_a_manager(void **state)
+{
+    (void)state;
+    start(2);
+    set_role(3, SWARM__V1__NODE_ROLE__MANAGER);
+    set_role(4, SWARM__V1__NODE_ROLE__MANAGER);
+    set_role(3, SWARM__V1__NODE_ROLE__WORKER);
+    disconnect_first_node();
+    pass(60000);
+    assert_int_equal(state_of(0), NODE_STATE(DISCONNECTED));
+    assert_int_equal(f.m[4].pings, pings());
+}
+
 static void ignore_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     (void)s;
@@ -401,6 +424,7 @@ int main(void)
         T(reports_of_workers_only_delay_a_machine_with_a_new_address),
         T(report_of_a_manager_refuses_a_copy),
         cmocka_unit_test_teardown(large_cluster_asks_a_node_with_a_published_task, teardown),
+        cmocka_unit_test_teardown(large_cluster_without_a_published_task_asks_a_manager, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
