@@ -193,7 +193,17 @@ static int fill_field(const char *text, const struct sw_template *t, struct sw_t
 
     if (r == 0 && strlen(out->text.bytes) != out->text.len)
         r = sw_err_set(err, SW_E_INVALID, "the result has a zero byte");
-    return r < 0 ? sw_err_wrap(err, "template \"%.200s\"", text) : 0;
+    return r;
+}
+
+/* The error becomes part of a task's status, so it must not contain the value of a variable. */
+static int name_template(const char *text, struct sw_err *err)
+{
+    size_t name_len = strcspn(text, "={");
+
+    if (text[name_len] == '=')
+        return sw_err_wrap(err, "template in the value of %.*s", (int)name_len, text);
+    return sw_err_wrap(err, "template \"%.200s\"", text);
 }
 
 int sw_template_expand(const char *text, const struct sw_template *t, char **out,
@@ -203,7 +213,7 @@ int sw_template_expand(const char *text, const struct sw_template *t, char **out
 
     if (strstr(text, "{{") != NULL) {
         if (fill_field(text, t, &result, err) < 0)
-            return err->code;
+            return name_template(text, err);
         if (result.text.unknown)
             return SW_TEMPLATE_UNKNOWN;
         text = result.text.bytes;
@@ -218,7 +228,7 @@ int sw_template_check(const char *text, const struct sw_template *t, bool *has_a
     SW_CLEANUP(sw_template_result_fini) struct sw_template_result result = { 0 };
 
     if (strstr(text, "{{") != NULL && fill_field(text, t, &result, err) < 0)
-        return err->code;
+        return sw_err_wrap(err, "template \"%.200s\"", text);
     *has_actions |= result.has_actions;
     return 0;
 }

@@ -20,6 +20,7 @@
 #include "manager/problems/diverged.h"
 #include "manager/problems/failed_drain.h"
 #include "manager/problems/object_state.h"
+#include "manager/problems/redact.h"
 #include "manager/problems/text.h"
 #include "manager/view/cursor.h"
 #include "manager/view/problems.h"
@@ -350,7 +351,7 @@ static void add_group(json_t *list, const char *kind, const struct view_service 
     state_put_int(j, "last", g->last_ms);
     state_put_int(j, "exit", g->exit_code);
     state_put_int(j, "completed", g->completed);
-    text_put(j, "error", sw_buf_str(&g->error), STATE_ERROR_MAX);
+    redact_put(j, "error", sw_buf_str(&g->error), STATE_ERROR_MAX);
 }
 
 static bool is_paused(const Swarm__V1__Service *s)
@@ -371,8 +372,8 @@ static void add_paused(json_t *list, const struct view_service *v, const struct 
     if (!is_paused(v->s))
         return;
     j = add(list, "paused", v->o->key, state_service_name(v->s), state_ms(v->s->meta->updated_ns));
-    text_put(j, "error", failed ? sw_buf_str(&latest->error) : v->s->update_status->message,
-             STATE_ERROR_MAX);
+    redact_put(j, "error", failed ? sw_buf_str(&latest->error) : v->s->update_status->message,
+               STATE_ERROR_MAX);
     state_put_int(j, "exit", failed ? latest->exit_code : 0);
 }
 

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "manager/problems/redact.h"
 #include "manager/problems/text.h"
 #include "manager/view/status.h"
 #include "manager/visualizer/past.h"
@@ -109,7 +110,7 @@ static json_t *entry_json(const struct entry *e)
     text_put(j, "name", e->slot != 0 ? name : e->name, STATE_NAME_MAX);
     text_put(j, "from", e->from, STATE_NAME_MAX);
     text_put(j, "to", e->to, STATE_NAME_MAX);
-    text_put(j, "error", e->error, STATE_ERROR_MAX);
+    redact_put(j, "error", e->error, STATE_ERROR_MAX);
     state_put_int(j, "failures", e->failures);
     state_put_int(j, "exits", e->exits);
     return j;

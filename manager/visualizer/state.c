@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "manager/problems/redact.h"
 #include "manager/problems/text.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -177,7 +178,7 @@ json_t *state_service(const Swarm__V1__Service *s)
     if (u != NULL) {
         (void)json_object_set_new(j, "specs", specs_json(s));
         text_put(j, "update", state_update_word((int)u->state), STATE_NAME_MAX);
-        text_put(j, "updateMessage", u->message, STATE_ERROR_MAX);
+        redact_put(j, "updateMessage", u->message, STATE_ERROR_MAX);
     }
     return j;
 }
@@ -202,7 +203,7 @@ json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output)
     state_put_int(j, "since", state_task_ms(t));
     state_put_int(j, "created", state_ms(t->meta->created_ns));
     if (s != NULL) {
-        text_put(j, "error", state_task_error(t), STATE_ERROR_MAX);
+        redact_put(j, "error", state_task_error(t), STATE_ERROR_MAX);
         text_put(j, "message", s->message, STATE_ERROR_MAX);
         state_put_int(j, "exit", state_task_exit(t));
         state_put_int(j, "halted", s->interrupted);

@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/http/docker.h"
 #include "manager/problems/diverged.h"
+#include "manager/problems/redact.h"
 #include "manager/scheduler/inspect.h"
 #include "manager/view/cursor.h"
 #include "manager/view/status.h"
@@ -127,11 +128,15 @@ static void write_notes(struct why_report *r, const struct view_service *s, int6
     json_t *notes = json_array();
 
     for (service_note *const *note = service_notes; *note != NULL; note++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf redacted = SW_BUF_INIT;
+        const char *shown;
+
         sw_buf_clear(&text);
         (*note)(r->view, s, now_ns, &text);
         r->out.failed |= sw_buf_failed(&text);
+        shown = r->o.output ? sw_buf_str(&text) : redact_error(sw_buf_str(&text), &redacted);
         if (text.len > 0)
-            (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
+            (void)json_array_append_new(notes, why_text(shown));
     }
     add_volume_notes(r, s, notes);
     http_json_append(&r->out, notes);

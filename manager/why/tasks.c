@@ -8,6 +8,7 @@
 #include "common/base/buf.h"
 #include "common/base/time.h"
 #include "manager/problems/diverged.h"
+#include "manager/problems/redact.h"
 #include "manager/view/status.h"
 #include "manager/why/text.h"
 
@@ -179,9 +180,12 @@ static json_t *task_json(const struct view *v, const struct view_task *t, size_t
 {
     const Swarm__V1__TaskStatus *s = status_of(t->t);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf redacted = SW_BUF_INIT;
     const char *reason = reason_of(v, t, now_ns, &text);
     bool exited = s->has_exit_code && !s->interrupted; /* otherwise the code is made up */
 
+    if (reason != NULL && !output)
+        reason = redact_error(reason, &redacted);
     return json_pack("{s:s,s:o,s:o*,s:o,s:o,s:o,s:I,s:o*,s:o*,s:o*,s:o*}", "ID", t->o->id, "Name",
                      name_json(t), "Hostname", t->node != NULL ? why_hostname(t->node) : NULL,
                      "State", state_json(s->state), "Timestamp", time_json(since_ns(t->t)),

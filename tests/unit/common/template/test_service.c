@@ -131,6 +131,16 @@ static void field_cannot_have_a_zero_byte(void **state)
     assert_string_equal(err.msg, "template \"{{\"\\x00\"}}\": the result has a zero byte");
 }
 
+static void error_names_a_variable_without_its_value(void **state)
+{
+    struct sw_err err;
+    char *got = NULL;
+
+    (void)state;
+    assert_int_equal(sw_template_expand("DB=app:secret@{{.X}}", &task, &got, &err), SW_E_INVALID);
+    assert_string_equal(err.msg, "template in the value of DB: no value for \".X\"");
+}
+
 static void unknown_values_check_every_branch(void **state)
 {
     (void)state;
@@ -217,6 +227,7 @@ int main(void)
         cmocka_unit_test(errors_name_the_action_and_its_line),
         cmocka_unit_test(contents_may_have_any_bytes),
         cmocka_unit_test(field_cannot_have_a_zero_byte),
+        cmocka_unit_test(error_names_a_variable_without_its_value),
         cmocka_unit_test(unknown_values_check_every_branch),
         cmocka_unit_test(only_placeholders_work_on_earlier_nodes),
         cmocka_unit_test(time_memory_and_output_are_limited),

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "manager/problems/redact.h"
 #include "manager/problems/text.h"
 
 static void becomes(const char *in, size_t max, const char *want)
@@ -62,10 +63,35 @@ static void an_empty_text_is_no_field(void **state)
     json_decref(o);
 }
 
+static void errors_lose_arguments_and_values(void **state)
+{
+    static const char *const cases[][2] = {
+        { "start: exec: \"app -p secret\": executable file not found in $PATH",
+          "start: exec: \"app ********\": executable file not found in $PATH" },
+        { "exec: \"/app \"secret\"\": stat /app \"secret\": no such file or directory",
+          "exec: \"/app ********\": no such file or directory" },
+        { "exec: \"PASSWORD=secret trunca", "exec: \"PASSWORD=********\"" },
+        { "exec: \"pg://app:secret@db", "exec: \"pg:********\"" },
+        { "template \"DB={\"a\": \"secret\"}{{.X}}\": no value", "template \"DB=********\"" },
+        { "exec: \"/app\": stat /app: not a directory", NULL },
+        { "template \"{{.X}}\": no value for \".X\"", NULL },
+        { "exec: \"", NULL },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct sw_buf scratch = SW_BUF_INIT;
+
+        assert_string_equal(redact_error(cases[i][0], &scratch), cases[i][cases[i][1] != NULL]);
+        sw_buf_fini(&scratch);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(good_text_stays),
+        cmocka_unit_test(errors_lose_arguments_and_values),
         cmocka_unit_test(what_is_no_utf8_is_replaced),
         cmocka_unit_test(what_is_long_is_cut_between_characters),
         cmocka_unit_test(an_empty_text_is_no_field),
