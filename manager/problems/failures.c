@@ -12,14 +12,14 @@
 
 #define EXIT_0_ERROR "task: exit 0: the command of a service must keep running"
 
-uint64_t failures_replica(const Swarm__V1__Task *t)
+uint64_t failures_replica(const struct view *v, const Swarm__V1__Task *t)
 {
-    return sw_hash_u64(t->service) + (t->slot != 0 ? t->slot : t->node);
+    return sw_hash_u64(t->service) + (state_has_slot(v, t) ? t->slot : t->node);
 }
 
 const struct failed_replica *failures_of(const struct failures *f, const Swarm__V1__Task *t)
 {
-    return sw_map_get(&f->replicas, failures_replica(t));
+    return f->replicas.len > 0 ? sw_map_get(&f->replicas, failures_replica(f->view, t)) : NULL;
 }
 
 uint32_t failures_before(const struct failures *f, const Swarm__V1__Task *t)
@@ -53,7 +53,7 @@ static bool has_failed(const struct view *v, const Swarm__V1__Task *t)
 
 static struct failed_replica *replica_of(struct failures *f, const Swarm__V1__Task *t)
 {
-    uint64_t id = failures_replica(t);
+    uint64_t id = failures_replica(f->view, t);
     struct failed_replica *r = sw_map_get(&f->replicas, id);
 
     if (r != NULL || f->replicas.len >= FAILURES_REPLICAS_MAX)
@@ -120,7 +120,7 @@ static void service_changed(struct failures *f, const Swarm__V1__Service *before
     }
 }
 
-static void service_removed(struct failures *f, uint64_t service)
+static void forget_service(struct failures *f, uint64_t service)
 {
     struct failed_replica *r;
 
@@ -128,6 +128,27 @@ static void service_removed(struct failures *f, uint64_t service)
         if (r->service == service)
             replica_free(sw_map_del(&f->replicas, r->id));
     }
+}
+
+static uint64_t iteration_of(const Swarm__V1__Service *s)
+{
+    return s->job_status != NULL ? s->job_status->iteration : 0;
+}
+
+/* Return: true if no task of @before counts for @after, which may be NULL. */
+static bool resets_counts(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
+{
+    return after == NULL || iteration_of(before) != iteration_of(after) ||
+           before->stopped_version != after->stopped_version;
+}
+
+static bool counts_for(const struct view_service *s, const Swarm__V1__Task *t)
+{
+    if (s == NULL)
+        return false;
+    if (s->s->job_status != NULL)
+        return t->job_iteration == iteration_of(s->s);
+    return s->s->stopped_version == 0 || t->spec_version > s->s->stopped_version;
 }
 
 static bool will_recount(const struct failures *f, uint64_t task)
@@ -139,11 +160,12 @@ void failures_add(struct failures *f, const struct view *v, const struct view_ch
 {
     const Swarm__V1__Task *t = c->kind == VIEW_TASK ? c->after : NULL;
 
+    f->view = v;
     if (has_failed(v, t) && !has_failed(v, c->before) && !will_recount(f, c->key) &&
-        view_service(v, t->service) != NULL)
+        counts_for(view_service(v, t->service), t))
         count(f, t, true);
-    else if (c->kind == VIEW_SERVICE && c->after == NULL)
-        service_removed(f, c->key);
+    else if (c->kind == VIEW_SERVICE && c->before != NULL && resets_counts(c->before, c->after))
+        forget_service(f, c->key);
     else if (c->kind == VIEW_SERVICE && c->before != NULL)
         service_changed(f, c->before, c->after);
 }
@@ -155,9 +177,11 @@ void failures_sweep_begin(struct failures *f)
 
 void failures_sweep_task(struct failures *f, const Swarm__V1__Task *t)
 {
-    struct failed_replica *r = sw_map_get(&f->replicas, failures_replica(t));
+    struct failed_replica *r =
+        f->replicas.len > 0 ? sw_map_get(&f->replicas, failures_replica(f->view, t)) : NULL;
 
-    if (r == NULL || t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
+    if (r == NULL || t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE ||
+        !counts_for(view_service(f->view, t->service), t))
         return;
     /* In a start-first update the new task may have failed while the older one keeps running. */
     if (r->swept != f->sweep || status_wanted(t) || !r->newest_wanted) {
@@ -181,6 +205,7 @@ void failures_sweep_end(struct failures *f, uint64_t service)
 void failures_reset(struct failures *f, const struct view *v)
 {
     failures_fini(f);
+    f->view = v;
     view_cursor_open(&f->recount, v, VIEW_TASK);
     f->recount_end = view_next_key(v);
 }
@@ -192,7 +217,7 @@ bool failures_recount(struct failures *f, size_t max)
 
         if (t == NULL || t->o->key >= f->recount_end)
             view_cursor_close(&f->recount);
-        else if (t->service != NULL && has_failed(f->recount.view, t->t))
+        else if (counts_for(t->service, t->t) && has_failed(f->recount.view, t->t))
             count(f, t->t, state_is_current(t->service->s, t->t->spec_version));
     }
     return f->recount.view != NULL;

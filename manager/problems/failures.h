@@ -10,7 +10,9 @@
  * periodically on purpose.
  *
  * FAILURES_LOOP failures within FAILURES_WINDOW_MS start a crash loop. It ends when there is no
- * failure for that long, or when the service's task specification changes. */
+ * failure for that long, or when the service's task specification changes.
+ *
+ * Only the failures in the current run of a job are counted, and a stop resets the counts. */
 #ifndef SWARM_MANAGER_PROBLEMS_FAILURES_H
 #define SWARM_MANAGER_PROBLEMS_FAILURES_H
 
@@ -41,6 +43,7 @@ struct failed_replica {
 };
 
 struct failures {               /* {0} is empty */
+    const struct view *view;    /* of the counted tasks; borrowed */
     struct sw_map replicas;     /* id -> struct failed_replica, owned */
     uint64_t sweep;             /* the number of the current or last sweep */
     struct view_cursor recount; /* open from failures_reset() until all tasks are counted */
@@ -61,7 +64,7 @@ void failures_sweep_task(struct failures *f, const Swarm__V1__Task *t);
 void failures_sweep_end(struct failures *f, uint64_t service);
 
 /** failures_replica() - an id that all tasks of one replica share. */
-uint64_t failures_replica(const Swarm__V1__Task *t);
+uint64_t failures_replica(const struct view *v, const Swarm__V1__Task *t);
 /** failures_of() - the record of the task's replica, borrowed until the next change; NULL if it has
  * never failed. */
 const struct failed_replica *failures_of(const struct failures *f, const Swarm__V1__Task *t);

@@ -38,6 +38,14 @@ const Swarm__V1__RestartPolicy *state_restart_policy(const struct view *v, const
     return spec != NULL ? spec->restart : NULL;
 }
 
+bool state_has_slot(const struct view *v, const Swarm__V1__Task *t)
+{
+    const struct view_service *s = t->slot == 0 ? view_service(v, t->service) : NULL;
+
+    return t->slot != 0 || (s != NULL && s->s->spec != NULL &&
+                            s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB);
+}
+
 bool state_restarts_after_exit_0(const struct view *v, const Swarm__V1__Task *t)
 {
     const struct view_service *s;

@@ -23,6 +23,9 @@ int state_task_exit(const Swarm__V1__Task *t);
 /** state_restarts_after_exit_0() - true if @t has exited with 0 and its restart condition asks for a
  * new task even so. That is never so for a job. The limit of attempts is not considered. */
 bool state_restarts_after_exit_0(const struct view *v, const Swarm__V1__Task *t);
+/** state_has_slot() - true unless @t belongs to a global service or job. The slots of a replicated
+ * job are numbered from 0. */
+bool state_has_slot(const struct view *v, const Swarm__V1__Task *t);
 /** state_restart_policy() - of the task's specification, borrowed; NULL means the defaults. */
 const Swarm__V1__RestartPolicy *state_restart_policy(const struct view *v,
                                                      const Swarm__V1__Task *t);

@@ -21,7 +21,9 @@
 #include "manager/problems/failed_drain.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/redact.h"
+#include "manager/problems/runs.h"
 #include "manager/problems/text.h"
+#include "manager/problems/waits.h"
 #include "manager/view/cursor.h"
 #include "manager/view/problems.h"
 #include "manager/view/status.h"
@@ -36,7 +38,7 @@
 enum phase { PHASE_IDLE, PHASE_NODES, PHASE_MOVES, PHASE_VOLUMES, PHASE_SERVICES };
 
 /* What has become of a replica that was on a node that is down. */
-enum move { MOVE_NONE, MOVE_STARTING, MOVE_RUNNING, MOVES };
+enum move { MOVE_NONE, MOVE_PENDING, MOVE_STARTING, MOVE_RUNNING, MOVES };
 
 struct tally {
     struct down_node *node;
@@ -183,13 +185,13 @@ static void add_node(struct problems *p, const struct view_node *n)
     if (!is_down(n->n)) {
         text_put(add(p->of_nodes, node_problem_prevents_tasks(worst) ? "impaired" : "warning",
                      n->o->key, name, state_ms(worst->since_ns)),
-                 "error", worst->message, STATE_ERROR_MAX);
+                 "error", worst->message, PROBLEMS_ERROR_MAX);
         return;
     }
     j = add(p->of_nodes, "down", n->o->key, name, state_ms(n->n->status->since_ns));
     if (j == NULL)
         return;
-    text_put(j, "error", n->n->status->message, STATE_ERROR_MAX);
+    text_put(j, "error", n->n->status->message, PROBLEMS_ERROR_MAX);
     d = &p->down[p->n_down++];
     d->problem = j;
     for (size_t i = 0; i < MOVES; i++)
@@ -207,14 +209,14 @@ static void add_drain(struct problems *p, const struct view_node *n)
     if (move != NULL)
         text_put(
             add(p->of_nodes, "drain", n->o->key, move->source_hostname, state_ms(move->stage_ns)),
-            "error", sw_buf_str(&text), STATE_ERROR_MAX);
+            "error", sw_buf_str(&text), PROBLEMS_ERROR_MAX);
 }
 
 static void count_replica(struct problems *p, const Swarm__V1__Task *t, struct tally *in)
 {
-    struct tally *was = sw_map_get(&p->stranded, failures_replica(t));
+    struct tally *was = sw_map_get(&p->stranded, failures_replica(p->view, t));
 
-    sw_map_set(&p->stranded, failures_replica(t), in);
+    sw_map_set(&p->stranded, failures_replica(p->view, t), in);
     in->n++;
     if (was != NULL)
         was->n--;
@@ -237,7 +239,8 @@ static void step_nodes(struct problems *p)
     if (p->tasks.view != NULL) {
         const struct view_task *t = next_task(p);
 
-        if (t != NULL && t->t->slot != 0 && !status_ended(t->t) && t->t->desired < STATE(REMOVE)) {
+        if (t != NULL && state_has_slot(p->view, t->t) && !status_ended(t->t) &&
+            t->t->desired < STATE(REMOVE)) {
             sw_map_set(&p->stranded_services, t->t->service, p);
             count_replica(p, t->t, &p->down[p->n_down - 1].replicas[MOVE_NONE]);
         }
@@ -255,21 +258,26 @@ static void step_nodes(struct problems *p)
     view_cursor_open(&p->owners, p->view, VIEW_SERVICE);
 }
 
+static enum move move_of(const struct view_task *t)
+{
+    if (t->t->node == 0)
+        return status_wanted(t->t) ? MOVE_PENDING : MOVE_NONE;
+    if (view_task_is_away(t))
+        return MOVE_NONE;
+    return status_current_state(t->t) == STATE(RUNNING) ? MOVE_RUNNING : MOVE_STARTING;
+}
+
 static void step_moves(struct problems *p)
 {
     const struct view_object *service;
 
     if (p->tasks.view != NULL) { /* a later task of a replica replaces an earlier one */
         const struct view_task *t = next_task(p);
-        struct tally *was = t != NULL ? sw_map_get(&p->stranded, failures_replica(t->t)) : NULL;
+        struct tally *was =
+            t != NULL ? sw_map_get(&p->stranded, failures_replica(p->view, t->t)) : NULL;
 
-        if (was != NULL && view_task_is_away(t))
-            count_replica(p, t->t, &was->node->replicas[MOVE_NONE]);
-        else if (was != NULL)
-            count_replica(
-                p, t->t,
-                &was->node->replicas[status_state(t->t) == STATE(RUNNING) ? MOVE_RUNNING
-                                                                          : MOVE_STARTING]);
+        if (was != NULL)
+            count_replica(p, t->t, &was->node->replicas[move_of(t)]);
         return;
     }
     service = p->stranded.len > 0 ? view_cursor_next(&p->owners) : NULL;
@@ -283,6 +291,7 @@ static void step_moves(struct problems *p)
 
         state_put_int(p->down[i].problem, "moved", r[MOVE_STARTING].n + r[MOVE_RUNNING].n);
         state_put_int(p->down[i].problem, "running", r[MOVE_RUNNING].n);
+        state_put_int(p->down[i].problem, "pending", r[MOVE_PENDING].n);
     }
     enter_services(p);
 }
@@ -328,8 +337,9 @@ static void group_add(const struct problems *p, struct group *g, const Swarm__V1
         g->since_ms = since_ms;
     }
     if ((size_t)g->count <= replicas_to_list(p))
-        (void)json_array_append_new(g->replicas,
-                                    json_integer((json_int_t)(t->slot != 0 ? t->slot : t->node)));
+        (void)json_array_append_new(
+            g->replicas,
+            json_integer((json_int_t)(state_has_slot(p->view, t) ? t->slot : t->node)));
     g->since_ms = SW_MIN(g->since_ms, since_ms);
     if (last_ms >= g->last_ms)
         g->completed = r != NULL && r->completed;
@@ -351,15 +361,16 @@ static void add_group(json_t *list, const char *kind, const struct view_service 
     state_put_int(j, "last", g->last_ms);
     state_put_int(j, "exit", g->exit_code);
     state_put_int(j, "completed", g->completed);
-    redact_put(j, "error", sw_buf_str(&g->error), STATE_ERROR_MAX);
+    redact_put(j, "error", sw_buf_str(&g->error), PROBLEMS_ERROR_MAX);
 }
 
 static bool is_paused(const Swarm__V1__Service *s)
 {
     const Swarm__V1__UpdateStatus *u = s != NULL ? s->update_status : NULL;
 
-    return u != NULL && (u->state == SWARM__V1__UPDATE_STATUS__STATE__PAUSED ||
-                         u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED);
+    return u != NULL && !u->awaits_promotion &&
+           (u->state == SWARM__V1__UPDATE_STATUS__STATE__PAUSED ||
+            u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED);
 }
 
 /* The update's own message only names a task, which is soon deleted, so the error is taken from
@@ -373,7 +384,7 @@ static void add_paused(json_t *list, const struct view_service *v, const struct 
         return;
     j = add(list, "paused", v->o->key, state_service_name(v->s), state_ms(v->s->meta->updated_ns));
     redact_put(j, "error", failed ? sw_buf_str(&latest->error) : v->s->update_status->message,
-               STATE_ERROR_MAX);
+               PROBLEMS_ERROR_MAX);
     state_put_int(j, "exit", failed ? latest->exit_code : 0);
 }
 
@@ -394,10 +405,45 @@ static void add_diverged(struct problems *p, json_t *list, const struct view_ser
     text_put(j, "error", sw_buf_str(&text), DIVERGED_TEXT_MAX);
 }
 
-static bool is_stuck(const Swarm__V1__Task *t)
+static void add_failed_run(json_t *list, const struct view_service *v, const struct group *replicas)
 {
-    return t != NULL && status_wanted(t) && status_current_state(t) < STATE(RUNNING) &&
-           state_task_error(t)[0] != '\0';
+    const Swarm__V1__CronRun *run = runs_failed(v->s);
+    json_t *j;
+
+    if (run == NULL)
+        return;
+    j = add(list, "failed", v->o->key, state_service_name(v->s), state_ms(run->ended_ns));
+    state_put_int(j, "run", state_ms(run->started_ns));
+    state_put_int(j, "last", state_ms(run->ended_ns));
+    state_put_int(j, "exit", run->exit_code != 0 ? run->exit_code : replicas->exit_code);
+    state_put_int(j, "count", replicas->count);
+    (void)json_object_set(j, "replicas", replicas->replicas);
+    redact_put(j, "error", run->message, PROBLEMS_ERROR_MAX);
+}
+
+static void add_skipped(struct problems *p, json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    int64_t since_ms = runs_skipped_ms(v->s, &why);
+
+    if (since_ms != 0 && has_come(p, &p->scan.due_ms, since_ms))
+        text_put(add(list, "skipped", v->o->key, state_service_name(v->s), since_ms), "error",
+                 sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+}
+
+static void add_service(struct problems *p, json_t *list, const struct view_service *v)
+{
+    add_diverged(p, list, v);
+    if (v->s->stopped_ns != 0)
+        return;
+    add_paused(list, v, &p->scan.latest);
+    add_group(list, "loop", v, &p->scan.loop);
+    if (v->s->cron != NULL)
+        add_failed_run(list, v, &p->scan.failed);
+    else
+        add_group(list, "failed", v, &p->scan.failed);
+    add_skipped(p, list, v);
+    add_group(list, "waiting", v, &p->scan.waiting);
 }
 
 /* @t is the newest task of its replica. Return: true if it has exited with 0 and is not about to be
@@ -414,22 +460,23 @@ static bool has_finished(struct problems *p, const Swarm__V1__Task *t)
 static void group_task(struct problems *p, const Swarm__V1__Task *t)
 {
     const struct failed_replica *r = failures_of(p->failures, t);
-    int64_t created_ms = state_ms(t->meta->created_ns);
+    const struct view_service *v = view_service(p->view, t->service);
     struct scan *s = &p->scan;
 
     /* In a crash loop each new attempt may wait on its node. Do not report that as a second
      * problem. */
-    if (is_stuck(t) && (t->node == 0 || r == NULL || r->in_loop == 0) &&
-        has_come(p, &s->due_ms, created_ms + PROBLEMS_GRACE_MS))
-        group_add(p, &s->waiting, t, NULL, created_ms, created_ms);
+    if (waits_has_reason(t) && (t->node == 0 || r == NULL || r->in_loop == 0) &&
+        has_come(p, &s->due_ms, waits_since_ms(t) + waits_limit_ms(p->view, t)))
+        group_add(p, &s->waiting, t, NULL, waits_since_ms(t), waits_since_ms(t));
     if (r == NULL || r->newest != t->meta->key)
         return;
     if (r->at_ms[0] > s->latest.last_ms)
         group_set_error(&s->latest, r->at_ms[0], r->error, r->exit_code);
     if (has_finished(p, t))
         return;
-    if (r->task == r->newest && has_come(p, &s->due_ms, state_task_ms(t) + PROBLEMS_GRACE_MS) &&
-        !status_wanted(t)) {
+    if ((v != NULL && v->s->cron != NULL && !runs_is_active(v->s, t->job_iteration)) ||
+        (r->task == r->newest && has_come(p, &s->due_ms, state_task_ms(t) + PROBLEMS_GRACE_MS) &&
+         !status_wanted(t))) {
         group_add(p, &s->failed, t, r, state_task_ms(t), state_task_ms(t));
     } else if (r->in_loop > 0 && !has_come(p, &s->due_ms, r->at_ms[0] + FAILURES_WINDOW_MS)) {
         group_add(p, &s->loop, t, r, r->loop_ms, r->at_ms[0]);
@@ -471,12 +518,8 @@ static void end_scan(struct problems *p, uint64_t key)
     if (f != NULL) {
         json_decref(f->problems);
         f->problems = json_array();
+        add_service(p, f->problems, v);
         f->due_ms = p->scan.due_ms;
-        add_diverged(p, f->problems, v);
-        add_paused(f->problems, v, &p->scan.latest);
-        add_group(f->problems, "loop", v, &p->scan.loop);
-        add_group(f->problems, "failed", v, &p->scan.failed);
-        add_group(f->problems, "waiting", v, &p->scan.waiting);
         p->steps += PROBLEM_STEPS * json_array_size(f->problems);
         use_finding(p, f);
         if (!f->dirty && f->due_ms == 0 && json_array_size(f->problems) == 0)
@@ -612,14 +655,19 @@ static void task_changed(struct problems *p, const Swarm__V1__Task *before,
                          const Swarm__V1__Task *after)
 {
     const Swarm__V1__Task *t = after != NULL ? after : before;
+    /* Another task may have been waiting for this one to end. */
+    bool ends = before != NULL && !status_ended(before) && status_ended(t) &&
+                sw_map_get(&p->findings, t->service) != NULL;
 
-    if ((is_stuck(before) || is_stuck(after) || failures_of(p->failures, t) != NULL) &&
+    if ((ends || waits_has_reason(before) || waits_has_reason(after) ||
+         failures_of(p->failures, t) != NULL) &&
         view_service(p->view, t->service) != NULL)
         mark_service(p, t->service);
     if (p->n_down > 0 && !p->nodes_dirty) {
         const struct view_node *n = view_node(p->view, t->node);
 
-        if ((n != NULL && is_down(n->n)) || sw_map_get(&p->stranded, failures_replica(t)) != NULL)
+        if ((n != NULL && is_down(n->n)) ||
+            sw_map_get(&p->stranded, failures_replica(p->view, t)) != NULL)
             mark_nodes(p);
     }
 }
@@ -662,6 +710,12 @@ static bool may_be_diverged(const struct problems *p, uint64_t service)
     return o != NULL && diverged_index_has(&p->diverged, o->name);
 }
 
+static bool needs_search(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
+{
+    return is_paused(after) || after->cron != NULL ||
+           (before != NULL && before->stopped_ns != after->stopped_ns);
+}
+
 void problems_note(struct problems *p, const struct view_change *c)
 {
     if ((p->watches_drain && c->kind != VIEW_TASK) ||
@@ -680,8 +734,9 @@ void problems_note(struct problems *p, const struct view_change *c)
         finding_free(sw_map_del(&p->findings, c->key));
         if (sw_map_get(&p->stranded_services, c->key) != NULL)
             mark_nodes(p);
-    } else if (c->kind == VIEW_SERVICE && (is_paused(c->after) || may_be_diverged(p, c->key) ||
-                                           sw_map_get(&p->findings, c->key) != NULL)) {
+    } else if (c->kind == VIEW_SERVICE &&
+               (needs_search(c->before, c->after) || may_be_diverged(p, c->key) ||
+                sw_map_get(&p->findings, c->key) != NULL)) {
         mark_service(p, c->key);
     }
 }

@@ -5,15 +5,18 @@
  * "since" (ms), and where available the "error" and "exit" code of the task that explains it.
  *
  *   cut      this manager has no leader; it has neither key nor name
- *   down     a node is down. moved: its replicas that have a new task; running: those that run
+ *   down     a node is down. moved: its replicas that have a task on another node; running: those
+ *            of them that run; pending: its replicas whose new task has no node
  *   impaired a node has a problem that prevents tasks (manager/view/problems.h)
  *   warning  a node has only problems that prevent none
  *   drain    the drain of a node cannot move a volume (failed_drain.h)
- *   paused   a service's update or rollback is paused
+ *   paused   a service's update or rollback is paused, other than for a promotion
+ *   skipped  firings of a schedule do not start runs (runs.h)
  *   loop     replicas in a crash loop (failures.h). failures: their total; last: the latest, in ms;
  *            completed: 1 if the latest was an exit with 0
- *   failed   replicas that failed and will not be restarted
- *   waiting  replicas that cannot be scheduled or prepared
+ *   failed   replicas that failed and will not be restarted, or a failed run of a job with a schedule.
+ *            run: when that run started, in ms
+ *   waiting  replicas that cannot be scheduled or prepared (waits.h)
  *   volume   replicas that have left data in another copy of a volume (diverged.h)
  *
  * The last four also have "count" and "replicas", which lists slots, or node keys for a global
@@ -27,7 +30,8 @@
 
 #define PROBLEMS_MAX          200  /* problems of nodes take precedence */
 #define PROBLEMS_REPLICAS_MAX 500  /* replicas listed in one problem */
-#define PROBLEMS_GRACE_MS     3000 /* an election or a wait shorter than this is not a problem */
+#define PROBLEMS_GRACE_MS     3000 /* an election, or a wait for a replacement, may take this long */
+#define PROBLEMS_ERROR_MAX    1024 /* bytes */
 
 #define PROBLEMS_SLICE_STEPS 4096 /* objects that one call of problems_find() examines */
 #define PROBLEMS_MORE        1

@@ -8,6 +8,8 @@
 
 static int format_of(const struct spans *s)
 {
+    if (spans_has_kind(s, "skipped"))
+        return HISTORY_FORMAT_RUNS;
     return spans_has_kind(s, "volume") || spans_has_kind(s, "drain") ? HISTORY_FORMAT_VOLUMES
                                                                      : HISTORY_FORMAT;
 }
@@ -35,7 +37,7 @@ int history_decode(struct history *h, const struct sw_buf *text, int64_t alive_m
     json_t *spans, *changes;
     int output, r;
 
-    if (end == NULL || (format != HISTORY_FORMAT && format != HISTORY_FORMAT_VOLUMES))
+    if (end == NULL || format < HISTORY_FORMAT || format > HISTORY_FORMAT_RUNS)
         return sw_err_set(err, SW_E_CORRUPT, "unknown format");
     if (json_unpack(head, "{s:I,s:I,s:b,s:I,s:I,s:o,s:o}", "saved", &saved, "index", &index,
                     "output", &output, "leader", &leader, "leaderSince", &leader_ms, "spans",

@@ -14,6 +14,7 @@
 /* The same, with a problem of the kind "volume" or "drain". The page of a manager below feature level 8
  * fails on those, so after a downgrade such a file must be discarded. */
 #define HISTORY_FORMAT_VOLUMES 2
+#define HISTORY_FORMAT_RUNS    3 /* likewise for the kind "skipped" */
 
 struct history {
     struct past *past; /* all borrowed */

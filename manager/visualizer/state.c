@@ -7,6 +7,7 @@
 
 #include "manager/problems/redact.h"
 #include "manager/problems/text.h"
+#include "manager/view/cron_job.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -175,7 +176,14 @@ json_t *state_service(const Swarm__V1__Service *s)
     if (spec->task != NULL && spec->task->container != NULL)
         text_put(j, "image", spec->task->container->image, STATE_IMAGE_MAX);
     (void)json_object_set_new(j, "ports", ports_json(s->endpoint));
+    if (s->job_status != NULL)
+        state_put_int(j, "iteration", (int64_t)s->job_status->iteration);
+    if (s->cron != NULL) {
+        text_put(j, "schedule", view_label(spec->annotations, SW_CRON), STATE_NAME_MAX);
+        state_put_int(j, "succeeded", state_ms(cron_job_last_success_ns(s->cron)));
+    }
     if (u != NULL) {
+        state_put_int(j, "canary", u->awaits_promotion);
         (void)json_object_set_new(j, "specs", specs_json(s));
         text_put(j, "update", state_update_word((int)u->state), STATE_NAME_MAX);
         redact_put(j, "updateMessage", u->message, STATE_ERROR_MAX);
@@ -194,6 +202,7 @@ json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output)
 
     state_put_int(j, "service", (int64_t)t->service);
     state_put_int(j, "slot", (int64_t)t->slot);
+    state_put_int(j, "iteration", (int64_t)t->job_iteration);
     state_put_int(j, "spec", (int64_t)t->spec_version);
     state_put_int(j, "node", (int64_t)t->node);
     text_put(j, "state", state_task_word((int)status_current_state(t)), STATE_NAME_MAX);

@@ -11,9 +11,11 @@
  *            ports["80→8080/tcp"] update("updating"|"paused"|...) updateMessage
  *            specs (during an update: the spec versions that are up to date)
  *            stopped (when "service stop" stopped it) volumes (added by feed.c; see volumes.h)
+ *            canary (1: the update awaits promotion) iteration (of a job's current run)
+ *            schedule succeeded (when a run of a job with a schedule last completed)
  *   task     key id service slot node state desired image since created error message exit
  *            cpus memory (reserved) spec (version) output halted (1: its node lost power or restarted)
- *            restarts (added by feed.c) */
+ *            iteration (of a job's run) restarts (added by feed.c) */
 #ifndef SWARM_MANAGER_VISUALIZER_STATE_H
 #define SWARM_MANAGER_VISUALIZER_STATE_H
 

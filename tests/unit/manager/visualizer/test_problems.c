@@ -6,6 +6,8 @@
 
 #include <cmocka.h>
 
+#include "manager/view/cron_job.h"
+#include "manager/view/rollout.h"
 #include "manager/visualizer/feed.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
@@ -422,6 +424,201 @@ static void burst_in_a_large_cluster_restarts_the_history(void **state)
     assert_true(json_integer_value(json_object_get(seen, "kept")) >= kept_ms + 20000);
 }
 
+static void replica_without_a_node_does_not_count_as_moved(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+
+    (void)state;
+    build_constraint(s, "node.hostname==n2");
+    (void)start(s);
+    model_node_state(&m, nodes[1], NODE_STATE(DOWN));
+    pass(1);
+    only_problem("down");
+    assert_int_equal(number("problems", "moved"), 0);
+    assert_int_equal(number("problems", "pending"), 1);
+}
+
+static void wait_for_a_dependency_is_a_problem_only_after_its_limit(void **state)
+{
+    Swarm__V1__Service *s = build_service("web", 1);
+
+    (void)state;
+    build_label(s, "swarm.depends-on", "migrate:completed");
+    (void)start_at_once(s);
+    pass(59);
+    assert_int_equal(count("spans"), 0);
+    pass(1);
+    only_problem("waiting");
+    (void)start_at_once(build_job("migrate", 1, 1));
+    pass(539);
+    assert_int_equal(count("problems"), 0);
+    pass(1);
+    only_problem("waiting");
+}
+
+static void canary_that_awaits_promotion_is_no_problem(void **state)
+{
+    uint64_t web = start(build_service("web", 3));
+    Swarm__V1__Service *s = model_edit(&m, web);
+
+    (void)state;
+    build_image(s, "web:2");
+    build_label(s, "swarm.update.pause-after", "1");
+    model_update(&m, s);
+    pass(60);
+    pass(3000);
+    assert_true(rollout_awaits_promotion(view_service(m.view, web)->s));
+    assert_int_equal(count("spans"), 0);
+}
+
+static void set_stopped(uint64_t service, bool stopped)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Service *s = txn_edit_service(x, view_service(m.view, service));
+
+    if (stopped)
+        rollout_stop(s, m.now_ns);
+    else
+        rollout_start(s);
+    model_commit(&m, x);
+    pass(0);
+}
+
+static void stop_ends_a_crash_loop(void **state)
+{
+    uint64_t web = start(build_service("web", 1));
+
+    (void)state;
+    crash(web, 3, 10);
+    only_problem("loop");
+    set_stopped(web, true);
+    assert_int_equal(count("problems"), 0);
+    set_stopped(web, false);
+    view_told_reset(m.view);
+    pass(10);
+    assert_int_equal(count("problems"), 0);
+}
+
+/* The job fires every minute, and its first run has just started. */
+static uint64_t start_scheduled(const char *label, const char *value)
+{
+    Swarm__V1__Service *s = build_job("backup", 1, 1);
+    uint64_t key;
+
+    m.now_ns += MODEL_S(60) - m.now_ns % MODEL_S(60);
+    build_label(s, SW_CRON, "* * * * *");
+    build_label(s, label, value);
+    cron_job_respecify(s, NULL, m.now_ns);
+    key = start_at_once(s);
+    pass(60);
+    return key;
+}
+
+static void end_run(uint64_t job, Swarm__V1__TaskState how)
+{
+    model_report(&m, model_in_slot(&m, job, 0), how);
+    pass(0);
+}
+
+static void latest_run_decides_whether_a_job_has_failed(void **state)
+{
+    uint64_t job = start_scheduled("swarm.cron.history", "10");
+
+    (void)state;
+    for (int round = 0; round < 2; round++) {
+        for (int i = 0; i < 4; i++) { /* failed runs are not a crash loop */
+            end_run(job, TASK_STATE(FAILED));
+            only_problem("failed");
+            assert_int_equal(number("problems", "count"), 1);
+            pass(60);
+            only_problem("failed");
+        }
+        end_run(job, TASK_STATE(COMPLETE));
+        assert_int_equal(count("problems"), 0);
+        assert_int_equal(number("services", "succeeded"), now_ms());
+        view_told_reset(m.view);
+        pass(60);
+        assert_int_equal(count("problems"), 0);
+    }
+    assert_int_equal(count("spans"), 2);
+}
+
+static void retry_of_a_job_on_another_node_clears_its_failure(void **state)
+{
+    uint64_t job = start(build_job("once", 1, 1));
+    uint64_t node = model_task(&m, model_in_slot(&m, job, 0))->node;
+
+    (void)state;
+    model_node_availability(&m, node, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE);
+    end_run(job, TASK_STATE(FAILED));
+    pass(10);
+    assert_int_not_equal(model_task(&m, model_in_slot(&m, job, 0))->node, node);
+    end_run(job, TASK_STATE(COMPLETE));
+    assert_int_equal(count("spans"), 0);
+}
+
+static void skipped_firing_is_a_problem_until_a_later_run_ends(void **state)
+{
+    uint64_t job = start_scheduled("swarm.cron.history", "1");
+
+    (void)state;
+    pass(60);
+    only_problem("skipped");
+    end_run(job, TASK_STATE(COMPLETE));
+    pass(60);
+    only_problem("skipped");
+    end_run(job, TASK_STATE(COMPLETE));
+    assert_int_equal(count("problems"), 0);
+}
+
+static void hung_run_is_a_problem_with_each_overlap_policy_until_a_stop(void **state)
+{
+    static const struct {
+        const char *overlap, *kind;
+        int minutes;
+    } cases[] = { { "skip", "skipped", 1 }, { "wait", "skipped", 2 }, { "replace", "failed", 1 } };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        uint64_t job = start_scheduled("swarm.cron.overlap", cases[i].overlap);
+
+        pass(cases[i].minutes * 60 - 1);
+        assert_int_equal(count("problems"), 0);
+        pass(1);
+        only_problem(cases[i].kind);
+        for (int stopped_s = 0; stopped_s <= 120; stopped_s += 120) {
+            set_stopped(job, true);
+            pass(stopped_s);
+            assert_int_equal(count("problems"), 0);
+            set_stopped(job, false);
+            assert_int_equal(count("problems"), 0);
+        }
+        model_delete(&m, job);
+    }
+}
+
+static void outage_is_a_problem_only_if_no_run_makes_up_for_it(void **state)
+{
+    uint64_t job = start_scheduled("swarm.cron.deadline", "10s");
+
+    (void)state;
+    end_run(job, TASK_STATE(COMPLETE));
+    m.now_ns += MODEL_S(305);
+    pass(0);
+    end_run(job, TASK_STATE(COMPLETE));
+    assert_int_equal(count("spans"), 0);
+    m.now_ns += MODEL_S(320);
+    pass(0);
+    only_problem("skipped");
+}
+
+static void suspended_schedule_is_a_problem(void **state)
+{
+    (void)state;
+    (void)start_scheduled(SW_CRON, "nightly");
+    only_problem("skipped");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -451,6 +648,24 @@ int main(void)
         cmocka_unit_test_setup_teardown(replica_counts_as_moved_before_it_runs, setup, teardown),
         cmocka_unit_test_setup_teardown(start_first_failure_is_cleared_by_the_rollback, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(replica_without_a_node_does_not_count_as_moved, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(wait_for_a_dependency_is_a_problem_only_after_its_limit,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(canary_that_awaits_promotion_is_no_problem, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(stop_ends_a_crash_loop, setup, teardown),
+        cmocka_unit_test_setup_teardown(latest_run_decides_whether_a_job_has_failed, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(retry_of_a_job_on_another_node_clears_its_failure, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(skipped_firing_is_a_problem_until_a_later_run_ends, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(hung_run_is_a_problem_with_each_overlap_policy_until_a_stop,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(outage_is_a_problem_only_if_no_run_makes_up_for_it, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(suspended_schedule_is_a_problem, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

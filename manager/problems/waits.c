@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/problems/waits.h"
+
+#include <fnmatch.h>
+
+#include "common/base/macro.h"
+#include "manager/problems/object_state.h"
+#include "manager/view/status.h"
+
+/* The reason is stored only as text, and nodes of every release write it. The first match applies. */
+static const struct {
+    const char *pattern;
+    int64_t limit_ms;
+} reasons[] = {
+    { "waiting for service * to be created", WAITS_MISSING_MS }, /* orchestrator/dependency.c */
+    { "waiting for service *", WAITS_PLANNED_MS },
+    { "waiting for its dependencies", WAITS_PLANNED_MS },     /* dispatcher/reboot.c */
+    { "waiting for * is still stopping*", WAITS_PLANNED_MS }, /* the scheduler, agent/worker */
+    { "exclusive: waiting for *", WAITS_PLANNED_MS },
+    { "moving volume *", WAITS_PLANNED_MS }, /* volume/claims.c */
+};
+
+bool waits_has_reason(const Swarm__V1__Task *t)
+{
+    return t != NULL && status_wanted(t) &&
+           status_current_state(t) < SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           state_task_error(t)[0] != '\0';
+}
+
+int64_t waits_since_ms(const Swarm__V1__Task *t)
+{
+    /* A task that starts again after a reboot of its node may have been created long ago. */
+    return t->status->restarting ? state_task_ms(t) : state_ms(t->meta->created_ns);
+}
+
+int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t)
+{
+    const struct view_task *old = t->in_place ? view_task(v, t->replaces) : NULL;
+
+    /* It fits on no node until the task that it replaces has released its resources. */
+    if (old != NULL && !status_ended(old->t) && !view_task_is_away(old) &&
+        status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING)
+        return WAITS_PLANNED_MS;
+    for (size_t i = 0; i < SW_ARRAY_LEN(reasons); i++) {
+        if (fnmatch(reasons[i].pattern, state_task_error(t), 0) == 0)
+            return reasons[i].limit_ms;
+    }
+    return WAITS_DEFAULT_MS;
+}

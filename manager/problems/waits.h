@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * waits.h - decide when a task that has not started becomes a problem. Pure. */
+#ifndef SWARM_MANAGER_PROBLEMS_WAITS_H
+#define SWARM_MANAGER_PROBLEMS_WAITS_H
+
+#include "manager/view/view.h"
+
+#define WAITS_DEFAULT_MS 3000
+#define WAITS_MISSING_MS 60000  /* for a dependency that does not exist */
+#define WAITS_PLANNED_MS 600000 /* for a wait that normally ends by itself */
+
+/** waits_has_reason() - true if @t should run but does not, and its error says why. @t may be NULL. */
+bool waits_has_reason(const Swarm__V1__Task *t);
+/** waits_since_ms() - when the wait of such a task began, in ms since 1970. */
+int64_t waits_since_ms(const Swarm__V1__Task *t);
+/** waits_limit_ms() - how long such a task may wait before it is a problem. */
+int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t);
+
+#endif
