@@ -399,3 +399,27 @@ def test_services_show_where_their_volumes_are_and_whether_they_are_stopped(chro
                       (102, ["state", "one on each node"])):
         chrome.js(f"document.querySelector('[data-service=\"service {key}\"]').click()")
         wait_for("the volumes", lambda: chrome.texts(".volumes li > *") == rows)
+
+
+def test_unavailable_service_comes_first_and_jobs_show_their_current_run(chrome, page):
+    server = page(ps.cluster(
+        [ps.node(1), ps.node(2), ps.node(3), ps.node(4, state="down")],
+        [ps.service(100, "db"), ps.service(101, "web", replicas=2), ps.service(102, "migrate", mode="replicated-job"),
+         ps.service(103, "backup", mode="replicated-job", iteration=3, schedule="@daily", succeeded=ps.now() - 9 * 10**7)],
+        [ps.task(1000, 100, 1, 4), ps.task(1001, 100, 1, 0, "pending", error="waiting for volume data"),
+         ps.task(1002, 101, 1, 1), ps.task(1003, 101, 2, 0, "pending", error="no suitable node"),
+         ps.task(1004, 102, 0, 1, "failed"), ps.task(1005, 102, 0, 2, "complete"),
+         *(ps.task(1010 + i, 103, 0, i, "failed", iteration=i) for i in (1, 2, 3))],
+        problems=[ps.problem("waiting", 101, "web", count=1), ps.problem("failed", 103, "backup", 3600, run=1, **ps.EXIT_3),
+                  ps.problem("waiting", 100, "db", count=1), ps.problem("down", 4, "node4", 3600, pending=1)],
+        spans=[ps.span("failed", 103, "backup", 1500), ps.span("loop", 101, "web", 1480, 600)]))
+    assert chrome.texts(".problem b") == ["node4", "db", "backup", "web"]
+    assert chrome.texts(".problem.mild b") == ["web"]
+    assert chrome.texts(".problem")[::2] == ["node4 down 1 h · 1 task without a node",
+                                             "backup run failed 1 h ago · exit 3 · last success 25 h ago"]
+    assert chrome.texts(".chip .n") == ["last success 25 h ago · 1 failed", "0/1", "1/1 completed", "1/2"]
+    assert chrome.texts(".span-label") == ["backup, web"] and not any(chrome.texts(".span"))
+    server.why["Tasks"] = [{"ID": "t", "Name": "db.1", "Hostname": "node4", "State": "running", "Similar": 0,
+                            "Timestamp": "2026-01-01T00:00:00Z", "Reason": "its node is down"}]
+    chrome.click("[data-service='service 100']")
+    chrome.sees(".reasons .tasks li", "db.1 was running on node4")

@@ -38,7 +38,7 @@ function draw() {
   if (!live) return;
   const shown = scene ||= new Scene(past || live);
   timeline.draw(live, shown.model);
-  problems.draw(shown.model);
+  problems.draw(shown);
   services.draw(shown);
   keepFocus(() => board.draw(shown, panel.shown));
   panel.draw(shown);

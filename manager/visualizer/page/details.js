@@ -2,7 +2,7 @@
 import { meters, nodeState } from './board.js';
 import { cuttable, glyph, h } from './dom.js';
 import { colour, serviceName, taskName } from './model.js';
-import { idOf, predicate, tone } from './problems.js';
+import { idOf, predicate, toneIn } from './problems.js';
 import { groups, isBad, isLive, phaseOf, stateOf, tally } from './scene.js';
 import * as volumes from './volumes.js';
 import * as why from './why.js';
@@ -25,8 +25,8 @@ const link = (what, text) => h('button', { class: 'link', 'data-show': what }, t
 const command = text => h('p', 'command', h('code', '', text),
   h('button', { class: 'small', 'data-copy': '', 'aria-label': 'Copy the command' }, 'Copy'));
 /** @param {Scene} scene @param {import('./model.js').Problem[]} list */
-const problems = ({ model }, list) =>
-  h('div', '', ...list.map(p => h('p', { key: idOf(p), class: `note ${tone(p)}` }, predicate(model, p))));
+const problems = (scene, list) =>
+  h('div', '', ...list.map(p => h('p', { key: idOf(p), class: `note ${toneIn(scene, p)}` }, predicate(scene.model, p))));
 
 /** @param {Scene} scene @param {Task} t @param {string} state @param {boolean} links */
 export function taskFacts({ model }, t, state, links) {
@@ -85,7 +85,7 @@ function cardList(cards, aside) {
 function replica(scene, id) {
   const attempts = scene.replicas.get(id);
   if (!attempts) return undefined;
-  const t = attempts[0], place = t.slot || t.node || 0;
+  const t = attempts[0], place = scene.model.placeOf(t);
   return { name: taskName(t), colour: colour(t.service), body: [
     problems(scene, scene.model.problems.filter(p => p.key === t.service && p.replicas?.includes(place))),
     taskFacts(scene, t, scene.cards.find(c => c.id === id)?.state || stateOf(t), true),
@@ -122,10 +122,14 @@ function service(scene, key) {
     facts({
       Stopped: s.stopped && `${duration(model.clock() - s.stopped)} ago, ${time(s.stopped)}`,
       Mode: `${s.mode}, ${scene.wanted(s)} wanted${s.stopped ? ' when started' : ''}`, Image: s.image, Ports: s.ports?.join(', '),
+      Schedule: s.schedule,
+      'Last success': s.schedule && (s.succeeded ? `${duration(model.clock() - s.succeeded)} ago, ${time(s.succeeded)}` : 'none yet'),
       Update: dotted(s.update, scene.progress(s)),
       Running: scene.progress(s) && [...images].map(([image, list]) => `${list.length} × ${image}`).join('\n'),
       Message: s.update !== 'completed' && s.updateMessage, 'Service ID': s.id,
     }),
+    s.canary && command(`swarm service promote ${quoted(serviceName(key))}`),
+    s.schedule && command(`swarm service runs ${quoted(serviceName(key))}`),
     s.update === 'paused' && command(`swarm service rollback ${quoted(serviceName(key))}`),
     s.stopped && command(`swarm service start ${quoted(serviceName(key))}`),
     volumes.ofService(model, s), output(scene, tasks, key), reasons(scene, tasks, key),

@@ -7,15 +7,16 @@
  *   usedCpus?: number, usedMemory?: number}} Node
  * @typedef {{key: number, id: string, name?: string, mode: string, replicas?: number, image?: string,
  *   ports?: string[], update?: string, updateMessage?: string, specs?: number[], stopped?: number,
- *   volumes?: Volume[]}} Service
+ *   volumes?: Volume[], canary?: number, iteration?: number, schedule?: string, succeeded?: number}} Service
  * @typedef {{name: string, node?: number, hostname?: string, lost?: number}} Volume
  * @typedef {{key: number, id: string, service: number, slot?: number, node?: number, state: string,
  *   desired: string, image?: string, since: number, error?: string, exit?: number, cpus?: number,
- *   memory?: number, spec?: number, output?: string, halted?: number, restarts?: number}} Task
+ *   memory?: number, spec?: number, output?: string, halted?: number, restarts?: number, iteration?: number}} Task
  * @typedef {{id: number, at: number, kind: string, key: number, service?: number, node?: number,
  *   name?: string, from?: string, to: string, error?: string, failures?: number, exits?: number}} Change
  * @typedef {{kind: string, key: number, name?: string, since: number, last?: number, error?: string,
- *   moved?: number, running?: number, count?: number, failures?: number, completed?: number, replicas?: number[]}} Problem
+ *   moved?: number, running?: number, count?: number, failures?: number, completed?: number, replicas?: number[],
+ *   pending?: number, run?: number}} Problem
  * @typedef {{kind: string, key: number, name?: string, from: number, to?: number}} Span
  * @typedef {{now: number, self: string, leader: string, cut?: number, kept?: number, nodes: Node[],
  *   services: Service[], tasks: Task[], changes: Change[], changeIds?: number[], gone?: number[], problems?: Problem[],
@@ -70,6 +71,10 @@ export class Model {
     const n = this.nodes.get(key);
     return n ? n.name || n.id : key ? 'removed node' : 'no node yet';
   }
+
+  /** Returns the task's slot, which is numbered from 0 in a job, or its node if the service is global.
+   * @param {Task} t */
+  placeOf(t) { return t.slot || (this.services.get(t.service)?.mode !== 'replicated-job' && t.node) || 0; }
 
   /** @param {News} news */
   change(news) {

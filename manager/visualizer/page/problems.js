@@ -4,6 +4,7 @@ import { cause, dotted, duration, plural, time } from './words.js';
 
 /** @typedef {import('./model.js').Problem} Problem */
 /** @typedef {import('./model.js').Model} Model */
+/** @typedef {import('./scene.js').Scene} Scene */
 /** @typedef {{kind: string, key: number, name?: string}} Named a problem, or its span */
 
 /** @type {Record<string, {is: string, over: string, glyph: string, mild?: boolean}>} most severe first */
@@ -14,6 +15,7 @@ export const KINDS = {
   volume: { is: 'has left data behind', over: 'no longer has a diverged volume', glyph: 'failed' },
   loop: { is: 'restarting', over: 'is no longer restarting', glyph: 'restarting' },
   failed: { is: 'failed', over: 'is no longer failed', glyph: 'failed' },
+  skipped: { is: 'skips runs', over: 'no longer skips runs', glyph: 'paused' },
   drain: { is: 'cannot be drained', over: 'no longer has a blocked drain', glyph: 'paused', mild: true },
   paused: { is: 'update paused', over: 'is no longer paused', glyph: 'paused', mild: true },
   waiting: { is: 'waiting', over: 'is no longer waiting', glyph: 'pending', mild: true },
@@ -29,6 +31,16 @@ export const isOfNode = p => ['cut', 'down', 'impaired', 'warning', 'drain'].inc
 /** @param {Named} p */
 export const tone = p => p.kind === 'gap' ? 'gap' : KINDS[p.kind].mild ? 'mild' : 'bad';
 
+/** Like tone(), but every problem of a service that is unavailable is severe.
+ * @param {Scene} scene @param {Problem} p */
+export const toneIn = (scene, p) => scene.isUnavailable(p.key) ? 'bad' : tone(p);
+
+/** @param {Model} model @param {number} key of a job with a schedule */
+export function lastSuccess(model, key) {
+  const at = model.services.get(key)?.succeeded;
+  return at ? `last success ${duration(model.clock() - at)} ago` : 'no success yet';
+}
+
 /** Returns the part of a problem's description that follows subject().
  * @param {Model} model @param {Problem} p */
 export function predicate(model, p) {
@@ -39,7 +51,8 @@ export function predicate(model, p) {
       return dotted(is, `no updates since ${time(since)}, ${lasts} ago`);
     case 'down':
       return dotted(`${is} ${lasts}`,
-        p.moved ? `${plural(p.moved, 'task')} moved, ${p.running || 0} running` : p.error);
+        p.moved && `${plural(p.moved, 'task')} moved, ${p.running || 0} running`,
+        p.pending && `${plural(p.pending, 'task')} without a node`, !p.moved && !p.pending && p.error);
     case 'impaired':
       return dotted(`${is} ${lasts}`, p.error);
     case 'warning':
@@ -52,7 +65,10 @@ export function predicate(model, p) {
         !model.problems.some(o => o.kind === 'paused' && o.key === p.key && o.error === p.error) && cause(p));
     case 'paused':
       return dotted(model.services.get(p.key)?.update === 'rollback paused' ? 'rollback paused' : is, cause(p));
+    case 'skipped':
+      return dotted(is, p.error, lastSuccess(model, p.key));
     case 'failed':
+      if (p.run) return dotted(`run failed ${lasts} ago`, cause(p), lastSuccess(model, p.key));
       return dotted(`stopped ${lasts} ago`, `${tasks} not restarted`, cause(p));
     default:
       return dotted(`${is} ${lasts}`, tasks, cause(p));
@@ -71,14 +87,17 @@ function target(model, p) {
   return p.kind !== 'volume' && p.replicas?.length === 1 ? `replica ${p.key}/${p.replicas[0]}` : `service ${p.key}`;
 }
 
-/** @param {Model} model */
-export function draw(model) {
-  const sorted = Object.keys(KINDS).flatMap(kind => model.problems.filter(p => p.kind === kind));
+/** Unavailable services come first, after only the nodes that are down, which are the likely cause.
+ * @param {Scene} scene */
+export function draw(scene) {
+  const { model } = scene, byKind = Object.keys(KINDS).flatMap(kind => model.problems.filter(p => p.kind === kind));
+  const worst = byKind.filter(p => p.kind === 'cut' || p.kind === 'down' || scene.isUnavailable(p.key));
+  const sorted = [...new Set([...worst, ...byKind])];
   fill('problems', ...sorted.map(p => h('li', { key: idOf(p) },
     // The label has no durations, because a screen reader repeats a focused label whenever it
     // changes.
     h('button', {
-      class: `problem ${tone(p)}`, 'data-show': target(model, p), 'data-reveal': '',
+      class: `problem ${toneIn(scene, p)}`, 'data-show': target(model, p), 'data-reveal': '',
       'aria-label': dotted(`${subject(p)} ${KINDS[p.kind].is}`, cause(p)),
     }, glyph(KINDS[p.kind].glyph), h('span', 'says', h('b', '', cuttable(subject(p))), ` ${predicate(model, p)}`)))));
 }

@@ -42,6 +42,8 @@ export const isLive = t => !ENDED.has(t.state) && !STOP.has(t.desired);
 export const stateOf = t => t.halted && ENDED.has(t.state) ? 'interrupted' : t.state;
 /** @param {Card[]} cards @param {string} phase */
 export const count = (cards, phase) => cards.reduce((n, c) => n + Number(c.phase === phase), 0);
+/** @param {Service} s */
+export const isJob = s => s.mode.endsWith('-job');
 /** @param {Card} c */
 export const isBad = c => c.look === 'failed' || c.look === 'restarting';
 
@@ -76,7 +78,7 @@ export class Scene {
     this.diverged = new Map(model.problems.filter(p => p.kind === 'volume').map(p => [p.key, p.replicas || []]));
     /** Replica -> its attempts, newest first, except that a live one goes before newer ones that have ended. */
     this.replicas = groups([...model.tasks.values()].sort((a, b) => b.key - a.key),
-      t => `${t.service}/${t.slot || t.node || 0}`);
+      t => `${t.service}/${model.placeOf(t)}`);
     for (const attempts of this.replicas.values()) {
       const present = attempts.findIndex(t => isLive(t) && !this.isAway(t));
       if (present > 0) attempts.unshift(...attempts.splice(present, 1));
@@ -91,12 +93,18 @@ export class Scene {
     this.byService = groups(this.cards, c => c.task.service);
   }
 
-  /** A task that has ended is shown until it is replaced.
+  /** A task that has ended is shown until it is replaced, or until the next run of its job.
    * @param {string} replica @param {Task[]} attempts */
   #cards(replica, attempts) {
     return attempts.filter((t, i) => !ENDED.has(t.state) ||
-      (i === 0 && phaseOf(t) && t.desired !== 'remove' && this.model.services.has(t.service)))
+      (i === 0 && phaseOf(t) && t.desired !== 'remove' && this.#isOfCurrentRun(t)))
       .map(t => this.#card(replica, t, attempts));
+  }
+
+  /** @param {Task} t */
+  #isOfCurrentRun(t) {
+    const s = this.model.services.get(t.service);
+    return !!s && t.iteration === s.iteration;
   }
 
   /** @param {string} replica @param {Task} task @param {Task[]} attempts @returns {Card} */
@@ -130,7 +138,18 @@ export class Scene {
   /** @param {Service} s */
   wanted(s) {
     if (s.mode === 'replicated') return s.replicas || 0;
+    if (s.mode === 'replicated-job') return s.replicas || 1;
     return (this.byService.get(s.key) || []).filter(c => c.phase !== 'stopping' && c.phase !== 'lost').length;
+  }
+
+  /** Returns true if the service has a problem, is not a job, and none of its replicas runs.
+   * @param {number} key */
+  isUnavailable(key) {
+    const s = this.model.services.get(key), cards = this.byService.get(key) || [];
+    if (!s || isJob(s) || this.blind || this.model.hidden) return false;
+    // A replica in a crash loop does not count, or the answer would change with every attempt.
+    return this.model.problems.some(p => p.key === key && ['loop', 'failed', 'waiting'].includes(p.kind)) &&
+      !count(cards, 'running');
   }
 
   /** Returns "12 of 25 new", or '' if no update is in progress.

@@ -3,7 +3,8 @@ import * as choice from './choice.js';
 import { cuttable, fill, h, onClick } from './dom.js';
 import { colour, serviceName } from './model.js';
 import * as panel from './panel.js';
-import { count, isBad, tally } from './scene.js';
+import { lastSuccess } from './problems.js';
+import { count, isBad, isJob, tally } from './scene.js';
 import { holderName } from './volumes.js';
 import { dotted, plural, shortImage } from './words.js';
 
@@ -17,21 +18,31 @@ function dataText({ model }, s) {
 }
 
 /** @param {Scene} scene @param {import('./model.js').Service} s */
+function countText(scene, s) {
+  const cards = scene.byService.get(s.key) || [], running = count(cards, 'running');
+  if (s.stopped) return 'stopped';
+  if (!isJob(s)) return `${scene.blind ? '?' : running}/${scene.wanted(s)}`;
+  return dotted(running && `${running} running`,
+    s.schedule ? lastSuccess(scene.model, s.key) : `${count(cards, 'complete')}/${scene.wanted(s)} completed`);
+}
+
+/** @param {Scene} scene @param {import('./model.js').Service} s */
 function chip(scene, s) {
   const name = serviceName(s.key), cards = scene.byService.get(s.key) || [], pressed = choice.services.has(name);
   if (!pressed && !choice.finds(name) && !cards.some(c => choice.wants(scene, c))) return null;
   const bad = dotted(tally(cards.filter(c => isBad(c) && c.look === c.phase)),
     scene.diverged.has(s.key) && 'data left behind');
+  const failed = bad || scene.isUnavailable(s.key);
   const progress = scene.progress(s);
-  const n = dotted(s.stopped ? 'stopped' : `${scene.blind ? '?' : count(cards, 'running')}/${scene.wanted(s)}`, bad);
+  const n = dotted(countText(scene, s), bad);
   const data = dataText(scene, s);
   const ports = (s.ports || []).map(p => p.replace('/tcp', '')).join(' ');
-  const update = progress && dotted(s.update, progress, shortImage(s.image));
+  const update = progress && dotted(s.canary ? 'awaits promotion' : s.update, progress, shortImage(s.image));
   return h('button', {
-    key: s.key, class: `chip ${colour(s.key)}${bad ? ' failed' : ''}${s.stopped ? ' stopped' : ''}`, 'data-service': `service ${s.key}`,
+    key: s.key, class: `chip ${colour(s.key)}${failed ? ' failed' : ''}${s.stopped ? ' stopped' : ''}`, 'data-service': `service ${s.key}`,
     'aria-pressed': pressed, 'aria-label': dotted(name, n, ports, data, update),
   }, h('span', 'swatch'), h('span', 'name', cuttable(name)), h('span', 'n', n), ports && h('span', 'ports', ports),
-  data && h('span', 'data', data), update && h('span', s.update?.endsWith('paused') ? 'update mild' : 'update', update));
+  data && h('span', 'data', data), update && h('span', s.update?.endsWith('paused') && !s.canary ? 'update mild' : 'update', update));
 }
 
 /** @param {Scene} scene */

@@ -110,6 +110,24 @@ export function start(owner) {
   onClick('moment', at => { slider.focus(); goTo(Number(at)); });
 }
 
+/** Returns the labels of one lane. Severe spans that overlap share a label.
+ * @param {Model} live @param {boolean} ofNode @param {number} begin the time at the left edge */
+function labels(live, ofNode, begin) {
+  /** @type {{from: number, to: number, names: Set<string>}[]} */
+  const all = [];
+  for (const s of [...live.spans].sort((a, b) => a.from - b.from)) {
+    const to = s.to || live.clock(), last = all[all.length - 1];
+    if (tone(s) !== 'bad' || isOfNode(s) !== ofNode || to <= begin) continue;
+    if (last && s.from < last.to) {
+      last.to = Math.max(last.to, to);
+      last.names.add(subject(s));
+    } else {
+      all.push({ from: Math.max(s.from, begin), to, names: new Set([subject(s)]) });
+    }
+  }
+  return all;
+}
+
 /** @param {Model} live @param {Model} shown */
 export function draw(live, shown) {
   const now = live.clock(), { length, tick } = scale(live), begin = now - length;
@@ -123,7 +141,10 @@ export function draw(live, shown) {
     ...live.spans.filter(s => (s.to || now) > begin).map(s => h('span', {
       key: `${idOf(s)} ${s.from}`, class: `span ${isOfNode(s) ? 'of-node' : 'of-service'} ${tone(s)}`,
       style: `right: ${share(now - (s.to || now))}; width: ${share((s.to || now) - Math.max(s.from, begin))}`,
-    }, (s.to || now) - s.from > tick / 3 && (s.kind === 'gap' ? 'no record' : tone(s) === 'bad' && subject(s)))),
+    }, s.kind === 'gap' && (s.to || now) - s.from > tick / 3 && 'no record')),
+    ...[true, false].flatMap(ofNode => labels(live, ofNode, begin).filter(l => l.to - l.from > tick / 3).map(l => h('span', {
+      class: `span-label ${ofNode ? 'of-node' : 'of-service'}`, style: `right: ${share(now - l.to)}; width: ${share(l.to - l.from)}`,
+    }, [...l.names].join(', ')))),
   ]);
   const text = wanted ? dotted(time(wanted), ...spansAt(live, wanted).map(spanText)) : 'now';
   if (slider.getAttribute('aria-valuetext') !== text) {

@@ -52,8 +52,9 @@ const lines = (label, text = '') => plain(text) && h('pre', { tabindex: 0, role:
 function task(model, t, shownOutput) {
   const failed = t.State === 'failed' || t.State === 'rejected', reason = cause({ error: t.Reason });
   const exit = t.ExitCode !== undefined && !reason.startsWith('exit ') && `exit ${t.ExitCode}`;
-  return h('li', { key: t.ID }, glyph(failed ? 'failed' : t.State === 'pending' || t.State === 'new' ? 'pending' : 'starting'),
-    h('span', '', `${t.Name} ${t.State}${t.Hostname ? ` on ${t.Hostname}` : ''}`),
+  const lost = t.Reason === 'its node is down', pending = t.State === 'pending' || t.State === 'new';
+  return h('li', { key: t.ID }, glyph(failed ? 'failed' : lost ? 'lost' : pending ? 'pending' : 'starting'),
+    h('span', '', `${t.Name} ${lost ? 'was ' : ''}${t.State}${t.Hostname ? ` on ${t.Hostname}` : ''}`),
     h('span', 'age', time(Date.parse(t.Timestamp))),
     h('span', failed ? 'more bad' : 'more', dotted(reason, exit,
       t.StartAfter && `starts in ${duration(Date.parse(t.StartAfter) - model.clock())}`,
