@@ -13,6 +13,7 @@
 #include "proto/pb.h"
 
 static const struct level_feature feature = { "an alert webhook", SW_LEVEL_OPERATIONS, false };
+static const struct level_feature discord = { "a Discord webhook", SW_LEVEL_PLUGINS, false };
 
 /* Both end up in the head of an HTTP request. */
 static int check_text(const char *what, const char *s, struct sw_err *err)
@@ -52,7 +53,8 @@ static int build(const struct control_webhook *from, Swarm__V1__AlertWebhook *w,
     while (alert_type_name(type) != NULL && strcmp(alert_type_name(type), from->type) != 0)
         type++;
     if (alert_type_name(type) == NULL)
-        return sw_err_set(err, SW_E_INVALID, "a webhook's type must be json, slack or ntfy");
+        return sw_err_set(err, SW_E_INVALID,
+                          "a webhook's type must be json, slack, ntfy or discord");
     if (check_text("URL", from->url, err) < 0 || check_text("token", from->token, err) < 0)
         return err->code;
     if (!is_http_url(from->url))
@@ -80,7 +82,8 @@ static int add_make(struct control *c, void *op, const struct view_object *o, st
     if (cur->alerts != NULL && cur->alerts->n_webhooks >= ALERT_WEBHOOKS_MAX)
         return sw_err_set(err, SW_E_PRECONDITION, "a swarm can have at most %d webhooks",
                           ALERT_WEBHOOKS_MAX);
-    if (level_use(c->view, &feature, x, err) < 0)
+    if (level_use(c->view, w->type == SWARM__V1__ALERT_WEBHOOK__TYPE__DISCORD ? &discord : &feature,
+                  x, err) < 0)
         return err->code;
     copy = txn_edit(x, o);
     if (copy->alerts == NULL)

@@ -12,7 +12,7 @@
 
 struct control_webhook { /* all copied */
     const char *name;
-    const char *type; /* "json", "slack" or "ntfy" */
+    const char *type; /* "json", "slack", "ntfy" or "discord" */
     const char *url;
     const char *token; /* "" for none */
 };

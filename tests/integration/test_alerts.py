@@ -106,6 +106,11 @@ def test_each_type_is_posted_with_its_credentials(lab, alert, tmp_path):
         assert plain.headers["Authorization"] == "Basic " + base64.b64encode(f"ann:{SECRET}".encode()).decode()
         assert (chat.path, json.loads(chat.body)["mrkdwn"]) == ("/" + SECRET, False)
         assert (phone.headers["Authorization"], phone.headers["X-Title"]) == (f"Bearer tk_{SECRET}", "swarm: Test")
+        alert("add", "--type", "discord", "guild", f"http://{HOST}:9001/discord")
+        alert("test", "guild")
+        guild, = (json.loads(r.body) for r in server.requests if r.path == "/discord" and "test message" in r.body)
+        assert "test message" in guild["content"] and guild["allowed_mentions"] == {"parse": []}
+        alert("rm", "guild")
     assert alert("ls", "-q").split() == ["chat", "phone", "plain"]
     assert "cannot connect" in alert("test", "chat", ok=False)
     assert "already exists" in alert("add", "chat", f"http://{HOST}/", ok=False)

@@ -144,8 +144,8 @@ static int alert_test(struct cli *cli, const struct args *args, struct sw_err *e
 static const struct option add_options[] = {
     { "token-file", 0, OPT_STRING, "file", "Read a bearer token from a file (\"-\" for STDIN)",
       NULL, NULL, false },
-    { "type", 0, OPT_STRING, NULL, "Format of the messages (\"json\", \"slack\", \"ntfy\")", "json",
-      NULL, false },
+    { "type", 0, OPT_STRING, NULL,
+      "Format of the messages (\"json\", \"slack\", \"ntfy\", \"discord\")", "json", NULL, false },
     { "url-file", 0, OPT_STRING, "file", "Read the URL from a file (\"-\" for STDIN)", NULL, NULL,
       false },
     OPTION_END,

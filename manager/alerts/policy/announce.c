@@ -8,7 +8,9 @@
  * A step moves a problem to or from OPEN only when it sees the result in the committed state. A
  * CONFIRMED problem is announced even if it disappears while it waits for the rate limit.
  *
- * The rate limit is a token bucket, stored as the time at which it is full again. */
+ * The rate limit is a token bucket, stored as the time at which it is full again. A message that has
+ * waited for it may be outdated: the problem of a begin is over, or that of an end is back. The
+ * opposite message then follows in the same step and needs no token. */
 #include "manager/alerts/policy/announce.h"
 
 #include <assert.h>
@@ -21,9 +23,10 @@
 #define BEGIN SWARM__V1__ALERT_MESSAGE__EVENT__BEGIN
 #define END   SWARM__V1__ALERT_MESSAGE__EVENT__END
 
-#define WATCHED_MAX          (2 * (size_t)ALERT_PROBLEMS_MAX)
-#define COMBINED_TOKENS      5 /* so that a mass failure that is noticed in parts empties the bucket */
-#define COMBINED_ERROR_BYTES 120 /* keeps a combined message below ntfy's 4096 bytes */
+#define WATCHED_MAX        (2 * (size_t)ALERT_PROBLEMS_MAX)
+#define COMBINED_TOKENS    5 /* so that a mass failure that is noticed in parts empties the bucket */
+#define WHOLE_ERRORS_BYTES 2048 /* in one message, because the outbox is in the cluster object */
+#define SHORT_ERROR_BYTES  120  /* each further error */
 
 enum phase { PHASE_NEW, PHASE_CONFIRMED, PHASE_OPEN };
 
@@ -34,9 +37,13 @@ struct watched {
     bool present;
     int64_t first_ms;  /* when it was first found */
     int64_t absent_ms; /* since when it has been absent; 0 while it is present or held */
+    uint64_t begun; /* AlertProblem.sequence of the last begin, which may not have been committed */
+    uint64_t ended; /* AlertProblem.sequence of the occurrence whose end was last due */
+    int64_t ended_ms; /* when that occurrence ended; 0 if there is none */
     /* The result of the current step. */
     int64_t ready_ms; /* since when its message has been due; 0 if it is not */
     bool upcoming;    /* its message is due, or will be within seconds */
+    bool outdated; /* it is in the message that is being added, and the opposite one must follow */
 };
 
 struct step {
@@ -45,6 +52,7 @@ struct step {
     Swarm__V1__Alerts *state;
     int64_t now_ms;
     int64_t *due_ms;
+    uint64_t committed; /* Alerts.sequence before the step */
 };
 
 /* ---- the stored problems --------------------------------------------------------------------- */
@@ -84,8 +92,9 @@ static void prune_records(const struct step *s)
     for (size_t i = 0; i < s->state->n_problems;) {
         Swarm__V1__AlertProblem *r = s->state->problems[i];
 
-        if (r->ended_ms != 0 && (s->state->n_problems > ALERT_PROBLEMS_MAX ||
-                                 s->now_ms - r->ended_ms > ALERT_RECURRENCE_MS))
+        if (r->ended_ms != 0 && r->sequence <= s->committed &&
+            (s->state->n_problems > ALERT_PROBLEMS_MAX ||
+             s->now_ms - r->ended_ms > ALERT_RECURRENCE_MS))
             remove_record(s->state, r);
         else
             i++;
@@ -171,6 +180,10 @@ static void review_open(const struct step *s, struct watched *w, Swarm__V1__Aler
     w->phase = PHASE_OPEN;
     if (w->present) {
         record->task_spec = w->problem->task_spec;
+        if (w->ended_ms != 0 && w->ended == record->sequence) {
+            w->ready_ms = w->ended_ms + end_delay_ms(record);
+            w->upcoming = true;
+        }
         return;
     }
     if (s->in->hold_until != NULL &&
@@ -178,8 +191,11 @@ static void review_open(const struct step *s, struct watched *w, Swarm__V1__Aler
         w->absent_ms = 0;
         return;
     }
-    if (alert_is_due(w->absent_ms + end_delay_ms(record), s->now_ms, s->due_ms))
+    if (alert_is_due(w->absent_ms + end_delay_ms(record), s->now_ms, s->due_ms)) {
         w->ready_ms = w->absent_ms + end_delay_ms(record);
+        w->ended = record->sequence;
+        w->ended_ms = w->absent_ms;
+    }
     w->upcoming = w->ready_ms != 0 || record->recurrences == 0;
 }
 
@@ -199,10 +215,12 @@ static bool review(const struct step *s, struct watched *w)
         review_open(s, w, record);
         return true;
     }
-    if (w->phase == PHASE_OPEN) {
+    if (w->phase == PHASE_OPEN ||
+        (record != NULL && w->begun != 0 && record->sequence == w->begun)) {
         if (!w->present)
             return false;
         w->phase = PHASE_NEW;
+        w->begun = 0;
         w->first_ms = s->now_ms;
     }
     if (w->present && alert_is_due(w->first_ms + ALERT_BEGIN_MS, s->now_ms, s->due_ms))
@@ -220,13 +238,14 @@ static Swarm__V1__AlertMessage__Event event_of(const struct watched *w)
     return w->phase == PHASE_OPEN ? END : BEGIN;
 }
 
-static void record_begin(const struct step *s, const struct watched *w)
+static void record_begin(const struct step *s, struct watched *w)
 {
     Swarm__V1__AlertProblem *earlier = record_of(s->state, w->problem->kind, w->problem->key);
     Swarm__V1__AlertProblem *r = pb_clone(w->problem);
 
     pb_set_string(&r->error, "");
     pb_add(&s->state->n_problems, &s->state->problems, r);
+    r->sequence = w->begun = s->state->sequence + 1;
     r->exit_code = 0;
     r->replicas = 0;
     r->recurrences = 0;
@@ -236,29 +255,61 @@ static void record_begin(const struct step *s, const struct watched *w)
         remove_record(s->state, earlier);
 }
 
-static void shorten(char *text, size_t max)
+/* Keeps the first clauses of a long error, so that no advice or command is left incomplete. */
+static void shorten(char **error)
 {
-    if (strlen(text) <= max)
+    const char *text = *error;
+    size_t clause = 0, word = 0;
+    char *shortened;
+
+    if (strlen(text) <= SHORT_ERROR_BYTES)
         return;
-    while (max > 0 && ((unsigned char)text[max] & 0xc0) == 0x80) /* inside a UTF-8 character */
-        max--;
-    text[max] = '\0';
+    for (size_t i = 1; i < SHORT_ERROR_BYTES; i++) {
+        if (text[i] == ' ')
+            word = i;
+        if (text[i] == ' ' && strchr(":;.", text[i - 1]) != NULL)
+            clause = i - 1;
+    }
+    shortened = sw_asprintf("%.*s [...]", (int)(clause != 0 ? clause : word), text);
+    pb_set_string(error, shortened);
+    sw_free(shortened);
+}
+
+static void limit_errors(Swarm__V1__AlertMessage *m)
+{
+    size_t used = 0;
+
+    for (size_t i = 0; i < m->n_problems; i++) {
+        if (used + strlen(m->problems[i]->error) > WHOLE_ERRORS_BYTES)
+            shorten(&m->problems[i]->error);
+        used += strlen(m->problems[i]->error);
+    }
+}
+
+/* Return: true if the message for @w has waited for so long that the opposite one is due. */
+static bool is_outdated(const struct step *s, const struct watched *w,
+                        Swarm__V1__AlertMessage__Event event)
+{
+    if (event == END)
+        return w->present;
+    return !w->present && s->now_ms - w->absent_ms >= ALERT_END_MS &&
+           (s->in->hold_until == NULL || s->in->hold_until(s->in->arg, w->problem) <= s->now_ms);
 }
 
 /* Records the begin or end of @w and adds it to @m. */
-static void include(const struct step *s, struct watched *w, Swarm__V1__AlertMessage *m,
-                    bool combined)
+static void include(const struct step *s, struct watched *w, Swarm__V1__AlertMessage *m)
 {
     const Swarm__V1__AlertProblem *shown = w->problem;
     Swarm__V1__AlertProblem *copy;
 
     w->ready_ms = 0;
     w->upcoming = false;
+    w->outdated = is_outdated(s, w, m->event);
     if (m->event == END) {
         Swarm__V1__AlertProblem *record = record_of(s->state, shown->kind, shown->key);
 
         assert(record != NULL);
-        record->ended_ms = w->absent_ms;
+        record->ended_ms = w->present ? w->ended_ms : w->absent_ms;
         shown = record;
     } else {
         record_begin(s, w);
@@ -269,8 +320,30 @@ static void include(const struct step *s, struct watched *w, Swarm__V1__AlertMes
     }
     copy = pb_clone(shown);
     pb_add(&m->n_problems, &m->problems, copy);
-    if (combined)
-        shorten(copy->error, COMBINED_ERROR_BYTES);
+    if (m->event == BEGIN && w->outdated)
+        copy->absent_ms = w->absent_ms;
+}
+
+/* Adds @m, which is owned, and then the opposite message for its outdated problems. */
+static void add_to_outbox(const struct step *s, Swarm__V1__AlertMessage *m)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__AlertMessage *next = pb_new(&swarm__v1__alert_message__descriptor);
+
+    next->time_ms = s->now_ms;
+    next->event = m->event == BEGIN ? END : BEGIN;
+    limit_errors(m);
+    alert_outbox_add(s->state, m);
+    sw_list_each(l, &s->a->watched)
+    {
+        struct watched *w = sw_list_entry(l, struct watched, link);
+
+        if (w->outdated)
+            include(s, w, next);
+    }
+    limit_errors(next);
+    if (next->n_problems > 0)
+        alert_outbox_add(s->state, sw_steal(next));
 }
 
 static int64_t tokens(const struct step *s)
@@ -310,11 +383,11 @@ static void add_message(const struct step *s, struct watched *first)
             continue;
         if (m->event == BEGIN && m->n_problems + m->omitted == room)
             break;
-        include(s, w, m, combined);
+        include(s, w, m);
     }
     s->state->refilled_ms = SW_MAX(s->state->refilled_ms, s->now_ms) + cost * ALERT_INTERVAL_MS;
+    add_to_outbox(s, m);
     prune_records(s);
-    alert_outbox_add(s->state, m);
 }
 
 /* Return: the problem whose message has been due for longest; NULL if there is none. */
@@ -334,10 +407,30 @@ static struct watched *longest_ready(const struct step *s)
     return first;
 }
 
+/* Return: a node that is down and due to be announced, unless another one is open; or NULL. It is
+ * exempt from the rate limit, which still applies to its end. */
+static struct watched *first_down_node(const struct step *s)
+{
+    struct watched *found = NULL;
+
+    sw_list_each(l, &s->a->watched)
+    {
+        struct watched *w = sw_list_entry(l, struct watched, link);
+
+        if (strcmp(w->problem->kind, "down") != 0)
+            continue;
+        if (w->phase == PHASE_OPEN)
+            return NULL;
+        if (found == NULL && w->ready_ms != 0 && w->present)
+            found = w;
+    }
+    return count_open(s->state) < ALERT_PROBLEMS_MAX ? found : NULL;
+}
+
 void alert_announce(struct alert_announcer *a, const struct alert_input *in,
                     Swarm__V1__Alerts *state, int64_t *due_ms)
 {
-    const struct step s = { a, in, state, in->now_ms, due_ms };
+    const struct step s = { a, in, state, in->now_ms, due_ms, state->sequence };
     const int64_t bucket_ms = (int64_t)ALERT_BURST * ALERT_INTERVAL_MS;
     struct watched *first;
 
@@ -351,6 +444,9 @@ void alert_announce(struct alert_announcer *a, const struct alert_input *in,
     }
     /* An earlier leader's clock may have been ahead. */
     state->refilled_ms = SW_MIN(state->refilled_ms, s.now_ms + bucket_ms);
+    first = tokens(&s) == 0 ? first_down_node(&s) : NULL;
+    if (first != NULL)
+        add_message(&s, first);
     while ((first = longest_ready(&s)) != NULL &&
            alert_is_due(state->refilled_ms - bucket_ms + ALERT_INTERVAL_MS, s.now_ms, due_ms)) {
         add_message(&s, first);

@@ -5,13 +5,23 @@
 
 #include "common/base/alloc.h"
 #include "manager/problems/failed_drain.h"
+#include "manager/problems/object_state.h"
 #include "manager/problems/problems.h"
+#include "manager/problems/runs.h"
 #include "manager/view/problems.h"
+#include "manager/view/status.h"
 #include "proto/pb.h"
 
 /* While there is no leader, a failed node is not marked as down, so the others warn that its overlay
  * packets are missing. A new leader gives such warnings time to go away. */
 #define WARNINGS_AFTER_MS 30000
+/* After a partition, the nodes on both sides still report the missing packets for a while. */
+#define PATHS_AFTER_MS 60000
+
+#define STABLE_MS        10000 /* a task has recovered when it has been running for this long, */
+#define STABLE_FAILED_MS 60000 /* or for this long if its replica has failed recently */
+#define STABLE_POLL_MS   1000  /* the start of a healthy task causes no step */
+#define STABLE_TASKS_MAX 1024  /* only the newest tasks of a service are examined */
 
 struct alert_findings {
     struct view *view;
@@ -24,7 +34,10 @@ struct alert_findings {
     json_t *result;            /* of the last search, until it is converted to @found */
     Swarm__V1__AlertProblem *found[PROBLEMS_MAX];
     size_t n_found;
-    size_t n_severe; /* the first problems in @found; the others are warnings */
+    Swarm__V1__AlertProblem *reported[PROBLEMS_MAX]; /* those of @found that are not delayed */
+    int64_t now_ms;                                  /* of the last update */
+    bool node_returned;                              /* since the last update */
+    int64_t node_returned_ms; /* when a node that was down or disconnected last became ready */
 };
 
 /* Return: 0 if there is no specification, or out of memory. */
@@ -60,13 +73,58 @@ static int64_t hold_loop(const struct alert_findings *f, const struct view_servi
     int64_t last_ms = task_spec_hash(s) == p->task_spec ? f->counting_since_ms : 0;
     const struct failed_replica *r;
 
-    if (s->s->stopped_ns != 0)
-        return 0;
     for (size_t it = 0; (r = sw_map_next(&f->failures.replicas, &it)) != NULL;) {
         if (r->service == p->key)
             last_ms = SW_MAX(last_ms, r->at_ms[0]);
     }
     return last_ms != 0 ? last_ms + FAILURES_WINDOW_MS : 0;
+}
+
+/* A job has recovered only when it has no task left to run. */
+static bool is_recovering(const struct alert_findings *f, const struct view_task *t)
+{
+    const struct failed_replica *r = failures_of(&f->failures, t->t);
+    bool has_failed = r != NULL && f->now_ms - r->at_ms[0] < FAILURES_WINDOW_MS;
+    int64_t running_ms;
+
+    if (!status_wanted(t->t) || status_ended(t->t) || view_task_is_away(t))
+        return false;
+    if (t->service->s->job_status != NULL)
+        return true;
+    /* A service that runs periodically spends most of its time in the restart delay. */
+    if (status_current_state(t->t) != SWARM__V1__TASK_STATE__TASK_RUNNING)
+        return has_failed || state_ms(t->t->start_after_ns) <= f->now_ms;
+    running_ms = f->now_ms - state_ms(t->t->status->running_ns);
+    return running_ms >= 0 && running_ms < (has_failed ? STABLE_FAILED_MS : STABLE_MS);
+}
+
+static bool has_recovered(const struct alert_findings *f, const struct view_service *s)
+{
+    size_t n = 0;
+
+    for (struct sw_list *l = s->tasks.prev; l != &s->tasks && n < STABLE_TASKS_MAX;
+         l = l->prev, n++) {
+        if (is_recovering(f, sw_list_entry(l, struct view_task, of_service)))
+            return false;
+    }
+    return true;
+}
+
+/* A diverged volume is independent of the state of the tasks, and may last for days. */
+static int64_t hold_service(const struct alert_findings *f, const struct view_service *s,
+                            const Swarm__V1__AlertProblem *p)
+{
+    const Swarm__V1__JobStatus *job = s->s->job_status;
+
+    for (size_t i = 0; i < f->n_found; i++) {
+        if (f->found[i]->key == p->key && strcmp(f->found[i]->kind, "volume") != 0)
+            return ALERT_NEVER;
+    }
+    if (s->s->cron == NULL && !has_recovered(f, s))
+        return f->now_ms + STABLE_POLL_MS;
+    if (strcmp(p->kind, "loop") != 0 || (job != NULL && !runs_is_active(s->s, job->iteration)))
+        return 0;
+    return hold_loop(f, s, p);
 }
 
 static int64_t hold_until(const void *arg, const Swarm__V1__AlertProblem *p)
@@ -84,7 +142,7 @@ static int64_t hold_until(const void *arg, const Swarm__V1__AlertProblem *p)
         return 0;
     if (f->n_found == PROBLEMS_MAX)
         return ALERT_NEVER;
-    return strcmp(p->kind, "loop") == 0 ? hold_loop(f, s, p) : 0;
+    return s->s->stopped_ns == 0 && strcmp(p->kind, "volume") != 0 ? hold_service(f, s, p) : 0;
 }
 
 /* ---- the search ------------------------------------------------------------------------------ */
@@ -115,6 +173,7 @@ static Swarm__V1__AlertProblem *convert(const struct view *v, const json_t *j)
     p->since_ms = number_of(j, "since");
     p->exit_code = (int32_t)number_of(j, "exit");
     p->replicas = (uint32_t)number_of(j, "count");
+    p->of_run = number_of(j, "run") != 0;
     if (strcmp(p->kind, "loop") == 0)
         p->task_spec = task_spec_hash(view_service(v, key));
     return p;
@@ -129,22 +188,36 @@ static void clear_found(struct alert_findings *f)
 static void take_result(struct alert_findings *f)
 {
     clear_found(f);
-    f->n_severe = 0;
-    for (size_t i = 0; i < json_array_size(f->result) && i < PROBLEMS_MAX; i++) {
-        Swarm__V1__AlertProblem *p = convert(f->view, json_array_get(f->result, i));
-
-        f->found[f->n_found++] = p;
-        if (strcmp(p->kind, "warning") != 0) {
-            f->found[i] = f->found[f->n_severe];
-            f->found[f->n_severe++] = p;
-        }
-    }
+    for (size_t i = 0; i < json_array_size(f->result) && i < PROBLEMS_MAX; i++)
+        f->found[f->n_found++] = convert(f->view, json_array_get(f->result, i));
     json_decref(sw_steal(f->result));
+}
+
+static bool is_within(const struct alert_findings *f, int64_t from_ms, int64_t length_ms,
+                      int64_t *due_ms)
+{
+    return from_ms != 0 && from_ms <= f->now_ms &&
+           !alert_is_due(from_ms + length_ms, f->now_ms, due_ms);
+}
+
+static bool is_delayed(const struct alert_findings *f, const Swarm__V1__AlertProblem *p,
+                       int64_t *due_ms)
+{
+    const struct view_node *n = strcmp(p->kind, "warning") == 0 ? view_node(f->view, p->key) : NULL;
+    const Swarm__V1__NodeProblem *worst = n != NULL ? node_problem_worst(n->n) : NULL;
+
+    return worst != NULL && (is_within(f, f->counting_since_ms, WARNINGS_AFTER_MS, due_ms) ||
+                             (strncmp(worst->kind, "data-path", strlen("data-path")) == 0 &&
+                              is_within(f, f->node_returned_ms, PATHS_AFTER_MS, due_ms)));
 }
 
 int alert_findings_update(struct alert_findings *f, int64_t now_ms, struct alert_input *out,
                           int64_t *due_ms)
 {
+    f->now_ms = now_ms;
+    if (f->node_returned)
+        f->node_returned_ms = now_ms;
+    f->node_returned = false;
     if (f->counting_since_ms == 0)
         f->counting_since_ms = now_ms;
     if (failures_recount(&f->failures, PROBLEMS_SLICE_STEPS))
@@ -154,14 +227,22 @@ int alert_findings_update(struct alert_findings *f, int64_t now_ms, struct alert
     if (f->result != NULL)
         take_result(f);
     alert_note_due(due_ms, problems_due_ms(f->problems));
-    *out = (struct alert_input){ now_ms, f->found, f->n_found, hold_until, f };
-    if (f->n_severe < f->n_found && f->counting_since_ms <= now_ms &&
-        !alert_is_due(f->counting_since_ms + WARNINGS_AFTER_MS, now_ms, due_ms))
-        out->n_found = f->n_severe;
+    *out = (struct alert_input){ now_ms, f->reported, 0, hold_until, f };
+    for (size_t i = 0; i < f->n_found; i++) {
+        if (!is_delayed(f, f->found[i], due_ms))
+            f->reported[out->n_found++] = f->found[i];
+    }
     return 0;
 }
 
 /* ---- observing the view ---------------------------------------------------------------------- */
+
+static bool is_away(const Swarm__V1__Node *n)
+{
+    return n != NULL && n->status != NULL &&
+           (n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN ||
+            n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED);
+}
 
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
@@ -169,7 +250,8 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
 
     failures_add(&f->failures, v, c);
     problems_note(f->problems, c);
-    if (c->kind == VIEW_SERVICE) /* it may end a hold */
+    f->node_returned |= c->kind == VIEW_NODE && is_away(c->before) && !is_away(c->after);
+    if (c->kind == VIEW_SERVICE || f->node_returned) /* a service's change may end a hold */
         f->changed(f->arg);
 }
 

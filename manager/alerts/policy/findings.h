@@ -4,7 +4,8 @@
  *
  * A problem can be missing from the search's result although it has not ended: the result is full, a
  * worse problem of the node replaces it, or this leader has not yet counted enough failures to
- * recognize a crash loop. Such a problem is held open. */
+ * recognize a crash loop. Such a problem is held open. So is a problem of a service that has
+ * another one, or whose tasks have not yet run for long enough to show that they work. */
 #ifndef SWARM_MANAGER_ALERTS_POLICY_FINDINGS_H
 #define SWARM_MANAGER_ALERTS_POLICY_FINDINGS_H
 

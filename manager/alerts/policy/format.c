@@ -20,6 +20,11 @@
 
 #define ID_BYTES    17
 #define TITLE_BYTES 96
+#define LATE_MS     30000
+#define TEXT_BYTES  4000 /* ntfy turns more than 4096 bytes into an attachment */
+
+#define DISCORD_TEXT_BYTES      1990 /* the limit is 2000 characters, including the code fences */
+#define DISCORD_SUPPRESS_EMBEDS 4
 
 static const struct kind {
     const char *name;
@@ -35,6 +40,7 @@ static const struct kind {
     { "paused", "update-paused", "Service", "has a paused update" },
     { "loop", "crash-loop", "Service", "is in a crash loop" },
     { "failed", "replicas-failed", "Service", "has failed replicas" },
+    { "skipped", "runs-skipped", "Job", "has skipped runs" },
     { "waiting", "replicas-waiting", "Service", "has replicas that cannot start" },
     { "volume", "volume-diverged", "Service", "has left data behind" },
     { "", "other", "Object", "has a problem" }, /* stored by a later version */
@@ -51,8 +57,12 @@ struct content {
 
 static const struct kind *kind_of(const Swarm__V1__AlertProblem *p)
 {
+    static const struct kind failed_run = { "failed", "replicas-failed", "Job",
+                                            "has a failed run" };
     size_t i = 0;
 
+    if (p->of_run)
+        return &failed_run;
     while (i < SW_ARRAY_LEN(kinds) - 1 && strcmp(kinds[i].name, p->kind) != 0)
         i++;
     return &kinds[i];
@@ -64,6 +74,7 @@ const char *alert_type_name(unsigned type)
         [TYPE(JSON)] = "json",
         [TYPE(SLACK)] = "slack",
         [TYPE(NTFY)] = "ntfy",
+        [TYPE(DISCORD)] = "discord",
     };
 
     return type < SW_ARRAY_LEN(names) ? names[type] : NULL;
@@ -79,45 +90,89 @@ static void put_inline(struct sw_buf *out, const char *s)
         sw_buf_add(out, (unsigned char)*s < ' ' || *s == 0x7f ? " " : s, 1);
 }
 
-static void put_problem(struct sw_buf *out, const Swarm__V1__AlertProblem *p)
+static void put_time(struct sw_buf *out, const char *before, int64_t ms)
+{
+    char text[SW_RFC3339_MAX];
+
+    sw_rfc3339(ms * SW_NS_PER_MS, text);
+    sw_buf_printf(out, "%s%.10s %.8s UTC", before, text, text + 11);
+}
+
+/* A chat shows when a message arrived, which is misleading if it was delayed. */
+static void put_times(struct sw_buf *out, const Swarm__V1__AlertProblem *p, int64_t now_ms)
+{
+    int64_t to_ms = p->ended_ms != 0 ? p->ended_ms : p->absent_ms;
+
+    if (p->since_ms == 0 || (p->absent_ms == 0 && now_ms - SW_MAX(p->since_ms, to_ms) < LATE_MS))
+        return;
+    put_time(out, to_ms != 0 ? " (from " : " (since ", p->since_ms);
+    if (to_ms != 0)
+        put_time(out, " to ", to_ms);
+    sw_buf_putc(out, ')');
+}
+
+static const char *prefix_of(const Swarm__V1__AlertProblem *p)
+{
+    return p->ended_ms != 0 ? "Resolved: " : p->absent_ms != 0 ? "Already over: " : "";
+}
+
+static void put_problem(struct content *c, const Swarm__V1__AlertProblem *p, bool with_error)
 {
     const struct kind *k = kind_of(p);
+    struct sw_buf *out = &c->text;
 
-    sw_buf_printf(out, "%s%s ", p->ended_ms != 0 ? "Resolved: " : "", k->subject);
+    sw_buf_printf(out, "%s%s ", prefix_of(p), k->subject);
     put_inline(out, p->name);
     sw_buf_printf(out, " %s", k->predicate);
-    if (p->replicas > 0)
+    if (p->replicas > 0 && !p->of_run)
         sw_buf_printf(out, " (%" PRIu32 " replica%s)", p->replicas, p->replicas > 1 ? "s" : "");
-    if (p->error[0] != '\0') {
+    if (with_error && p->error[0] != '\0') {
         sw_buf_puts(out, ": ");
         put_inline(out, p->error);
     }
+    put_times(out, p, c->m->time_ms);
 }
 
-static void write_text(struct content *c)
+/* Lists the first @n_listed problems, of which the first @n_errors have their error. */
+static void write_problems(struct content *c, size_t n_listed, size_t n_errors)
+{
+    size_t n = c->m->n_problems + c->m->omitted;
+
+    sw_buf_clear(&c->text);
+    if (n > 1)
+        sw_buf_printf(&c->text, "%s:\n", c->title);
+    for (size_t i = 0; i < n_listed; i++) {
+        sw_buf_puts(&c->text, i > 0 ? "\n" : "");
+        put_problem(c, c->m->problems[i], i < n_errors);
+    }
+    if (n > n_listed)
+        sw_buf_printf(&c->text, "\nand %zu more", n - n_listed);
+}
+
+/* To fit into @max_bytes, whole errors are left out, and then whole problems. */
+static void write_text(struct content *c, size_t max_bytes)
 {
     const Swarm__V1__AlertMessage *m = c->m;
     size_t n = m->n_problems + m->omitted;
-    bool ended = m->event == EVENT(END);
+    size_t n_listed = m->n_problems;
+    size_t n_errors = m->n_problems;
 
     if (m->n_problems == 0) {
         (void)snprintf(c->title, sizeof(c->title), "Test");
         sw_buf_printf(&c->text, "This is a test message from swarm %s.", c->swarm_id);
         return;
     }
-    if (n > 1) {
-        (void)snprintf(c->title, sizeof(c->title), "%zu problems%s", n, ended ? " resolved" : "");
-        sw_buf_printf(&c->text, "%s:\n", c->title);
-    } else {
-        (void)snprintf(c->title, sizeof(c->title), "%s%s %s", ended ? "Resolved: " : "",
+    if (n > 1)
+        (void)snprintf(c->title, sizeof(c->title), "%zu problems%s", n,
+                       m->event == EVENT(END) ? " resolved" : "");
+    else
+        (void)snprintf(c->title, sizeof(c->title), "%s%s %s", prefix_of(m->problems[0]),
                        kind_of(m->problems[0])->subject, kind_of(m->problems[0])->predicate);
-    }
-    for (size_t i = 0; i < m->n_problems; i++) {
-        sw_buf_puts(&c->text, i > 0 ? "\n" : "");
-        put_problem(&c->text, m->problems[i]);
-    }
-    if (m->omitted > 0)
-        sw_buf_printf(&c->text, "\nand %" PRIu32 " more", m->omitted);
+    write_problems(c, n_listed, n_errors);
+    while (c->text.len > max_bytes && n_errors > 0)
+        write_problems(c, n_listed, --n_errors);
+    while (c->text.len > max_bytes && n_listed > 1)
+        write_problems(c, --n_listed, 0);
 }
 
 /* The sequence number alone would repeat after a restore from a backup, and each manager has a
@@ -210,6 +265,20 @@ static void format_slack(Swarm__V1__WebhookRequest *r, const struct content *c)
                           false, "unfurl_links", false, "unfurl_media", false));
 }
 
+/* Markdown cannot be switched off, so the text is a code block, in which backticks cannot be escaped.
+ * Source: discord.com/developers/docs/resources/webhook, "Execute Webhook". */
+static void format_discord(Swarm__V1__WebhookRequest *r, const struct content *c)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = sw_strdup(sw_buf_str(&c->text));
+    SW_CLEANUP(sw_free_ptr) char *block = NULL;
+
+    for (char *s = text; (s = strchr(s, '`')) != NULL;)
+        *s = '\'';
+    block = sw_asprintf("```\n%s\n```", text);
+    set_json(r, json_pack("{s:o,s:{s:[]},s:i}", "content", string_json(block), "allowed_mentions",
+                          "parse", "flags", DISCORD_SUPPRESS_EMBEDS));
+}
+
 /* Source: docs.ntfy.sh/publish. The body is shown as plain text, and a tag becomes an emoji. */
 static void format_ntfy(Swarm__V1__WebhookRequest *r, const struct content *c)
 {
@@ -235,6 +304,8 @@ static void fill(Swarm__V1__WebhookRequest *r, const Swarm__V1__AlertWebhook *w,
         format_slack(r, c);
     else if (w->type == TYPE(NTFY))
         format_ntfy(r, c);
+    else if (w->type == TYPE(DISCORD))
+        format_discord(r, c);
     else
         format_json(r, c);
 }
@@ -246,7 +317,7 @@ Swarm__V1__WebhookRequest *alert_format(const Swarm__V1__AlertWebhook *w,
     struct content c = { .m = m, .swarm_id = swarm_id };
 
     write_id(&c);
-    write_text(&c);
+    write_text(&c, w->type == TYPE(DISCORD) ? DISCORD_TEXT_BYTES : TEXT_BYTES);
     fill(r, w, &c);
     sw_buf_fini(&c.text);
     return r;

@@ -387,7 +387,7 @@ static void rapid_restarts_after_exit_0_have_one_begin_and_one_end(void **state)
     expect(1, 1);
 }
 
-static void new_specification_ends_an_inherited_crash_loop_at_once(void **state)
+static void new_specification_ends_an_inherited_crash_loop_early(void **state)
 {
     uint64_t web = start_service();
     Swarm__V1__Service *edited;
@@ -402,7 +402,7 @@ static void new_specification_ends_an_inherited_crash_loop_at_once(void **state)
     build_image(edited, "web:2");
     model_update(&t.m, edited);
     model_run(&t.m);
-    pass(SECONDS(10));
+    pass(SECONDS(20));
     expect(1, 1);
 }
 
@@ -443,6 +443,116 @@ static void new_leader_delays_warnings_but_neither_ends_them_nor_delays_others(v
     new_leader();
     pass(MINUTES(2));
     expect(2, 0);
+}
+
+static void empty_the_bucket(void)
+{
+    t.stored->refilled_ms = now_ms() + ALERT_BURST * ALERT_INTERVAL_MS;
+}
+
+static void first_node_that_is_down_is_not_rate_limited(void **state)
+{
+    (void)state;
+    empty_the_bucket();
+    set_down(1, true);
+    pass(SECONDS(5));
+    expect(1, 0);
+    set_down(2, true);
+    pass(SECONDS(30));
+    expect(1, 0);
+}
+
+static void delayed_begin_of_a_problem_that_is_over_comes_with_its_end(void **state)
+{
+    first_node_that_is_down_is_not_rate_limited(state);
+    set_down(2, false);
+    pass(SECONDS(30));
+    expect(2, 1);
+    pass(MINUTES(60));
+    expect(2, 1);
+}
+
+static void problem_that_returns_while_its_end_is_delayed_begins_again(void **state)
+{
+    (void)state;
+    empty_the_bucket();
+    for (int i = 0; i < 3; i++) {
+        set_down(1, i != 1);
+        pass(SECONDS(15));
+    }
+    expect(1, 0);
+    pass(SECONDS(20));
+    expect(2, 1);
+    pass(MINUTES(60));
+    expect(2, 1);
+}
+
+static void wait_that_becomes_a_crash_loop_is_resolved_only_with_it(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    (void)state;
+    (void)start_service();
+    build_constraint(s, "node.hostname==n2");
+    db = model_create(&t.m, VIEW_SERVICE, s);
+    model_run(&t.m);
+    pass(SECONDS(10));
+    expect(1, 0);
+    (void)model_node(&t.m, "n2", 1, 1);
+    model_advance(&t.m, MODEL_S(1));
+    model_run(&t.m);
+    pass(SECONDS(12));
+    for (int i = 0; i < 3; i++) {
+        crash(db, 1, SECONDS(5));
+        pass(SECONDS(40));
+    }
+    expect(2, 0);
+    pass(MINUTES(5));
+    expect(2, 2);
+}
+
+static void path_warning_is_delayed_after_a_node_returns(void **state)
+{
+    uint64_t node = model_node(&t.m, "cut", 1, 1);
+    Swarm__V1__NodeProblem *p = pb_new(&swarm__v1__node_problem__descriptor);
+    Swarm__V1__NodeDescription *d;
+    struct txn *x;
+
+    (void)state;
+    (void)start_service();
+    model_node_state(&t.m, node, NODE_STATE(DOWN));
+    pass(MINUTES(2));
+    model_node_state(&t.m, node, NODE_STATE(READY));
+    x = model_begin(&t.m);
+    d = txn_edit_node(x, view_node(t.m.view, node))->description;
+    pb_set_string(&p->kind, "data-path");
+    p->prevents = SWARM__V1__NODE_PROBLEM__PREVENTS__AVOID_OVERLAYS;
+    pb_add(&d->n_problems, &d->problems, p);
+    model_commit(&t.m, x);
+    pass(SECONDS(55));
+    expect(1, 1);
+    pass(SECONDS(15));
+    expect(2, 1);
+}
+
+static void combined_message_has_no_incomplete_advice(void **state)
+{
+    SW_CLEANUP(sw_free_ptr) char *error = sw_asprintf("the disk is full: run %0478d", 0);
+    Swarm__V1__AlertProblem problems[5], *found[5];
+    struct alert_input in = { .now_ms = now_ms(), .found = found, .n_found = 5 };
+
+    (void)state;
+    for (size_t i = 0; i < 5; i++) {
+        swarm__v1__alert_problem__init(found[i] = &problems[i]);
+        problems[i].key = i;
+        problems[i].error = error;
+    }
+    alert_announce(&t.notifier.announcer, &in, t.stored, &t.due_ms);
+    in.now_ms += ALERT_BEGIN_MS;
+    alert_announce(&t.notifier.announcer, &in, t.stored, &t.due_ms);
+    assert_string_equal(t.stored->outbox[0]->problems[3]->error, error);
+    assert_string_equal(t.stored->outbox[0]->problems[4]->error, "the disk is full [...]");
 }
 
 static void quorum_state_has_no_address(void **state)
@@ -506,6 +616,48 @@ static void names_stay_text_in_every_format(void **state)
     assert_string_not_equal(json->headers[0], ntfy->headers[0]);
 }
 
+/* Return: the body of a Discord message with @n copies of @p, 100 s after 1970. */
+static json_t *discord_body(Swarm__V1__AlertProblem *p, size_t n)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__WebhookRequest *r = NULL;
+    Swarm__V1__AlertProblem *list[ALERT_LISTED_MAX];
+    Swarm__V1__AlertMessage m = SWARM__V1__ALERT_MESSAGE__INIT;
+
+    for (m.problems = list; m.n_problems < n;)
+        list[m.n_problems++] = p;
+    m.time_ms = SECONDS(100);
+    t.stored->webhooks[0]->type = SWARM__V1__ALERT_WEBHOOK__TYPE__DISCORD;
+    r = alert_format(t.stored->webhooks[0], &m, "swarmid");
+    return json_loads(r->body, 0, NULL);
+}
+
+static void late_discord_message_has_times_and_no_markup_and_fits(void **state)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__AlertProblem *p = pb_new(&swarm__v1__alert_problem__descriptor);
+    json_auto_t *one = NULL;
+    json_auto_t *many = NULL;
+    char name[129] = "";
+    const char *content;
+
+    (void)state;
+    pb_set_string(&p->kind, "down");
+    pb_set_string(&p->name, "n1");
+    pb_set_string(&p->error, "```@everyone");
+    p->since_ms = SECONDS(10);
+    p->absent_ms = SECONDS(40);
+    one = discord_body(p, 1);
+    assert_int_equal(
+        json_unpack(one, "{s:s,s:{s:[!]}}", "content", &content, "allowed_mentions", "parse"), 0);
+    assert_string_equal(content, "```\nAlready over: Node n1 is down: '''@everyone "
+                                 "(from 1970-01-01 00:00:10 UTC to 1970-01-01 00:00:40 UTC)\n```");
+    pb_set_string(&p->name, memset(name, 'n', sizeof(name) - 1));
+    many = discord_body(p, ALERT_LISTED_MAX);
+    content = json_string_value(json_object_get(many, "content"));
+    assert_in_range(strlen(content), 1800, 2000);
+    assert_non_null(strstr(content, "UTC)\nand 1 more\n```"));
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
@@ -519,9 +671,16 @@ int main(void)
         TEST(servers_learn_the_final_state_whatever_fails),
         TEST(new_leader_does_not_end_a_crash_loop_that_it_has_not_seen),
         TEST(rapid_restarts_after_exit_0_have_one_begin_and_one_end),
-        TEST(new_specification_ends_an_inherited_crash_loop_at_once),
+        TEST(new_specification_ends_an_inherited_crash_loop_early),
         TEST(problem_that_is_displaced_from_a_full_result_does_not_end),
         TEST(new_leader_delays_warnings_but_neither_ends_them_nor_delays_others),
+        TEST(first_node_that_is_down_is_not_rate_limited),
+        TEST(delayed_begin_of_a_problem_that_is_over_comes_with_its_end),
+        TEST(problem_that_returns_while_its_end_is_delayed_begins_again),
+        TEST(wait_that_becomes_a_crash_loop_is_resolved_only_with_it),
+        TEST(path_warning_is_delayed_after_a_node_returns),
+        TEST(combined_message_has_no_incomplete_advice),
+        TEST(late_discord_message_has_times_and_no_markup_and_fits),
         TEST(quorum_state_has_no_address),
         TEST(names_stay_text_in_every_format),
     };
