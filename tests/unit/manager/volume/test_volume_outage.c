@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * How long a task waits for the node with its volume. */
+#include "tests/unit/manager/volume/fixture.h"
+
+static void task_continues_after_an_outage_of_less_than_ten_minutes(void **state)
+{
+    uint64_t db = database(NULL);
+    uint64_t first = model_in_slot(&m, db, 1);
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(580);
+    assert_string_equal(task(db, 1)->status->err,
+                        "waiting for volume data: it is on n0, which is down; after 10m0s the task "
+                        "may start elsewhere without its data (swarm.lost-volume)");
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(model_in_slot(&m, db, 1), first);
+}
+
+static void copy_is_diverged_after_the_wait_until_a_user_decides(void **state)
+{
+    uint64_t db = database("1m");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(60);
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(db, 1)->node, n[1]);
+    assert_string_equal(state_on(n[0]), "diverged");
+    assert_string_equal(use(n[0], NULL), "");
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_int_equal(task(db, 1)->volume->claims[0]->id, 101);
+    assert_string_equal(state_on(n[1]), "outdated");
+}
+
+static void accepting_a_failover_restarts_nothing(void **state)
+{
+    uint64_t db = database("new");
+    uint64_t second;
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    second = model_in_slot(&m, db, 1);
+    assert_string_equal(use(n[1], NULL), "");
+    assert_int_equal(model_in_slot(&m, db, 1), second);
+    assert_string_equal(state_on(n[0]), "outdated");
+}
+
+static void time_without_a_leader_and_clock_jumps_do_not_end_the_wait(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    m.now_ns += MODEL_S(3600);
+    model_new_leader(&m);
+    pass(60);
+    m.now_ns += MODEL_S(3600);
+    scheduler_note_clock_jump(m.sched);
+    pass(60);
+    assert_int_equal(task(db, 1)->node, 0);
+    pass(600);
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+static void first_task_may_have_written_before_it_was_reported(void **state)
+{
+    uint64_t db = model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));
+
+    (void)state;
+    model_settle(&m);
+    model_node_state(&m, n[0], NODE_STATE(DOWN));
+    model_advance(&m, MODEL_S(60));
+    assert_int_equal(task(db, 1)->node, 0);
+}
+
+static void cluster_default_applies_to_services_without_the_label(void **state)
+{
+    uint64_t db = database(NULL);
+    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
+    Swarm__V1__Cluster *c;
+    struct txn *x;
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    x = model_begin(&m);
+    c = edit_cluster(x);
+    c->feature_level = SW_LEVEL_DATA;
+    l->key = sw_strdup("swarm.lost-volume");
+    l->value = sw_strdup("new");
+    pb_add(&c->spec->annotations->n_labels, &c->spec->annotations->labels, l);
+    model_commit(&m, x);
+    run();
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+static void scaling_down_in_an_outage_keeps_the_slot_with_the_data(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    scale(db, 2);
+    scale(db, 1);
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(task_continues_after_an_outage_of_less_than_ten_minutes),
+        T(copy_is_diverged_after_the_wait_until_a_user_decides),
+        T(accepting_a_failover_restarts_nothing),
+        T(time_without_a_leader_and_clock_jumps_do_not_end_the_wait),
+        T(first_task_may_have_written_before_it_was_reported),
+        T(cluster_default_applies_to_services_without_the_label),
+        T(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Recognizing a copy after a rejoin or an import. */
+#include "manager/volume/move/transfer.h"
+#include "tests/unit/manager/volume/fixture.h"
+
+static void rejoined_node_is_recognized_and_other_copies_are_not(void **state)
+{
+    uint64_t db = database("wait");
+    uint64_t again;
+
+    (void)state;
+    report(n[1], "data", IDENTITY(.id = 101)); /* a cloned machine */
+    report(n[2], "data", IDENTITY(.id = 7, .imported_ns = m.now_ns));
+    pass(3600);
+    model_node_remove(&m, n[0]);
+    run();
+    assert_int_equal(task(db, 1)->node, 0);
+    again = join("renamed");
+    report(again, "data", IDENTITY(.id = 101));
+    run();
+    assert_int_equal(task(db, 1)->node, again);
+}
+
+static uint64_t rejoin_n0(void)
+{
+    uint64_t again = join("n0");
+
+    report(again, "data", IDENTITY(.id = 101));
+    run();
+    return again;
+}
+
+static void rejoined_node_is_recognized_while_another_copy_is_moved(void **state)
+{
+    uint64_t db = database(NULL);
+    uint64_t again = rejoin_n0();
+
+    (void)state;
+    report(n[1], "data", IDENTITY(.id = 7));
+    start_move(n[1], n[2]);
+    model_node_remove(&m, n[0]);
+    run();
+    assert_int_equal(task(db, 1)->node, again);
+    assert_false(task(db, 1)->volume->left);
+}
+
+static void rejoined_node_is_recognized_before_its_move_is_committed(void **state)
+{
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    (void)database(NULL);
+    start_move(rejoin_n0(), n[2]);
+    assert_false(transfer_is_possible(m.view, view_cluster(m.view)->volume_moves[0], x));
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_true(transfer_is_possible(m.view, view_cluster(m.view)->volume_moves[0], x));
+    txn_free(x);
+}
+
+static void rejoined_node_is_recognized_after_a_decision_for_another_replica(void **state)
+{
+    uint64_t db = database("wait");
+    uint64_t again;
+
+    (void)state;
+    scale(db, 2);
+    again = rejoin_n0();
+    assert_string_equal(use(task(db, 2)->node, NULL), "");
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_int_equal(task(db, 1)->node, again);
+}
+
+static void rejoined_node_is_recognized_after_another_replica_was_placed_there(void **state)
+{
+    uint64_t db = database("wait");
+    uint64_t again = rejoin_n0();
+
+    (void)state;
+    scale(db, 2);
+    assert_int_equal(task(db, 2)->node, again);
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_int_equal(task(db, 1)->node, again);
+}
+
+static void import_during_an_outage_is_used_when_the_node_is_removed(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    report(n[2], "data", IDENTITY(.id = 7, .imported_ns = m.now_ns));
+    pass(3600);
+    assert_int_equal(task(db, 1)->node, 0);
+    model_node_remove(&m, n[0]);
+    run();
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void original_that_returns_after_its_clone_has_joined_is_diverged(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    report(join("n0"), "data", IDENTITY(.id = 101));
+    run();
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_not_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(state_on(n[0]), "diverged");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(rejoined_node_is_recognized_and_other_copies_are_not),
+        T(rejoined_node_is_recognized_while_another_copy_is_moved),
+        T(rejoined_node_is_recognized_before_its_move_is_committed),
+        T(rejoined_node_is_recognized_after_a_decision_for_another_replica),
+        T(rejoined_node_is_recognized_after_another_replica_was_placed_there),
+        T(import_during_an_outage_is_used_when_the_node_is_removed),
+        T(original_that_returns_after_its_clone_has_joined_is_diverged),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Choosing a copy with "volume use" or a constraint. */
+#include "tests/unit/manager/volume/fixture.h"
+
+static void new_constraint_chooses_a_copy_but_a_rollback_does_not(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    run();
+    constrain(db, "node.hostname==n2", false);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_false(task(db, 1)->volume->left);
+    constrain(db, "node.hostname==n0", true);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(state_on(n[2]), "current");
+}
+
+static void repeated_deploy_does_not_change_the_current_copy(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    (void)state;
+    build_label(s, "com.docker.stack.namespace", "shop");
+    build_constraint(s, "node.hostname == n0");
+    db = create(s, NULL);
+    report(n[2], "data", IDENTITY(.id = 7));
+    assert_string_equal(use(n[2], NULL),
+                        "the constraints of service db exclude n2: change them first");
+    constrain(db, NULL, false);
+    assert_string_equal(use(n[2], NULL), "");
+    scale(db, 1);
+    constrain(db, "node.hostname==n0", false);
+    pass(3600);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(state_on(n[2]), "current");
+}
+
+static void rollback_of_a_wrong_constraint_waits_for_a_decision(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    constrain(db, "node.hostname==n1", false);
+    assert_true(task(db, 1)->volume->left);
+    constrain(db, "node.hostname==n0", true);
+    assert_int_equal(task(db, 1)->node, 0);
+    assert_string_equal(use(n[0], NULL), "");
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void choice_needs_all_volumes_of_the_task(void **state)
+{
+    uint64_t db = create(mounting(build_service("db", 1), "wal"), "wait");
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    assert_non_null(strstr(use(n[2], NULL), "also use volume wal, which n2 does not have"));
+    report(n[2], "wal", IDENTITY(.id = 8));
+    assert_string_equal(use(n[2], NULL), "");
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void choice_leaves_other_replicas_alone(void **state)
+{
+    uint64_t db = create(build_service("db", 2), NULL);
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    assert_non_null(strstr(use(n[2], NULL), "has 2 current copies"));
+    assert_string_equal(use(n[2], "n1"), "");
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_int_equal(task(db, 2)->node, n[2]);
+}
+
+static void broad_constraint_does_not_choose_a_stray_copy(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    run();
+    constrain(db, "node.hostname!=n0", false);
+    assert_int_equal(task(db, 1)->node, 0);
+}
+
+static void constraint_does_not_bypass_an_import(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    report(n[0], "data", IDENTITY(.id = 7, .imported_ns = m.now_ns));
+    db = create(on_n2(build_service("db", 1)), "wait");
+    assert_int_equal(task(db, 1)->node, 0);
+}
+
+static void accepting_the_failover_of_one_service_leaves_the_other_with_its_data(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    (void)create(build_service("web", 1), "new");
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_string_equal(use(n[1], NULL), "");
+    set_state(n[0], NODE_STATE(READY));
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_string_equal(use(n[1], "n0"), "");
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+static void outdated_copy_is_not_used_after_the_current_one_was_removed(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    report(n[2], "data", IDENTITY(.id = 7));
+    assert_string_equal(use(n[2], NULL), "");
+    model_delete(&m, db);
+    run();
+    vanish(n[2], true);
+    db = database(NULL);
+    assert_non_null(strstr(task(db, 1)->status->err, "n0, which has only an outdated copy"));
+    vanish(n[0], true);
+    run();
+    assert_int_equal(task(db, 1)->status->state, TASK_STATE(RUNNING));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(new_constraint_chooses_a_copy_but_a_rollback_does_not),
+        T(repeated_deploy_does_not_change_the_current_copy),
+        T(rollback_of_a_wrong_constraint_waits_for_a_decision),
+        T(choice_needs_all_volumes_of_the_task),
+        T(choice_leaves_other_replicas_alone),
+        T(broad_constraint_does_not_choose_a_stray_copy),
+        T(constraint_does_not_bypass_an_import),
+        T(accepting_the_failover_of_one_service_leaves_the_other_with_its_data),
+        T(outdated_copy_is_not_used_after_the_current_one_was_removed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
