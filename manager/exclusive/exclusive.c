@@ -29,7 +29,7 @@ struct exclusive {
     bool loaded; /* @occupants is complete */
     struct view_loader loader;
     struct occupants occupants;
-    struct keys changed; /* tasks whose lease may have ended */
+    struct keys changed; /* tasks whose lease may have to be ended or updated */
     struct keys waiting; /* tasks that have asked for a vacant slot */
     size_t n_changed, n_waiting;
     int64_t scan_ns; /* no lease expires earlier; INT64_MAX: there is none */
@@ -84,18 +84,13 @@ static void note_task(void *arg, const struct view_change *c)
         mark_changed(e, c->key);
 }
 
-static const char *address_of(const Swarm__V1__Node *n)
-{
-    return n->description != NULL ? n->description->peer_addr : "";
-}
-
 /* The machine at a new address may be a copy, while the original is cut off and runs the tasks. */
 static void note_node(struct exclusive *e, const struct view_change *c)
 {
     const struct view_node *node = view_node(e->view, c->key);
 
     if (node == NULL || c->before == NULL || c->after == NULL ||
-        strcmp(address_of(c->before), address_of(c->after)) == 0)
+        strcmp(occupants_node_address(c->before), occupants_node_address(c->after)) == 0)
         return;
     sw_list_each(l, &node->tasks)
     {
@@ -106,6 +101,7 @@ static void note_node(struct exclusive *e, const struct view_change *c)
         if (!e->active)
             load(e);
         occupants_update(&e->occupants, t->o->key, t)->node_moved = true;
+        mark_changed(e, t->o->key);
     }
 }
 
@@ -203,6 +199,8 @@ static void renew(struct exclusive *e, const struct view_task *t, int64_t now_ns
     if (has_expired(o, now_ns) || status_ended(t->t))
         return;
     extend(e, o, t->t, now_ns);
+    if (o->node_moved)
+        mark_changed(e, t->o->key);
     o->node_moved = false;
     reply->granted[reply->n_granted++] = t->o->key;
 }
@@ -246,7 +244,7 @@ bool exclusive_answer(struct exclusive *e, uint64_t node,
         if (wants_to_start(t) && t->t->node == node)
             answer_waiting(e, t, now_ns, reply);
     }
-    return e->n_waiting > 0 || !e->loaded;
+    return e->n_waiting > 0 || e->n_changed > 0 || !e->loaded;
 }
 
 /* ---- steps ----------------------------------------------------------------------------------- */
@@ -273,7 +271,22 @@ static void scan(struct exclusive *e, int64_t now_ns)
     }
 }
 
-static void end_leases(struct exclusive *e, int64_t now_ns, struct txn *x)
+/* Stores for the next leader where the holder of the lease is. Return: false if nothing has changed. */
+static bool store_holder(const struct occupant *o, const struct view_task *t, struct txn *x)
+{
+    const char *address = o->node_moved || t->node == NULL ? t->t->lease->address
+                                                           : occupants_node_address(t->node->n);
+    Swarm__V1__TaskLease *lease;
+
+    if (t->t->lease->node_moved == o->node_moved && strcmp(t->t->lease->address, address) == 0)
+        return false;
+    lease = txn_edit_task(x, t)->lease;
+    lease->node_moved = o->node_moved;
+    pb_set_string(&lease->address, address);
+    return true;
+}
+
+static void update_leases(struct exclusive *e, int64_t now_ns, struct txn *x)
 {
     uint64_t key;
 
@@ -288,10 +301,12 @@ static void end_leases(struct exclusive *e, int64_t now_ns, struct txn *x)
             continue;
         if (o->expires_ns == 0) /* the previous leader may have renewed it just now */
             extend(e, o, t->t, now_ns);
-        if (!has_expired(o, now_ns) && (o->node_moved || !has_reported_exit(t->t)))
+        if (has_expired(o, now_ns) || (!o->node_moved && has_reported_exit(t->t))) {
+            edit = txn_edit_task(x, t);
+            pb_free(sw_steal(edit->lease));
+        } else if (!store_holder(o, t, x)) {
             continue;
-        edit = txn_edit_task(x, t);
-        pb_free(sw_steal(edit->lease));
+        }
         txn_mark(x);
         mark_changed(e, key); /* the transaction may be refused */
     }
@@ -314,6 +329,8 @@ static void begin_lease(const struct exclusive *e, const struct view_task *t, in
         return;
     lease = pb_new(&swarm__v1__task_lease__descriptor);
     pb_set_string(&lease->slot, slot);
+    if (t->node != NULL)
+        pb_set_string(&lease->address, occupants_node_address(t->node->n));
     lease->duration_ns = exclusive_lease_ns(view_task_spec(t, NULL));
     txn_edit_task(x, t)->lease = lease;
     txn_mark(x);
@@ -370,7 +387,7 @@ int64_t exclusive_step(struct exclusive *e, int64_t now_ns, struct txn *x)
     e->loaded = view_loader_run(&e->loader, e->view, note_task, e);
     if (now_ns >= e->scan_ns)
         scan(e, now_ns);
-    end_leases(e, now_ns, x);
+    update_leases(e, now_ns, x);
     if (e->loaded && e->n_waiting > 0)
         begin_leases(e, now_ns, x);
     next_ns = finish_restore(e, now_ns, x);

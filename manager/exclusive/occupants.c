@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <inttypes.h>
+#include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -46,6 +47,21 @@ static bool may_run_without_lease(const struct view_task *t)
            (status_wanted(t->t) || status_state(t->t) >= SWARM__V1__TASK_STATE__TASK_ASSIGNED);
 }
 
+const char *occupants_node_address(const Swarm__V1__Node *n)
+{
+    return n->description != NULL ? n->description->peer_addr : "";
+}
+
+/* The previous leader may have stored the node's new address, but not yet the mark in the lease. */
+static bool has_moved(const struct view_task *t)
+{
+    const Swarm__V1__TaskLease *lease = t->t->lease;
+
+    return lease->node_moved ||
+           (lease->address[0] != '\0' &&
+            (t->node == NULL || strcmp(lease->address, occupants_node_address(t->node->n)) != 0));
+}
+
 static struct occupant *add(struct occupants *all, const struct view_task *t)
 {
     SW_CLEANUP(sw_free_ptr) char *name = occupants_slot_name(t);
@@ -53,6 +69,7 @@ static struct occupant *add(struct occupants *all, const struct view_task *t)
 
     o->task = t->o->key;
     o->has_lease = t->t->lease != NULL;
+    o->node_moved = o->has_lease && has_moved(t);
     o->slot = sw_strmap_get(&all->by_slot, name);
     if (o->slot == NULL) {
         o->slot = sw_calloc(1, sizeof(*o->slot));

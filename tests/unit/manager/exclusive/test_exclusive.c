@@ -263,13 +263,17 @@ static void task_that_lost_its_lease_is_replaced_despite_its_restart_policy(void
     assert_int_equal(newest(service), 0);
 }
 
-static void change_address(uint64_t node)
+static void set_address(uint64_t node, const char *address)
 {
     struct txn *x = model_begin(&m);
 
-    pb_set_string(&txn_edit_node(x, view_node(m.view, node))->description->peer_addr,
-                  "192.0.2.9:7946");
+    pb_set_string(&txn_edit_node(x, view_node(m.view, node))->description->peer_addr, address);
     model_commit(&m, x);
+}
+
+static void change_address(uint64_t node)
+{
+    set_address(node, "192.0.2.9:7946");
 }
 
 static void copied_machine_waits_for_the_lease_of_the_original(void **state)
@@ -303,6 +307,49 @@ static void running_task_keeps_its_lease_at_a_new_address(void **state)
     model_report(&m, task, TASK_STATE(FAILED));
     model_settle(&m);
     assert_null(model_task(&m, task)->lease);
+}
+
+static uint64_t run_at_first_address(uint64_t service)
+{
+    set_address(node_of(newest(service)), "192.0.2.1:7946");
+    return run(service);
+}
+
+static void copied_machine_also_waits_under_a_new_leader(void **state)
+{
+    uint64_t task = run_at_first_address(create("db"));
+
+    (void)state;
+    change_address(node_of(task));
+    elect();
+    expect_wait(task, 22, "previous address");
+}
+
+static void new_leader_ignores_the_exit_on_a_copy_after_the_original_has_returned(void **state)
+{
+    uint64_t service = create("db");
+    uint64_t old = run_at_first_address(service);
+
+    (void)state;
+    change_address(node_of(old));
+    model_report(&m, old, TASK_STATE(FAILED));
+    model_settle(&m);
+    set_address(node_of(old), "192.0.2.1:7946");
+    elect();
+    expect_wait(newest(service), 22, "to expire");
+}
+
+static void renewal_stores_the_new_address_of_the_holder(void **state)
+{
+    uint64_t task = run_at_first_address(create("db"));
+
+    (void)state;
+    change_address(node_of(task));
+    model_settle(&m);
+    assert_true(ask(node_of(task), task, true));
+    model_settle(&m);
+    elect();
+    assert_true(ask(node_of(task), task, false));
 }
 
 static void earlier_node_gets_no_exclusive_task(void **state)
@@ -375,6 +422,9 @@ int main(void)
         CASE(copied_machine_waits_for_the_lease_of_the_original),
         CASE(exit_reported_by_a_copied_machine_does_not_end_the_lease),
         CASE(running_task_keeps_its_lease_at_a_new_address),
+        CASE(copied_machine_also_waits_under_a_new_leader),
+        CASE(new_leader_ignores_the_exit_on_a_copy_after_the_original_has_returned),
+        CASE(renewal_stores_the_new_address_of_the_holder),
         CASE(earlier_node_gets_no_exclusive_task),
         CASE(invalid_values_fail_closed),
         CASE(start_first_with_a_writable_volume_gets_a_warning),
