@@ -118,6 +118,11 @@ static void remove_slot(Swarm__V1__VolumeUser **users, size_t *n, struct volume_
     }
 }
 
+void volume_edit_unbind(Swarm__V1__VolumeCopy *copy, struct volume_slot slot)
+{
+    remove_slot(copy->users, &copy->n_users, slot);
+}
+
 void volume_edit_accept(Swarm__V1__VolumeCopy *copy, struct volume_slot slot)
 {
     remove_slot(copy->departed, &copy->n_departed, slot);
@@ -130,6 +135,7 @@ void volume_edit_depart(Swarm__V1__VolumeCopy *copy, struct volume_slot slot, in
     if (copy->n_departed == 0)
         copy->departed_ns = (uint64_t)now_ns;
     copy->outdated = false;
+    copy->unwritten = false;
     add_slot(&copy->departed, &copy->n_departed, slot);
 }
 
@@ -142,7 +148,7 @@ void volume_edit_bind(Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to,
     add_slot(&to->users, &to->n_users, slot);
     volume_edit_accept(to, slot);
     if (from != NULL)
-        remove_slot(from->users, &from->n_users, slot);
+        volume_edit_unbind(from, slot);
 }
 
 void volume_edit_bind_user(Swarm__V1__VolumeCopy *from, size_t i, Swarm__V1__VolumeCopy *to)
@@ -170,6 +176,7 @@ void volume_edit_hand_over(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *fro
         volume_edit_remove_user(from->departed, &from->n_departed, 0);
     }
     to->has_data = from->has_data || !from->outdated;
+    to->unwritten = false;
     to->used_ns = SW_MAX(to->used_ns, from->used_ns);
     to->last_move = SW_MAX(to->last_move, from->last_move);
     volume_edit_set_stamp(to, from->stamp);

@@ -27,6 +27,8 @@ void volume_edit_new_epoch(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *cop
 /** volume_edit_bind() - make @to the current copy for @slot. @from is the present one, or NULL. */
 void volume_edit_bind(Swarm__V1__VolumeCopy *from, Swarm__V1__VolumeCopy *to,
                       struct volume_slot slot);
+/** volume_edit_unbind() - remove @slot from the users of @copy, if it is one. */
+void volume_edit_unbind(Swarm__V1__VolumeCopy *copy, struct volume_slot slot);
 /** volume_edit_bind_user() - likewise for all slots of from->users[@i]. */
 void volume_edit_bind_user(Swarm__V1__VolumeCopy *from, size_t i, Swarm__V1__VolumeCopy *to);
 /** volume_edit_depart() - note that @slot has data in @copy, but uses another one. */

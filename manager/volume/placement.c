@@ -123,10 +123,9 @@ static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
         (fit.excluded != NULL && !is_current &&
          !volume_copy_is_valuable(copy, view_node(p->q->view, node), n->name)))
         return UINT64_MAX;
-    /* A backup job that has run before the service has only created an empty volume. */
-    if (fit.excluded != NULL && is_current &&
-        !local_volume_is_follower(p->service->spec, n->name) &&
-        volume_copy_has_only_readers(p->q->view, n->record, copy))
+    /* A follower that was placed before the writer has only created an empty volume. */
+    if (fit.refusal != NULL && is_current && !local_volume_is_follower(p->service->spec, n->name) &&
+        volume_copy_is_unwritten(p->q->view, n->record, copy))
         return UINT64_MAX;
     const bool drawbacks[] = {
         /* the worst first */

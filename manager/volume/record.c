@@ -47,6 +47,18 @@ bool volume_node_is_down(const struct view_node *node)
            (node->n->status != NULL && node->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN);
 }
 
+bool volume_node_has_slot(const struct view_node *node, const Swarm__V1__Task *t)
+{
+    sw_list_each(l, &node->tasks)
+    {
+        const Swarm__V1__Task *other = sw_list_entry(l, struct view_task, of_node)->t;
+
+        if (other->service == t->service && other->slot == t->slot && !status_ended(other))
+            return true;
+    }
+    return false;
+}
+
 const char *volume_node_name(const struct view_node *node)
 {
     return node->n->description != NULL ? node->n->description->hostname : node->o->id;
@@ -194,18 +206,28 @@ bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct vie
            (reported != NULL && reported->identity != NULL && reported->identity->imported_ns != 0);
 }
 
+bool volume_copy_was_only_read(const struct view *v, const Swarm__V1__VolumeCopy *copy)
+{
+    /* A restored store may have missed a writer. */
+    return copy->unwritten && copy->since_ns > view_cluster(v)->restored_ns &&
+           (copy->identity == NULL || copy->identity->imported_ns == 0);
+}
+
 bool volume_copy_is_unwritten(const struct view *v, const Swarm__V1__Volume *record,
                               const Swarm__V1__VolumeCopy *copy)
 {
     if (copy->identity != NULL && (copy->identity->requested || copy->identity->imported_ns != 0))
         return false;
+    if (copy->has_data && !volume_copy_was_only_read(v, copy))
+        return false;
     for (size_t i = 0; i < copy->n_users; i++) {
         const struct view_service *s = volume_user_service(v, record, copy->users[i]);
 
-        if (s == NULL || !local_volume_is_follower(s->s->spec, record->name) ||
-            s->s->meta->created_ns + FIRST_DEPLOY_NS < (uint64_t)view_time(v) ||
-            (copy->has_data &&
-             s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB))
+        if (s == NULL || !local_volume_is_follower(s->s->spec, record->name))
+            return false;
+        /* Later on, it probably serves files that a user has put there. */
+        if (s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB &&
+            s->s->meta->created_ns + FIRST_DEPLOY_NS < (uint64_t)view_time(v))
             return false;
     }
     return copy->n_users > 0 && copy->n_departed == 0;
@@ -225,23 +247,6 @@ bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *rec
             return true;
     }
     return false;
-}
-
-bool volume_copy_has_only_readers(const struct view *v, const Swarm__V1__Volume *record,
-                                  const Swarm__V1__VolumeCopy *copy)
-{
-    if (copy->identity != NULL && (copy->identity->requested || copy->identity->imported_ns != 0))
-        return false;
-    for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(v, record, copy->users[i]);
-
-        if (s == NULL || s->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
-            (s->s->spec->task->placement != NULL && s->s->spec->task->placement->n_constraints > 0))
-            return false;
-        if (!local_volume_is_read_only(s->s->spec, record->name))
-            return false;
-    }
-    return copy->n_users > 0 && copy->n_departed == 0;
 }
 
 int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,

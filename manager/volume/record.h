@@ -43,13 +43,12 @@ bool volume_copy_has_replicas(const struct view *v, const Swarm__V1__Volume *rec
  * chosen it. @copy is its entry; both may be NULL. */
 bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct view_node *node,
                              const char *name);
-/** volume_copy_is_unwritten() - true if only followers (local_volume.h) of the last ten minutes use it, and none has
- * written to it. That happens when a first deploy places them before the service that writes. */
+/** volume_copy_was_only_read() - true if it was created for a read-only mount, and no writer is known to have run with it. */
+bool volume_copy_was_only_read(const struct view *v, const Swarm__V1__VolumeCopy *copy);
+/** volume_copy_is_unwritten() - true if only followers (local_volume.h) use it, and nothing has written to it. That
+ * happens when they are placed before the service that writes. False if a replicated follower is older than ten minutes. */
 bool volume_copy_is_unwritten(const struct view *v, const Swarm__V1__Volume *record,
                               const Swarm__V1__VolumeCopy *copy);
-/** volume_copy_has_only_readers() - true if it is current, but only for jobs that have no constraints and mount it read-only. False if a user has created or imported it. */
-bool volume_copy_has_only_readers(const struct view *v, const Swarm__V1__Volume *record,
-                                  const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_last_used_ns() - when a task last used it: @now_ns if one does, 0 if none has. The time
  * is proportional to the tasks of its node. */
 int64_t volume_copy_last_used_ns(const struct view *v, const Swarm__V1__Volume *record,
@@ -84,6 +83,9 @@ bool volume_visit_users(const struct view *v, uint64_t node,
 
 /** volume_node_is_down() - true if @node is down, or NULL because it was removed. */
 bool volume_node_is_down(const struct view_node *node);
+/** volume_node_has_slot() - true if a task in the slot of @t is on @node and has not ended. The time is
+ * proportional to the tasks of @node. */
+bool volume_node_has_slot(const struct view_node *node, const Swarm__V1__Task *t);
 /** volume_node_name() - the hostname of @node, or else its ID. */
 const char *volume_node_name(const struct view_node *node);
 

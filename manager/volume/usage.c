@@ -21,6 +21,7 @@ struct usage { /* of one volume by one task */
     const struct view_node *node;
     const Swarm__V1__Task *task;
     struct volume_slot slot;
+    bool read_only;
     Swarm__V1__VolumeClaim claim; /* borrows from the task */
     Swarm__V1__Volume *record;
     Swarm__V1__VolumeCopy *bound; /* the slot's current copy, or NULL */
@@ -45,6 +46,11 @@ static Swarm__V1__VolumeClaim claim_of(const Swarm__V1__Task *t, const char *nam
 static bool is_live(const Swarm__V1__Task *t)
 {
     return status_wanted(t) && !status_ended(t);
+}
+
+static bool is_job(const struct view_service *s)
+{
+    return s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
 }
 
 static bool is_overruled(uint64_t epoch, const Swarm__V1__VolumeCopy *bound,
@@ -116,50 +122,59 @@ static Swarm__V1__VolumeCopy *left_copy(const struct usage *u)
     return found;
 }
 
-/* Followers that were placed before the first writer join it. */
-static void fetch_followers(const struct usage *u)
+static bool has_writer(const struct usage *u, const Swarm__V1__VolumeCopy *copy)
 {
-    if (u->slot.number != 1 || local_volume_is_follower(u->service->s->spec, u->record->name) ||
-        u->record->n_copies != 2)
-        return;
-    for (size_t i = 0; i < u->record->n_copies; i++) {
-        Swarm__V1__VolumeCopy *copy = u->record->copies[i];
+    for (size_t i = 0; i < copy->n_users; i++) {
+        const struct view_service *s = volume_user_service(u->view, u->record, copy->users[i]);
 
-        if (copy == u->here || u->here->n_users > 1 ||
-            !volume_copy_is_unwritten(u->view, u->record, copy))
-            continue;
-        while (copy->n_users > 0)
-            volume_edit_bind_user(copy, 0, u->here);
-        copy->outdated = true;
-        copy->has_data = false;
-        copy->epoch = u->here->epoch;
+        if (s != NULL && !local_volume_is_follower(s->s->spec, u->record->name) &&
+            !volume_user_is_scaled_away(s, copy->users[i]))
+            return true;
     }
+    return false;
 }
 
-/* The epoch keeps a run that is still on @from from binding the job to it again. */
-static void rebind_follower(const struct usage *u, Swarm__V1__VolumeCopy *from, size_t i,
-                            Swarm__V1__VolumeCopy *to)
+/* @is_unwritten: its present copy is empty. Further replicas keep such a copy, so that they stay spread. */
+static bool may_follow(const struct usage *u, const Swarm__V1__VolumeUser *user, bool is_unwritten)
 {
-    volume_edit_bind_user(from, i, to);
-    to->epoch = u->record->epoch;
+    const struct view_service *s = volume_user_service(u->view, u->record, user);
+
+    if (s == NULL)
+        return true;
+    if (is_unwritten)
+        return is_job(s) ||
+               (user->slots[0] == 1 &&
+                volume_users_find(u->here->users, u->here->n_users, user->service) == NULL);
+    return local_volume_is_follower(s->s->spec, u->record->name) &&
+           sw_lost_volume_ns(view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME)) !=
+               SW_LOST_VOLUME_WAIT;
 }
 
-/* A read-only job has nothing to lose, so it joins the writer, whichever of them is bound first. */
-static void rebind_read_only_jobs(const struct usage *u)
+/* The slot has just been bound. Followers join it from a copy without a writer: one that never had any, or
+ * @left, which may be NULL. A job that writes for read-only replicas follows the last of those. */
+static void rebind_followers(const struct usage *u, const Swarm__V1__VolumeCopy *left)
 {
-    bool is_writer = !local_volume_is_follower(u->service->s->spec, u->record->name);
+    for (size_t i = 0; !is_job(u->service) && i < u->record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *from = u->record->copies[i];
+        bool is_unwritten = !u->read_only && u->slot.number == 1 &&
+                            volume_copy_is_unwritten(u->view, u->record, from);
+        bool is_abandoned =
+            from == left && !(u->read_only ? volume_copy_has_replicas(u->view, u->record, from, "")
+                                           : has_writer(u, from));
 
-    if (is_writer ? u->slot.number != 1 : u->claim.left)
-        return;
-    for (size_t i = 0; i < u->record->n_copies; i++) {
-        Swarm__V1__VolumeCopy *from = is_writer ? u->record->copies[i] : u->here;
-        Swarm__V1__VolumeCopy *to = is_writer ? u->here : u->record->copies[i];
-
-        if (!volume_copy_has_only_readers(u->view, u->record, from) ||
-            !volume_copy_has_replicas(u->view, u->record, to, ""))
+        if (from == u->here || !(is_unwritten || is_abandoned))
             continue;
-        while (from->n_users > 0)
-            rebind_follower(u, from, 0, to);
+        for (size_t k = from->n_users; k-- > 0;) {
+            if (!may_follow(u, from->users[k], is_unwritten))
+                continue;
+            volume_edit_bind_user(from, k, u->here);
+            u->here->epoch = u->record->epoch; /* overrules their tasks on @from */
+        }
+        if (is_unwritten && from->n_users == 0) {
+            from->outdated = true;
+            from->has_data = false;
+            from->epoch = u->here->epoch;
+        }
     }
 }
 
@@ -178,13 +193,14 @@ static void on_assigned(struct usage *u)
         if (left != NULL)
             left->successor = u->here->node;
     } else if ((u->bound == NULL || !u->bound->has_data) &&
-               (u->claim.must_exist || !u->here->has_data ||
+               (u->claim.must_exist || !u->here->has_data || u->here->unwritten ||
                 (u->slot.number == 1 && u->here->outdated))) {
         volume_edit_bind(u->bound, u->here, u->slot);
         u->here->has_data |= u->claim.must_exist;
         u->here->epoch = SW_MAX(u->here->epoch, u->claim.epoch);
-        fetch_followers(u);
-        rebind_read_only_jobs(u);
+        u->here->unwritten |= u->read_only && !u->here->has_data && !u->here->listed &&
+                              local_volume_list_is_complete(u->node);
+        rebind_followers(u, u->bound);
     }
 }
 
@@ -203,40 +219,6 @@ static bool stays_in_use(const struct usage *u)
             return true;
     }
     return false;
-}
-
-static bool has_writer(const struct usage *u, const Swarm__V1__VolumeCopy *copy)
-{
-    for (size_t i = 0; i < copy->n_users; i++) {
-        const struct view_service *s = volume_user_service(u->view, u->record, copy->users[i]);
-
-        if (s != NULL && !local_volume_is_follower(s->s->spec, u->record->name) &&
-            !volume_user_is_scaled_away(s, copy->users[i]))
-            return true;
-    }
-    return false;
-}
-
-/* When the last writer has left a copy, a follower that stayed would work on stale data. A job that
- * writes for read-only replicas follows the last of those. */
-static void take_followers_along(const struct usage *u, Swarm__V1__VolumeCopy *from)
-{
-    const Swarm__V1__ServiceSpec *spec = u->service->s->spec;
-
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
-        (local_volume_is_follower(spec, u->record->name)
-             ? volume_copy_has_replicas(u->view, u->record, from, "")
-             : has_writer(u, from)))
-        return;
-    for (size_t i = from->n_users; i-- > 0;) {
-        const struct view_service *s = volume_user_service(u->view, u->record, from->users[i]);
-        const char *label =
-            s != NULL ? view_label(s->s->spec->annotations, SW_LABEL_LOST_VOLUME) : NULL;
-
-        if (s == NULL || (local_volume_is_follower(s->s->spec, u->record->name) &&
-                          sw_lost_volume_ns(label) != SW_LOST_VOLUME_WAIT))
-            rebind_follower(u, from, i, u->here);
-    }
 }
 
 static bool has_current_copy(const Swarm__V1__Volume *record)
@@ -258,7 +240,7 @@ static bool is_evidence(const struct usage *u)
     if (u->here == NULL)
         return false;
     if (has_claim && u->bound == NULL && !u->claim.left && u->claim.epoch < u->record->epoch &&
-        local_volume_is_read_only(u->service->s->spec, u->record->name))
+        u->read_only)
         return false; /* it has no data there, and later placements know better */
     if (has_claim)
         return u->task->status->applied_ns >= u->here->since_ns ||
@@ -275,12 +257,13 @@ static void on_run(struct usage *u)
     u->record->epoch = SW_MAX(u->record->epoch, u->claim.epoch);
     if (u->bound != NULL && !status_wanted(u->task) && stays_in_use(u)) {
         /* The node with the data came back just after this replacement had started. */
-        volume_edit_depart(u->here, u->slot, u->now_ns);
+        if (!u->read_only)
+            volume_edit_depart(u->here, u->slot, u->now_ns);
         volume_edit_new_epoch(u->record, u->bound, u->now_ns);
         return;
     }
     if (left == NULL && u->bound != NULL && u->bound->has_data && u->claim.name[0] != '\0' &&
-        !u->claim.must_exist)
+        !u->claim.must_exist && !u->read_only)
         left = u->bound; /* its first task was reported only after this one had been placed */
     if (u->here->n_users == 0 && u->claim.stamp != NULL)
         volume_edit_set_stamp(u->here, u->claim.stamp);
@@ -290,9 +273,7 @@ static void on_run(struct usage *u)
         left->has_data |= left->listed;
         volume_edit_depart(left, u->slot, u->now_ns);
     }
-    if (u->bound != NULL || left != NULL)
-        take_followers_along(u, u->bound != NULL ? u->bound : left);
-    rebind_read_only_jobs(u);
+    rebind_followers(u, u->bound != NULL ? u->bound : left);
 }
 
 static void note_time(const struct usage *u)
@@ -332,6 +313,16 @@ static void import_departure(const struct usage *u)
     }
 }
 
+/* That a reader has run with a new copy does not tie a writer to it. */
+static void note_writer(const struct usage *u, bool has_run)
+{
+    if (has_run || status_state(u->task) == SWARM__V1__TASK_STATE__TASK_ORPHANED)
+        u->here->unwritten = false;
+    else if (status_ended(u->task) && volume_copy_was_only_read(u->view, u->here) &&
+             !volume_node_has_slot(u->node, u->task))
+        volume_edit_unbind(u->here, u->slot);
+}
+
 static void apply(struct usage *u)
 {
     bool has_run = local_volume_task_has_run(u->task);
@@ -346,6 +337,8 @@ static void apply(struct usage *u)
         return;
     if (has_run)
         note_time(u);
+    if (!u->read_only)
+        note_writer(u, has_run);
     if (u->claim.left && u->claim.name[0] == '\0' && u->here == u->bound && is_live(u->task))
         import_departure(u);
     /* The volume may have vanished before its node first reported it. From now on, the list decides. */
@@ -382,6 +375,8 @@ size_t volume_usage_apply(struct volume_batch *b, const struct volume_holders *h
                 continue;
         }
         u.claim = claim_of(t, volumes.names[i]);
+        u.read_only =
+            u.service != NULL && local_volume_is_read_only(u.service->s->spec, volumes.names[i]);
         u.record = volume_inventory_open(b, h, volumes.names[i]);
         u.bound = volume_copy_of(u.record, u.slot);
         u.here = volume_copy_on(u.record, t->node);

@@ -130,6 +130,7 @@ static void record_decision(const struct choice *c, int64_t now_ns)
     volume_edit_new_epoch(c->record, c->target, now_ns);
     c->target->has_data = true;
     c->target->outdated = false;
+    c->target->unwritten = false;
     stamp.lineage = c->lineage != 0 ? c->lineage : volume_copy_lineage(c->target);
     stamp.epoch = c->target->epoch;
     for (size_t i = 0; i < c->record->n_copies; i++) {

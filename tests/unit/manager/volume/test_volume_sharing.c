@@ -244,6 +244,55 @@ static void new_user_of_a_shared_volume_waits_for_a_disconnected_node(void **sta
     assert_int_equal(task(app, 1)->node, n[0]);
 }
 
+static uint64_t read_only_job(void)
+{
+    Swarm__V1__Service *s = mounting(build_job("backup", 1, 1), "data");
+
+    s->spec->task->container->mounts[0]->read_only = true;
+    return model_create(&m, VIEW_SERVICE, s);
+}
+
+static void run_backup_and_fail_n0(void)
+{
+    uint64_t job = read_only_job();
+
+    run();
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    set_state(n[0], NODE_STATE(DOWN));
+}
+
+static void writer_does_not_wait_for_the_empty_copy_of_a_read_only_job(void **state)
+{
+    (void)state;
+    run_backup_and_fail_n0();
+    assert_int_equal(task(database("wait"), 1)->node, n[1]);
+    assert_string_equal(state_on(n[0]), "outdated");
+}
+
+static void writer_waits_for_a_volume_that_existed_before_the_read_only_job(void **state)
+{
+    (void)state;
+    report(n[0], "data", IDENTITY(.id = 7));
+    run_backup_and_fail_n0();
+    assert_int_equal(task(database("wait"), 1)->node, 0);
+}
+
+static void copy_on_which_only_the_read_only_job_has_run_is_not_diverged(void **state)
+{
+    uint64_t db = model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));
+    uint64_t job = read_only_job();
+
+    (void)state;
+    model_settle(&m);
+    report(n[0], "data", IDENTITY(.id = 7));
+    model_report(&m, model_in_slot(&m, job, 0), TASK_STATE(COMPLETE));
+    model_settle(&m);
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    constrain(db, "node.hostname==n2", false);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_string_equal(state_on(n[0]), "outdated");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -266,6 +315,9 @@ int main(void)
         T(new_mount_does_not_take_a_database_from_its_node),
         T(reader_goes_along_when_the_writer_leaves),
         T(new_user_of_a_shared_volume_waits_for_a_disconnected_node),
+        T(writer_does_not_wait_for_the_empty_copy_of_a_read_only_job),
+        T(writer_waits_for_a_volume_that_existed_before_the_read_only_job),
+        T(copy_on_which_only_the_read_only_job_has_run_is_not_diverged),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
