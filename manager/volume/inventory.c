@@ -74,6 +74,8 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
     const Swarm__V1__NodeVolume *reported = local_volume_on(node, record->name);
 
     if (node == NULL) {
+        copy->has_data |=
+            copy->n_users + copy->n_departed > 0; /* a start may not have been reported */
         lose(b, copy, VOLUME_LOSS(NODE_REMOVED));
         return;
     }
@@ -153,7 +155,7 @@ static bool tidy(const struct view *v, int64_t now_ns, const Swarm__V1__Volume *
     if (moving_volume_find(v, record->name, copy->node) != NULL)
         return true;
     if (!copy->has_data && copy->n_users > 0) {
-        if (local_volume_is_in_use(node, record->name))
+        if (volume_node_is_down(node) || local_volume_is_in_use(node, record->name))
             return true;
         while (copy->n_users > 0) /* their tasks have ended without running */
             volume_edit_remove_user(copy->users, &copy->n_users, 0);

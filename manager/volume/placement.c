@@ -343,14 +343,12 @@ static enum volume_verdict judge(const struct placement *p, struct volume_need *
 /* ---- all volumes of the task ----------------------------------------------------------------- */
 
 /* The first task with a volume may have started without the leader knowing. A slot therefore keeps a copy
- * without data, unless that task has ended. */
+ * without data, until its node has reported the end of its tasks. */
 static bool holds_slot(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
 {
-    const struct view_task *before = view_task(p->q->view, p->q->task->t->replaces);
+    const struct view_node *node = view_node(p->q->view, copy->node);
 
-    if (copy->has_data)
-        return true;
-    return before != NULL && before->t->node == copy->node && !status_ended(before->t);
+    return copy->has_data || volume_node_is_down(node) || volume_node_has_slot(node, p->q->task->t);
 }
 
 /* A job does not stay with the copy of a replica that no longer exists. */

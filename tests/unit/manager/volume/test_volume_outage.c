@@ -106,6 +106,44 @@ static void scaling_down_in_an_outage_keeps_the_slot_with_the_data(void **state)
     assert_int_equal(task(db, 1)->node, n[0]);
 }
 
+static uint64_t unreported_database(const char *policy)
+{
+    Swarm__V1__Service *s = mounting(build_service("db", 1), "data");
+    uint64_t db;
+
+    build_label(s, "swarm.lost-volume", policy);
+    db = model_create(&m, VIEW_SERVICE, s);
+    model_settle(&m);
+    return db;
+}
+
+static void first_task_may_have_written_before_its_node_was_removed(void **state)
+{
+    uint64_t db = unreported_database("wait");
+    uint64_t again;
+
+    (void)state;
+    model_node_remove(&m, n[0]);
+    run();
+    assert_int_equal(task(db, 1)->node, 0);
+    again = join("n0");
+    report(again, "data", IDENTITY(.id = 7));
+    run();
+    assert_int_equal(task(db, 1)->node, again);
+}
+
+static void unreported_first_task_still_counts_after_its_replacement_was_rejected(void **state)
+{
+    uint64_t db = unreported_database("new");
+
+    (void)state;
+    model_node_state(&m, n[0], NODE_STATE(DOWN));
+    model_advance(&m, MODEL_S(6));
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    run();
+    assert_string_equal(state_on(n[0]), "diverged");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -116,6 +154,8 @@ int main(void)
         T(first_task_may_have_written_before_it_was_reported),
         T(cluster_default_applies_to_services_without_the_label),
         T(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
+        T(first_task_may_have_written_before_its_node_was_removed),
+        T(unreported_first_task_still_counts_after_its_replacement_was_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
