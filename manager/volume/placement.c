@@ -300,13 +300,10 @@ static enum volume_verdict judge_crowded(const struct placement *p, struct volum
     int64_t wait_ns = volume_policy_wait_ns(p->q->view, p->service->spec, n->record, n->copy);
 
     n->why = fit->refusal;
-    if (n->is_bound || wait_ns == SW_LOST_VOLUME_WAIT)
+    if (n->is_bound || wait_ns == SW_LOST_VOLUME_WAIT || fit->refusal_if_active == NULL)
         return VOLUME_CROWDED;
     /* It may never fit beside the other service, because of a port or an anti-affinity. */
-    return wait_ns == 0 ||
-                   (!p->is_job && fit->refusal_if_active != NULL && is_shared(p, n, n->copy))
-               ? VOLUME_LEAVE
-               : VOLUME_CROWDED;
+    return wait_ns == 0 || (!p->is_job && is_shared(p, n, n->copy)) ? VOLUME_LEAVE : VOLUME_CROWDED;
 }
 
 static enum volume_verdict judge(const struct placement *p, struct volume_need *n)

@@ -293,6 +293,14 @@ static void copy_on_which_only_the_read_only_job_has_run_is_not_diverged(void **
     assert_string_equal(state_on(n[0]), "outdated");
 }
 
+static void new_user_with_the_policy_new_also_waits_for_a_disconnected_node(void **state)
+{
+    (void)state;
+    (void)database(NULL);
+    set_state(n[0], NODE_STATE(DISCONNECTED));
+    assert_int_equal(task(create(build_service("app", 1), "new"), 1)->node, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -318,6 +326,7 @@ int main(void)
         T(writer_does_not_wait_for_the_empty_copy_of_a_read_only_job),
         T(writer_waits_for_a_volume_that_existed_before_the_read_only_job),
         T(copy_on_which_only_the_read_only_job_has_run_is_not_diverged),
+        T(new_user_with_the_policy_new_also_waits_for_a_disconnected_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
