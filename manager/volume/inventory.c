@@ -148,8 +148,9 @@ static bool tidy(const struct view *v, int64_t now_ns, const Swarm__V1__Volume *
     if (copy->loss == VOLUME_LOSS(MISSING) && copy->n_users > 0 &&
         now_ns < (int64_t)copy->since_ns + MISSING_KEPT_NS)
         return copy->has_data;
-    if (node == NULL)
-        return copy->has_data && (has_service || was_left);
+    if (node == NULL) /* a move that is undone needs the entry of its source */
+        return copy->has_data && (has_service || was_left ||
+                                  moving_volume_find(v, record->name, copy->former_node) != NULL);
     if (reported != NULL && reported->mounted)
         return false;
     if (moving_volume_find(v, record->name, copy->node) != NULL)

@@ -50,10 +50,11 @@ void transfer_commit(const struct view *v, const Swarm__V1__VolumeMove *move, in
     }
 }
 
-/* Return: the copy on the source, which may have joined again as another node; or NULL. */
+/* Return: the copy on the source, which may be lost or have joined again as another node; or NULL. */
 static Swarm__V1__VolumeCopy *source_copy(const struct view *v, const Swarm__V1__VolumeMove *move,
                                           Swarm__V1__Volume *record, int64_t now_ns)
 {
+    Swarm__V1__VolumeCopy *lost = NULL;
     uint64_t id = 0;
 
     if (view_node(v, move->source) != NULL)
@@ -61,6 +62,9 @@ static Swarm__V1__VolumeCopy *source_copy(const struct view *v, const Swarm__V1_
     for (size_t i = 0; i < record->n_copies; i++) {
         if (record->copies[i]->former_node == move->target)
             id = volume_copy_id(record->copies[i]);
+        if (record->copies[i]->former_node == move->source &&
+            record->copies[i]->last_move == move->id)
+            lost = record->copies[i];
     }
     for (size_t i = 0; id != 0 && i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
@@ -69,7 +73,7 @@ static Swarm__V1__VolumeCopy *source_copy(const struct view *v, const Swarm__V1_
             strcmp(copy->hostname, move->source_hostname) == 0)
             return copy;
     }
-    return NULL;
+    return lost;
 }
 
 void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int64_t now_ns,
@@ -87,5 +91,8 @@ void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int6
                 record->copies[k]->former_node == move->target)
                 volume_edit_hand_over(record, record->copies[k], to, now_ns);
         }
+        /* Both nodes were removed. The target may be the one that returns, with the volume installed. */
+        if (to->node == 0)
+            to->last_move = 0;
     }
 }

@@ -109,6 +109,44 @@ static void original_that_returns_after_its_clone_has_joined_is_diverged(void **
     assert_string_equal(state_on(n[0]), "diverged");
 }
 
+/* Both nodes of a committed move are removed. Then one of them joins again with its copy. */
+static void check_rejoin_after_undone_move(const char *hostname, uint64_t move)
+{
+    uint64_t db = database("wait");
+    uint64_t again;
+    struct txn *x;
+
+    scale(db, 0);
+    start_move(n[0], n[1]);
+    x = model_begin(&m);
+    transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    model_commit(&m, x);
+    model_node_remove(&m, n[0]);
+    model_node_remove(&m, n[1]);
+    run();
+    x = model_begin(&m);
+    transfer_undo(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__ABORTED;
+    model_commit(&m, x);
+    run();
+    again = join(hostname);
+    report(again, "data", IDENTITY(.id = 101, .move = move));
+    scale(db, 1);
+    assert_int_equal(task(db, 1)->node, again);
+}
+
+static void source_is_recognized_after_both_nodes_of_a_move_were_removed(void **state)
+{
+    (void)state;
+    check_rejoin_after_undone_move("n0", 0);
+}
+
+static void target_is_recognized_after_both_nodes_of_a_move_were_removed(void **state)
+{
+    (void)state;
+    check_rejoin_after_undone_move("n1", 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -119,6 +157,8 @@ int main(void)
         T(rejoined_node_is_recognized_after_another_replica_was_placed_there),
         T(import_during_an_outage_is_used_when_the_node_is_removed),
         T(original_that_returns_after_its_clone_has_joined_is_diverged),
+        T(source_is_recognized_after_both_nodes_of_a_move_were_removed),
+        T(target_is_recognized_after_both_nodes_of_a_move_were_removed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
