@@ -41,6 +41,13 @@ void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
         explain_move(a->move, n, out);
         return;
     }
+    if (n->why == NULL) {
+        sw_buf_printf(out,
+                      "waiting for volume %s: a node may still report it, because the swarm has "
+                      "just been restored",
+                      n->name);
+        return;
+    }
     sw_buf_printf(out, "waiting for volume %s: it %s on %s, which %s", n->name, tense(n),
                   n->hostname, n->why);
     if (n->wait_ns == SW_LOST_VOLUME_WAIT) {
@@ -97,6 +104,17 @@ static char *describe_departure(const struct volume_need *n, const struct view_t
                        tense(n), n->hostname, n->why);
 }
 
+/* From now on, the task may write. That must count as a use after the restore even before it is reported,
+ * and if the clock has been set back. */
+static void note_use_after_restore(struct volume_batch *b, const char *name, uint64_t node)
+{
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(volume_batch_get(b, name), node);
+    uint64_t restored_ns = view_cluster(b->view)->restored_ns;
+
+    if (copy != NULL && copy->has_data && copy->used_ns < restored_ns)
+        volume_copy_on(volume_batch_edit(b, name), node)->used_ns = restored_ns;
+}
+
 void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,
                          const struct view_task *task, Swarm__V1__Task *edit)
 {
@@ -128,4 +146,6 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
             placed->note = sw_asprintf("started with an outdated copy of volume %s", n->name);
     }
     (void)volume_usage_apply(&t->batch, &t->holders, task, edit);
+    for (size_t i = 0; i < placed->n_claims; i++)
+        note_use_after_restore(&t->batch, placed->claims[i]->name, edit->node);
 }

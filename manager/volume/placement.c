@@ -253,7 +253,7 @@ static bool undoes_failed_update(const struct placement *p, const struct volume_
     for (size_t i = 0; i < n->record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
 
-        if (has_left(p, copy) && copy->departed_ns >= update->time_ns &&
+        if (has_left(p, copy) && copy->used_ns != 0 && copy->departed_ns >= update->time_ns &&
             fit_of(p, copy->node).refusal == NULL)
             return true;
     }
@@ -306,15 +306,23 @@ static enum volume_verdict judge_crowded(const struct placement *p, struct volum
     return wait_ns == 0 || (!p->is_job && is_shared(p, n, n->copy)) ? VOLUME_LEAVE : VOLUME_CROWDED;
 }
 
+/* The nodes must first report what the backup has missed. */
+static bool waits_after_restore(const struct placement *p)
+{
+    int64_t restored_ns = (int64_t)view_cluster(p->q->view)->restored_ns;
+
+    return restored_ns != 0 && restored_ns <= p->q->now_ns &&
+           view_count(p->q->view, VIEW_NODE) > 1 &&
+           wait_until(p, restored_ns + VOLUME_RESTORE_HOLD_NS) == VOLUME_WAIT;
+}
+
 static enum volume_verdict judge(const struct placement *p, struct volume_need *n)
 {
     const struct view *v = p->q->view;
     const struct view_node *node = view_node(v, n->node);
-    int64_t restored_ns = (int64_t)view_cluster(v)->restored_ns;
     struct volume_fit fit = fit_of(p, n->node);
 
-    if (restored_ns != 0 && restored_ns <= p->q->now_ns && view_count(v, VIEW_NODE) > 1 &&
-        wait_until(p, restored_ns + VOLUME_RESTORE_HOLD_NS) == VOLUME_WAIT) {
+    if (waits_after_restore(p)) {
         n->why = "may be out of date, because the swarm has just been restored";
         return VOLUME_WAIT;
     }
@@ -361,6 +369,21 @@ static bool has_lost_its_replica(const struct placement *p, const struct volume_
     return false;
 }
 
+/* The copy is available, but another volume takes the task to another node. If both are the slot's own,
+ * such as a database and its log, one is of no use without the other. */
+static enum volume_verdict judge_apart(const struct placement *p, struct volume_need *n)
+{
+    const struct volume_need *other = p->answer->cause;
+    enum volume_verdict verdict = judge_unavailable(p, n, "lacks the task's other volumes", -1);
+
+    n->advice = "run \"swarm volume move\"";
+    if (verdict == VOLUME_WAIT || n->wait_ns == 0 || !n->is_bound || p->is_job ||
+        is_shared(p, n, n->copy) || is_shared(p, other, other->copy))
+        return verdict;
+    n->wait_ns = 0;
+    return VOLUME_WAIT;
+}
+
 static void add_need(const struct placement *p, struct volume_need *n)
 {
     struct volume_answer *a = p->answer;
@@ -371,10 +394,8 @@ static void add_need(const struct placement *p, struct volume_need *n)
                      !(n->is_bound || insists(p, n, n->copy))))
         return;
     n->verdict = judge(p, n);
-    if (is_apart && (n->verdict == VOLUME_GO || n->verdict == VOLUME_CROWDED)) {
-        n->advice = "run \"swarm volume move\"";
-        n->verdict = judge_unavailable(p, n, "lacks the task's other volumes", -1);
-    }
+    if (is_apart && (n->verdict == VOLUME_GO || n->verdict == VOLUME_CROWDED))
+        n->verdict = judge_apart(p, n);
     if (n->verdict <= a->verdict)
         return;
     a->verdict = n->verdict;
@@ -489,6 +510,10 @@ static void add_needs(const struct placement *p)
             add_need(p, n);
         else
             wait_if_only_outdated(p, n);
+        if (p->answer->verdict == VOLUME_ANYWHERE && waits_after_restore(p)) {
+            p->answer->verdict = n->verdict = VOLUME_WAIT;
+            p->answer->cause = n;
+        }
     }
 }
 

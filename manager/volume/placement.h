@@ -47,7 +47,8 @@ struct volume_need { /* of one volume */
     bool is_bound;                     /* it is the slot's current copy */
     bool must_exist;
     enum volume_verdict verdict;
-    const char *why;    /* the task cannot go there: "is down" */
+    const char
+        *why; /* the task cannot go there: "is down"; NULL if it waits for no particular node */
     int64_t wait_ns;    /* the policy that makes it wait; 0: there is another cause */
     const char *advice; /* or NULL */
 };

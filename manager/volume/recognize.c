@@ -35,14 +35,29 @@ static bool is_being_moved(const struct view *v, const Swarm__V1__Volume *record
 
 /* ---- changes that a restored store has missed ------------------------------------------------ */
 
-static bool was_moved_to(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
+/* Each move or rejoin can leave an outdated entry with the same ID. */
+static bool is_leftover(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; copy->n_users + copy->n_departed == 0 && i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *other = record->copies[i];
+
+        if (other->n_users + other->n_departed > 0 && volume_copy_id(other) == volume_copy_id(copy))
+            return true;
+    }
+    return false;
+}
+
+static bool was_moved_to(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
+                         const Swarm__V1__VolumeCopy *other)
 {
     /* A backup from before feature level 8 has no identities. */
     bool same =
         copy->identity != NULL ? volume_copy_id(copy) == volume_copy_id(other) : copy->node == 0;
 
-    return same && identity_of(other)->move >
-                       SW_MAX(other->last_move, SW_MAX(copy->last_move, identity_of(copy)->move));
+    return same &&
+           identity_of(other)->move >
+               SW_MAX(other->last_move, SW_MAX(copy->last_move, identity_of(copy)->move)) &&
+           !is_leftover(record, copy);
 }
 
 static bool was_replaced_by(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
@@ -90,18 +105,30 @@ static bool was_used_since_restore(const struct view *v, const Swarm__V1__Volume
                                                (int64_t)restored_ns + VOLUME_RESTORE_HOLD_NS;
 }
 
+/* The target of a move does not count as lost until its node has listed it once. */
+static bool is_gone(const struct view *v, const Swarm__V1__Volume *record,
+                    const Swarm__V1__VolumeCopy *copy)
+{
+    const struct view_node *node = view_node(v, copy->node);
+
+    return node == NULL ||
+           (local_volume_on(node, record->name) == NULL && local_volume_list_is_complete(node));
+}
+
 /* @other is not current, but its disk may say that it has replaced a current copy. */
 static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *other,
                      int64_t now_ns)
 {
     const Swarm__V1__VolumeStamp *stamp = identity_of(other)->stamp;
+    bool was_diverged = other->n_departed > 0;
 
     for (size_t i = 0; i < record->n_copies && other->n_users == 0; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
-        bool moved = was_moved_to(copy, other);
+        bool moved = was_moved_to(record, copy, other);
         bool unused;
 
-        if (copy->n_users > 0 && was_used_in_between(copy, other)) {
+        /* The stamp does not say which slot has used the copy, so recorded departures are kept as they are. */
+        if (copy->n_users > 0 && !was_diverged && was_used_in_between(copy, other)) {
             mark_diverged(copy, other, now_ns);
             other->epoch = epoch_of(stamp);
         }
@@ -109,7 +136,8 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
             !(moved || was_replaced_by(copy, other)))
             continue;
         unused = !was_used_since_restore(v, record, copy, now_ns);
-        if (moved ? unused || copy->node == 0 : unused && !stamp->failover && copy->n_users > 0) {
+        if (moved ? unused || is_gone(v, record, copy)
+                  : unused && !stamp->failover && copy->n_users > 0) {
             uint64_t epoch = copy->epoch;
 
             volume_edit_hand_over(record, copy, other, now_ns);
@@ -125,6 +153,50 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
         if (moved)
             other->last_move = identity_of(other)->move;
     }
+}
+
+/* If the backup is older than the volume, no lineage connects @other with the copy that the service has got
+ * since. But a stamp or a move shows that @other was in use. With several current copies, its slot is not known. */
+static void catch_up_without_lineage(const struct view *v, const Swarm__V1__Volume *record,
+                                     Swarm__V1__VolumeCopy *other, int64_t now_ns)
+{
+    const Swarm__V1__VolumeIdentity *identity = identity_of(other);
+    const Swarm__V1__VolumeCopy *current = NULL;
+    uint64_t restored_ns = view_cluster(v)->restored_ns;
+
+    if (other->n_users + other->n_departed > 0 || other->outdated || other->has_data ||
+        SW_MAX(epoch_of(identity->stamp), identity->move) >
+            (restored_ns + CLOCK_SKEW_NS) / SW_NS_PER_MS ||
+        restored_ns == 0 || is_leftover(record, other))
+        return;
+    for (size_t i = 0; i < record->n_copies; i++) {
+        if (record->copies[i]->n_users == 0)
+            continue;
+        if (current != NULL)
+            return;
+        current = record->copies[i];
+    }
+    if (current != NULL && current->has_data &&
+        (current->stamp == NULL || current->stamp->failover) &&
+        (identity->stamp == NULL || identity->stamp->lineage != volume_copy_lineage(current)) &&
+        !local_volume_is_in_use(view_node(v, other->node), record->name))
+        mark_diverged(current, other, now_ns);
+}
+
+const Swarm__V1__VolumeCopy *volume_recognize_missed_move(const Swarm__V1__Volume *record,
+                                                          uint64_t node)
+{
+    const Swarm__V1__VolumeCopy *copy = volume_copy_on(record, node);
+
+    for (size_t i = 0; copy != NULL && i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *other = record->copies[i];
+
+        if (other->node != 0 && other->n_users == 0 && was_moved_to(record, copy, other))
+            return other;
+        if (copy->n_users == 0 && was_moved_to(record, other, copy))
+            return copy;
+    }
+    return NULL;
 }
 
 /* ---- copies that are unavailable ------------------------------------------------------------- */
@@ -264,8 +336,10 @@ void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t n
 
         if (copy->node != 0 && !is_being_moved(v, record, copy) &&
             (identity_of(copy)->move > copy->last_move ||
-             epoch_of(identity_of(copy)->stamp) > copy->epoch))
+             epoch_of(identity_of(copy)->stamp) > copy->epoch)) {
             catch_up(v, record, copy, now_ns);
+            catch_up_without_lineage(v, record, copy, now_ns);
+        }
         if (copy->outdated)
             check_return(v, record, copy, now_ns);
         skip_unused_node(v, record, copy, now_ns);

@@ -15,5 +15,9 @@ void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t n
 /** volume_recognize_is_pending() - true if the machine with the node key @node seems to have rejoined with a copy
  * that is still recorded for its former node, which has not been declared down yet. */
 bool volume_recognize_is_pending(const Swarm__V1__Volume *record, uint64_t node, int64_t now_ns);
+/** volume_recognize_missed_move() - look for a move from or to the node with the key @node that a restore has lost, and
+ * that @record (may be NULL) does not reflect yet. Return: the copy on its target, borrowed; or NULL. */
+const Swarm__V1__VolumeCopy *volume_recognize_missed_move(const Swarm__V1__Volume *record,
+                                                          uint64_t node);
 
 #endif

@@ -203,7 +203,9 @@ bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct vie
     const Swarm__V1__NodeVolume *reported = local_volume_on(node, name);
 
     return (copy != NULL && copy->has_data) ||
-           (reported != NULL && reported->identity != NULL && reported->identity->imported_ns != 0);
+           (reported != NULL && reported->identity != NULL &&
+            (reported->identity->imported_ns != 0 || reported->identity->stamp != NULL ||
+             reported->identity->move != 0));
 }
 
 bool volume_copy_was_only_read(const struct view *v, const Swarm__V1__VolumeCopy *copy)

@@ -11,6 +11,7 @@
 #include "manager/volume/move/orders.h"
 #include "manager/volume/move/record.h"
 #include "manager/volume/move/transfer.h"
+#include "manager/volume/recognize.h"
 
 /* How long a move waits for its tasks to run again. */
 #define RESUME_NS (30 * SW_NS_PER_S)
@@ -72,6 +73,22 @@ const struct view_task *stages_blocking_task(const struct view *v,
 
 /* ---- before the commit ----------------------------------------------------------------------- */
 
+/* A commit would hide an earlier move that the record has yet to learn. */
+static int check_missed_moves(const struct move *m, struct sw_err *err)
+{
+    for (size_t i = 0; i < m->record->n_volumes; i++) {
+        const char *name = m->record->volumes[i];
+        const Swarm__V1__VolumeCopy *moved =
+            volume_recognize_missed_move(volume_record(m->s->view, name), m->record->source);
+
+        if (moved != NULL)
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "volume %s was moved to %s before the swarm was restored", name,
+                              moved->hostname);
+    }
+    return 0;
+}
+
 /* The services and the target may have changed since the start. Return: false if the move cannot go
  * on; it has then been aborted. */
 static bool is_still_possible(const struct move *m)
@@ -86,6 +103,8 @@ static bool is_still_possible(const struct move *m)
                        plan.volumes[move->n_volumes]);
     if (r == 0)
         r = plan_check_users(&plan, m->s->m->scheduler, m->target, &err);
+    if (r == 0)
+        r = check_missed_moves(m, &err);
     if (r < 0)
         abort_move(m, err.msg);
     return r == 0;

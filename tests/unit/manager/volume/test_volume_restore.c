@@ -1,15 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0
  * What a restored store learns from the nodes. */
+#include "manager/volume/move/transfer.h"
+#include "manager/volume/recognize.h"
 #include "tests/unit/manager/volume/fixture.h"
+
+static void restore(void)
+{
+    struct txn *x = model_begin(&m);
+
+    edit_cluster(x)->restored_ns = m.now_ns;
+    model_commit(&m, x);
+}
 
 /* Return: a service that was on n0 at the time of the backup, and whose task has ended since. */
 static uint64_t restored_database(void)
 {
     uint64_t db = database("wait");
-    struct txn *x = model_begin(&m);
 
-    edit_cluster(x)->restored_ns = m.now_ns;
-    model_commit(&m, x);
+    restore();
     model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(SHUTDOWN));
     run();
     assert_int_equal(task(db, 1)->node, 0);
@@ -19,12 +27,10 @@ static uint64_t restored_database(void)
 static void task_waits_for_a_manager_that_a_restore_has_removed(void **state)
 {
     uint64_t db = database(NULL);
-    struct txn *x = model_begin(&m);
     uint64_t again;
 
     (void)state;
-    edit_cluster(x)->restored_ns = m.now_ns;
-    model_commit(&m, x);
+    restore();
     model_node_remove(&m, n[0]);
     run();
     pass(300);
@@ -101,16 +107,123 @@ static void choice_that_is_reported_too_late_after_a_restore_is_diverged(void **
 static void move_that_is_reported_long_after_a_restore_stops_no_task(void **state)
 {
     uint64_t db = database("wait");
-    struct txn *x = model_begin(&m);
 
     (void)state;
-    edit_cluster(x)->restored_ns = m.now_ns;
-    model_commit(&m, x);
+    restore();
     pass(3600);
     report(n[2], "data", IDENTITY(.id = 101, .move = 5));
     run();
     assert_int_equal(task(db, 1)->node, n[0]);
     assert_string_equal(state_on(n[2]), "diverged");
+}
+
+static void outdated_entry_does_not_make_the_target_of_a_later_move_outdated(void **state)
+{
+    uint64_t db = restored_database();
+
+    (void)state;
+    report(n[1], "data", IDENTITY(.id = 101, .move = 5));
+    model_settle(&m);
+    assert_string_equal(state_on(n[0]), "outdated");
+    report(n[2], "data", IDENTITY(.id = 101, .move = 6));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void missed_move_is_found_while_one_of_its_copies_is_being_moved(void **state)
+{
+    const Swarm__V1__Volume *record;
+
+    (void)state;
+    (void)restored_database();
+    start_move(n[0], n[1]);
+    assert_null(volume_recognize_missed_move(volume_record(m.view, "data"), n[0]));
+    report(n[2], "data", IDENTITY(.id = 101, .move = 5));
+    run();
+    record = volume_record(m.view, "data");
+    assert_int_equal(volume_recognize_missed_move(record, n[0])->node, n[2]);
+    assert_int_equal(volume_recognize_missed_move(record, n[2])->node, n[2]);
+}
+
+static void task_that_is_placed_after_a_restore_may_have_written_already(void **state)
+{
+    uint64_t db = restored_database();
+
+    (void)state;
+    model_advance(&m, MODEL_S(30));
+    assert_int_equal(task(db, 1)->node, n[0]);
+    report(n[2], "data", IDENTITY(.id = 101, .move = 5));
+    model_settle(&m);
+    assert_string_equal(state_on(n[0]), "current");
+    assert_string_equal(state_on(n[2]), "diverged");
+}
+
+static void task_waits_if_only_one_of_its_volumes_was_moved(void **state)
+{
+    uint64_t db = create(mounting(build_service("db", 1), "wal"), NULL);
+
+    (void)state;
+    restore();
+    vanish(n[0], false);
+    report(n[2], "data", IDENTITY(.id = 102, .move = 5));
+    run();
+    pass(3600);
+    assert_non_null(strstr(task(db, 1)->status->err, "n2, which lacks the task's other volumes"));
+}
+
+static void volume_that_the_backup_lacks_is_used_if_it_is_reported_soon(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore();
+    db = database(NULL);
+    assert_non_null(strstr(task(db, 1)->status->err, "a node may still report it"));
+    report(n[2], "data", IDENTITY(.id = 7));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void stamped_copy_that_the_backup_lacks_is_diverged_if_it_is_reported_late(void **state)
+{
+    Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
+
+    (void)state;
+    stamp.lineage = 6;
+    stamp.epoch = m.now_ns / 1000000;
+    restore();
+    (void)database(NULL);
+    pass(30);
+    report(n[2], "data", IDENTITY(.id = 7, .stamp = &stamp));
+    run();
+    assert_string_equal(state_on(n[2]), "diverged");
+    assert_string_equal(use(n[0], NULL), "");
+    assert_string_equal(state_on(n[2]), "outdated");
+}
+
+static void constraint_does_not_bypass_a_stamped_copy_that_the_backup_lacks(void **state)
+{
+    (void)state;
+    restore();
+    report_later_choice(n[0]);
+    assert_int_equal(task(create(on_n2(build_service("db", 1)), "wait"), 1)->node, 0);
+}
+
+static void move_is_learned_from_a_node_that_has_never_listed_the_volume(void **state)
+{
+    struct txn *x;
+
+    (void)state;
+    (void)restored_database();
+    start_move(n[0], n[1]);
+    x = model_begin(&m);
+    transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__COMPLETE;
+    model_commit(&m, x);
+    model_advance(&m, MODEL_S(30));
+    report(n[2], "data", IDENTITY(.id = 101, .move = 5));
+    model_settle(&m);
+    assert_string_equal(state_on(n[2]), "current");
 }
 
 int main(void)
@@ -122,6 +235,14 @@ int main(void)
         T(failover_and_return_that_a_restore_has_lost_leave_a_diverged_copy),
         T(choice_that_is_reported_too_late_after_a_restore_is_diverged),
         T(move_that_is_reported_long_after_a_restore_stops_no_task),
+        T(outdated_entry_does_not_make_the_target_of_a_later_move_outdated),
+        T(missed_move_is_found_while_one_of_its_copies_is_being_moved),
+        T(task_that_is_placed_after_a_restore_may_have_written_already),
+        T(task_waits_if_only_one_of_its_volumes_was_moved),
+        T(volume_that_the_backup_lacks_is_used_if_it_is_reported_soon),
+        T(stamped_copy_that_the_backup_lacks_is_diverged_if_it_is_reported_late),
+        T(constraint_does_not_bypass_a_stamped_copy_that_the_backup_lacks),
+        T(move_is_learned_from_a_node_that_has_never_listed_the_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

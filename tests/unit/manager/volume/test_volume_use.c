@@ -127,6 +127,45 @@ static void outdated_copy_is_not_used_after_the_current_one_was_removed(void **s
     assert_int_equal(task(db, 1)->status->state, TASK_STATE(RUNNING));
 }
 
+/* An update takes the database from n0 to n1. A task that never ran has stamped a copy on n2 in between.
+ * Return: the node of the task after an automatic rollback to @constraint. */
+static uint64_t node_after_automatic_rollback(const char *constraint)
+{
+    Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
+    uint64_t db = database(NULL);
+    Swarm__V1__Service *s;
+
+    constrain(db, "node.hostname==n1", false);
+    stamp.lineage = 101;
+    stamp.failover = true;
+    stamp.epoch = volume_record(m.view, "data")->epoch - 1;
+    report(n[2], "data", IDENTITY(.id = 7, .stamp = &stamp));
+    run();
+    assert_string_equal(state_on(n[2]), "diverged");
+    s = model_edit(&m, db);
+    for (size_t i = 0; i < 2; i++) {
+        pb_add(&s->n_spec_history, &s->spec_history,
+               pb_new(&swarm__v1__spec_history_entry__descriptor));
+        s->spec_history[i]->change = pb_new(&swarm__v1__spec_change__descriptor);
+    }
+    s->spec_history[1]->change->action = SWARM__V1__SPEC_CHANGE__ACTION__AUTOMATIC_ROLLBACK;
+    model_update(&m, s);
+    constrain(db, constraint, true);
+    return task(db, 1)->node;
+}
+
+static void automatic_rollback_returns_to_the_copy_that_the_update_has_left(void **state)
+{
+    (void)state;
+    assert_int_equal(node_after_automatic_rollback("node.hostname==n0"), n[0]);
+}
+
+static void automatic_rollback_does_not_go_to_a_copy_that_may_be_empty(void **state)
+{
+    (void)state;
+    assert_int_equal(node_after_automatic_rollback("node.hostname==n2"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +178,8 @@ int main(void)
         T(constraint_does_not_bypass_an_import),
         T(accepting_the_failover_of_one_service_leaves_the_other_with_its_data),
         T(outdated_copy_is_not_used_after_the_current_one_was_removed),
+        T(automatic_rollback_returns_to_the_copy_that_the_update_has_left),
+        T(automatic_rollback_does_not_go_to_a_copy_that_may_be_empty),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
