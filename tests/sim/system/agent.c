@@ -184,7 +184,9 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
         return;
     }
     check_session_up(n);
-    containers_check_interrupted(n->containers);
+    /* The first message of a session may still come from the manager that a restore has replaced. */
+    if (n->session_served_ns >= cluster.restored_ns)
+        containers_check_interrupted(n->containers);
     sim_note("session is up");
     cluster.count.sessions++;
     worker_report_all(n->worker);

@@ -26,12 +26,18 @@ void __wrap_manager_on_session(struct sw_rpc_stream *stream, void *arg)
 void __wrap_dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
 {
     const struct node *n = sim.current->owner;
+    const struct view_node *node =
+        view_node_by_id(cluster.committed, sw_rpc_stream_peer(stream)->node_id.b);
     uint64_t index = (uintptr_t)sw_map_del(&required, (uintptr_t)stream);
 
     if (manager_leads(n) && view_index(n->manager->view) < index)
         sim_fail("assignment: %s has been replaced as the leader, but serves a session from its "
                  "old state",
                  n->host.name);
+    for (unsigned i = 0; node != NULL && i < cluster.n_nodes; i++) {
+        if (node_object(cluster.nodes[i]) == node)
+            cluster.nodes[i]->session_served_ns = sim.now_ns;
+    }
     __real_dispatcher_on_session(stream, arg);
 }
 

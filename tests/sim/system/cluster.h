@@ -78,6 +78,7 @@ struct node {
 
     /* For check_session.c. */
     bool had_session, lost_after_removal;
+    int64_t session_served_ns; /* when a dispatcher last got its request for a session */
 
     /* swarm-manager. */
     struct process *manager_process;

@@ -36,6 +36,7 @@ struct use {
     int64_t begin_ns, end_ns; /* it was committed in this interval */
     uint64_t decided_index;   /* the last entry that the leader knew when it placed the task */
     uint64_t confirmed_index; /* or 0 */
+    bool is_orphaned;
     struct permission may_leave;
 };
 
@@ -145,9 +146,12 @@ static bool concerns(const struct use *p, const struct use *u)
 }
 
 /* If a restore has lost all runs of a slot, the managers see only a volume that nobody uses. They
- * ignore it if its node has not reported it or is excluded. */
+ * ignore it if its node has not reported it or is excluded. A copy does not say which replica it belongs to. */
 static void forget_lost_runs(const struct use *u)
 {
+    bool is_ambiguous = u->service->scales && !u->service->per_slot &&
+                        (u->slot > 1 || copy_find(u->node, u->volume) != NULL);
+
     for (const struct use *p = u->older; p != NULL; p = p->older) {
         if (p->task != 0 && concerns(p, u) &&
             (p->begin_ns <= cluster.backup_ns || p->begin_ns > cluster.restored_ns))
@@ -155,7 +159,7 @@ static void forget_lost_runs(const struct use *u)
     }
     for (struct use *p = u->older; p != NULL; p = p->older) {
         if (p->task != 0 && concerns(p, u) &&
-            ((u->may_leave.excluded & SW_BIT(p->node->host.index)) != 0 ||
+            (is_ambiguous || (u->may_leave.excluded & SW_BIT(p->node->host.index)) != 0 ||
              local_volume_on(node_object(p->node), p->volume) == NULL))
             p->write = 0;
     }
@@ -188,6 +192,8 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         u->may_leave = policy_permission(d, view_task_spec(t, NULL));
         forget_lost_runs(u);
     }
+    for (struct use *u = uses; status_state(t->t) == STATE(ORPHANED) && u != NULL; u = u->older)
+        u->is_orphaned |= u->task == t->o->key;
     if (!status_wanted(t->t) || status_state(t->t) != STATE(RUNNING))
         return;
     for (struct use *u = uses; u != NULL; u = u->older) {
@@ -221,8 +227,8 @@ static void note_record(const Swarm__V1__Volume *record)
         if (c->identity != NULL && c->identity->move != 0)
             sw_buf_printf(&line, " move=%" PRIu64, c->identity->move);
         if (stamp != NULL)
-            sw_buf_printf(&line, " %s=%" PRIx64 "@%" PRIu64, stamp->failover ? "failover" : "chosen",
-                          stamp->lineage, stamp->epoch);
+            sw_buf_printf(&line, " %s=%" PRIx64 "@%" PRIu64,
+                          stamp->failover ? "failover" : "chosen", stamp->lineage, stamp->epoch);
         sim_note("    %s on %s: %.*s", record->name, c->hostname, (int)line.len, (char *)line.data);
     }
 }
@@ -346,11 +352,40 @@ static bool is_unknown_to_backup(const struct use *p)
     return p->begin_ns < cluster.restored_ns;
 }
 
+/* True if the managers knew of no run of @owner at @index, and had assigned it to @node before. */
+static bool was_expected_on(const struct use *owner, const struct node *node, uint64_t index)
+{
+    bool found = false;
+
+    for (const struct use *p = owner->older; p != NULL; p = p->older) {
+        if (p->task == 0 || p->service != owner->service)
+            continue;
+        if (p->confirmed_index != 0 && p->confirmed_index <= index)
+            return false;
+        found |= p->node == node;
+    }
+    return found;
+}
+
+/* True if a restore has lost the move of only one of the two volumes of @d. */
+static bool has_separated_volumes(const struct data_service *d)
+{
+    for (const struct copy *c = copies; count_volumes(d) == 2 && c != NULL; c = c->next) {
+        if (mounts(d, c->name) && c->deleted_ns > cluster.backup_ns &&
+            c->deleted_ns < cluster.restored_ns &&
+            copy_find(c->node, d->volumes[strcmp(c->name, d->volumes[0]) == 0]) != NULL)
+            return true;
+    }
+    return false;
+}
+
 static void check_copy(const struct use *use, const struct copy *c)
 {
     const struct use u = owner_of(use);
     const struct predecessors before = predecessors_of(&u);
-    bool allowed = false;
+    bool allowed =
+        (u.service != use->service && was_expected_on(&u, c->node, use->decided_index)) ||
+        (u.may_leave.if_separated && has_separated_volumes(u.service));
 
     if (before.n == 0 || !has_written_before(&u, NULL))
         return;
@@ -497,6 +532,17 @@ static bool may_exist_on_former_node(const char *volume)
     return false;
 }
 
+/* True if a node was removed before it could say that its task with @volume had not started. */
+static bool may_exist_on_removed_node(const char *volume)
+{
+    for (const struct use *p = uses; p != NULL; p = p->older) {
+        if (p->is_orphaned && p->write == 0 && strcmp(p->volume, volume) == 0 &&
+            !has_written_before(p, NULL) && copy_find(p->node, volume) == NULL)
+            return true;
+    }
+    return false;
+}
+
 /* A move waits until such a node is removed. */
 static bool is_moved_by_former_node(const char *volume)
 {
@@ -527,7 +573,8 @@ static void check_pending(const struct data_service *d, const struct view_task *
     for (size_t i = 0; i < count_volumes(d); i++) {
         const struct use u = use_by(d, t, i);
 
-        if (may_exist_on_former_node(u.volume) || is_moved_by_former_node(u.volume))
+        if (may_exist_on_former_node(u.volume) || may_exist_on_removed_node(u.volume) ||
+            is_moved_by_former_node(u.volume) || has_separated_volumes(d))
             return;
         needed |= hosts_with_data(&u);
     }

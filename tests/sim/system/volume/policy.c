@@ -145,6 +145,7 @@ struct permission policy_permission(const struct data_service *d, const Swarm__V
     }
     if (service->wait_ns == 0 || !service->is_restored)
         p.always |= p.excluded;
+    p.if_separated = service->wait_ns == 0;
     p.to_return = p.excluded;
     p.if_missing = cluster.restored_ns != 0 && sim.now_ns - cluster.restored_ns >= service->wait_ns;
     return p;
