@@ -25,7 +25,9 @@
 #include "manager/view/cron_job.h"
 #include "manager/view/level.h"
 #include "manager/view/rollout.h"
+#include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/update/attempt.h"
 #include "manager/volume/use/use.h"
 #include "proto/pb.h"
 
@@ -336,21 +338,57 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
 
 /* ---- update ---------------------------------------------------------------------------------- */
 
-/* What was is previous; @next (owned) becomes the specification. */
-static void replace_spec(Swarm__V1__Service *s, Swarm__V1__ServiceSpec *next)
+/* True if @next asks for the same as @current. A client that does not resolve the image again, as
+ * with "--resolve-image changed", omits the platforms that it sent the first time. */
+static bool is_repeated(const Swarm__V1__ServiceSpec *current, const Swarm__V1__ServiceSpec *next)
 {
-    uint64_t version = s->spec_version;
+    Swarm__V1__ServiceSpec spec = *current;
+    Swarm__V1__TaskSpec task = *current->task;
+    Swarm__V1__Placement placement;
 
+    if (task.placement != NULL &&
+        (next->task->placement == NULL || next->task->placement->n_platforms == 0)) {
+        placement = *task.placement;
+        placement.n_platforms = 0;
+        task.placement = &placement;
+        spec.task = &task;
+    }
+    return spec_same_but_replicas(&spec, next) &&
+           (next->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED ||
+            next->replicated->replicas == current->replicated->replicas);
+}
+
+/* Clients take "rollback_completed" for a failure of their own request, so no update keeps it. */
+static bool keeps_status(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *next,
+                         bool repeated)
+{
+    const Swarm__V1__UpdateStatus *u = s->update_status;
+
+    if (u == NULL)
+        return false;
+    if (u->state == SWARM__V1__UPDATE_STATUS__STATE__UPDATING ||
+        u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED)
+        return repeated || spec_same_tasks(s->spec, next);
+    return repeated &&
+           (u->awaits_promotion || u->state == SWARM__V1__UPDATE_STATUS__STATE__COMPLETED);
+}
+
+/* @next (owned) becomes the specification of @s, a copy of @was. */
+static void replace_spec(Swarm__V1__Service *s, const Swarm__V1__Service *was,
+                         Swarm__V1__ServiceSpec *next, bool repeated)
+{
     rollout_keep_version(s);
-    pb_free(s->previous_spec);
-    s->previous_spec = s->spec;
-    s->previous_spec_version = version;
+    if (repeated) {
+        pb_free(s->spec);
+    } else {
+        pb_free(s->previous_spec);
+        s->previous_spec = s->spec;
+        s->previous_spec_version = s->spec_version;
+    }
     s->spec = next;
-    s->spec_version = version + 1;
-    pb_free(s->update_status);
-    s->update_status = NULL;
+    s->spec_version++;
     if (s->job_status != NULL)
-        cron_job_respecify(s, s->previous_spec, sw_now_ns());
+        cron_job_respecify(s, was->spec, sw_now_ns());
     if (s->job_status != NULL && is_job(next) && s->cron == NULL) {
         s->job_status->iteration++;
         s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
@@ -364,7 +402,7 @@ static void set_first_status(Swarm__V1__Service *s, bool rollback)
     bool stopped = s->stopped_ns != 0 && s->job_status == NULL;
     Swarm__V1__UpdateStatus *u;
 
-    if (!stopped && !rollback)
+    if (s->update_status != NULL || (!stopped && !rollback))
         return;
     u = s->update_status = pb_new(&swarm__v1__update_status__descriptor);
     u->state = stopped ? SWARM__V1__UPDATE_STATUS__STATE__COMPLETED
@@ -381,12 +419,24 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
 {
     Swarm__V1__Service *copy = txn_edit_service(x, s);
     Swarm__V1__SpecChange dated = *change;
+    bool rollback = change->action == SPEC_ACTION(ROLLBACK);
+    bool repeated = change->action == SPEC_ACTION(UPDATE) && is_repeated(s->s->spec, next);
+    bool runs_again = (is_job(next) && s->s->cron == NULL) || update_attempt_has_failed(s->s);
 
-    replace_spec(copy, next);
     copy->spec_base = s->s->meta->version;
+    if (rollback || !keeps_status(s->s, next, repeated))
+        pb_free(sw_steal(copy->update_status));
+    set_first_status(copy, rollback);
+    /* A repeated request is still stored if it has new registry credentials, for example. */
+    if (repeated && !runs_again && pb_equal(s->s->spec, next)) {
+        pb_free(next);
+        return copy;
+    }
+    replace_spec(copy, s->s, next, repeated);
     dated.time_ns = (uint64_t)sw_now_ns();
     rollout_record(copy, s, &dated);
-    set_first_status(copy, change->action == SPEC_ACTION(ROLLBACK));
+    if (repeated && s->s->promoted_version == s->s->spec_version)
+        copy->promoted_version = copy->spec_version;
     return copy;
 }
 

@@ -42,7 +42,8 @@ int control_spec_version(const struct view_object *o, uint64_t version, uint64_t
 int control_version(const struct view_object *o, uint64_t version, struct sw_err *err);
 
 /** control_respecify() - make @next (owned) the specification of @s, and keep the current one as
- * the previous specification. @change (copied) is recorded in the history with the present time.
+ * the previous specification, unless an update repeats it.
+ * @change (copied) is recorded in the history with the present time.
  * Return: the edited copy in @x, borrowed. */
 Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *s,
                                       Swarm__V1__ServiceSpec *next,

@@ -7,6 +7,7 @@
  * be rolled back to, is not asked about again: control loops must be able to write a service
  * whatever has happened. */
 #include "manager/view/revision.h"
+#include "manager/view/update/attempt.h"
 #include "manager/view/view.h"
 #include "manager/view/view_private.h"
 
@@ -109,6 +110,8 @@ int view_count_uses(struct view *v, const Swarm__V1__Service *s, int delta)
 
     if (r == 0)
         r = count_revisions(v, task_of(s->previous_spec), delta);
+    if (r == 0)
+        r = count_revisions(v, task_of(update_attempt_target(s)), delta);
     for (size_t i = 0; r == 0 && t != NULL && i < t->n_networks; i++)
         r = count(&v->uses, t->networks[i]->network, delta);
     for (size_t i = 0; r == 0 && i < revision_refs(t); i++)

@@ -46,7 +46,8 @@ struct revision_ref revision_ref_at(const Swarm__V1__TaskSpec *t, size_t i);
 struct revision_ref revision_ref_to(const Swarm__V1__TaskSpec *t, uint64_t key);
 
 /** revision_sweep() - delete the earlier revisions whose owner is gone, and those that are not used
- * by a current or previous specification or by a task that should be running. */
+ * by a current or previous specification, by the target of an automatic rollback, or by a task that
+ * should be running. */
 void revision_sweep(const struct view *v, struct txn *x);
 
 /** revision_expand() - part of view_expand(): copy the owner's content into a new object for an

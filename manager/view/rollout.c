@@ -9,6 +9,7 @@
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/status.h"
+#include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 
 #define STATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -76,6 +77,7 @@ void rollout_record(Swarm__V1__Service *edit, const struct view_service *was,
                               change->action == SPEC_ACTION(ROLLBACK) ||
                                   change->action == SPEC_ACTION(AUTOMATIC_ROLLBACK));
     spec_history_record(edit, was->s, change);
+    update_attempt_record(edit, was, change);
 }
 
 /* ---- stop and start -------------------------------------------------------------------------- */
@@ -88,6 +90,7 @@ void rollout_stop(Swarm__V1__Service *edit, int64_t now_ns)
     spec_history_complete(edit);
     rollout_keep_version(edit);
     edit->stopped_version = edit->spec_version++;
+    update_attempt_abandon(edit);
     pb_free(sw_steal(edit->update_status));
 }
 
@@ -158,6 +161,7 @@ bool rollout_needs(const struct view_service *s, uint64_t key)
 {
     const Swarm__V1__Service *msg = s->s;
     const Swarm__V1__UpdateConfig *c = msg->spec->update;
+    const Swarm__V1__ServiceSpec *target = update_attempt_target(msg);
     bool rolls_back =
         c != NULL && c->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__ROLLBACK;
 
@@ -165,8 +169,7 @@ bool rollout_needs(const struct view_service *s, uint64_t key)
         if (uses(msg->history[i]->task, key) && rollout_is_unpromoted(msg))
             return true;
     }
-    if (msg->previous_spec == NULL || !uses(msg->previous_spec->task, key) ||
-        !(rolls_back || needs_promotion(msg)))
+    if (target == NULL || !uses(target->task, key) || !(rolls_back || needs_promotion(msg)))
         return false;
     return state_of(msg) == STATE(UPDATING) || is_about_to_update(s);
 }

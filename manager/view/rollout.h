@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * rollout.h - the state of a service that both users' requests and the orchestrator work with:
  * whether it is stopped, whether its update is promoted, and what a rollback would need. Pure.
+ * update/attempt.h maintains Service.update_attempt.
  *
  * Arguments called @edit are copies of a stored service that will replace it. */
 #ifndef SWARM_MANAGER_VIEW_ROLLOUT_H

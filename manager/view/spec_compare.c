@@ -207,6 +207,12 @@ bool spec_same_endpoint(const Swarm__V1__EndpointSpec *a, const Swarm__V1__Endpo
     return same(a, b, &swarm__v1__endpoint_spec__descriptor, normalize_endpoint);
 }
 
+bool spec_same_tasks(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
+{
+    return a != NULL && b != NULL && spec_same_task(a->task, b->task) &&
+           spec_same_endpoint(a->endpoint, b->endpoint);
+}
+
 bool spec_same_but_replicas(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b)
 {
     return same(a, b, &swarm__v1__service_spec__descriptor, normalize_service);

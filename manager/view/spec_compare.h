@@ -18,6 +18,9 @@
 bool spec_same_task(const Swarm__V1__TaskSpec *a, const Swarm__V1__TaskSpec *b);
 /** spec_same_endpoint() - true if @a and @b have the same mode and ports. */
 bool spec_same_endpoint(const Swarm__V1__EndpointSpec *a, const Swarm__V1__EndpointSpec *b);
+/** spec_same_tasks() - true if @a and @b exist and pass both of these comparisons, so that a change
+ * from one to the other replaces no task. */
+bool spec_same_tasks(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b);
 /** spec_same_but_replicas() - true if @a and @b differ at most in the number of replicas, or in what
  * is never shown: the registry credentials and the rules of the time zone. */
 bool spec_same_but_replicas(const Swarm__V1__ServiceSpec *a, const Swarm__V1__ServiceSpec *b);

@@ -35,6 +35,7 @@ struct wait {
     bool until_complete;
     bool rollback;
     bool converged;
+    bool saw_update; /* the state has been other than "completed" */
     unsigned failure_polls;
     int64_t since_ns; /* monotonic; 0: not converged */
     int64_t monitor_ns;
@@ -83,10 +84,12 @@ static int update_verdict(struct wait *w, const json_t *service, struct sw_err *
         progress_message(&w->progress, "", "The service is stopped.");
         return 1;
     }
+    /* A request that changes nothing keeps the state of an earlier update. */
+    w->saw_update |= strcmp(state, "completed") != 0;
     if (strcmp(state, "updating") == 0) {
         w->rollback = false;
     } else if (strcmp(state, "completed") == 0) {
-        return w->converged || w->until_complete ? 0 : 1;
+        return w->converged || w->until_complete || !w->saw_update ? 0 : 1;
     } else if (strcmp(state, "paused") == 0) {
         return sw_err_set(err, SW_E_INTERNAL, "service update paused: %s", message);
     } else if (strcmp(state, "rollback_started") == 0) {

@@ -9,6 +9,7 @@
 #include "common/rules/image_ref.h"
 #include "manager/view/description.h"
 #include "manager/view/problems.h"
+#include "manager/view/update/attempt.h"
 
 #define ID_DIGITS 64
 
@@ -188,6 +189,8 @@ static void count_service(const struct need *need, const Swarm__V1__Service *s)
         return;
     count_task_spec(need, s->spec != NULL ? s->spec->task : NULL);
     count_task_spec(need, s->previous_spec != NULL ? s->previous_spec->task : NULL);
+    if (update_attempt_target(s) != s->previous_spec)
+        count_task_spec(need, update_attempt_target(s)->task);
     for (size_t i = 0; i < s->n_history; i++)
         count_task_spec(need, s->history[i]->task);
 }

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/view/update/attempt.h"
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "manager/view/spec_compare.h"
+#include "manager/view/spec_history.h"
+#include "manager/view/status.h"
+#include "proto/pb.h"
+
+#define STATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
+
+#define DEFAULT_MONITOR_NS (5 * SW_NS_PER_S)
+/* One more copy of a larger specification could make the service too large to store. */
+#define WORKING_SPEC_MAX_BYTES (128u * 1024)
+
+static Swarm__V1__UpdateStatus__State state_of(const Swarm__V1__Service *s)
+{
+    return s->update_status != NULL ? s->update_status->state : STATE(UNKNOWN);
+}
+
+/* Return: a shallow copy. Without a valid record, it is derived from the update's state. */
+static Swarm__V1__UpdateAttempt attempt_of(const Swarm__V1__Service *s)
+{
+    Swarm__V1__UpdateAttempt derived = SWARM__V1__UPDATE_ATTEMPT__INIT;
+
+    if (s->update_attempt != NULL && s->update_attempt->spec_version == s->spec_version)
+        return *s->update_attempt;
+    derived.first_version = s->spec_version;
+    derived.unverified = state_of(s) == STATE(UPDATING) || state_of(s) == STATE(PAUSED);
+    return derived;
+}
+
+const Swarm__V1__ServiceSpec *update_attempt_target(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__ServiceSpec *working = attempt_of(s).working_spec;
+
+    return working != NULL ? working : s->previous_spec;
+}
+
+bool update_attempt_created(const Swarm__V1__Service *s, const Swarm__V1__Task *t)
+{
+    return t->by_update && t->spec_version >= attempt_of(s).first_version;
+}
+
+bool update_attempt_has_failed(const Swarm__V1__Service *s)
+{
+    return (state_of(s) == STATE(PAUSED) || state_of(s) == STATE(ROLLBACK_PAUSED)) &&
+           !s->update_status->awaits_promotion;
+}
+
+int64_t update_attempt_monitor_ns(const Swarm__V1__UpdateConfig *c)
+{
+    return c != NULL && c->monitor_ns != NULL ? c->monitor_ns->value : DEFAULT_MONITOR_NS;
+}
+
+static bool passed_monitoring(const Swarm__V1__Service *s, const Swarm__V1__Task *t, uint64_t at_ns)
+{
+    if (t->status == NULL || t->status->running_ns == 0)
+        return false;
+    if (status_ended(t) && t->status->applied_ns < at_ns)
+        at_ns = t->status->applied_ns;
+    return (int64_t)(at_ns - t->status->running_ns) >= update_attempt_monitor_ns(s->spec->update);
+}
+
+bool update_attempt_retries(const Swarm__V1__Service *s, const Swarm__V1__Task *t)
+{
+    Swarm__V1__UpdateAttempt a = attempt_of(s);
+
+    /* A service that runs once, such as a migration, must not run again after it has succeeded. */
+    return a.retried_ns != 0 && t->spec_version < a.first_version &&
+           status_state(t) != SWARM__V1__TASK_STATE__TASK_COMPLETE &&
+           !passed_monitoring(s, t, a.retried_ns);
+}
+
+/* ---- recording a change ---------------------------------------------------------------------- */
+
+/* The placement is ignored, because a change of it leaves the tasks that satisfy it running. */
+static bool has_current_spec(const struct view_task *t)
+{
+    const Swarm__V1__ServiceSpec *current = t->service->s->spec;
+    const Swarm__V1__EndpointSpec *endpoint = NULL;
+    const Swarm__V1__TaskSpec *own = view_task_spec(t, &endpoint);
+    Swarm__V1__TaskSpec task;
+
+    if (own == NULL)
+        return false;
+    task = *own;
+    task.placement = current->task->placement;
+    return spec_same_task(&task, current->task) && spec_same_endpoint(endpoint, current->endpoint);
+}
+
+/* For a specification whose update did not complete or was not needed, as in a stopped service. */
+static bool tasks_show_success(const struct view_service *s, uint64_t now_ns)
+{
+    uint64_t compared = s->s->spec_version;
+    bool passed = false;
+
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (!status_wanted(t->t))
+            continue;
+        if (t->t->spec_version != compared && !has_current_spec(t))
+            return false;
+        if (t->t->by_update && !passed_monitoring(s->s, t->t, now_ns))
+            return false;
+        compared = t->t->spec_version;
+        passed |= passed_monitoring(s->s, t->t, now_ns);
+    }
+    return passed;
+}
+
+static bool is_unverified(const struct view_service *s, const Swarm__V1__ServiceSpec *next,
+                          uint64_t now_ns)
+{
+    const Swarm__V1__ServiceSpec *target = update_attempt_target(s->s);
+
+    if (!attempt_of(s->s).unverified || target == NULL)
+        return false;
+    /* The version that a user is rolling back is deployed again, and must not be its own target. */
+    if (state_of(s->s) == STATE(ROLLBACK_STARTED) && target == s->s->previous_spec &&
+        spec_same_tasks(target, next) && !spec_same_tasks(s->s->spec, next))
+        return false;
+    return state_of(s->s) == STATE(UPDATING) || !tasks_show_success(s, now_ns);
+}
+
+/* Return: UpdateAttempt.working_spec for @edit, whose predecessor @was is unverified; pb_free(). */
+static Swarm__V1__ServiceSpec *inherit_target(const Swarm__V1__Service *edit,
+                                              const Swarm__V1__Service *was)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *target = pb_clone(update_attempt_target(was));
+
+    /* Scaling is not a part of the update, so it is not undone with it. */
+    if (target->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+        was->spec->replicated->replicas != edit->spec->replicated->replicas &&
+        spec_same_but_replicas(was->spec, edit->spec))
+        target->replicated->replicas = edit->spec->replicated->replicas;
+    if (pb_equal(target, edit->previous_spec) ||
+        protobuf_c_message_get_packed_size(&target->base) > WORKING_SPEC_MAX_BYTES)
+        return NULL;
+    return sw_steal(target);
+}
+
+/* True if tasks that have failed with the specification of @edit may still exist. */
+static bool is_retry(const Swarm__V1__Service *edit, const Swarm__V1__Service *was, bool same_tasks)
+{
+    if (same_tasks)
+        return update_attempt_has_failed(was);
+    return (state_of(was) == STATE(ROLLBACK_STARTED) || state_of(was) == STATE(ROLLBACK_PAUSED)) &&
+           !spec_same_tasks(update_attempt_target(edit), edit->spec);
+}
+
+/* True if the tasks that the update of @was has created still count after a change. */
+static bool continues(const Swarm__V1__Service *was, bool same_tasks)
+{
+    if (state_of(was) == STATE(UNKNOWN)) /* the orchestrator may not have begun */
+        return attempt_of(was).unverified;
+    return state_of(was) == STATE(UPDATING) ||
+           (same_tasks && state_of(was) == STATE(ROLLBACK_STARTED));
+}
+
+void update_attempt_record(Swarm__V1__Service *edit, const struct view_service *was,
+                           const Swarm__V1__SpecChange *change)
+{
+    Swarm__V1__UpdateAttempt before = attempt_of(was->s);
+    bool same_tasks = spec_same_tasks(was->s->spec, edit->spec);
+    Swarm__V1__UpdateAttempt *a;
+
+    pb_free(sw_steal(edit->update_attempt));
+    if (edit->job_status != NULL || change->action == SPEC_ACTION(AUTOMATIC_ROLLBACK))
+        return;
+    a = edit->update_attempt = pb_new(&swarm__v1__update_attempt__descriptor);
+    a->spec_version = a->first_version = edit->spec_version;
+    a->unverified = !same_tasks;
+    if (is_unverified(was, edit->spec, change->time_ns)) {
+        a->unverified = true;
+        a->working_spec = inherit_target(edit, was->s);
+    }
+    if (change->action == SPEC_ACTION(ROLLBACK) && !same_tasks)
+        return;
+    if (is_retry(edit, was->s, same_tasks)) {
+        a->retried_ns = change->time_ns;
+    } else if (continues(was->s, same_tasks)) {
+        a->first_version = before.first_version;
+        a->retried_ns = same_tasks ? before.retried_ns : 0;
+    }
+}
+
+void update_attempt_abandon(Swarm__V1__Service *edit)
+{
+    Swarm__V1__UpdateAttempt *a = edit->update_attempt;
+
+    if (a == NULL || a->spec_version + 1 != edit->spec_version)
+        return;
+    a->spec_version = a->first_version = edit->spec_version;
+    a->retried_ns = 0;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * attempt.h - what an unfinished update keeps across further changes of its service
+ * (Service.update_attempt): where it began, and the last specification that worked. Pure.
+ *
+ * A specification has worked if the service was created with it, if the update to it completed
+ * within the failure ratio, or if all tasks have it and one has run for the monitoring period.
+ * "service rollback" does not use this; as in Docker, it returns to Service.previous_spec.
+ *
+ * Returned pointers are borrowed from the arguments. */
+#ifndef SWARM_MANAGER_VIEW_UPDATE_ATTEMPT_H
+#define SWARM_MANAGER_VIEW_UPDATE_ATTEMPT_H
+
+#include "manager/view/view.h"
+
+/** update_attempt_record() - set the attempt of @edit, a copy of @was whose specification, previous
+ * specification and version have been set by @change. */
+void update_attempt_record(Swarm__V1__Service *edit, const struct view_service *was,
+                           const Swarm__V1__SpecChange *change);
+
+/** update_attempt_abandon() - call it after spec_version of @edit has been incremented to end its
+ * update. The rollback target is kept. */
+void update_attempt_abandon(Swarm__V1__Service *edit);
+
+/** update_attempt_target() - the specification that an automatic rollback of @s restores, or NULL. */
+const Swarm__V1__ServiceSpec *update_attempt_target(const Swarm__V1__Service *s);
+
+/** update_attempt_created() - true if the latest update or rollback of @s created @t. */
+bool update_attempt_created(const Swarm__V1__Service *s, const Swarm__V1__Task *t);
+
+/** update_attempt_retries() - true if a failed update of @s is being tried again, and @t had not
+ * passed its monitoring period by then. It is replaced even if its specification is current. */
+bool update_attempt_retries(const Swarm__V1__Service *s, const Swarm__V1__Task *t);
+
+/** update_attempt_has_failed() - true if the update or rollback of @s is paused by a failure. */
+bool update_attempt_has_failed(const Swarm__V1__Service *s);
+
+/** update_attempt_monitor_ns() - the monitoring period that @c, which may be NULL, specifies. */
+int64_t update_attempt_monitor_ns(const Swarm__V1__UpdateConfig *c);
+
+#endif
