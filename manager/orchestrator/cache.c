@@ -64,6 +64,8 @@ static struct svc *make_svc(struct orchestrator *o, uint64_t key)
     sw_list_init(&s->queued);
     sw_list_init(&s->outdated);
     sw_list_init(&s->busy);
+    for (size_t i = 0; i < DRAIN_STAGES; i++)
+        sw_list_init(&s->drain[i]);
     sw_list_init(&s->dependents);
     return s;
 }
@@ -74,6 +76,7 @@ static void slot_free(struct slot *slot)
     sw_list_del(&slot->dirty);
     sw_list_del(&slot->outdated);
     sw_list_del(&slot->busy);
+    sw_list_del(&slot->drain);
     if (slot->n_tasks > 1)
         sw_free(slot->tasks);
     sw_free(slot);
@@ -157,8 +160,10 @@ struct slot *cache_make_slot(struct orchestrator *o, struct svc *s, uint64_t id)
     sw_list_init(&slot->dirty);
     sw_list_init(&slot->outdated);
     sw_list_init(&slot->busy);
+    sw_list_init(&slot->drain);
     insert_in_order(s, slot);
     s->n_class[SLOT_VACANT]++;
+    s->n_progress[PROGRESS_NONE]++;
     cache_dirty_slot(o, slot);
     return slot;
 }
@@ -169,6 +174,7 @@ void cache_drop_slot(struct orchestrator *o, struct slot *slot)
 
     cache_clean_slot(slot);
     s->n_class[slot->class]--;
+    s->n_progress[slot->progress]--;
     s->n_touched -= slot->touched;
     s->n_failures -= slot->failures;
     s->n_outdated -= !sw_list_empty(&slot->outdated);

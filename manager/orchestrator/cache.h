@@ -40,6 +40,23 @@ enum relation { /* of a task's specification to its service's current one */
                 RELATION_OUTDATED,
 };
 
+enum slot_progress { /* of a slot's task of the current specification; see update.c */
+                     PROGRESS_NONE,     /* there is no such task */
+                     PROGRESS_UNPLACED, /* no node can take it, and no other task runs in the slot */
+                     PROGRESS_STARTING,
+                     PROGRESS_STARTED, /* it runs, or is being restarted */
+                     PROGRESS_KINDS,
+};
+
+enum drain_stage {                  /* see drain.c */
+                   DRAIN_PREPARING, /* a task has to leave its node, and its replacement is being prepared */
+                   DRAIN_PREPARED, /* the replacement waits for it to stop */
+                   DRAIN_NO_REPLACEMENT, /* the replacement has failed or has no node, or none is allowed */
+                   DRAIN_STARTING, /* the slot is unavailable, or soon will be, until its new task runs */
+                   DRAIN_DELAY, /* the new task runs, and the update delay has not passed */
+                   DRAIN_STAGES,
+};
+
 struct version {
     uint64_t version;
     uint32_t tasks;
@@ -63,13 +80,20 @@ struct slot {
     uint32_t n_tasks;
     uint32_t failures; /* tasks of the running update that ended early */
     enum slot_class class;
+    enum slot_progress progress;
+    bool unplaced;       /* its only live task waits for a node */
     bool current;        /* it has, or last had, a task of the current specification */
     bool touched;        /* by the running update */
     uint32_t evaluated;  /* in this step; see orchestrator.step */
     struct sw_list busy; /* svc.busy: the update waits for it */
     int64_t busy_until_ns;
-    int64_t done_ns; /* when the update's task got to RUNNING or ended; 0: not yet */
-    int64_t wake_ns; /* of its entry in the timers, 0: none */
+    int64_t done_ns;      /* when the update's task got to RUNNING or ended; 0: not yet */
+    int64_t wake_ns;      /* of its entry in the timers, 0: none */
+    struct sw_list drain; /* svc.drain */
+    union {
+        uint64_t drain_task;    /* DRAIN_PREPARED, DRAIN_NO_REPLACEMENT: the task to stop */
+        int64_t drain_until_ns; /* other stages: when the slot is no longer waited for */
+    };
 };
 
 enum svc_mode { SVC_REPLICATED, SVC_GLOBAL, SVC_JOB, SVC_GLOBAL_JOB };
@@ -90,7 +114,9 @@ struct svc {
     struct sw_list outdated;
     struct sw_list busy; /* slots whose new task is not running yet come first */
     uint64_t free_hint;  /* no free slot number below */
+    struct sw_list drain[DRAIN_STAGES];
     uint32_t n_class[4];
+    uint32_t n_progress[PROGRESS_KINDS];
     uint32_t n_touched, n_outdated, n_failures, n_current;
     uint32_t held_step; /* the last step that restarted a task with an earlier specification */
     struct sw_update_settings update_settings;

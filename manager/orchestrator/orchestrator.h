@@ -8,6 +8,7 @@
  *   restart.c    a wanted task ended or lost its node
  *   update.c     tasks are of an older specification
  *   succeed.c    an old task must hand over to its replacement
+ *   drain.c      several running tasks have to leave their nodes
  *   scale.c      there are too few or too many slots
  *   stop.c       the service is stopped, or was started again
  *   global.c     a node became fit or unfit for the service
@@ -36,10 +37,11 @@ struct orchestrator; /* opaque */
 
 /* Defaults: SwarmKit api/defaults/service.go. */
 #define ORCH_RESTART_DELAY_NS (5 * 1000000000ll)
-#define ORCH_MONITOR_NS       (5 * 1000000000ll)
 #define ORCH_STOP_GRACE_NS    (10 * 1000000000ll)
 /* how long to wait for an old task after its grace period */
 #define ORCH_OLD_TASK_LIMIT_NS (60 * 1000000000ll)
+/* how long a drain waits for one replacement, in addition to its grace and start periods */
+#define ORCH_DRAIN_WAIT_NS (300 * 1000000000ll)
 /* tolerated difference between the clocks of leaders */
 #define ORCH_CLOCK_SLACK_NS (60 * 1000000000ll)
 #define ORCH_TASK_HISTORY   5

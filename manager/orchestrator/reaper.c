@@ -5,6 +5,7 @@
 #include "common/base/macro.h"
 #include "manager/orchestrator/step.h"
 #include "manager/view/rollout.h"
+#include "manager/view/update/attempt.h"
 
 static bool never_started(const Swarm__V1__Task *t)
 {
@@ -50,11 +51,11 @@ static void mark_evidence(struct slot_eval *v)
     for (uint32_t i = v->n; v->msg != NULL && i-- > 0;) {
         const Swarm__V1__Task *t = v->e[i].t;
 
+        if (v->e[i].clean && update_attempt_created(v->msg, t))
+            v->e[i].evidence = updating;
         if (t->spec_version != v->msg->spec_version)
             continue;
-        if (t->by_update)
-            v->e[i].evidence = updating;
-        else if (t->replaces != 0 && !t->moved && restarts > 0 && restarts-- > 0)
+        if (!t->by_update && t->replaces != 0 && !t->moved && restarts > 0 && restarts-- > 0)
             v->e[i].evidence = true;
         if (job && v->msg->job_status != NULL &&
             t->job_iteration == v->msg->job_status->iteration &&

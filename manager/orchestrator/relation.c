@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "manager/orchestrator/step.h"
 #include "manager/view/spec_compare.h"
+#include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 
 #define LARGE_SERVICE_BYTES (256u * 1024)
@@ -39,7 +40,7 @@ bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct vi
     if (vt->t->spec_version == s->msg->spec_version)
         return true;
     v = cache_version(s, vt->t->spec_version);
-    if (v == NULL)
+    if (v == NULL || update_attempt_retries(s->msg, vt->t))
         return false;
     if (v->relation == RELATION_UNKNOWN || v->relation_to != s->msg->spec_version) {
         v->relation = compare(s->msg, v->version);

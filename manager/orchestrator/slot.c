@@ -13,6 +13,7 @@
  *            started on a node that is DISCONNECTED.
  *   leaving  Its node is drained or no longer meets the constraints. It is replaced, and is told
  *            to stop when the replacement has taken over (succeed.c) or there can be none.
+ *            drain.c limits how many such tasks stop at a time.
  *
  * A slot is satisfied when it has one live task of the current specification (a "clean" task). A
  * task of an older specification waits for update.c, and stays until a clean one has taken over.
@@ -66,6 +67,12 @@ bool slot_is_over(const struct orch_step *x, const Swarm__V1__Task *t)
 {
     return status_ended(t) || status_state(t) < SWARM__V1__TASK_STATE__TASK_ASSIGNED ||
            slot_node_dead(x, t);
+}
+
+bool slot_task_serves(const struct orch_step *x, const Swarm__V1__Task *t)
+{
+    return status_wanted(t) && status_current_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           !t->status->stopping && !slot_node_dead(x, t);
 }
 
 bool slot_node_lost(const struct orch_step *x, const Swarm__V1__Task *t)
@@ -269,20 +276,31 @@ static bool may_stop(const struct slot_eval *v, const struct live *l, const stru
     return !e->leaves || may_leave(v, l, e);
 }
 
+/* @next is the live task that stays in the slot, or NULL. */
+static void stop_or_defer(struct slot_eval *v, struct entry *e, const struct entry *next)
+{
+    e->awaits_drain = e->leaves && v->svc->mode == SVC_REPLICATED &&
+                      update_config(v->svc)->parallelism != 0 && slot_task_serves(v->x, e->t) &&
+                      (next == NULL || !runs(next));
+    if (!e->awaits_drain)
+        slot_desire(v->x, e, SWARM__V1__TASK_STATE__TASK_SHUTDOWN);
+}
+
 static void evaluate_replicas(struct slot_eval *v, bool may_create)
 {
     struct live l = survey(v);
+    const struct entry *next = l.clean != NULL ? l.clean : l.old;
     struct slot *slot = v->slot;
 
     if (l.newest == NULL)
         return;
     if (l.clean == NULL && (l.old == NULL || l.newest->clean) && may_create)
         restart_or_end(v, l.newest, l.old);
-    if (l.clean != NULL && l.old != NULL)
+    if (l.clean != NULL && l.old != NULL && progress(l.old) > 0)
         succeed_for_address(v, l.clean);
     for (uint32_t i = 0; i < v->n; i++) {
         if (status_wanted(v->e[i].t) && may_stop(v, &l, &v->e[i]))
-            slot_desire(v->x, &v->e[i], SWARM__V1__TASK_STATE__TASK_SHUTDOWN);
+            stop_or_defer(v, &v->e[i], next);
     }
     for (uint32_t i = 0; i < v->n; i++) {
         if (status_wanted(v->e[i].t) && !status_ended(v->e[i].t))
@@ -290,7 +308,9 @@ static void evaluate_replicas(struct slot_eval *v, bool may_create)
     }
     slot->class = l.clean != NULL || l.old != NULL || v->created ? SLOT_LIVE : SLOT_ENDED;
     if (l.clean == NULL && !v->created && !l.newest->clean && may_create)
-        sw_list_push_back(&v->svc->outdated, &slot->outdated);
+        update_enqueue(v, l.newest);
+    if (v->svc->mode == SVC_REPLICATED)
+        drain_measure(v, next);
 }
 
 static void evaluate_replicated(struct slot_eval *v)
@@ -360,13 +380,16 @@ static void forget_measures(struct slot *slot)
     struct svc *s = slot->svc;
 
     s->n_class[slot->class]--;
+    s->n_progress[slot->progress]--;
     s->n_touched -= slot->touched;
     s->n_current -= slot->current;
     s->n_failures -= slot->failures;
     s->n_outdated -= !sw_list_empty(&slot->outdated);
     sw_list_del(&slot->outdated);
     sw_list_del(&slot->busy);
+    sw_list_del(&slot->drain);
     slot->class = SLOT_VACANT;
+    slot->progress = PROGRESS_NONE;
     slot->touched = false;
     slot->current = false;
     slot->failures = 0;
@@ -379,6 +402,7 @@ static void add_measures(struct orch_step *x, struct slot *slot)
     struct svc *s = slot->svc;
 
     s->n_class[slot->class]++;
+    s->n_progress[slot->progress]++;
     s->n_touched += slot->touched;
     s->n_current += slot->current;
     s->n_failures += slot->failures;

@@ -39,11 +39,12 @@ static inline bool step_has_time(const struct orch_step *x)
 struct entry {
     const struct view_task *vt;
     const Swarm__V1__Task *t;
-    bool clean;    /* its specification is as good as the service's current one */
-    bool away;     /* its node is down; the task may still be running when the node returns */
-    bool leaves;   /* its node is no longer eligible; it stops when a replacement has taken over */
-    bool unfit;    /* its node no longer meets the service's constraints */
-    bool evidence; /* still counted by restart.c or update.c: not reaped */
+    bool clean;  /* its specification is as good as the service's current one */
+    bool away;   /* its node is down; the task may still be running when the node returns */
+    bool leaves; /* its node is no longer eligible; it stops when a replacement has taken over */
+    bool awaits_drain; /* it leaves, and drain.c decides when it stops */
+    bool unfit;        /* its node no longer meets the service's constraints */
+    bool evidence;     /* still counted by restart.c or update.c: not reaped */
 };
 
 struct slot_eval {
@@ -91,6 +92,8 @@ bool slot_node_dead(const struct orch_step *x, const Swarm__V1__Task *t);
 bool slot_node_lost(const struct orch_step *x, const Swarm__V1__Task *t);
 /** slot_is_over() - a successor need not wait for it: ended, never started, or its node is dead. */
 bool slot_is_over(const struct orch_step *x, const Swarm__V1__Task *t);
+/** slot_task_serves() - true if @t is wanted, running and healthy, on a node that is not down. */
+bool slot_task_serves(const struct orch_step *x, const Swarm__V1__Task *t);
 Swarm__V1__TaskState slot_running(const struct svc *s); /* RUNNING, jobs: COMPLETE */
 
 /* ---- create.c -------------------------------------------------------------------------------- */
@@ -134,6 +137,15 @@ bool succeed_may_return(const struct orch_step *x, const struct svc *s, const st
  * earlier task is in the way. */
 void promote(struct slot_eval *v, struct entry *e);
 
+/* ---- drain.c --------------------------------------------------------------------------------- */
+/** drain_measure() - record the slot's drain stage. @next is the live task that stays, or NULL. */
+void drain_measure(struct slot_eval *v, const struct entry *next);
+/** drain_advance() - stop as many tasks that have to leave their nodes as the parallelism allows. */
+void drain_advance(struct orch_step *x, struct svc *s);
+/** drain_count_starting() - the number of slots, up to the parallelism, whose task is starting on
+ * another node and which the update neither waits for nor has yet to take. */
+uint64_t drain_count_starting(struct orch_step *x, struct svc *s);
+
 /* ---- move.c ---------------------------------------------------------------------------------- */
 /** move_evaluate() - start, finish or cancel the move of a task of a replicated service.
  * Return: true if one is in progress, and nothing else is to be done in the slot. */
@@ -160,11 +172,16 @@ void global_note_node(struct orch_step *x, uint64_t node);
 void update_measure(struct slot_eval *v);
 void update_step(struct orch_step *x, struct svc *s);
 bool update_is_active(const struct svc *s); /* UPDATING or ROLLBACK_STARTED */
+/** update_config() - the update or rollback settings that apply to @s now; borrowed, never NULL. */
+const Swarm__V1__UpdateConfig *update_config(const struct svc *s);
+/** update_enqueue() - add the slot, whose newest task is @newest, to svc.outdated. */
+void update_enqueue(struct slot_eval *v, const struct entry *newest);
 bool update_start_first(const struct svc *s);
 /** update_is_held() - true if an update of @s, which exists, would pause for a promotion. */
 bool update_is_held(const struct svc *s);
 /** update_restart_version() - the task_plan.spec_version for a restart of @newest, which the caller
- * is about to create. Until an update is promoted, a slot that it has not reached keeps its version. */
+ * is about to create. Until an update is promoted, a slot that it has not reached keeps its version.
+ * So does a task that leaves its node while the update is paused by a failure. */
 uint64_t update_restart_version(struct slot_eval *v, const struct entry *newest);
 
 /* ---- stop.c ---------------------------------------------------------------------------------- */

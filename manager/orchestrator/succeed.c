@@ -42,7 +42,7 @@ void succeed_for_address(struct slot_eval *v, struct entry *next)
 
 bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const struct entry *next)
 {
-    if (status_state(next->t) == SWARM__V1__TASK_STATE__TASK_RUNNING || !is_placed(old->t))
+    if (status_current_state(next->t) == SWARM__V1__TASK_STATE__TASK_RUNNING || !is_placed(old->t))
         return true;
     if (old->t->desired != SWARM__V1__TASK_STATE__TASK_READY && dependency_is_unmet(v, next))
         return false;

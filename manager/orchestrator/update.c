@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * update.c - rolling updates and rollbacks (SwarmKit, orchestrator/update).
  *
- * How it works. An update has no state of its own. Which slots are still to do is what slot.c found
- * (svc.outdated); which are under way is read from the tasks that an update made for the current
- * version (Task.by_update), how far they got from TaskStatus.running_ns and applied_ns. The reaper
+ * How it works. The progress is not stored. Which slots are still to do is what slot.c found
+ * (svc.outdated); which are under way is read from the tasks that the update has created
+ * (update_attempt_created()), how far they got from TaskStatus.running_ns and applied_ns. The reaper
  * keeps those tasks while the update runs. So a new leader goes on where the old one stopped.
  *
  *   none --outdated slots--> UPDATING --all done, monitored--> COMPLETED
@@ -20,7 +20,8 @@
  * update to an image that does not exist takes nothing down.
  *
  * A slot is busy, and takes one of `parallelism` places, from the creation of its new task until
- * `delay` after that got to RUNNING or ended. */
+ * `delay` after that got to RUNNING or ended. A slot in which nothing runs and whose new task finds
+ * no node is not busy, because waiting for it would keep no replica available. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -33,6 +34,7 @@
 #include "manager/view/exclusive.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
+#include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 
 typedef Swarm__V1__UpdateStatus__State update_state; /* a generated name, shortened */
@@ -50,7 +52,7 @@ bool update_is_active(const struct svc *s)
            (state_of(s) == STATE(UPDATING) || state_of(s) == STATE(ROLLBACK_STARTED));
 }
 
-static const Swarm__V1__UpdateConfig *config_of(const struct svc *s)
+const Swarm__V1__UpdateConfig *update_config(const struct svc *s)
 {
     static const Swarm__V1__UpdateConfig defaults = {
         .base = PROTOBUF_C_MESSAGE_INIT(&swarm__v1__update_config__descriptor),
@@ -66,12 +68,12 @@ static const Swarm__V1__UpdateConfig *config_of(const struct svc *s)
 bool update_start_first(const struct svc *s)
 {
     return s->msg != NULL && !exclusive_service(s->msg) &&
-           config_of(s)->order == SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+           update_config(s)->order == SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
 }
 
 static int64_t monitor_of(const Swarm__V1__UpdateConfig *c)
 {
-    int64_t monitor = c->monitor_ns != NULL ? c->monitor_ns->value : ORCH_MONITOR_NS;
+    int64_t monitor = update_attempt_monitor_ns(c);
 
     return c->delay_ns >= monitor ? step_later(c->delay_ns, SW_NS_PER_S) : monitor;
 }
@@ -92,11 +94,20 @@ static uint64_t slots_to_start(const struct svc *s)
                              : s->n_outdated;
 }
 
+/* A drain must not spread a specification that has failed to the replicas that still work. */
+static bool leaves_during_failed_update(const struct slot_eval *v, const struct entry *e)
+{
+    enum view_kind kind;
+
+    return e->leaves && state_of(v->svc) == STATE(PAUSED) &&
+           rollout_missing(v->x->view, view_task_spec(e->vt, NULL), &kind) == NULL;
+}
+
 uint64_t update_restart_version(struct slot_eval *v, const struct entry *newest)
 {
     const struct version *version;
 
-    if (newest->clean || !update_is_held(v->svc))
+    if (newest->clean || !(update_is_held(v->svc) || leaves_during_failed_update(v, newest)))
         return 0;
     version = cache_version(v->svc, newest->t->spec_version);
     if (version == NULL || version->relation != RELATION_OUTDATED)
@@ -124,8 +135,7 @@ static int64_t done_at(const struct orch_step *x, const Swarm__V1__Task *t)
 {
     uint64_t at = t->meta->created_ns;
 
-    if (status_state(t) < SWARM__V1__TASK_STATE__TASK_RUNNING && status_wanted(t) &&
-        !slot_node_dead(x, t))
+    if (status_wanted(t) && !status_ended(t) && !slot_task_serves(x, t) && !slot_node_dead(x, t))
         return 0;
     if (t->status != NULL)
         at = t->status->running_ns != 0 ? t->status->running_ns : SW_MAX(t->status->applied_ns, at);
@@ -147,18 +157,67 @@ static bool is_current(const struct slot_eval *v)
     return current;
 }
 
+/* A task that is in place does not count: the update has stopped its predecessor. */
+static bool is_unplaced(const struct slot_eval *v)
+{
+    bool stuck = false;
+
+    for (const struct entry *e = v->e; e < v->e + v->n; e++) {
+        if (!status_wanted(e->t) || (slot_node_dead(v->x, e->t) && !succeed_is_stuck(e)))
+            continue;
+        if (!succeed_is_stuck(e) || e->t->in_place)
+            return false;
+        stuck = true;
+    }
+    return stuck;
+}
+
+static enum slot_progress progress_of(const struct slot_eval *v)
+{
+    if (v->created)
+        return PROGRESS_STARTING;
+    for (const struct entry *e = v->e; e < v->e + v->n; e++) {
+        const Swarm__V1__Task *t = e->t;
+        bool restart = t->replaces != 0 && !t->by_update && !t->moved;
+
+        if (!e->clean || !status_wanted(t) || slot_node_dead(v->x, t))
+            continue;
+        if (v->slot->unplaced)
+            return PROGRESS_UNPLACED;
+        return restart || status_state(t) >= SWARM__V1__TASK_STATE__TASK_RUNNING
+                   ? PROGRESS_STARTED
+                   : PROGRESS_STARTING;
+    }
+    return PROGRESS_NONE;
+}
+
+/* A slot whose task is failing goes first, so that another bad version costs no further replica. */
+void update_enqueue(struct slot_eval *v, const struct entry *newest)
+{
+    bool failing =
+        newest->t->replaces != 0 && !is_unplaced(v) &&
+        (!slot_task_serves(v->x, newest->t) || update_attempt_retries(v->msg, newest->t));
+
+    if (failing)
+        sw_list_insert_after(&v->svc->outdated, &v->slot->outdated);
+    else
+        sw_list_push_back(&v->svc->outdated, &v->slot->outdated);
+}
+
 void update_measure(struct slot_eval *v)
 {
-    const Swarm__V1__UpdateConfig *c = config_of(v->svc);
+    const Swarm__V1__UpdateConfig *c = update_config(v->svc);
     int64_t monitor = monitor_of(c);
     struct slot *slot = v->slot;
     const Swarm__V1__Task *last = NULL;
 
     slot->current = is_current(v);
+    slot->unplaced = is_unplaced(v);
+    slot->progress = progress_of(v);
     for (uint32_t i = 0; i < v->n; i++) {
         const Swarm__V1__Task *t = v->e[i].t;
 
-        if (!t->by_update || t->spec_version != v->msg->spec_version)
+        if (!v->e[i].clean || !update_attempt_created(v->msg, t))
             continue;
         last = t;
         if (!ended_early(t, monitor))
@@ -170,6 +229,8 @@ void update_measure(struct slot_eval *v)
         return;
     slot->touched = true;
     slot->done_ns = done_at(v->x, last);
+    if (slot->done_ns == 0 && slot->unplaced)
+        return;
     v->svc->in_place |= last->in_place && update_start_first(v->svc);
     slot->busy_until_ns = slot->done_ns != 0 ? step_later(slot->done_ns, c->delay_ns) : ORCH_BUSY;
     v->svc->last_done_ns = SW_MAX(v->svc->last_done_ns, slot->done_ns);
@@ -276,19 +337,36 @@ static void roll_back(struct orch_step *x, struct svc *s, const char *message)
     rollout_record(edit, view_service(x->view, s->key), &change);
 }
 
+/* The store accepts an earlier revision of a secret only if the current or previous specification
+ * has it, and all managers must agree on that, whatever their release. The target therefore becomes
+ * the previous specification in a write of its own, and the next step rolls back to it. */
+static void make_target_previous(struct orch_step *x, struct svc *s)
+{
+    Swarm__V1__Service *edit = txn_edit_service(x->txn, view_service(x->view, s->key));
+
+    pb_free(edit->previous_spec);
+    edit->previous_spec = sw_steal(edit->update_attempt->working_spec);
+    edit->previous_spec_version = 0;
+    txn_mark(x->txn);
+}
+
 /* Rolls back or pauses. @cause completes "due to". */
 static void fail(struct orch_step *x, struct svc *s, const char *cause)
 {
-    const Swarm__V1__ServiceSpec *previous = s->msg->previous_spec;
+    const Swarm__V1__ServiceSpec *target = update_attempt_target(s->msg);
     bool rolling_back = state_of(s) == STATE(ROLLBACK_STARTED);
     bool wants_rollback =
-        config_of(s)->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__ROLLBACK;
+        update_config(s)->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__ROLLBACK;
     char message[512];
 
-    if (wants_rollback && !rolling_back && previous != NULL) {
+    if (wants_rollback && !rolling_back && target != NULL) {
         enum view_kind kind;
-        const char *missing = rollout_missing(x->view, previous->task, &kind);
+        const char *missing = rollout_missing(x->view, target->task, &kind);
 
+        if (missing == NULL && target != s->msg->previous_spec) {
+            make_target_previous(x, s);
+            return;
+        }
         if (missing == NULL) {
             (void)snprintf(message, sizeof(message), "update rolled back due to %s", cause);
             roll_back(x, s, message);
@@ -338,15 +416,18 @@ static bool enforce_deadline(struct orch_step *x, struct svc *s)
     return true;
 }
 
-static bool too_many_failures(const struct svc *s)
+static bool exceeds_failure_ratio(const struct svc *s)
 {
-    const Swarm__V1__UpdateConfig *c = config_of(s);
     unsigned slots = s->n_touched + s->n_outdated;
 
-    if (s->n_failures == 0 || slots == 0 ||
-        c->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__CONTINUE)
-        return false;
-    return (double)s->n_failures / (double)slots > c->max_failure_ratio;
+    return s->n_failures > 0 && slots > 0 &&
+           (double)s->n_failures / (double)slots > update_config(s)->max_failure_ratio;
+}
+
+static bool too_many_failures(const struct svc *s)
+{
+    return update_config(s)->failure_action != SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__CONTINUE &&
+           exceeds_failure_ratio(s);
 }
 
 /* Return: the task that the new one replaces: the running one, or else the newest. */
@@ -384,7 +465,11 @@ static void start_slot(struct orch_step *x, struct slot *slot)
     }
     plan.replaces = old->vt->o->key;
     for (uint32_t i = 0; i < n; i++) {
-        if (!slot_is_over(x, e[i].t) || succeed_may_return(x, s, &e[i]))
+        /* The scheduler may assign such a task in this same round. */
+        bool unassigned =
+            status_wanted(e[i].t) && status_state(e[i].t) < SWARM__V1__TASK_STATE__TASK_ASSIGNED;
+
+        if (unassigned || !slot_is_over(x, e[i].t) || succeed_may_return(x, s, &e[i]))
             plan.desired = SWARM__V1__TASK_STATE__TASK_READY;
     }
     task_create(x, s, &plan);
@@ -398,9 +483,13 @@ static void start_slot(struct orch_step *x, struct slot *slot)
     sw_list_insert_after(&s->busy, &slot->busy);
 }
 
-/* True if the new task of some slot is not running yet. */
+/* True if the new task of some slot is not running yet, whoever created it. Tasks without a node
+ * are waited for only until another one has shown that the specification can run. */
 static bool is_unfinished(const struct svc *s)
 {
+    if (s->n_progress[PROGRESS_STARTING] > 0 ||
+        (s->n_progress[PROGRESS_UNPLACED] > 0 && s->n_progress[PROGRESS_STARTED] == 0))
+        return true;
     return !sw_list_empty(&s->busy) &&
            sw_list_entry(s->busy.next, struct slot, busy)->busy_until_ns == ORCH_BUSY;
 }
@@ -422,7 +511,7 @@ static uint64_t count_busy(struct orch_step *x, struct svc *s)
             cache_wake_svc(x->o, s, slot->busy_until_ns);
     }
     step_spend(x, n);
-    return n;
+    return n + drain_count_starting(x, s);
 }
 
 static void pause_for_promotion(struct orch_step *x, struct svc *s)
@@ -443,8 +532,9 @@ static void pause_for_promotion(struct orch_step *x, struct svc *s)
 static void finish(struct orch_step *x, struct svc *s)
 {
     bool rolling = state_of(s) == STATE(ROLLBACK_STARTED);
+    Swarm__V1__Service *edit;
     char message[256];
-    int64_t at = step_later(s->last_done_ns, monitor_of(config_of(s)));
+    int64_t at = step_later(s->last_done_ns, monitor_of(update_config(s)));
 
     if (s->held_step == x->o->step)
         return; /* that slot counts as outdated again once its new task is stored */
@@ -458,17 +548,33 @@ static void finish(struct orch_step *x, struct svc *s)
     }
     (void)snprintf(message, sizeof(message), "%s completed%s", rolling ? "rollback" : "update",
                    s->in_place ? in_place : "");
-    (void)set_status(x, s, rolling ? STATE(ROLLBACK_COMPLETED) : STATE(COMPLETED), message);
+    edit = set_status(x, s, rolling ? STATE(ROLLBACK_COMPLETED) : STATE(COMPLETED), message);
+    if (edit != NULL && !exceeds_failure_ratio(s))
+        pb_free(sw_steal(edit->update_attempt));
+}
+
+/* A canary should run, so it is not put into a slot that has no node if there is another. */
+static struct slot *next_slot(struct orch_step *x, struct svc *s)
+{
+    sw_list_each(l, &s->outdated)
+    {
+        struct slot *slot = sw_list_entry(l, struct slot, outdated);
+
+        if (!slot->unplaced || !update_is_held(s))
+            return slot;
+        step_spend(x, 1);
+    }
+    return sw_list_entry(s->outdated.next, struct slot, outdated);
 }
 
 static void start_slots(struct orch_step *x, struct svc *s)
 {
-    uint64_t places = config_of(s)->parallelism;
+    uint64_t places = update_config(s)->parallelism;
     uint64_t left = slots_to_start(s);
     uint64_t busy = places != 0 && left > 0 ? count_busy(x, s) : 0;
 
     for (; left > 0 && (places == 0 || busy < places) && step_may_change(x); left--, busy++)
-        start_slot(x, sw_list_entry(s->outdated.next, struct slot, outdated));
+        start_slot(x, next_slot(x, s));
     if (left > 0 && !step_may_change(x))
         cache_dirty_svc(x->o, s);
 }
@@ -477,9 +583,12 @@ void update_step(struct orch_step *x, struct svc *s)
 {
     update_state state = state_of(s);
     bool active = update_is_active(s);
+    /* A change of the placement clears the status, but may keep tasks that are being monitored. */
+    bool resumes = state == STATE(UNKNOWN) && s->n_touched > 0 && s->msg->update_attempt != NULL &&
+                   s->msg->update_attempt->first_version != s->msg->update_attempt->spec_version;
 
     if (state == STATE(PAUSED) || state == STATE(ROLLBACK_PAUSED) ||
-        (!active && s->n_outdated == 0))
+        (!active && !resumes && s->n_outdated == 0))
         return;
     if (active && too_many_failures(s)) {
         act_on_failures(x, s);

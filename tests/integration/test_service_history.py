@@ -103,3 +103,50 @@ def test_failed_job_backs_off_and_then_ends_the_client_with_an_error(lab):
         assert time_of(task["Status"]["Timestamp"]) - time_of(task["CreatedAt"]) >= delay
     assert "without a schedule" in swarm(lab, "service", "stop", "job", check=False).stderr
     swarm(lab, "service", "rm", "job")
+
+
+RETRIED = """
+services:
+  web:
+    image: busybox:1
+    command: [sh, -c, "%s"]
+    stop_grace_period: 0s
+    environment: {B: b, A: a}
+    secrets: [key]
+    deploy:
+      replicas: 2
+      update_config: {failure_action: rollback, monitor: 1h}
+      rollback_config: {monitor: 100ms}
+secrets:
+  key: {file: ./key}
+"""
+
+
+@pytest.mark.parametrize("client", [SWARM, "/usr/bin/docker"], ids=["swarm", "docker"])
+def test_repeated_deploy_keeps_the_update_and_a_rollback_skips_the_unfinished_version(lab, tmp_path, client):
+    stack = os.path.basename(client)
+    name = stack + "_web"
+    (tmp_path / "key").write_text("secret")
+
+    def deploy(command):
+        (tmp_path / "stack.yml").write_text(RETRIED % command)
+        subprocess.run([client, "-H", "unix://" + lab.sock(1), "stack", "deploy", "--resolve-image", "never",
+                        "-c", tmp_path / "stack.yml", stack], check=True, timeout=90)
+
+    def stored():
+        service = lab.service(name)
+        return [service[key] for key in ("Spec", "PreviousSpec", "UpdateStatus")], lab.api("GET", f"/services/{name}/history")
+
+    deploy("sleep 100000")
+    lab.wait_running(name, 2)
+    deploy("sleep 200000")
+    wait_for_update(lab, name, "updating")
+    before = stored()
+    deploy("sleep 200000")
+    assert stored() == before
+    deploy("exit 1")
+    deploy("exit 1")
+    wait_for_update(lab, name, "rollback_completed")
+    wait_for("the first version", lambda: [t["Spec"]["ContainerSpec"]["Args"][-1] for t in lab.wait_running(name, 2)]
+             == ["sleep 100000"] * 2, 60)
+    swarm(lab, "service", "rm", name)

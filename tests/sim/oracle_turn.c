@@ -64,6 +64,19 @@ static bool is_under_way(const struct view_task *vt)
            status_state(vt->t) < TASK_STATE(RUNNING) && (vt->t->node == 0 || may_stay(vt));
 }
 
+/* Nor does it wait for a node for a replica that was not running anyway. */
+static bool takes_a_replica(const struct view *v, const struct view_task *vt)
+{
+    const struct view_task *old = view_task(v, vt->t->replaces);
+
+    if (vt->t->in_place)
+        return true;
+    if (old == NULL || status_state(old->t) < TASK_STATE(ASSIGNED) || !may_stay(old))
+        return false;
+    return !status_ended(old->t) || (status_state(old->t) == TASK_STATE(SHUTDOWN) &&
+                                     status_state(vt->t) >= TASK_STATE(READY));
+}
+
 void oracle_parallelism(struct oracle *o, const struct view_task *created)
 {
     const Swarm__V1__UpdateConfig *c = update_of(created);
@@ -71,8 +84,12 @@ void oracle_parallelism(struct oracle *o, const struct view_task *created)
 
     if (o->w->disturbed || c == NULL || c->parallelism == 0)
         return;
-    sw_list_each(l, &created->service->tasks) n +=
-        is_under_way(sw_list_entry(l, struct view_task, of_service));
+    sw_list_each(l, &created->service->tasks)
+    {
+        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
+
+        n += is_under_way(vt) && (vt == created || takes_a_replica(o->w->m.view, vt));
+    }
     if (n > c->parallelism)
         oracle_fail(o->w, "O7: service %lu replaces %lu tasks at once, %lu allowed",
                     ul(created->t->service), ul(n), ul(c->parallelism));

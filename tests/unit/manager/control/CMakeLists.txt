@@ -7,6 +7,8 @@ swarm_test(test_control_ingress SOURCES test_ingress.c fake.c USES sim_model man
 swarm_test(test_control_own_networks SOURCES test_own_networks.c fake.c USES sim_model manager_control manager_leader)
 swarm_test(test_control_rollback SOURCES test_rollback.c fake.c USES sim_model manager_control)
 swarm_test_clock(test_control_rollback)
+swarm_test(test_control_redeploy SOURCES test_redeploy.c fake.c USES sim_model manager_control)
+swarm_test_clock(test_control_redeploy)
 swarm_test(test_control_rotate SOURCES test_rotate.c fake.c USES sim_model manager_control)
 swarm_test(test_control_templates SOURCES test_templates.c fake.c USES sim_model manager_control)
 swarm_test(test_control_ipam SOURCES test_ipam.c fake.c USES sim_model manager_control)

@@ -103,6 +103,9 @@ static void revisions_are_kept_only_for_specs_and_live_tasks(void **state)
     assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_ROTATION);
     model_run(&f.m);
     decide_all();
+    assert_int_equal(content_of(1), 'a'); /* the last one that worked */
+    model_advance(&f.m, MODEL_S(5));
+    decide_all();
     assert_int_equal(content_of(1), 0);
     model_delete(&f.m, user()->meta->key);
     model_delete(&f.m, secret);

@@ -1,4 +1,5 @@
 swarm_test(test_replicated SOURCES test_replicated.c USES sim_model)
+swarm_test(test_availability SOURCES test_availability.c USES sim_model)
 swarm_test(test_restart SOURCES test_restart.c USES sim_model)
 swarm_test(test_update SOURCES test_update.c USES sim_model)
 swarm_test(test_global SOURCES test_global.c USES sim_model)

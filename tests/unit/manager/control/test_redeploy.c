@@ -1,0 +1,396 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Requests that arrive while an update, a canary or a rollback is unfinished. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/level.h"
+#include "common/base/macro.h"
+#include "manager/view/rollout.h"
+#include "proto/pb.h"
+#include "tests/lib/test_clock.h"
+#include "tests/unit/manager/control/fake.h"
+
+#define STATE(x)  SWARM__V1__UPDATE_STATUS__STATE__##x
+#define ACTION(x) SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__##x
+
+static Swarm__V1__Service *file; /* what deploy() sends, apart from the image */
+static uint64_t web;
+static unsigned fewest_good; /* the lowest number of running tasks of the image "good" */
+static struct outcome outcome;
+static struct sw_err err;
+
+static const Swarm__V1__Service *stored(void)
+{
+    return view_service(f.m.view, web)->s;
+}
+
+static void accepted(int r)
+{
+    if (r < 0)
+        fail_msg("refused: %s", err.msg);
+    decide();
+    assert_int_equal(outcome.err.code, 0);
+}
+
+static unsigned running(const char *image)
+{
+    unsigned n = 0;
+
+    sw_list_each(l, &view_service(f.m.view, web)->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        n += status_state(t->t) == TASK_STATE(RUNNING) &&
+             strcmp(view_task_spec(t, NULL)->container->image, image) == 0;
+    }
+    return n;
+}
+
+/* A task needs a second for each change of its state. Images named "bad..." fail after 2 s. */
+static void run_for(unsigned seconds)
+{
+    for (model_settle(&f.m); seconds > 0; seconds--) {
+        model_obey(&f.m);
+        sw_list_each(l, &view_service(f.m.view, web)->tasks)
+        {
+            const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+            if (status_state(t->t) == TASK_STATE(RUNNING) &&
+                strncmp(view_task_spec(t, NULL)->container->image, "bad", 3) == 0 &&
+                f.m.now_ns - (int64_t)t->t->status->running_ns >= MODEL_S(2))
+                model_report(&f.m, t->o->key, TASK_STATE(FAILED));
+        }
+        model_advance(&f.m, MODEL_S(1));
+        test_clock_pass(1000);
+        fewest_good = SW_MIN(fewest_good, running("good"));
+    }
+}
+
+static void deploy(const char *image)
+{
+    struct control_service_update u = { .what = "web", .version = version_of(web) };
+
+    build_image(file, image);
+    u.spec = pb_clone(file->spec);
+    accepted(control_service_update(&f.c, &u, on_done, &outcome, &err));
+}
+
+static void roll_back(void)
+{
+    struct control_service_update u = { "web", version_of(web), .rollback = true };
+
+    accepted(control_service_update(&f.c, &u, on_done, &outcome, &err));
+}
+
+static void act(enum control_service_action action)
+{
+    const struct control_service_request r = { "web", action, "" };
+
+    accepted(control_service_act(&f.c, &r, on_done, &outcome, &err));
+}
+
+/* Replaces the service by @s (owned), with the image "good". */
+static void create(Swarm__V1__Service *s, Swarm__V1__UpdateConfig__FailureAction action)
+{
+    if (web != 0)
+        model_delete(&f.m, web);
+    model_run(&f.m);
+    pb_free(file);
+    file = s;
+    build_image(s, "good");
+    if (s->job_status == NULL)
+        build_update(s, 1, MODEL_S(4), MODEL_S(5))->failure_action = action;
+    accepted(control_service_create(&f.c, pb_clone(s->spec), on_done, &outcome, &err));
+    web = view_by_name(f.m.view, VIEW_SERVICE, "web")->key;
+    run_for(10);
+    fewest_good = running("good");
+}
+
+static void add_node(const char *name)
+{
+    uint64_t key = model_node(&f.m, name, 1, 1);
+    struct txn *x = model_begin(&f.m);
+
+    txn_edit_node(x, view_node(f.m.view, key))->description->feature_level = SW_LEVEL_OWN;
+    model_commit(&f.m, x);
+}
+
+static int setup(void **state)
+{
+    fake_setup(state);
+    test_clock_reset();
+    f.m.now_ns = TEST_REAL_NS;
+    web = 0;
+    add_node("n1");
+    add_node("n2");
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    pb_free(sw_steal(file));
+    return fake_teardown(state);
+}
+
+static void assert_ends(unsigned state, const char *image, unsigned replicas)
+{
+    run_for(60);
+    assert_non_null(stored()->update_status);
+    assert_int_equal(stored()->update_status->state, state);
+    assert_int_equal(running(image), replicas);
+}
+
+static void assert_deploy_changes_nothing(const char *image)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *before = pb_clone(stored());
+    Swarm__V1__Service after;
+
+    deploy(image);
+    after = *stored();
+    after.meta = before->meta;
+    after.spec_base = before->spec_base;
+    assert_true(pb_equal(before, &after));
+}
+
+static void repeated_deploy_changes_nothing_during_a_canary_update_and_rollback(void **state)
+{
+    (void)state;
+    for (unsigned global = 0; global < 2; global++) {
+        create(global ? build_global("web") : build_service("web", 2), ACTION(ROLLBACK));
+        assert_deploy_changes_nothing("good");
+        build_label(file, "swarm.update.pause-after", "1");
+        deploy("new");
+        for (unsigned second = 0; second < 30; second++) {
+            if (second == 15)
+                act(CONTROL_SERVICE_PROMOTE);
+            assert_deploy_changes_nothing("new");
+            run_for(1);
+        }
+        assert_int_equal(stored()->update_status->state, STATE(COMPLETED));
+        roll_back();
+        build_label(file, "swarm.update.pause-after", NULL);
+        for (unsigned second = 0; second < 8; second++) {
+            assert_deploy_changes_nothing("good");
+            run_for(1);
+        }
+        assert_ends(STATE(ROLLBACK_COMPLETED), "good", 2);
+        deploy("good");
+        assert_null(stored()->update_status);
+        assert_string_equal(stored()->previous_spec->task->container->image, "new");
+    }
+}
+
+static void new_credentials_and_omitted_platforms_keep_the_canary(void **state)
+{
+    Swarm__V1__Placement *p;
+
+    (void)state;
+    create(build_service("web", 3), ACTION(PAUSE));
+    build_label(file, "swarm.update.pause-after", "1");
+    p = build_placement(file);
+    pb_add(&p->n_platforms, &p->platforms, pb_new(&swarm__v1__platform__descriptor));
+    deploy("new");
+    assert_ends(STATE(PAUSED), "new", 1);
+    pb_free(sw_steal(file->spec->task->placement));
+    pb_set_string(&file->spec->registry_auth, "token");
+    deploy("new");
+    assert_true(rollout_awaits_promotion(stored()));
+    assert_string_equal(stored()->spec->registry_auth, "token");
+    roll_back();
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 3);
+}
+
+static void second_bad_deploy_at_any_moment_is_rolled_back(void **state)
+{
+    (void)state;
+    for (unsigned kind = 0; kind < 6; kind++) {
+        for (unsigned second = 0; second < 16; second++) {
+            unsigned replicas = kind % 3 == 1 ? 1 : 2;
+
+            create(kind % 3 == 0 ? build_global("web") : build_service("web", replicas),
+                   ACTION(ROLLBACK));
+            deploy("bad");
+            if (second > 0)
+                run_for(second - 1);
+            deploy(kind < 3 ? "bad" : "bad2");
+            if (second % 2 == 1)
+                model_new_leader(&f.m);
+            assert_ends(STATE(ROLLBACK_COMPLETED), "good", replicas);
+            assert_int_equal(fewest_good, replicas - 1);
+        }
+    }
+}
+
+static void scaling_labels_and_constraints_do_not_hide_a_failing_update(void **state)
+{
+    (void)state;
+    for (unsigned kind = 0; kind < 3; kind++) {
+        for (unsigned second = 0; second < 5; second++) {
+            create(build_service("web", 1), ACTION(ROLLBACK));
+            deploy("bad");
+            run_for(second);
+            if (kind == 0)
+                file->spec->replicated->replicas = 3;
+            else if (kind == 1)
+                build_label(file, "build", "2");
+            else
+                build_constraint(file, "node.hostname != n9");
+            deploy("bad");
+            assert_ends(STATE(ROLLBACK_COMPLETED), "good", kind == 0 ? 3 : 1);
+        }
+    }
+}
+
+static void paused_update_is_tried_again_in_the_slot_that_failed(void **state)
+{
+    (void)state;
+    create(build_service("web", 3), ACTION(PAUSE));
+    for (unsigned i = 0; i < 10; i++) {
+        deploy("bad");
+        run_for(0);
+        assert_int_equal(stored()->update_status->state, STATE(UPDATING));
+        assert_ends(STATE(PAUSED), "good", 2);
+        run_for(i);
+    }
+    roll_back();
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 3);
+}
+
+static void version_that_failed_is_never_the_target(void **state)
+{
+    (void)state;
+    for (unsigned kind = 0; kind < 3; kind++) {
+        create(build_service("web", 2), kind == 0 ? ACTION(CONTINUE) : ACTION(PAUSE));
+        deploy("new");
+        assert_ends(STATE(COMPLETED), "new", 2);
+        deploy("bad");
+        run_for(30);
+        if (kind == 2) {
+            act(CONTROL_SERVICE_STOP);
+            deploy("bad");
+            assert_deploy_changes_nothing("bad");
+            act(CONTROL_SERVICE_START);
+            run_for(10);
+        }
+        file->spec->update->failure_action = ACTION(ROLLBACK);
+        deploy("bad2");
+        assert_string_equal(stored()->previous_spec->task->container->image, "bad");
+        assert_ends(STATE(ROLLBACK_COMPLETED), "new", 2);
+    }
+}
+
+static void version_that_ran_without_an_update_is_the_target(void **state)
+{
+    (void)state;
+    create(build_service("web", 2), ACTION(ROLLBACK));
+    act(CONTROL_SERVICE_STOP);
+    deploy("new");
+    act(CONTROL_SERVICE_START);
+    run_for(10);
+    deploy("bad");
+    assert_ends(STATE(ROLLBACK_COMPLETED), "new", 2);
+}
+
+static void target_keeps_its_secret_and_the_content(void **state)
+{
+    Swarm__V1__Secret *secret = pb_new(&swarm__v1__secret__descriptor);
+    Swarm__V1__SecretReference *ref = pb_new(&swarm__v1__secret_reference__descriptor);
+    Swarm__V1__Service *s = build_service("web", 1);
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    struct control_data_update u = { .kind = VIEW_SECRET, .has_data = true };
+    uint8_t content = 'b';
+    struct txn *x;
+    uint64_t key;
+
+    (void)state;
+    secret->spec = pb_new(&swarm__v1__secret_spec__descriptor);
+    secret->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    secret->spec->annotations->name = sw_strdup("key");
+    key = model_create(&f.m, VIEW_SECRET, secret);
+    ref->id = sw_strdup(id_of(key));
+    ref->name = sw_strdup("key");
+    pb_add(&c->n_secrets, &c->secrets, ref);
+    create(s, ACTION(ROLLBACK));
+    pb_free(c->secrets[--c->n_secrets]);
+    deploy("bad");
+    run_for(3);
+    deploy("bad2");
+    run_for(1);
+    assert_int_equal(control_data_remove(&f.c, VIEW_SECRET, "key", on_done, &outcome, &err),
+                     SW_E_CONFLICT);
+    u.version = version_of(key);
+    u.annotations = view_secret(f.m.view, key)->spec->annotations;
+    u.templating = view_secret(f.m.view, key)->spec->templating;
+    u.data = (ProtobufCBinaryData){ 1, &content };
+    accepted(control_data_update(&f.c, "key", &u, on_done, &outcome, &err));
+    x = model_begin(&f.m);
+    revision_sweep(f.m.view, x);
+    assert_int_equal(txn_len(x), 0);
+    txn_free(x);
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 1);
+    assert_int_equal(revision_ref_to(stored()->spec->task, key).number, 1);
+}
+
+static void only_a_job_without_a_schedule_runs_again(void **state)
+{
+    (void)state;
+    create(build_job("web", 1, 1), ACTION(PAUSE));
+    deploy("new");
+    deploy("new");
+    assert_int_equal(stored()->job_status->iteration, 2);
+    assert_string_equal(stored()->previous_spec->task->container->image, "good");
+    build_label(file, "swarm.cron", "0 3 * * *");
+    deploy("new");
+    assert_deploy_changes_nothing("new");
+}
+
+static void autoscaled_count_is_not_a_change(void **state)
+{
+    (void)state;
+    create(build_service("web", 1), ACTION(PAUSE));
+    build_label(file, "swarm.autoscale.min", "3");
+    build_label(file, "swarm.autoscale.max", "5");
+    build_label(file, "swarm.autoscale.cpu", "0.5");
+    deploy("new");
+    assert_int_equal(stored()->spec->replicated->replicas, 3);
+    assert_deploy_changes_nothing("new");
+}
+
+static void rollback_does_not_complete_while_its_task_waits(void **state)
+{
+    (void)state;
+    create(build_service("web", 1), ACTION(PAUSE));
+    build_constraint(file, "node.hostname == n9");
+    deploy("new");
+    run_for(1);
+    roll_back();
+    roll_back();
+    assert_ends(STATE(ROLLBACK_STARTED), "good", 1);
+    add_node("n9");
+    assert_ends(STATE(ROLLBACK_COMPLETED), "new", 1);
+}
+
+int main(void)
+{
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        T(repeated_deploy_changes_nothing_during_a_canary_update_and_rollback),
+        T(new_credentials_and_omitted_platforms_keep_the_canary),
+        T(second_bad_deploy_at_any_moment_is_rolled_back),
+        T(scaling_labels_and_constraints_do_not_hide_a_failing_update),
+        T(paused_update_is_tried_again_in_the_slot_that_failed),
+        T(version_that_failed_is_never_the_target),
+        T(version_that_ran_without_an_update_is_the_target),
+        T(target_keeps_its_secret_and_the_content),
+        T(only_a_job_without_a_schedule_runs_again),
+        T(autoscaled_count_is_not_a_change),
+        T(rollback_does_not_complete_while_its_task_waits),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
