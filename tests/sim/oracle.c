@@ -10,6 +10,7 @@
 #include "common/base/macro.h"
 #include "manager/scheduler/constraint.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/oracle_placement.h"
@@ -307,14 +308,16 @@ static void check_failure_ratio(struct oracle *o, const Swarm__V1__Service *befo
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
         Swarm__V1__TaskState s = status_state(t);
+        bool early;
 
-        if (!t->by_update || t->spec_version != before->spec_version)
+        if (!update_attempt_created(before, t))
             continue;
-        made++;
-        failed +=
+        early =
             (s == TASK_STATE(FAILED) || s == TASK_STATE(REJECTED) || s == TASK_STATE(COMPLETE)) &&
             (t->status->running_ns == 0 ||
              t->status->applied_ns <= t->status->running_ns + (uint64_t)monitor);
+        failed += early;
+        made += early || t->spec_version == before->spec_version; /* others may be outdated */
     }
     if (failed == 0)
         oracle_fail(o->w, "O8: service %lu acts on failures, but none happened",
