@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * client.c - one call over a Unix socket.
+ * client.c - one call over a Unix socket or TCP.
  *
  *   CONNECTING --connected--> OPEN --answer complete, error, deadline, cancel--> CLOSED
  *
@@ -31,7 +31,13 @@ enum call_state { CALL_CONNECTING, CALL_OPEN, CALL_CLOSED };
 
 struct http_call {
     enum call_state state;
-    uv_pipe_t pipe;
+    union {
+        uv_handle_t handle;
+        uv_stream_t stream;
+        uv_pipe_t pipe;
+        uv_tcp_t tcp;
+    } socket;
+    struct sockaddr_storage tcp; /* AF_UNSPEC: the Unix socket at @path */
     uv_timer_t timer; /* CONNECTING: the next attempt; OPEN: the deadline of the answer */
     uv_connect_t connect;
     unsigned open_handles;
@@ -83,8 +89,8 @@ static void call_close(struct http_call *c, const struct sw_err *err)
         return;
     c->state = CALL_CLOSED;
     c->done = true;
-    if (!uv_is_closing((uv_handle_t *)&c->pipe))
-        uv_close((uv_handle_t *)&c->pipe, on_closed); /* else on_fresh() hears of it */
+    if (!uv_is_closing(&c->socket.handle))
+        uv_close(&c->socket.handle, on_closed); /* else on_fresh() hears of it */
     uv_close((uv_handle_t *)&c->timer, on_closed);
     if (report)
         c->ops->on_end(c, err, c->arg);
@@ -147,7 +153,7 @@ static bool ask_next(struct http_call *c, int status)
     c->corked = c->sent;
     sw_buf_init(&c->sent);
     c->final = true; /* once: it may be what ended the first */
-    uv_read_stop((uv_stream_t *)&c->pipe);
+    uv_read_stop(&c->socket.stream);
     uv_timer_start(&c->timer, on_timer, AGAIN_MS, 0);
     return true;
 }
@@ -187,9 +193,9 @@ static void apply_read(struct http_call *c)
     if (c->state != CALL_OPEN)
         return;
     if (c->read_on)
-        uv_read_start((uv_stream_t *)&c->pipe, on_alloc, on_read);
+        uv_read_start(&c->socket.stream, on_alloc, on_read);
     else
-        uv_read_stop((uv_stream_t *)&c->pipe);
+        uv_read_stop(&c->socket.stream);
 }
 
 void http_call_read(struct http_call *c, bool on)
@@ -213,8 +219,7 @@ static void on_written(uv_write_t *req, int status)
      * is none, the next daemon needs what follows. */
     if (status < 0)
         c->write_ended = c->final;
-    else if (uv_stream_get_write_queue_size((uv_stream_t *)&c->pipe) == 0 &&
-             c->ops->on_drain != NULL)
+    else if (uv_stream_get_write_queue_size(&c->socket.stream) == 0 && c->ops->on_drain != NULL)
         c->ops->on_drain(c, c->arg);
 }
 
@@ -239,7 +244,7 @@ static void send_bytes(struct http_call *c, const void *data, size_t len)
     memcpy(w->data, data, len);
     w->req.data = c;
     buf = uv_buf_init((char *)w->data, (unsigned)len);
-    if (uv_write(&w->req, (uv_stream_t *)&c->pipe, &buf, 1, on_written) < 0) {
+    if (uv_write(&w->req, &c->socket.stream, &buf, 1, on_written) < 0) {
         sw_free(w);
         c->write_ended = c->final;
     }
@@ -259,7 +264,7 @@ size_t http_call_write(struct http_call *c, const void *data, size_t len)
     } else {
         send_bytes(c, data, len);
     }
-    return c->corked.len + uv_stream_get_write_queue_size((uv_stream_t *)&c->pipe);
+    return c->corked.len + uv_stream_get_write_queue_size(&c->socket.stream);
 }
 
 static void on_shutdown(uv_shutdown_t *req, int status)
@@ -282,7 +287,7 @@ void http_call_write_end(struct http_call *c)
     }
     c->write_ended = true;
     req = sw_malloc(sizeof(*req));
-    if (req == NULL || uv_shutdown(req, (uv_stream_t *)&c->pipe, on_shutdown) < 0)
+    if (req == NULL || uv_shutdown(req, &c->socket.stream, on_shutdown) < 0)
         sw_free(req);
 }
 
@@ -363,11 +368,25 @@ static void on_connect(uv_connect_t *req, int status)
         uv_timer_start(&c->timer, on_timer, c->head_timeout_ms, 0);
 }
 
-static void connect_pipe(struct http_call *c)
+static void on_unreachable(uv_timer_t *t)
 {
-    uv_pipe_init(c->timer.loop, &c->pipe, 0);
-    c->pipe.data = c;
-    uv_pipe_connect(&c->connect, &c->pipe, c->path, on_connect);
+    struct http_call *c = t->data;
+
+    on_connect(&c->connect, UV_ECONNREFUSED);
+}
+
+static void connect_socket(struct http_call *c)
+{
+    if (c->tcp.ss_family == AF_UNSPEC) {
+        uv_pipe_init(c->timer.loop, &c->socket.pipe, 0);
+        uv_pipe_connect(&c->connect, &c->socket.pipe, c->path, on_connect);
+    } else {
+        uv_tcp_init(c->timer.loop, &c->socket.tcp);
+        if (uv_tcp_connect(&c->connect, &c->socket.tcp, (const struct sockaddr *)&c->tcp,
+                           on_connect) < 0)
+            uv_timer_start(&c->timer, on_unreachable, 0, 0);
+    }
+    c->socket.handle.data = c;
 }
 
 static void on_fresh(uv_handle_t *h)
@@ -377,7 +396,7 @@ static void on_fresh(uv_handle_t *h)
     if (c->state == CALL_CLOSED)
         on_closed(h);
     else
-        connect_pipe(c);
+        connect_socket(c);
 }
 
 static void on_timer(uv_timer_t *t)
@@ -385,7 +404,7 @@ static void on_timer(uv_timer_t *t)
     struct http_call *c = t->data;
 
     if (c->state == CALL_CONNECTING)
-        uv_close((uv_handle_t *)&c->pipe, on_fresh); /* libuv connects a pipe once */
+        uv_close(&c->socket.handle, on_fresh); /* libuv connects a pipe once */
     else
         call_fail(c, SW_E_DEADLINE, NULL);
 }
@@ -407,6 +426,8 @@ int http_call_start(struct http_call **out, struct uv_loop_s *loop,
         sw_free(c);
         return sw_err_set(err, SW_E_INVALID, "invalid request target");
     }
+    if (opt->tcp != NULL)
+        c->tcp = *opt->tcp;
     c->to = opt->to;
     c->to.socket_path = c->path;
     c->head_timeout_ms = opt->head_timeout_ms;
@@ -431,7 +452,7 @@ int http_call_start(struct http_call **out, struct uv_loop_s *loop,
     c->connect.data = c;
     c->open_handles = 2;
     c->patience_ms = uv_now(loop) + HTTP_COMING_MS;
-    connect_pipe(c);
+    connect_socket(c);
     *out = c;
     return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * client.h - one HTTP/1.1 call over a Unix socket, streaming both ways, with upgrade.
+ * client.h - one HTTP/1.1 call over a Unix socket or TCP, streaming both ways, with upgrade.
  *
  * For talking to our own daemons (libcurl cannot take a connection over after 101). One connection
  * a call. */
@@ -9,6 +9,7 @@
 #include "common/http/http.h"
 
 struct http_call; /* opaque, client.c */
+struct sockaddr_storage;
 struct uv_loop_s;
 
 #define HTTP_COMING_MS 10000 /* the longest that a call waits for a daemon to listen */
@@ -53,6 +54,8 @@ struct http_call_options {
     int64_t body_len;         /* bytes, 0: none, -1: unknown (chunked) */
     bool upgrade;             /* ask for "Upgrade: tcp" */
     uint64_t head_timeout_ms; /* from the connection to the answer's head, 0: none */
+    /* If set, the call goes to this address, and @to.socket_path only names it in messages. */
+    const struct sockaddr_storage *tcp;
 };
 
 /** http_call_start() - @opt is copied, @ops and @arg borrowed. Return: 0, -ENOMEM, errno. */
