@@ -34,6 +34,7 @@
 #include "agent/session/session.h"
 #include "agent/socket/holder.h"
 #include "agent/socket_mounts.h"
+#include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/volume.h"
 #include "agent/volume_mover.h"
 #include "agent/webhook_requests.h"
@@ -332,6 +333,7 @@ static int open_member(struct agent *a, struct sw_err *err)
         .net = a->net,
         .worker = a->worker,
         .volumes = a->volumes,
+        .plugins = a->plugins,
         .task_api_method = { .method = SWARM__V1__METHOD__METHOD_TASK_API,
                              .name = "node.task-api",
                              .allow = SW_RPC_MANAGER,
@@ -414,9 +416,34 @@ static bool task_has_ended(void *arg, const char *container_id)
     return a->worker != NULL && worker_task_has_ended(a->worker, container_id);
 }
 
+static size_t count_plugin_volumes(void *arg, const char *name)
+{
+    const struct agent *a = arg;
+
+    return a->volumes != NULL ? plugin_volumes_count(a->volumes, name) : 0;
+}
+
+static void on_plugins_changed(void *arg)
+{
+    struct agent *a = arg;
+
+    if (a->stopping || a->volumes == NULL)
+        return;
+    plugin_volumes_on_plugins_changed(a->volumes);
+    describe_again(a);
+}
+
 static void build_plugins(struct agent *a)
 {
-    const struct plugins_options o = { .loop = a->loop, .on_change = describe_again, .arg = a };
+    static const char *const docker_dirs[] = { "/run/docker/plugins", "/etc/docker/plugins",
+                                               "/usr/lib/docker/plugins" };
+    const struct sw_opt_list *dirs = &a->o.plugin_dirs;
+    const struct plugins_options o = { .loop = a->loop,
+                                       .dirs = dirs->n > 0 ? dirs->items : docker_dirs,
+                                       .n_dirs = dirs->n > 0 ? dirs->n : SW_ARRAY_LEN(docker_dirs),
+                                       .count_volumes = count_plugin_volumes,
+                                       .on_change = on_plugins_changed,
+                                       .arg = a };
 
     a->plugins = plugins_new(&o);
 }
@@ -427,6 +454,7 @@ static int build_volumes(struct agent *a, struct sw_err *err)
     struct volumes_options o = { .loop = a->loop,
                                  .events = a->events,
                                  .syncer = a->syncer,
+                                 .plugins = a->plugins,
                                  .users = volume_users_of,
                                  .has_ended = task_has_ended,
                                  .on_change = describe_again,
@@ -627,6 +655,7 @@ static int build_api(struct agent *a, struct sw_err *err)
                                  .swarm = &a->swarm,
                                  .registry = &a->registry,
                                  .volumes = a->volumes,
+                                 .plugins = a->plugins,
                                  .events = a->events,
                                  .syncer = a->syncer,
                                  .audit = a->audit,

@@ -53,9 +53,10 @@ struct agent_options { /* all borrowed */
     int64_t build_cache;        /* size limit of the build cache in bytes; 0: see build.h */
     int64_t image_gc_threshold; /* percent of the disk; see image/gc/gc.h */
     int64_t image_gc_min_age_ns;
-    int64_t audit_log_bytes;      /* see audit/audit.h */
-    struct sw_opt_list labels;    /* engine labels, "name=value" */
-    struct sw_opt_list resources; /* generic resources; see worker/resources.h */
+    int64_t audit_log_bytes;        /* see audit/audit.h */
+    struct sw_opt_list labels;      /* engine labels, "name=value" */
+    struct sw_opt_list resources;   /* generic resources; see worker/resources.h */
+    struct sw_opt_list plugin_dirs; /* empty: Docker's */
     struct ctr_defaults containers;
     struct net_defaults networks;
     const char *const *warnings; /* for "docker info" */

@@ -204,6 +204,12 @@ static const struct sw_opt rows[] = {
       .arg = "DIR",
       .help = "Directory with Container Device Interface files; repeatable (default: /etc/cdi and "
               "/var/run/cdi)" },
+    { .name = "plugin-dir",
+      .type = SW_OPT_LIST,
+      .at = offsetof(struct options, a.plugin_dirs),
+      .arg = "DIR",
+      .help = "Directory with sockets and spec files of volume plugins; repeatable (default: "
+              "/run/docker/plugins, /etc/docker/plugins and /usr/lib/docker/plugins)" },
     { .name = "default-shm-size",
       .type = SW_OPT_SIZE,
       .at = offsetof(struct options, a.containers.shm_bytes),

@@ -54,7 +54,8 @@ struct agent_api {
     const struct image_swarm *swarm;
     const struct registry_settings *registry;
     struct volumes *volumes;
-    struct net *net; /* NULL: local networks cannot be created */
+    struct plugins *plugins; /* may be NULL */
+    struct net *net;         /* NULL: local networks cannot be created */
     struct member *member;
     struct event_log *events;
     struct sw_syncer *syncer; /* NULL: replies do not wait for the disk */

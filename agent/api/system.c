@@ -12,6 +12,7 @@
 #include "agent/event/event.h"
 #include "agent/member/diagnose.h"
 #include "agent/member/member.h"
+#include "agent/plugin/plugin.h"
 #include "agent/registry/registry.h"
 #include "agent/sandbox/isolation.h"
 #include "common/base/alloc.h"
@@ -139,6 +140,17 @@ static void info_host(const struct agent_api *a, json_t *info)
     set(info, "Name", json_string(a->hostname));
     set(info, "CgroupDriver", json_string("cgroupfs"));
     set(info, "CgroupVersion", json_sprintf("%d", container_host_cgroup_version(a->host)));
+}
+
+static json_t *volume_drivers(const struct agent_api *a)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    json_t *list = json_pack("[s]", "local");
+
+    plugins_names(a->plugins, PLUGIN_READY, &names);
+    for (size_t i = 0; i < names.n; i++)
+        (void)json_array_append_new(list, json_string(names.v[i]));
+    return list;
 }
 
 static json_t *log_drivers(void)
@@ -302,8 +314,8 @@ static json_t *make_info(const struct agent_api *a)
     set(info, "Driver", json_string("overlay2"));
     set(info, "DriverStatus", json_pack("[[s,s]]", "Supports d_type", "true"));
     set(info, "Plugins",
-        json_pack("{s:[s], s:[s,s,s,s,s,s], s:n, s:o}", "Volume", "local", "Network", "bridge",
-                  "host", "ipvlan", "macvlan", "null", "overlay", "Authorization", "Log",
+        json_pack("{s:o, s:[s,s,s,s,s,s], s:n, s:o}", "Volume", volume_drivers(a), "Network",
+                  "bridge", "host", "ipvlan", "macvlan", "null", "overlay", "Authorization", "Log",
                   log_drivers()));
     info_limits(a, info);
     set(info, "NEventsListener", json_integer((json_int_t)event_readers(a->events)));

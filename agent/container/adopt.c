@@ -150,6 +150,7 @@ static void finish(void *arg)
             ctr_restart_ended(ctr, true);
     }
     sweep(table);
+    ctr_table_recover_mounts(table);
     adoption_free(table);
     done(done_arg);
 }

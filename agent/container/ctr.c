@@ -11,6 +11,7 @@
 #include "agent/container/log/log_options.h"
 #include "agent/container/spec/spec.h"
 #include "common/base/alloc.h"
+#include "common/base/id.h"
 #include "common/base/time.h"
 #include "proto/pb.h"
 
@@ -57,6 +58,20 @@ void ctr_set_id(struct ctr *ctr, const char *id)
     sw_strmap_set(&ctr->table->by_id, ctr->id, ctr);
 }
 
+const char *ctr_reserve_id(struct ctr *ctr)
+{
+    uint8_t random[CONTAINER_ID_CHARS / 2];
+
+    if (ctr->id[0] != '\0')
+        return ctr->id;
+    if (ctr->reserved_id == NULL) {
+        ctr->reserved_id = sw_malloc(CONTAINER_ID_CHARS + 1);
+        sw_random(random, sizeof(random));
+        sw_hex(random, sizeof(random), ctr->reserved_id);
+    }
+    return ctr->reserved_id;
+}
+
 struct ctr *ctr_from_record(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r)
 {
     struct ctr *ctr = ctr_alloc(table, r);
@@ -96,6 +111,7 @@ void ctr_free(struct ctr *ctr)
     ctr_health_free(ctr);
     ctr_drop_files(ctr);
     ctr_drop_fetch(ctr);
+    ctr_plugins_cancel(ctr);
     ctr_rejoin_stop(ctr);
     ctr_restart_free(ctr);
     ctr_log_forward_free(ctr);
@@ -109,6 +125,7 @@ void ctr_free(struct ctr *ctr)
         (void)sw_strmap_del(&ctr->table->by_id, ctr->id);
     volume_servers_free(ctr->servers);
     ctr->servers = NULL;
+    sw_free(sw_steal(ctr->reserved_id));
     pb_free(ctr->record);
     ctr->record = NULL;
     ctr_unref(ctr);

@@ -37,7 +37,7 @@ struct ctr;       /* opaque */
 enum ctr_stage {
     CTR_IDLE,           /* there is no sandbox */
     CTR_ADOPTING,       /* loaded from the database; its shim has not reported a state yet */
-    CTR_RESOLVING,      /* the file servers of its volumes are being looked up in DNS */
+    CTR_RESOLVING,      /* its volumes wait for the DNS lookup of a file server, or for a plugin */
     CTR_FETCHING,       /* its image is being fetched */
     CTR_AWAITING_FILES, /* its owner is fetching secrets and configs */
     CTR_CREATING,       /* container_create() is in progress */
@@ -194,6 +194,9 @@ struct ctr_ops {
     /** check_volumes() - missing named volumes are about to be created. May be NULL.
      * Return: 0; < 0 fails the prepare operation. */
     int (*check_volumes)(void *arg, struct sw_err *err);
+    /** before_mount() - the volumes of plugins are the next step, and the prepare operation pauses until
+     * ctr_mount_volumes(). If this callback is NULL, it does not pause. Return: 0; < 0 fails it. */
+    int (*before_mount)(void *arg, struct sw_err *err);
 };
 
 /** ctr_new() - allocate a container in the stage CTR_IDLE. It is freed by ctr_remove() or with the
@@ -261,6 +264,10 @@ void ctr_reset(struct ctr *ctr);
  * Its sandbox is then created again for each start, because the others must be running. The same
  * holds if it mounts a volume's subpath, which another container may create, or has CDI devices. */
 bool ctr_depends_on_others(const Swarm__V1__ContainerConfig *s);
+
+/** ctr_mount_volumes() - continue after before_mount(), from a later loop iteration, unless the prepare
+ * operation has been canceled. */
+void ctr_mount_volumes(struct ctr *ctr);
 
 /** ctr_files_ready() - the result of ask_files(), from a later loop iteration. @err: code 0 on
  * success. */

@@ -27,6 +27,11 @@ enum ctr_network_state {
     CTR_NETWORK_LOST,     /* net_readopt() failed; rejoin.c or the start attaches it again */
 };
 
+struct ctr_plugins {
+    enum { CTR_PLUGINS_LIST, CTR_PLUGINS_MOUNT, CTR_PLUGINS_DONE } next; /* step of the prepare */
+    struct volume_request *request; /* that a prepare or a stop waits for, or NULL */
+};
+
 struct ctr {
     struct sw_list link; /* ctr_table.list */
     struct ctr_table *table;
@@ -35,6 +40,7 @@ struct ctr {
     Swarm__V1__ContainerRecord *record; /* saved once the container has an id */
     bool unsaved;                       /* the last write or erase of the record has failed */
     char id[CONTAINER_ID_CHARS + 1];
+    char *reserved_id; /* see ctr_reserve_id(); or NULL */
 
     /* The state machine; see state.c. */
     enum ctr_stage stage; /* assigned by ctr_go() only */
@@ -57,6 +63,7 @@ struct ctr {
     int pid;
     int64_t created_ns, started_ns, finished_ns;
     struct container_exit exit;
+    struct ctr_plugins plugins;
     struct ctr_fetch *fetch;             /* the image fetch in progress, or NULL */
     struct servers *servers;             /* NULL if no volume names a file server */
     struct ctr_health *health;           /* NULL without a health check */
@@ -116,6 +123,8 @@ bool ctr_is_claimed(const struct ctr *ctr);
 struct ctr *ctr_from_record(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r);
 /** ctr_set_id() - set the id, once. @id: copied. */
 void ctr_set_id(struct ctr *ctr, const char *id);
+/** ctr_reserve_id() - the id that the container has, or will get with its first sandbox. Borrowed. */
+const char *ctr_reserve_id(struct ctr *ctr);
 /** ctr_free() - release everything in memory and drop the table's reference. The sandbox and the
  * record are left alone. */
 void ctr_free(struct ctr *ctr);
@@ -146,6 +155,7 @@ void ctr_fail(struct ctr *ctr, const struct sw_err *err);
 void ctr_launch(struct ctr *ctr);
 /** ctr_stop_sandbox() - carry out the requested stop, now that no other operation is in progress. */
 void ctr_stop_sandbox(struct ctr *ctr);
+void ctr_answer_stop(struct ctr *ctr);
 void ctr_send_stop(void *arg); /* callback of ctr.stop_delay */
 /** ctr_sandbox_events() - the callbacks for container_create() and container_adopt(). */
 struct container_events ctr_sandbox_events(struct ctr *ctr);
@@ -155,11 +165,32 @@ struct spec;
 /** ctr_make_volumes() - create the named volumes of @c, and the directories that the mounts of @s need. */
 int ctr_make_volumes(const struct ctr *ctr, const Swarm__V1__ContainerSpec *c, const struct spec *s,
                      struct sw_err *err);
+/** ctr_resume_prepare() - an input that the prepare operation waited for has arrived, or has failed.
+ * @err: code 0 on success. */
+void ctr_resume_prepare(struct ctr *ctr, const struct sw_err *err);
 void ctr_drop_files(struct ctr *ctr);
 void ctr_drop_fetch(struct ctr *ctr);
-/** ctr_cancel_inputs() - stop waiting for DNS, the image or the owner's files, and go to CTR_IDLE.
+/** ctr_cancel_inputs() - stop waiting for volumes, the image or the owner's files, and go to CTR_IDLE.
  * Return: whether the container was waiting for one of them. */
 bool ctr_cancel_inputs(struct ctr *ctr);
+
+/* plugin_mounts.c: these do nothing for a container without volumes of plugins. */
+#define CTR_PLUGINS_PENDING 1
+/** ctr_plugins_prepare() - take the next step towards mounted volumes. Return: 0 if none is left;
+ * CTR_PLUGINS_PENDING, and ctr_resume_prepare() follows; < 0. */
+int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struct sw_err *err);
+/** ctr_plugins_cancel() - stop waiting for ctr_plugins_prepare() or ctr_plugins_delay_stop(). */
+void ctr_plugins_cancel(struct ctr *ctr);
+/** ctr_plugins_unmount() - unmount the volumes in the background. Idempotent. */
+void ctr_plugins_unmount(struct ctr *ctr);
+/** ctr_plugins_delay_stop() - Return: true if ctr_answer_stop() will be called after the Unmounts. */
+bool ctr_plugins_delay_stop(struct ctr *ctr);
+/** ctr_plugins_remove() - unmount the volumes, and remove the anonymous ones unless
+ * ctr_plugins_keep_anonymous() was called. */
+void ctr_plugins_remove(struct ctr *ctr);
+void ctr_plugins_keep_anonymous(const struct ctr *ctr);
+/** ctr_table_recover_mounts() - after adoption, unmount the volumes of containers that have exited. */
+void ctr_table_recover_mounts(struct ctr_table *table);
 
 /* attach.c */
 /* the argument of net_attach() with its arrays; release with ctr_attach_fini() */

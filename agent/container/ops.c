@@ -69,10 +69,16 @@ void ctr_start(struct ctr *ctr)
 
 /* ---- stop ------------------------------------------------------------------------------------ */
 
-static void complete_stop(struct ctr *ctr)
+void ctr_answer_stop(struct ctr *ctr)
 {
     ctr->stopping = false;
     ctr_answer(ctr, CTR_STOP, NULL);
+}
+
+static void complete_stop(struct ctr *ctr)
+{
+    if (!ctr_plugins_delay_stop(ctr))
+        ctr_answer_stop(ctr);
 }
 
 /* The stop completes only with the exit event, so that a caller never takes a running container for
@@ -275,6 +281,7 @@ static void release_sandbox(struct ctr *ctr)
 
 static void complete_remove(struct ctr *ctr)
 {
+    ctr_plugins_remove(ctr);
     if (ctr->unsaved) /* on a full disk, it may work now that the files are gone */
         ctr_erase_later(ctr);
     if (ctr->stopping)
@@ -321,6 +328,7 @@ void ctr_remove(struct ctr *ctr)
 
     ctr_restart_stop(ctr);
     (void)ctr_cancel_inputs(ctr);
+    ctr_plugins_cancel(ctr);
     ctr_detach(ctr);
     release_sandbox(ctr);
     ctr_go(ctr, CTR_REMOVING);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * prepare.c - the prepare operation up to the creation of the sandbox: looking up file servers,
- * fetching the image, and getting the owner's in-memory files. */
+ * fetching the image, mounting the volumes of plugins, and getting the owner's in-memory files. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,6 @@
 #include "agent/container/spec/spec.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
-#include "common/base/id.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -99,18 +98,14 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
                              .container_id = ctr->id,
                              .volumes_dir = volumes,
                              .servers = ctr->servers,
+                             .volumes = ctr->table->o.volumes,
                              .images = ctr->table->o.images,
                              .defaults = &ctr->table->o.defaults };
     struct spec *spec = NULL;
-    char id[CONTAINER_ID_CHARS + 1];
-    uint8_t random[CONTAINER_ID_CHARS / 2];
     int r;
 
-    if (ctr->id[0] == '\0') {
-        sw_random(random, sizeof(random));
-        sw_hex(random, sizeof(random), id);
-        ctr_set_id(ctr, id);
-    }
+    if (ctr->id[0] == '\0')
+        ctr_set_id(ctr, ctr_reserve_id(ctr));
     bundle = ctr_bundle(ctr);
     ctr_links_env(ctr, &link_env);
     in.bundle = bundle;
@@ -140,8 +135,7 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
 
 static void with_image(struct ctr *ctr, bool may_fetch);
 
-/* An input that the prepare operation waited for has arrived, or has failed. */
-static void resume(struct ctr *ctr, const struct sw_err *err)
+void ctr_resume_prepare(struct ctr *ctr, const struct sw_err *err)
 {
     const bool may_fetch = ctr->stage != CTR_FETCHING;
     const struct sw_err local = *err; /* ctr_drop_files() may free the original */
@@ -162,7 +156,7 @@ void ctr_drop_files(struct ctr *ctr)
 
 void ctr_files_ready(struct ctr *ctr, const struct sw_err *err)
 {
-    resume(ctr, err);
+    ctr_resume_prepare(ctr, err);
 }
 
 /* Return: 0 if ctr_files_ready() will continue the operation; CTR_NO_FILES; < 0. */
@@ -201,7 +195,7 @@ static void on_fetched(void *arg, const struct sw_err *err)
     if (ctr == NULL)
         return;
     ctr->fetch = NULL;
-    resume(ctr, err);
+    ctr_resume_prepare(ctr, err);
 }
 
 static void fetch(struct ctr *ctr, const char *image)
@@ -230,6 +224,17 @@ static char *image_wanted(const struct ctr *ctr)
                                       : sw_strdup(c->image);
 }
 
+static int with_volumes(struct ctr *ctr, const struct image_config *image, struct sw_err *err)
+{
+    int r = ask_files(ctr, err);
+
+    if (r != CTR_NO_FILES)
+        return r;
+    r = create(ctr, image, err);
+    ctr_drop_files(ctr);
+    return r;
+}
+
 static void with_image(struct ctr *ctr, bool may_fetch)
 {
     SW_CLEANUP(sw_free_ptr) char *image = image_wanted(ctr);
@@ -243,13 +248,12 @@ static void with_image(struct ctr *ctr, bool may_fetch)
     }
     if (r == 0) {
         image_touch(ctr->table->o.images, config->id);
-        r = ask_files(ctr, &err);
+        r = ctr_plugins_prepare(ctr, config, &err);
     }
-    if (r != 0) { /* not waiting for files */
-        if (r == CTR_NO_FILES)
-            r = create(ctr, config, &err);
-        ctr_drop_files(ctr);
-    }
+    if (r == CTR_PLUGINS_PENDING)
+        ctr_go(ctr, CTR_RESOLVING);
+    else if (r == 0)
+        r = with_volumes(ctr, config, &err);
     image_config_free(config);
     if (r < 0)
         ctr_fail(ctr, &err);
@@ -259,7 +263,7 @@ static void with_image(struct ctr *ctr, bool may_fetch)
 
 static void on_servers(void *arg, const struct sw_err *err)
 {
-    resume(arg, err);
+    ctr_resume_prepare(arg, err);
 }
 
 static void with_servers(struct ctr *ctr)
@@ -287,6 +291,7 @@ bool ctr_cancel_inputs(struct ctr *ctr)
         ctr->stage != CTR_AWAITING_FILES)
         return false;
     volume_servers_free(sw_steal(ctr->servers));
+    ctr_plugins_cancel(ctr);
     ctr_drop_fetch(ctr);
     ctr_drop_files(ctr);
     ctr_go(ctr, CTR_IDLE);
@@ -310,5 +315,6 @@ void ctr_prepare(struct ctr *ctr)
         return;
     }
     ctr_begin(ctr, CTR_WORK_PREPARE);
+    ctr->plugins.next = CTR_PLUGINS_LIST;
     with_servers(ctr);
 }

@@ -64,6 +64,7 @@ static int build(const struct ctr *ctr, struct built *m, struct sw_err *err)
 {
     struct spec_input in = { .node_hostname = ctr->table->hostname,
                              .container_id = ctr->id,
+                             .volumes = ctr->table->o.volumes,
                              .images = ctr->table->o.images };
     const char *image = ctr->record->image;
     int r;

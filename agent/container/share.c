@@ -311,5 +311,7 @@ int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err)
     if (ctr->id[0] != '\0' && transfer_all(ctr, ctr->table->o.volumes, own, err) < 0)
         return sw_err_wrap(err, "cannot keep an anonymous volume of %s (\"rm -v\" removes both)",
                            ctr_spec(ctr)->name);
+    if (own)
+        ctr_plugins_keep_anonymous(ctr);
     return 0;
 }

@@ -96,6 +96,8 @@ void ctr_go(struct ctr *ctr, enum ctr_stage next)
      * been asked to start it already. */
     assert(!ctr->stopping || !(SW_BIT(next) & (TO(CREATING) | TO(ATTACHING) | TO(STARTING))));
     ctr->stage = next;
+    if (next == CTR_DEAD && ctr->work != CTR_WORK_ADOPT)
+        ctr_plugins_unmount(ctr);
 }
 
 /* ---- operations ------------------------------------------------------------------------------ */
@@ -122,6 +124,8 @@ void ctr_complete(struct ctr *ctr, const struct sw_err *err)
     assert(!is_transient(ctr->stage));
     assert(err != NULL || ctr->stage == (op == CTR_START ? CTR_RUNNING : CTR_PREPARED));
     ctr->work = CTR_WORK_NONE;
+    if (ctr->stage == CTR_IDLE) /* the prepare has failed before there was a sandbox */
+        ctr_plugins_unmount(ctr);
     if (ctr_restart_in_progress(ctr))
         ctr_restart_completed(ctr, op, err);
     else

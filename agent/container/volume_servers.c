@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/io/timer.h"
+#include "common/rules/plugin_name.h"
 
 /* For all lookups of one container. The resolver tries each name server twice, for 5 s each
  * time. */
@@ -53,6 +54,8 @@ bool volume_servers_name(const Swarm__V1__Mount *m, char name[VOLUME_SERVERS_NAM
     const char *at = address_of(option(m, "o"));
     size_t n;
 
+    if (sw_driver_is_plugin(m->volume_driver))
+        return false;
     if (!cifs && strcmp(type, "nfs") != 0 && strcmp(type, "nfs4") != 0)
         return false;
     if (at == NULL && cifs && strncmp(device, "//", 2) == 0)

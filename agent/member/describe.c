@@ -10,6 +10,7 @@
 #include "agent/member/address.h"
 #include "agent/member/member_priv.h"
 #include "agent/net/host_routes.h"
+#include "agent/plugin/plugin.h"
 #include "agent/problem/problem.h"
 #include "agent/volume/describe.h"
 #include "agent/worker/worker.h"
@@ -131,6 +132,17 @@ static void add_log_drivers(Swarm__V1__NodeDescription *d)
         add_plugin(d, "Log", *name);
 }
 
+/* A plugin that does not answer is left out, so that the node gets no new tasks that need it. */
+static void add_volume_drivers(const struct member *m, Swarm__V1__NodeDescription *d)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+
+    add_plugin(d, "Volume", "local");
+    plugins_names(m->with.plugins, PLUGIN_READY, &names);
+    for (size_t i = 0; i < names.n; i++)
+        add_plugin(d, "Volume", names.v[i]);
+}
+
 static void add_labels(const struct member *m, Swarm__V1__NodeDescription *d)
 {
     for (size_t i = 0; i < m->o.n_labels; i++) {
@@ -178,7 +190,7 @@ static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     add_plugin(d, "Network", "overlay");
     add_plugin(d, "Network", "bridge");
     add_plugin(d, "Network", "host");
-    add_plugin(d, "Volume", "local");
+    add_volume_drivers(m, d);
     add_labels(m, d);
     (void)host_routes_describe(d); /* unknown routes must not keep the node from joining */
     net_standalone_endpoints(m->with.net, d);

@@ -64,6 +64,7 @@ struct member_modules {
     struct net *net;
     struct worker *worker;
     struct volumes *volumes;
+    struct plugins *plugins;                                /* may be NULL */
     struct sw_rpc_method disk_methods[MEMBER_DISK_METHODS]; /* served over the session */
     struct sw_rpc_method task_api_method;                   /* likewise */
 };

@@ -69,6 +69,7 @@ struct task {
     bool healthy;
     bool unhealthy;
     bool blocked;         /* see task_block_start() */
+    bool paused;          /* see task_on_prepare_paused() */
     bool held;            /* interrupted, and waiting for the managers to assign it again */
     bool restart_waits;   /* interrupted, and assigned again with AssignedTask.restart_wait */
     bool again;           /* interrupted, and the new process has not been reported yet */
@@ -313,6 +314,7 @@ static void refuse(struct task *t, const char *why)
 /* Answer of prepare() or start(). Return: false when it came to nothing. */
 static bool answered(struct task *t, int result, const struct sw_err *err, enum phase back)
 {
+    t->paused = false;
     t->order_open = false;
     if (t->phase == STOPPING)
         return false; /* given up meanwhile */
@@ -538,7 +540,7 @@ bool task_is_ending(const struct task *t)
 
 bool task_is_about_to_start(const struct task *t)
 {
-    return t->phase == PREPARED && may_start(t) && !task_is_ending(t);
+    return (t->phase == PREPARED || t->paused) && may_start(t) && !task_is_ending(t);
 }
 
 void task_block_start(struct task *t, const char *why)
@@ -548,6 +550,20 @@ void task_block_start(struct task *t, const char *why)
         return;
     set_status(t, STATE(READY), "prepared", "");
     explain(t, why);
+}
+
+void task_on_prepare_paused(struct task *t)
+{
+    t->paused = true;
+    set_status(t, STATE(READY), "prepared", "");
+}
+
+bool task_resume_prepare(struct task *t)
+{
+    if (!t->paused || t->blocked || !task_is_about_to_start(t))
+        return false;
+    t->paused = false;
+    return true;
 }
 
 static void run(struct task *t)

@@ -99,12 +99,18 @@ bool task_is_restarting(const struct task *t);
 bool task_holds_resources(const struct task *t);
 /** task_is_ending() - it has ended, is being stopped, or will be stopped by the next task_step(). */
 bool task_is_ending(const struct task *t);
-/** task_is_about_to_start() - it is prepared and desired to run, but start() has not been called
+/** task_is_about_to_start() - it is prepared or paused, and desired to run, but start() has not been called
  * yet. */
 bool task_is_about_to_start(const struct task *t);
 /** task_block_start() - keep a task that is about to start in READY, with @why as the error of its
  * status. @why: copied; NULL: it may start. Call task_step() next. */
 void task_block_start(struct task *t, const char *why);
+/** task_on_prepare_paused() - the rest of prepare() must wait until the task may start, because it takes
+ * something away from its predecessor. The task is reported as READY. Call task_step() next. */
+void task_on_prepare_paused(struct task *t);
+/** task_resume_prepare() - end that pause if the task is about to start and not blocked.
+ * Return: true if the caller must now continue prepare(). */
+bool task_resume_prepare(struct task *t);
 /** task_stop_grace_ns() - the time between the stop signal and SIGKILL. */
 int64_t task_stop_grace_ns(const struct task *t);
 

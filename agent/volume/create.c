@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
@@ -18,7 +19,7 @@
 
 /* ---- the record ------------------------------------------------------------------------------ */
 
-static void add_label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value)
+void volume_add_label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value)
 {
     Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
 
@@ -27,11 +28,14 @@ static void add_label(size_t *n, Swarm__V1__Label ***list, const char *key, cons
     pb_add(n, list, l);
 }
 
-static void add_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *const *from,
+void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *const *from,
                        size_t n_from)
 {
+    while (*n > 0)
+        pb_free((*list)[--*n]);
+    sw_free(sw_steal(*list));
     for (size_t i = 0; i < n_from; i++)
-        add_label(n, list, from[i]->key, from[i]->value);
+        volume_add_label(n, list, from[i]->key, from[i]->value);
 }
 
 static void pack_record(const struct volume_wish *w, bool imported, struct sw_buf *out)
@@ -40,10 +44,10 @@ static void pack_record(const struct volume_wish *w, bool imported, struct sw_bu
     Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
 
     record->created_ns = sw_now_ns();
-    add_labels(&record->n_labels, &record->labels, w->labels, w->n_labels);
-    add_labels(&record->n_options, &record->options, w->options, w->n_options);
+    volume_set_labels(&record->n_labels, &record->labels, w->labels, w->n_labels);
+    volume_set_labels(&record->n_options, &record->options, w->options, w->n_options);
     if (w->name == NULL || w->name[0] == '\0') {
-        add_label(&record->n_labels, &record->labels, VOLUME_ANONYMOUS, "");
+        volume_add_label(&record->n_labels, &record->labels, VOLUME_ANONYMOUS, "");
     } else if (w->n_options == 0) {
         record->identity = volume_identity_new();
         record->identity->requested = w->requested;
@@ -155,6 +159,8 @@ static int create(struct volumes *all, const struct volume_wish *w, const char *
     if (r == 0)
         r = volume_check_not_reserved(all, name, err);
     if (r == 0)
+        r = volume_check_not_of_plugin(all, name, err);
+    if (r == 0)
         r = volume_options_check(w->options, w->n_options, err);
     if (r < 0)
         return r;
@@ -169,18 +175,23 @@ static int create(struct volumes *all, const struct volume_wish *w, const char *
     return r;
 }
 
+const char *volume_random_name(char out[VOLUME_RANDOM_BYTES])
+{
+    uint8_t random[VOLUME_RANDOM_BYTES / 2];
+
+    sw_random(random, sizeof(random));
+    sw_hex(random, sizeof(random), out);
+    return out;
+}
+
 int volume_create(struct volumes *all, const struct volume_wish *w, const struct volume **out,
                   struct sw_err *err)
 {
-    char generated[65];
-    uint8_t random[32];
+    char generated[VOLUME_RANDOM_BYTES];
     const char *name = w->name;
 
-    if (name == NULL || name[0] == '\0') {
-        sw_random(random, sizeof(random));
-        sw_hex(random, sizeof(random), generated);
-        name = generated;
-    }
+    if (name == NULL || name[0] == '\0')
+        name = volume_random_name(generated);
     if (create(all, w, name, err) < 0)
         return sw_err_wrap(err, "create %s", name);
     *out = volume_find(all, name);
@@ -211,7 +222,17 @@ int volume_take(struct volumes *all, const char *name, const char *dir, struct s
 static bool is_named_volume(const Swarm__V1__Mount *m)
 {
     return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-           m->volume_of[0] == '\0';
+           m->volume_of[0] == '\0' && !mount_has_plugin(m);
+}
+
+struct volume_wish volume_wish_of(const Swarm__V1__Mount *m)
+{
+    return (struct volume_wish){ .name = m->source,
+                                 .driver = m->volume_driver,
+                                 .labels = m->volume_labels,
+                                 .n_labels = m->n_volume_labels,
+                                 .options = m->volume_driver_opts,
+                                 .n_options = m->n_volume_driver_opts };
 }
 
 /* Whether the volume @v has every driver option that @m asks for. */
@@ -231,20 +252,14 @@ void volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c)
     for (size_t i = 0; i < c->n_mounts; i++) {
         Swarm__V1__Mount *m = c->mounts[i];
         const struct volume *v = is_named_volume(m) ? volume_find(all, m->source) : NULL;
-        Swarm__V1__Label **options = NULL;
-        size_t n = 0;
 
         if (v == NULL || !v->recorded)
             continue;
         if (!has_options_of(v, m))
             log_warn("existing volume keeps its driver options, not those of the mount volume=%s",
                      v->name);
-        add_labels(&n, &options, v->record->options, v->record->n_options);
-        for (size_t k = 0; k < m->n_volume_driver_opts; k++)
-            pb_free(m->volume_driver_opts[k]);
-        sw_free(m->volume_driver_opts);
-        m->volume_driver_opts = options;
-        m->n_volume_driver_opts = n;
+        volume_set_labels(&m->n_volume_driver_opts, &m->volume_driver_opts, v->record->options,
+                          v->record->n_options);
     }
 }
 
@@ -255,13 +270,7 @@ int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, stru
 
     for (size_t i = 0; r == 0 && i < c->n_mounts; i++) {
         const Swarm__V1__Mount *m = c->mounts[i];
-        const struct volume_wish w = { m->source,
-                                       m->volume_driver,
-                                       m->volume_labels,
-                                       m->n_volume_labels,
-                                       m->volume_driver_opts,
-                                       m->n_volume_driver_opts,
-                                       false };
+        const struct volume_wish w = volume_wish_of(m);
         struct volume *v;
 
         if (!is_named_volume(m))

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/map.h"
@@ -23,6 +24,15 @@ static bool is_reported(const struct volume *v)
     return v != NULL && !volume_is_anonymous(v) && (!v->missing || v->record->n_options > 0);
 }
 
+static bool take_room(struct selection *s, size_t name_bytes, size_t bytes)
+{
+    if (s->names_bytes + name_bytes > NAMES_BYTES || s->bytes + bytes > s->max_bytes)
+        return false;
+    s->names_bytes += name_bytes;
+    s->bytes += bytes;
+    return true;
+}
+
 /* Return: false if @v should be reported but does not fit. */
 static bool select_one(struct selection *s, struct volume *v)
 {
@@ -33,10 +43,8 @@ static bool select_one(struct selection *s, struct volume *v)
     bytes = name_bytes = strlen(v->name) + ITEM_BYTES;
     if (v->durable != NULL)
         bytes += protobuf_c_message_get_packed_size(&v->durable->base);
-    if (s->names_bytes + name_bytes > NAMES_BYTES || s->bytes + bytes > s->max_bytes)
+    if (!take_room(s, name_bytes, bytes))
         return false;
-    s->names_bytes += name_bytes;
-    s->bytes += bytes;
     sw_strmap_set(&s->volumes, v->name, v);
     return true;
 }
@@ -65,6 +73,35 @@ static void add_volume(const struct volume *v, Swarm__V1__NodeDescription *d)
     if (v->durable != NULL)
         entry->identity = pb_clone(v->durable);
     pb_add(&d->n_volumes, &d->volumes, entry);
+}
+
+struct plugin_selection {
+    const struct volumes *all;
+    struct selection *room;
+    bool stored; /* which volumes this pass adds */
+    Swarm__V1__NodeDescription *d;
+};
+
+/* These get the room that is left. The leader keeps no record of them, so an omitted one is not lost. */
+static void add_plugin_volume(void *arg, const struct plugin_volume *v)
+{
+    const struct plugin_selection *p = arg;
+    const Swarm__V1__PluginVolumeRecord *r = v->record;
+    const size_t bytes = strlen(r->name) + strlen(r->driver) + (size_t)2 * ITEM_BYTES;
+    Swarm__V1__NodeVolume *entry;
+
+    for (size_t i = 0; i < r->n_labels; i++) {
+        if (strcmp(r->labels[i]->key, VOLUME_ANONYMOUS) == 0)
+            return;
+    }
+    if (v->stored != p->stored || volume_find(p->all, r->name) != NULL ||
+        !take_room(p->room, bytes, bytes))
+        return;
+    entry = pb_new(&swarm__v1__node_volume__descriptor);
+    pb_set_string(&entry->name, r->name);
+    pb_set_string(&entry->driver, r->driver);
+    entry->mounted = true;
+    pb_add(&p->d->n_volumes, &p->d->volumes, entry);
 }
 
 /* Return: the bytes that are left of @max_bytes. */
@@ -97,6 +134,8 @@ size_t volumes_describe(const struct volumes *all, const struct volumes_describe
         if (sw_strmap_get(&s.volumes, all->v[i]->name) != NULL)
             add_volume(all->v[i], d);
     }
+    plugin_volumes_each(all, add_plugin_volume, &(struct plugin_selection){ all, &s, true, d });
+    plugin_volumes_each(all, add_plugin_volume, &(struct plugin_selection){ all, &s, false, d });
     sw_map_fini(&s.volumes);
     return omitted;
 }

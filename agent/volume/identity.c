@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/volume/claim.h"
+#include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
@@ -167,9 +168,11 @@ int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
 {
     const struct volume *v = volume_refresh(all, claim->name);
     char hostname[VOLUME_HOSTNAME_BYTES];
-    const struct volume_found found = { .exists = v != NULL && !v->missing,
-                                        .identity = v != NULL ? v->identity : NULL,
-                                        .moved_to = volume_moved_to(all, claim->name, hostname) };
+    const struct volume_found found = {
+        .exists = v != NULL ? !v->missing : plugin_volume_find(all, claim->name) != NULL,
+        .identity = v != NULL ? v->identity : NULL,
+        .moved_to = volume_moved_to(all, claim->name, hostname)
+    };
 
     return volume_claim_check(claim, &found, err);
 }

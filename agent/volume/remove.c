@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * remove.c - remove a volume. Its directory is renamed atomically and emptied in the background. */
+#include <string.h>
 
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
@@ -22,35 +23,43 @@ int volume_discard(struct volumes *all, const char *name, struct sw_err *err)
 struct users {
     const struct volumes_options *o;
     struct sw_buf *ids;
+    const char *except;
 };
 
 static void add_id(void *arg, const char *id)
 {
     const struct users *u = arg;
 
+    if (strcmp(id, u->except) == 0)
+        return;
     if (u->o->has_ended == NULL || !u->o->has_ended(u->o->arg, id))
         sw_buf_printf(u->ids, "%s%s", u->ids->len > 0 ? ", " : "", id);
 }
 
-int volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err)
+int volume_check_unused(const struct volumes *all, const char *name, const char *except,
+                        struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf ids = SW_BUF_INIT;
+    struct users users = { &all->o, &ids, except };
+
+    if (!all->o.users(all->o.arg, name, add_id, &users))
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "volume may be in use by a container whose record is unreadable");
+    if (ids.len > 0)
+        return sw_err_set(err, SW_E_CONFLICT, "volume is in use - [%s]", sw_buf_str(&ids));
+    return 0;
+}
+
+int volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err)
+{
     const struct volume *v = volume_find(all, name);
-    struct users users = { &all->o, &ids };
     uint64_t id;
 
     if (v == NULL)
         return force ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "get %s: no such volume", name);
     if (volume_check_not_moving(all, name, err) < 0)
         return sw_err_wrap(err, "remove %s", name);
-    if (!all->o.users(all->o.arg, name, add_id, &users))
-        return sw_err_set(
-            err, SW_E_CONFLICT,
-            "remove %s: volume may be in use by a container whose record is unreadable", name);
-    if (ids.len > 0)
-        return sw_err_set(err, SW_E_CONFLICT, "remove %s: volume is in use - [%s]", name,
-                          sw_buf_str(&ids));
-    if (volume_discard(all, name, err) < 0)
+    if (volume_check_unused(all, name, "", err) < 0 || volume_discard(all, name, err) < 0)
         return sw_err_wrap(err, "remove %s", name);
     id = v->identity != NULL ? v->identity->id : 0;
     volume_emit(all, "destroy", name, "driver", "local");

@@ -40,7 +40,8 @@ static int check_target(const struct volume_staging *s, struct sw_err *err)
 {
     struct statx x = { 0 };
 
-    if (volume_check_not_moving(s->all, s->name, err) < 0)
+    if (volume_check_not_moving(s->all, s->name, err) < 0 ||
+        volume_check_not_of_plugin(s->all, s->name, err) < 0)
         return err->code;
     if (statx(AT_FDCWD, s->target_data, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &x) < 0)
         return errno == ENOENT ? 0 : sw_err_errno(err, errno, "stat '%s'", s->target_data);

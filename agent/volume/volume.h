@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volume.h - the volumes of this node ("local" driver).
+ * volume.h - the volumes of this node ("local" driver). See also plugin/plugin_volume.h.
  *
  * A volume is a directory that outlives the containers that write to it. Creation and removal are
  * atomic renames, so a power failure leaves either a complete volume or none. There is no reference
@@ -22,6 +22,7 @@
 #include "swarm/v1/volume.pb-c.h"
 
 struct event_log;
+struct plugins;
 struct sw_syncer;
 struct uv_loop_s;
 struct volumes; /* all volumes of a node; opaque */
@@ -57,6 +58,7 @@ struct volumes_options {
     const char *dir;          /* volumes/; created if missing; copied */
     struct event_log *events; /* borrowed; NULL disables volume events */
     struct sw_syncer *syncer; /* borrowed; NULL: changes are not synced */
+    struct plugins *plugins;  /* borrowed; NULL: there are none */
     /** users() - call @seen with the ID of each container that mounts the volume or is about to.
      * Return: false if the list may be incomplete because some container records are
      * unreadable. */
@@ -111,6 +113,10 @@ void volumes_wait_saved(struct volumes *all, void (*done)(void *arg), void *arg)
  * volumes, and retry failed writes of identities. Call it periodically. */
 void volumes_refresh(struct volumes *all);
 
+#define VOLUME_RANDOM_BYTES 65
+/** volume_random_name() - generate 64 hexadecimal digits. Return: @out. */
+const char *volume_random_name(char out[VOLUME_RANDOM_BYTES]);
+
 struct volume_wish {
     const char *name;   /* NULL or "": an anonymous volume with a generated name */
     const char *driver; /* NULL or "": "local" */
@@ -125,7 +131,7 @@ struct volume_wish {
  * @out: borrowed, as from volume_find()
  *
  * Return: 0; SW_E_INVALID, or SW_E_NOT_FOUND for an unknown driver, with Docker's messages;
- * SW_E_CONFLICT if a move reserves the name; -errno.
+ * SW_E_CONFLICT if a move or a plugin has the name; -errno.
  */
 int volume_create(struct volumes *all, const struct volume_wish *w, const struct volume **out,
                   struct sw_err *err);

@@ -8,12 +8,13 @@
 #include "common/base/strs.h"
 #include "proto/pb_limits.h"
 
-#define VOLUME_DATA   "_data"
-#define VOLUME_RECORD "volume.pb"
-#define VOLUME_NEW    ".new-"   /* being created; a volume name cannot begin with a dot */
-#define VOLUME_GONE   ".gone-"  /* being removed */
-#define VOLUME_MOVE   ".move-"  /* the state and the hidden copies of a move */
-#define VOLUME_MOVED  ".moved-" /* the marker of a volume that was moved to another node */
+#define VOLUME_DATA    "_data"
+#define VOLUME_RECORD  "volume.pb"
+#define VOLUME_NEW     ".new-"    /* being created; a volume name cannot begin with a dot */
+#define VOLUME_GONE    ".gone-"   /* being removed */
+#define VOLUME_MOVE    ".move-"   /* the state and the hidden copies of a move */
+#define VOLUME_MOVED   ".moved-"  /* the marker of a volume that was moved to another node */
+#define VOLUME_PLUGINS ".plugins" /* the records of the plugins' volumes */
 
 #define VOLUME_IDENTITY   "identity.pb" /* of a volume without a record */
 #define VOLUME_RECORD_MAX ((size_t)4 << 20)
@@ -26,6 +27,7 @@ struct volumes {
     struct sw_trash *trash; /* the entries VOLUME_GONE* of @dir */
     struct sw_list jobs;    /* measure.c */
     struct sw_list moves;   /* move_state.c */
+    struct plugin_volumes *of_plugins;
     bool pruning;
     bool loading; /* inside volumes_new() */
 
@@ -56,11 +58,21 @@ void volume_emit(const struct volumes *all, const char *action, const char *name
                  const char *value);
 
 /* create.c */
+void volume_add_label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value);
+/** volume_set_labels() - replace @list with a copy of @from. */
+void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *const *from,
+                       size_t n_from);
+/** volume_wish_of() - the volume that @m asks for; it borrows from @m. */
+struct volume_wish volume_wish_of(const Swarm__V1__Mount *m);
 /** volume_make_directory() - create @dir with an empty "_data" and the record of an imported volume
  * @name, without labels and options. Nothing is synced. Return: 0; -errno. */
 int volume_make_directory(const char *dir, const char *name, struct sw_err *err);
 
 /* remove.c */
+/** volume_check_unused() - check that no container but @except, which may be "", prevents the removal of
+ * the volume @name. Return: 0; SW_E_CONFLICT. */
+int volume_check_unused(const struct volumes *all, const char *name, const char *except,
+                        struct sw_err *err);
 /** volume_discard() - move the entry @name of the volumes directory to the trash. Return: 0;
  * -errno. */
 int volume_discard(struct volumes *all, const char *name, struct sw_err *err);
@@ -128,6 +140,15 @@ const char *volume_moved_to(const struct volumes *all, const char *name,
                             char hostname[VOLUME_HOSTNAME_BYTES]);
 /** volume_unmark_moved() - delete that marker, if there is one. */
 void volume_unmark_moved(const struct volumes *all, const char *name);
+
+/* plugin/table.c */
+/** plugin_volumes_init() - load the records. plugin_volumes_fini() is due in any case. Return: 0; -errno. */
+int plugin_volumes_init(struct volumes *all, struct sw_err *err);
+void plugin_volumes_fini(struct volumes *all);
+/** volume_check_not_of_plugin() - may a local volume get @name? Return: 0; SW_E_CONFLICT. */
+int volume_check_not_of_plugin(const struct volumes *all, const char *name, struct sw_err *err);
+/** volume_refuse_other_driver() - Return: SW_E_CONFLICT, because @driver has the volume @name. */
+int volume_refuse_other_driver(const char *name, const char *driver, struct sw_err *err);
 
 /* local.c: validation for the "local" driver. Pure. */
 int volume_name_check(const char *name, struct sw_err *err);

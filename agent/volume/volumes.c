@@ -218,7 +218,9 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
     all->loading = true;
     volume_saves_init(all);
     volume_removed_load(all);
-    r = sw_dir_make(all->dir, 0700, err);
+    r = plugin_volumes_init(all, err);
+    if (r == 0)
+        r = sw_dir_make(all->dir, 0700, err);
     if (r == 0)
         r = sw_trash_new(&all->trash, all->dir, VOLUME_GONE, 0, err);
     if (r == 0)
@@ -237,6 +239,7 @@ void volumes_free(struct volumes *all)
 {
     if (all == NULL)
         return;
+    plugin_volumes_fini(all);
     sw_trash_unref(all->trash);
     volume_jobs_forget(all);
     volume_moves_forget(all);

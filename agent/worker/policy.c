@@ -13,11 +13,13 @@
 #include "common/conf/conf.h"
 #include "common/io/file.h"
 #include "common/rules/log_driver.h"
+#include "common/rules/plugin_name.h"
 
 #define FILE_MAX_BYTES 65535
 
 struct policy {
     const char *path;
+    struct sw_opt_list volume_drivers;
     struct sw_opt_list binds, read_only_binds, volume_types, capabilities, log_drivers, devices;
     bool host_network, host_pid, host_ipc, privileged, unconfined, exec, volume_transfer;
     uint64_t caps; /* the listed capabilities and the default ones */
@@ -34,6 +36,7 @@ static const struct sw_opt rows[] = {
     ROW("bind", SW_OPT_LIST, binds),
     ROW("bind-read-only", SW_OPT_LIST, read_only_binds),
     ROW("volume-type", SW_OPT_LIST, volume_types),
+    ROW("volume-driver", SW_OPT_LIST, volume_drivers),
     ROW("capability", SW_OPT_LIST, capabilities),
     ROW("log-driver", SW_OPT_LIST, log_drivers),
     ROW("device", SW_OPT_LIST, devices),
@@ -125,6 +128,15 @@ static int check_bind(const struct policy *p, const char *path, bool read_only, 
     return refuse(p, read_only ? "bind-read-only" : "bind", path, err);
 }
 
+/* Only the plugin knows what its options give access to, so it is allowed as a whole. */
+static int check_volume_driver(const struct policy *p, const char *driver, struct sw_err *err)
+{
+    for (size_t i = 0; i < p->volume_drivers.n; i++)
+        if (sw_plugin_name_equal(p->volume_drivers.items[i], driver))
+            return 0;
+    return sw_driver_is_plugin(driver) ? refuse(p, "volume-driver", driver, err) : 0;
+}
+
 /* A volume keeps its options, and a later task may mount it read-write, so a bind device is checked
  * as writable. If an option occurs twice, both values are checked. */
 static int check_volume(const struct policy *p, const Swarm__V1__Mount *m, struct sw_err *err)
@@ -132,6 +144,8 @@ static int check_volume(const struct policy *p, const Swarm__V1__Mount *m, struc
     bool binds = false;
     int r = 0;
 
+    if (sw_driver_is_plugin(m->volume_driver))
+        return check_volume_driver(p, m->volume_driver, err);
     for (size_t i = 0; i < m->n_volume_driver_opts; i++) {
         const Swarm__V1__Label *o = m->volume_driver_opts[i];
 
@@ -277,6 +291,18 @@ int policy_check(const char *path, const Swarm__V1__ContainerConfig *ctr, struct
     if (r != 0)
         return r == SW_FILE_ABSENT ? 0 : r;
     return ctr != NULL ? check(&p, ctr, err) : 0;
+}
+
+int policy_check_volume_drivers(const char *path, const Swarm__V1__ContainerSpec *c,
+                                struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct policy p = { .path = path };
+    int r = load(&p, &text, err);
+
+    for (size_t i = 0; r == 0 && i < c->n_mounts; i++)
+        r = check_volume_driver(&p, c->mounts[i]->volume_driver, err);
+    return r == SW_FILE_ABSENT ? 0 : r;
 }
 
 int policy_check_exec(const char *path, bool privileged, struct sw_err *err)

@@ -19,6 +19,10 @@
  * Return: 0; SW_E_INVALID: with the line that would allow it, or the line that is wrong; -errno.
  */
 int policy_check(const char *path, const Swarm__V1__ContainerConfig *ctr, struct sw_err *err);
+/** policy_check_volume_drivers() - may a task use the volume plugins that @c names? @path and the result:
+ * see policy_check(). */
+int policy_check_volume_drivers(const char *path, const Swarm__V1__ContainerSpec *c,
+                                struct sw_err *err);
 /** policy_check_exec() - may a manager run commands in this node's tasks and copy their files?
  * @privileged: the command would have all capabilities. @path and the result: see policy_check(). */
 int policy_check_exec(const char *path, bool privileged, struct sw_err *err);

@@ -61,9 +61,14 @@ static void on_granted(struct unit *u, int64_t sent_ns)
     int r;
 
     ctr_get_info(u->ctr, &info);
-    if (info.container == NULL || info.stage == CTR_DEAD || stop_at_ns <= boottime_ns())
+    if (info.stage == CTR_DEAD || stop_at_ns <= boottime_ns())
         return;
-    r = container_set_lease(info.container, stop_at_ns, kill_at_ns, &err);
+    if (info.container != NULL)
+        r = container_set_lease(info.container, stop_at_ns, kill_at_ns, &err);
+    else if (info.stage == CTR_RESOLVING)
+        r = 0; /* this lease only allows it to mount the volumes of plugins; see unit_run() */
+    else
+        return;
     if (r == 0)
         u->lease.stop_at_ns = stop_at_ns;
     else if (r == SW_E_UNSUPPORTED)

@@ -7,6 +7,7 @@
 #include "agent/worker/resources.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 
 struct translation {
@@ -39,6 +40,11 @@ static int fill_mount(const struct translation *t, Swarm__V1__Mount *m)
         return t->err->code;
     if (named && m->source[0] == '\0') /* it must not turn into an anonymous volume */
         return sw_err_set(t->err, SW_E_INVALID, "the name of the volume at %s is empty", m->target);
+    m->generated_source = false; /* otherwise a manager could have any volume removed */
+    for (size_t i = 0; sw_driver_is_plugin(m->volume_driver) && i < m->n_volume_driver_opts; i++) {
+        if (fill(t, &m->volume_driver_opts[i]->value) < 0)
+            return t->err->code;
+    }
     return 0;
 }
 

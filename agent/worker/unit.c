@@ -118,6 +118,10 @@ void unit_run(struct unit *u)
 
     if (!task_lease_check(u) && !resource_wait_check(u))
         volume_wait_check(u);
+    if (task_resume_prepare(u->task)) {
+        task_lease_remove(u); /* it is requested again when there is a shim to enforce it */
+        ctr_mount_volumes(u->ctr);
+    }
     next = task_step(u->task, now);
     volume_wait_update(u);
     resource_wait_update(u);

@@ -195,6 +195,21 @@ static int check_volumes(void *arg, struct sw_err *err)
     return unit_check_volumes(arg, err);
 }
 
+/* A plugin may attach a disk to only one node, or take it away from the task that still uses it. The
+ * policy is checked again, because a mount without a driver has got that of its volume by now. */
+static int before_mount(void *arg, struct sw_err *err)
+{
+    struct unit *u = arg;
+    struct ctr_info i;
+
+    ctr_get_info(u->ctr, &i);
+    if (policy_check_volume_drivers(u->w->o.policy, i.spec->container, err) < 0)
+        return err->code;
+    task_on_prepare_paused(u->task);
+    sw_timer_start(&u->step, 0);
+    return 0;
+}
+
 static void on_contents(void *arg, const struct sw_err *err)
 {
     ctr_files_ready(((struct unit *)arg)->ctr, err);
@@ -241,4 +256,5 @@ const struct ctr_ops unit_ctr_ops = {
     .pull_task = pull_task,
     .probed = on_probed,
     .check_volumes = check_volumes,
+    .before_mount = before_mount,
 };

@@ -3,6 +3,7 @@
 #include "agent/worker/unit.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/rules/plugin_name.h"
 
 #define STAMP_POLL_MS 10
 #define STAMP_WAIT_S  60
@@ -17,7 +18,7 @@ struct delayed_start {
 static bool is_local_volume(const Swarm__V1__Mount *m)
 {
     return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-           m->n_volume_driver_opts == 0;
+           m->n_volume_driver_opts == 0 && !sw_driver_is_plugin(m->volume_driver);
 }
 
 bool unit_ran_with_volumes(const Swarm__V1__AssignedTask *t)

@@ -97,7 +97,9 @@ static int examine(struct adopt *a, struct item *it, struct sw_err *err)
         return 0;
     }
     if (strcmp(driver, "local") != 0)
-        return sw_err_set(err, SW_E_UNSUPPORTED, "swarmd has no volume driver %s", driver);
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "add the volume plugin %s to swarmd, and create the volume first",
+                          driver);
     it->draft = sw_steal(here);
     if (has_files(it))
         find_writers(&a->there, it->name, &it->writers);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * archive.c - docker cp in both directions, docker export and docker diff.
  *
- *   resolve the path (archive_stat.h) -> stream the tar (agent/container/copy.h) -> reply
+ *   [mount the volumes of plugins ->] resolve the path (archive_stat.h)
+ *       -> stream the tar (agent/container/copy.h) -> reply
  *
- * A file system mounted in a container may hang, so neither step accesses it on the loop thread. */
+ * A file system mounted in a container may hang, so no step accesses it on the loop thread. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,9 +15,11 @@
 #include "agent/container/copy.h"
 #include "agent/container/ctr.h"
 #include "agent/unpack/unpack.h"
+#include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
 #include "common/log/log.h"
+#include "proto/pb.h"
 
 /* reading from the client pauses above this many queued bytes */
 #define INPUT_HIGH ((size_t)512 << 10)
@@ -28,11 +31,21 @@ struct transfer {
     struct sw_work *stat_job; /* NULL once the path is resolved */
     struct copy *copy;
     int lease; /* taken from struct archive_found */
+
+    /* Only for a stopped container with volumes of plugins. */
+    char *container; /* its id */
+    Swarm__V1__ContainerSpec *mounted;
+    char mount_owner[VOLUME_RANDOM_BYTES];
+    struct volume_request *mounting;
 };
 
 static void transfer_free(struct transfer *t)
 {
     sw_close_ptr(&t->lease);
+    if (t->mounted != NULL)
+        (void)plugin_volumes_unmount(t->node->volumes, t->mounted, t->mount_owner, 0, NULL, NULL);
+    pb_free(t->mounted);
+    sw_free(t->container);
     sw_free(t);
 }
 
@@ -40,7 +53,9 @@ static void on_gone(struct http_request *req, void *arg)
 {
     struct transfer *t = arg;
 
-    if (t->stat_job != NULL)
+    if (t->mounting != NULL)
+        volume_request_cancel(t->mounting);
+    else if (t->stat_job != NULL)
         sw_work_abandon(t->stat_job);
     else
         copy_cancel(t->copy);
@@ -225,6 +240,48 @@ static void on_found(void *arg, void *data, const struct sw_err *err)
         send_files(t, f);
 }
 
+static void resolve_path(struct transfer *t, const struct ctr *b)
+{
+    enum archive_for what = t->what;
+    struct sw_err err;
+
+    /* Docker has no such parameter. With it, compose writes secrets before the first start. */
+    if (what == ARCHIVE_INTO && http_query_bool(t->req, "allowReadOnlyRootfs", false))
+        what = ARCHIVE_INTO_READ_ONLY;
+    if (archive_stat(&t->stat_job, t->node->loop, b, what, http_query(t->req, "path"),
+                     http_arg(t->req, "id"), on_found, t, &err) < 0)
+        refuse(t, &err);
+}
+
+static void on_mounted(void *arg, const struct sw_err *failed)
+{
+    struct transfer *t = arg;
+    struct sw_err err;
+    const struct ctr *b = failed == NULL ? find_ctr(t->node, t->container, &err) : NULL;
+
+    t->mounting = NULL;
+    if (b == NULL)
+        refuse(t, failed != NULL ? failed : &err);
+    else
+        resolve_path(t, b);
+}
+
+/* Return: true if on_mounted() continues. */
+static bool mount_plugin_volumes(struct transfer *t, const struct ctr *b)
+{
+    struct ctr_info i;
+
+    ctr_get_info(b, &i);
+    if (t->what == ARCHIVE_WHOLE || i.stage == CTR_RUNNING || i.stage == CTR_PREPARED ||
+        !mounts_have_plugin(i.spec->container))
+        return false;
+    t->container = sw_strdup(i.id);
+    t->mounted = pb_clone(i.spec->container);
+    t->mounting = plugin_volumes_mount(t->node->volumes, t->mounted,
+                                       volume_random_name(t->mount_owner), false, on_mounted, t);
+    return true;
+}
+
 static void begin(struct http_request *req, const struct agent_api *n, const char *name,
                   enum archive_for what)
 {
@@ -233,14 +290,11 @@ static void begin(struct http_request *req, const struct agent_api *n, const cha
     const struct ctr *b = find_ctr(n, name, &err);
 
     *t = (struct transfer){ .req = req, .node = n, .what = what, .lease = -1 };
-    /* Docker has no such parameter. With it, compose writes secrets before the first start. */
-    if (what == ARCHIVE_INTO && http_query_bool(req, "allowReadOnlyRootfs", false))
-        what = ARCHIVE_INTO_READ_ONLY;
-    if (b == NULL || archive_stat(&t->stat_job, n->loop, b, what, http_query(req, "path"), name,
-                                  on_found, t, &err) < 0)
+    http_on_close(req, on_gone, t);
+    if (b == NULL)
         refuse(t, &err);
-    else
-        http_on_close(req, on_gone, t);
+    else if (!mount_plugin_volumes(t, b))
+        resolve_path(t, b);
 }
 
 static void on_export(struct http_request *req, void *arg)

@@ -87,6 +87,7 @@ struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view
                              .container_id = t->container_id,
                              .bundle = t->bundle,
                              .volumes_dir = volumes,
+                             .volumes = m->n->volumes,
                              .images = m->n->images,
                              .summary = m->summary };
     struct spec *s = NULL;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/api/container/inspect.h"
+#include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"
 
@@ -90,7 +91,9 @@ static json_t *mount_json(size_t type, const struct container_mount *at, const c
         (void)json_object_set_new(o, "Name",
                                   m != NULL && m->source[0] != '\0' ? json_string(m->source)
                                                                     : volume_name(from));
-        (void)json_object_set_new(o, "Driver", json_string("local"));
+        (void)json_object_set_new(
+            o, "Driver",
+            json_string(m != NULL && mount_has_plugin(m) ? m->volume_driver : "local"));
     }
     return o;
 }

@@ -280,8 +280,6 @@ static int read_annotations(void *msg, const json_t *v, struct sw_err *err)
     return 0;
 }
 
-static const char *const local[] = { "local", NULL };
-
 static const struct codec_field option_fields[] = {
     F(O, auto_remove, "AutoRemove", CODEC_BOOL),
     F(O, privileged, "Privileged", CODEC_BOOL),
@@ -292,7 +290,7 @@ static const struct codec_field option_fields[] = {
     F_CUSTOM("Isolation", read_isolation, NULL),
     F_CUSTOM("Runtime", read_runtime, NULL),
     F_CUSTOM("StorageOpt", read_storage, NULL),
-    { .json = "VolumeDriver", .kind = CODEC_REFUSED, .names = local },
+    F(O, volume_driver, "VolumeDriver", CODEC_STRING),
     F_CUSTOM("Annotations", read_annotations, NULL),
     F_REFUSED("Cgroup"),
 };

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/json/member.h"
+#include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 
 static int add(Swarm__V1__ContainerSpec *c, Swarm__V1__Mount__Type type, const char *source,
@@ -111,9 +112,18 @@ void create_mounts_sort(Swarm__V1__ContainerSpec *c)
     }
 }
 
+/* --volume-driver applies to the mounts of -v, which begin at @first, and not to those of --mount. */
+static void set_volume_driver(Swarm__V1__ContainerSpec *c, size_t first, const char *driver)
+{
+    for (size_t i = first; sw_driver_is_plugin(driver) && i < c->n_mounts; i++)
+        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME)
+            pb_set_string(&c->mounts[i]->volume_driver, driver);
+}
+
 int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_t *host,
                   struct sw_err *err)
 {
+    const size_t first = c->n_mounts;
     Swarm__V1__Mount *m;
     const char *target;
     const json_t *v;
@@ -152,6 +162,7 @@ int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_
         if (r < 0)
             return r;
     }
+    set_volume_driver(c, first, docker_json_str(host, "VolumeDriver"));
     create_mounts_sort(c);
     return 0;
 }

@@ -74,6 +74,7 @@ static void inherit_mount(struct inheritance *t, const struct container_mount *m
         set_anonymous(mine, m, t->id);
     pb_add(&t->to->n_mounts, &t->to->mounts, mine);
     mine->volume_nocopy = true;
+    mine->generated_source = false;
     mine->read_only = m->read_only || t->read_only;
 }
 

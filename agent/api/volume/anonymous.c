@@ -34,7 +34,8 @@ static bool is_named(const struct agent_api *a, const json_t *mount)
     const char *dir = volumes_dir(a->volumes);
     const char *source = text(mount, "Source");
 
-    return volume_find(a->volumes, text(mount, "Name")) != NULL ||
+    return strcmp(text(mount, "Driver"), "local") != 0 ||
+           volume_find(a->volumes, text(mount, "Name")) != NULL ||
            (strncmp(source, dir, strlen(dir)) == 0 && source[strlen(dir)] == '/');
 }
 

@@ -119,7 +119,8 @@ static void add_volume(struct listing *l, const json_t *volume, const json_t *us
 
     pb_add(&l->reply->n_volumes, &l->reply->volumes, v);
     v->bytes = -1;
-    v->has_driver_options = json_object_size(docker_json_get(volume, "Options")) > 0;
+    v->has_driver_options = json_object_size(docker_json_get(volume, "Options")) > 0 ||
+                            strcmp(docker_json_str(volume, "Driver"), "local") != 0;
     v->user_count = (uint32_t)json_array_size(users);
     pb_set_string(&v->name, docker_json_str(volume, "Name"));
     for (size_t i = 0; i < SW_MIN(json_array_size(users), (size_t)USERS_MAX); i++)
@@ -174,8 +175,11 @@ static void measure(struct listing *l, const struct agent_api *a, const json_t *
     const size_t n = l->reply->n_volumes;
     SW_CLEANUP(sw_free_ptr) const char **paths = sw_calloc(n, sizeof(*paths));
 
+    /* The mount of a plugin may hang, and must not occupy a shared thread. */
     for (size_t i = 0; i < n; i++)
-        paths[i] = docker_json_str(json_array_get(volumes, i), "Mountpoint");
+        paths[i] = l->reply->volumes[i]->has_driver_options
+                       ? ""
+                       : docker_json_str(json_array_get(volumes, i), "Mountpoint");
     sw_timer_init(&l->deadline, a->loop, on_deadline, l);
     sw_timer_start(&l->deadline, MEASURE_MS);
     l->sizes = sw_sizes_start(a->loop, paths, n, on_measured, l);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
 #include "common/json/member.h"
 
@@ -93,9 +94,15 @@ static void find_mount_options(void *arg, const struct ctr *ctr, const struct ct
 int volume_find_files(const struct agent_api *a, const char *name, char **path, struct sw_err *err)
 {
     const struct volume *v = volume_find(a->volumes, name);
+    const struct plugin_volume *other = v == NULL ? plugin_volume_find(a->volumes, name) : NULL;
     struct search s = { .name = name };
     struct sw_err ignored;
 
+    if (other != NULL)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "volume %s belongs to the plugin %s, so its files are not stored on the "
+                          "node; copy them through a container",
+                          name, other->record->driver);
     if (v != NULL) {
         s.path = sw_strdup(v->path);
         s.has_options = v->record->n_options > 0;

@@ -7,9 +7,12 @@
 #include "agent/api/volume/list.h"
 #include "agent/api/volume/volumes.h"
 #include "agent/sandbox/container.h"
+#include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
 #include "common/base/pattern.h"
 #include "common/base/time.h"
+#include "common/json/codec.h"
+#include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 
 /* ---- JSON ---- */
@@ -35,6 +38,83 @@ json_t *api_volume(const struct volume *v)
     return json_pack("{s:s, s:s, s:o, s:s, s:s, s:o, s:s}", "CreatedAt", created, "Driver", "local",
                      "Labels", labels_json(r->labels, r->n_labels), "Mountpoint", v->path, "Name",
                      v->name, "Options", labels_json(r->options, r->n_options), "Scope", "local");
+}
+
+static json_t *plugin_volume_json(const struct agent_api *a, const struct plugin_volume *v)
+{
+    const Swarm__V1__PluginVolumeRecord *r = v->record;
+    const char *path = plugin_volume_path(a->volumes, r->name, "");
+    char created[SW_RFC3339_MAX] = "0001-01-01T00:00:00Z";
+
+    if (v->stored)
+        sw_rfc3339(r->created_ns / SW_NS_PER_S * SW_NS_PER_S, created);
+    if (path[0] == '\0' && v->mountpoint != NULL)
+        path = v->mountpoint;
+    return json_pack("{s:s, s:s, s:o, s:s, s:s, s:o, s:s, s:O*}", "CreatedAt", created, "Driver",
+                     r->driver, "Labels", labels_json(r->labels, r->n_labels), "Mountpoint", path,
+                     "Name", r->name, "Options", labels_json(r->options, r->n_options), "Scope",
+                     r->global ? "global" : "local", "Status", v->status);
+}
+
+/* ---- requests that wait for plugins ---- */
+
+typedef void continuation(struct http_request *req, const struct agent_api *a, const char *name);
+
+struct waiting {
+    struct http_request *req;
+    const struct agent_api *a;
+    char *name;
+    continuation *next;
+};
+
+/* Return: the argument for on_waited(), which frees it. */
+static struct waiting *waiting_new(struct http_request *req, const struct agent_api *a,
+                                   const char *name, continuation *next)
+{
+    struct waiting *w = sw_malloc(sizeof(*w));
+
+    *w = (struct waiting){ req, a, sw_strdup(name), next };
+    return w;
+}
+
+static void on_waited(void *arg, const struct sw_err *err)
+{
+    struct waiting *w = arg;
+
+    if (err != NULL)
+        http_reply_err(w->req, err);
+    else
+        w->next(w->req, w->a, w->name);
+    sw_free(w->name);
+    sw_free(w);
+}
+
+/* Calls @next when the plugins have listed their volumes, or at once if @name is a local volume. */
+static void after_listing(struct http_request *req, const struct agent_api *a, const char *name,
+                          continuation *next)
+{
+    struct waiting *w = waiting_new(req, a, name, next);
+
+    if (volume_find(a->volumes, name) != NULL ||
+        plugin_volumes_list(a->volumes, on_waited, w) == NULL)
+        on_waited(w, NULL);
+}
+
+static bool is_of_plugin(const struct agent_api *a, const char *name)
+{
+    return volume_find(a->volumes, name) == NULL && plugin_volume_find(a->volumes, name) != NULL;
+}
+
+static void reply_plugin_volume(struct http_request *req, const struct agent_api *a,
+                                const char *name)
+{
+    const struct plugin_volume *v = plugin_volume_find(a->volumes, name);
+
+    if (v == NULL)
+        http_reply_error(req, 404, "get %s: no such volume", name);
+    else
+        http_reply_json(req, strcmp(http_method(req), "POST") == 0 ? 201 : 200,
+                        plugin_volume_json(a, v));
 }
 
 /* ---- filters --------------------------------------------------------------------------------- */
@@ -68,11 +148,25 @@ static bool name_matches(const struct docker_filters *f, const char *name)
     return found;
 }
 
+static bool driver_matches(const struct docker_filters *f, const char *driver)
+{
+    size_t n;
+    const char *const *v = docker_filters_get(f, "driver", &n);
+
+    for (size_t i = 0; i < n; i++) {
+        if (sw_plugin_name_equal(v[i], driver))
+            return true;
+    }
+    return n == 0;
+}
+
 /* ---- list, inspect --------------------------------------------------------------------------- */
 
 struct listing {
     const struct docker_filters *f;
     json_t *list;
+    const struct agent_api *a;
+    const bool *dangling; /* NULL: no such filter */
 };
 
 static const char *label_in(const void *volume, const char *name)
@@ -90,6 +184,20 @@ static bool list_anonymous(void *arg, const json_t *v, const char *user)
         docker_filters_labels(l->f, "label", label_in, v))
         (void)json_array_append(l->list, (json_t *)(uintptr_t)v);
     return true;
+}
+
+static void list_plugin_volume(void *arg, const struct plugin_volume *v)
+{
+    const struct listing *l = arg;
+    const char *name = v->record->name;
+    json_auto_t *o = plugin_volume_json(l->a, v);
+    bool known;
+
+    if (is_of_plugin(l->a, name) && name_matches(l->f, name) &&
+        driver_matches(l->f, v->record->driver) &&
+        docker_filters_labels(l->f, "label", label_in, o) &&
+        (l->dangling == NULL || *l->dangling == (volume_users(l->a->volumes, name, &known) == 0)))
+        (void)json_array_append(l->list, o);
 }
 
 struct search {
@@ -134,8 +242,11 @@ int api_volume_list(const struct agent_api *a, const char *filters, json_t **out
             (asked == 0 || dangling == (volume_users(a->volumes, v->name, &known) == 0)))
             (void)json_array_append_new(list, api_volume(v));
     }
+    plugin_volumes_each(a->volumes, list_plugin_volume,
+                        &(struct listing){ f, list, a, asked > 0 ? &dangling : NULL });
     if ((asked == 0 || !dangling) &&
-        api_anonymous_volumes_each(a, list_anonymous, &(struct listing){ f, list }, err) < 0)
+        api_anonymous_volumes_each(a, list_anonymous, &(struct listing){ f, list, a, NULL }, err) <
+            0)
         json_decref(sw_steal(list));
     docker_filters_free(f);
     if (list == NULL)
@@ -144,31 +255,47 @@ int api_volume_list(const struct agent_api *a, const char *filters, json_t **out
     return 0;
 }
 
-static void on_list(struct http_request *req, void *arg)
+static void reply_list(struct http_request *req, const struct agent_api *a, const char *name)
 {
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     struct sw_err err = { 0 };
     json_t *list = NULL;
 
-    if (api_volume_list(arg, http_query(req, "filters"), &list, &err) < 0)
+    (void)name;
+    plugin_volumes_warnings(a->volumes, &warnings);
+    if (api_volume_list(a, http_query(req, "filters"), &list, &err) < 0)
         http_reply_err(req, &err);
     else
-        http_reply_json(req, 200, json_pack("{s:o, s:n}", "Volumes", list, "Warnings"));
+        http_reply_json(req, 200,
+                        json_pack("{s:o, s:o?}", "Volumes", list, "Warnings",
+                                  warnings.n > 0 ? codec_strings(warnings.n, warnings.v) : NULL));
 }
 
-void volume_on_inspect(struct http_request *req, void *arg)
+static void on_list(struct http_request *req, void *arg)
 {
-    const struct agent_api *a = arg;
-    const char *name = http_arg(req, "name");
+    after_listing(req, arg, "", reply_list);
+}
+
+static void inspect(struct http_request *req, const struct agent_api *a, const char *name)
+{
     const struct volume *v = volume_find(a->volumes, name);
     struct search s = { .name = name };
     struct sw_err err = { 0 };
 
-    if (v == NULL && api_anonymous_volumes_each(a, search_one, &s, &err) < 0)
+    if (is_of_plugin(a, name))
+        (void)plugin_volume_refresh(a->volumes, name, on_waited,
+                                    waiting_new(req, a, name, reply_plugin_volume));
+    else if (v == NULL && api_anonymous_volumes_each(a, search_one, &s, &err) < 0)
         http_reply_err(req, &err);
     else if (v == NULL && s.found == NULL)
         http_reply_error(req, 404, "get %s: no such volume", name);
     else
         http_reply_json(req, 200, v != NULL ? api_volume(v) : s.found);
+}
+
+void volume_on_inspect(struct http_request *req, void *arg)
+{
+    after_listing(req, arg, http_arg(req, "name"), inspect);
 }
 
 /* ---- create ---------------------------------------------------------------------------------- */
@@ -210,7 +337,30 @@ static int read_labels(const json_t *body, const char *key, size_t *n, Swarm__V1
     return 0;
 }
 
-static int create(const struct agent_api *a, const json_t *body, const struct volume **out,
+/* Return: 0 if it replies, now or later. */
+static int create_with_driver(struct http_request *req, const struct agent_api *a,
+                              struct volume_wish w, struct sw_err *err)
+{
+    const bool anonymous = w.name == NULL || w.name[0] == '\0';
+    char generated[VOLUME_RANDOM_BYTES];
+    const struct volume *v = NULL;
+
+    if (!anonymous && (w.driver == NULL || w.driver[0] == '\0') && is_of_plugin(a, w.name))
+        w.driver = plugin_volume_find(a->volumes, w.name)->record->driver;
+    if (sw_driver_is_plugin(w.driver)) {
+        if (anonymous)
+            w.name = volume_random_name(generated);
+        (void)plugin_volume_create(a->volumes, &w, anonymous, on_waited,
+                                   waiting_new(req, a, w.name, reply_plugin_volume));
+        return 0;
+    }
+    if (volume_create(a->volumes, &w, &v, err) < 0)
+        return err->code;
+    http_reply_json(req, 201, api_volume(v));
+    return 0;
+}
+
+static int create(struct http_request *req, const struct agent_api *a, const json_t *body,
                   struct sw_err *err)
 {
     struct volume_wish w = { .name = docker_json_str(body, "Name"),
@@ -232,33 +382,48 @@ static int create(const struct agent_api *a, const json_t *body, const struct vo
     w.labels = labels;
     w.options = options;
     if (r == 0)
-        r = volume_create(a->volumes, &w, out, err);
+        r = create_with_driver(req, a, w, err);
     free_labels(w.n_labels, labels);
     free_labels(w.n_options, options);
     return r;
 }
 
-static void on_create(struct http_request *req, void *arg)
+static void read_and_create(struct http_request *req, const struct agent_api *a, const char *name)
 {
-    const struct volume *v = NULL;
     struct sw_err err = { 0 };
     json_t *body = NULL;
 
-    if (http_body_json(req, false, &body, &err) < 0 || create(arg, body, &v, &err) != 0)
+    (void)name;
+    if (http_body_json(req, false, &body, &err) < 0 || create(req, a, body, &err) != 0)
         http_reply_err(req, &err);
-    else
-        http_reply_json(req, 201, api_volume(v));
     json_decref(body);
+}
+
+static void on_create(struct http_request *req, void *arg)
+{
+    after_listing(req, arg, "", read_and_create);
 }
 
 /* ---- delete, prune --------------------------------------------------------------------------- */
 
-void volume_on_delete(struct http_request *req, void *arg)
+static void reply_removed(struct http_request *req, const struct agent_api *a, const char *name)
 {
-    const struct agent_api *a = arg;
-    struct search s = { .name = http_arg(req, "name") };
+    (void)a;
+    (void)name;
+    http_reply_empty(req, 204);
+}
+
+static void remove_volume(struct http_request *req, const struct agent_api *a, const char *name)
+{
+    const bool force = http_query_bool(req, "force", false);
+    struct search s = { .name = name };
     struct sw_err err = { 0 };
 
+    if (is_of_plugin(a, name)) {
+        (void)plugin_volume_remove(a->volumes, name, force, on_waited,
+                                   waiting_new(req, a, name, reply_removed));
+        return;
+    }
     if (volume_find(a->volumes, s.name) == NULL &&
         api_anonymous_volumes_each(a, search_one, &s, &err) < 0) {
         http_reply_err(req, &err);
@@ -267,10 +432,15 @@ void volume_on_delete(struct http_request *req, void *arg)
     json_decref(s.found);
     if (s.found != NULL)
         http_reply_error(req, 409, "remove %s: volume is in use - [%s]", s.name, s.user);
-    else if (volume_remove(a->volumes, s.name, http_query_bool(req, "force", false), &err) < 0)
+    else if (volume_remove(a->volumes, s.name, force, &err) < 0)
         http_reply_err(req, &err);
     else
         http_reply_empty(req, 204);
+}
+
+void volume_on_delete(struct http_request *req, void *arg)
+{
+    after_listing(req, arg, http_arg(req, "name"), remove_volume);
 }
 
 struct prune {

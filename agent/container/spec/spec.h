@@ -17,6 +17,7 @@
 /* Prefix of Privileges.apparmor_mode, followed by the name of an AppArmor profile. */
 #define SPEC_APPARMOR_NAMED "profile:"
 
+struct volumes;
 struct spec; /* owns everything struct container_spec borrows */
 
 struct spec_input {
@@ -24,8 +25,9 @@ struct spec_input {
     const struct image_config *image;
     const char *node_hostname;
     const char *container_id;
-    const char *bundle;      /* containers/<id> */
-    const char *volumes_dir; /* volumes/ */
+    const char *bundle;            /* containers/<id> */
+    const char *volumes_dir;       /* volumes/ */
+    const struct volumes *volumes; /* for the mount points of plugins; may be NULL */
     /* resolved file servers; NULL leaves the mount options unchanged */
     const struct servers *servers;
     const struct image_store *images;    /* for mounts of type image */

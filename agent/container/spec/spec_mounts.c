@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/container/spec/spec_priv.h"
+#include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
@@ -102,8 +103,9 @@ static bool is_in_memory(const char *fs_type)
     return strcmp(fs_type, "tmpfs") == 0 || strcmp(fs_type, "ramfs") == 0;
 }
 
-static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
-                        struct container_mount *out, struct sw_err *err)
+static int mount_local_volume(struct spec *s, const struct spec_input *in,
+                              const Swarm__V1__Mount *m, struct container_mount *out,
+                              struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *own = anonymous_volumes_dir(in, m);
     const char *volumes = in->volumes_dir;
@@ -120,14 +122,6 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
                           "only \"[a-zA-Z0-9][a-zA-Z0-9_.-]\" are allowed. If you intended to pass "
                           "a host directory, use absolute path",
                           name, name);
-    if (m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0)
-        return sw_err_set(err, SW_E_INVALID, "volume driver \"%s\" is not supported by swarmd",
-                          m->volume_driver);
-    out->copy_up = !m->volume_nocopy;
-    if (m->subpath_enabled && m->volume_subpath[0] != '\0') {
-        out->subpath = m->volume_subpath;
-        out->subpath_optional = in->provisional;
-    }
     if (volumes != own && is_in_memory(option(m, "type"))) {
         sw_strs_take(&s->volumes, sw_asprintf("%s/%s/_data", volumes, name));
         out->share_lock = spec_keep(s, sw_asprintf("%s/%s/mount.lock", volumes, name));
@@ -139,6 +133,23 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
     out->type = CONTAINER_MOUNT_BIND;
     out->source = dir;
     out->keep_owners = true;
+    return 0;
+}
+
+static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
+                        struct container_mount *out, struct sw_err *err)
+{
+    out->copy_up = !m->volume_nocopy;
+    if (m->subpath_enabled && m->volume_subpath[0] != '\0') {
+        out->subpath = m->volume_subpath;
+        out->subpath_optional = in->provisional;
+    }
+    if (!mount_has_plugin(m))
+        return mount_local_volume(s, in, m, out, err);
+    /* The source is "" while the volume is not mounted, and no sandbox can be created with that. */
+    out->type = CONTAINER_MOUNT_BIND;
+    out->source =
+        spec_keep(s, sw_strdup(plugin_volume_path(in->volumes, m->source, in->container_id)));
     return 0;
 }
 

@@ -46,6 +46,7 @@ static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
         js_set_str(row, "Labels", labels);
         json_array_append_new(rows, row);
     }
+    cmd_warnings(answer);
     natural_sort(rows, "Name");
     return cmd_table_configured(&volume_table, rows, args, "volumesFormat", err);
 }

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * plugin_mounts.c - the volumes of plugins are mounted from just before a container's sandbox is created
+ * until it has exited. */
+#include <string.h>
+
+#include "agent/container/ctr_priv.h"
+#include "agent/volume/plugin/plugin_volume.h"
+#include "common/rules/plugin_name.h"
+#include "proto/pb.h"
+
+/* How long a stop waits for Unmount. A task's replacement may need the disk on another node, while a
+ * client's request has a deadline in standalone.c. */
+#define TASK_UNMOUNT_MS       60000
+#define STANDALONE_UNMOUNT_MS 10000
+
+static Swarm__V1__ContainerSpec *spec_of(const struct ctr *ctr)
+{
+    return ctr->record->spec->container;
+}
+
+static bool has_plugin_volumes(const struct ctr *ctr)
+{
+    return ctr->table->o.volumes != NULL && spec_of(ctr) != NULL &&
+           mounts_have_plugin(spec_of(ctr));
+}
+
+void ctr_plugins_cancel(struct ctr *ctr)
+{
+    volume_request_cancel(sw_steal(ctr->plugins.request));
+}
+
+/* ---- mount ---- */
+
+static bool has_target(const Swarm__V1__ContainerSpec *c, const char *target)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (strcmp(c->mounts[i]->target, target) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* --volume-driver also applies to the image's VOLUME paths. */
+static void add_image_volumes(struct ctr *ctr, const struct image_config *image)
+{
+    const Swarm__V1__StandaloneOptions *o = ctr_spec(ctr)->options;
+    Swarm__V1__ContainerSpec *c = spec_of(ctr);
+
+    if (o == NULL || o->without_volumes || !sw_driver_is_plugin(o->volume_driver))
+        return;
+    for (size_t i = 0; i < image->n_volumes; i++) {
+        Swarm__V1__Mount *m;
+
+        if (has_target(c, image->volumes[i]))
+            continue;
+        m = pb_new(&swarm__v1__mount__descriptor);
+        m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+        pb_set_string(&m->target, image->volumes[i]);
+        pb_set_string(&m->volume_driver, o->volume_driver);
+        pb_add(&c->n_mounts, &c->mounts, m);
+    }
+}
+
+static void on_step_done(void *arg, const struct sw_err *failed)
+{
+    struct sw_err err = failed != NULL ? *failed : (struct sw_err){ 0 };
+    struct ctr *ctr = arg;
+
+    ctr->plugins.request = NULL;
+    if (err.code == SW_E_NOT_FOUND) /* clients take a 404 to mean that the image is missing */
+        err.code = SW_E_INVALID;
+    ctr_resume_prepare(ctr, &err);
+}
+
+void ctr_mount_volumes(struct ctr *ctr)
+{
+    ctr->plugins.request = plugin_volumes_mount(
+        ctr->table->o.volumes, spec_of(ctr), ctr_reserve_id(ctr), !ctr->reused, on_step_done, ctr);
+}
+
+int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struct sw_err *err)
+{
+    struct volumes *volumes = ctr->table->o.volumes;
+
+    if (volumes == NULL || ctr->plugins.next == CTR_PLUGINS_DONE)
+        return 0;
+    if (ctr->plugins.next == CTR_PLUGINS_LIST && plugin_volumes_may_have(volumes, spec_of(ctr))) {
+        ctr->plugins.next = CTR_PLUGINS_MOUNT;
+        ctr->plugins.request = plugin_volumes_list(volumes, on_step_done, ctr);
+        if (ctr->plugins.request != NULL)
+            return CTR_PLUGINS_PENDING;
+    }
+    ctr->plugins.next = CTR_PLUGINS_DONE;
+    add_image_volumes(ctr, image);
+    plugin_volumes_settle(volumes, spec_of(ctr));
+    if (!has_plugin_volumes(ctr))
+        return 0;
+    if (ctr->ops->before_mount == NULL)
+        ctr_mount_volumes(ctr);
+    else if (ctr->ops->before_mount(ctr->arg, err) < 0)
+        return err->code;
+    return CTR_PLUGINS_PENDING;
+}
+
+/* ---- unmount ---- */
+
+void ctr_plugins_unmount(struct ctr *ctr)
+{
+    if (has_plugin_volumes(ctr))
+        (void)plugin_volumes_unmount(ctr->table->o.volumes, spec_of(ctr), ctr_reserve_id(ctr), 0,
+                                     NULL, NULL);
+}
+
+static void on_unmounted(void *arg, const struct sw_err *err)
+{
+    struct ctr *ctr = arg;
+
+    (void)err;
+    ctr->plugins.request = NULL;
+    ctr_answer_stop(ctr);
+}
+
+bool ctr_plugins_delay_stop(struct ctr *ctr)
+{
+    const uint64_t wait_ms =
+        ctr_spec(ctr)->owner[0] != '\0' ? TASK_UNMOUNT_MS : STANDALONE_UNMOUNT_MS;
+
+    if (ctr->stage != CTR_DEAD || !has_plugin_volumes(ctr))
+        return false;
+    ctr->plugins.request = plugin_volumes_unmount(ctr->table->o.volumes, spec_of(ctr), ctr->id,
+                                                  wait_ms, on_unmounted, ctr);
+    return true;
+}
+
+void ctr_plugins_keep_anonymous(const struct ctr *ctr)
+{
+    for (size_t i = 0; i < spec_of(ctr)->n_mounts; i++)
+        spec_of(ctr)->mounts[i]->generated_source = false;
+}
+
+void ctr_plugins_remove(struct ctr *ctr)
+{
+    if (has_plugin_volumes(ctr))
+        plugin_volumes_discard(ctr->table->o.volumes, spec_of(ctr), ctr_reserve_id(ctr));
+    ctr_plugins_unmount(ctr);
+}
+
+static bool is_alive(void *arg, const char *id)
+{
+    const struct ctr_table *table = arg;
+    const struct ctr *ctr = ctr_table_find(table, id);
+
+    return ctr != NULL ? ctr->stage != CTR_DEAD : table->incomplete;
+}
+
+void ctr_table_recover_mounts(struct ctr_table *table)
+{
+    if (table->o.volumes != NULL)
+        plugin_volumes_recover(table->o.volumes, is_alive, table);
+}
