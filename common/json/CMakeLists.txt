@@ -1,1 +1,1 @@
-swarm_library(swarm_json USES swarm_base swarm_proto PkgConfig::JANSSON)
+swarm_library(swarm_json USES swarm_base swarm_rules swarm_proto PkgConfig::JANSSON)

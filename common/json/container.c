@@ -3,7 +3,9 @@
 
 #include <string.h>
 
+#include "common/json/member.h"
 #include "common/json/table.h"
+#include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 #include "swarm/v1/objects.pb-c.h"
 
@@ -15,7 +17,6 @@ static const char *const mount_types[] = { "bind",    "volume", "tmpfs", "npipe"
 static const char *const propagations[] = { "private", "rprivate", "shared", "rshared",
                                             "slave",   "rslave",   NULL };
 static const char *const consistencies[] = { "default", "consistent", "cached", "delegated", NULL };
-static const char *const drivers[] = { "local", NULL };
 static const char *const volume_options[] = { "type", "o", "device", NULL }; /* as in mount(8) */
 
 typedef Swarm__V1__Mount M;
@@ -30,12 +31,38 @@ static const struct codec_field bind_fields[] = {
 static const struct codec codec_bind =
     CODEC("BindOptions", swarm__v1__mount__descriptor, bind_fields);
 
-static const struct codec_field driver_fields[] = {
-    F_ONE_OF(M, volume_driver, "Name", drivers, "volume driver not supported by swarmd"),
+static const struct codec_field local_driver_fields[] = {
+    F(M, volume_driver, "Name", CODEC_STRING),
     F_KEYS(M, volume_driver_opts, "Options", volume_options),
+};
+static const struct codec codec_local_driver =
+    CODEC("Driver", swarm__v1__mount__descriptor, local_driver_fields);
+
+static const struct codec_field driver_fields[] = {
+    F(M, volume_driver, "Name", CODEC_STRING),
+    F_LIST(M, volume_driver_opts, "Options", CODEC_LABELS),
 };
 static const struct codec codec_driver =
     CODEC("Driver", swarm__v1__mount__descriptor, driver_fields);
+
+/* Only the options of the local driver are known. */
+static int read_driver(void *msg, const json_t *v, struct sw_err *err)
+{
+    const char *name = docker_json_str(v, "Name");
+
+    if (!sw_driver_is_plugin(name))
+        return codec_read(&codec_local_driver, msg, v, err);
+    if (!sw_plugin_name_is_valid(name) && !codec_was_taken("Name", docker_json_get(v, "Name")))
+        return sw_err_set(err, SW_E_INVALID, "invalid name of a volume driver: \"%s\"", name);
+    return codec_read(&codec_driver, msg, v, err);
+}
+
+static int write_driver(const void *msg, json_t *o, const char *name)
+{
+    json_auto_t *driver = codec_write(&codec_driver, msg);
+
+    return driver != NULL && json_object_size(driver) == 0 ? 0 : json_object_set(o, name, driver);
+}
 
 /* Go's filepath.IsLocal(): the path is relative, and ".." does not lead above its start. */
 static bool is_local(const char *path)
@@ -105,7 +132,7 @@ static const struct codec_field volume_fields[] = {
     F(M, volume_nocopy, "NoCopy", CODEC_BOOL),
     F_LIST(M, volume_labels, "Labels", CODEC_LABELS),
     F_CUSTOM("Subpath", read_subpath, write_subpath),
-    { .json = "DriverConfig", .kind = CODEC_PART, .sub = &codec_driver },
+    F_CUSTOM("DriverConfig", read_driver, write_driver),
 };
 static const struct codec codec_volume =
     CODEC("VolumeOptions", swarm__v1__mount__descriptor, volume_fields);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/control/mount_options.h"
+#include "common/rules/plugin_name.h"
 
 #include <string.h>
 
@@ -29,12 +30,26 @@ void mount_options_inherit(Swarm__V1__ServiceSpec *next, const Swarm__V1__Servic
             c->mounts[i]->subpath_enabled = false;
 }
 
-int mount_options_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct txn *x,
-                      struct sw_err *err)
+static bool has_plugin(const Swarm__V1__ServiceSpec *spec)
+{
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? container_spec(spec) : NULL;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++)
+        if (sw_driver_is_plugin(c->mounts[i]->volume_driver))
+            return true;
+    return false;
+}
+
+int mount_options_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                      const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err)
 {
     static const struct level_feature feature = { "a volume subpath or a tmpfs option",
                                                   SW_LEVEL_OPTIONS, false };
+    static const struct level_feature plugin = { "a volume plugin", SW_LEVEL_PLUGINS, false };
 
+    /* The first release stored any driver, and such a service can still be updated. */
+    if (has_plugin(spec) && !has_plugin(was))
+        return level_use(v, &plugin, x, err);
     return level_of_mounts(container_spec(spec)) < feature.level ? 0
                                                                  : level_use(v, &feature, x, err);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * mount_options.h - the options of a service's mounts that earlier builds would ignore: the subpath
- * of a volume, and the options of a tmpfs.
+ * and the plugin of a volume, and the options of a tmpfs.
  *
  * All managers must support them. Workers need not, because the scheduler places such tasks only on
  * nodes that do. */
@@ -14,8 +14,9 @@
  * hide the files of such a service. */
 void mount_options_inherit(Swarm__V1__ServiceSpec *next, const Swarm__V1__ServiceSpec *current);
 
-/** mount_options_use() - level_use(), if @spec has such options. Return: as level_use(). */
-int mount_options_use(const struct view *v, const Swarm__V1__ServiceSpec *spec, struct txn *x,
-                      struct sw_err *err);
+/** mount_options_use() - level_use(), if @spec has such options. @was: the specification that it replaces, or NULL.
+ * Return: as level_use(). */
+int mount_options_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                      const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err);
 
 #endif

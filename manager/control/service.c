@@ -329,7 +329,7 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
         label_settings_use(c->view, spec, NULL, x, err) < 0 ||
         host_options_use(c->view, spec, x, err) < 0 || exclusive_use(c->view, spec, x, err) < 0 ||
         templates_use(c->view, spec, NULL, x, err) < 0 ||
-        mount_options_use(c->view, spec, x, err) < 0) {
+        mount_options_use(c->view, spec, NULL, x, err) < 0) {
         txn_free(x);
         return err->code;
     }
@@ -559,7 +559,7 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     if (r == 0 && host_ip_is_used(next) && !host_ip_is_used(vs->s->spec))
         r = level_use(c->view, &host_ip_feature, x, err);
     if (r == 0)
-        r = mount_options_use(c->view, next, x, err);
+        r = mount_options_use(c->view, next, vs->s->spec, x, err);
     if (r == 0 && !u->rollback)
         r = templates_use(c->view, next, vs->s->spec, x, err);
     if (r == 0 && !u->rollback)

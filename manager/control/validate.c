@@ -11,6 +11,7 @@
 #include "common/rules/limit.h"
 #include "common/rules/log_driver.h"
 #include "common/rules/name.h"
+#include "common/rules/plugin_name.h"
 #include "manager/control/control.h"
 #include "manager/control/templates.h"
 #include "manager/scheduler/constraint.h"
@@ -123,7 +124,7 @@ static int check_mounts(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
             return sw_err_set(err, SW_E_UNSUPPORTED,
                               "ContainerSpec: mounts of type %s are not supported by swarmd",
                               absent[m->type]);
-        if (m->n_volume_driver_opts > 0 && check_volume(m, err) < 0)
+        if (!sw_driver_is_plugin(m->volume_driver) && check_volume(m, err) < 0)
             return err->code;
         if (check_mount_options(m, err) < 0)
             return err->code;

@@ -5,6 +5,8 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/limit.h"
+#include "common/rules/plugin_name.h"
+#include "manager/view/description.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 
@@ -78,6 +80,22 @@ static void check_mount(const struct view *v, const Swarm__V1__Mount *m, struct 
                                       m->source, first, n > 1 ? " and other nodes" : ""));
 }
 
+static void check_plugin(const struct view *v, const char *driver, struct sw_strs *out)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        if (description_has_volume_plugin(
+                view_as_node(sw_list_entry(l, struct view_object, link))->n->description, driver))
+            return;
+    }
+    text = sw_asprintf("no node has the volume plugin %s, so tasks stay pending until one does",
+                       driver);
+    if (!sw_strs_has(out, text))
+        sw_strs_add(out, text);
+}
+
 void volume_warn_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                          const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
 {
@@ -88,6 +106,10 @@ void volume_warn_options(const struct view *v, const Swarm__V1__ServiceSpec *spe
         const Swarm__V1__Mount *m = c->mounts[i];
         const Swarm__V1__Mount *old;
 
+        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && sw_driver_is_plugin(m->volume_driver)) {
+            check_plugin(v, m->volume_driver, out);
+            checked++;
+        }
         if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->source[0] == '\0')
             continue;
         old = find_mount(was, m->source);

@@ -6,8 +6,10 @@
 
 #include "common/base/macro.h"
 #include "common/rules/host_ip.h"
+#include "common/rules/plugin_name.h"
 #include "manager/scheduler/policy/affinity.h"
 #include "manager/scheduler/shortage.h"
+#include "manager/view/description.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/level.h"
 #include "manager/view/problems.h"
@@ -99,16 +101,36 @@ static bool built_in_network(const char *driver)
            strcmp(driver, "host") == 0 || strcmp(driver, "null") == 0;
 }
 
+/* True if @m only names a volume, and some node has it from a plugin. */
+static bool implies_plugin(const struct filter_run *f, const Swarm__V1__Mount *m)
+{
+    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_driver[0] == '\0' &&
+           m->n_volume_driver_opts == 0 &&
+           plugin_volume_index_has(&f->nodes->plugin_volumes, m->source);
+}
+
+static const Swarm__V1__NodeVolume *reported_volume(const Swarm__V1__Node *n, const char *name)
+{
+    for (size_t i = 0; n->description != NULL && i < n->description->n_volumes; i++) {
+        if (strcmp(n->description->volumes[i]->name, name) == 0)
+            return n->description->volumes[i];
+    }
+    return NULL;
+}
+
 static struct plugin missing_plugin(const struct filter_run *f, const Swarm__V1__Node *n)
 {
     const Swarm__V1__TaskSpec *t = f->spec->task;
 
     for (size_t i = 0; t->container != NULL && i < t->container->n_mounts; i++) {
         const Swarm__V1__Mount *m = t->container->mounts[i];
+        const Swarm__V1__NodeVolume *v =
+            implies_plugin(f, m) ? reported_volume(n, m->source) : NULL;
+        const char *driver = v != NULL ? v->driver : m->volume_driver;
 
-        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_driver[0] != '\0' &&
-            strcmp(m->volume_driver, "local") != 0 && !has_plugin(n, "Volume", m->volume_driver))
-            return (struct plugin){ "volume", m->volume_driver };
+        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && sw_driver_is_plugin(driver) &&
+            !description_has_volume_plugin(n->description, driver))
+            return (struct plugin){ "volume", driver };
     }
     for (size_t i = 0; i < t->n_networks; i++) {
         const Swarm__V1__Network *net = view_network(f->view, t->networks[i]->network);
@@ -136,6 +158,31 @@ static void describe_plugins(const struct filter_run *f, uint32_t i, struct sw_b
 
     if (p.name != NULL)
         sw_buf_printf(out, "needs the %s driver %s", p.type, p.name);
+}
+
+static const char *missing_plugin_volume(const struct filter_run *f, uint32_t node)
+{
+    const Swarm__V1__ContainerSpec *c = f->spec->task->container;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (implies_plugin(f, c->mounts[i]) &&
+            reported_volume(node_of(f, node), c->mounts[i]->source) == NULL)
+            return c->mounts[i]->source;
+    }
+    return NULL;
+}
+
+static bool plugin_volumes_present(const struct filter_run *f, uint32_t i)
+{
+    return missing_plugin_volume(f, i) == NULL;
+}
+
+static void describe_plugin_volumes(const struct filter_run *f, uint32_t i, struct sw_buf *out)
+{
+    const char *name = missing_plugin_volume(f, i);
+
+    if (name != NULL)
+        sw_buf_printf(out, "lacks the volume %s, which a plugin provides on another node", name);
 }
 
 /* ---- placement ------------------------------------------------------------------------------- */
@@ -369,6 +416,8 @@ const struct filter_type filter_types[FILTERS] = {
                            "has insufficient resources" },
     [FILTER_PLUGINS] = { "plugins", plugins_present, describe_plugins, "missing plugin",
                          "is missing a plugin" },
+    [FILTER_PLUGIN_VOLUMES] = { "plugin-volumes", plugin_volumes_present, describe_plugin_volumes,
+                                "missing plugin volume", "is missing the volume of a plugin" },
     [FILTER_CONSTRAINTS] = { "constraints", constraints_fit, describe_constraints,
                              "scheduling constraints not satisfied",
                              "is ruled out by the service's placement" },

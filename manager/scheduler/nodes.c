@@ -41,6 +41,7 @@ void nodes_fini(struct nodes *t)
     sw_free(t->rare);
     sw_free(t->changed);
     sw_map_fini(&t->index);
+    plugin_volume_index_fini(&t->plugin_volumes);
     nodes_init(t);
 }
 
@@ -93,6 +94,13 @@ bool nodes_is_ready(const Swarm__V1__Node *n)
             n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
 }
 
+/* A new or vanished name may change what the filters say about any node, so nobody can catch up. */
+static void index_plugin_volumes(struct nodes *t, uint64_t key, const Swarm__V1__NodeDescription *d)
+{
+    if (plugin_volume_index_put(&t->plugin_volumes, key, d))
+        t->n_changes += NODES_CHANGES_KEPT + 1;
+}
+
 int nodes_put(struct nodes *t, const Swarm__V1__Node *n)
 {
     uint32_t i = nodes_find(t, n->meta->key);
@@ -112,6 +120,7 @@ int nodes_put(struct nodes *t, const Swarm__V1__Node *n)
         t->n++;
     }
     note_change(t, i);
+    index_plugin_volumes(t, n->meta->key, n->description);
     t->rare[i].msg = n;
     t->rare[i].prevents = 0;
     for (size_t k = 0; node_problem_at(n, k) != NULL; k++)
@@ -129,6 +138,7 @@ void nodes_del(struct nodes *t, uint64_t key)
     if (i == NODES_NONE)
         return;
     note_change(t, i);
+    index_plugin_volumes(t, key, NULL);
     (void)sw_map_del(&t->index, key);
     rare_clear(&t->rare[i]);
     t->ready[i] = false;

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "common/base/map.h"
+#include "manager/scheduler/plugin_volumes.h"
 #include "manager/scheduler/specs.h"
 #include "swarm/v1/objects.pb-c.h"
 
@@ -42,6 +43,7 @@ struct nodes {
     struct sw_map index; /* key -> index + 1 */
     uint64_t n_changes;  /* of any node, including its charges */
     uint32_t *changed;   /* the nodes of the last NODES_CHANGES_KEPT changes, as a ring */
+    struct plugin_volume_index plugin_volumes;
 };
 
 /** nodes_changed() - the node of change number @i, which must still be kept. */

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/level.h"
+#include "common/rules/plugin_name.h"
 #include "manager/view/problems.h"
 #include "proto/pb.h"
 
@@ -157,4 +158,14 @@ bool description_is_awaited(const Swarm__V1__NodeDescription *was,
     Swarm__V1__NodeDescription b = awaited_part(now);
 
     return was == NULL || !pb_equal(&a, &b);
+}
+
+bool description_has_volume_plugin(const Swarm__V1__NodeDescription *d, const char *driver)
+{
+    for (size_t i = 0; d != NULL && i < d->n_plugins; i++) {
+        if (strcasecmp(d->plugins[i]->type, "Volume") == 0 &&
+            sw_plugin_name_equal(d->plugins[i]->name, driver))
+            return true;
+    }
+    return false;
 }

@@ -42,4 +42,7 @@ bool description_same_images(const Swarm__V1__NodeDescription *a,
 bool description_is_awaited(const Swarm__V1__NodeDescription *was,
                             const Swarm__V1__NodeDescription *now);
 
+/** description_has_volume_plugin() - whether @d, which may be NULL, lists the volume plugin @driver. */
+bool description_has_volume_plugin(const Swarm__V1__NodeDescription *d, const char *driver);
+
 #endif

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/plugin_name.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/text.h"
 #include "manager/volume/policy.h"
@@ -12,7 +13,7 @@
 static bool is_local_volume(const Swarm__V1__Mount *m)
 {
     return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-           m->n_volume_driver_opts == 0;
+           m->n_volume_driver_opts == 0 && !sw_driver_is_plugin(m->volume_driver);
 }
 
 /* Replicas on one node may share a volume. @hostname: NULL for a global service. */

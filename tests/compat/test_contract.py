@@ -331,7 +331,7 @@ def test_unsupported_query_parameter_is_rejected_by_name(lab, world, endpoint, n
 
 @pytest.mark.parametrize("path,body,said", [
     ("/services/create", body_of("POST /services/create", "TaskTemplate.LogDriver.Name", "splunk"), "log driver"),
-    ("/services/create", body_of("POST /services/create", MOUNT + "VolumeOptions.DriverConfig.Name", "rex"), "rex"),
+    ("/services/create", body_of("POST /services/create", MOUNT + "VolumeOptions.DriverConfig.Name", "r x"), "r x"),
     ("/services/create", body_of("POST /services/create", MOUNT + "Type", "cluster"), "cluster"),
     ("/networks/create", {"Name": "n", "Driver": "overlay", "EnableIPv6": True, "IPAM": {"Config": [
         {"Subnet": "fd78:1::/64"}, {"Subnet": "fd78:2::/64"}]}}, "second IPv6 subnet"),

@@ -35,7 +35,7 @@ LAYERS = {
     "common/rpc": ["common/base", "common/log", "common/io", "common/crypto", "proto"],
     "common/tunnel": ["common/base", "common/io", "common/http", "common/rpc", "proto"],
     "common/grpc": ["common/base", "common/log", "common/io", "common/json"],
-    "common/json": ["common/base", "proto"],
+    "common/json": ["common/base", "common/rules", "proto"],
 }
 # The modules of the node agent, highest layer first. Each may include lower layers, but not its own.
 AGENT_LAYERS = [

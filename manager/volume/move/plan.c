@@ -237,6 +237,10 @@ int plan_check_source(const struct move_plan *p, struct sw_err *err)
 {
     const Swarm__V1__NodeVolume *there = local_volume_on(p->source, p->volumes[0]);
 
+    if (there != NULL && there->driver[0] != '\0')
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "volume %s belongs to a plugin, so its data is not stored on %s",
+                          p->volumes[0], hostname(p->source));
     if (there != NULL && there->mounted)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s has driver options, so its data is not stored on %s",

@@ -268,6 +268,17 @@ static void changed_subpath_is_applied_and_raises_the_feature_level(void **state
     assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_OPTIONS);
 }
 
+static void new_volume_plugin_raises_the_feature_level(void **state)
+{
+    uint64_t key = an_old_service();
+
+    (void)state;
+    send_back(key, "\"rexray\"", "\"local\"", 200, "");
+    assert_true(level_of_cluster(f.m.view) < SW_LEVEL_PLUGINS);
+    send_back(key, "\"local\"", "\"rclone\"", 200, "no node has the volume plugin rclone");
+    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PLUGINS);
+}
+
 static void changing_a_stored_unsupported_field_is_reported(void **state)
 {
     static const struct {
@@ -276,7 +287,7 @@ static void changing_a_stored_unsupported_field_is_reported(void **state)
         const char *text;
     } cases[] = {
         { "\"awslogs\"", "\"splunk\"", 400, "log driver not supported by swarmd: \\\"splunk\\\"" },
-        { "\"size\":\"5\"", "\"size\":\"5\",\"mode\":\"1\"", 200,
+        { "\"rexray\",\"Options\":{", "\"local\",\"Options\":{\"mode\":\"1\",", 200,
           "DriverConfig.Options.mode is ignored" },
         { "\"MemorySwappiness\":0", "\"MemorySwappiness\":9", 200,
           "TaskTemplate.Resources.MemorySwappiness is ignored" },
@@ -386,6 +397,7 @@ int main(void)
         T(swarm_with_a_custom_name_can_be_updated),
         T(service_with_stored_unsupported_fields_can_be_scaled),
         T(changed_subpath_is_applied_and_raises_the_feature_level),
+        T(new_volume_plugin_raises_the_feature_level),
         T(changing_a_stored_unsupported_field_is_reported),
         T(unusable_values_are_dropped_with_a_warning),
         T(many_mounts_get_a_warning),

@@ -336,6 +336,40 @@ static void volume_drivers_must_be_there(void **state)
     assert_string_equal(why(f, web, 1), "no suitable node (missing plugin on 4 nodes)");
 }
 
+static void mount_without_a_driver_needs_the_volume_and_its_plugin(void **state)
+{
+    struct fixture *f = *state;
+    struct txn *x = model_begin(&f->m);
+    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f->m.view, f->n[2]))->description;
+    Swarm__V1__NodeVolume *v = pb_new(&swarm__v1__node_volume__descriptor);
+    Swarm__V1__Plugin *p = pb_new(&swarm__v1__plugin__descriptor);
+    Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
+    Swarm__V1__Service *s = build_service("web", 2);
+    uint64_t web;
+
+    pb_set_string(&v->name, "data");
+    pb_set_string(&v->driver, "rexray");
+    v->mounted = true;
+    pb_add(&d->n_volumes, &d->volumes, v);
+    model_commit(&f->m, x);
+    m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    pb_set_string(&m->source, "data");
+    pb_add(&s->spec->task->container->n_mounts, &s->spec->task->container->mounts, m);
+    web = create(f, s);
+    assert_string_equal(
+        why(f, web, 1),
+        "no suitable node (missing plugin volume on 3 nodes; missing plugin on 1 node)");
+
+    x = model_begin(&f->m);
+    d = txn_edit_node(x, view_node(f->m.view, f->n[2]))->description;
+    pb_set_string(&p->type, "Volume");
+    pb_set_string(&p->name, "rexray:latest");
+    pb_add(&d->n_plugins, &d->plugins, p);
+    model_commit(&f->m, x);
+    model_settle(&f->m);
+    assert_int_equal(on(f, 2, web), 2);
+}
+
 static void named_resources_are_given_out_once(void **state)
 {
     struct fixture *f = *state;
@@ -657,6 +691,7 @@ int main(void)
         T(platforms_of_the_image_are_respected),
         T(tasks_go_to_the_architectures_of_their_image),
         T(volume_drivers_must_be_there),
+        T(mount_without_a_driver_needs_the_volume_and_its_plugin),
         T(named_resources_are_given_out_once),
         T(reservations_of_one_kind_add_up_and_may_name_a_resource),
         T(all_gpus_are_reserved_only_on_a_node_where_all_are_free),
