@@ -19,7 +19,7 @@ GROUPS = ["alert", "builder", "compose", "config", "container", "context", "imag
 MANUAL = ["visualizer.png", *(f"{page}.md" for page in (
     "README", "install", "services", "networking", "images", "data", "logs", "visualizer", "security", "operations",
     "troubleshooting", "compatibility", "migrating", "reference", "performance", "monitoring", "settings",
-    "upgrading"))]
+    "upgrading", "plugins"))]
 FILES = {
     "lib/systemd/system/swarm-node.service": 0o644,
     "lib/systemd/system/swarmd.service": 0o644,
