@@ -2,16 +2,12 @@
  * cron.h - jobs with a schedule. Private to the folder.
  *
  *   cron.c          when a run starts and ends
- *   cron_tasks.c    what that means for its tasks, and what the tasks say about the run
- *   cron_history.c  the records in Service.cron */
+ *   cron_tasks.c    what that means for its tasks, and what the tasks say about the run */
 #ifndef SWARM_MANAGER_ORCHESTRATOR_CRON_H
 #define SWARM_MANAGER_ORCHESTRATOR_CRON_H
 
 #include "manager/orchestrator/step.h"
-#include "manager/view/cron_job.h"
-
-#define CRON_OVERLAPS_MAX 10 /* runs of one job at the same time */
-#define CRON_SPANS_MAX    8
+#include "manager/view/job/cron_history.h"
 
 /* What the cache holds of a job with a schedule. */
 struct svc_cron {
@@ -41,20 +37,5 @@ void cron_evaluate(struct slot_eval *v);
  * @why: for FAILED, the reason is appended. */
 Swarm__V1__CronRun__State cron_run_state(struct orch_step *x, struct svc *s,
                                          const Swarm__V1__CronRun *run, struct sw_buf *why);
-
-/* ---- cron_history.c -------------------------------------------------------------------------- */
-
-/** cron_history_find() - the record of the run with @iteration, borrowed; NULL if none is kept. */
-Swarm__V1__CronRun *cron_history_find(const Swarm__V1__CronStatus *c, uint64_t iteration);
-/** cron_history_running() - the number of runs that have not ended. */
-size_t cron_history_running(const Swarm__V1__CronStatus *c);
-/** cron_history_add() - append a copy of @run, or extend the last record if both describe firings
- * that did not run for the same reason. */
-void cron_history_add(Swarm__V1__CronStatus *c, const Swarm__V1__CronRun *run);
-/** cron_history_mark_fired() - add the scheduled time @time_s to @c->fired. */
-void cron_history_mark_fired(Swarm__V1__CronStatus *c, const struct cron_job *job, int64_t time_s);
-/** cron_history_trim() - keep the runs that have not ended, the newest @keep that have, and between
- * those at most @keep + 1 records of firings that did not run: one write can add two. */
-void cron_history_trim(Swarm__V1__CronStatus *c, uint64_t keep);
 
 #endif

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * cron_history.c - the records in Service.cron. Each list is bounded, because every firing writes
  * the whole service to the Raft log. */
+#include "manager/view/job/cron_history.h"
+
 #include <string.h>
 
-#include "manager/orchestrator/cron.h"
 #include "proto/pb.h"
 
 Swarm__V1__CronRun *cron_history_find(const Swarm__V1__CronStatus *c, uint64_t iteration)
