@@ -16,18 +16,15 @@
  */
 #include "manager/orchestrator/cron.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/base/text.h"
 #include "common/base/time.h"
 #include "proto/pb.h"
 
 /* The driver sleeps on the monotonic clock, and so would not notice that the wall clock was set. */
 #define CLOCK_CHECK_NS SW_NS_PER_S
 #define CLOCK_JUMP_NS  (100 * SW_NS_PER_MS)
-#define MESSAGE_MAX    200 /* bytes */
 
 /* ---- the cache ------------------------------------------------------------------------------- */
 
@@ -68,6 +65,13 @@ int64_t cron_watch_clock(struct orch_step *x)
     return sw_list_empty(&x->o->crons) ? 0 : x->now_ns + CLOCK_CHECK_NS;
 }
 
+bool cron_has_passed(struct orch_step *x, struct svc *s, int64_t wall_ns)
+{
+    if (wall_ns > x->wall_ns)
+        cache_wake_svc(x->o, s, step_later(x->now_ns, wall_ns - x->wall_ns));
+    return wall_ns <= x->wall_ns;
+}
+
 /* ---- writing the status ---------------------------------------------------------------------- */
 
 /* One look at one job. */
@@ -87,69 +91,40 @@ static Swarm__V1__CronStatus *edit(struct look *k)
     return k->edited->cron;
 }
 
-static void end_run(struct look *k, uint64_t iteration, Swarm__V1__CronRun__State state,
-                    const char *why)
-{
-    Swarm__V1__CronRun *run = cron_history_find(edit(k), iteration);
-    char message[MESSAGE_MAX];
-
-    if (run == NULL)
-        return;
-    (void)snprintf(message, sizeof(message), "%.*s", MESSAGE_MAX - 1, why);
-    sw_text_repair(message);
-    run->state = state;
-    run->ended_ns = (uint64_t)k->x->wall_ns;
-    pb_set_string(&run->message, message);
-}
-
-static void stop_runs(struct look *k, const char *why)
-{
-    for (size_t i = 0; i < k->stored->n_runs; i++) {
-        if (k->stored->runs[i]->state == CRON_RUN(RUNNING))
-            end_run(k, k->stored->runs[i]->iteration, CRON_RUN(STOPPED), why);
-    }
-}
-
-static void record_not_run(struct look *k, Swarm__V1__CronRun__State state, int64_t first_s,
-                           int64_t last_s, const char *why)
-{
-    Swarm__V1__CronRun run = SWARM__V1__CRON_RUN__INIT;
-
-    run.state = state;
-    run.scheduled_s = first_s;
-    run.last_scheduled_s = last_s;
-    run.message = (char *)(uintptr_t)why;
-    cron_history_add(k->edited->cron, &run);
-}
-
-static void start_run(struct look *k, int64_t time_s)
-{
-    Swarm__V1__CronRun run = SWARM__V1__CRON_RUN__INIT;
-
-    run.scheduled_s = time_s;
-    run.last_scheduled_s = time_s;
-    run.iteration = ++k->edited->job_status->iteration;
-    run.started_ns = (uint64_t)k->x->wall_ns;
-    k->edited->job_status->last_execution_ns = run.started_ns;
-    cron_history_add(k->edited->cron, &run);
-}
-
 /* ---- decisions ------------------------------------------------------------------------------- */
+
+static struct cron_outcome service_stopped(Swarm__V1__CronRun__State state)
+{
+    return cron_outcome(state, CRON_CAUSE(SERVICE_STOPPED), "the service was stopped");
+}
+
+static struct cron_outcome outcome_of(struct look *k, const Swarm__V1__CronRun *run)
+{
+    struct cron_outcome outcome = cron_run_outcome(k->x, k->svc, run);
+    char limit[SW_DURATION_MAX];
+
+    if (outcome.state != CRON_RUN(RUNNING))
+        return outcome;
+    if (k->svc->msg->stopped_ns != 0)
+        return service_stopped(CRON_RUN(STOPPED));
+    if (k->job->timeout_ns == 0 ||
+        !cron_has_passed(k->x, k->svc, (int64_t)run->started_ns + k->job->timeout_ns))
+        return outcome;
+    sw_duration_format(k->job->timeout_ns, limit);
+    return cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(TIMED_OUT), "timed out after %s", limit);
+}
 
 static void end_finished_runs(struct look *k)
 {
     for (size_t i = 0; i < k->stored->n_runs; i++) {
         const Swarm__V1__CronRun *run = k->stored->runs[i];
-        SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-        Swarm__V1__CronRun__State state;
+        struct cron_outcome outcome;
 
         if (run->state != CRON_RUN(RUNNING))
             continue;
-        state = cron_run_state(k->x, k->svc, run, &why);
-        if (state != CRON_RUN(RUNNING))
-            end_run(k, run->iteration, state, sw_buf_str(&why));
-        else if (k->svc->msg->stopped_ns != 0)
-            end_run(k, run->iteration, CRON_RUN(STOPPED), "the service was stopped");
+        outcome = outcome_of(k, run);
+        if (outcome.state != CRON_RUN(RUNNING))
+            cron_history_end(edit(k), run->iteration, &outcome, k->x->wall_ns);
     }
 }
 
@@ -168,18 +143,24 @@ static int64_t last_firing(const struct look *k, int64_t first_s, int64_t until_
     return first_s;
 }
 
+static void record_missed(struct look *k, int64_t first_s, int64_t last_s, const char *why)
+{
+    struct cron_outcome missed = cron_outcome(CRON_RUN(MISSED), CRON_CAUSE(UNSPECIFIED), "%s", why);
+
+    cron_history_add_not_run(edit(k), first_s, last_s, &missed);
+}
+
 static void run_or_skip(struct look *k, int64_t time_s)
 {
-    size_t running = cron_history_running(k->stored);
+    const char *refusal = cron_history_refusal(k->stored, k->job);
 
-    if (running > 0 && k->job->settings.overlap == SW_CRON_SKIP) {
-        record_not_run(k, CRON_RUN(SKIPPED), time_s, time_s, "the previous run had not ended");
-    } else if (running >= CRON_OVERLAPS_MAX && k->job->settings.overlap == SW_CRON_ALLOW) {
-        record_not_run(k, CRON_RUN(SKIPPED), time_s, time_s, "too many runs had not ended");
+    if (refusal != NULL) {
+        struct cron_outcome skipped =
+            cron_outcome(CRON_RUN(SKIPPED), CRON_CAUSE(OVERLAP), "%s", refusal);
+
+        cron_history_add_not_run(edit(k), time_s, time_s, &skipped);
     } else {
-        if (k->job->settings.overlap == SW_CRON_REPLACE)
-            stop_runs(k, "replaced by the next run");
-        start_run(k, time_s);
+        (void)cron_history_start(k->edited, k->job, time_s, k->x->wall_ns);
     }
 }
 
@@ -191,14 +172,16 @@ static void fire(struct look *k, int64_t first_s)
 
     edit(k)->cursor_s = last_s;
     if (k->svc->msg->stopped_ns != 0) {
-        record_not_run(k, CRON_RUN(SKIPPED), first_s, last_s, "the service was stopped");
+        struct cron_outcome skipped = service_stopped(CRON_RUN(SKIPPED));
+
+        cron_history_add_not_run(edit(k), first_s, last_s, &skipped);
     } else if (deadline_ns != 0 && k->x->wall_ns - last_s * SW_NS_PER_S > deadline_ns) {
-        record_not_run(k, CRON_RUN(MISSED), first_s, last_s, "the start deadline had passed");
+        record_missed(k, first_s, last_s, "the start deadline had passed");
         return;
     } else {
         if (first_s < last_s)
-            record_not_run(k, CRON_RUN(MISSED), first_s, last_firing(k, first_s, last_s - 1),
-                           "a later firing was already due");
+            record_missed(k, first_s, last_firing(k, first_s, last_s - 1),
+                          "a later firing was already due");
         run_or_skip(k, last_s);
     }
     cron_history_mark_fired(edit(k), k->job, last_s);
@@ -235,6 +218,6 @@ void cron_step(struct orch_step *x, struct svc *s)
         follow_schedule(&k);
     if (k.edited == NULL)
         return;
-    cron_history_trim(k.edited->cron, k.job->settings.history);
+    cron_history_trim(k.edited->cron, k.job->settings.history, x->wall_ns);
     txn_mark(x->txn);
 }

@@ -26,6 +26,9 @@ void cron_forget(struct svc *s);
 /** cron_watch_clock() - make all jobs with a schedule dirty if the wall clock was set.
  * Return: when to call it again, by the loops' clock in ns; 0 if there are no such jobs. */
 int64_t cron_watch_clock(struct orch_step *x);
+/** cron_has_passed() - true if the wall clock has reached @wall_ns. Otherwise @s becomes dirty when
+ * it does. */
+bool cron_has_passed(struct orch_step *x, struct svc *s, int64_t wall_ns);
 /** cron_step() - end and start the runs of @s. It takes the place of job_step(). */
 void cron_step(struct orch_step *x, struct svc *s);
 
@@ -33,9 +36,9 @@ void cron_step(struct orch_step *x, struct svc *s);
 
 /** cron_evaluate() - evaluate one slot. It takes the place of job_evaluate(). */
 void cron_evaluate(struct slot_eval *v);
-/** cron_run_state() - the state that the tasks of @run, which is recorded as RUNNING, imply.
- * @why: for FAILED, the reason is appended. */
-Swarm__V1__CronRun__State cron_run_state(struct orch_step *x, struct svc *s,
-                                         const Swarm__V1__CronRun *run, struct sw_buf *why);
+/** cron_run_outcome() - what the tasks of @run, which is recorded as RUNNING, imply. The state is
+ * RUNNING if it continues. */
+struct cron_outcome cron_run_outcome(struct orch_step *x, struct svc *s,
+                                     const Swarm__V1__CronRun *run);
 
 #endif

@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/orchestrator/cron.h"
+#include "manager/view/description.h"
 
 static bool is_complete(const Swarm__V1__Task *t)
 {
@@ -131,55 +132,79 @@ static uint64_t completions(const struct svc *s)
     return s->mode == SVC_JOB ? SW_MAX(s->msg->spec->replicated_job->total_completions, 1) : 1;
 }
 
-/* True if the start deadline has passed. Otherwise @s is looked at again when it does. */
 static bool is_overdue(struct orch_step *x, struct svc *s, const Swarm__V1__CronRun *run)
 {
     int64_t deadline_ns = s->cron->job.settings.deadline_ns;
-    int64_t left_ns = run->scheduled_s * SW_NS_PER_S + deadline_ns - x->wall_ns;
+    int64_t due_ns = run->manual ? (int64_t)run->started_ns : run->scheduled_s * SW_NS_PER_S;
 
-    if (deadline_ns != 0 && left_ns > 0)
-        cache_wake_svc(x->o, s, step_later(x->now_ns, left_ns));
-    return deadline_ns != 0 && left_ns <= 0;
+    return deadline_ns != 0 && cron_has_passed(x, s, due_ns + deadline_ns);
 }
 
-static void describe_failure(const struct svc *s, const struct tally *sum, struct sw_buf *why)
+static bool is_next_due(const struct orch_step *x, const struct svc *s)
+{
+    const Swarm__V1__CronStatus *c = s->msg->cron;
+
+    return !s->cron->job.suspended &&
+           cron_job_next(&s->cron->job, c, c->cursor_s) * SW_NS_PER_S <= x->wall_ns;
+}
+
+static struct cron_outcome not_started(const struct orch_step *x, const Swarm__V1__Task *t,
+                                       const char *limit)
+{
+    const struct view_node *n = view_node(x->view, t->node);
+
+    return cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(NOT_STARTED), "not started%s%s before %s: %s",
+                        n != NULL ? " on " : "",
+                        n != NULL ? description_hostname(n->n->description) : "", limit,
+                        t->status->err);
+}
+
+static struct cron_outcome failure(const struct svc *s, const struct tally *sum)
 {
     const Swarm__V1__TaskStatus *status = sum->failure != NULL ? sum->failure->status : NULL;
+    struct cron_outcome outcome;
 
-    if (status != NULL && status->err[0] != '\0')
-        sw_buf_puts(why, status->err);
-    else if (status != NULL)
-        sw_buf_puts(why, "a task was stopped or lost its node");
-    else if (s->mode == SVC_GLOBAL_JOB)
-        sw_buf_puts(why, "no node was eligible");
-    else
-        sw_buf_printf(why, "the next run started after %" PRIu64 " of %" PRIu64 " completions",
-                      sum->complete, completions(s));
+    if (status == NULL && s->mode == SVC_GLOBAL_JOB)
+        return cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(NOT_STARTED), "no node was eligible");
+    if (status == NULL)
+        return cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(UNSPECIFIED),
+                            "the next run started after %" PRIu64 " of %" PRIu64 " completions",
+                            sum->complete, completions(s));
+    outcome =
+        cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(UNSPECIFIED), "%s",
+                     status->err[0] != '\0' ? status->err : "a task was stopped or lost its node");
+    outcome.exit_code = status->exit_code;
+    return outcome;
 }
 
-Swarm__V1__CronRun__State cron_run_state(struct orch_step *x, struct svc *s,
-                                         const Swarm__V1__CronRun *run, struct sw_buf *why)
+struct cron_outcome cron_run_outcome(struct orch_step *x, struct svc *s,
+                                     const Swarm__V1__CronRun *run)
 {
+    static const struct cron_outcome running = { .state = CRON_RUN(RUNNING) };
     uint64_t finished = (uint64_t)s->n_class[SLOT_DONE] + s->n_class[SLOT_ENDED];
+    bool global = s->mode == SVC_GLOBAL_JOB;
     bool overdue = is_overdue(x, s, run);
+    bool next_due = is_next_due(x, s);
     /* The counters also know of the tasks that this step has created, and need no search. */
     bool unfinished = is_current(s, run) && (s->n_class[SLOT_LIVE] > 0 ||
                                              (s->mode == SVC_JOB && finished < completions(s)));
     struct tally sum;
 
-    if (unfinished && !overdue)
-        return CRON_RUN(RUNNING);
+    if (unfinished && !overdue && !next_due)
+        return running;
     sum = tally(x, s, run->iteration);
-    /* The later tasks of a replicated job that has begun may wait for a node like any other. */
-    if (overdue && !sum.active && sum.stuck != NULL &&
-        (s->mode == SVC_GLOBAL_JOB || sum.complete + sum.failed == 0)) {
-        sw_buf_printf(why, "not started before the deadline: %s", sum.stuck->status->err);
-        return CRON_RUN(FAILED);
+    if (!sum.active && sum.stuck != NULL) {
+        /* The later tasks of a replicated job that has begun may wait for a node like any other. */
+        if (overdue && (global || sum.complete + sum.failed == 0))
+            return not_started(x, sum.stuck, "the deadline");
+        /* A new run can use the other nodes, or a corrected specification. In all other cases its
+         * tasks would wait just as this one does. */
+        if (next_due && (global || sum.stuck->spec_version != s->msg->spec_version))
+            return not_started(x, sum.stuck, "the next run");
     }
     if (unfinished || sum.active || sum.stuck != NULL)
-        return CRON_RUN(RUNNING);
+        return running;
     if (sum.failed == 0 && sum.complete >= completions(s))
-        return CRON_RUN(COMPLETE);
-    describe_failure(s, &sum, why);
-    return CRON_RUN(FAILED);
+        return (struct cron_outcome){ .state = CRON_RUN(COMPLETE) };
+    return failure(s, &sum);
 }

@@ -43,6 +43,7 @@ bool cron_job_read(const Swarm__V1__ServiceSpec *spec, struct cron_job *out)
 
         *out = (struct cron_job){ .settings.history = (uint64_t)history, .suspended = true };
     }
+    out->timeout_ns = sw_setting_value(SW_CRON_TIMEOUT, sw_label_get(&labels, SW_CRON_TIMEOUT));
     return true;
 }
 

@@ -17,7 +17,8 @@
 struct cron_job {
     struct sw_cron settings;
     struct sw_zone zone;
-    bool suspended; /* a label is invalid or the zone is unknown: there are no firings */
+    int64_t timeout_ns; /* of one run; 0: none */
+    bool suspended;     /* a label is invalid or the zone is unknown: there are no firings */
 };
 
 /** cron_job_read() - the schedule of @spec, which @out borrows. Allocates nothing.

@@ -265,7 +265,7 @@ void model_update(struct model *m, Swarm__V1__Service *edited)
     edited->spec_version = old->spec_version + 1;
     pb_free(edited->update_status);
     edited->update_status = NULL;
-    if (edited->job_status != NULL)
+    if (edited->job_status != NULL && edited->cron == NULL)
         edited->job_status->iteration++;
     txn_update(x, VIEW_SERVICE, edited);
     model_commit(m, x);

@@ -364,16 +364,21 @@ static void firing_that_a_leader_could_not_commit_is_made_by_the_next(void **sta
     assert_int_equal(view_service(m.view, key)->n_tasks, 1);
 }
 
-static void global_job_runs_on_the_nodes_of_that_time(void **state)
+static Swarm__V1__Service *global_job(void)
 {
     Swarm__V1__Service *s = build_global("job");
 
-    (void)state;
     pb_free(s->spec->global);
     s->spec->mode_case = SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
     s->spec->global_job = pb_new(&swarm__v1__global_job_mode__descriptor);
     s->job_status = pb_new(&swarm__v1__job_status__descriptor);
-    create(s, NULL, NULL);
+    return s;
+}
+
+static void global_job_runs_on_the_nodes_of_that_time(void **state)
+{
+    (void)state;
+    create(global_job(), NULL, NULL);
     assert_int_equal(view_service(m.view, key)->n_tasks, 0);
     complete_runs(1);
     (void)model_node(&m, "n3", 0, 0);
@@ -404,6 +409,74 @@ static void stopped_job_ends_its_run_and_skips_firings(void **state)
     set_stopped(0);
     pass(MINUTE);
     assert_string_equal(history(), "stopped 1, skipped 2-3, running 4");
+    assert_int_equal(service()->cron->runs[1]->cause, CRON_CAUSE(SERVICE_STOPPED));
+    assert_true(service()->cron->n_totals <= CRON_RUN(SKIPPED));
+}
+
+static void run_is_stopped_at_its_time_limit_by_any_leader(void **state)
+{
+    (void)state;
+    create_simple(SW_CRON_TIMEOUT, "90s");
+    pass(MINUTE);
+    pass(MODEL_S(89));
+    model_new_leader(&m);
+    model_run(&m);
+    assert_string_equal(history(), "running 1, skipped 2");
+    pass(MODEL_S(1));
+    assert_int_equal(tasks_in(TASK_STATE(RUNNING)), 0);
+    assert_int_equal(cron_job_last_ended(service()->cron)->cause, CRON_CAUSE(TIMED_OUT));
+    pass(MODEL_S(30));
+    assert_string_equal(history(), "failed 1, skipped 2, running 3");
+}
+
+static void invalid_time_limit_is_ignored(void **state)
+{
+    (void)state;
+    create_simple(SW_CRON_TIMEOUT, "soon");
+    complete_runs(1);
+    assert_string_equal(history(), "complete 1");
+}
+
+static void last_success_and_totals_outlive_the_history(void **state)
+{
+    (void)state;
+    create_simple(SW_CRON_HISTORY, "1");
+    complete_runs(2);
+    pass(MINUTE);
+    end_running_tasks(TASK_STATE(FAILED));
+    assert_string_equal(history(), "failed 3");
+    assert_int_equal(cron_job_last_success_ns(service()->cron), MODEL_S(START_S) + 2 * MINUTE);
+    assert_int_equal(service()->cron->totals[CRON_RUN(COMPLETE)], 2);
+    assert_int_equal(service()->cron->totals[CRON_RUN(FAILED)], 1);
+}
+
+static void full_node_does_not_block_a_global_job_on_other_nodes(void **state)
+{
+    Swarm__V1__Service *s = global_job();
+
+    (void)state;
+    (void)model_node(&m, "large", 1000, 0);
+    build_reserve(s, 1000, 0);
+    create(s, NULL, NULL);
+    complete_runs(3);
+    assert_string_equal(history(), "failed 1, failed 2, running 3");
+    assert_int_equal(tasks_in(TASK_STATE(COMPLETE)), 3);
+    assert_non_null(strstr(service()->cron->runs[0]->message, "not started on n1 before the next"));
+}
+
+static void pending_run_ends_at_the_first_firing_after_an_update(void **state)
+{
+    Swarm__V1__Service *s = build_job("job", 1, 1);
+
+    (void)state;
+    build_constraint(s, "node.hostname==none");
+    create(s, NULL, NULL);
+    complete_runs(2);
+    s = model_edit(&m, key);
+    pb_free(sw_steal(s->spec->task->placement));
+    model_update(&m, s);
+    complete_runs(1);
+    assert_string_equal(history(), "failed 1, skipped 2, complete 3");
 }
 
 int main(void)
@@ -429,6 +502,11 @@ int main(void)
         TEST(firing_that_a_leader_could_not_commit_is_made_by_the_next),
         TEST(global_job_runs_on_the_nodes_of_that_time),
         TEST(stopped_job_ends_its_run_and_skips_firings),
+        TEST(run_is_stopped_at_its_time_limit_by_any_leader),
+        TEST(invalid_time_limit_is_ignored),
+        TEST(last_success_and_totals_outlive_the_history),
+        TEST(full_node_does_not_block_a_global_job_on_other_nodes),
+        TEST(pending_run_ends_at_the_first_firing_after_an_update),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
