@@ -13,6 +13,8 @@
  *   backward  The cursor moves back with the clock, or else a clock that was once a year ahead
  *             would suspend the job for a year. CronStatus.fired keeps the times that were handled
  *             from firing again. Missed times are not in it, and fire when they come again.
+ *   both      When the clock passes the time from which the cursor was moved back, the cursor returns
+ *             there. So correcting a clock that was behind after a boot makes no earlier time due.
  */
 #include "manager/orchestrator/cron.h"
 
@@ -25,6 +27,8 @@
 /* The driver sleeps on the monotonic clock, and so would not notice that the wall clock was set. */
 #define CLOCK_CHECK_NS SW_NS_PER_S
 #define CLOCK_JUMP_NS  (100 * SW_NS_PER_MS)
+
+#define FORMER_CURSORS_MAX 8 /* beyond that, the last one is overwritten */
 
 /* ---- the cache ------------------------------------------------------------------------------- */
 
@@ -187,19 +191,41 @@ static void fire(struct look *k, int64_t first_s)
     cron_history_mark_fired(edit(k), k->job, last_s);
 }
 
+static void set_cursor_back(struct look *k)
+{
+    Swarm__V1__CronStatus *c = edit(k);
+
+    if (c->n_former_cursors_s < FORMER_CURSORS_MAX)
+        c->former_cursors_s =
+            sw_realloc(c->former_cursors_s, ++c->n_former_cursors_s * sizeof(int64_t));
+    c->former_cursors_s[c->n_former_cursors_s - 1] = c->cursor_s;
+    c->cursor_s = k->x->wall_ns / SW_NS_PER_S;
+}
+
+/* Return: true if the clock has passed a former cursor, which is then applied and removed. */
+static bool restore_cursor(struct look *k)
+{
+    for (size_t i = 0; i < k->stored->n_former_cursors_s; i++) {
+        if (k->stored->former_cursors_s[i] <= k->x->wall_ns / SW_NS_PER_S) {
+            Swarm__V1__CronStatus *c = edit(k);
+
+            c->cursor_s = SW_MAX(c->cursor_s, c->former_cursors_s[i]);
+            c->former_cursors_s[i] = c->former_cursors_s[--c->n_former_cursors_s];
+            return true;
+        }
+    }
+    return false;
+}
+
 static void follow_schedule(struct look *k)
 {
-    struct orch_step *x = k->x;
     int64_t next_s = cron_job_next(k->job, k->stored, k->stored->cursor_s);
-    int64_t left_ns = next_s * SW_NS_PER_S - x->wall_ns;
+    bool waits = k->job->settings.overlap == SW_CRON_WAIT && cron_history_running(k->stored) > 0;
 
-    if (k->stored->cursor_s * SW_NS_PER_S - x->wall_ns > ORCH_CLOCK_SLACK_NS) {
-        edit(k)->cursor_s = x->wall_ns / SW_NS_PER_S;
-    } else if (left_ns > 0) {
-        cache_wake_svc(x->o, k->svc, step_later(x->now_ns, left_ns));
-    } else if (k->job->settings.overlap != SW_CRON_WAIT || cron_history_running(k->stored) == 0) {
+    if (k->stored->cursor_s * SW_NS_PER_S - k->x->wall_ns > ORCH_CLOCK_SLACK_NS)
+        set_cursor_back(k);
+    else if (!restore_cursor(k) && cron_has_passed(k->x, k->svc, next_s * SW_NS_PER_S) && !waits)
         fire(k, next_s);
-    }
 }
 
 /* It makes one kind of change at a time. When that is committed or refused, @s is dirty again. */

@@ -479,6 +479,29 @@ static void pending_run_ends_at_the_first_firing_after_an_update(void **state)
     assert_string_equal(history(), "failed 1, skipped 2, complete 3");
 }
 
+static void correcting_a_clock_that_was_behind_starts_no_run(void **state)
+{
+    (void)state;
+    create_simple(NULL, NULL);
+    pass(MINUTE / 2);
+    set_clock(-YEAR);
+    set_clock(-YEAR);
+    model_new_leader(&m);
+    set_clock(2 * YEAR);
+    assert_string_equal(history(), "");
+    assert_int_equal(service()->cron->n_former_cursors_s, 0);
+}
+
+static void firing_that_was_due_while_the_clock_was_behind_runs_late(void **state)
+{
+    (void)state;
+    create_simple(NULL, NULL);
+    complete_runs(1);
+    set_clock(-YEAR);
+    set_clock(YEAR + 2 * MINUTE);
+    assert_string_equal(history(), "complete 1, missed 2, running 3");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -507,6 +530,8 @@ int main(void)
         TEST(last_success_and_totals_outlive_the_history),
         TEST(full_node_does_not_block_a_global_job_on_other_nodes),
         TEST(pending_run_ends_at_the_first_firing_after_an_update),
+        TEST(correcting_a_clock_that_was_behind_starts_no_run),
+        TEST(firing_that_was_due_while_the_clock_was_behind_runs_late),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
