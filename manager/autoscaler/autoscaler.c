@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/autoscaler/autoscaler.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -21,6 +22,7 @@ struct sample {
     uint64_t usage[SW_AUTOSCALE_METRICS];
     uint64_t requested; /* the first round that could have the latest request's answer */
     uint64_t expires;   /* the first round in which @usage is not used */
+    bool warm;          /* the task had finished its warm-up before @usage was measured */
 };
 
 struct service {
@@ -28,8 +30,9 @@ struct service {
     uint64_t key;
     struct sw_autoscale policy;
     struct autoscale_window window;
-    struct sw_map samples; /* by the key of a running task */
-    uint64_t round;        /* counts the evaluations */
+    struct sw_map samples;     /* by the key of a running task */
+    struct sw_map short_lived; /* the set of slots whose last task exited during its warm-up */
+    uint64_t round;            /* counts the evaluations */
     int64_t due_ns;
 };
 
@@ -50,6 +53,7 @@ static void service_free(struct autoscaler *a, struct service *s)
     for (size_t it = 0; (sample = sw_map_next(&s->samples, &it)) != NULL;)
         sw_free(sample);
     sw_map_fini(&s->samples);
+    sw_map_fini(&s->short_lived);
     (void)sw_map_del(&a->by_key, s->key);
     sw_list_del(&s->link);
     sw_free(s);
@@ -62,6 +66,7 @@ static struct service *service_new(struct autoscaler *a, uint64_t key)
     sw_map_set(&a->by_key, key, s);
     s->key = key;
     sw_map_init(&s->samples);
+    sw_map_init(&s->short_lived);
     sw_list_push_back(&a->services, &s->link);
     a->due_ns = 0;
     return s;
@@ -120,6 +125,20 @@ static bool is_measured(const Swarm__V1__Task *t)
     return status_wanted(t) && status_current_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING;
 }
 
+/* Tasks that keep failing under load never finish their warm-up, so their replacements get none.
+ * @t: NULL if the task was deleted. */
+static void forget_task(struct service *s, uint64_t key, const Swarm__V1__Task *t)
+{
+    SW_CLEANUP(sw_free_ptr) struct sample *sample = sw_map_del(&s->samples, key);
+
+    if (sample == NULL || t == NULL || t->slot == 0)
+        return;
+    if (!sample->warm && status_wanted(t) && status_ended(t))
+        sw_map_set(&s->short_lived, t->slot, s);
+    else
+        (void)sw_map_del(&s->short_lived, t->slot);
+}
+
 void autoscaler_note(struct autoscaler *a, const struct view_change *c)
 {
     if (c->kind == VIEW_SERVICE && !a->stale && view_loader_has_passed(&a->loader, c)) {
@@ -128,7 +147,7 @@ void autoscaler_note(struct autoscaler *a, const struct view_change *c)
         struct service *s = sw_map_get(&a->by_key, ((const Swarm__V1__Task *)c->before)->service);
 
         if (s != NULL && (c->after == NULL || !is_measured(c->after)))
-            sw_free(sw_map_del(&s->samples, c->key));
+            forget_task(s, c->key, c->after);
     }
 }
 
@@ -178,23 +197,48 @@ static struct sample *sample_of(struct service *s, uint64_t task)
     return sample;
 }
 
+static bool is_placed(const struct view_task *t)
+{
+    return status_wanted(t->t) && !status_ended(t->t) && t->node != NULL && !view_task_is_away(t);
+}
+
+/* A sample was requested in the previous round, and covers the interval before that. A start time
+ * far in the future comes from a wrong clock. */
+static bool is_warm(const struct service *s, const Swarm__V1__Task *t, int64_t now_ns)
+{
+    return s->policy.warm_up_ns == 0 ||
+           llabs(now_ns - (int64_t)t->status->running_ns) >=
+               s->policy.warm_up_ns + 2 * autoscale_interval_ns(&s->policy);
+}
+
+static bool is_startup_peak(const struct service *s, const struct sample *sample, uint64_t slot)
+{
+    uint64_t target = s->policy.target[SW_AUTOSCALE_CPU];
+
+    return !sample->warm && target != 0 && sample->usage[SW_AUTOSCALE_CPU] > target &&
+           sw_map_get(&s->short_lived, slot) == NULL;
+}
+
 /* Adds up the recent samples, and requests the next ones. */
 static struct autoscale_usage collect(struct service *s, const struct view_service *vs,
-                                      const struct autoscaler_source *source)
+                                      int64_t now_ns, const struct autoscaler_source *source)
 {
-    struct autoscale_usage usage = { 0 };
+    struct autoscale_usage usage = { .unplaced = vs->s->spec->replicated->replicas };
 
     sw_list_each(l, &vs->tasks)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
         struct sample *sample = is_measured(t->t) ? sample_of(s, t->o->key) : NULL;
 
+        if (usage.unplaced > 0 && is_placed(t))
+            usage.unplaced--;
         if (sample == NULL)
             continue;
+        sample->warm |= is_warm(s, t->t, now_ns);
         sample->requested = s->round + 1;
         if (source->request != NULL)
             source->request(source->arg, t->t->node, t->o->key);
-        if (s->round >= sample->expires)
+        if (s->round >= sample->expires || is_startup_peak(s, sample, t->t->slot))
             continue;
         usage.tasks++;
         for (size_t i = 0; i < SW_AUTOSCALE_METRICS; i++)
@@ -255,11 +299,14 @@ static void evaluate(struct service *s, const struct view_service *vs, int64_t n
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf message = SW_BUF_INIT;
     uint64_t count = vs->s->spec->replicated->replicas;
-    struct autoscale_usage usage = collect(s, vs, source);
-    uint64_t replicas =
-        is_suspended(vs->s) ? count : autoscale_recommend(&s->policy, count, &usage);
+    struct autoscale_usage usage = collect(s, vs, now_ns, source);
+    uint64_t replicas;
 
-    replicas = autoscale_stabilize(&s->window, &s->policy, count, replicas);
+    if (is_suspended(vs->s)) {
+        s->window = (struct autoscale_window){ 0 };
+        return;
+    }
+    replicas = autoscale_decide(&s->window, &s->policy, count, &usage);
     /* Another loop may have replaced the specification in this round. */
     if (replicas == count || txn_peek(txn, s->key) != NULL || txn_is_deleted(txn, s->key))
         return;

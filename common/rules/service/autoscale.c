@@ -13,6 +13,7 @@
 #define KEY_MEMORY    "swarm.autoscale.memory"
 #define KEY_WINDOW    "swarm.autoscale.window"
 #define KEY_UP_WINDOW "swarm.autoscale.up-window"
+#define KEY_WARM_UP   "swarm.autoscale.warm-up"
 
 #define PERCENT_MAX 1000
 #define AMOUNT_MIN  1000000 /* a thousandth of a CPU, or about a megabyte */
@@ -104,6 +105,9 @@ static int parse(const struct sw_labels *l, struct sw_autoscale *out, struct sw_
                              "needs a target: " KEY_CPU " or " KEY_MEMORY);
     if (sw_label_get(l, KEY_UP_WINDOW) == NULL)
         a.up_window_ns = SW_MIN(a.down_window_ns, a.up_window_ns);
+    a.warm_up_ns = sw_setting_value(KEY_WARM_UP, sw_label_get(l, KEY_WARM_UP));
+    if (sw_label_get(l, KEY_WARM_UP) == NULL)
+        a.warm_up_ns = SW_MIN(a.down_window_ns, a.warm_up_ns);
     a.min = (uint64_t)min;
     a.max = (uint64_t)max;
     *out = a;

@@ -23,6 +23,7 @@ struct sw_autoscale {
     uint64_t min, max;                     /* replicas */
     uint64_t target[SW_AUTOSCALE_METRICS]; /* average usage of a task; 0: none */
     int64_t up_window_ns, down_window_ns;
+    int64_t warm_up_ns; /* how long the high CPU usage of a new task is ignored */
 };
 
 extern const struct sw_setting_group sw_autoscale_group;

@@ -73,10 +73,12 @@ static void settings_have_defaults_and_percentages_refer_to_the_reservation(void
     assert_int_equal(a.target[SW_AUTOSCALE_MEMORY], 64 * MIB);
     assert_int_equal(a.up_window_ns, MODEL_S(15));
     assert_int_equal(a.down_window_ns, MODEL_S(300));
+    assert_int_equal(a.warm_up_ns, MODEL_S(60));
     assert_int_equal(autoscale_interval_ns(&a), MODEL_S(5));
     assert_int_equal(parse("max=5 cpu=0.3 window=4s", &a, &e), 0);
     assert_int_equal(a.target[SW_AUTOSCALE_CPU], 300000000);
     assert_int_equal(a.up_window_ns, MODEL_S(4));
+    assert_int_equal(a.warm_up_ns, MODEL_S(4));
     assert_int_equal(autoscale_interval_ns(&a), MODEL_S(1));
 }
 
@@ -129,11 +131,12 @@ static void update_keeps_the_count_within_its_bounds(void **state)
 
 /* ---- the decision ---------------------------------------------------------------------------- */
 
-static const struct sw_autoscale policy = { 2, 20, { 1000, 5000 }, MODEL_S(3), MODEL_S(5) };
+static const struct sw_autoscale policy = { 2, 20, { 1000, 5000 }, MODEL_S(3), MODEL_S(5), 0 };
 
 static uint64_t recommend(uint64_t count, uint64_t tasks, uint64_t cpu, uint64_t memory)
 {
-    return autoscale_recommend(&policy, count, &(struct autoscale_usage){ tasks, { cpu, memory } });
+    return autoscale_recommend(&policy, count,
+                               &(struct autoscale_usage){ tasks, { cpu, memory }, 0 });
 }
 
 static void recommendation_follows_the_busiest_metric_beyond_the_tolerance(void **state)
@@ -199,8 +202,9 @@ static int setup(void **state)
     view_observe(f.m.view, &f.observer);
     f.node = model_node(&f.m, "n1", 8 * CPU, 8192 * MIB);
     (void)model_create(&f.m, VIEW_SERVICE, build_service("plain", 2));
-    f.service = model_create(&f.m, VIEW_SERVICE,
-                             with_settings(build_service("web", 2), "max=9 cpu=0.25 window=3s"));
+    f.service =
+        model_create(&f.m, VIEW_SERVICE,
+                     with_settings(build_service("web", 2), "max=9 cpu=0.25 window=3s warm-up=0s"));
     model_run(&f.m);
     return 0;
 }
@@ -306,6 +310,66 @@ static void loop_sleeps_without_an_autoscaled_service(void **state)
     assert_int_equal(step(), 0);
 }
 
+/* @s: owned. */
+static void replace_service(Swarm__V1__Service *s, const char *settings)
+{
+    model_delete(&f.m, f.service);
+    f.service = model_create(&f.m, VIEW_SERVICE, with_settings(s, settings));
+    model_run(&f.m);
+}
+
+static void pending_tasks_do_not_prevent_scaling_down(void **state)
+{
+    Swarm__V1__Service *s = build_service("large", 12);
+
+    (void)state;
+    build_reserve(s, 8 * CPU, 0);
+    replace_service(s, "max=12 cpu=0.25 window=3s");
+    assert_int_equal(run(6, CPU / 100, f.node), 1);
+}
+
+static void outage_of_all_tasks_keeps_the_count(void **state)
+{
+    (void)state;
+    model_node_state(&f.m, f.node, NODE_STATE(DOWN));
+    assert_int_equal(run(20, 0, 0), 2);
+}
+
+static void high_cpu_usage_counts_only_after_the_warm_up(void **state)
+{
+    (void)state;
+    replace_service(build_service("slow", 1), "max=9 cpu=0.25");
+    assert_int_equal(run(75, CPU / 2, f.node), 1);
+    assert_int_equal(run(20, CPU / 2, f.node), 2);
+    assert_int_equal(run(55, CPU / 2, f.node), 2);
+}
+
+static void task_that_keeps_failing_under_load_is_scaled_up(void **state)
+{
+    (void)state;
+    replace_service(build_service("overloaded", 1), "max=3 cpu=0.25");
+    for (int i = 0; i < 15; i++) {
+        (void)run(17, 3 * CPU / 4, f.node); /* the restart delay is 5 s */
+        model_report(&f.m, model_in_slot(&f.m, f.service, 1), TASK_STATE(FAILED));
+        model_run(&f.m);
+    }
+    assert_int_equal(service()->spec->replicated->replicas, 3);
+}
+
+static void missing_samples_pause_a_window_for_five_minutes(void **state)
+{
+    const struct autoscale_usage both = { 2, { 3000, 0 }, 0 }, one = { 1, { 1500, 0 }, 0 };
+
+    (void)state;
+    for (int gaps = 300; gaps <= 301; gaps++) {
+        struct autoscale_window w = { 0 };
+
+        for (int i = 0; i < 3 + gaps; i++)
+            assert_int_equal(autoscale_decide(&w, &policy, 2, i < 3 ? &both : &one), 2);
+        assert_int_equal(autoscale_decide(&w, &policy, 2, &both), gaps == 300 ? 3 : 2);
+    }
+}
+
 #define LOOP(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -322,6 +386,11 @@ int main(void)
         LOOP(new_leader_waits_for_a_whole_window),
         LOOP(automatic_rollback_keeps_the_count),
         LOOP(loop_sleeps_without_an_autoscaled_service),
+        LOOP(pending_tasks_do_not_prevent_scaling_down),
+        LOOP(outage_of_all_tasks_keeps_the_count),
+        LOOP(high_cpu_usage_counts_only_after_the_warm_up),
+        LOOP(task_that_keeps_failing_under_load_is_scaled_up),
+        LOOP(missing_samples_pause_a_window_for_five_minutes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
