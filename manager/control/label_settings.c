@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/rules/service/cron.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/service/volume.h"
 #include "manager/control/dependency_cycle.h"
@@ -65,6 +66,20 @@ static int use_lost_volume(const struct view *v, const struct sw_labels *next,
                                                        : level_check(v, &feature, err);
 }
 
+static int use_schedule(const struct view *v, const struct sw_labels *next,
+                        const struct sw_labels *stored, struct txn *x, struct sw_err *err)
+{
+    static const struct level_feature feature = { "a schedule with \"?\" or CRON_TZ",
+                                                  SW_LEVEL_PLUGINS, false };
+    struct sw_label_err ignored;
+    struct sw_cron cron;
+
+    if (sw_cron_parse(next, &cron, &ignored) < 0 || cron.level < feature.level ||
+        (sw_cron_parse(stored, &cron, &ignored) == 0 && cron.level >= feature.level))
+        return 0;
+    return x != NULL ? level_use(v, &feature, x, err) : level_check(v, &feature, err);
+}
+
 int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                        const Swarm__V1__ServiceSpec *was, struct txn *x, struct sw_err *err)
 {
@@ -82,5 +97,7 @@ int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
         if ((raises ? level_use(v, &feature, x, err) : level_check(v, &feature, err)) < 0)
             return err->code;
     }
+    if (use_schedule(v, &next, &stored, x, err) < 0)
+        return err->code;
     return use_lost_volume(v, &next, &stored, x, err);
 }

@@ -18,7 +18,7 @@ static bool read_schedule(const Swarm__V1__ServiceSpec *spec, struct cron_job *o
     if (sw_cron_parse(&labels, &out->settings, &ignored) < 0)
         return false;
     out->zone = (struct sw_zone){ .rule = out->settings.rule };
-    if (out->settings.zone_name == NULL)
+    if (out->settings.zone_name[0] == '\0')
         return true;
     z = spec->time_zone;
     if (z == NULL || z->n_offsets_s != z->n_transitions_s)

@@ -67,14 +67,15 @@ static bool take_value(const char **s, const struct field *f, int *out)
     return take_number(s, f->min, f->max, out);
 }
 
-/* "*", "A" or "A-B", optionally followed by "/STEP". "A/STEP" goes on to the field's end. */
+/* "*", "A" or "A-B", optionally followed by "/STEP". "A/STEP" goes on to the field's end.
+ * "?" is the same as "*", as in Kubernetes. */
 static bool take_range(const char **s, const struct field *f, uint64_t *set)
 {
     int first = f->min;
     int last = f->max;
     int step = 1;
 
-    if (!take(s, '*')) {
+    if (!take(s, '*') && !take(s, '?')) {
         if (!take_value(s, f, &first))
             return false;
         if (**s != '/')
@@ -150,6 +151,10 @@ int sw_schedule_parse(const char *text, struct sw_schedule *out, struct sw_err *
             return sw_err_set(err, SW_E_INVALID, "write \"%s\", not \"%.64s\"", words[i].word,
                               text);
     }
+    if (strncmp(text, "@every", strlen("@every")) == 0)
+        return sw_err_set(err, SW_E_INVALID,
+                          "@every is not supported: write a step, such as \"*/5 * * * *\" for "
+                          "every five minutes");
     n = split(text, given + 1);
     if (n != FIELDS && n != FIELDS - 1)
         return sw_err_set(err, SW_E_INVALID,
@@ -168,7 +173,7 @@ int sw_schedule_parse(const char *text, struct sw_schedule *out, struct sw_err *
         .days = sets[DAY],
         .months = sets[MONTH],
         .weekdays = sets[WEEKDAY] | sets[WEEKDAY] >> SUNDAY,
-        .either_day = *at[DAY] != '*' && *at[WEEKDAY] != '*',
+        .either_day = strspn(at[DAY], "*?") == 0 && strspn(at[WEEKDAY], "*?") == 0,
     };
     if (!has_a_date(&s))
         return sw_err_set(err, SW_E_INVALID, "\"%.64s\" never fires: no such date exists", text);

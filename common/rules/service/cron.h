@@ -13,6 +13,8 @@
 #define SW_CRON_TIMEOUT  "swarm.cron.timeout"
 #define SW_CRON_HISTORY  "swarm.cron.history"
 
+#define SW_CRON_ZONE_MAX 256 /* bytes, with the NUL */
+
 /* What a firing does while an earlier run has not ended, in the order of the label's choices. */
 enum sw_cron_overlap {
     SW_CRON_SKIP,    /* it does not run */
@@ -23,11 +25,13 @@ enum sw_cron_overlap {
 
 struct sw_cron {
     struct sw_schedule schedule;
-    const char *zone_name;    /* in the time zone database; borrowed from the labels; or NULL */
-    struct sw_zone_rule rule; /* the zone, if @zone_name is NULL */
+    const char *zone_key;             /* the label that names the zone; static */
+    char zone_name[SW_CRON_ZONE_MAX]; /* in the time zone database; or "" */
+    struct sw_zone_rule rule;         /* the zone, if @zone_name is empty */
     enum sw_cron_overlap overlap;
     int64_t deadline_ns; /* how late a run may start; 0: no limit */
     uint64_t history;    /* how many ended runs are kept */
+    enum sw_level level; /* that a manager needs to read the schedule */
 };
 
 extern const struct sw_setting_group sw_cron_group;

@@ -72,11 +72,12 @@ static void warn_of_labels(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__
         labels.mode = service_labels(was).mode;
     sw_labels_warn(&labels, SW_ON_SERVICE, collect, out);
     sw_labels_warn(&container, SW_ON_CONTAINER, collect, out);
-    if (sw_cron_parse(&labels, &cron, &ignored) == 0 && cron.zone_name != NULL &&
+    if (sw_cron_parse(&labels, &cron, &ignored) == 0 && cron.zone_name[0] != '\0' &&
         spec->time_zone == NULL)
-        sw_strs_take(out, sw_asprintf("label " SW_CRON_TIMEZONE
-                                      ": the leader's tzdata has no time zone \"%s\"; %s",
-                                      cron.zone_name, sw_cron_group.if_invalid));
+        sw_strs_take(out,
+                     sw_asprintf("label %s: the leader's tzdata has no time zone \"%s\" (old names "
+                                 "such as US/Eastern may need the package tzdata-legacy); %s",
+                                 cron.zone_key, cron.zone_name, sw_cron_group.if_invalid));
 }
 
 /* Return: the service that has the name of @spec; NULL if there is none, or @spec is NULL. */

@@ -11,6 +11,7 @@
 #include "common/io/work.h"
 #include "common/rules/calendar/tzif.h"
 #include "common/rules/service/cron.h"
+#include "manager/view/cron_job.h"
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
 
@@ -38,8 +39,7 @@ static void read_zone(void *arg)
     int r = sw_file_read(path, FILE_MAX_BYTES, &file, &z->err);
 
     if (r == SW_FILE_ABSENT || r == -EISDIR || r == -ENOTDIR)
-        (void)sw_err_set(&z->err, SW_E_INVALID,
-                         "the leader has no such zone in " DATABASE " (package tzdata)");
+        (void)sw_err_set(&z->err, SW_E_INVALID, "the leader has no such zone in " DATABASE);
     else if (r == 0)
         (void)sw_tzif_decode((const uint8_t *)file.data, file.len, SINCE_S, &z->rules, &z->err);
 }
@@ -111,12 +111,13 @@ static Swarm__V1__TimeZone *to_message(const struct sw_tzif *rules)
 static int attach(const struct zone *z, Swarm__V1__ServiceSpec *spec,
                   const Swarm__V1__ServiceSpec *was, struct sw_err *err)
 {
-    const char *stored = was != NULL ? view_label(was->annotations, SW_CRON_TIMEZONE) : NULL;
+    struct cron_job stored;
 
     pb_free(sw_steal(spec->time_zone));
     if (z->err.code == 0)
         spec->time_zone = to_message(&z->rules);
-    else if (stored != NULL && strcmp(stored, z->name) == 0 && was->time_zone != NULL)
+    else if (was != NULL && cron_job_read(was, &stored) &&
+             strcmp(stored.settings.zone_name, z->name) == 0)
         spec->time_zone = pb_clone(was->time_zone);
     else if (z->err.code != SW_E_INVALID) /* an unknown zone only gets a warning */
         return sw_err_set(err, z->err.code,
@@ -136,7 +137,7 @@ bool api_zones_attach(struct api *a, struct http_request *req, Swarm__V1__Servic
 
     if (was != NULL) /* an update may leave out the mode */
         labels.mode = service_labels(was).mode;
-    if (sw_cron_parse(&labels, &cron, &e) < 0 || cron.zone_name == NULL)
+    if (sw_cron_parse(&labels, &cron, &e) < 0 || cron.zone_name[0] == '\0')
         return true;
     z = find_or_read(a, cron.zone_name);
     if (z != NULL && !z->reading && attach(z, spec, was, &e.err) == 0)

@@ -114,6 +114,11 @@ static void wrong_labels_are_reported_by_key(void **state)
         { SW_CRON_TIMEZONE, "america/new_york", "write \"America/New_York\"" },
         { SW_CRON_OVERLAP, "forbid", "skip, wait, replace or allow" },
         { SW_CRON_DEADLINE, "10ms", "at least 1s" },
+        { SW_CRON, "@every 5m", "write a step" },
+        { SW_CRON, "CRON_TZ=UTC", "must be \"[SECOND] MINUTE" },
+        { SW_CRON, "CRON_TZ= @daily", "must be a time zone" },
+        { SW_CRON, "CRON_TZ=../x @daily", "must be a time zone" },
+        { SW_CRON_TIMEOUT, "10ms", "at least 1s" },
         { SW_CRON_HISTORY, "0", "from 1 to 100" },
     };
 
@@ -165,6 +170,25 @@ static void truncated_zone_file_is_refused(void **state)
     assert_string_equal(zone.rule, "UTC0");
 }
 
+static void schedule_may_have_a_zone_and_question_marks(void **state)
+{
+    const struct sw_label v[] = { { SW_CRON, "CRON_TZ=Asia/Tokyo  0 3 ? * mon" },
+                                  { SW_CRON_TIMEZONE, "UTC" } };
+    struct sw_labels job = sw_labels_of_array("job", SW_SERVICE_REPLICATED_JOB, v, 1);
+    struct sw_label_err e;
+    struct sw_cron c;
+
+    (void)state;
+    assert_int_equal(sw_cron_parse(&job, &c, &e), 0);
+    assert_string_equal(c.zone_name, "Asia/Tokyo");
+    assert_int_equal(c.level, SW_LEVEL_PLUGINS);
+    assert_int_equal(c.schedule.days, 0xfffffffe);
+    assert_false(c.schedule.either_day);
+    job.n = 2;
+    assert_int_equal(sw_cron_parse(&job, &c, &e), SW_E_INVALID);
+    assert_string_equal(e.key, SW_CRON_TIMEZONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -177,6 +201,7 @@ int main(void)
         cmocka_unit_test(wrong_labels_are_reported_by_key),
         cmocka_unit_test(schedule_needs_a_job_and_the_other_labels_need_a_schedule),
         cmocka_unit_test(truncated_zone_file_is_refused),
+        cmocka_unit_test(schedule_may_have_a_zone_and_question_marks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
