@@ -260,6 +260,10 @@ static int find_password(struct machine *m, struct sw_err *err)
             strstr(said.last, "not allowed") != NULL)
             break;
     }
+    /* sudo-rs asks again after a wrong password, and then reports only the end of its input. */
+    if (strstr(said.last, "required but not attempted") != NULL)
+        return sw_err_set(err, SW_E_PERMISSION, "%s cannot become root: incorrect sudo password",
+                          m->user);
     return sw_err_set(err, SW_E_PERMISSION, "%s cannot become root: %s", m->user,
                       *said.last != '\0' ? said.last : "the password is empty");
 }
