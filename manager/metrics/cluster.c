@@ -11,6 +11,7 @@
 #include "common/rules/label.h"
 #include "manager/problems/failed_drain.h"
 #include "manager/view/description.h"
+#include "manager/view/job/cron_history.h"
 #include "manager/view/problems.h"
 #include "manager/volume/moving_volume.h"
 
@@ -116,6 +117,70 @@ static void service_diverged(struct sample *s)
     const struct view_service *service = view_as_service(s->o);
 
     put(s, diverged_find(&s->report->diverged, s->report->view, service, NULL, 0).n_copies);
+}
+
+/* ---- scheduled jobs -------------------------------------------------------------------------- */
+
+/* Return: NULL if the service has no schedule. */
+static const Swarm__V1__CronStatus *cron_of(const struct sample *s)
+{
+    return ((const Swarm__V1__Service *)s->o->msg)->cron;
+}
+
+static const Swarm__V1__CronRun *last_run(const struct sample *s)
+{
+    return cron_of(s) != NULL ? cron_job_last_ended(cron_of(s)) : NULL;
+}
+
+static void job_runs(struct sample *s)
+{
+    const Swarm__V1__CronStatus *c = cron_of(s);
+
+    for (Swarm__V1__CronRun__State i = CRON_RUN(COMPLETE); c != NULL && i <= CRON_RUN(MISSED);
+         i++) {
+        s->labels[2] = (struct sw_metric_label){ "result", cron_job_state_name(i) };
+        put(s, i < c->n_totals ? c->totals[i] : 0);
+    }
+}
+
+static void job_active(struct sample *s)
+{
+    if (cron_of(s) != NULL)
+        put(s, cron_history_running(cron_of(s)));
+}
+
+static void job_last_success(struct sample *s)
+{
+    if (cron_of(s) != NULL)
+        sw_metric_sample_nano(s->out, s->metric, s->labels,
+                              (int64_t)cron_job_last_success_ns(cron_of(s)));
+}
+
+static void job_last_failed(struct sample *s)
+{
+    const Swarm__V1__CronRun *run = last_run(s);
+
+    if (run != NULL)
+        put(s, run->state == CRON_RUN(FAILED));
+}
+
+static void job_last_duration(struct sample *s)
+{
+    const Swarm__V1__CronRun *run = last_run(s);
+
+    if (run != NULL && run->ended_ns >= run->started_ns)
+        sw_metric_sample_nano(s->out, s->metric, s->labels,
+                              (int64_t)(run->ended_ns - run->started_ns));
+}
+
+static void job_next_run(struct sample *s)
+{
+    const Swarm__V1__Service *service = s->o->msg;
+    struct cron_job job;
+
+    if (service->cron != NULL && service->stopped_ns == 0 && cron_job_read(service->spec, &job) &&
+        !job.suspended)
+        put(s, (uint64_t)cron_job_next(&job, service->cron, service->cron->cursor_s));
 }
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
@@ -233,6 +298,27 @@ static const struct family {
       service_diverged,
       { "swarm_service_diverged_volume_copies", SW_METRIC_GAUGE,
         "Copies of volumes in which the service has left data behind." } },
+    { VIEW_SERVICE,
+      job_runs,
+      { "swarm_job_runs_total", SW_METRIC_COUNTER, "Runs of a scheduled job by result." } },
+    { VIEW_SERVICE,
+      job_active,
+      { "swarm_job_runs_active", SW_METRIC_GAUGE, "Runs that have not ended." } },
+    { VIEW_SERVICE,
+      job_last_success,
+      { "swarm_job_last_success_timestamp_seconds", SW_METRIC_GAUGE,
+        "When a run last completed; 0 if none has." } },
+    { VIEW_SERVICE,
+      job_last_failed,
+      { "swarm_job_last_run_failed", SW_METRIC_GAUGE,
+        "1 if the latest run that ended has failed." } },
+    { VIEW_SERVICE,
+      job_last_duration,
+      { "swarm_job_last_run_duration_seconds", SW_METRIC_GAUGE,
+        "Duration of the latest run that ended." } },
+    { VIEW_SERVICE,
+      job_next_run,
+      { "swarm_job_next_run_timestamp_seconds", SW_METRIC_GAUGE, "When the next run is due." } },
     { VIEW_NODE,
       node_info,
       { "swarm_cluster_node_info", SW_METRIC_GAUGE,

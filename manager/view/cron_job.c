@@ -105,6 +105,17 @@ const Swarm__V1__CronRun *cron_job_last_ended(const Swarm__V1__CronStatus *statu
     return NULL;
 }
 
+const char *cron_job_state_name(Swarm__V1__CronRun__State state)
+{
+    static const char *const names[] = {
+        [CRON_RUN(RUNNING)] = "running", [CRON_RUN(COMPLETE)] = "complete",
+        [CRON_RUN(FAILED)] = "failed",   [CRON_RUN(STOPPED)] = "stopped",
+        [CRON_RUN(SKIPPED)] = "skipped", [CRON_RUN(MISSED)] = "missed",
+    };
+
+    return (size_t)state < SW_ARRAY_LEN(names) ? names[state] : "unknown";
+}
+
 void cron_job_explain(const struct view *v, const struct view_service *s, int64_t now_ns,
                       struct sw_buf *out)
 {

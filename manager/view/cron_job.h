@@ -44,6 +44,9 @@ uint64_t cron_job_last_success_ns(const Swarm__V1__CronStatus *status);
 /** cron_job_last_ended() - the newest kept run that started and has ended. Borrowed; or NULL. */
 const Swarm__V1__CronRun *cron_job_last_ended(const Swarm__V1__CronStatus *status);
 
+/** cron_job_state_name() - "running", "complete" and so on. Static. */
+const char *cron_job_state_name(Swarm__V1__CronRun__State state);
+
 /** cron_job_explain() - if @s has a schedule and is not stopped, append a sentence about its next
  * firing to @out. */
 void cron_job_explain(const struct view *v, const struct view_service *s, int64_t now_ns,

@@ -1,21 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/codec/cron_json.h"
 
-#include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
 #include "manager/view/cron_job.h"
-
-static const char *state_name(Swarm__V1__CronRun__State state)
-{
-    static const char *const names[] = {
-        [CRON_RUN(RUNNING)] = "running", [CRON_RUN(COMPLETE)] = "complete",
-        [CRON_RUN(FAILED)] = "failed",   [CRON_RUN(STOPPED)] = "stopped",
-        [CRON_RUN(SKIPPED)] = "skipped", [CRON_RUN(MISSED)] = "missed",
-    };
-
-    return (size_t)state < SW_ARRAY_LEN(names) ? names[state] : "unknown";
-}
 
 static void set_seconds(json_t *o, const char *name, int64_t time_s)
 {
@@ -24,7 +12,7 @@ static void set_seconds(json_t *o, const char *name, int64_t time_s)
 
 static json_t *run_json(const Swarm__V1__CronRun *run)
 {
-    json_t *o = json_pack("{s:s}", "State", state_name(run->state));
+    json_t *o = json_pack("{s:s}", "State", cron_job_state_name(run->state));
 
     set_seconds(o, "ScheduledAt", run->scheduled_s);
     if (run->last_scheduled_s != run->scheduled_s)
@@ -36,6 +24,12 @@ static json_t *run_json(const Swarm__V1__CronRun *run)
     }
     if (run->ended_ns != 0)
         api_set_time(o, "EndedAt", run->ended_ns);
+    if (run->manual)
+        (void)json_object_set_new(o, "Manual", json_true());
+    if (run->cause == CRON_CAUSE(TIMED_OUT))
+        (void)json_object_set_new(o, "TimedOut", json_true());
+    if (run->exit_code != 0)
+        (void)json_object_set_new(o, "ExitCode", json_integer(run->exit_code));
     if (run->message[0] != '\0')
         (void)json_object_set_new(o, "Message", json_string(run->message));
     return o;
@@ -67,6 +61,8 @@ void cron_json_add(json_t *service, const Swarm__V1__Service *s)
     for (size_t i = 0; i < s->cron->n_runs; i++)
         (void)json_array_append_new(runs, run_json(s->cron->runs[i]));
     status = json_pack("{s:o}", "Runs", runs);
+    if (cron_job_last_success_ns(s->cron) != 0)
+        api_set_time(status, "LastSuccessAt", cron_job_last_success_ns(s->cron));
     if (s->stopped_ns == 0 && !job.suspended)
         set_seconds(status, "NextRunAt", cron_job_next(&job, s->cron, s->cron->cursor_s));
     (void)json_object_set_new(service, "CronStatus", status);

@@ -99,9 +99,10 @@ static const struct json_field service[] = {
            VALUE("AwaitsPromotion")),
     OBJECT("ServiceStatus", VALUE("RunningTasks"), VALUE("DesiredTasks"), VALUE("CompletedTasks")),
     OBJECT("JobStatus", OBJECT("JobIteration", VALUE("Index")), VALUE("LastExecution")),
-    OBJECT("CronStatus", VALUE("NextRunAt"),
+    OBJECT("CronStatus", VALUE("NextRunAt"), VALUE("LastSuccessAt"),
            OBJECT("Runs", VALUE("State"), VALUE("ScheduledAt"), VALUE("LastScheduledAt"),
-                  VALUE("StartedAt"), VALUE("EndedAt"), OBJECT("JobIteration", VALUE("Index")))),
+                  VALUE("StartedAt"), VALUE("EndedAt"), VALUE("Manual"), VALUE("TimedOut"),
+                  VALUE("ExitCode"), OBJECT("JobIteration", VALUE("Index")))),
     VALUE("StoppedAt"),
     END,
 };

@@ -12,6 +12,7 @@
 #include "common/rules/label.h"
 #include "manager/metrics/cluster.h"
 #include "manager/metrics/target.h"
+#include "manager/view/cron_job.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -331,6 +332,34 @@ static void target_is_an_address_that_prometheus_can_reach(void **state)
     }
 }
 
+static void scheduled_job_reports_its_runs_and_last_success(void **state)
+{
+    Swarm__V1__Service *s = build_job("dump", 1, 1);
+    uint64_t key;
+
+    (void)state;
+    m.now_ns = MODEL_S(1800000000);
+    build_label(s, SW_CRON, "* * * * *");
+    cron_job_respecify(s, NULL, m.now_ns);
+    key = create(s);
+    model_advance(&m, MODEL_S(60));
+    model_run(&m);
+    model_advance(&m, MODEL_S(130));
+    scrape();
+    expect("swarm_job_runs_active{service=\"dump\"} 1");
+    expect("swarm_job_runs_total{service=\"dump\",result=\"skipped\"} 2");
+    expect("swarm_job_last_success_timestamp_seconds{service=\"dump\"} 0");
+
+    model_report(&m, model_in_slot(&m, key, 0), TASK_STATE(COMPLETE));
+    model_run(&m);
+    scrape();
+    expect("swarm_job_runs_total{service=\"dump\",result=\"complete\"} 1");
+    expect("swarm_job_last_success_timestamp_seconds{service=\"dump\"} 1800000190");
+    expect("swarm_job_last_run_failed{service=\"dump\"} 0");
+    expect("swarm_job_last_run_duration_seconds{service=\"dump\"} 130");
+    expect("swarm_job_next_run_timestamp_seconds{service=\"dump\"} 1800000240");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -345,6 +374,7 @@ int main(void)
         TEST(name_that_is_used_again_during_a_scrape_appears_once),
         TEST(counts_match_the_view_whatever_changes_while_they_are_made),
         TEST(target_is_an_address_that_prometheus_can_reach),
+        TEST(scheduled_job_reports_its_runs_and_last_success),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
