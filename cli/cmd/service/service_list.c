@@ -35,15 +35,37 @@ static const char *mode_name(const json_t *service)
     return js_get(mode, "GlobalJob") != NULL ? "global job" : "";
 }
 
+/* Return: what to show for a scheduled job instead of its completions; or NULL. */
+static const char *schedule_note(const json_t *cron)
+{
+    const json_t *runs = js_get(cron, "Runs");
+
+    if (js_get(cron, "NextRunAt") == NULL)
+        return "invalid schedule";
+    for (size_t i = json_array_size(runs); i-- > 0;) {
+        const char *state = js_str(json_array_get(runs, i), "State");
+
+        if (strcmp(state, "failed") == 0)
+            return "last run failed";
+        if (js_get(json_array_get(runs, i), "JobIteration") != NULL)
+            return strcmp(state, "stopped") == 0 ? "scheduled" : NULL;
+    }
+    return "scheduled";
+}
+
 static char *replicas(const json_t *s)
 {
     long long running = js_int(s, "ServiceStatus.RunningTasks");
     long long desired = js_int(s, "ServiceStatus.DesiredTasks");
     long long completed = js_int(s, "ServiceStatus.CompletedTasks");
     long long max = js_int(s, "Spec.TaskTemplate.Placement.MaxReplicas");
+    const json_t *cron = js_get(s, "CronStatus");
+    const char *note = cron != NULL ? schedule_note(cron) : NULL;
 
     if (js_get(s, "StoppedAt") != NULL)
         return cli_printf("%lld/%lld (stopped)", running, desired);
+    if (note != NULL)
+        return cli_printf("%lld/%lld (%s)", running, desired, note);
     if (js_get(s, "Spec.Mode.ReplicatedJob") != NULL)
         return cli_printf("%lld/%lld (%lld/%lld completed)", running, desired, completed,
                           (long long)js_int(s, "Spec.Mode.ReplicatedJob.TotalCompletions"));

@@ -14,6 +14,7 @@
 #include "manager/control/label_settings.h"
 #include "manager/problems/diverged.h"
 #include "manager/scheduler/inspect.h"
+#include "manager/view/job/cron_history.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
@@ -89,7 +90,7 @@ static json_t *status_json(const Swarm__V1__Service *s, const struct task_counts
         desired = spec->replicated->replicas;
     if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
         desired = spec->replicated_job->max_concurrent; /* also when all is done */
-    if (s->stopped_ns != 0)
+    if (s->stopped_ns != 0 || (s->cron != NULL && cron_history_running(s->cron) == 0))
         desired = 0;
     return json_pack("{s:I,s:I,s:I}", "RunningTasks", (json_int_t)c->running, "DesiredTasks",
                      (json_int_t)desired, "CompletedTasks", (json_int_t)c->completed);
