@@ -55,6 +55,11 @@ int control_service_update(struct control *c, const struct control_service_updat
 int control_service_remove(struct control *c, const char *what, control_done *done, void *arg,
                            struct sw_err *err);
 
+/** control_service_run() - start a run of the job @what now. The id that @done gets is the run's
+ * iteration, in decimal. The errors are those of view_find(), level_use() and manual_run_start(). */
+int control_service_run(struct control *c, const char *what, control_done *done, void *arg,
+                        struct sw_err *err);
+
 enum control_service_action {
     CONTROL_SERVICE_STOP,    /* end all tasks until the next start; no error if it is stopped */
     CONTROL_SERVICE_START,   /* no error if it is not stopped */

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * service_state.c - stop, start, restart and promote a service. These requests carry no
+ * service_state.c - stop, start, restart, promote and run a service. These requests carry no
  * specification, and so no version: they apply to the service as it is. */
+#include <inttypes.h>
+#include <stdio.h>
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/control/submit.h"
+#include "manager/view/job/manual_run.h"
 #include "manager/view/level.h"
 #include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
@@ -60,7 +63,8 @@ static int restart_make(struct control *c, void *op, const struct view_object *o
 
     if (s->s->cron != NULL)
         return sw_err_set(err, SW_E_INVALID,
-                          "service %s runs on a schedule and cannot be restarted",
+                          "service %s runs on a schedule and cannot be restarted; \"service run\" "
+                          "starts a run now",
                           s->s->spec->annotations->name);
     if (s->s->stopped_ns != 0)
         return start_make(c, op, o, x, err);
@@ -106,4 +110,42 @@ int control_service_act(struct control *c, const struct control_service_request 
     char *author = sw_strdup(r->author != NULL ? r->author : "");
 
     return control_change(c, &how[r->action], r->what, author, done, arg, err);
+}
+
+struct run_request {
+    uint64_t iteration;
+    control_done *done;
+    void *arg;
+};
+
+static int run_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                    struct sw_err *err)
+{
+    static const struct level_feature feature = { "running a job on request", SW_LEVEL_PLUGINS,
+                                                  false };
+    struct run_request *r = op;
+
+    if (level_use(c->view, &feature, x, err) < 0)
+        return err->code;
+    return manual_run_start(x, view_as_service(o), sw_now_ns(), &r->iteration, err);
+}
+
+static void on_run_done(void *arg, const char *id, const struct sw_err *err)
+{
+    const struct run_request *r = arg;
+    char number[24];
+
+    (void)id;
+    (void)snprintf(number, sizeof(number), "%" PRIu64, r->iteration);
+    r->done(r->arg, number, err);
+}
+
+int control_service_run(struct control *c, const char *what, control_done *done, void *arg,
+                        struct sw_err *err)
+{
+    static const struct control_change how = { VIEW_SERVICE, run_make, sw_free };
+    struct run_request *r = sw_malloc(sizeof(*r));
+
+    *r = (struct run_request){ .done = done, .arg = arg };
+    return control_change(c, &how, what, r, on_run_done, r, err);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * history_routes.c - the history of a service, the rollback to one of its versions, and the requests
- * to stop, start, restart and promote it. Docker has none of these routes. */
+ * to stop, start, restart, promote and run it. Docker has none of these routes. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -160,7 +160,7 @@ static void rollback(struct http_request *req, void *arg)
         api_refuse(w, &err);
 }
 
-/* ---- stop, start, restart, promote ----------------------------------------------------------- */
+/* ---- stop, start, restart, promote, run ------------------------------------------------------ */
 
 static void act(struct api *a, struct http_request *req, enum control_service_action action)
 {
@@ -195,6 +195,26 @@ static void promote(struct http_request *req, void *arg)
     act(arg, req, CONTROL_SERVICE_PROMOTE);
 }
 
+static void reply_run(struct http_request *req, const char *iteration)
+{
+    http_reply_json(
+        req, 200,
+        json_pack("{s:{s:I}}", "JobIteration", "Index", (json_int_t)sw_uint_or(iteration, 0)));
+}
+
+static void run(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    struct api_write *w = api_enter(a, req) ? api_write_new(a, req, reply_run) : NULL;
+    struct sw_err err;
+
+    if (w == NULL)
+        return;
+    api_report_name_of_id(a, req, VIEW_SERVICE);
+    if (control_service_run(a->control, http_arg(req, "id"), api_done, w, &err) < 0)
+        api_refuse(w, &err);
+}
+
 const struct http_route api_history_routes[] = {
     { "GET", "/services/{id}/history", history, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/rollback", rollback, HTTP_BODY_WHOLE, 0 },
@@ -202,5 +222,6 @@ const struct http_route api_history_routes[] = {
     { "POST", "/services/{id}/start", start, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/restart", restart, HTTP_BODY_WHOLE, 0 },
     { "POST", "/services/{id}/promote", promote, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/services/{id}/run", run, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_history_routes_n = SW_ARRAY_LEN(api_history_routes);

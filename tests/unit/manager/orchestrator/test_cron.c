@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/view/cron_job.h"
+#include "manager/view/job/manual_run.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -502,6 +503,68 @@ static void firing_that_was_due_while_the_clock_was_behind_runs_late(void **stat
     assert_string_equal(history(), "complete 1, missed 2, running 3");
 }
 
+/* Return: the number of the run, or an error. */
+static int run_now(void)
+{
+    struct txn *x = model_begin(&m);
+    uint64_t iteration = 0;
+    struct sw_err err;
+    int r = manual_run_start(x, view_service(m.view, key), m.now_ns, &iteration, &err);
+
+    model_commit(&m, x);
+    model_run(&m);
+    return r < 0 ? r : (int)iteration;
+}
+
+static void manual_run_is_refused_during_a_run_and_while_stopped(void **state)
+{
+    (void)state;
+    create(global_job(), NULL, NULL);
+    assert_int_equal(run_now(), 1);
+    assert_int_equal(tasks_in(TASK_STATE(RUNNING)), 2);
+    assert_int_equal(run_now(), SW_E_CONFLICT);
+    complete_runs(2);
+    assert_string_equal(history(), "complete 0, skipped 1, complete 2");
+    set_stopped((uint64_t)m.now_ns);
+    assert_int_equal(run_now(), SW_E_CONFLICT);
+}
+
+static void manual_run_can_replace_a_run(void **state)
+{
+    (void)state;
+    create_simple(SW_CRON_OVERLAP, "replace");
+    pass(MINUTE);
+    assert_int_equal(run_now(), 2);
+    assert_string_equal(history(), "stopped 1, running 1");
+    assert_int_equal(tasks_in(TASK_STATE(RUNNING)), 1);
+}
+
+static void result_of_a_manual_run_is_kept_for_a_minute(void **state)
+{
+    (void)state;
+    create_simple(SW_CRON_HISTORY, "1");
+    pass(MINUTE - 1);
+    assert_int_equal(run_now(), 1);
+    end_running_tasks(TASK_STATE(FAILED));
+    pass(1);
+    end_running_tasks(TASK_STATE(COMPLETE));
+    assert_string_equal(history(), "failed 0, complete 1");
+    complete_runs(1);
+    assert_string_equal(history(), "complete 2");
+}
+
+static void job_without_a_schedule_runs_again_with_the_same_specification(void **state)
+{
+    (void)state;
+    key = model_create(&m, VIEW_SERVICE, global_job());
+    model_run(&m);
+    assert_int_equal(run_now(), SW_E_CONFLICT);
+    end_running_tasks(TASK_STATE(COMPLETE));
+    assert_int_equal(run_now(), 1);
+    assert_int_equal(tasks_in(TASK_STATE(RUNNING)), 2);
+    assert_int_equal(service()->spec_version, 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -532,6 +595,10 @@ int main(void)
         TEST(pending_run_ends_at_the_first_firing_after_an_update),
         TEST(correcting_a_clock_that_was_behind_starts_no_run),
         TEST(firing_that_was_due_while_the_clock_was_behind_runs_late),
+        TEST(manual_run_is_refused_during_a_run_and_while_stopped),
+        TEST(manual_run_can_replace_a_run),
+        TEST(result_of_a_manual_run_is_kept_for_a_minute),
+        TEST(job_without_a_schedule_runs_again_with_the_same_specification),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
