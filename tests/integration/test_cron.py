@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Jobs with a schedule."""
+import contextlib
 import datetime
 import shutil
+import signal
+import subprocess
 import zoneinfo
 
 import pytest
 
 from clocks import Clocks
 from conftest import make_lab, wait_for
-from task_files import swarm
+from task_files import TODAYS, swarm
 
 STACK = """\
 services:
@@ -97,6 +100,89 @@ def test_next_run_gets_the_new_content_of_a_secret(lab):
     swarm(lab, "service", "stop", "reader")
     wait_for("a skipped firing", lambda: "service was stopped" in swarm(lab, "service", "runs", "reader").stdout, 60)
     swarm(lab, "service", "rm", "reader")
+
+
+def create_yearly(lab, name, script, *options):
+    swarm(lab, "service", "create", "--no-resolve-image", "--name", name, "--stop-signal", "KILL",
+          "--cron", f"CRON_TZ=Asia/Tokyo 30 4 1 {distant_month()} ?", *options, "busybox:1", "sh", "-c", script)
+
+
+def run_now(lab, *args):
+    return swarm(lab, "service", "run", *args, check=False)
+
+
+def replicas(lab, name):
+    return swarm(lab, "service", "ls", "--filter", f"name={name}", "--format", "{{.Replicas}}").stdout.strip()
+
+
+@contextlib.contextmanager
+def following(lab, name, output, node=1):
+    """Yields a "service run" that has written its first output to a file."""
+    command = [TODAYS + "/swarm", "-H", "unix://" + lab.sock(node), "service", "run", name]
+    with open(output, "w") as out, subprocess.Popen(command, stdout=out) as client:
+        try:
+            wait_for("output", output.read_text, 60)
+            yield client
+        finally:
+            client.kill()
+
+
+def test_run_prints_the_output_of_one_run_and_returns_its_status(lab):
+    create_yearly(lab, "dump", "seq 3000; printf end; echo note >&2; exit $CODE", "--env", "CODE=0")
+    assert replicas(lab, "dump") == "0/0 (scheduled)"
+    output = "".join(f"{i + 1}\n" for i in range(3000)) + "end"
+    r = run_now(lab, "dump")
+    assert (r.returncode, r.stderr, r.stdout) == (0, "note\n", output)
+    assert replicas(lab, "dump") == "0/0 (1/1 completed)"
+    swarm(lab, "service", "update", "--env-add", "CODE=7", "dump")
+    r = run_now(lab, "dump")
+    assert (r.returncode, r.stdout) == (7, output) and "run 2 of dump: task: non-zero exit (7)" in r.stderr
+    assert replicas(lab, "dump") == "0/0 (last run failed)"
+    assert lab.service("dump")["CronStatus"]["LastSuccessAt"] == runs(lab, "dump")[0]["EndedAt"]
+    assert next_run(lab, "dump", "Asia/Tokyo").strftime("%d %H:%M") == "01 04:30"
+    assert swarm(lab, "service", "runs", "dump").stdout.count("(manual)") == 2
+
+
+def test_run_of_a_global_job_with_a_terminal_names_the_nodes(lab):
+    create_yearly(lab, "everywhere", "echo one; printf two", "--mode", "global-job", "--tty")
+    lines = swarm(lab, "service", "run", "everywhere").stdout.splitlines()
+    assert sorted(line.split("@")[1] for line in lines) == [
+        f"node{i} | {word}" for i in (1, 2, 3) for word in ("one", "two")]
+
+
+def test_run_of_a_job_without_a_schedule_waits_for_its_retries(lab):
+    swarm(lab, "service", "create", "--no-resolve-image", "--name", "migrate", "--mode", "replicated-job",
+          "--restart-max-attempts", "1", "--restart-delay", "1ms", "busybox:1", "sh", "-c", "echo try; exit 3",
+          check=False)
+    r = run_now(lab, "migrate")
+    assert (r.returncode, r.stdout) == (3, "try\ntry\n"), r.stderr
+    swarm(lab, "service", "update", "--args", "echo done", "migrate")
+    assert swarm(lab, "service", "run", "migrate").stdout == "done\n"
+
+
+def test_run_continues_after_an_interrupt_until_its_time_limit(lab, tmp_path):
+    create_yearly(lab, "hung", "echo started; sleep 600")
+    with following(lab, "hung", tmp_path / "out") as client:
+        client.send_signal(signal.SIGINT)
+        assert client.wait(60) == 130
+    r = run_now(lab, "hung")
+    assert r.returncode == 125 and "already running" in r.stderr
+    swarm(lab, "service", "update", "--cron-timeout", "1s", "hung")
+    wait_for("the time limit", lambda: runs(lab, "hung", "failed"), 60)
+    r = run_now(lab, "hung")
+    assert r.returncode == 124 and "timed out after 1s" in r.stderr
+
+
+def test_run_prints_each_line_once_when_the_leader_is_killed(lab, tmp_path):
+    create_yearly(lab, "long", "seq 3; until [ -e /s/go ]; do sleep 0.1; done; seq 4 6",
+                  "--mount", f"type=bind,source={tmp_path},target=/s")
+    leader = lab.leader()
+    with following(lab, "long", tmp_path / "out", leader % 3 + 1) as client:
+        lab.run("kill", leader, "swarm-manager", "KILL")
+        (tmp_path / "go").touch()
+        assert client.wait(120) == 0
+    assert (tmp_path / "out").read_text().split() == list("123456")
+    wait_for("the manager to return", lambda: lab.service("long", leader), 60)
 
 
 def test_each_firing_happens_once_when_the_leader_is_killed(lab):

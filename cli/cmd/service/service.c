@@ -60,6 +60,13 @@ static const struct option ps_options[] = {
     { "quiet", 'q', OPT_BOOL, NULL, "Only display task IDs", NULL, NULL, false },
     OPTION_END,
 };
+static const struct option run_options[] = {
+    { "detach", 'd', OPT_BOOL, NULL, "Print the number of the run and exit immediately", NULL, NULL,
+      false },
+    { "quiet", 'q', OPT_BOOL, NULL, "Wait for the run without printing its output", NULL, NULL,
+      false },
+    OPTION_END,
+};
 static const struct option runs_options[] = { OPTION_FORMAT, OPTION_END };
 static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_PRETTY, OPTION_END };
 static const struct option detach_options[] = {
@@ -187,6 +194,17 @@ const struct command cmd_service[] = {
       .min = 1,
       .max = 1,
       .run = service_run_rollback },
+    { .name = "run",
+      .usage = "[OPTIONS] SERVICE",
+      .summary = "Run a job now, follow its output and return its status",
+      .more =
+          "The exit status is 0 if the run completes, or else that of a failed task, or 1.\n"
+          "It is 124 after a timeout, and 125 if the run was refused or its result is unknown.\n"
+          "After Ctrl-C, the run continues.",
+      .options = run_options,
+      .min = 1,
+      .max = 1,
+      .run = service_run_job },
     { .name = "runs",
       .usage = "[OPTIONS] SERVICE",
       .summary = "List the next and the recent runs of a scheduled job",

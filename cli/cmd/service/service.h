@@ -93,6 +93,8 @@ int service_post(struct cli *cli, const char *path, const json_t *spec, const ch
 int service_explain_missing_route(struct cli *cli, const char *name, const char *command,
                                   struct sw_err *err);
 
+/** task_has_ended() - true if the observed state of @task is final. */
+bool task_has_ended(const json_t *task);
 extern const struct table task_table;
 /** tasks_print() - a list of tasks, newest of each slot first, as "service ps" shows them.
  * @full: nothing is shortened. */
@@ -115,6 +117,7 @@ int service_run_restart(struct cli *cli, const struct args *args, struct sw_err 
 int service_run_promote(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_scale(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_ls(struct cli *cli, const struct args *args, struct sw_err *err);
+int service_run_job(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_runs(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_ps(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_logs(struct cli *cli, const struct args *args, struct sw_err *err);

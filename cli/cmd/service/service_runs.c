@@ -51,10 +51,13 @@ static json_t *row_of(const json_t *run)
         sw_buf_puts(&scheduled, " to ");
         put_time(&scheduled, cmd_time(run, "LastScheduledAt"));
     }
+    if (js_bool(run, "Manual"))
+        sw_buf_puts(&scheduled, " (manual)");
     js_set_str(row, "Run", sw_buf_str(&number));
     js_set_str(row, "Scheduled", sw_buf_str(&scheduled));
     js_set_str(row, "State", js_str(run, "State"));
-    set_duration(row, "Delay", cmd_time(run, "ScheduledAt"), cmd_time(run, "StartedAt"));
+    set_duration(row, "Delay", js_bool(run, "Manual") ? 0 : cmd_time(run, "ScheduledAt"),
+                 cmd_time(run, "StartedAt"));
     set_duration(row, "Duration", cmd_time(run, "StartedAt"), cmd_time(run, "EndedAt"));
     js_set_str(row, "Message", js_str(run, "Message"));
     return row;

@@ -32,18 +32,6 @@ static bool is_unreachable(const json_t *nodes, const char *id)
     return true;
 }
 
-static bool has_ended(const json_t *task)
-{
-    static const char *const states[] = { "complete", "shutdown", "failed",
-                                          "rejected", "orphaned", NULL };
-
-    for (const char *const *s = states; *s != NULL; s++) {
-        if (strcmp(js_str(task, "Status.State"), *s) == 0)
-            return true;
-    }
-    return false;
-}
-
 struct remaining {
     long reachable;
     long unreachable; /* on nodes that are down or disconnected */
@@ -66,7 +54,7 @@ static int count_remaining(struct cli *cli, const char *id, struct remaining *ou
     *out = (struct remaining){ .grace_ns = STOP_GRACE_NS };
     json_array_foreach(tasks, i, task)
     {
-        if (has_ended(task) || *js_str(task, "NodeID") == '\0')
+        if (task_has_ended(task) || *js_str(task, "NodeID") == '\0')
             continue;
         if (is_unreachable(nodes, js_str(task, "NodeID"))) {
             out->unreachable++;

@@ -189,3 +189,15 @@ int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args, b
     return volumes ? print_with_volumes(rows, args, err)
                    : cmd_table_configured(&task_table, rows, args, "tasksFormat", err);
 }
+
+bool task_has_ended(const json_t *task)
+{
+    static const char *const states[] = { "complete", "shutdown", "failed",
+                                          "rejected", "orphaned", NULL };
+
+    for (const char *const *s = states; *s != NULL; s++) {
+        if (strcmp(js_str(task, "Status.State"), *s) == 0)
+            return true;
+    }
+    return false;
+}
