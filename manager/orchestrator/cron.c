@@ -151,7 +151,7 @@ static void record_missed(struct look *k, int64_t first_s, int64_t last_s, const
 {
     struct cron_outcome missed = cron_outcome(CRON_RUN(MISSED), CRON_CAUSE(UNSPECIFIED), "%s", why);
 
-    cron_history_add_not_run(edit(k), first_s, last_s, &missed);
+    cron_history_add_not_run(edit(k), k->job, first_s, last_s, &missed);
 }
 
 static void run_or_skip(struct look *k, int64_t time_s)
@@ -162,7 +162,7 @@ static void run_or_skip(struct look *k, int64_t time_s)
         struct cron_outcome skipped =
             cron_outcome(CRON_RUN(SKIPPED), CRON_CAUSE(OVERLAP), "%s", refusal);
 
-        cron_history_add_not_run(edit(k), time_s, time_s, &skipped);
+        cron_history_add_not_run(edit(k), k->job, time_s, time_s, &skipped);
     } else {
         (void)cron_history_start(k->edited, k->job, time_s, k->x->wall_ns);
     }
@@ -178,7 +178,7 @@ static void fire(struct look *k, int64_t first_s)
     if (k->svc->msg->stopped_ns != 0) {
         struct cron_outcome skipped = service_stopped(CRON_RUN(SKIPPED));
 
-        cron_history_add_not_run(edit(k), first_s, last_s, &skipped);
+        cron_history_add_not_run(edit(k), k->job, first_s, last_s, &skipped);
     } else if (deadline_ns != 0 && k->x->wall_ns - last_s * SW_NS_PER_S > deadline_ns) {
         record_missed(k, first_s, last_s, "the start deadline had passed");
         return;

@@ -118,12 +118,13 @@ void cron_history_end(Swarm__V1__CronStatus *c, uint64_t iteration,
         c->last_success_ns = run->ended_ns;
 }
 
-void cron_history_add_not_run(Swarm__V1__CronStatus *c, int64_t first_s, int64_t last_s,
-                              const struct cron_outcome *outcome)
+void cron_history_add_not_run(Swarm__V1__CronStatus *c, const struct cron_job *job, int64_t first_s,
+                              int64_t last_s, const struct cron_outcome *outcome)
 {
     Swarm__V1__CronRun *run = c->n_runs > 0 ? c->runs[c->n_runs - 1] : NULL;
 
-    if (run == NULL || run->state != outcome->state || run->last_scheduled_s >= first_s ||
+    if (run == NULL || run->state != outcome->state ||
+        cron_job_next(job, c, run->last_scheduled_s) != first_s ||
         strcmp(run->message, outcome->message) != 0)
         run = append(c, first_s);
     run->last_scheduled_s = last_s;

@@ -37,9 +37,9 @@ Swarm__V1__CronRun *cron_history_start(Swarm__V1__Service *s, const struct cron_
 void cron_history_end(Swarm__V1__CronStatus *c, uint64_t iteration,
                       const struct cron_outcome *outcome, int64_t now_ns);
 /** cron_history_add_not_run() - record that the firings from @first_s to @last_s started no run. It
- * extends the last record if that has the same @outcome (copied). */
-void cron_history_add_not_run(Swarm__V1__CronStatus *c, int64_t first_s, int64_t last_s,
-                              const struct cron_outcome *outcome);
+ * extends the last record if that has the same @outcome (copied) and no firing lies between. */
+void cron_history_add_not_run(Swarm__V1__CronStatus *c, const struct cron_job *job, int64_t first_s,
+                              int64_t last_s, const struct cron_outcome *outcome);
 /** cron_history_mark_fired() - add the scheduled time @time_s to @c->fired. */
 void cron_history_mark_fired(Swarm__V1__CronStatus *c, const struct cron_job *job, int64_t time_s);
 /** cron_history_trim() - keep the runs that have not ended, the newest @keep that have, and between

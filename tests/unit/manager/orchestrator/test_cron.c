@@ -565,6 +565,17 @@ static void job_without_a_schedule_runs_again_with_the_same_specification(void *
     assert_int_equal(service()->spec_version, 1);
 }
 
+static void record_of_skipped_firings_does_not_span_a_clock_correction(void **state)
+{
+    (void)state;
+    create_simple(NULL, NULL);
+    pass(MINUTE);
+    set_clock(-10 * MINUTE);
+    pass(MINUTE);
+    set_clock(10 * MINUTE);
+    assert_string_equal(history(), "running 1, skipped -8, skipped 2");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -599,6 +610,7 @@ int main(void)
         TEST(manual_run_can_replace_a_run),
         TEST(result_of_a_manual_run_is_kept_for_a_minute),
         TEST(job_without_a_schedule_runs_again_with_the_same_specification),
+        TEST(record_of_skipped_firings_does_not_span_a_clock_correction),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
