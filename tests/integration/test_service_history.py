@@ -106,6 +106,7 @@ def test_failed_job_backs_off_and_then_ends_the_client_with_an_error(lab):
 
 
 RETRIED = """
+version: "3.8"
 services:
   web:
     image: busybox:1
