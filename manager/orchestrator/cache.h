@@ -50,8 +50,8 @@ enum slot_progress { /* of a slot's task of the current specification; see updat
 
 enum drain_stage {                  /* see drain.c */
                    DRAIN_PREPARING, /* a task has to leave its node, and its replacement is being prepared */
-                   DRAIN_PREPARED, /* the replacement waits for it to stop */
-                   DRAIN_NO_REPLACEMENT, /* the replacement has failed or has no node, or none is allowed */
+                   DRAIN_PREPARED, /* the replacement waits for it to stop, or has failed once */
+                   DRAIN_NO_REPLACEMENT, /* the replacement has no node, or none is allowed */
                    DRAIN_STARTING, /* the slot is unavailable, or soon will be, until its new task runs */
                    DRAIN_DELAY, /* the new task runs, and the update delay has not passed */
                    DRAIN_STAGES,

@@ -3,11 +3,11 @@
  *
  * How it works. All tasks on a drained node get their replacements at once. If a task has to stop
  * before its replacement runs, slot.c only marks it (entry.awaits_drain), and drain_advance() stops it
- * when fewer slots than the update parallelism are unavailable. Tasks whose replacement is prepared
+ * when fewer slots than the update parallelism are unavailable. Tasks that have a replacement
  * go first. Those without one go last, so that they serve while the others move.
  *
- * Unlike an update, a drain never pauses. It does not wait for a replacement that has failed, and
- * waits for any other only for a limited time. Like an update, it has no state of its own: each
+ * Unlike an update, a drain never pauses. It waits for a replacement, and for its restarts if it
+ * fails, only for a limited time. Like an update, it has no state of its own: each
  * evaluation of a slot puts it on one of the lists svc.drain, or on none. */
 #include "common/base/alloc.h"
 #include "manager/orchestrator/step.h"
@@ -42,12 +42,32 @@ static int64_t start_deadline(const struct slot_eval *v, const struct entry *nex
     return step_is_ahead(v->x, since_ns) ? 0 : step_later((int64_t)since_ns, wait_ns);
 }
 
-/* False for a restart, which may fail for ever, and for a task that no node can take. A task that
- * lacks only an address gets that of its predecessor. */
-static bool is_replacement(const struct entry *next)
+/* A task that lacks only an address gets that of its predecessor. */
+static bool may_start(const struct entry *next)
 {
-    return next != NULL && (next->t->moved || next->t->by_update) && !status_ended(next->t) &&
+    return next != NULL &&
            (!succeed_is_stuck(next) || status_state(next->t) < SWARM__V1__TASK_STATE__TASK_PENDING);
+}
+
+static bool is_first_attempt(const struct entry *next)
+{
+    return next != NULL && (next->t->moved || next->t->by_update) && !status_ended(next->t);
+}
+
+/* Restarts may fail for ever, so they are waited for only from when a drain stopped the slot's task,
+ * and while that is in the task history. Return: until when; 0 if there is no such task. */
+static int64_t restart_deadline(const struct slot_eval *v)
+{
+    for (uint32_t i = v->n; i-- > 0;) {
+        const Swarm__V1__Task *t = v->e[i].t;
+
+        if (slot_task_serves(v->x, t))
+            return 0;
+        if (!status_wanted(t) && slot_node_lost(v->x, t) && !slot_node_dead(v->x, t) &&
+            !step_is_ahead(v->x, t->meta->updated_ns))
+            return step_later((int64_t)t->meta->updated_ns, ORCH_DRAIN_WAIT_NS);
+    }
+    return 0;
 }
 
 static void wait_until(struct slot_eval *v, enum drain_stage stage, int64_t until_ns)
@@ -59,6 +79,7 @@ static void wait_until(struct slot_eval *v, enum drain_stage stage, int64_t unti
 
 void drain_measure(struct slot_eval *v, const struct entry *next)
 {
+    bool replaced = v->created || may_start(next);
     const struct entry *leaving = NULL;
 
     for (uint32_t i = 0; i < v->n; i++) {
@@ -67,11 +88,13 @@ void drain_measure(struct slot_eval *v, const struct entry *next)
     }
     if (leaving != NULL && leaving->awaits_drain) {
         v->slot->drain_task = leaving->vt->o->key;
-        put(v->slot, is_replacement(next) ? DRAIN_PREPARED : DRAIN_NO_REPLACEMENT);
+        put(v->slot, replaced ? DRAIN_PREPARED : DRAIN_NO_REPLACEMENT);
     } else if (leaving != NULL && v->created) {
         wait_until(v, DRAIN_PREPARING, step_later(v->x->now_ns, ORCH_DRAIN_WAIT_NS));
-    } else if (!is_replacement(next)) {
+    } else if (!replaced) {
         return;
+    } else if (!is_first_attempt(next)) {
+        wait_until(v, DRAIN_STARTING, restart_deadline(v));
     } else if (status_state(next->t) < SWARM__V1__TASK_STATE__TASK_RUNNING) {
         wait_until(v, leaving != NULL ? DRAIN_PREPARING : DRAIN_STARTING, start_deadline(v, next));
     } else if (next->t->moved && !step_is_ahead(v->x, next->t->status->running_ns)) {

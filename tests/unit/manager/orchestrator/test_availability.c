@@ -127,6 +127,22 @@ static void drain_ends_although_no_replacement_starts(void **state)
     assert_int_equal(on_drained_nodes(f, web), 0);
 }
 
+static void drain_waits_for_restarts_of_a_replacement_but_not_for_ever(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web;
+
+    set_nodes(f, "appp");
+    web = service(f, 2, 1, 0, MODEL_S(1), ORDER(STOP_FIRST));
+    set_nodes(f, "daaa");
+    for (unsigned minute = 0; minute < 6; minute++) {
+        for (uint64_t slot = 1; slot <= 2; slot++)
+            model_report(&f->m, model_in_slot(&f->m, web, slot), TASK_STATE(REJECTED));
+        model_advance(&f->m, MODEL_S(59));
+        assert_int_equal(on_drained_nodes(f, web), minute < 5 ? 1 : 0);
+    }
+}
+
 static void drain_and_update_share_the_parallelism(void **state)
 {
     struct fixture *f = *state;
@@ -230,6 +246,7 @@ int main(void)
         T(drain_waits_for_the_update_delay_and_can_be_canceled),
         T(tasks_without_room_elsewhere_stop_last),
         T(drain_ends_although_no_replacement_starts),
+        T(drain_waits_for_restarts_of_a_replacement_but_not_for_ever),
         T(drain_and_update_share_the_parallelism),
         T(drain_does_not_spread_a_failed_update),
         T(update_and_canary_pass_a_slot_without_a_node),
