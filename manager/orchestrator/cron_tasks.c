@@ -11,6 +11,7 @@
 #include "common/base/time.h"
 #include "manager/orchestrator/cron.h"
 #include "manager/view/description.h"
+#include "proto/pb.h"
 
 static bool is_complete(const Swarm__V1__Task *t)
 {
@@ -148,6 +149,14 @@ static bool is_next_due(const struct orch_step *x, const struct svc *s)
            cron_job_next(&s->cron->job, c, c->cursor_s) * SW_NS_PER_S <= x->wall_ns;
 }
 
+/* A deploy that changes nothing increments the version too, so the contents are compared. */
+static bool is_outdated(const struct orch_step *x, const struct svc *s, const Swarm__V1__Task *t)
+{
+    const struct view_task *vt = view_task(x->view, t->meta->key);
+
+    return vt != NULL && !pb_equal(view_task_spec(vt, NULL), s->msg->spec->task);
+}
+
 static struct cron_outcome not_started(const struct orch_step *x, const Swarm__V1__Task *t,
                                        const char *limit)
 {
@@ -199,7 +208,7 @@ struct cron_outcome cron_run_outcome(struct orch_step *x, struct svc *s,
             return not_started(x, sum.stuck, "the deadline");
         /* A new run can use the other nodes, or a corrected specification. In all other cases its
          * tasks would wait just as this one does. */
-        if (next_due && (global || sum.stuck->spec_version != s->msg->spec_version))
+        if (next_due && (global || is_outdated(x, s, sum.stuck)))
             return not_started(x, sum.stuck, "the next run");
     }
     if (unfinished || sum.active || sum.stuck != NULL)

@@ -472,7 +472,9 @@ static void pending_run_ends_at_the_first_firing_after_an_update(void **state)
     (void)state;
     build_constraint(s, "node.hostname==none");
     create(s, NULL, NULL);
-    complete_runs(2);
+    complete_runs(1);
+    model_update(&m, model_edit(&m, key)); /* changes nothing */
+    complete_runs(1);
     s = model_edit(&m, key);
     pb_free(sw_steal(s->spec->task->placement));
     model_update(&m, s);
