@@ -191,7 +191,7 @@ def test_new_service_settings_are_refused_until_the_nodes_are_upgraded(cluster, 
     lab = cluster
     autoscale = ("--autoscale-min", "2", "--autoscale-max", "3", "--autoscale-cpu", "1")
     lab.create("idle", replicas=0)
-    for command, *options in (["stop"], ["history"], ["rollback", "--to", "1"]):
+    for command, *options in (["stop"], ["run"], ["history"], ["rollback", "--to", "1"]):
         assert f'earlier version without "service {command}' in service(command, *options, "idle", node=1).stderr
 
     lab.docker("node", "promote", "node2")
