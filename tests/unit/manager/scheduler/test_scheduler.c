@@ -366,7 +366,7 @@ static void mount_without_a_driver_needs_the_volume_and_its_plugin(void **state)
     pb_set_string(&p->name, "rexray:latest");
     pb_add(&d->n_plugins, &d->plugins, p);
     model_commit(&f->m, x);
-    model_settle(&f->m);
+    model_advance(&f->m, 1000000000ll);
     assert_int_equal(on(f, 2, web), 2);
 }
 
