@@ -35,7 +35,7 @@ def is_reported(lab, node, name):
 
 
 def wait_reported(lab, node, name):
-    wait_for(f"{name} on node{node}", lambda: volumes(lab, node) is not None and is_reported(lab, node, name), 60)
+    wait_for(f"{name} on node{node}", lambda: is_reported(lab, node, name), 60)
 
 
 def volumes(lab, node=1):
@@ -306,6 +306,46 @@ def test_replacement_mounts_after_its_predecessor_has_unmounted(lab, mocks, excl
     wait_for("the rollback", lambda: one.mounted(name) and not two.mounted(name), 60)
     swarm(lab, "service", "rm", name)
     wait_for("the last Unmount", lambda: not one.mounted(name), 60)
+
+
+def test_task_that_waits_for_its_restart_delay_mounts_nothing(lab, mocks, tmp_path):
+    def tasks(state):
+        return [t for t in lab.tasks("delayed") if t["Status"]["State"] == state]
+
+    swarm(lab, "service", "create", *QUICK, "--name", "delayed", "--restart-delay", "1h",
+          "--constraint", "node.hostname==node2", "--mount", "src=delayed,dst=/d,volume-driver=mock", "busybox:1", "true")
+    wait_for("the second task", lambda: tasks("complete") and tasks("ready"), 60)
+    lab.run("kill", 2, "swarmd")
+    lab.run("start", 2)
+    lab.docker("volume", "rm", "delayed", node=2)
+    ended = tasks("complete")[0]["Status"]["ContainerStatus"]["ContainerID"]
+    lab.docker("cp", f"{ended}:/etc/passwd", str(tmp_path), node=2)
+    assert (tmp_path / "passwd").exists()
+    swarm(lab, "service", "rm", "delayed")
+    assert len(mocks[1].received("Mount", "delayed")) == 1
+
+
+@pytest.mark.slow
+def test_exclusive_task_moves_with_a_drain_and_mounts_only_with_its_lease(lab, mocks):
+    one, two = mocks
+    swarm(lab, "node", "update", "--availability", "pause", "node2")
+    swarm(lab, "service", "create", *QUICK, "--name", "leased", "--label", "swarm.exclusive=true",
+          "--exclusive-lease", "15s", "--mount", "src=leased,dst=/d,volume-driver=mock", *SLEEP)
+    lab.wait_running("leased", 1, 60)
+    swarm(lab, "node", "update", "--availability", "active", "node2")
+    swarm(lab, "node", "update", "--availability", "drain", "node1")
+    wait_for("the move", lambda: two.mounted("leased") and not one.mounted("leased"), 60)
+    pid = lab.container_pid(lab.wait_running("leased", 1, 60)[0], 2)
+    swarm(lab, "node", "update", "--availability", "active", "node1")
+    lab.run("partition", 2)
+    try:
+        wait_for("the replacement's Mount", lambda: one.mounted("leased"), 180)
+        assert not os.path.exists(f"/proc/{pid}/root")
+        lab.wait_running("leased", 1, 60)
+        wait_for("the Unmount", lambda: not two.mounted("leased"), 60)
+    finally:
+        lab.run("heal")
+    swarm(lab, "service", "rm", "leased")
 
 
 def test_policy_must_name_the_plugin(lab, mock):
