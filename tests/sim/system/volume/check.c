@@ -37,6 +37,7 @@ struct use {
     uint64_t decided_index;   /* the last entry that the leader knew when it placed the task */
     uint64_t confirmed_index; /* or 0 */
     bool is_orphaned;
+    bool is_repeated; /* after a restore, the task was assigned to the same node again */
     struct permission may_leave;
 };
 
@@ -184,6 +185,9 @@ static void record_task(const struct data_service *d, const struct view_task *t,
 {
     bool is_assigned = t->node != NULL && (before == NULL || before->node == 0);
 
+    for (struct use *u = uses; is_assigned && t->t->meta->key < cluster.restored_key && u != NULL;
+         u = u->older)
+        u->is_repeated |= u->task == t->o->key && u->node == policy_host_of(t->node);
     for (size_t i = 0; is_assigned && i < count_volumes(d); i++) {
         struct use *u = add_use(use_by(d, t, i));
 
@@ -407,7 +411,7 @@ void volume_check_start(const struct node *n, uint64_t task)
     for (struct use *u = uses; u != NULL; u = u->older) {
         struct copy *c;
 
-        if (u->task != task || u->node != n)
+        if (u->task != task || u->node != n || u->is_repeated)
             continue;
         sim_note("task %" PRIu64 " starts with volume %s", task, u->volume);
         c = copy_find(n, u->volume);
