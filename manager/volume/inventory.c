@@ -83,7 +83,7 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
         pb_set_string(&copy->hostname, volume_node_name(node));
     /* Its tasks go when the node is removed. Just after a restore, they are those of the backup. */
     if (volume_node_is_down(node) &&
-        node->n->status->since_ns > view_cluster(b->view)->restored_ns + 3 * VOLUME_RESTORE_HOLD_NS)
+        node->n->status->since_ns > view_cluster(b->view)->restored_ns + VOLUME_RESTORE_SETTLED_NS)
         copy->used_ns = (uint64_t)volume_copy_last_used_ns(b->view, record, copy, b->now_ns);
     if (moving_volume_find(b->view, record->name, copy->node) != NULL)
         return; /* the node's list lags behind the move */

@@ -260,6 +260,26 @@ static bool undoes_failed_update(const struct placement *p, const struct volume_
     return false;
 }
 
+/* True if a restored store has learned of @copy from its node, and the service has had no task there yet.
+ * The backup then has the constraints for the former node. */
+static bool was_found_after_restore(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
+{
+    const struct view *v = p->q->view;
+
+    if (!volume_recognize_predates_restore(v, copy) ||
+        copy->epoch < view_cluster(v)->restored_ns / SW_NS_PER_MS)
+        return false;
+    sw_list_each(l, &view_node(v, copy->node)->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (t->service == p->q->task->service &&
+            t->t->meta->created_ns >= view_cluster(v)->restored_ns)
+            return false;
+    }
+    return true;
+}
+
 static enum volume_verdict judge_excluded(const struct placement *p, struct volume_need *n,
                                           const struct volume_fit *fit)
 {
@@ -276,7 +296,8 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
     if (!n->is_bound || wait_ns == 0)
         return VOLUME_LEAVE;
     /* Nobody has asked for these constraints now. */
-    return fit->allowed_later || (p->service->constraints_restored && !undoes_failed_update(p, n))
+    return fit->allowed_later || was_found_after_restore(p, n->copy) ||
+                   (p->service->constraints_restored && !undoes_failed_update(p, n))
                ? VOLUME_WAIT
                : VOLUME_LEAVE;
 }

@@ -25,23 +25,28 @@ static uint64_t epoch_of(const Swarm__V1__VolumeStamp *stamp)
     return stamp != NULL ? stamp->epoch : 0;
 }
 
-/* The move decides what becomes of such a copy, also if its node has been removed. */
+/* The move decides what becomes of such a copy, also if its node has been removed. It is done with a target
+ * that has installed the volume, although it may wait for the source for a long time. */
 static bool is_being_moved(const struct view *v, const Swarm__V1__Volume *record,
                            const Swarm__V1__VolumeCopy *copy)
 {
-    return moving_volume_find(v, record->name, copy->node != 0 ? copy->node : copy->former_node) !=
-           NULL;
+    const Swarm__V1__VolumeMove *move =
+        moving_volume_find(v, record->name, copy->node != 0 ? copy->node : copy->former_node);
+
+    return move != NULL && !(move->stage == MOVE_STAGE(CLEANING) && move->target == copy->node);
 }
 
 /* ---- changes that a restored store has missed ------------------------------------------------ */
 
-/* Each move or rejoin can leave an outdated entry with the same ID. */
-static bool is_leftover(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
+/* True if another entry with the ID of @copy is current or diverged. */
+static bool is_recorded_elsewhere(const Swarm__V1__Volume *record,
+                                  const Swarm__V1__VolumeCopy *copy)
 {
-    for (size_t i = 0; copy->n_users + copy->n_departed == 0 && i < record->n_copies; i++) {
+    for (size_t i = 0; i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *other = record->copies[i];
 
-        if (other->n_users + other->n_departed > 0 && volume_copy_id(other) == volume_copy_id(copy))
+        if (other != copy && other->n_users + other->n_departed > 0 &&
+            volume_copy_id(other) == volume_copy_id(copy))
             return true;
     }
     return false;
@@ -50,14 +55,15 @@ static bool is_leftover(const Swarm__V1__Volume *record, const Swarm__V1__Volume
 static bool was_moved_to(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
                          const Swarm__V1__VolumeCopy *other)
 {
-    /* A backup from before feature level 8 has no identities. */
-    bool same =
-        copy->identity != NULL ? volume_copy_id(copy) == volume_copy_id(other) : copy->node == 0;
-
-    return same &&
-           identity_of(other)->move >
-               SW_MAX(other->last_move, SW_MAX(copy->last_move, identity_of(copy)->move)) &&
-           !is_leftover(record, copy);
+    if (identity_of(other)->move <=
+        SW_MAX(other->last_move, SW_MAX(copy->last_move, identity_of(copy)->move)))
+        return false;
+    if (copy->identity == NULL) /* as in a backup from before feature level 8 */
+        return copy->node == 0 && copy->n_users + copy->n_departed > 0 &&
+               !is_recorded_elsewhere(record, other);
+    /* Each earlier move or rejoin may have left an outdated entry with the same ID. */
+    return volume_copy_id(copy) == volume_copy_id(other) &&
+           (copy->n_users + copy->n_departed > 0 || !is_recorded_elsewhere(record, copy));
 }
 
 static bool was_replaced_by(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
@@ -102,7 +108,7 @@ static bool was_used_since_restore(const struct view *v, const Swarm__V1__Volume
     uint64_t restored_ns = view_cluster(v)->restored_ns;
 
     return copy->used_ns >= restored_ns || volume_copy_last_used_ns(v, record, copy, now_ns) >
-                                               (int64_t)restored_ns + VOLUME_RESTORE_HOLD_NS;
+                                               (int64_t)restored_ns + VOLUME_RESTORE_SETTLED_NS;
 }
 
 /* The target of a move does not count as lost until its node has listed it once. */
@@ -155,6 +161,15 @@ static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1_
     }
 }
 
+bool volume_recognize_predates_restore(const struct view *v, const Swarm__V1__VolumeCopy *copy)
+{
+    uint64_t restored_ns = view_cluster(v)->restored_ns;
+    uint64_t changed_ms = SW_MAX(epoch_of(identity_of(copy)->stamp), identity_of(copy)->move);
+
+    return restored_ns != 0 && changed_ms != 0 &&
+           changed_ms <= (restored_ns + CLOCK_SKEW_NS) / SW_NS_PER_MS;
+}
+
 /* If the backup is older than the volume, no lineage connects @other with the copy that the service has got
  * since. But a stamp or a move shows that @other was in use. With several current copies, its slot is not known. */
 static void catch_up_without_lineage(const struct view *v, const Swarm__V1__Volume *record,
@@ -162,12 +177,9 @@ static void catch_up_without_lineage(const struct view *v, const Swarm__V1__Volu
 {
     const Swarm__V1__VolumeIdentity *identity = identity_of(other);
     const Swarm__V1__VolumeCopy *current = NULL;
-    uint64_t restored_ns = view_cluster(v)->restored_ns;
 
     if (other->n_users + other->n_departed > 0 || other->outdated || other->has_data ||
-        SW_MAX(epoch_of(identity->stamp), identity->move) >
-            (restored_ns + CLOCK_SKEW_NS) / SW_NS_PER_MS ||
-        restored_ns == 0 || is_leftover(record, other))
+        !volume_recognize_predates_restore(v, other) || is_recorded_elsewhere(record, other))
         return;
     for (size_t i = 0; i < record->n_copies; i++) {
         if (record->copies[i]->n_users == 0)

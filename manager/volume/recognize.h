@@ -9,6 +9,8 @@
 
 /* After a restore, the nodes get this long to report what the backup has missed. */
 #define VOLUME_RESTORE_HOLD_NS (20 * SW_NS_PER_S)
+/* By then, each node has reported on the tasks of the backup or has been declared down. */
+#define VOLUME_RESTORE_SETTLED_NS (60 * SW_NS_PER_S)
 
 /** volume_recognize() - apply the rules to @record, which is being edited and lists all reported copies. */
 void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns);
@@ -19,5 +21,8 @@ bool volume_recognize_is_pending(const Swarm__V1__Volume *record, uint64_t node,
  * that @record (may be NULL) does not reflect yet. Return: the copy on its target, borrowed; or NULL. */
 const Swarm__V1__VolumeCopy *volume_recognize_missed_move(const Swarm__V1__Volume *record,
                                                           uint64_t node);
+/** volume_recognize_predates_restore() - true if @copy was last moved or stamped before the store was restored,
+ * as far as the clocks can tell. */
+bool volume_recognize_predates_restore(const struct view *v, const Swarm__V1__VolumeCopy *copy);
 
 #endif

@@ -91,8 +91,9 @@ void transfer_undo(const struct view *v, const Swarm__V1__VolumeMove *move, int6
                 record->copies[k]->former_node == move->target)
                 volume_edit_hand_over(record, record->copies[k], to, now_ns);
         }
-        /* Both nodes were removed. The target may be the one that returns, with the volume installed. */
-        if (to->node == 0)
+        /* The target may return with the only copy: if the source was removed too, or if a restore has
+         * lost the end of the move. It is then recognized like the target of any unknown move. */
+        if (to->node == 0 || move->started_ns < view_cluster(v)->restored_ns)
             to->last_move = 0;
     }
 }

@@ -209,7 +209,7 @@ static void constraint_does_not_bypass_a_stamped_copy_that_the_backup_lacks(void
     assert_int_equal(task(create(on_n2(build_service("db", 1)), "wait"), 1)->node, 0);
 }
 
-static void move_is_learned_from_a_node_that_has_never_listed_the_volume(void **state)
+static void move_is_learned_from_the_unlisted_target_of_an_unfinished_move(void **state)
 {
     struct txn *x;
 
@@ -218,12 +218,81 @@ static void move_is_learned_from_a_node_that_has_never_listed_the_volume(void **
     start_move(n[0], n[1]);
     x = model_begin(&m);
     transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
-    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__COMPLETE;
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__CLEANING;
     model_commit(&m, x);
     model_advance(&m, MODEL_S(30));
     report(n[2], "data", IDENTITY(.id = 101, .move = 5));
     model_settle(&m);
     assert_string_equal(state_on(n[2]), "current");
+}
+
+static void restored_constraint_does_not_take_a_task_from_its_moved_volume(void **state)
+{
+    uint64_t db = create(on_n2(build_service("db", 1)), NULL);
+
+    (void)state;
+    (void)model_create(&m, VIEW_SERVICE, reader());
+    run();
+    restore();
+    vanish(n[2], false);
+    report(n[0], "data", IDENTITY(.id = 101, .move = 5));
+    run();
+    pass(3600);
+    assert_int_equal(task(db, 1)->node, 0);
+    constrain(db, NULL, false);
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void task_of_the_backup_on_a_dead_node_does_not_count_as_a_later_use(void **state)
+{
+    uint64_t db = database("wait");
+
+    (void)state;
+    restore();
+    pass(30);
+    set_state(n[0], NODE_STATE(DOWN));
+    pass(600);
+    report(n[2], "data", IDENTITY(.id = 101, .move = 5));
+    run();
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void move_is_not_attributed_to_a_lost_copy_without_an_identity(void **state)
+{
+    (void)state;
+    (void)model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));
+    model_settle(&m);
+    model_node_remove(&m, n[0]);
+    run();
+    pass(100);
+    restore();
+    vanish(n[1], false);
+    report(n[2], "data", IDENTITY(.id = 101, .move = 5));
+    run();
+    assert_string_equal(state_on(n[2]), "current");
+}
+
+static void target_that_the_restore_has_removed_returns_with_the_moved_volume(void **state)
+{
+    uint64_t db = restored_database();
+    uint64_t again;
+    struct txn *x;
+
+    (void)state;
+    start_move(n[0], n[1]);
+    x = model_begin(&m);
+    transfer_commit(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    model_commit(&m, x);
+    model_node_remove(&m, n[1]);
+    x = model_begin(&m);
+    transfer_undo(m.view, view_cluster(m.view)->volume_moves[0], m.now_ns, x);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__ABORTED;
+    model_commit(&m, x);
+    vanish(n[0], false);
+    again = join("n1");
+    report(again, "data", IDENTITY(.id = 101, .move = 1));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, again);
 }
 
 int main(void)
@@ -242,7 +311,11 @@ int main(void)
         T(volume_that_the_backup_lacks_is_used_if_it_is_reported_soon),
         T(stamped_copy_that_the_backup_lacks_is_diverged_if_it_is_reported_late),
         T(constraint_does_not_bypass_a_stamped_copy_that_the_backup_lacks),
-        T(move_is_learned_from_a_node_that_has_never_listed_the_volume),
+        T(move_is_learned_from_the_unlisted_target_of_an_unfinished_move),
+        T(restored_constraint_does_not_take_a_task_from_its_moved_volume),
+        T(task_of_the_backup_on_a_dead_node_does_not_count_as_a_later_use),
+        T(move_is_not_attributed_to_a_lost_copy_without_an_identity),
+        T(target_that_the_restore_has_removed_returns_with_the_moved_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
