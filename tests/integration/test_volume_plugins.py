@@ -248,7 +248,8 @@ def test_subpath_and_cp_with_a_volume_that_another_node_has_created(lab, mock, t
     swarm(lab, "cp", str(tmp_path / "file"), "copier:/d")
     assert (mock.root / "shared/sub/file").read_text() == "copied"
     assert swarm(lab, "start", "-a", "copier").stdout == "file\n"
-    assert [(m["Name"], m["Driver"]) for m in lab.api("GET", "/containers/copier/json")["Mounts"]] == [("shared", "mock")]
+    mounts = lab.api("GET", "/containers/copier/json")["Mounts"]
+    assert [(m["Name"], m["Driver"]) for m in mounts] == [("shared", "mock")]
     assert "volume is in use" in refusal(lab, "volume", "rm", "shared")
     swarm(lab, "rm", "-v", "copier")
     swarm(lab, "volume", "rm", "shared")
@@ -313,7 +314,8 @@ def test_task_that_waits_for_its_restart_delay_mounts_nothing(lab, mocks, tmp_pa
         return [t for t in lab.tasks("delayed") if t["Status"]["State"] == state]
 
     swarm(lab, "service", "create", *QUICK, "--name", "delayed", "--restart-delay", "1h",
-          "--constraint", "node.hostname==node2", "--mount", "src=delayed,dst=/d,volume-driver=mock", "busybox:1", "true")
+          "--constraint", "node.hostname==node2", "--mount", "src=delayed,dst=/d,volume-driver=mock",
+          "busybox:1", "true")
     wait_for("the second task", lambda: tasks("complete") and tasks("ready"), 60)
     lab.run("kill", 2, "swarmd")
     lab.run("start", 2)
