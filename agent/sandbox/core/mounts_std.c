@@ -434,6 +434,7 @@ static int make_node(const struct mounts *m, const char *target, mode_t mode, de
 {
     char path[PATH_MAX];
     SW_CLEANUP(sw_close_ptr) int dir = -1;
+    struct stat old;
     char *name;
 
     if (snprintf(path, sizeof(path), "%s", target) >= (int)sizeof(path))
@@ -445,6 +446,10 @@ static int make_node(const struct mounts *m, const char *target, mode_t mode, de
     dir = inroot_mkdirs(m->root, path[0] != '\0' ? path : "/");
     if (dir < 0)
         return sw_err_errno(err, -dir, "make device '%s'", target);
+    /* If /dev is a bind mount, this may be the host's own node, which must not be replaced. */
+    if (m->dev < 0 && fstatat(dir, name, &old, 0) == 0 && old.st_dev == owner->st_dev &&
+        old.st_ino == owner->st_ino)
+        return 0;
     (void)unlinkat(dir, name, 0);
     if (mknodat(dir, name, mode, rdev) < 0)
         return sw_err_errno(err, errno, "make device '%s'", target);
