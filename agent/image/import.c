@@ -11,6 +11,7 @@
 #include "agent/image/changes.h"
 #include "agent/image/op.h"
 #include "agent/image/platform.h"
+#include "agent/image/plugin.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -25,6 +26,7 @@ struct import {
     char *upper;
     int (*opaque)(int upper, struct sw_err *err);
     bool no_layer;
+    image_plugin_parse *parse_plugin; /* NULL for an image */
 };
 
 static void import_free(void *params)
@@ -84,6 +86,7 @@ static int make_image(struct image_op *op, struct stage *s, const struct staged_
     struct config_facts facts = { 0 };
     char docker_manifest[] = MEDIA_DOCKER_MANIFEST;
     char docker_config[] = MEDIA_DOCKER_CONFIG;
+    char docker_plugin[] = MEDIA_DOCKER_PLUGIN;
     char docker_layer[] = MEDIA_DOCKER_LAYER;
     struct manifest_desc *item = &p->items[p->n_lower];
     struct manifest m = { .media_type = docker_manifest,
@@ -106,7 +109,7 @@ static int make_image(struct image_op *op, struct stage *s, const struct staged_
         strcpy(item->digest, layer->digest);
     }
     strcpy(m.config.digest, config_blob.digest);
-    m.config.media_type = docker_config;
+    m.config.media_type = p->parse_plugin != NULL ? docker_plugin : docker_config;
     m.config.size = config_blob.size;
     if (r == 0)
         json = manifest_make(&m.config, m.items, m.n_items, &len);
@@ -281,4 +284,41 @@ int image_import(struct image_store *s, struct image_op **out, const struct imag
     if (r == 0)
         (*out)->show_id = true;
     return r;
+}
+
+/* ---- plugins --------------------------------------------------------------------------------- */
+
+static int import_plugin_run(struct image_op *op, struct stage *stage, struct sw_err *err)
+{
+    struct import *p = op->params;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf config = SW_BUF_INIT;
+    SW_CLEANUP(sw_close_ptr) int in = sw_steal_fd(&op->in_fd);
+    struct staged_blob layer = { .fd = -1 };
+
+    if (stage_plugin(stage, in, &config, &layer, err) < 0 ||
+        p->parse_plugin(&p->root, sw_buf_str(&config), config.len, err) < 0)
+        return err->code;
+    (void)json_object_set_new(p->root, "rootfs",
+                              json_pack("{s:s, s:[]}", "type", "layers", "diff_ids"));
+    return make_image(op, stage, &layer, err);
+}
+
+int image_import_plugin(struct image_store *s, struct image_op **out, image_plugin_parse *parse,
+                        const struct image_op_cb *cb, void *arg, struct sw_err *err)
+{
+    struct import *p = sw_calloc(1, sizeof(*p));
+    const struct op_options opt = { .run = import_plugin_run,
+                                    .params = p,
+                                    .free_params = import_free,
+                                    .cb = cb,
+                                    .arg = arg,
+                                    .kind = OP_CLIENT };
+
+    p->name = sw_strdup("");
+    p->items = sw_calloc(1, sizeof(*p->items));
+    p->parse_plugin = parse;
+    if (op_new(s, out, &opt, err) < 0)
+        return err->code;
+    (*out)->show_id = true;
+    return 0;
 }

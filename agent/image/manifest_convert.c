@@ -31,12 +31,18 @@ static const char *layer_type(enum layer_format format, bool oci)
     return format == LAYER_ZSTD ? MEDIA_OCI_LAYER_ZSTD : MEDIA_OCI_LAYER;
 }
 
+static const char *config_type(const json_t *root, bool oci)
+{
+    if (has_text(json_object_get(root, "config"), "mediaType", MEDIA_DOCKER_PLUGIN))
+        return MEDIA_DOCKER_PLUGIN;
+    return oci ? MEDIA_OCI_CONFIG : MEDIA_DOCKER_CONFIG;
+}
+
 /* Other members, such as annotations, stay. Return: false if a descriptor is not an object. */
 static bool rewrite(json_t *root, const struct layer_blob *layers, size_t n, bool oci)
 {
     bool ok = set_text(root, "mediaType", oci ? MEDIA_OCI_MANIFEST : MEDIA_DOCKER_MANIFEST) &&
-              set_text(json_object_get(root, "config"), "mediaType",
-                       oci ? MEDIA_OCI_CONFIG : MEDIA_DOCKER_CONFIG);
+              set_text(json_object_get(root, "config"), "mediaType", config_type(root, oci));
 
     for (size_t i = 0; ok && i < n; i++) {
         json_t *d = json_array_get(json_object_get(root, "layers"), i);
@@ -55,7 +61,7 @@ static bool needs_change(const json_t *root, const struct layer_blob *layers, si
     bool docker = has_text(root, "mediaType", MEDIA_DOCKER_MANIFEST);
 
     if (docker &&
-        (oci || !has_text(json_object_get(root, "config"), "mediaType", MEDIA_DOCKER_CONFIG)))
+        (oci || !has_text(json_object_get(root, "config"), "mediaType", config_type(root, oci))))
         return true;
     for (size_t i = 0; i < n; i++) {
         const json_t *d = json_array_get(json_object_get(root, "layers"), i);

@@ -85,6 +85,10 @@ struct image_pull {
     char *unnamed_id;
     struct image_remote from; /* copied; its free() is called even on failure */
     bool automatic;           /* no user has asked for it; see struct image */
+    bool plugin;              /* it must be a plugin rather than an image; see plugin.h */
+    /* If not NULL, nothing is added to the store, and the config is appended to this buffer just
+     * before on_done(). Borrowed until then. */
+    struct sw_buf *only_config;
 };
 
 /**
@@ -103,6 +107,7 @@ struct image_push {
     const struct image_ref *ref; /* without a tag: all tags; copied */
     bool one_platform;           /* do not push the index that an image was pulled with */
     struct image_remote to;      /* copied; its free() is called even on failure */
+    const char *id;              /* push this image as @ref, whatever its names are; may be NULL */
 };
 
 /**

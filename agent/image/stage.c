@@ -303,9 +303,17 @@ static int unpack(struct stage *s, int blob, const char *fs, bool plain,
     return r == 0 ? child_wait(&s->child, s->cancel_fd, err) : r;
 }
 
+int stage_extract(struct stage *s, int in, char out[DISK_PATH_MAX], struct sw_err *err)
+{
+    struct frame_totals totals;
+
+    stage_path(s, "extracted", out, DISK_PATH_MAX);
+    return sw_dir_make(out, 0755, err) < 0 ? err->code : unpack(s, in, out, false, &totals, err);
+}
+
 static int check_diff_id(const char *expected, const char *got, struct sw_err *err)
 {
-    return strcmp(expected, got) == 0
+    return expected[0] == '\0' || strcmp(expected, got) == 0
                ? 0
                : sw_err_set(err, SW_E_INVALID, "digest mismatch: expected %s, got %s", expected,
                             got);
@@ -514,6 +522,7 @@ static int stage_image_layers(struct stage *s, const struct stage_image *what, s
     for (size_t i = 0; i < m->n_items; i++) {
         struct image_layer *l = &img->layers[i];
         const struct staged_blob *b = what->layer_blobs[i];
+        struct disk_layer_meta meta;
         int r;
 
         strcpy(l->digest, m->items[i].digest);
@@ -524,6 +533,12 @@ static int stage_image_layers(struct stage *s, const struct stage_image *what, s
             return sw_err_set(err, -ENOMEM, "add image");
         img->n_layers++;
         r = stage_layer(s, l->digest, b, l->diff_id, &l->disk_size, err);
+        if (r == 0 && l->diff_id[0] == '\0') {
+            if (!stage_layer_is_there(s, l->digest, &meta))
+                return sw_err_set(err, SW_E_INTERNAL, "cannot read the diff ID of layer %zu",
+                                  i + 1);
+            strcpy(l->diff_id, meta.diff_id);
+        }
         if (r == 0 && b != NULL)
             r = stage_blob_keep(s, b, err);
         if (r < 0)

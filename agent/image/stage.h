@@ -76,13 +76,18 @@ const char *stage_blob_media_type(struct stage *s, const struct staged_blob *b);
 /**
  * stage_layer() - have the layer unpacked, unless the store has it already
  * @b:       its blob; NULL: the store has the blob
- * @diff_id: what the uncompressed tar must hash to
+ * @diff_id: what the uncompressed tar must hash to; "": anything
  * @bytes:   filled: unpacked size
  *
  * Return: 0; SW_E_INVALID "digest mismatch: expected .. got ..", or what the archive does wrong.
  */
 int stage_layer(struct stage *s, const char *digest, const struct staged_blob *b,
                 const char *diff_id, uint64_t *bytes, struct sw_err *err);
+
+/** stage_extract() - extract the tar that is read from @in (borrowed) into a directory that is
+ * removed with the stage, and get its path. Once per stage.
+ * Return: 0; SW_E_INVALID; SW_E_CANCELED; -errno. */
+int stage_extract(struct stage *s, int in, char out[DISK_PATH_MAX], struct sw_err *err);
 
 /** stage_layer_is_there() - whether the layer is unpacked, in the store or in this stage. If so,
  * @meta is filled. */
@@ -127,6 +132,12 @@ int stage_attribute_layers(struct stage *s, const struct image *img, struct sw_e
  * is as in struct image_import. @b receives the layer's tar. */
 int stage_folder(struct stage *s, const char *upper, int (*opaque_of)(int dir, struct sw_err *err),
                  struct staged_blob *b, struct sw_err *err);
+
+/** stage_plugin() - read the tar of "docker plugin create" from @in (plugin.c). Its config.json is
+ * appended to @config, and its directory rootfs is staged as the layer @b.
+ * Return: 0; SW_E_INVALID; SW_E_CANCELED; -errno. */
+int stage_plugin(struct stage *s, int in, struct sw_buf *config, struct staged_blob *b,
+                 struct sw_err *err);
 
 /** stage_commit() - move everything into the store. With @later, the sync is left to the next write
  * of the index. */

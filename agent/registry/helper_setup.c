@@ -35,6 +35,8 @@ json_t *setup_json(const struct registry_settings *s, const char *host, json_t *
                               "insecure", list_of(s->insecure, s->n_insecure), "auth",
                               credentials_of(auth), "timeout_ms", (json_int_t)s->timeout_ms);
 
+    if (s->plugins)
+        (void)json_object_set_new(setup, "plugins", json_true());
     json_decref(auth);
     return setup;
 }

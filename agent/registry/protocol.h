@@ -8,6 +8,7 @@
  *    "insecure": ["10.0.0.0/8"], "auth": {"username": .., "password": .., "identitytoken": ..,
  *    "registrytoken": ..}, "timeout_ms": 300000}
  *
+ * For the repository of a plugin, it also has "plugins": true.
  * For a download or a clone it is {"config": .., "web": URL, "clone": directory for git}.
  * For a webhook, "web" is the origin of its URL, and "post" is a copy of the request.
  *

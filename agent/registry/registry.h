@@ -21,6 +21,7 @@ struct registry_settings {
     const char *const *insecure; /* "registry.example:5000", "10.0.0.0/8" */
     size_t n_insecure;
     int64_t timeout_ms; /* how long a registry may take to respond; 0: REGISTRY_TIMEOUT_MS */
+    bool plugins;       /* the repositories hold plugins, which have their own token scope */
 };
 
 /** registry_config_info() - the mirrors and insecure registries of @s and of daemon.json, as the

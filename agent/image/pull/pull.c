@@ -16,6 +16,9 @@
 struct pull {
     char *unnamed_id;              /* see struct image_pull */
     char id[IMAGE_DIGEST_LEN + 1]; /* what on_done() writes there */
+    struct sw_buf *only_config;    /* see struct image_pull */
+    struct sw_buf config;          /* what on_done() appends there */
+    bool plugin;
     struct image_op *op;
     struct image_ref ref;
     struct platform want;
@@ -72,7 +75,7 @@ static int check_type(const char *what, const char *type, const char *const *kno
     return sw_err_set(err, SW_E_INVALID, "unsupported media type of %s: %.200s", what, type);
 }
 
-static int check_types(const struct manifest *m, struct sw_err *err)
+static int check_types(const struct manifest *m, bool plugin, struct sw_err *err)
 {
     /* Old registries guessed the type of a config. Source: moby distribution/registry.go. */
     static const char *const configs[] = { "",
@@ -96,8 +99,13 @@ static int check_types(const struct manifest *m, struct sw_err *err)
         "application/vnd.oci.image.layer.nondistributable.v1.tar+gzip",
         "application/vnd.oci.image.layer.nondistributable.v1.tar+zstd"
     };
-    int r = check_type("the config", m->config.media_type, configs, SW_ARRAY_LEN(configs), err);
+    int r = 0;
 
+    if (!plugin)
+        r = check_type("the config", m->config.media_type, configs, SW_ARRAY_LEN(configs), err);
+    else if (strcmp(m->config.media_type, MEDIA_DOCKER_PLUGIN) != 0)
+        r = sw_err_set(err, SW_E_INVALID, "not a plugin: the media type of its config is %.200s",
+                       m->config.media_type);
     for (size_t i = 0; r == 0 && i < m->n_items; i++)
         r = check_type("a layer", m->items[i].media_type, layers, SW_ARRAY_LEN(layers), err);
     return r;
@@ -186,7 +194,7 @@ static int get_manifest(const struct pull *p, struct stage *s, const char *what,
         if (r == 0)
             r = get_document(p, s, next, next, f, err);
     }
-    return r == 0 ? check_types(&f->manifest, err) : r;
+    return r == 0 ? check_types(&f->manifest, p->plugin, err) : r;
 }
 
 static int check_platform(const struct pull *p, const struct config_facts *facts,
@@ -305,6 +313,15 @@ static int use_stored_layers(struct stage *s, struct found *f, const struct conf
     return manifest_parse(m, json, len, err) < 0 ? err->code : keep_document(s, &f->json, err);
 }
 
+/* In a plugin's config, dockerd lists the digests of the compressed layers as diff_ids. They
+ * identify the content just as well, but the real diff ID is known only after unpacking. */
+static void clear_blob_digests(const struct manifest *m, struct config_facts *facts)
+{
+    for (size_t i = 0; i < SW_MIN(m->n_items, facts->n_diff_ids); i++)
+        if (strcmp(facts->diff_ids[i], m->items[i].digest) == 0)
+            facts->diff_ids[i][0] = '\0';
+}
+
 /* If @tag is NULL, pulls by digest. */
 static int pull_one(struct pull *p, struct stage *s, const char *tag, struct sw_err *err)
 {
@@ -318,6 +335,8 @@ static int pull_one(struct pull *p, struct stage *s, const char *tag, struct sw_
 
     if (r < 0)
         return r;
+    if (p->only_config != NULL)
+        return pull_blob(&p->from, &f.manifest.config, &p->config, err);
     (void)snprintf(line, sizeof(line), "Pulling from %s", strchr(p->ref.name, '/') + 1);
     progress_line(&p->say, what, line);
     if (!read_stored(s, f.manifest.config.digest, &config))
@@ -330,6 +349,8 @@ static int pull_one(struct pull *p, struct stage *s, const char *tag, struct sw_
         r = keep_document(s, &f.json, err);
     if (r == 0 && is_stored_uncompressed(s, &f.manifest, &facts))
         r = use_stored_layers(s, &f, &facts, err);
+    if (r == 0 && p->plugin)
+        clear_blob_digests(&f.manifest, &facts);
     if (r == 0)
         r = get_parts(p, s, &f, &facts, &img, err);
     if (r == 0)
@@ -422,8 +443,11 @@ static void on_done(const struct sw_err *err, void *arg)
     p->say.op = NULL;
     image_ref_familiar(&p->ref, full);
     (void)snprintf(line, sizeof(line), "Status: %s for %s",
-                   p->op->changed ? "Downloaded newer image" : "Image is up to date", full);
-    if (err == NULL)
+                   p->op->changed || p->plugin ? "Downloaded newer image" : "Image is up to date",
+                   full);
+    if (err == NULL && p->only_config != NULL)
+        sw_buf_add(p->only_config, sw_buf_str(&p->config), p->config.len);
+    else if (err == NULL)
         progress_line(&p->say, NULL, line);
     on_notify(p->op);
     if (err == NULL && p->unnamed_id != NULL)
@@ -438,6 +462,7 @@ static void pull_free(void *params)
     if (p->from.free != NULL)
         p->from.free(p->from.arg);
     progress_close(&p->say);
+    sw_buf_fini(&p->config);
     sw_free(p);
 }
 
@@ -452,6 +477,8 @@ int image_pull(struct image_store *s, struct image_op **out, const struct image_
     p->from = what->from;
     p->ref = *what->ref;
     p->unnamed_id = what->unnamed_id;
+    p->only_config = what->only_config;
+    p->plugin = what->plugin;
     if (p->ref.digest[0] != '\0')
         p->ref.tag[0] = '\0'; /* the digest takes precedence */
     p->asked = what->platform != NULL && what->platform[0] != '\0';

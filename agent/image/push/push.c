@@ -290,7 +290,10 @@ int image_push(struct image_store *s, struct image_op **out, const struct image_
         push_free(p);
         return r;
     }
-    choose(p, s);
+    if (what->id == NULL)
+        choose(p, s);
+    else if (store_by_id(s, what->id) != NULL)
+        add_image(p, s, store_by_id(s, what->id), p->ref.tag);
     r = op_new(s, &p->op, &opt, err);
     if (r < 0)
         return r; /* op_new() has freed p */

@@ -212,6 +212,7 @@ int endpoints_open(struct endpoints *s, const json_t *setup, struct sw_err *err)
     json_t *daemon = NULL;
     int r;
 
+    s->plugins = json_is_true(json_object_get(setup, "plugins"));
     s->timeout_ms = json_integer_value(json_object_get(setup, "timeout_ms"));
     if (s->timeout_ms <= 0)
         s->timeout_ms = REGISTRY_TIMEOUT_MS;

@@ -42,6 +42,7 @@ struct endpoints {
     const char *no_proxy; /* see no_proxy.h */
     int64_t timeout_ms;   /* how long the server may take to respond */
     bool web_server;      /* an ordinary web server, not a registry */
+    bool plugins;         /* the repository holds a plugin */
 };
 
 /** endpoints_open() - read the settings. @s is never freed; it lasts as long as the process.

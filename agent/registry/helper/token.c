@@ -85,6 +85,9 @@ static void add_scopes(struct sw_buf *to, const struct token_request *t, bool jo
 
     if (c->repo != NULL && c->actions != NULL)
         sw_buf_printf(&all, "repository:%s:%s", c->repo, c->actions);
+    /* Docker Hub wants the resource class, and other registries the plain scope. dockerd sends both. */
+    if (all.len > 0 && t->lane->endpoints->plugins)
+        sw_buf_printf(&all, " repository(plugin):%s:%s", c->repo, c->actions);
     if (c->also != NULL && *c->also != '\0')
         sw_buf_printf(&all, " repository:%s:pull", c->also);
     /* A registry that maps repositories to other names says so in its challenge. */
