@@ -27,6 +27,7 @@
 #include "agent/member/member.h"
 #include "agent/metrics/metrics.h"
 #include "agent/net/net.h"
+#include "agent/plugin/managed/managed.h"
 #include "agent/plugin/plugin.h"
 #include "agent/registry/registry.h"
 #include "agent/sandbox/container.h"
@@ -88,6 +89,7 @@ struct agent {
     struct buildkit *buildkit;
     struct worker *worker;
     struct member *member;
+    struct managed_plugins *managed_plugins;
     struct health *health;
     struct audit *audit;
     struct agent_api api;
@@ -480,6 +482,11 @@ static int store_stamp(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw
     return volume_store_stamp(((struct agent *)arg)->volumes, claim, err);
 }
 
+static bool is_plugin_sandbox(void *arg, const char *id)
+{
+    return managed_has_sandbox(((struct agent *)arg)->managed_plugins, id);
+}
+
 static int build_containers(struct agent *a, struct sw_err *err)
 {
     char shim[512];
@@ -500,6 +507,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
         .defaults = a->o.containers,
         .fetch_image = fetch_image,
         .pull_image = pull_image,
+        .is_other_sandbox = is_plugin_sandbox,
         .arg = a,
     };
     struct worker_options w = {
@@ -591,6 +599,21 @@ static int build_builds(struct agent *a, struct sw_err *err)
     return buildkit_new(&a->buildkit, &k, err);
 }
 
+static void build_managed_plugins(struct agent *a)
+{
+    const struct managed_options o = { .loop = a->loop,
+                                       .state_dir = a->o.state_dir,
+                                       .run_dir = a->o.run_dir,
+                                       .libexec_dir = a->o.libexec_dir,
+                                       .policy = a->o.policy,
+                                       .registry = &a->registry,
+                                       .host = a->host,
+                                       .plugins = a->plugins,
+                                       .events = a->events };
+
+    a->managed_plugins = managed_new(&o);
+}
+
 static void build_health(struct agent *a)
 {
     const struct health_options o = { .loop = a->loop,
@@ -651,6 +674,7 @@ static int build_api(struct agent *a, struct sw_err *err)
                                  .standalone_table = a->standalone_table,
                                  .builds = a->builds,
                                  .buildkit = a->buildkit,
+                                 .managed_plugins = a->managed_plugins,
                                  .images = a->images,
                                  .swarm = &a->swarm,
                                  .registry = &a->registry,
@@ -757,6 +781,8 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     if (r == 0)
         build_health(a);
     if (r == 0)
+        build_managed_plugins(a);
+    if (r == 0)
         r = build_audit(a, err);
     if (r == 0)
         r = build_api(a, err);
@@ -787,6 +813,7 @@ static void on_end(void *arg)
     health_free(a->health);
     a->health = NULL;
     image_gc_stop(a->image_gc);
+    managed_free(sw_steal(a->managed_plugins));
     member_stop(a->member);
     volume_mover_fini(&a->mover);
     event_swarm_free(a->swarm_events);

@@ -8,6 +8,7 @@
 
 #include "agent/net/kernel/kern.h"
 #include "agent/netd/netd_pipe.h"
+#include "agent/plugin/managed/managed.h"
 #include "agent/sandbox/stop_all.h"
 #include "agent/socket/holder.h"
 #include "common/base/alloc.h"
@@ -93,6 +94,9 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
     socket_holder_stop(o->run_dir); /* first, so that no container waits for the API */
     announce_stopping(netd);
     r = container_stop_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
+    /* after the containers, which write to the plugins' volumes until they exit */
+    if (managed_stop_all(o->state_dir, o->cgroup_parent, &later) < 0)
+        log_warn("cannot stop the plugins: %s", later.msg);
     end_listener(manager, "swarm-manager");
     end_listener(netd, "swarm-netd");
     if (remove_networks(o, &later) < 0 && r >= 0) {

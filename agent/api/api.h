@@ -50,6 +50,7 @@ struct agent_api {
     struct worker *worker;
     struct builds *builds;
     struct buildkit *buildkit;
+    struct managed_plugins *managed_plugins;
     struct image_store *images;
     const struct image_swarm *swarm;
     const struct registry_settings *registry;

@@ -22,7 +22,7 @@ extern const struct api_table api_system, api_images, api_transfer, api_registry
     api_distribution, api_build, api_build_cache, api_containers, api_lifecycle,
     api_container_prune, api_commit, api_logs_stats, api_attach, api_archive, api_top_resize,
     api_execs, api_services, api_swarm, api_networks, api_network_connect, api_network_prune,
-    api_volumes, api_system_df, api_events, api_audit, api_absent;
+    api_volumes, api_system_df, api_events, api_audit, api_plugins, api_absent;
 
 /** api_table_find() - the row of @table with exactly this @method and @pattern, which must exist. */
 const struct http_route *api_table_find(const struct api_table *table, const char *method,
@@ -41,6 +41,11 @@ bool api_has_manager(const struct agent_api *a);
  * that is still starting. Return: false with SW_E_UNAVAILABLE in @err if there is none or it is
  * locked. */
 bool api_manager(const struct agent_api *a, struct http_daemon *out, struct sw_err *err);
+
+/** api_stream_log() - answer a request for logs from the sandbox in @bundle. @attributes is what
+ * "details" adds to each line; it is copied and may be NULL. */
+void api_stream_log(struct http_request *req, const struct agent_api *a, const char *bundle,
+                    bool tty, const char *attributes);
 
 /** api_pull() - handle POST /images/create when it pulls from a registry. */
 void api_pull(struct http_request *req, const struct agent_api *a);

@@ -26,7 +26,7 @@ static const char *const logged_gets[] = {
     "/containers/*/archive", "/containers/*/export", "/containers/*/attach/ws",
     "/containers/*/logs",    "/services/*/logs",     "/tasks/*/logs",
     "/images/get",           "/images/*/get",        "/swarm", /* the join tokens */
-    "/swarm/unlockkey",      "/swarm/backup",
+    "/swarm/unlockkey",      "/swarm/backup",        "/plugins/*/logs",
 };
 
 /* Query parameters that name an object or choose an action. All others may hold secrets: buildargs,
@@ -123,6 +123,8 @@ json_t *audit_record_new(const struct http_request *req)
     audit_record_set(record, "Path", sw_buf_str(&path));
     for (size_t i = 0; i < SW_ARRAY_LEN(logged_parameters); i++)
         add_parameter(query, req, logged_parameters[i]);
+    if (fnmatch("/plugins/*", http_path(req), 0) == 0)
+        add_parameter(query, req, "remote"); /* an image reference, unlike that of a build */
     if (json_object_size(query) > 0)
         (void)json_object_set(record, "Query", query);
     return record;

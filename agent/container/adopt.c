@@ -54,7 +54,10 @@ void adoption_free(struct ctr_table *table)
 
 static bool is_known(const char *id, void *data)
 {
-    return ctr_table_find(data, id) != NULL;
+    struct ctr_table *table = data;
+
+    return ctr_table_find(table, id) != NULL ||
+           (table->o.is_other_sandbox != NULL && table->o.is_other_sandbox(table->o.arg, id));
 }
 
 static void on_orphan_removed(int status, const struct sw_err *err, void *data)

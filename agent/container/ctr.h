@@ -76,6 +76,9 @@ struct ctr_table_options {
      * result of ctr_ops.pull_task(). */
     void (*pull_image)(void *arg, const char *reference, uint64_t task,
                        void (*done)(void *done_arg, const struct sw_err *err), void *done_arg);
+    /** is_other_sandbox() - whether another module owns the sandbox @id, so that adoption must not
+     * kill it. May be NULL. */
+    bool (*is_other_sandbox)(void *arg, const char *id);
     void *arg;
 };
 

@@ -22,6 +22,7 @@ struct policy {
     struct sw_opt_list volume_drivers;
     struct sw_opt_list binds, read_only_binds, volume_types, capabilities, log_drivers, devices;
     bool host_network, host_pid, host_ipc, privileged, unconfined, exec, volume_transfer;
+    struct sw_opt_list trusted_plugins;
     uint64_t caps; /* the listed capabilities and the default ones */
 };
 
@@ -40,6 +41,7 @@ static const struct sw_opt rows[] = {
     ROW("capability", SW_OPT_LIST, capabilities),
     ROW("log-driver", SW_OPT_LIST, log_drivers),
     ROW("device", SW_OPT_LIST, devices),
+    ROW("trusted-plugin", SW_OPT_LIST, trusted_plugins),
     ROW("host-network", SW_OPT_FLAG, host_network),
     ROW("host-pid", SW_OPT_FLAG, host_pid),
     ROW("host-ipc", SW_OPT_FLAG, host_ipc),
@@ -327,4 +329,48 @@ int policy_check_volume_transfer(const char *path, struct sw_err *err)
     if (r != 0)
         return r == SW_FILE_ABSENT ? 0 : r;
     return p.volume_transfer ? 0 : refuse(&p, "volume-transfer", "true", err);
+}
+
+/* ---- checking a managed plugin --------------------------------------------------------------- */
+
+static int check_plugin(const struct policy *p, const struct container_spec *s, struct sw_err *err)
+{
+    Swarm__V1__HostOptions host = SWARM__V1__HOST_OPTIONS__INIT;
+
+    host.privileged = s->device_rules != NULL; /* all devices */
+    host.host_pid = s->pid_ns == CONTAINER_NS_HOST;
+    host.host_ipc = s->ipc_ns == CONTAINER_NS_HOST;
+    if (check_host_options(p, &host, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < s->mounts_len; i++)
+        if (s->mounts[i].type == CONTAINER_MOUNT_BIND &&
+            check_bind(p, s->mounts[i].source, s->mounts[i].read_only, err) < 0)
+            return err->code;
+    for (size_t i = 0; i < s->devices_len; i++)
+        if (!has_path(&p->devices, s->devices[i].source))
+            return refuse(p, "device", s->devices[i].source, err);
+    for (size_t i = 0; s->cap_add != NULL && s->cap_add[i] != NULL; i++)
+        if ((caps_of(s->cap_add[i]) & ~p->caps) != 0)
+            return refuse(p, "capability", s->cap_add[i], err);
+    if (s->net_ns == CONTAINER_NS_HOST && !p->host_network)
+        return refuse(p, "host-network", "true", err);
+    return p->unconfined ? 0 : refuse(p, "unconfined", "true", err);
+}
+
+int policy_check_plugin(const char *path, const char *name, const struct container_spec *spec,
+                        struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct policy p = { .path = path };
+    struct sw_err missing;
+    const int r = load(&p, &text, err);
+
+    if (r != 0)
+        return r == SW_FILE_ABSENT ? 0 : r;
+    for (size_t i = 0; i < p.trusted_plugins.n; i++)
+        if (sw_plugin_name_equal(p.trusted_plugins.items[i], name))
+            return 0;
+    if (check_plugin(&p, spec, &missing) == 0)
+        return 0;
+    return sw_err_set(err, missing.code, "%s and no \"trusted-plugin = %s\"", missing.msg, name);
 }

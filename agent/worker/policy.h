@@ -30,4 +30,10 @@ int policy_check_exec(const char *path, bool privileged, struct sw_err *err);
  * and the result: see policy_check(). */
 int policy_check_volume_transfer(const char *path, struct sw_err *err);
 
+struct container_spec;
+/** policy_check_plugin() - may the managed plugin @name run with @spec, which is borrowed? @path and
+ * the result: see policy_check(). */
+int policy_check_plugin(const char *path, const char *name, const struct container_spec *spec,
+                        struct sw_err *err);
+
 #endif

@@ -44,7 +44,7 @@ AGENT_LAYERS = [
     ["agent"],
     ["agent/api", "agent/metrics"],
     ["agent/buildkit"],
-    ["agent/build", "agent/member"],
+    ["agent/build", "agent/member", "agent/plugin/managed"],
     ["agent/worker", "agent/diagnose", "agent/audit"],
     ["agent/container"],
     ["agent/registry", "agent/move"],

@@ -104,22 +104,14 @@ static int check_readable(const struct agent_api *n, const char *id, struct sw_e
     return b != NULL ? ctr_log_readable(b, err) : 0;
 }
 
-static void on_logs(struct http_request *req, void *arg)
+void api_stream_log(struct http_request *req, const struct agent_api *a, const char *bundle,
+                    bool tty, const char *attributes)
 {
-    const char *name = http_arg(req, "id");
-    const struct agent_api *n = arg;
     struct reading *r = sw_calloc(1, sizeof(*r));
     struct container_log_options o;
-    struct container_ref c = { 0 };
     struct sw_err err;
-    int rc = r == NULL ? sw_err_set(&err, -ENOMEM, "out of memory") : 0;
+    int rc = docker_log_query(req, &r->q, &err);
 
-    if (rc == 0)
-        rc = docker_log_query(req, &r->q, &err);
-    if (rc == 0)
-        rc = api_container_find(n, name, &c, &err);
-    if (rc == 0)
-        rc = check_readable(n, c.id, &err);
     if (rc == 0) {
         o = (struct container_log_options){ .out = r->q.want_stdout,
                                             .err = r->q.want_stderr,
@@ -127,7 +119,7 @@ static void on_logs(struct http_request *req, void *arg)
                                             .since_ns = r->q.since_ns,
                                             .until_ns = r->q.until_ns,
                                             .tail = r->q.tail };
-        rc = container_log_open(&r->log, n->host, c.bundle, &o, &err);
+        rc = container_log_open(&r->log, a->host, bundle, &o, &err);
     }
     if (rc < 0) {
         sw_free(r);
@@ -135,13 +127,31 @@ static void on_logs(struct http_request *req, void *arg)
         return;
     }
     r->req = req;
-    r->tty = c.tty;
-    if (r->q.details)
-        r->attributes = log_attributes_of(n, c.id);
+    r->tty = tty;
+    r->attributes = sw_strdup(attributes);
     docker_log_start(req, r->tty);
     http_on_close(req, on_reader_gone, r);
     http_on_drain(req, on_drain, r);
     container_log_next(r->log, on_entries, r);
+}
+
+static void on_logs(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    SW_CLEANUP(sw_free_ptr) char *attributes = NULL;
+    struct docker_log_query q;
+    struct container_ref c = { 0 };
+    struct sw_err err;
+
+    if (docker_log_query(req, &q, &err) < 0 ||
+        api_container_find(a, http_arg(req, "id"), &c, &err) < 0 ||
+        check_readable(a, c.id, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    if (q.details)
+        attributes = log_attributes_of(a, c.id);
+    api_stream_log(req, a, c.bundle, c.tty, attributes);
 }
 
 /* ---- stats --------------------------------------------------------------------------------------

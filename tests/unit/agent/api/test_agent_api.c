@@ -607,7 +607,6 @@ static void what_is_known_but_absent_names_itself(void **state)
         const char *method, *target, *what;
     } cases[] = {
         { "PUT", "/volumes/x", "updating cluster volumes" },
-        { "POST", "/plugins/pull", "plugins" },
     };
     struct fixture *f = *state;
 

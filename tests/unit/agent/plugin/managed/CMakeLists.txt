@@ -1,0 +1,1 @@
+swarm_test(test_plugin_config SOURCES test_config.c USES agent_plugin_managed)
