@@ -81,6 +81,7 @@ extern const struct command cmd_config[];
 extern const struct command cmd_context[];
 extern const struct command cmd_stack[];
 extern const struct command cmd_image[];
+extern const struct command cmd_plugin[];
 extern const struct command cmd_volume[];
 extern const struct command cmd_system[];
 extern const struct command cmd_container[];

@@ -61,6 +61,7 @@ static const struct kind {
     { "IMAGE", "/images/json", "", "RepoTags" },
     { "NETWORK", "/networks", "", "Name" },
     { "NODE", "/nodes", "", "Description.Hostname" },
+    { "PLUGIN", "/plugins", "", "Name" },
     { "SECRET", "/secrets", "", "Spec.Name" },
     { "SERVICE", "/services", "", "Spec.Name" },
     { "STACK", "/services", "", "Spec.Labels" },

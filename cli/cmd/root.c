@@ -36,6 +36,7 @@ const struct command root_groups[] = {
     GROUP(image, "Manage images"),
     GROUP(network, "Manage networks"),
     GROUP(node, "Manage Swarm nodes"),
+    GROUP(plugin, "Manage volume plugins"),
     GROUP(secret, "Manage Swarm secrets"),
     GROUP(service, "Manage Swarm services"),
     GROUP(stack, "Manage Swarm stacks"),
@@ -178,7 +179,6 @@ static const struct command own[] = {
     COMMAND_REFUSED("bake", BUILD_NO_BAKE),
     COMMAND_REFUSED("checkpoint", "running containers cannot be checkpointed"),
     COMMAND_REFUSED("manifest", "manifest lists can be pulled, but not created or inspected"),
-    COMMAND_REFUSED("plugin", "swarmd has no plugins"),
     COMMAND_REFUSED("trust", "image signing is not available; pin images by digest instead"),
     { .name = NULL },
 };

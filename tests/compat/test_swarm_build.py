@@ -119,7 +119,7 @@ def test_builder_commands_and_unsupported_options(swarm):
     assert "exec.cachemount" in swarm("buildx", "du", "--verbose").stdout
     assert "Total reclaimed space" in swarm("builder", "prune", "-af").stdout
     assert "exec.cachemount" not in swarm("buildx", "du", "--verbose").stdout
-    for words, why in [("buildx create --use", "'swarm builder create' is not supported"), ("plugin ls", "no plugins"),
+    for words, why in [("buildx create --use", "'swarm builder create' is not supported"), ("trust sign", "signing"),
                        ("build --cache-to x .", "--cache-to"), ("build -o type=oci,dest=x .", "type=oci"),
                        ("build --secret id=a,src=nowhere .", "nowhere"), ("build --ssh default .", "SSH_AUTH_SOCK"),
                        ("buildx build --platform linux/amd64,linux/arm64 .", "more than one platform")]:

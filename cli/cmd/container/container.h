@@ -34,6 +34,10 @@ extern const struct option container_update_options[];
 int container_run_update(struct cli *cli, const struct args *args, struct sw_err *err);
 
 extern const struct option container_logs_options[];
+/** container_print_logs() - print <before><name>/logs according to container_logs_options. @tty: the
+ * response has no frames. Return: as client_stream(). */
+int container_print_logs(struct cli *cli, const char *before, const char *name, bool tty,
+                         const struct args *args, struct sw_err *err);
 int container_run_logs(struct cli *cli, const struct args *args, struct sw_err *err);
 
 /* container_files.c */

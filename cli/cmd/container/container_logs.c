@@ -25,19 +25,15 @@ static int put_raw(void *arg, const char *data, size_t n, struct sw_err *err)
     return put_frame(arg, FRAME_STDOUT, data, n, err);
 }
 
-int container_run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
+int container_print_logs(struct cli *cli, const char *before, const char *name, bool tty,
+                         const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(frames_fini) struct frames frames = { .on_frame = put_frame };
-    json_auto_t *container = NULL;
     struct client *c = NULL;
     struct client_stream s = { .method = "GET", .upload_fd = -1, .arg = &frames };
 
-    url_path(&url, "/containers/", args->pos.v[0], "/json");
-    if (cli_get(cli, sw_buf_str(&url), &container, err) < 0)
-        return err->code;
-    sw_buf_clear(&url);
-    url_path(&url, "/containers/", js_str(container, "Id"), "/logs?stderr=1&stdout=1");
+    url_path(&url, before, name, "/logs?stderr=1&stdout=1");
     if (args_bool(args, "details"))
         url_query(&url, "details", "1");
     if (args_bool(args, "follow"))
@@ -48,10 +44,22 @@ int container_run_logs(struct cli *cli, const struct args *args, struct sw_err *
     if (since_query(&url, args, err) < 0)
         return err->code;
     s.path = sw_buf_str(&url);
-    s.on_data = js_bool(container, "Config.Tty") ? put_raw : put_framed;
+    s.on_data = tty ? put_raw : put_framed;
     if (cli_client(cli, &c, err) < 0)
         return err->code;
     return client_stream(c, &s, err);
+}
+
+int container_run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *container = NULL;
+
+    url_path(&url, "/containers/", args->pos.v[0], "/json");
+    if (cli_get(cli, sw_buf_str(&url), &container, err) < 0)
+        return err->code;
+    return container_print_logs(cli, "/containers/", js_str(container, "Id"),
+                                js_bool(container, "Config.Tty"), args, err);
 }
 
 const struct option container_logs_options[] = {

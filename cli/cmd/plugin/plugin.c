@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/plugin/plugin.h"
+
+#include <string.h>
+
+#include "cli/cmd/container/container.h"
+#include "cli/cmd/image/image.h"
+#include "cli/cmd/natural.h"
+#include "common/base/macro.h"
+#include "common/rules/shown_text.h"
+
+#define DESCRIPTION_COLUMNS 45
+
+int plugin_call(struct cli *cli, const char *method, const char *name, const char *after,
+                const json_t *body, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    struct client *c = NULL;
+
+    url_path(&url, "/plugins/", name, after);
+    if (cli_client(cli, &c, err) < 0)
+        return err->code;
+    return client_call(c, method, sw_buf_str(&url), body, NULL, err);
+}
+
+static const struct table_column columns[] = {
+    { "ID", "ID" },
+    { "Name", "NAME" },
+    { "Description", "DESCRIPTION" },
+    { "Enabled", "ENABLED" },
+    { "PluginReference", "IMAGE" },
+};
+static const struct table plugin_table = {
+    columns,
+    SW_ARRAY_LEN(columns),
+    "{{.ID}}\t{{.Name}}\t{{.Description}}\t{{.Enabled}}",
+    "ID",
+};
+
+static json_t *row_of(const json_t *plugin, bool full)
+{
+    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(plugin, "Id"), full);
+    SW_CLEANUP(sw_free_ptr) char *description = sw_shown_copy(js_str(plugin, "Config.Description"));
+    SW_CLEANUP(sw_free_ptr) char *shortened = image_ellipsis(description, DESCRIPTION_COLUMNS);
+    json_t *row = json_object();
+
+    js_set_str(row, "ID", id);
+    js_set_str(row, "Name", js_str(plugin, "Name"));
+    js_set_str(row, "Description", full ? description : shortened);
+    js_set_bool(row, "Enabled", js_bool(plugin, "Enabled"));
+    js_set_str(row, "PluginReference", js_str(plugin, "PluginReference"));
+    return row;
+}
+
+static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *filters = NULL;
+    json_auto_t *plugins = NULL;
+    json_auto_t *rows = json_array();
+
+    if (cmd_filters(args, &filters, err) < 0 ||
+        cmd_list(cli, "/plugins", filters, &plugins, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(plugins); i++)
+        json_array_append_new(rows,
+                              row_of(json_array_get(plugins, i), args_bool(args, "no-trunc")));
+    natural_sort(rows, "Name");
+    return cmd_table_configured(&plugin_table, rows, args, "pluginsFormat", err);
+}
+
+static int get_plugin(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
+{
+    return inspect_path(cli, "/plugins/", name, "/json", raw, err);
+}
+
+static int run_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return cmd_inspect(cli, args, get_plugin, NULL, err);
+}
+
+static int run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return container_print_logs(cli, "/plugins/", args->pos.v[0], false, args, err);
+}
+
+int plugin_set(struct cli *cli, const char *name, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *list = json_array();
+
+    for (size_t i = 1; i < args->pos.n; i++)
+        js_append_str(list, args->pos.v[i]);
+    return plugin_call(cli, "POST", name, "/set", list, err);
+}
+
+static int run_set(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return plugin_set(cli, args->pos.v[0], args, err);
+}
+
+static int call_and_print(struct cli *cli, const char *method, const char *name, const char *after,
+                          struct sw_err *err)
+{
+    if (plugin_call(cli, method, name, after, NULL, err) < 0)
+        return err->code;
+    printf("%s\n", name);
+    return 0;
+}
+
+static int run_enable(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    const long long seconds = args_set(args, "timeout") ? args_int(args, "timeout") : 30;
+    SW_CLEANUP(sw_free_ptr) char *after = cli_printf("/enable?timeout=%lld", seconds);
+
+    return call_and_print(cli, "POST", args->pos.v[0], after, err);
+}
+
+static int run_disable(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return call_and_print(cli, "POST", args->pos.v[0],
+                          args_bool(args, "force") ? "/disable?force=1" : "/disable", err);
+}
+
+static int remove_one(struct cli *cli, const struct args *args, const char *name,
+                      struct sw_err *err)
+{
+    return call_and_print(cli, "DELETE", name, args_bool(args, "force") ? "?force=1" : "", err);
+}
+
+static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    (void)err;
+    return cmd_each(cli, args, remove_one);
+}
+
+/* clang-format off */
+#define SWITCH(name, letter, help) { name, letter, OPT_BOOL, NULL, help, NULL, NULL, false }
+#define IGNORED(name)              { name, 0, OPT_BOOL, NULL, "", NULL, NULL, true }
+/* clang-format on */
+#define GRANT_ALL SWITCH("grant-all-permissions", 0, "Grant the plugin's privileges without asking")
+
+static const struct option create_options[] = { IGNORED("compress"), OPTION_END };
+static const struct option disable_options[] = {
+    SWITCH("force", 'f', "Disable the plugin even if it has volumes"),
+    OPTION_END,
+};
+static const struct option enable_options[] = {
+    { "timeout", 0, OPT_INT, NULL, "Seconds to wait for the plugin to start", "30", NULL, false },
+    OPTION_END,
+};
+static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
+static const struct option install_options[] = {
+    { "alias", 0, OPT_STRING, NULL, "Name of the plugin on this node", NULL, NULL, false },
+    SWITCH("disable", 0, "Do not enable the plugin"),
+    IGNORED("disable-content-trust"),
+    GRANT_ALL,
+    OPTION_END,
+};
+static const struct option ls_options[] = {
+    OPTION_FILTER, OPTION_FORMAT, OPTION_NO_TRUNC, OPTION_QUIET_IDS, OPTION_END,
+};
+static const struct option push_options[] = { IGNORED("disable-content-trust"), OPTION_END };
+static const struct option rm_options[] = {
+    SWITCH("force", 'f', "Remove the plugin even if it is enabled or has volumes"),
+    OPTION_END,
+};
+static const struct option upgrade_options[] = {
+    IGNORED("disable-content-trust"),
+    GRANT_ALL,
+    SWITCH("skip-remote-check", 0, "Do not ask if REMOTE differs from the plugin's reference"),
+    OPTION_END,
+};
+
+const struct command cmd_plugin[] = {
+    { .name = "create",
+      .usage = "PLUGIN PLUGIN-DATA-DIR",
+      .summary = "Create a plugin from a directory with config.json and rootfs",
+      .options = create_options,
+      .min = 2,
+      .max = 2,
+      .run = plugin_run_create },
+    { .name = "disable",
+      .usage = "[OPTIONS] PLUGIN",
+      .summary = "Disable a plugin",
+      .options = disable_options,
+      .min = 1,
+      .max = 1,
+      .run = run_disable },
+    { .name = "enable",
+      .usage = "[OPTIONS] PLUGIN",
+      .summary = "Enable a plugin",
+      .options = enable_options,
+      .min = 1,
+      .max = 1,
+      .run = run_enable },
+    { .name = "inspect",
+      .usage = "[OPTIONS] PLUGIN [PLUGIN...]",
+      .summary = "Display detailed information on one or more plugins",
+      .options = inspect_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = run_inspect },
+    { .name = "install",
+      .usage = "[OPTIONS] PLUGIN [KEY=VALUE...]",
+      .summary = "Install a volume plugin on this node",
+      .options = install_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = plugin_run_install },
+    { .name = "logs",
+      .usage = "[OPTIONS] PLUGIN",
+      .summary = "Show the output of a plugin",
+      .options = container_logs_options,
+      .min = 1,
+      .max = 1,
+      .run = run_logs },
+    { .name = "ls",
+      .aliases = "list",
+      .usage = "[OPTIONS]",
+      .summary = "List plugins",
+      .options = ls_options,
+      .run = run_ls },
+    { .name = "push",
+      .usage = "PLUGIN[:TAG]",
+      .summary = "Push a plugin to a registry",
+      .options = push_options,
+      .min = 1,
+      .max = 1,
+      .run = plugin_run_push },
+    { .name = "rm",
+      .aliases = "remove",
+      .usage = "[OPTIONS] PLUGIN [PLUGIN...]",
+      .summary = "Remove one or more plugins",
+      .options = rm_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = run_rm },
+    { .name = "set",
+      .usage = "PLUGIN KEY=VALUE [KEY=VALUE...]",
+      .summary = "Change the settings of a disabled plugin",
+      .min = 2,
+      .max = CMD_ANY,
+      .run = run_set },
+    { .name = "upgrade",
+      .usage = "[OPTIONS] PLUGIN [REMOTE]",
+      .summary = "Upgrade a disabled plugin",
+      .options = upgrade_options,
+      .min = 1,
+      .max = 2,
+      .run = plugin_run_upgrade },
+    { .name = NULL },
+};

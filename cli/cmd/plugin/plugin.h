@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * plugin.h - what the "plugin" commands share. The run functions are as in struct command. */
+#ifndef SWARM_CLI_CMD_PLUGIN_PLUGIN_H
+#define SWARM_CLI_CMD_PLUGIN_PLUGIN_H
+
+#include "cli/cmd/common.h"
+
+/** plugin_call() - send a request for /plugins/<name><after>. @body is borrowed and may be NULL.
+ * Return: as client_call(). */
+int plugin_call(struct cli *cli, const char *method, const char *name, const char *after,
+                const json_t *body, struct sw_err *err);
+/** plugin_set() - apply the operands of @args after the first to the plugin @name.
+ * Return: as client_call(). */
+int plugin_set(struct cli *cli, const char *name, const struct args *args, struct sw_err *err);
+
+int plugin_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
+int plugin_run_install(struct cli *cli, const struct args *args, struct sw_err *err);
+int plugin_run_push(struct cli *cli, const struct args *args, struct sw_err *err);
+int plugin_run_upgrade(struct cli *cli, const struct args *args, struct sw_err *err);
+
+#endif
