@@ -136,7 +136,8 @@ def test_repeated_deploy_keeps_the_update_and_a_rollback_skips_the_unfinished_ve
 
     def stored():
         service = lab.service(name)
-        return [service[key] for key in ("Spec", "PreviousSpec", "UpdateStatus")], lab.api("GET", f"/services/{name}/history")
+        history = lab.api("GET", f"/services/{name}/history")
+        return service["Spec"], service["PreviousSpec"], service["UpdateStatus"], history
 
     deploy("sleep 100000")
     lab.wait_running(name, 2)
