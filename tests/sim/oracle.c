@@ -181,14 +181,18 @@ static void check_assignment(struct oracle *o, const struct view_task *vt)
 
 /* ---- O9 -------------------------------------------------------------------------------------- */
 
+static bool is_global(const Swarm__V1__Service *s)
+{
+    return s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
+           s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+}
+
 static bool same_slot(const struct restart *r, const struct view_task *vt)
 {
     const Swarm__V1__Task *t = vt->t;
 
     return r->service == t->service && r->slot == t->slot && r->version == t->spec_version &&
-           r->iteration == t->job_iteration &&
-           (vt->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-            r->node == t->node);
+           r->iteration == t->job_iteration && (!is_global(vt->service->s) || r->node == t->node);
 }
 
 /* Counts the slot's restarts, except those after which it has run for the whole window. */
@@ -220,8 +224,7 @@ static void check_policy(struct oracle *o, const struct view_task *vt, const str
         oracle_fail(o->w, "O9: restart %lu of service %lu slot %lu, %lu allowed", ul(so_far + 1),
                     ul(vt->t->service), ul(vt->t->slot), ul(p->max_attempts));
     if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__NONE &&
-        !(exclusive_task(vt) && vt->t->moved) &&
-        vt->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL)
+        !(exclusive_task(vt) && vt->t->moved) && !is_global(vt->service->s))
         oracle_fail(o->w, "11.3: task %lu restarted though the condition is none", ul(vt->o->key));
     /* A task that lost its node may complete while its replacement is being committed. */
     if (p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE && !vt->t->moved &&
@@ -391,6 +394,16 @@ static void check_completed(struct oracle *o, const Swarm__V1__Service *s)
                     ul(s->meta->key), failed, made);
 }
 
+/* An autoscaled service keeps its number of replicas. */
+static bool is_restored(const Swarm__V1__ServiceSpec *target, const Swarm__V1__ServiceSpec *spec)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *expected = pb_clone(target);
+
+    if (view_label(target->annotations, "swarm.autoscale.max") != NULL)
+        expected->replicated->replicas = spec->replicated->replicas;
+    return pb_equal(expected, spec);
+}
+
 static void check_update(struct oracle *o, const Swarm__V1__Service *a, const Swarm__V1__Service *b)
 {
     int was = update_state(a);
@@ -409,7 +422,7 @@ static void check_update(struct oracle *o, const Swarm__V1__Service *a, const Sw
         is == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED &&
         strstr(b->update_status->message, "manually") == NULL) {
         check_failure_ratio(o, a, b);
-        if (!pb_equal(a->previous_spec, b->spec))
+        if (!is_restored(a->previous_spec, b->spec))
             oracle_fail(o->w, "O8: rollback of service %lu did not restore its specification",
                         ul(b->meta->key));
     }

@@ -92,6 +92,20 @@ bool oracle_placement_allows(const struct view_service *vs, const struct view_no
     return has_companion(vs, vn) && !has_conflict(vs, vn, NULL, true);
 }
 
+/* The scheduler cannot know the labels that an automatic rollback restores in the same round. */
+static bool round_rolls_back(const struct oracle *o)
+{
+    sw_list_each(l, view_list(o->w->m.view, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (o->w->decided_index != 0 && s->meta->version > o->w->decided_index &&
+            update_state(s) == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED)
+            return true;
+    }
+    return false;
+}
+
 /* ---- P2 -------------------------------------------------------------------------------------- */
 
 /* True from the decision to move until the replacement runs, for one task of the slot. */
@@ -141,7 +155,8 @@ void oracle_placement_change(struct oracle *o, const struct view_task *vt,
     if (vt->service == NULL)
         return;
     if ((before == NULL || !on_node(before)) && on_node(t) && status_wanted(t) &&
-        vt->node != NULL && !o->w->disturbed && has_conflict(vt->service, vt->node, vt, true))
+        vt->node != NULL && !o->w->disturbed && has_conflict(vt->service, vt->node, vt, true) &&
+        !round_rolls_back(o))
         oracle_fail(o->w, "P1: task %lu is assigned against an anti-affinity", ul(vt->o->key));
     if (before == NULL)
         return;

@@ -178,14 +178,19 @@ static void check_wanted_task(struct oracle *o, const struct view_service *vs,
     }
 }
 
-/* A pending task without reservations, ports, limits or networks must find any allowed node. */
+static bool needs_plugin(const Swarm__V1__TaskSpec *spec)
+{
+    return spec->container->n_mounts > 0 && spec->container->mounts[0]->volume_driver[0] != '\0';
+}
+
+/* A pending task without reservations, ports, limits, plugins or networks must find any allowed node. */
 static void check_pending_is_justified(struct oracle *o, const struct view_service *vs,
                                        const struct view_task *vt)
 {
     const Swarm__V1__TaskSpec *spec = view_task_spec(vt, NULL);
 
     if (status_state(vt->t) != TASK_STATE(PENDING) || o->w->volumes || spec == NULL ||
-        spec->resources != NULL || vs->s->spec->endpoint != NULL ||
+        spec->resources != NULL || needs_plugin(spec) || vs->s->spec->endpoint != NULL ||
         (spec->placement != NULL && spec->placement->max_replicas != 0))
         return;
     sw_list_each(l, view_list(o->w->m.view, VIEW_NODE))
