@@ -1,6 +1,6 @@
 # The simulator of the whole system. It defines the functions of libuv, libraft's disk and agent/container that it
 # replaces; the others are redirected with --wrap.
-file(GLOB sources CONFIGURE_DEPENDS *.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/session/*.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c combination/*.c volume/*.c ${CMAKE_SOURCE_DIR}/agent/session/*.c)
 add_executable(sim_system ${sources} ${CMAKE_SOURCE_DIR}/tests/unit/manager/consensus/memdisk.c
                ${CMAKE_SOURCE_DIR}/agent/member/join.c ${CMAKE_SOURCE_DIR}/agent/member/role.c)
 target_link_libraries(sim_system PRIVATE sim_oracle sim_history manager_daemon agent_worker agent_net agent_volume swarm_version)

@@ -39,6 +39,11 @@ static void add_plugin(Swarm__V1__NodeDescription *d, const char *type, const ch
     (void)pb_add(&d->n_plugins, &d->plugins, p);
 }
 
+bool agent_has_volume_plugin(const struct node *n)
+{
+    return cluster.plan.combinations && n->host.index % 3 != sim.seed % 2;
+}
+
 Swarm__V1__NodeDescription *agent_describe(void *node)
 {
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
@@ -65,6 +70,8 @@ Swarm__V1__NodeDescription *agent_describe(void *node)
     (void)pb_set_string(&d->data_addr, n->host.address);
     add_plugin(d, "Log", "json-file");
     add_plugin(d, "Network", "overlay");
+    if (agent_has_volume_plugin(n))
+        add_plugin(d, "Volume", VOLUME_PLUGIN ":latest");
     copies_describe(n, d);
     if (n->host.index % 3 != 0)
         (void)pb_add(&d->n_images, &d->images, sw_strdup("base:latest"));

@@ -15,6 +15,7 @@
 struct manager;
 
 #define SECRET_PREFIX "the data of " /* followed by the secret's name */
+#define VOLUME_PLUGIN "storage"
 
 enum fault {
     FAULT_KILL_MANAGER,
@@ -48,6 +49,7 @@ struct plan {
     bool role_changes;    /* nodes are promoted and demoted */
     bool late_manager;    /* one more manager joins during the faults */
     bool volumes;         /* the scenario of volume/ */
+    bool combinations;    /* the scenario of combination/ */
 };
 
 struct node {
@@ -102,7 +104,7 @@ struct cluster {
     struct {
         unsigned faults, entries, promotions, demotions, restores, sessions, containers, operations,
             updates, refusals, sessions_at_old_leader, rejoins, volumes_moved, volumes_chosen,
-            volumes_left;
+            volumes_left, rollbacks;
     } count;
 };
 
@@ -123,6 +125,8 @@ struct view_node *node_object(const struct node *n);
 
 /* agent.c */
 void agent_start(struct node *n);
+/** agent_has_volume_plugin() - true if @n has VOLUME_PLUGIN. */
+bool agent_has_volume_plugin(const struct node *n);
 Swarm__V1__NodeDescription *agent_describe(void *node);
 
 /* role.c */

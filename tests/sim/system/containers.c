@@ -4,6 +4,7 @@
  * The name of the image selects the behaviour: "slow" takes long to fetch, "missing" cannot be
  * fetched, "exits" and "crashes" end with status 0 and 1, and "unhealthy" fails its health check.
  * "finishes" ends with status 0 even after the faults, or with 1 while it also "crashes".
+ * The other behaviours end with the faults, unless the name contains "always".
  * Containers and the node's database outlive the agent. */
 #include <sqlite3.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@
 #include "proto/pb.h"
 #include "tests/sim/system/autoscale.h"
 #include "tests/sim/system/cluster.h"
+#include "tests/sim/system/combination/load.h"
 #include "tests/sim/system/volume/check.h"
 #include "tests/sim/system/wrap.h"
 
@@ -51,7 +53,14 @@ static void schedule(struct ctr *c, int64_t low_ns, int64_t high_ns, void (*fn)(
 
 static bool behaves(const struct ctr *c, const char *how)
 {
-    return !cluster.healed && strstr(c->spec->container->image, how) != NULL;
+    const char *image = c->spec->container->image;
+
+    return (!cluster.healed || strstr(image, "always") != NULL) && strstr(image, how) != NULL;
+}
+
+static bool has_health_check(const struct ctr *c)
+{
+    return c->spec->container->health != NULL;
 }
 
 static void answer(struct ctr *c, enum ctr_op op, int code)
@@ -147,7 +156,7 @@ void ctr_files_ready(struct ctr *c, const struct sw_err *err)
         answer(c, CTR_PREPARE, code);
 }
 
-static void on_fetched(void *arg)
+static void ask_for_files(void *arg)
 {
     struct ctr *c = arg;
     struct sw_err err;
@@ -159,6 +168,41 @@ static void on_fetched(void *arg)
         create(c);
     else if (r < 0)
         answer(c, CTR_PREPARE, r);
+}
+
+static bool has_plugin_volume(const struct ctr *c)
+{
+    for (size_t i = 0; i < c->spec->container->n_mounts; i++) {
+        if (strcmp(c->spec->container->mounts[i]->volume_driver, VOLUME_PLUGIN) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void on_fetched(void *arg)
+{
+    struct ctr *c = arg;
+    struct sw_err err;
+
+    if (!has_plugin_volume(c) || behaves(c, "missing")) {
+        ask_for_files(c);
+        return;
+    }
+    if (!agent_has_volume_plugin(c->table->node))
+        sim_fail("C9: task %llu is on a node without its volume plugin",
+                 (unsigned long long)c->task);
+    c->next = NULL;
+    c->stage = CTR_RESOLVING;
+    if (c->ops->before_mount(c->arg, &err) < 0)
+        sim_fail("mount a volume: %s", err.msg);
+}
+
+void ctr_mount_volumes(struct ctr *c)
+{
+    if (c->stage != CTR_RESOLVING || c->next != NULL)
+        sim_fail("C9: task %llu resumes a preparation that is not paused",
+                 (unsigned long long)c->task);
+    schedule(c, SIM_MS(1), SIM_S(1), ask_for_files);
 }
 
 void ctr_prepare(struct ctr *c)
@@ -190,6 +234,24 @@ static void on_trouble(void *arg)
     }
 }
 
+static void on_healthy(void *arg)
+{
+    struct ctr *c = arg;
+
+    c->next = NULL;
+    schedule(c, SIM_MS(100), SIM_S(12), on_trouble);
+    c->ops->health(c->arg, true);
+}
+
+/* Plans the next event of a container that has been started or adopted. */
+static void watch(struct ctr *c, int64_t soonest_ns)
+{
+    if (has_health_check(c) && !behaves(c, "unhealthy"))
+        schedule(c, soonest_ns, SIM_S(3), on_healthy);
+    else
+        schedule(c, soonest_ns, SIM_S(12), on_trouble);
+}
+
 static void on_started(void *arg)
 {
     struct ctr *c = arg;
@@ -207,7 +269,7 @@ static void on_started(void *arg)
     cluster.count.containers++;
     c->stage = CTR_RUNNING;
     c->exit = (struct container_exit){ .started_ns = host_wall_ns(sim.current->host) };
-    schedule(c, SIM_MS(100), SIM_S(12), on_trouble);
+    watch(c, SIM_MS(100));
     answer(c, CTR_START, 0);
 }
 
@@ -454,7 +516,7 @@ void ctr_table_start(struct ctr_table *t, bool complete, void (*done)(void *arg)
             check_may_end(c);
             destroy(c);
         } else if (c->stage == CTR_RUNNING) {
-            schedule(c, SIM_S(1), SIM_S(12), on_trouble);
+            watch(c, SIM_S(1));
         }
     }
     (void)sim_post(sim.current, sim_spread(SIM_MS(1), SIM_MS(500)), done, arg);
@@ -520,6 +582,7 @@ void ctr_get_info(const struct ctr *c, struct ctr_info *out)
                               .image_id = "sha256:0",
                               .stage = c->stage,
                               .pid = 1000,
+                              .health = has_health_check(c) ? "starting" : NULL,
                               .container =
                                   (struct container *)(uintptr_t)c, /* for the wrappers only */
                               .created_ns = c->created_ns,
@@ -531,7 +594,10 @@ void ctr_get_info(const struct ctr *c, struct ctr_info *out)
 int __wrap_container_stats(struct container *c, struct container_stats *out, struct sw_err *err)
 {
     (void)err;
-    autoscale_read_cgroup(((const struct ctr *)c)->task, out);
+    if (cluster.plan.combinations)
+        load_read_cgroup(out);
+    else
+        autoscale_read_cgroup(((const struct ctr *)c)->task, out);
     return 0;
 }
 

@@ -78,6 +78,10 @@ int64_t sim_between(int64_t low, int64_t high);
 /** sim_spread() - a number from @low > 0 to @high, with every order of magnitude equally likely. */
 int64_t sim_spread(int64_t low, int64_t high);
 bool sim_chance(unsigned percent);
+/** SIM_PICK() - one of the given strings. */
+#define SIM_PICK(...)                                                                              \
+    ((const char *const[]){ __VA_ARGS__ })[sim_below(                                              \
+        sizeof((const char *const[]){ __VA_ARGS__ }) / sizeof(const char *))]
 
 /** sim_alloc() - zeroed memory from calloc(); aborts if there is none. */
 void *sim_alloc(size_t size) __attribute__((returns_nonnull));

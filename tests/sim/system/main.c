@@ -22,7 +22,7 @@
 
 static const char usage[] =
     "usage: sim_system [--seed N] [--seeds COUNT] [--replay] [--keep-going] [--summary] [-v]\n"
-    "                  [--replaced-leader] [--cron] [--exclusive] [--volumes]\n"
+    "                  [--replaced-leader] [--cron] [--exclusive] [--volumes] [--combinations]\n"
     "  --seed N        the first seed (default 1)\n"
     "  --seeds COUNT   how many consecutive seeds to run (default 1)\n"
     "  --replay        run each seed twice and compare the hashes of the traces\n"
@@ -32,11 +32,25 @@ static const char usage[] =
     "  --replaced-leader  run a fixed scenario instead of random faults\n"
     "  --exclusive     run only exclusive services, with many partitions\n"
     "  --volumes       run services with local volumes, and check their data\n"
+    "  --combinations  run services with random combinations of settings, and check progress\n"
     "  --cron          run scheduled jobs instead of the random operator\n";
+
+static const struct scenario {
+    const char *option;
+    void (*run)(void);
+} scenarios[] = {
+    { "", scenario_run },
+    { "replaced-leader", scenario_replaced_leader },
+    { "cron", scenario_cron },
+    { "exclusive", scenario_exclusive },
+    { "volumes", scenario_volumes },
+    { "combinations", scenario_combinations },
+};
 
 struct options {
     uint64_t seed, seeds;
-    bool replay, keep_going, summary, verbose, replaced_leader, cron, exclusive, volumes;
+    bool replay, keep_going, summary, verbose;
+    const struct scenario *scenario;
 };
 
 static void print_summary(void)
@@ -44,14 +58,15 @@ static void print_summary(void)
     printf("seed %" PRIu64 " passed: managers=%u nodes=%u seconds=%" PRId64 " events=%" PRIu64
            " faults=%u entries=%u restores=%u sessions=%u containers=%u updates=%u operations=%u"
            " promotions=%u demotions=%u refusals=%u rejoins=%u backups_restored=%d"
-           " volumes_moved=%u volumes_chosen=%u volumes_left=%u trace=%016" PRIx64 "\n",
+           " volumes_moved=%u volumes_chosen=%u volumes_left=%u rollbacks=%u trace=%016" PRIx64
+           "\n",
            sim.seed, cluster.n_managers, cluster.n_nodes, sim.now_ns / SIM_S(1), sim.steps,
            cluster.count.faults, cluster.count.entries, cluster.count.restores,
            cluster.count.sessions, cluster.count.containers, cluster.count.updates,
            cluster.count.operations, cluster.count.promotions, cluster.count.demotions,
            cluster.count.refusals, cluster.count.rejoins, cluster.restored_ns != 0,
            cluster.count.volumes_moved, cluster.count.volumes_chosen, cluster.count.volumes_left,
-           sim.trace);
+           cluster.count.rollbacks, sim.trace);
 }
 
 /* The child ends with _exit(): killed processes leave their memory behind, so a leak check would
@@ -63,16 +78,7 @@ static void run_child(const struct options *o, uint64_t seed, const char *dir, u
     sim_init(seed, o->verbose);
     if (setrlimit(RLIMIT_CPU, &cpu) < 0 || chdir(dir) < 0)
         sim_fail("cannot set up the run: %s", strerror(errno));
-    if (o->replaced_leader)
-        scenario_replaced_leader();
-    else if (o->cron)
-        scenario_cron();
-    else if (o->exclusive)
-        scenario_exclusive();
-    else if (o->volumes)
-        scenario_volumes();
-    else
-        scenario_run();
+    o->scenario->run();
     *trace = sim.trace;
     if (o->summary)
         print_summary();
@@ -132,28 +138,42 @@ static bool parse_number(const char *text, uint64_t *out)
     return text[0] >= '0' && text[0] <= '9' && sw_uint_parse(text, UINT64_MAX, out) == 0;
 }
 
+static const struct scenario *find_scenario(const char *option)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(scenarios); i++) {
+        if (strcmp(scenarios[i].option, option) == 0)
+            return &scenarios[i];
+    }
+    abort();
+}
+
 static bool parse_options(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        { "seed", required_argument, NULL, 's' }, { "seeds", required_argument, NULL, 'n' },
-        { "replay", no_argument, NULL, 'r' },     { "keep-going", no_argument, NULL, 'k' },
-        { "summary", no_argument, NULL, 'm' },    { "replaced-leader", no_argument, NULL, 'l' },
-        { "cron", no_argument, NULL, 'c' },       { "exclusive", no_argument, NULL, 'x' },
-        { "volumes", no_argument, NULL, 'o' },    { NULL, 0, NULL, 0 },
+        { "seed", required_argument, NULL, 's' },
+        { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },
+        { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },
+        { "replaced-leader", no_argument, NULL, 'c' },
+        { "cron", no_argument, NULL, 'c' },
+        { "exclusive", no_argument, NULL, 'c' },
+        { "volumes", no_argument, NULL, 'c' },
+        { "combinations", no_argument, NULL, 'c' },
+        { NULL, 0, NULL, 0 },
     };
+    int index = 0;
     int c;
 
-    while ((c = getopt_long(argc, argv, "v", known, NULL)) != -1) {
+    while ((c = getopt_long(argc, argv, "v", known, &index)) != -1) {
         if (c == '?' || (c == 's' && !parse_number(optarg, &o->seed)) ||
             (c == 'n' && !parse_number(optarg, &o->seeds)))
             return false;
         o->replay |= c == 'r';
         o->keep_going |= c == 'k';
         o->summary |= c == 'm';
-        o->replaced_leader |= c == 'l';
-        o->cron |= c == 'c';
-        o->exclusive |= c == 'x';
-        o->volumes |= c == 'o';
+        if (c == 'c')
+            o->scenario = find_scenario(known[index].name);
         o->verbose |= c == 'v';
     }
     return optind == argc;
@@ -161,7 +181,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 
 int main(int argc, char **argv)
 {
-    struct options o = { .seed = 1, .seeds = 1 };
+    struct options o = { .seed = 1, .seeds = 1, .scenario = scenarios };
     uint64_t *traces =
         mmap(NULL, 2 * sizeof(*traces), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     uint64_t failed = 0;
@@ -174,12 +194,8 @@ int main(int argc, char **argv)
     for (uint64_t i = 0; i < o.seeds && (failed == 0 || o.keep_going); i++) {
         if (check_seed(&o, o.seed + i, traces))
             continue;
-        printf("FAILED; to repeat it: %s --seed %" PRIu64 "%s -v\n", argv[0], o.seed + i,
-               o.replaced_leader ? " --replaced-leader"
-               : o.cron          ? " --cron"
-               : o.exclusive     ? " --exclusive"
-               : o.volumes       ? " --volumes"
-                                 : "");
+        printf("FAILED; to repeat it: %s --seed %" PRIu64 "%s%s -v\n", argv[0], o.seed + i,
+               o.scenario->option[0] != '\0' ? " --" : "", o.scenario->option);
         failed++;
     }
     return failed != 0;

@@ -14,6 +14,8 @@ void scenario_cron(void);
 void scenario_exclusive(void);
 /** scenario_volumes() - the same for the services with local volumes of volume/. */
 void scenario_volumes(void);
+/** scenario_combinations() - the same for the combinations of settings of combination/. */
+void scenario_combinations(void);
 
 /** scenario_choose_plan() - choose cluster.plan and the settings of the network at random. */
 void scenario_choose_plan(void);

@@ -11,9 +11,6 @@
 #define SERVICES_MAX 10
 #define NETWORKS_MAX 5
 #define ROLE_NODES   6u /* only the first nodes change their role */
-#define PICK(...)                                                                                  \
-    ((const char *const[]){ __VA_ARGS__ })[sim_below(                                              \
-        sizeof((const char *const[]){ __VA_ARGS__ }) / sizeof(const char *))]
 
 static unsigned names;
 
@@ -49,8 +46,8 @@ static void choose_image(json_t *spec)
 {
     json_t *container = json_object_get(json_object_get(spec, "TaskTemplate"), "ContainerSpec");
     const char *name = cluster.plan.stable || sim_chance(50)
-                           ? PICK("stable", "stable", "slow")
-                           : PICK("exits", "crashes", "unhealthy", "missing");
+                           ? SIM_PICK("stable", "stable", "slow")
+                           : SIM_PICK("exits", "crashes", "unhealthy", "missing");
 
     set(container, "Image", json_sprintf("%s:%u", name, ++names));
 }
@@ -70,8 +67,8 @@ static void choose_placement(json_t *spec)
 
     if (sim_chance(25))
         set(placement, "Constraints",
-            json_pack("[s]", PICK("node.labels.zone==east", "node.labels.zone!=west",
-                                  "node.role==worker", "node.hostname==n1")));
+            json_pack("[s]", SIM_PICK("node.labels.zone==east", "node.labels.zone!=west",
+                                      "node.role==worker", "node.hostname==n1")));
     if (sim_chance(20))
         set(placement, "Preferences",
             json_pack("[{s:{s:s}}]", "Spread", "SpreadDescriptor", "node.labels.zone"));
@@ -86,7 +83,7 @@ static void choose_restart_policy(json_t *spec)
     json_t *policy = json_object();
     bool clocks_jump = (cluster.plan.faults & SW_BIT(FAULT_CLOCK)) != 0;
 
-    set(policy, "Condition", json_string(sim_chance(70) ? "any" : PICK("none", "on-failure")));
+    set(policy, "Condition", json_string(sim_chance(70) ? "any" : SIM_PICK("none", "on-failure")));
     set(policy, "Delay", json_integer(between(SIM_MS(200), SIM_S(5))));
     if (sim_chance(25))
         set(policy, "MaxAttempts", json_integer(between(1, 3)));
@@ -103,8 +100,8 @@ static void choose_update_config(json_t *spec)
     set(config, "Parallelism", json_integer(parallelism * (1 + cluster.n_nodes / 10)));
     set(config, "Delay", json_integer(between(0, SIM_S(1))));
     set(config, "Monitor", json_integer(between(SIM_MS(1), SIM_S(4))));
-    set(config, "FailureAction", json_string(PICK("pause", "continue", "rollback")));
-    set(config, "Order", json_string(PICK("stop-first", "start-first")));
+    set(config, "FailureAction", json_string(SIM_PICK("pause", "continue", "rollback")));
+    set(config, "Order", json_string(SIM_PICK("stop-first", "start-first")));
     set(config, "MaxFailureRatio", json_real((double)sim_below(4) / 4));
     set(spec, "RollbackConfig", json_pack("{s:I}", "Parallelism", (json_int_t)cluster.n_nodes));
     set(spec, "UpdateConfig", config);
@@ -291,9 +288,9 @@ static void on_node_read(void *arg, int status, json_t *node)
     if (arg != NULL)
         set(spec, "Role", json_string(((struct node *)arg)->is_manager ? "worker" : "manager"));
     else if (sim_chance(50))
-        set(spec, "Labels", json_pack("{s:s}", "zone", PICK("east", "west", "north")));
+        set(spec, "Labels", json_pack("{s:s}", "zone", SIM_PICK("east", "west", "north")));
     else
-        set(spec, "Availability", json_string(PICK("active", "active", "pause", "drain")));
+        set(spec, "Availability", json_string(SIM_PICK("active", "active", "pause", "drain")));
     write_back("/nodes/", node, "");
 }
 
@@ -343,7 +340,7 @@ static void rotate_keys(void)
 
 static void list_objects(void)
 {
-    const char *path = PICK("/tasks", "/services?status=1", "/nodes", "/networks");
+    const char *path = SIM_PICK("/tasks", "/services?status=1", "/nodes", "/networks");
 
     client_call(client_any_manager(), NULL, NULL, NULL, "GET", "%s", path);
 }

@@ -94,7 +94,8 @@ int copies_provide(const struct node *n, const Swarm__V1__ContainerSpec *spec, s
         const Swarm__V1__Mount *m = spec->mounts[i];
         struct copy *c;
 
-        if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->n_volume_driver_opts > 0)
+        if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME || m->n_volume_driver_opts > 0 ||
+            strcmp(m->volume_driver, VOLUME_PLUGIN) == 0)
             continue;
         if (moves_reserve(n, m->source))
             return sw_err_set(err, SW_E_CONFLICT, "volume %s is being moved", m->source);
