@@ -1,1 +1,1 @@
-swarm_library(agent_cdi USES agent_sandbox swarm_io swarm_base PkgConfig::JANSSON PkgConfig::FYAML)
+swarm_library(agent_cdi USES agent_sandbox swarm_io swarm_yaml swarm_base PkgConfig::JANSSON)

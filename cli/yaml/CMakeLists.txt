@@ -1,1 +1,1 @@
-swarm_library(cli_yaml USES cli_base cli_spec PkgConfig::FYAML)
+swarm_library(cli_yaml USES cli_base cli_spec swarm_yaml)

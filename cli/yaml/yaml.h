@@ -5,7 +5,6 @@
 
 #include "cli/yaml/tree.h"
 
-#define YAML_DEPTH_MAX 64
 #define YAML_NODES_MAX 200000 /* after aliases: a file of a few lines cannot become gigabytes */
 #define YAML_BYTES_MAX (32u << 20) /* of all keys and values, likewise */
 

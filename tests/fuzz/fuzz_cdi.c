@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "agent/cdi/cdi.h"
-#include "tests/fuzz/fyaml_leak.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

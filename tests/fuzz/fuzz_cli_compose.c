@@ -8,7 +8,6 @@
 
 #include "cli/stackfile/compose.h"
 #include "cli/stackfile/dependencies.h"
-#include "tests/fuzz/fyaml_leak.h"
 
 static const char *lookup(void *arg, const char *name)
 {

@@ -8,7 +8,6 @@
 
 #include "cli/base/text.h"
 #include "cli/composefile/request.h"
-#include "tests/fuzz/fyaml_leak.h"
 
 struct texts {
     const uint8_t *p[2];

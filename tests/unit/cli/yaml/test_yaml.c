@@ -122,8 +122,8 @@ static void mistakes_name_their_line(void **state)
                  "f.yml:7: b: yaml: the key \"c\" occurs twice, first on line 3");
     expect_error("<<: 3\n",
                  "f.yml:1: yaml: map merge requires map or sequence of maps as the value");
-    expect_error("a: 1\n%foo", "f.yml:2: yaml: unknown directive");
-    expect_error("a: \xff\n", "f.yml:1: " SW_TEXT_NOT_UTF8);
+    expect_error("a: 1\n%foo", "f.yml:2: yaml: found unknown directive name");
+    expect_error("a: \xff\n", "f.yml:1: yaml: " SW_TEXT_NOT_UTF8);
     expect_error("a: 1\n? [a]\n: b\n",
                  "f.yml:2: yaml: a key must be a scalar; a value with {{...}} needs quotes");
     expect_error("a:\n  b: {{.Node.Hostname}}\n",

@@ -1,0 +1,1 @@
+swarm_library(swarm_yaml USES swarm_base PkgConfig::YAML)
