@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/render/template.h"
 
+#include "cli/render/omitted.h"
 #include "common/base/text.h"
 #include "common/template/template.h"
 
@@ -102,6 +103,10 @@ static bool absent(void *arg, struct sw_tmpl_value parent, struct sw_tmpl_value 
     struct evaluation *e = arg;
     json_t *zero = e->opt->zero(parent_name, field_name);
 
+    if (zero == NULL && omitted_is_pointer(field_name)) {
+        *out = (struct sw_tmpl_value){ .nil_pointer = true };
+        return true;
+    }
     if (zero == NULL)
         return false;
     json_array_append_new(e->supplied, zero);

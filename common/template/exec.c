@@ -175,18 +175,22 @@ static bool get_field(struct exec *x, struct sw_tmpl_value map, struct sw_tmpl_v
 static int follow_fields(struct exec *x, const struct sw_tmpl_node *n, struct sw_tmpl_value *v)
 {
     struct sw_tmpl_value parent = sw_tmpl_string("");
+    const struct sw_tmpl_name *previous = NULL;
 
     for (const struct sw_tmpl_name *name = n->names; name != NULL; name = name->next) {
         bool is_map = v->type == SW_TMPL_MAP;
 
         if (spend(x, n, 1 + (is_map ? v->len * (1 + name->text.len / TMPL_BYTES_PER_STEP) : 0)) < 0)
             return x->err->code;
+        if (v->nil_pointer && previous != NULL) /* Docker reports the absent field */
+            return fail_field(x, n, previous, true);
         if (v->type != SW_TMPL_NIL && !(is_map && get_field(x, *v, parent, name->text, v))) {
             if (!x->options->lax)
                 return fail_field(x, n, name, is_map);
             *v = (struct sw_tmpl_value){ 0 };
         }
         parent = name->text;
+        previous = name;
     }
     return 0;
 }

@@ -147,7 +147,7 @@ static void print_value(struct sw_tmpl_text *t, struct sw_tmpl_value v, const ch
 
 void sw_tmpl_print(struct sw_tmpl_text *t, struct sw_tmpl_value v)
 {
-    print_value(t, v, "<no value>");
+    print_value(t, v, v.nil_pointer ? "<nil>" : "<no value>");
 }
 
 static void print_quoted(struct sw_tmpl_text *t, struct sw_tmpl_value s)

@@ -25,8 +25,9 @@ struct sw_tmpl_value {
     /* The value is not known yet; see "Unknown values" in README.md. With SW_TMPL_NIL, its type is
      * not known either. */
     bool unknown;
-    bool string_map; /* like Go's map[string]string: "index" gives "" for a missing key */
-    size_t len;      /* bytes, items or members */
+    bool nil_pointer; /* of nil: it is printed as "<nil>", and has no fields */
+    bool string_map;  /* like Go's map[string]string: "index" gives "" for a missing key */
+    size_t len;       /* bytes, items or members */
     union {
         bool boolean;
         int64_t integer;

@@ -7,6 +7,7 @@
 
 #include "cli/cmd/pretty.h"
 #include "cli/cmd/system/prune.h"
+#include "cli/render/omitted.h"
 #include "cli/render/template.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
@@ -26,7 +27,7 @@ int system_format(const char *format, const json_t *object, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
 
-    if (system_fill(&out, format, object, NULL, err) < 0)
+    if (system_fill(&out, format, object, omitted_zero, err) < 0)
         return sw_err_wrap(err, "template parsing error");
     printf("%s\n", sw_buf_str(&out));
     return 0;
