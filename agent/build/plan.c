@@ -116,7 +116,14 @@ static int plan_stages(struct build *b, struct sw_err *err)
     add_platform(&given, "BUILD", &here);
     for (size_t i = 0; i < b->o.args.n; i++)
         sw_strs_add(&given, b->o.args.v[i]);
-    return stages_plan(&b->file, &b->o.contexts, &given, b->o.target, &b->stages, err);
+    if (stages_plan(&b->file, &b->o.contexts, &given, b->o.target, &b->stages, err) < 0)
+        return err->code;
+    if (!b->o.classic || dockerfile_needs_buildkit(&b->file))
+        return 0;
+    /* The classic builder also runs the stages that the target does not use, such as tests. */
+    for (size_t i = 0; i < b->stages.target; i++)
+        b->stages.v[i].needed = true;
+    return stages_need(&b->file, &b->stages, b->stages.target, err);
 }
 
 static int by_text(const void *a, const void *b)

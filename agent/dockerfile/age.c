@@ -74,3 +74,17 @@ enum dockerfile_age dockerfile_age(const struct dockerfile *file)
         age = SW_MAX(age, age_of(&file->v[i]));
     return age;
 }
+
+static bool is_from_with_constant_platform(const struct instruction *in)
+{
+    return in->kind == INSTRUCTION_FROM && strchr(in->text, '$') == NULL;
+}
+
+bool dockerfile_needs_buildkit(const struct dockerfile *file)
+{
+    for (size_t i = 0; i < file->n; i++)
+        if (age_of(&file->v[i]) != DOCKERFILE_CLASSIC &&
+            !is_from_with_constant_platform(&file->v[i]))
+            return true;
+    return false;
+}

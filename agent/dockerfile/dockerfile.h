@@ -104,6 +104,8 @@ enum dockerfile_age {
 };
 /** dockerfile_age() - @file must have passed dockerfile_check(). */
 enum dockerfile_age dockerfile_age(const struct dockerfile *file);
+/** dockerfile_needs_buildkit() - whether @file has syntax that Docker's classic builder lacks. */
+bool dockerfile_needs_buildkit(const struct dockerfile *file);
 
 /** instruction_read() - parse a single instruction, such as an ONBUILD trigger, without validating
  * it. @out must be zeroed, and needs instruction_fini() even after a failure.
