@@ -297,7 +297,7 @@ void step_paths(const struct instruction *in, const struct expand *x, const char
 void build_paths(const struct build *b, const char *from, struct sw_strs *out)
 {
     static const struct sw_strs nothing;
-    const struct expand x = { &nothing, b->file.escape, EXPAND_KEEP_UNSET, NULL };
+    const struct expand x = { &nothing, b->file.escape, EXPAND_KEEP_UNSET, NULL, NULL };
     bool all = false;
 
     for (size_t s = 0; s < b->stages.n; s++) {

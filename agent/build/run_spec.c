@@ -8,6 +8,7 @@
 
 #include "agent/build/priv.h"
 #include "agent/dockerfile/config.h"
+#include "agent/dockerfile/env_index.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/text.h"
@@ -139,19 +140,16 @@ static void add_proxies(const struct sw_strs *args, struct sw_strs *out)
 static void set_env(const struct stage_work *w, Swarm__V1__ContainerSpec *c)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
+    SW_CLEANUP(env_index_fini) struct env_index last = { 0 };
 
     add_proxies(&w->b->o.args, &all);
     build_variables(w, &all);
 
-    for (size_t i = 0; i < all.n; i++) {
-        size_t n = strcspn(all.v[i], "=") + 1;
-        bool later = false;
-
-        for (size_t k = i + 1; k < all.n && !later; k++)
-            later = strncmp(all.v[i], all.v[k], n) == 0;
-        if (!later)
+    for (size_t i = 0; i < all.n; i++)
+        env_index_set(&last, all.v[i], i);
+    for (size_t i = 0; i < all.n; i++)
+        if (env_index_get(&last, all.v[i]) == i)
             pb_add(&c->n_env, &c->env, sw_strdup(all.v[i]));
-    }
 }
 
 static int fill_container(const struct stage_work *w, Swarm__V1__ContainerSpec *c,

@@ -111,7 +111,7 @@ void build_variables(const struct stage_work *w, struct sw_strs *out)
 static int expand_step(struct stage_work *w, const struct instruction *in, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
-    const struct expand x = { &env, w->b->file.escape, 0, &w->b->stages.expanded };
+    const struct expand x = { &env, w->b->file.escape, 0, &w->b->stages.expanded, NULL };
 
     instruction_fini(&w->in);
     if (w->at > w->n_triggers && in->line == 0) { /* from --label, which is literal */

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "agent/dockerfile/env_index.h"
 #include "agent/dockerfile/port.h"
 #include "common/base/alloc.h"
 #include "common/base/parse.h"
@@ -62,33 +63,26 @@ json_t *config_command(const json_t *image, const struct instruction *in)
 
 /* ---- one function per instruction; -EINVAL is returned without filling @err ------------------ */
 
-static size_t env_index(const json_t *env, const char *name)
-{
-    size_t n = strlen(name);
-    size_t at = 0;
-
-    for (; at < json_array_size(env); at++) {
-        const char *old = json_string_value(json_array_get(env, at));
-
-        if (old != NULL && strncmp(old, name, n) == 0 && (old[n] == '=' || old[n] == '\0'))
-            break;
-    }
-    return at;
-}
-
 static int set_env(json_t *config, const struct instruction *in)
 {
+    SW_CLEANUP(env_index_fini) struct env_index index = { 0 };
     json_t *env = member(config, "Env", json_array);
     int r = 0;
 
+    /* Backwards, so that the first of several entries with one name is replaced. */
+    for (size_t i = json_array_size(env); i > 0; i--)
+        if (json_is_string(json_array_get(env, i - 1)))
+            env_index_set(&index, json_string_value(json_array_get(env, i - 1)), i - 1);
     for (size_t i = 0; r == 0 && i + 1 < in->args.n; i += 2) {
-        size_t at = env_index(env, in->args.v[i]);
+        size_t at = env_index_get(&index, in->args.v[i]);
         json_t *pair = json_sprintf("%s=%s", in->args.v[i], in->args.v[i + 1]);
 
-        if (at == json_array_size(env))
+        if (at == ENV_INDEX_ABSENT) {
+            env_index_set(&index, in->args.v[i], json_array_size(env));
             r = push(env, pair);
-        else if (json_array_set_new(env, at, pair) < 0)
+        } else if (json_array_set_new(env, at, pair) < 0) {
             r = -EINVAL;
+        }
     }
     return r;
 }

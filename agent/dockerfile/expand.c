@@ -66,7 +66,15 @@ static void cut_unquoted(struct cut *cut, const char *s, size_t n)
 
 static const char *value_of(const struct expand *x, const char *name, size_t n)
 {
-    for (size_t i = x->env->n; i > 0; i--) {
+    size_t end = x->env->n;
+
+    if (x->index != NULL) {
+        SW_CLEANUP(sw_free_ptr) char *copy = sw_strndup(name, n);
+        size_t at = env_index_get(x->index, copy);
+
+        end = at != ENV_INDEX_ABSENT ? at + 1 : 0;
+    }
+    for (size_t i = end; i > 0; i--) {
         const char *e = x->env->v[i - 1];
 
         if (strncmp(e, name, n) == 0 && (e[n] == '=' || e[n] == '\0'))

@@ -8,6 +8,7 @@
 #define SWARM_AGENT_DOCKERFILE_EXPAND_H
 
 #include "agent/dockerfile/dockerfile.h"
+#include "agent/dockerfile/env_index.h"
 #include "common/base/err.h"
 #include "common/base/strs.h"
 
@@ -28,7 +29,8 @@ struct expand {
     const struct sw_strs *env; /* "NAME=value"; the last entry for a name wins; borrowed */
     char escape;               /* the Dockerfile's escape character */
     unsigned flags;
-    struct expand_total *total; /* counts each result; NULL for no limit */
+    struct expand_total *total;    /* counts each result; NULL for no limit */
+    const struct env_index *index; /* of @env; NULL: it is searched */
 };
 
 /** expand_count() - add @bytes to @total, which may be NULL.

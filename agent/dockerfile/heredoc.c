@@ -26,7 +26,7 @@ static const char *delimiter_of(const char *word, bool *chomp)
 
 static int append(struct instruction *in, const char *written, bool chomp, struct sw_err *err)
 {
-    const struct expand bare = { &no_variables, '\\', EXPAND_KEEP_UNSET, NULL };
+    const struct expand bare = { &no_variables, '\\', EXPAND_KEEP_UNSET, NULL, NULL };
     struct here_document *v;
     char *name = NULL;
 
@@ -45,7 +45,7 @@ static int append(struct instruction *in, const char *written, bool chomp, struc
 int here_documents(struct instruction *in, struct sw_err *err)
 {
     const struct expand as_written = { &no_variables, '\\', EXPAND_KEEP_UNSET | EXPAND_KEEP_QUOTES,
-                                       NULL };
+                                       NULL, NULL };
     SW_CLEANUP(sw_strs_fini) struct sw_strs words = { 0 };
     int r = 0;
 

@@ -34,21 +34,30 @@ char *args_value(const char *word, const struct sw_strs *given, const struct sw_
 
 /* ---- FROM ----------------------------------------------------------------------------------- */
 
-static void add_all(struct sw_strs *to, const struct sw_strs *from)
+/* The platform arguments, and the ARGs before the first FROM. */
+struct globals {
+    struct sw_strs env;
+    struct env_index index;
+};
+
+static void globals_add(struct globals *g, const char *pair)
 {
-    for (size_t i = 0; i < from->n; i++)
-        sw_strs_add(to, from->v[i]);
+    env_index_set(&g->index, pair, g->env.n);
+    sw_strs_add(&g->env, pair);
+}
+
+static void globals_fini(struct globals *g)
+{
+    env_index_fini(&g->index);
+    sw_strs_fini(&g->env);
 }
 
 static int take_args(const struct instruction *in, char escape, const struct sw_strs *given,
-                     struct stages *s, struct sw_err *err)
+                     struct globals *g, struct stages *s, struct sw_err *err)
 {
-    SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
-    const struct expand x = { &env, escape, 0, &s->expanded };
+    const struct expand x = { &g->env, escape, 0, &s->expanded, &g->index };
 
     s->expanded.line = in->line;
-    add_all(&env, &s->platform);
-    add_all(&env, &s->args);
     for (size_t i = 0; i < in->args.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *word = NULL;
         char *pair = NULL;
@@ -58,7 +67,7 @@ static int take_args(const struct instruction *in, char escape, const struct sw_
             return sw_err_wrap(err, "dockerfile parse error line %u", in->line);
         pair = args_value(word, given, NULL);
         if (pair != NULL) {
-            sw_strs_add(&env, pair);
+            globals_add(g, pair);
             sw_strs_take(&s->args, pair);
             if (strcmp(pair, word) != 0 && expand_count(&s->expanded, strlen(pair), err) < 0)
                 return err->code;
@@ -124,19 +133,16 @@ static bool is_platform(const char *pair)
     return false;
 }
 
-static int begin_stage(const struct dockerfile *file, size_t at, struct stages *s,
-                       struct sw_err *err)
+static int begin_stage(const struct dockerfile *file, size_t at, const struct globals *g,
+                       struct stages *s, struct sw_err *err)
 {
     const struct instruction *in = &file->v[at];
-    SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
-    const struct expand x = { &env, file->escape, 0, &s->expanded };
+    const struct expand x = { &g->env, file->escape, 0, &s->expanded, &g->index };
     const char *platform = instruction_flag(in, "platform");
     struct stage *st = &s->v[s->n++];
     int r;
 
     s->expanded.line = in->line;
-    add_all(&env, &s->platform);
-    add_all(&env, &s->args);
     *st = (struct stage){ .parent = STAGE_NONE, .first = at + 1, .end = at + 1, .line = in->line };
     st->name = sw_strdup(in->args.n == 3 ? in->args.v[2] : "");
     for (char *c = st->name; *c != '\0'; c++)
@@ -231,6 +237,7 @@ int stages_plan(const struct dockerfile *file, const struct sw_strs *contexts,
                 const struct sw_strs *given, const char *target, struct stages *out,
                 struct sw_err *err)
 {
+    SW_CLEANUP(globals_fini) struct globals g = { 0 };
     int r = 0;
 
     out->contexts = contexts;
@@ -239,13 +246,15 @@ int stages_plan(const struct dockerfile *file, const struct sw_strs *contexts,
         if (is_platform(given->v[i]))
             sw_strs_add(&out->platform, given->v[i]);
     }
+    for (size_t i = 0; i < out->platform.n; i++)
+        globals_add(&g, out->platform.v[i]);
     for (size_t i = 0; r == 0 && i < file->n; i++) {
         if (file->v[i].kind == INSTRUCTION_FROM && out->n == STAGES_MAX)
             r = sw_err_set(err, SW_E_INVALID, "more than %u build stages", STAGES_MAX);
         else if (file->v[i].kind == INSTRUCTION_FROM)
-            r = begin_stage(file, i, out, err);
+            r = begin_stage(file, i, &g, out, err);
         else if (out->n == 0)
-            r = take_args(&file->v[i], file->escape, given, out, err);
+            r = take_args(&file->v[i], file->escape, given, &g, out, err);
         else
             out->v[out->n - 1].end = i + 1;
     }

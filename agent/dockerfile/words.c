@@ -70,6 +70,7 @@ static int expand_documents(const struct instruction *in, const struct expand *x
     if (words) {
         text.env = x->env;
         text.escape = x->escape;
+        text.index = x->index;
         text.total = x->total;
     }
     if (in->n_docs == 0)
@@ -117,9 +118,17 @@ static int rewrite(const struct instruction *in, const struct expand *x, struct 
 int instruction_expand(const struct instruction *in, const struct expand *x,
                        struct instruction *out, struct sw_err *err)
 {
+    SW_CLEANUP(env_index_fini) struct env_index index = { 0 };
+    struct expand indexed = *x;
+
     if (x->total != NULL)
         x->total->line = in->line;
-    return rewrite(in, x, out, err);
+    if (in->n_docs > 0 || strchr(in->text, '$') != NULL) {
+        for (size_t i = 0; i < x->env->n; i++)
+            env_index_set(&index, x->env->v[i], i);
+        indexed.index = &index;
+    }
+    return rewrite(in, &indexed, out, err);
 }
 
 void instruction_copy(const struct instruction *in, struct instruction *out)

@@ -26,7 +26,7 @@ static int apply(json_t *image, const struct instruction *written, char escape, 
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
     SW_CLEANUP(instruction_fini) struct instruction expanded = { 0 };
-    const struct expand x = { &env, escape, 0, total };
+    const struct expand x = { &env, escape, 0, total, NULL };
     int r = instruction_check(written, err);
 
     if (r == 0)

@@ -33,7 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     stages_fini(&stages);
     for (size_t i = 0; i < file.n; i++) {
-        const struct expand x = { &env, file.escape, 0, NULL };
+        const struct expand x = { &env, file.escape, 0, NULL, NULL };
 
         for (size_t k = 0; k < file.v[i].args.n; k++) {
             SW_CLEANUP(sw_strs_fini) struct sw_strs words = { 0 };

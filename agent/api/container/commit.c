@@ -10,6 +10,7 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/container/commit.h"
+#include "agent/dockerfile/env_index.h"
 #include "agent/event/event.h"
 #include "agent/sandbox/pause_hold.h"
 #include "common/base/alloc.h"
@@ -121,25 +122,19 @@ static void on_paused(int status, void *data)
 /* Keeps the variables in @from that the client did not set. */
 static void merge_env(json_t *own, const json_t *from)
 {
-    const json_t *v;
+    SW_CLEANUP(env_index_fini) struct env_index index = { 0 };
+    json_t *v;
     size_t i;
 
+    json_array_foreach(own, i, v)
+    {
+        if (json_is_string(v) && strchr(json_string_value(v), '=') != NULL)
+            env_index_set(&index, json_string_value(v), i);
+    }
     json_array_foreach(from, i, v)
     {
-        const char *text = json_string_value(v);
-        size_t len = text != NULL ? strcspn(text, "=") : 0;
-        const json_t *have;
-        bool known = text == NULL;
-        size_t k;
-
-        json_array_foreach(own, k, have)
-        {
-            const char *s = json_string_value(have);
-
-            known = known || (s != NULL && strncmp(s, text, len) == 0 && s[len] == '=');
-        }
-        if (!known)
-            (void)json_array_append(own, (json_t *)(uintptr_t)v);
+        if (json_is_string(v) && env_index_get(&index, json_string_value(v)) == ENV_INDEX_ABSENT)
+            (void)json_array_append(own, v);
     }
 }
 

@@ -19,7 +19,7 @@ static struct sw_err err;
 static int change(const char *text)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
-    const struct expand x = { &env, '\\', 0, NULL };
+    const struct expand x = { &env, '\\', 0, NULL, NULL };
     struct instruction in = { 0 };
     struct instruction out = { 0 };
     int r = instruction_read(text, '\\', &in, &err);

@@ -15,7 +15,7 @@ static struct sw_err err;
 
 static void becomes_with(unsigned flags, const char *word, const char *expected)
 {
-    const struct expand x = { &env, '\\', flags, NULL };
+    const struct expand x = { &env, '\\', flags, NULL, NULL };
     SW_CLEANUP(sw_free_ptr) char *out = NULL;
 
     if (expand_word(&x, word, &out, &err) < 0)
@@ -30,7 +30,7 @@ static void becomes(const char *word, const char *expected)
 
 static void refuses(const char *word, const char *why)
 {
-    const struct expand x = { &env, '\\', 0, NULL };
+    const struct expand x = { &env, '\\', 0, NULL, NULL };
     char *out = NULL;
 
     assert_int_equal(expand_word(&x, word, &out, &err), SW_E_INVALID);
@@ -97,7 +97,7 @@ static void patterns_remove_and_replace_text(void **state)
 
 static void words_are_split_at_unquoted_whitespace(void **state)
 {
-    const struct expand x = { &env, '\\', 0, NULL };
+    const struct expand x = { &env, '\\', 0, NULL, NULL };
     SW_CLEANUP(sw_strs_fini) struct sw_strs out = { 0 };
 
     (void)state;
