@@ -96,6 +96,7 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
                              .image = image,
                              .node_hostname = ctr->table->hostname,
                              .container_id = ctr->id,
+                             .state_dir = ctr->table->data_dir,
                              .volumes_dir = volumes,
                              .servers = ctr->servers,
                              .volumes = ctr->table->o.volumes,

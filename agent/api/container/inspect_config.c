@@ -86,6 +86,7 @@ struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view
                              .node_hostname = m->n->hostname,
                              .container_id = t->container_id,
                              .bundle = t->bundle,
+                             .state_dir = m->n->state_dir,
                              .volumes_dir = volumes,
                              .volumes = m->n->volumes,
                              .images = m->n->images,

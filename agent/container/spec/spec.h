@@ -25,6 +25,7 @@ struct spec_input {
     const struct image_config *image;
     const char *node_hostname;
     const char *container_id;
+    const char *state_dir;         /* of the node; may be NULL */
     const char *bundle;            /* containers/<id> */
     const char *volumes_dir;       /* volumes/ */
     const struct volumes *volumes; /* for the mount points of plugins; may be NULL */

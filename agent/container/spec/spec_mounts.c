@@ -194,6 +194,36 @@ static int mount_image(struct spec *s, const struct spec_input *in, const Swarm_
     return 0;
 }
 
+/* Whether one of the paths is the other or lies below it. */
+static bool paths_overlap(const char *a, const char *b)
+{
+    for (;;) {
+        size_t n;
+
+        a += strspn(a, "/");
+        b += strspn(b, "/");
+        if (*a == '\0' || *b == '\0')
+            return true;
+        n = strcspn(a, "/");
+        if (n != strcspn(b, "/") || memcmp(a, b, n) != 0)
+            return false;
+        a += n;
+        b += n;
+    }
+}
+
+/* A private bind of the state directory would keep file systems busy that the node has unmounted.
+ * Later submounts are not read-only, so a bind that requires that stays private.
+ * Source: moby daemon/volumes_linux.go, validateBindDaemonRoot(). */
+static const char *propagation(const struct spec_input *in, const Swarm__V1__Mount *m)
+{
+    if (m->propagation[0] != '\0')
+        return m->propagation;
+    if (in->state_dir == NULL || is_build_step(in) || m->read_only_all || m->non_recursive)
+        return NULL;
+    return paths_overlap(m->source, in->state_dir) ? "rslave" : NULL;
+}
+
 static int build_mount(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
                        struct container_mount *out, struct sw_err *err)
 {
@@ -209,7 +239,7 @@ static int build_mount(struct spec *s, const struct spec_input *in, const Swarm_
         out->keep_owners = is_build_step(in);
         out->create_source = m->create_mountpoint;
         out->read_only_top = m->read_only_top;
-        out->propagation = m->propagation[0] != '\0' ? m->propagation : NULL;
+        out->propagation = propagation(in, m);
         if (m->source[0] != '/')
             return sw_err_set(err, SW_E_INVALID,
                               "invalid bind mount source, must be an absolute "
