@@ -37,6 +37,27 @@ static struct ctr *ctr_alloc(struct ctr_table *table, Swarm__V1__ContainerRecord
     return ctr;
 }
 
+static void drop_blank(char **list, size_t *n)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < *n; i++) {
+        if (list[i][strspn(list[i], " ")] == '\0')
+            sw_free(list[i]);
+        else
+            list[kept++] = list[i];
+    }
+    *n = kept;
+}
+
+/* An unset variable in a client's file gives "", which must not replace the node's settings. */
+static void drop_blank_dns(Swarm__V1__DnsConfig *dns)
+{
+    drop_blank(dns->nameservers, &dns->n_nameservers);
+    drop_blank(dns->search, &dns->n_search);
+    drop_blank(dns->options, &dns->n_options);
+}
+
 struct ctr *ctr_new(struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
                     const struct ctr_ops *ops, void *arg)
 {
@@ -44,6 +65,8 @@ struct ctr *ctr_new(struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
     struct ctr *ctr;
 
     record->spec = spec;
+    if (spec->container != NULL && spec->container->dns != NULL)
+        drop_blank_dns(spec->container->dns);
     log_driver_apply_default(&spec->log_driver, table->log_driver);
     if (spec->owner[0] == '\0')
         record->created_ns = sw_now_ns();

@@ -385,6 +385,21 @@ static int open_injected(const Swarm__V1__ShimSpec *spec, int out[3], struct sw_
     return 0;
 }
 
+/* Some images have an empty /etc/mtab, which hides the skeleton's link and makes df(1) and mount(8)
+ * list nothing. The container can run without the link, so errors are ignored. */
+static void replace_empty_mtab(const Swarm__V1__ShimSpec *spec, int root)
+{
+    SW_CLEANUP(sw_close_ptr) int etc = inroot_open(root, "/etc", O_PATH | O_DIRECTORY, 0);
+    struct stat st;
+
+    if (etc < 0 || mounts_taken(spec, "/etc/mtab") ||
+        fstatat(etc, "mtab", &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode) ||
+        st.st_size > 0)
+        return;
+    if (unlinkat(etc, "mtab", 0) == 0)
+        (void)!symlinkat("/proc/mounts", etc, "mtab");
+}
+
 static int mount_root(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct sw_err *err)
 {
     struct rootfs_options o = {
@@ -399,7 +414,10 @@ static int mount_root(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct 
     /* on the bundle itself, where only this namespace sees it: all that is needed of the bundle is
      * open by now, and a directory made for it alone would have to be removed again */
     m->root = rootfs_mount(&o, spec->bundle, err);
-    return m->root < 0 ? m->root : 0;
+    if (m->root < 0)
+        return m->root;
+    replace_empty_mtab(spec, m->root);
+    return 0;
 }
 
 int mounts_build(const Swarm__V1__ShimSpec *spec, const struct cgroup *cg, const int *fs,
