@@ -111,6 +111,9 @@ struct sqlite3 *ctr_table_db(const struct ctr_table *table);
  */
 int ctr_table_flush(struct ctr_table *table, int64_t since_ns, struct sw_err *err);
 
+/** ctr_table_link_target() - resolve @path, such as "web/db" for the link "db" of the container
+ * "web" on the default bridge. Return: the ID of the linked container, borrowed; or NULL. */
+const char *ctr_table_link_target(const struct ctr_table *table, const char *path);
 /** ctr_table_log_driver() - the name of the default log driver. Borrowed. */
 const char *ctr_table_log_driver(const struct ctr_table *table);
 /** ctr_table_check_log() - fill in the node's default log driver in @spec and validate the result.

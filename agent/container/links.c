@@ -42,6 +42,23 @@ static uint32_t address(const struct ctr *ctr)
     return 0;
 }
 
+const char *ctr_table_link_target(const struct ctr_table *table, const char *path)
+{
+    const char *slash = strchr(path, '/');
+    SW_CLEANUP(sw_free_ptr) char *name = sw_strndup(path, strcspn(path, "/"));
+    const struct ctr *ctr = slash != NULL ? ctr_table_find_by_name(table, name) : NULL;
+    const Swarm__V1__NetworkAttachment *at = ctr != NULL ? on_bridge(ctr_spec(ctr)) : NULL;
+
+    for (size_t i = 0; at != NULL && i < at->n_links; i++) {
+        const char *alias;
+        const struct ctr *to = target(ctr, at->links[i], &alias);
+
+        if (to != NULL && strcmp(alias, slash + 1) == 0)
+            return to->id;
+    }
+    return NULL;
+}
+
 int ctr_links_check(const struct ctr *ctr, struct sw_err *err)
 {
     const Swarm__V1__NetworkAttachment *at = on_bridge(ctr_spec(ctr));

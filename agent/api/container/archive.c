@@ -347,9 +347,9 @@ static void on_changes(struct http_request *req, void *arg)
 }
 
 static const struct http_route routes[] = {
-    { "GET", "/containers/{id}/archive", on_archive, HTTP_BODY_WHOLE, 0 },
-    { "PUT", "/containers/{id}/archive", on_archive, HTTP_BODY_STREAM, 0 },
-    { "GET", "/containers/{id}/export", on_export, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/containers/{id}/changes", on_changes, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id:.*}/archive", on_archive, HTTP_BODY_WHOLE, 0 },
+    { "PUT", "/containers/{id:.*}/archive", on_archive, HTTP_BODY_STREAM, 0 },
+    { "GET", "/containers/{id:.*}/export", on_export, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id:.*}/changes", on_changes, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_archive = { routes, SW_ARRAY_LEN(routes) };

@@ -268,7 +268,7 @@ static void on_attach(struct http_request *req, void *arg)
 }
 
 static const struct http_route routes[] = {
-    { "POST", "/containers/{id}/attach", on_attach, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/containers/{id}/attach/ws", on_attach, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/attach", on_attach, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id:.*}/attach/ws", on_attach, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_attach = { routes, SW_ARRAY_LEN(routes) };

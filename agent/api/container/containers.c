@@ -172,6 +172,6 @@ static void on_inspect(struct http_request *req, void *arg)
 
 static const struct http_route routes[] = {
     { "GET", "/containers/json", on_list, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/containers/{id}/json", on_inspect, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id:.*}/json", on_inspect, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_containers = { routes, SW_ARRAY_LEN(routes) };

@@ -617,7 +617,7 @@ static void on_inspect(struct http_request *req, void *arg)
 }
 
 static const struct http_route routes[] = {
-    { "POST", "/containers/{id}/exec", on_create, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/exec", on_create, HTTP_BODY_WHOLE, 0 },
     { "POST", "/exec/{id}/start", on_start, HTTP_BODY_WHOLE, 0 },
     { "POST", "/exec/{id}/resize", on_resize, HTTP_BODY_WHOLE, 0 },
     { "POST", "/exec/{id}/kill", on_kill, HTTP_BODY_WHOLE, 0 },

@@ -289,7 +289,10 @@ static void search_one(void *arg, const struct container_view *t)
 
 static int search(struct search *s, const char *name, struct sw_err *err)
 {
-    s->what = name[0] == '/' ? name + 1 : name;
+    const char *path = name[0] == '/' ? name + 1 : name;
+    const char *linked = ctr_table_link_target(s->n->ctr_table, path);
+
+    s->what = linked != NULL ? linked : path;
     if (!container_view_standalone(s->n, s->what, search_one, s))
         container_view_each(s->n, search_one, s);
     s->len = strlen(s->what);

@@ -627,22 +627,24 @@ static void on_delete(struct http_request *req, void *arg)
 
     if (http_query_bool(req, "link", false))
         network_link_remove(req, arg, http_arg(req, "id"));
+    else if (strchr(http_arg(req, "id") + 1, '/') !=
+             NULL) /* a forgotten --link must not remove the target */
+        http_reply_error(req, 404, "No such container: %s", http_arg(req, "id"));
     else
         submit_to_owner(req, arg, &o);
 }
 
 static const struct http_route routes[] = {
     { "POST", "/containers/create", on_create, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/start", on_start, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/stop", on_stop, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/restart", on_restart, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/kill", on_kill, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/wait", on_wait, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/pause", on_pause, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/unpause", on_unpause, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/rename", on_rename, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/update", on_update, HTTP_BODY_WHOLE, 0 },
-    /* the name of a link has a slash */
+    { "POST", "/containers/{id:.*}/start", on_start, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/stop", on_stop, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/restart", on_restart, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/kill", on_kill, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/wait", on_wait, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/pause", on_pause, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/unpause", on_unpause, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/rename", on_rename, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/update", on_update, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/containers/{id:.*}", on_delete, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_lifecycle = { routes, SW_ARRAY_LEN(routes) };

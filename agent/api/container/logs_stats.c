@@ -368,7 +368,7 @@ static void on_stats(struct http_request *req, void *arg)
 }
 
 static const struct http_route routes[] = {
-    { "GET", "/containers/{id}/logs", on_logs, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/containers/{id}/stats", on_stats, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id:.*}/logs", on_logs, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id:.*}/stats", on_stats, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_logs_stats = { routes, SW_ARRAY_LEN(routes) };

@@ -94,7 +94,7 @@ static void on_resize(struct http_request *req, void *arg)
 }
 
 static const struct http_route routes[] = {
-    { "GET", "/containers/{id}/top", on_top, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/resize", on_resize, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id:.*}/top", on_top, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id:.*}/resize", on_resize, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_top_resize = { routes, SW_ARRAY_LEN(routes) };

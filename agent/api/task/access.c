@@ -11,14 +11,14 @@ static const struct {
     const char *method, *pattern;
     bool enters;
 } rows[] = {
-    { &api_containers, "GET", "/containers/{id}/json", false },
-    { &api_logs_stats, "GET", "/containers/{id}/logs", false },
-    { &api_logs_stats, "GET", "/containers/{id}/stats", false },
-    { &api_top_resize, "GET", "/containers/{id}/top", true },
-    { &api_archive, "GET", "/containers/{id}/changes", true },
-    { &api_archive, "GET", "/containers/{id}/archive", true },
-    { &api_archive, "PUT", "/containers/{id}/archive", true },
-    { &api_execs, "POST", "/containers/{id}/exec", true },
+    { &api_containers, "GET", "/containers/{id:.*}/json", false },
+    { &api_logs_stats, "GET", "/containers/{id:.*}/logs", false },
+    { &api_logs_stats, "GET", "/containers/{id:.*}/stats", false },
+    { &api_top_resize, "GET", "/containers/{id:.*}/top", true },
+    { &api_archive, "GET", "/containers/{id:.*}/changes", true },
+    { &api_archive, "GET", "/containers/{id:.*}/archive", true },
+    { &api_archive, "PUT", "/containers/{id:.*}/archive", true },
+    { &api_execs, "POST", "/containers/{id:.*}/exec", true },
     { &api_execs, "POST", "/exec/{id}/start", true },
     { &api_execs, "POST", "/exec/{id}/resize", true },
     { &api_execs, "POST", "/exec/{id}/kill", true },
