@@ -273,6 +273,8 @@ struct image_import {
     /* The complete configuration as JSON, except for the new layer. If it is not NULL, it replaces
      * the four fields above. */
     const char *document;
+    /* of a commit: the ID of the container, and its configuration as JSON; otherwise NULL */
+    const char *container, *container_config;
     const char *step; /* build cache key; see image.step */
     bool no_layer;    /* there is no input; the image has only the parent's layers */
     /** upper - instead of a tar: an unmounted overlayfs upper directory, which is moved into the

@@ -233,6 +233,10 @@ static int describe(struct import *p, const struct image_import *what, struct sw
     set_text(p->root, "author", what->author);
     set_text(p->root, "comment", what->message);
     set_text(p->root, "created", created);
+    set_text(p->root, "container", what->container);
+    if (what->container_config != NULL)
+        (void)json_object_set_new(p->root, "container_config",
+                                  json_loads(what->container_config, 0, NULL));
     set_text(step, "created", created);
     set_text(step, "author", what->author);
     set_text(step, "created_by", what->created_by);

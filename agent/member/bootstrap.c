@@ -39,6 +39,10 @@ static void fill_spec(const json_t *spec, Swarm__V1__Bootstrap *b)
 
 static int fill_pools(const json_t *pools, Swarm__V1__Bootstrap *b, struct sw_err *err)
 {
+    if (pools == NULL) { /* Docker then shows the default, but null for an empty list */
+        b->default_pool = 0x0a000000; /* 10.0.0.0 */
+        b->default_pool_len = 8;
+    }
     if (json_array_size(pools) > SW_DEFAULT_POOLS_MAX)
         return sw_err_set(err, SW_E_INVALID, "a swarm can have at most %d default address pools",
                           SW_DEFAULT_POOLS_MAX);

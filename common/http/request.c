@@ -173,10 +173,12 @@ bool http_is_head(const struct http_request *req)
 
 bool http_wants_upgrade(const struct http_request *req)
 {
+    const char *protocol = http_header(req, "Upgrade");
     const char *connection = http_header(req, "Connection");
 
-    return connection != NULL && strcasestr(connection, "upgrade") != NULL &&
-           http_header(req, "Upgrade") != NULL;
+    /* BuildKit's routes do not require the Connection header. */
+    return protocol != NULL && (strcasecmp(protocol, "h2c") == 0 ||
+                                (connection != NULL && strcasestr(connection, "upgrade") != NULL));
 }
 
 /* ---- events -------------------------------------------------------------------------------- */

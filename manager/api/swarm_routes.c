@@ -15,7 +15,7 @@
 #define DEFAULT_POOL     0x0a000000u /* 10.0.0.0/8 */
 #define DEFAULT_POOL_LEN 8
 
-/* null unless "swarm init" named a pool, as with Docker. */
+/* null if "swarm init" sent an empty list, as with Docker. */
 static json_t *pool_json(const Swarm__V1__Cluster *c)
 {
     uint32_t a = c->default_pool;

@@ -40,7 +40,7 @@ KINDS = {
     mac: ("MacAddress",)}
 KINDS = {tuple(way.split()): kind for kind, ways in KINDS.items() for way in ways}
 NEVER_EMPTY = {("VirtualIPs", "Addr"), ("NetworksAttachments", "Addresses")}  # Prometheus and Traefik fail otherwise
-NOT_HERE = {"IPAMConfig LinkLocalIPs", "DefaultAddressPools Base", "DefaultAddrPool", "NetworkSettings IPv6Gateway",
+NOT_HERE = {"IPAMConfig LinkLocalIPs", "DefaultAddressPools Base", "NetworkSettings IPv6Gateway",
             "NetworkSettings GlobalIPv6Address"}
 
 

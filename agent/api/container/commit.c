@@ -208,7 +208,7 @@ static int begin_image(struct commit *t, const json_t *overrides, struct sw_err 
     struct image_ref ref;
     json_t *container = NULL;
     json_t *config;
-    char *text;
+    char *text, *container_config;
     int r = read_name(t->req, &ref, &what, err);
 
     if (r == 0 && http_query_nth(t->req, "changes", CHANGES_MAX) != NULL)
@@ -225,9 +225,15 @@ static int begin_image(struct commit *t, const json_t *overrides, struct sw_err 
     created_by = join_args(json_object_get(json_object_get(container, "Config"), "Cmd"));
     what.parent = json_string_value(json_object_get(container, "Image"));
     what.config = text;
+    /* The environment is left out, so that --change can remove a password from the image. */
+    (void)json_object_del(json_object_get(container, "Config"), "Env");
+    container_config = json_dumps(json_object_get(container, "Config"), JSON_COMPACT);
+    what.container = t->id;
+    what.container_config = container_config;
     what.created_by = created_by;
     r = commit_start(&t->commit, t->n->loop, t->n->images, &what, &events, err);
     free(text); /* jansson's */
+    free(container_config);
     json_decref(config);
     json_decref(container);
     return r;

@@ -405,7 +405,7 @@ static void inspect_one(struct search *s, const struct container_view *t)
     set_path(s->json, "HostsPath", t, "hosts");
     set_log_path(s->json, t);
     if (t->spec->options != NULL)
-        inspect_as_requested(s->json, t->spec->options);
+        inspect_as_requested(s->json, t->spec);
     else
         add_task_mounts(json_object_get(s->json, "HostConfig"), inspect_args(t));
     inspect_defaults_add(json_object_get(s->json, "HostConfig"));

@@ -47,7 +47,7 @@ json_t *inspect_config(const struct inspect_ctx *m, const struct container_view 
 json_t *inspect_host_config(const struct container_view *t, const struct container_spec *c);
 /** inspect_as_requested() - overlay "Config" and "HostConfig" with the values from the create
  * request. */
-void inspect_as_requested(json_t *inspected, const Swarm__V1__StandaloneOptions *o);
+void inspect_as_requested(json_t *inspected, const Swarm__V1__ContainerConfig *s);
 
 /* ---- inspect_task.c ---- */
 

@@ -377,8 +377,14 @@ static void show_swap(json_t *host)
         (void)json_object_set_new(host, "MemorySwap", json_integer(2 * memory));
 }
 
-void inspect_as_requested(json_t *inspected, const Swarm__V1__StandaloneOptions *o)
+void inspect_as_requested(json_t *inspected, const Swarm__V1__ContainerConfig *s)
 {
+    const Swarm__V1__StandaloneOptions *o = s->options;
+
+    /* As in Docker, a limit that an update has removed is 0, and one that was never set is null. */
+    if (s->resources != NULL && s->resources->limits != NULL && s->resources->limits->pids < 0)
+        (void)json_object_set_new(json_object_get(inspected, "HostConfig"), "PidsLimit",
+                                  json_integer(0));
     apply_request(inspected, "Config", o->config, false);
     apply_request(inspected, "HostConfig", o->host_config, true);
     if (o->network_of[0] != '\0') /* the domain name comes from that container */

@@ -125,7 +125,7 @@ static int decode(const struct agent_api *n, json_t *body, const struct image_co
     json_t *host;
     int r;
 
-    create_default_cgroupns(body, n->host);
+    create_default_modes(body, n->host, http_api_version(c->req));
     host = docker_json_get(body, "HostConfig");
     r = create_resolve_references(n, host, err);
     if (r == 0)

@@ -200,8 +200,8 @@ static json_t *cpu_json(const struct reading_of_cpu *r)
     return json_pack("{s:{s:I,s:I,s:I},s:I,s:i,s:{s:I,s:I,s:I}}", "cpu_usage", "total_usage",
                      (json_int_t)c->cpu_ns, "usage_in_kernelmode", (json_int_t)c->cpu_system_ns,
                      "usage_in_usermode", (json_int_t)c->cpu_user_ns, "system_cpu_usage",
-                     (json_int_t)r->system_ns, "online_cpus", get_nprocs(), "throttling_data",
-                     "periods", (json_int_t)c->cpu_periods, "throttled_periods",
+                     (json_int_t)r->system_ns, "online_cpus", r->at_ns != 0 ? get_nprocs() : 0,
+                     "throttling_data", "periods", (json_int_t)c->cpu_periods, "throttled_periods",
                      (json_int_t)c->cpu_throttled_periods, "throttled_time",
                      (json_int_t)c->cpu_throttled_ns);
 }

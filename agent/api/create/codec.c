@@ -593,6 +593,8 @@ static int merge_update(json_t *host, const json_t *body, struct sw_err *err)
         if (zero_counts || !is_unset(v))
             (void)json_object_set(host, changeable[i], v);
     }
+    if (docker_json_int(body, "PidsLimit", 1) <= 0)
+        (void)json_object_set_new(host, "PidsLimit", json_integer(0));
     return 0;
 }
 

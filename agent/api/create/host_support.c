@@ -145,20 +145,28 @@ static int check_set(const json_t *host, const char *member, const char *of, con
                             list, (int)strcspn(sw_buf_str(&have), "\n"), sw_buf_str(&have));
 }
 
-void create_default_cgroupns(json_t *body, const struct container_host *machine)
+static void set_default_mode(json_t *body, const char *key, const char *value)
 {
     json_t *host = docker_json_get(body, "HostConfig");
-    const json_t *mode = docker_json_get(host, "CgroupnsMode");
+    const json_t *mode = docker_json_get(host, key);
 
-    if (container_host_cgroup_version(machine) != 1 || !json_is_object(body))
-        return;
     if (host == NULL) {
-        (void)json_object_set_new(body, "HostConfig", json_pack("{s:s}", "CgroupnsMode", "host"));
+        (void)json_object_set_new(body, "HostConfig", json_pack("{s:s}", key, value));
     } else if (json_is_object(host) &&
                (mode == NULL || (json_is_string(mode) && json_string_length(mode) == 0))) {
-        drop(host, "CgroupnsMode");
-        (void)json_object_set_new(host, "CgroupnsMode", json_string("host"));
+        drop(host, key);
+        (void)json_object_set_new(host, key, json_string(value));
     }
+}
+
+void create_default_modes(json_t *body, const struct container_host *machine, unsigned api_version)
+{
+    if (!json_is_object(body))
+        return;
+    if (container_host_cgroup_version(machine) == 1)
+        set_default_mode(body, "CgroupnsMode", "host");
+    if (api_version < 140)
+        set_default_mode(body, "IpcMode", "shareable");
 }
 
 int create_host_support(json_t *host, const struct container_host *machine, json_t *warnings,

@@ -37,9 +37,9 @@ struct container_host;
  */
 int create_host_support(json_t *host, const struct container_host *machine, json_t *warnings,
                         struct sw_err *err);
-/** create_default_cgroupns() - on cgroup v1, set HostConfig.CgroupnsMode in the create request @body
- * to "host" unless it names a mode. That is Docker's default. */
-void create_default_cgroupns(json_t *body, const struct container_host *machine);
+/** create_default_modes() - set Docker's defaults in the create request @body where it names no mode:
+ * the host's cgroup namespace on cgroup v1, and shareable IPC before API 1.40 (@api_version 140). */
+void create_default_modes(json_t *body, const struct container_host *machine, unsigned api_version);
 /** create_resolve_references() - replace "container:web" in the modes of @host with
  * "container:<id>", and a link "/db:/web/database" with "db:database". */
 int create_resolve_references(const struct agent_api *n, json_t *host, struct sw_err *err);

@@ -416,6 +416,11 @@ static void on_inspect(struct http_request *req, void *arg)
     o = image_detail(a, img, config);
     if (http_api_version(req) < 144)
         json_object_set_new(o, "VirtualSize", json_integer((json_int_t)image_size(img)));
+    if (http_api_version(req) < 145) {
+        json_object_set_new(o, "Container", text_of(config, "container"));
+        json_object_set_new(o, "ContainerConfig",
+                            full_config(json_object_get(config, "container_config")));
+    }
     /* The fields that API 1.45 and 1.50 removed stay: docker-compose 1.29 negotiates the newest
      * version, and fails without ContainerConfig. */
     http_reply_json(req, 200, o);

@@ -106,6 +106,8 @@ json_t *network_local_json(const struct net *net, const Swarm__V1__NetworkTable 
     (void)json_object_set_new(o, "Scope", json_string(t->local->swarm_scope ? "swarm" : "local"));
     (void)json_object_set_new(o, "EnableIPv4", json_boolean(!t->local->ipv4_disabled));
     (void)codec_write_into(&codec_local, t->local, o);
+    if (t->local->no_ipam_options && t->local->n_ipam_options == 0)
+        (void)json_object_set_new(json_object_get(o, "IPAM"), "Options", json_null());
     (void)json_object_set_new(o, "Ingress", json_false());
     (void)json_object_set_new(o, "Containers", on);
     return o;
@@ -220,6 +222,7 @@ static int decode(const json_t *body, Swarm__V1__NetworkTable **out, struct sw_e
         return r;
     if (docker_json_bool(body, "Ingress", false))
         return sw_err_set(err, SW_E_FORBIDDEN, "Ingress network can only be global scope network");
+    t->local->no_ipam_options = docker_json_get(docker_json_get(body, "IPAM"), "Options") == NULL;
     t->local->ipv4_disabled = !docker_json_bool(body, "EnableIPv4", true);
     *out = sw_steal(t);
     return 0;
