@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/http/peer.h"
+#include "common/json/member.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
 #include "manager/api/service/warnings.h"
@@ -239,6 +240,24 @@ static int take_auth(const struct http_request *req, Swarm__V1__ServiceSpec *s, 
     return 0;
 }
 
+/* Inspect shows the networks in TaskTemplate, where they take precedence. A client that knows only
+ * Spec.Networks sends them back unchanged, beside the list that it wants. */
+static void choose_networks(json_t *body, const Swarm__V1__ServiceSpec *was,
+                            struct sw_strs *warnings)
+{
+    const json_t *outer = docker_json_get(body, "Networks");
+    json_t *inner = docker_json_get(docker_json_get(body, "TaskTemplate"), "Networks");
+    json_auto_t *shown = NULL;
+
+    if (json_array_size(outer) == 0 || json_array_size(inner) == 0 || json_equal(outer, inner))
+        return;
+    shown = was != NULL ? codec_write(&codec_task_spec, was->task) : NULL;
+    if (json_equal(inner, json_object_get(shown, "Networks")))
+        (void)json_array_clear(inner);
+    else
+        sw_strs_add(warnings, "Networks is ignored, because TaskTemplate.Networks is set");
+}
+
 /* @was is the specification being replaced, or NULL for a new service. */
 static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was,
                      Swarm__V1__ServiceSpec **out, struct sw_strs *warnings, struct sw_err *err)
@@ -250,6 +269,7 @@ static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was
     if (r < 0)
         return r;
     spec = pb_new(&swarm__v1__service_spec__descriptor);
+    choose_networks(body, http_api_version(req) < 144 ? was : NULL, warnings);
     r = codec_read_request(&codec_service_spec, spec, body, was, warnings, err);
     json_decref(body);
     if (r == 0)
