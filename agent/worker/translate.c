@@ -149,12 +149,16 @@ static void copy(Swarm__V1__ContainerConfig *b, const Swarm__V1__AssignedTask *t
 {
     static const Swarm__V1__TaskSpec nothing = SWARM__V1__TASK_SPEC__INIT;
     const Swarm__V1__TaskSpec *s = t->spec != NULL ? t->spec : &nothing;
+    const Swarm__V1__LogDriver *log = s->log_driver;
 
+    if (t->default_log_driver != NULL &&
+        (log == NULL || (log->name[0] == '\0' && log->n_options == 0)))
+        log = t->default_log_driver;
     b->key = t->key;
     b->container = s->container != NULL ? pb_clone(s->container)
                                         : pb_new(&swarm__v1__container_spec__descriptor);
     b->resources = s->resources != NULL ? pb_clone(s->resources) : NULL;
-    b->log_driver = s->log_driver != NULL ? pb_clone(s->log_driver) : NULL;
+    b->log_driver = log != NULL ? pb_clone(log) : NULL;
     pb_set_string(&b->name, t->name);
     pb_set_string(&b->owner, TRANSLATE_OWNER);
     drop_references(b->container);

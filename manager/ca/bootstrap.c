@@ -97,6 +97,8 @@ static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struc
     c->data_path_port = b->data_path_port != 0 ? b->data_path_port : 4789;
     c->spec_base = 1;
     add_more_pools(c, b);
+    if (c->spec->default_log_driver != NULL)
+        c->feature_level = SW_LEVEL_PLUGINS;
     if (fill_root(c->root_ca, b) < 0 || add_epoch(c, now_ns) < 0) {
         pb_free(c);
         return -ENOMEM;

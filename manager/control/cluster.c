@@ -60,6 +60,9 @@ int control_validate_cluster(const Swarm__V1__ClusterSpec *s, const Swarm__V1__C
     return 0;
 }
 
+const struct level_feature control_default_log_driver = { "a default log driver", SW_LEVEL_PLUGINS,
+                                                          true };
+
 static void update_free(void *op)
 {
     pb_free(((struct control_cluster_update *)op)->spec);
@@ -92,6 +95,9 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
         r = level_use(c->view, &new_root, x, err);
     if (r == 0 && u->spec != NULL)
         r = volume_defaults_use(c->view, u->spec, x, err);
+    if (r == 0 && u->spec != NULL && u->spec->default_log_driver != NULL &&
+        (cur->spec == NULL || cur->spec->default_log_driver == NULL))
+        r = level_use(c->view, &control_default_log_driver, x, err);
     if (r == 0)
         r = control_autolock(c, u, x, err);
     if (r < 0)

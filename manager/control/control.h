@@ -127,6 +127,8 @@ struct control_cluster_update {
 };
 int control_cluster_update(struct control *c, const struct control_cluster_update *u,
                            control_done *done, void *arg, struct sw_err *err);
+/* What ClusterSpec.default_log_driver needs. */
+extern const struct level_feature control_default_log_driver;
 
 /* ---- secrets and configs --------------------------------------------------------------------- */
 

@@ -65,6 +65,7 @@ void assign_view_own(struct assign_view *a, const struct view_task *t)
     a->task.spec_version = task->spec_version;
     a->task.in_place = task->in_place;
     a->task.restart_wait = task->restart_wait;
+    a->task.default_log_driver = task->default_log_driver;
     a->task.n_networks = task->n_networks;
     a->task.networks = task->networks;
     a->task.n_ports = task->n_ports;

@@ -3,6 +3,13 @@
 #include "manager/orchestrator/step.h"
 #include "proto/pb.h"
 
+/* The task keeps a copy, so that a change of the default affects only later tasks. */
+static void set_default_log_driver(Swarm__V1__Task *t, const Swarm__V1__Cluster *c)
+{
+    if (c != NULL && c->spec != NULL && c->spec->default_log_driver != NULL)
+        t->default_log_driver = pb_clone(c->spec->default_log_driver);
+}
+
 void task_create(struct orch_step *x, const struct svc *s, const struct task_plan *plan)
 {
     Swarm__V1__Task *t = pb_new(&swarm__v1__task__descriptor);
@@ -24,5 +31,6 @@ void task_create(struct orch_step *x, const struct svc *s, const struct task_pla
     t->moved = plan->moved;
     if (s->msg->job_status != NULL)
         t->job_iteration = s->msg->job_status->iteration;
+    set_default_log_driver(t, view_cluster(x->view));
     (void)txn_create(x->txn, VIEW_TASK, t);
 }

@@ -3,8 +3,10 @@
  * swarm. */
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/json/member.h"
 #include "common/json/table.h"
+#include "common/rules/log_driver.h"
 #include "manager/api/codec/part_codec.h"
 #include "manager/api/codec/spec_codec.h"
 #include "proto/pb.h"
@@ -212,7 +214,42 @@ static const struct codec_field encryption_fields[] = {
 static const struct codec codec_encryption =
     CODEC("EncryptionConfig", swarm__v1__cluster_spec__descriptor, encryption_fields);
 
-static const struct codec_field default_fields[] = { F_IGNORED("LogDriver") };
+static int check_log_driver(const Swarm__V1__LogDriver *d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) struct sw_log_option *o = sw_calloc(d->n_options + 1, sizeof(*o));
+
+    for (size_t i = 0; i < d->n_options; i++)
+        o[i] = (struct sw_log_option){ d->options[i]->key, d->options[i]->value };
+    return sw_log_driver_check(d->name, o, d->n_options, err);
+}
+
+/* An empty object removes the default. An invalid one is ignored, as earlier versions ignored all. */
+static int read_log_driver(void *msg, const json_t *v, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__LogDriver *d = NULL;
+    const char *name = docker_json_str(v, "Name");
+    const bool named = name != NULL && *name != '\0';
+    struct sw_err why;
+    S *spec = msg;
+
+    if (named ? codec_decode(&codec_log_driver, v, &d, &why) < 0 || check_log_driver(d, &why) < 0
+              : json_object_size(docker_json_get(v, "Options")) > 0)
+        return codec_ignore(NULL) ? 0 : codec_refuse(NULL, NULL, err);
+    pb_free(spec->default_log_driver);
+    spec->default_log_driver = sw_steal(d);
+    return 0;
+}
+
+static int write_log_driver(const void *msg, json_t *o, const char *name)
+{
+    const Swarm__V1__LogDriver *d = ((const S *)msg)->default_log_driver;
+
+    return d != NULL ? json_object_set_new(o, name, codec_write(&codec_log_driver, d)) : 0;
+}
+
+static const struct codec_field default_fields[] = {
+    F_CUSTOM("LogDriver", read_log_driver, write_log_driver),
+};
 static const struct codec codec_defaults =
     CODEC("TaskDefaults", swarm__v1__cluster_spec__descriptor, default_fields);
 

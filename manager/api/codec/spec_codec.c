@@ -143,7 +143,7 @@ static const struct codec_field log_fields[] = {
     F_ONE_OF(LogDriver, name, "Name", sw_log_drivers, "log driver not supported by swarmd"),
     F_KEYS(LogDriver, options, "Options", sw_log_options),
 };
-static const struct codec codec_log =
+const struct codec codec_log_driver =
     CODEC("Driver", swarm__v1__log_driver__descriptor, log_fields);
 
 typedef Swarm__V1__TaskSpec Task;
@@ -153,7 +153,7 @@ static const struct codec_field task_fields[] = {
     F_MSG(Task, restart, "RestartPolicy", codec_restart),
     F_MSG(Task, placement, "Placement", codec_placement),
     F_MSGS(Task, networks, "Networks", codec_attachment),
-    F_MSG(Task, log_driver, "LogDriver", codec_log),
+    F_MSG(Task, log_driver, "LogDriver", codec_log_driver),
     F_ALWAYS(Task, force_update, "ForceUpdate", CODEC_U64),
     F(Task, runtime, "Runtime", CODEC_STRING),
     F_IGNORED("PluginSpec"),

@@ -9,6 +9,7 @@ extern const struct codec codec_service_spec;
 extern const struct codec codec_task_spec;
 extern const struct codec codec_container_spec;
 extern const struct codec codec_endpoint_spec;
+extern const struct codec codec_log_driver;
 extern const struct codec codec_port;
 extern const struct codec codec_node_spec;
 extern const struct codec codec_resources;
