@@ -103,11 +103,12 @@ struct image {
     bool pulled;            /* it was pulled from or pushed to a registry */
     bool result;            /* it was returned to a client as the result of a build */
     /* This node fetched it on its own, and no user has loaded, built, pulled or tagged it here.
-     * Only such images are garbage collected (gc/gc.h). */
+     * Only such images, and builds without a tag, are garbage collected (gc/gc.h). */
     bool automatic;
     bool peer_pulled; /* it came from another node, which knew that a registry has it */
+    bool peer_built;  /* it came from another node, which knew it as the result of a build */
     bool needed;      /* the leader last said that a service needs it, and no registry has it */
-    int64_t used_ns;  /* of an automatic image: when it was last fetched or used */
+    int64_t used_ns;  /* of an automatic or built image: when it was last added or used */
 };
 
 size_t image_count(const struct image_store *s);
@@ -126,6 +127,8 @@ bool image_is_used(const struct image_store *s, const struct image *img);
 /** image_is_step() - whether the image exists only as build cache: it has no tag, was never
  * returned as a build result, and no service needs it. */
 bool image_is_step(const struct image *img);
+/** image_is_built() - whether a node of the swarm is known to have built the image. */
+bool image_is_built(const struct image *img);
 /** image_is_in_registry() - whether a registry is known to have had the image. */
 bool image_is_in_registry(const struct image *img);
 /** image_can_be_pulled() - like image_is_in_registry(), but the registry must have had it in the
@@ -358,6 +361,7 @@ struct image_ingest_options {
     const struct image_ref *ref; /* the name it gets, may be NULL; copied */
     struct image_source source;  /* copied */
     bool in_registry;            /* image_can_be_pulled() on the peer */
+    bool built;                  /* image_is_built() on the peer */
     image_done *done;
     void *arg;
 };

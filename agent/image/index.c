@@ -34,15 +34,16 @@ static json_t *encode_image(const struct image *img)
                                         (json_int_t)l->size, "disk", (json_int_t)l->disk_size));
     }
     return json_pack(
-        "{s:s*, s:o*, s:o*, s:o*, s:s*, s:o*, s:o*, s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:s, "
+        "{s:s*, s:o*, s:o*, s:o*, s:o*, s:s*, s:o*, s:o*, s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:s, "
         "s:s, s:o, s:o, s:o, s:o*}",
         "parent", img->parent[0] != '\0' ? img->parent : NULL, "automatic",
         img->automatic ? json_true() : NULL, "peerPulled", img->peer_pulled ? json_true() : NULL,
-        "used", img->automatic ? json_integer(img->used_ns) : NULL, "step", img->step, "pulled",
-        img->pulled ? json_true() : NULL, "result", img->result ? json_true() : NULL, "id", img->id,
-        "manifest", img->manifest, "manifestType", img->manifest_type, "manifestSize",
-        (json_int_t)img->manifest_size, "configSize", (json_int_t)img->config_size, "created",
-        (json_int_t)img->created_ns, "tagged", (json_int_t)img->tagged_ns, "arch",
+        "peerBuilt", img->peer_built ? json_true() : NULL, "used",
+        img->automatic || img->result ? json_integer(img->used_ns) : NULL, "step", img->step,
+        "pulled", img->pulled ? json_true() : NULL, "result", img->result ? json_true() : NULL,
+        "id", img->id, "manifest", img->manifest, "manifestType", img->manifest_type,
+        "manifestSize", (json_int_t)img->manifest_size, "configSize", (json_int_t)img->config_size,
+        "created", (json_int_t)img->created_ns, "tagged", (json_int_t)img->tagged_ns, "arch",
         img->architecture, "os", img->os, "layers", layers, "names",
         encode_strings(img->names.v, img->names.n), "digests",
         encode_strings(img->digests.v, img->digests.n), "needed", img->needed ? json_true() : NULL);
@@ -137,6 +138,7 @@ static struct image *decode_image(json_t *o)
         img->result = json_is_true(json_object_get(o, "result"));
         img->automatic = json_is_true(json_object_get(o, "automatic"));
         img->peer_pulled = json_is_true(json_object_get(o, "peerPulled"));
+        img->peer_built = json_is_true(json_object_get(o, "peerBuilt"));
         img->needed = json_is_true(json_object_get(o, "needed"));
         img->used_ns = json_integer_value(json_object_get(o, "used"));
         if (img->manifest_type != NULL && img->architecture != NULL && img->os != NULL &&

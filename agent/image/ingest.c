@@ -205,6 +205,7 @@ int image_ingest(struct image_store *s, struct image_ingest **out,
     in->op->source = &in->opt.source;
     in->op->automatic = true;
     in->op->peer_pulled = opt->in_registry;
+    in->op->peer_built = opt->built;
     *out = in;
     return 0;
 }

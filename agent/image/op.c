@@ -334,6 +334,7 @@ static int merge(struct image_op *op)
             return sw_err_set(&op->err, -ENOMEM, "add image");
         img->pulled = img->pulled || op->kind == OP_REGISTRY;
         img->peer_pulled = img->peer_pulled || op->peer_pulled;
+        img->peer_built = img->peer_built || op->peer_built;
         img->automatic = op->automatic && (is_new || img->automatic);
         image_touch(op->store, img->id);
         r = merge_names(op, img, f);

@@ -41,11 +41,11 @@ struct image_op {
     const struct image_source *source; /* of a fetch */
     uv_pipe_t in;
     bool in_closed;
-    bool fetching;                          /* the source sends a blob */
-    bool changed;                           /* a tag now refers to a different image */
-    bool later;                             /* see struct image_import */
-    bool automatic, peer_pulled;            /* for the images that it adds; see struct image */
-    void (*on_notify)(struct image_op *op); /* runs after op_notify(); may be NULL */
+    bool fetching;                           /* the source sends a blob */
+    bool changed;                            /* a tag now refers to a different image */
+    bool later;                              /* see struct image_import */
+    bool automatic, peer_pulled, peer_built; /* for the images that it adds; see struct image */
+    void (*on_notify)(struct image_op *op);  /* runs after op_notify(); may be NULL */
     /* changes the store after a success, before the index is written; may be NULL */
     void (*before_commit)(struct image_op *op);
     uv_async_t async;

@@ -64,6 +64,11 @@ uint64_t image_size(const struct image *img)
     return sum;
 }
 
+bool image_is_built(const struct image *img)
+{
+    return img->result || img->peer_built;
+}
+
 bool image_is_in_registry(const struct image *img)
 {
     return img->pulled || img->peer_pulled;
@@ -340,6 +345,8 @@ void image_mark_result(struct image_store *s, const char *id)
 {
     struct image *img = store_by_id(s, id);
 
+    if (img != NULL)
+        img->used_ns = sw_now_ns();
     if (img == NULL || (!img->automatic && (img->step == NULL || img->result)))
         return;
     img->result = img->step != NULL;
@@ -351,7 +358,7 @@ void image_touch(struct image_store *s, const char *id)
 {
     struct image *img = store_by_id(s, id);
 
-    if (img == NULL || !img->automatic)
+    if (img == NULL || (!img->automatic && !img->result))
         return;
     img->used_ns = sw_now_ns();
     s->touched = true;

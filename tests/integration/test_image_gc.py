@@ -163,3 +163,43 @@ def test_a_filling_disk_loses_only_the_least_recently_used_image(lab, tmp_path):
     wait_for("the removal", lambda: made["two"] not in ids(lab, 3))
     wait_for("free space", lambda: int(lab.run("exec", 3, "--", "df", "--output=pcent", images).split()[1][:-1]) <= 80)
     assert ids(lab, 3) >= {made["one"], made["three"]}
+
+
+def test_untagged_builds_are_removed_unless_a_rollback_needs_them(lab, tmp_path):
+    def build(version, tag="built:1"):
+        (tmp_path / "Dockerfile").write_text(f"FROM scratch\nCOPY Dockerfile /{version}\n")
+        done = swarm(lab, "build", "-q", "-t", tag, str(tmp_path))
+        assert done.returncode == 0, done.stderr
+        return done.stdout.strip()
+
+    def deploy(version, *command):
+        image = build(version)
+        listed = lab.api("GET", "/v1.51/images/json?manifests=1")
+        digest, = (i["Manifests"][0]["ID"] for i in listed if i["Id"] == image)
+        done = swarm(lab, "service", *(word.format("built:1@" + digest) for word in command))
+        assert done.returncode == 0, done.stderr
+        return image
+
+    def anywhere():
+        return ids(lab, 1) | ids(lab, 2) | ids(lab, 3)
+
+    tagged = build("tagged", "kept:1")
+    first = deploy(1, "create", "-d", "--no-resolve-image", "--replicas", "0", "--name", "built", "{}", "true")
+    update = ("update", "-d", "--no-resolve-image", "--image", "{}", "built")
+    second = deploy(2, *update)
+    wait_for("a second copy", lambda: second in ids(lab, 2) | ids(lab, 3), timeout=90)
+    # The leader drops the specifications of former tasks only in groups of four.
+    _, _, previous = (deploy(version, *update) for version in range(3, 6))
+    never_deployed = build("unused")
+    current = deploy(6, *update)
+
+    restart(lab, 1, image_gc_threshold="0", image_gc_min_age="0s")
+    try:
+        wait_for("the removal", lambda: never_deployed not in ids(lab, 1), timeout=90)
+        assert anywhere() >= {first, second}
+    finally:
+        restart(lab, 1)
+    wait_for("the prune", lambda: swarm(lab, "system", "prune", "--all-nodes", "--force").returncode == 0
+             and second not in anywhere())
+    # No update has run a task, so an automatic rollback would return to the first version.
+    assert ids(lab, 1) >= {tagged, first, previous, current}

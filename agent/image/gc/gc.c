@@ -69,7 +69,7 @@ static uint64_t excess_bytes(const struct image_gc *gc)
 static void touch_images_in_use(struct image_store *s)
 {
     for (size_t i = 0; i < s->n_images; i++)
-        if (s->images[i]->automatic && image_is_used(s, s->images[i]))
+        if ((s->images[i]->automatic || s->images[i]->result) && image_is_used(s, s->images[i]))
             image_touch(s, s->images[i]->id);
 }
 
@@ -156,7 +156,7 @@ void image_gc_free(struct image_gc *gc)
 int image_gc_collect(struct image_gc *gc, struct image_gc_run **out, image_gc_done *done, void *arg,
                      struct sw_err *err)
 {
-    const struct gc_goal goal = { UINT64_MAX, INT64_MAX, done, arg };
+    const struct gc_goal goal = { UINT64_MAX, INT64_MAX, done, arg, true };
 
     if (gc->stopped.code != 0)
         return sw_err_set(err, gc->stopped.code, "%s", gc->stopped.msg);

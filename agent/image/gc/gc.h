@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * gc.h - garbage collection of the images that this node has fetched on its own.
+ * gc.h - garbage collection of the images that this node has fetched on its own, and of builds without a tag.
  *
  * How it works. A timer checks how full the image store's file system is. Above the threshold, a
  * run lists the candidates, least recently used first: images that are marked automatic (image.h)
- * and that no container or build uses. It sends them to the leader in batches. The leader knows the
+ * or are untagged builds, and that no container or build uses. It sends them to the leader in batches. The leader knows the
  * services and the other nodes, and replies which may be removed
  * (manager/dispatcher/image/release.h). The run removes those until enough space is free. Without a
  * reply it removes nothing.

@@ -43,7 +43,8 @@ struct image_gc_run {
 
 bool gc_is_candidate(const struct image_store *s, const struct image *img, int64_t used_before_ns)
 {
-    return img->automatic && img->used_ns <= used_before_ns && !image_is_used(s, img);
+    return (img->automatic || (img->result && img->names.n == 0)) &&
+           img->used_ns <= used_before_ns && !image_is_used(s, img);
 }
 
 static struct image *find_candidate(const struct image_gc_run *run, const char *id)
@@ -187,6 +188,9 @@ void gc_add_to_batch(Swarm__V1__ReleaseImagesRequest *batch, const struct image 
     pb_add(&batch->n_images, &batch->images, m);
     /* A tag that came from a peer may exist in no registry, even if the image does. */
     m->in_registry = img->names.n > 0 ? img->pulled : image_is_in_registry(img);
+    /* A push may give a build another digest than the one that services have. */
+    m->in_registry = m->in_registry && !img->result;
+    m->untagged_build = img->names.n == 0 && image_is_built(img);
     pb_set_string(&m->manifest, img->manifest);
     pb_add(&m->n_digests, &m->digests, sw_strdup(img->id));
     for (size_t i = 0; i < img->digests.n; i++) {
@@ -202,6 +206,7 @@ static void fill_batch(struct image_gc_run *run)
 {
     pb_free(run->batch);
     run->batch = pb_new(&swarm__v1__release_images_request__descriptor);
+    run->batch->by_user = run->goal.by_user;
     while (run->next < run->n_candidates && run->batch->n_images < BATCH_IMAGES) {
         const struct image *img = find_candidate(run, run->candidates[run->next++].id);
 

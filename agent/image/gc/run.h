@@ -12,6 +12,7 @@ struct gc_goal {
     int64_t used_before_ns; /* images that were used later are not candidates */
     image_gc_done *done;
     void *arg;
+    bool by_user;
 };
 
 /** gc_options() - Return: those of @gc, borrowed; NULL with SW_E_CANCELED after image_gc_stop(). */
@@ -20,7 +21,7 @@ const struct image_gc_options *gc_options(const struct image_gc *gc, struct sw_e
  * @img->digests. */
 void gc_add_to_batch(Swarm__V1__ReleaseImagesRequest *batch, const struct image *img);
 
-/** gc_is_candidate() - whether @img is automatic, and unused since @used_before_ns. */
+/** gc_is_candidate() - whether @img is automatic or an untagged build, and unused since @used_before_ns. */
 bool gc_is_candidate(const struct image_store *s, const struct image *img, int64_t used_before_ns);
 
 /** gc_run_start() - like image_gc_collect(). @o is borrowed, and the run is in the list @runs, until

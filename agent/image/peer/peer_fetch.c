@@ -298,6 +298,7 @@ static void ingest(struct transfer *t, const Swarm__V1__ImageGetReply *reply)
                                         .ref = by_id ? NULL : &t->ref,
                                         .source = { source_fetch, source_pause, source_cancel, t },
                                         .in_registry = reply->in_registry,
+                                        .built = reply->built,
                                         .done = on_ingested,
                                         .arg = t };
     struct sw_err err = { 0 };

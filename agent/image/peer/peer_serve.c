@@ -47,6 +47,7 @@ static void reply_image(struct sw_rpc_stream *stream, const struct image *img,
     reply.platform = platform;
     reply.manifest_type = img->manifest_type;
     reply.index_size = index_size;
+    reply.built = image_is_built(img);
     reply.in_registry = image_can_be_pulled(img, reference);
     for (size_t i = 0; i < img->n_layers; i++)
         reply.bytes += img->layers[i].size;

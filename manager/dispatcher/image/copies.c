@@ -135,12 +135,24 @@ void image_copies_stop(struct dispatcher *d)
     sw_free(c);
 }
 
-bool image_copies_is_referenced(struct dispatcher *d, const char *key)
+static const struct inventory *loaded_inventory(struct dispatcher *d)
 {
     image_copies_start(d);
     while (!view_loader_run(&d->copies->loader, d->view, note, d->copies->inv))
         continue;
-    return inventory_is_referenced(d->copies->inv, key);
+    return d->copies->inv;
+}
+
+bool image_copies_is_referenced(struct dispatcher *d, const char *key)
+{
+    return inventory_is_referenced(loaded_inventory(d), key);
+}
+
+bool image_copies_is_reachable(struct dispatcher *d, const char *digest, bool with_history)
+{
+    const struct inventory_image *image = sw_strmap_get(&loaded_inventory(d)->images, digest);
+
+    return image != NULL && (image->n_tags > 0 || (with_history && image->n_versions > 0));
 }
 
 bool image_copies_only_on(const struct dispatcher *d, uint64_t node, struct sw_strs *out)

@@ -27,6 +27,9 @@ void image_copies_on_node(const struct dispatcher *d, uint64_t node);
 /** image_copies_is_referenced() - whether a service refers to @key, a digest or a full tag. If the
  * services have not been loaded yet, this call loads them. */
 bool image_copies_is_referenced(struct dispatcher *d, const char *key);
+/** image_copies_is_reachable() - whether a tag of the cluster refers to @digest or, if
+ * @with_history, a version that "service rollback --to" can restore. It loads the services too. */
+bool image_copies_is_reachable(struct dispatcher *d, const char *digest, bool with_history);
 /** image_copies_only_on() - add to the sorted list @out the needed images that @node has, and neither
  * another ready node nor, as far as is known, a registry.
  * Return: false if the inventory is not loaded. */

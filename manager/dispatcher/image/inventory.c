@@ -10,6 +10,7 @@
 #include "manager/view/description.h"
 #include "manager/view/problems.h"
 #include "manager/view/update/attempt.h"
+#include "proto/pb.h"
 
 #define ID_DIGITS 64
 
@@ -47,7 +48,8 @@ static void entry_changed(struct inventory *inv, struct inventory_image *image)
 {
     if (image->n_needs > 0) {
         mark_changed(inv, image);
-    } else if (image->n_mentions == 0 && image->digest == NULL && sw_list_empty(&image->listings) &&
+    } else if (image->n_mentions == 0 && image->n_tags == 0 && image->n_versions == 0 &&
+               image->digest == NULL && sw_list_empty(&image->listings) &&
                sw_list_empty(&image->changed)) {
         entry_free(sw_strmap_del(&inv->images, image->key));
     }
@@ -195,6 +197,50 @@ static void count_service(const struct need *need, const Swarm__V1__Service *s)
         count_task_spec(need, s->history[i]->task);
 }
 
+static bool has_version(const Swarm__V1__Service *s, ProtobufCBinaryData spec, uint64_t number)
+{
+    for (size_t i = 0; s != NULL && i < s->n_spec_history; i++) {
+        const Swarm__V1__SpecHistoryEntry *e = s->spec_history[i];
+
+        if (e->number == number)
+            return e->spec.len == spec.len && memcmp(e->spec.data, spec.data, spec.len) == 0;
+    }
+    return false;
+}
+
+/* Counts the versions that @s has and @other lacks, so most changes of a service decode none. */
+static void count_versions(struct inventory *inv, const Swarm__V1__Service *s,
+                           const Swarm__V1__Service *other, bool add)
+{
+    for (size_t i = 0; s != NULL && i < s->n_spec_history; i++) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *spec = NULL;
+        const Swarm__V1__SpecHistoryEntry *e = s->spec_history[i];
+        const Swarm__V1__ContainerSpec *c;
+        struct inventory_image *image;
+        struct sw_err ignored;
+        const char *digest;
+
+        if (e->spec.len == 0 || has_version(other, e->spec, e->number) ||
+            pb_unpack(&swarm__v1__service_spec__descriptor, e->spec.data, e->spec.len, &spec,
+                      &ignored) < 0 ||
+            spec->task == NULL || spec->task->container == NULL)
+            continue;
+        c = spec->task->container;
+        digest = strstr(c->image, "sha256:");
+        image = entry_get(inv, digest != NULL ? digest : c->image_digest);
+        image->n_versions = add ? image->n_versions + 1 : image->n_versions - 1;
+        entry_changed(inv, image);
+    }
+}
+
+static void count_tag(struct inventory *inv, const char *digest, bool add)
+{
+    struct inventory_image *image = entry_get(inv, digest);
+
+    image->n_tags = add ? image->n_tags + 1 : image->n_tags - 1;
+    entry_changed(inv, image);
+}
+
 /* @row is NULL if the tag has left the table. */
 static void set_digest(struct inventory *inv, const char *tag, const Swarm__V1__ImageName *row)
 {
@@ -205,6 +251,10 @@ static void set_digest(struct inventory *inv, const char *tag, const Swarm__V1__
     /* Only a tag leads to another entry, and only to a digest, so there are no cycles. */
     if (strchr(tag, '/') != NULL && digest[0] != '\0' && strchr(digest, '/') == NULL)
         image->digest = sw_strdup(digest);
+    if (image->digest != NULL)
+        count_tag(inv, image->digest, true);
+    if (old != NULL)
+        count_tag(inv, old, false);
     if (image->n_needs > 0 && image->digest != NULL)
         count_reference(&(struct need){ inv, image->service, true }, tag, image->digest);
     if (image->n_needs > 0 && old != NULL)
@@ -218,6 +268,8 @@ void inventory_note(struct inventory *inv, const struct view_change *c)
         /* In this order, an image that both versions need stays needed throughout. */
         count_service(&(struct need){ inv, c->key, true }, c->after);
         count_service(&(struct need){ inv, c->key, false }, c->before);
+        count_versions(inv, c->after, c->before, true);
+        count_versions(inv, c->before, c->after, false);
     } else if (c->kind == VIEW_IMAGE_NAME) {
         const Swarm__V1__ImageName *row = c->after != NULL ? c->after : c->before;
 

@@ -23,6 +23,8 @@ struct inventory_image {
     uint32_t n_counted;      /* of those, the ones that are not drained */
     uint32_t n_needs;
     uint32_t n_mentions; /* as the tag of a service that is pinned to a digest, or as an image ID */
+    uint32_t n_tags;     /* of a digest: the rows of the table of names that have it */
+    uint32_t n_versions; /* of a digest: the entries of Service.spec_history that have it */
     char *digest;        /* of a tag that is in the table of names; otherwise NULL */
 
     /* These are valid while it is needed. */

@@ -3,7 +3,8 @@
  *
  * An image must stay if the current, the previous or a still running specification of any service
  * refers to it, on whichever node the service runs. An image that no registry is known to have must
- * also stay unless another node keeps a copy, or the request is for a user's prune.
+ * also stay unless another node keeps a copy, or the request is for a user's prune. The last copy of a
+ * build may go once no tag refers to it and, in an automatic run, no version in a service's history.
  *
  * How it works. Two nodes with the last two copies may ask at the same time, and a node's
  * description lists an image for a moment after its removal. The leader therefore remembers what it
