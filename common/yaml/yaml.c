@@ -52,7 +52,8 @@ static unsigned seek_line(struct sw_yaml *y, const yaml_mark_t *mark)
     return at->file_line + 1;
 }
 
-static int syntax_error(struct sw_yaml *y, struct sw_err *err)
+/* @text_end: where the last event ended, if it was a plain scalar; otherwise NULL. */
+static int syntax_error(struct sw_yaml *y, const yaml_mark_t *text_end, struct sw_err *err)
 {
     const yaml_parser_t *p = &y->parser;
     unsigned start = p->context != NULL ? seek_line(y, &p->context_mark) : 0;
@@ -65,6 +66,15 @@ static int syntax_error(struct sw_yaml *y, struct sw_err *err)
     line = y->text + y->position.offset;
     if (strspn(line, " ") == p->problem_mark.column && line[p->problem_mark.column] == '\t')
         return sw_err_set(err, SW_E_INVALID, "tab character may not be used as indentation");
+    if (text_end != NULL && text_end->line == p->problem_mark.line && p->context == NULL &&
+        last_event < y->line) {
+        (void)sw_err_set(err, SW_E_INVALID,
+                         "text without quotes continues to the colon on line %u; check the colons "
+                         "and the indentation",
+                         y->line);
+        y->line = last_event;
+        return err->code;
+    }
     /* A missing colon is noticed on a later line, and a missing bracket at the end of the file. */
     if (*line == '\0' && (start == 0 || start == y->line))
         y->line = last_event;
@@ -78,9 +88,13 @@ static int syntax_error(struct sw_yaml *y, struct sw_err *err)
 
 static int next_event(struct sw_yaml *y, struct sw_err *err)
 {
+    const bool after_plain =
+        y->event.type == YAML_SCALAR_EVENT && y->event.data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
+    const yaml_mark_t end = y->event.end_mark;
+
     yaml_event_delete(&y->event);
     if (!yaml_parser_parse(&y->parser, &y->event))
-        return syntax_error(y, err);
+        return syntax_error(y, after_plain ? &end : NULL, err);
     y->line = seek_line(y, &y->event.start_mark);
     return 0;
 }

@@ -123,6 +123,9 @@ static void errors_name_the_start_of_what_is_open(void **state)
 {
     (void)state;
     check("a: 1\nb: \"x\n\nc: 2\n", "f:2: yaml: found unexpected end of stream");
+    check("a:\n  b:\u00a0x\n  c: 1",
+          "f:2: yaml: text without quotes continues to the colon on line 3; check the colons and "
+          "the indentation (" YN_HIDDEN ")");
     check("a: 1\nb: [x,\n\n", "f:2: yaml: did not find expected node content");
     check("a: [\n 'x'\n 'y']", "f:3: yaml: did not find expected ',' or ']' while parsing a flow "
                                "sequence that starts on line 1");
