@@ -40,12 +40,14 @@ bool relation_is_clean(const struct orch_step *x, struct svc *s, const struct vi
     if (vt->t->spec_version == s->msg->spec_version)
         return true;
     v = cache_version(s, vt->t->spec_version);
-    if (v == NULL || update_attempt_retries(s->msg, vt->t))
+    if (v == NULL)
         return false;
     if (v->relation == RELATION_UNKNOWN || v->relation_to != s->msg->spec_version) {
         v->relation = compare(s->msg, v->version);
         v->relation_to = s->msg->spec_version;
     }
+    if (update_attempt_retries(s->msg, vt->t))
+        return false; /* only now, because update_restart_version() reads v->relation */
     if (v->relation == RELATION_PLACEMENT && !status_wanted(vt->t)) /* nothing left to move */
         return status_state(vt->t) != SWARM__V1__TASK_STATE__TASK_REJECTED;
     if (v->relation == RELATION_PLACEMENT)

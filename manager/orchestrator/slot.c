@@ -213,8 +213,14 @@ bool slot_is_better(const struct entry *e, const struct entry *than)
 struct live {
     struct entry *clean; /* the task that stays */
     struct entry *old;
-    struct entry *newest; /* live or not, but not removed */
+    struct entry *newest; /* live or not, but neither removed nor abandoned */
 };
+
+/* True if @later is left from an update that was rolled back before it had replaced @e. */
+static bool is_abandoned(const struct entry *later, const struct entry *e)
+{
+    return e->clean && status_wanted(e->vt->t) && !later->clean && !status_wanted(later->vt->t);
+}
 
 static struct live survey(struct slot_eval *v)
 {
@@ -226,7 +232,8 @@ static struct live survey(struct slot_eval *v)
 
         if (is_removed(e))
             continue;
-        l.newest = e;
+        if (l.newest == NULL || !is_abandoned(e, l.newest))
+            l.newest = e;
         if (!slot_judge(v, e))
             continue;
         best = e->clean ? &l.clean : &l.old;
@@ -241,6 +248,8 @@ static bool has_failed_successor(const struct slot_eval *v, const struct entry *
     for (const struct entry *next = e + 1; next < v->e + v->n; next++) {
         Swarm__V1__TaskState state = status_state(next->t);
 
+        if (is_abandoned(next, e))
+            continue;
         if (state == SWARM__V1__TASK_STATE__TASK_FAILED ||
             state == SWARM__V1__TASK_STATE__TASK_REJECTED)
             return true;

@@ -205,6 +205,22 @@ static void new_credentials_and_omitted_platforms_keep_the_canary(void **state)
     assert_ends(STATE(ROLLBACK_COMPLETED), "good", 3);
 }
 
+static void canary_during_a_rollback_does_not_reach_a_restarted_task(void **state)
+{
+    (void)state;
+    create(build_service("web", 2), ACTION(PAUSE));
+    deploy("other");
+    assert_ends(STATE(COMPLETED), "other", 2);
+    roll_back();
+    model_run(&f.m);
+    build_label(file, "swarm.update.pause-after", "1");
+    deploy("new");
+    assert_ends(STATE(PAUSED), "new", 1);
+    for (uint64_t slot = 1; slot <= 2; slot++)
+        model_report(&f.m, model_in_slot(&f.m, web, slot), TASK_STATE(FAILED));
+    assert_ends(STATE(PAUSED), "new", 1);
+}
+
 static void second_bad_deploy_at_any_moment_is_rolled_back(void **state)
 {
     (void)state;
@@ -381,6 +397,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(repeated_deploy_changes_nothing_during_a_canary_update_and_rollback),
         T(new_credentials_and_omitted_platforms_keep_the_canary),
+        T(canary_during_a_rollback_does_not_reach_a_restarted_task),
         T(second_bad_deploy_at_any_moment_is_rolled_back),
         T(scaling_labels_and_constraints_do_not_hide_a_failing_update),
         T(paused_update_is_tried_again_in_the_slot_that_failed),

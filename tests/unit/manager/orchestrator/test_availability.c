@@ -184,6 +184,25 @@ static void drain_does_not_spread_a_failed_update(void **state)
     assert_int_equal(fresh(f, web, TASK_STATE(NEW)), 1);
 }
 
+static void drain_ignores_the_failed_task_of_an_update_that_was_rolled_back(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web, old;
+
+    set_nodes(f, "appp");
+    web = service(f, 1, 1, 0, MODEL_S(1), ORDER(START_FIRST));
+    old = model_in_slot(&f->m, web, 1);
+    change_image(f, web, "nginx:typo");
+    model_settle(&f->m);
+    model_report(&f->m, model_in_slot(&f->m, web, 1), TASK_STATE(REJECTED));
+    model_rollback(&f->m, web);
+    (void)run_for(f, web, 10);
+    set_nodes(f, "daaa");
+    assert_int_equal(model_task(&f->m, model_in_slot(&f->m, web, 1))->replaces, old);
+    assert_int_equal(run_for(f, web, 5), 1);
+    assert_int_equal(on_drained_nodes(f, web), 0);
+}
+
 static void update_and_canary_pass_a_slot_without_a_node(void **state)
 {
     struct fixture *f = *state;
@@ -249,6 +268,7 @@ int main(void)
         T(drain_waits_for_restarts_of_a_replacement_but_not_for_ever),
         T(drain_and_update_share_the_parallelism),
         T(drain_does_not_spread_a_failed_update),
+        T(drain_ignores_the_failed_task_of_an_update_that_was_rolled_back),
         T(update_and_canary_pass_a_slot_without_a_node),
         T(update_waits_for_a_task_that_restarts_after_a_reboot),
     };
