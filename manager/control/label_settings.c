@@ -66,18 +66,39 @@ static int use_lost_volume(const struct view *v, const struct sw_labels *next,
                                                        : level_check(v, &feature, err);
 }
 
-static int use_schedule(const struct view *v, const struct sw_labels *next,
-                        const struct sw_labels *stored, struct txn *x, struct sw_err *err)
+/* Releases of level 8 accept the labels and schedules of level 9 with a warning, and ignore them. A
+ * cluster that still has such a manager does the same instead of refusing them. */
+static bool only_warns(enum sw_level level)
 {
-    static const struct level_feature feature = { "a schedule with \"?\" or CRON_TZ",
-                                                  SW_LEVEL_PLUGINS, false };
+    return level == SW_LEVEL_PLUGINS;
+}
+
+static const struct level_feature schedule_syntax = { "a schedule with \"?\" or CRON_TZ",
+                                                      SW_LEVEL_PLUGINS, false };
+
+static bool has_schedule_syntax(const struct sw_labels *l)
+{
     struct sw_label_err ignored;
     struct sw_cron cron;
 
-    if (sw_cron_parse(next, &cron, &ignored) < 0 || cron.level < feature.level ||
-        (sw_cron_parse(stored, &cron, &ignored) == 0 && cron.level >= feature.level))
-        return 0;
-    return x != NULL ? level_use(v, &feature, x, err) : level_check(v, &feature, err);
+    return sw_cron_parse(l, &cron, &ignored) == 0 && cron.level >= schedule_syntax.level;
+}
+
+void label_settings_warn_of_level(const struct view *v, const struct sw_labels *labels,
+                                  struct sw_strs *warnings)
+{
+    const struct sw_labels none = service_labels(NULL);
+    struct sw_err why;
+
+    for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
+        const struct level_feature feature = { s->key, s->level, s->workers };
+
+        if (only_warns(s->level) && sw_setting_needs_level(s, labels, &none) &&
+            level_check(v, &feature, &why) < 0)
+            sw_strs_take(warnings, sw_asprintf("label %s; an earlier leader ignores it", why.msg));
+    }
+    if (has_schedule_syntax(labels) && level_check(v, &schedule_syntax, &why) < 0)
+        sw_strs_take(warnings, sw_asprintf("%s; an earlier leader does not run the job", why.msg));
 }
 
 int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
@@ -85,6 +106,7 @@ int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
 {
     const struct sw_labels next = service_labels(spec);
     const struct sw_labels stored = service_labels(was);
+    struct sw_err ignored;
 
     for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
         char name[96];
@@ -94,10 +116,12 @@ int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
         if (!sw_setting_needs_level(s, &next, &stored))
             continue;
         (void)snprintf(name, sizeof(name), "the label %.80s", s->key);
+        if (only_warns(s->level) && level_check(v, &feature, &ignored) < 0)
+            continue;
         if ((raises ? level_use(v, &feature, x, err) : level_check(v, &feature, err)) < 0)
             return err->code;
     }
-    if (use_schedule(v, &next, &stored, x, err) < 0)
-        return err->code;
+    if (x != NULL && has_schedule_syntax(&next) && !has_schedule_syntax(&stored))
+        (void)level_use(v, &schedule_syntax, x, &ignored);
     return use_lost_volume(v, &next, &stored, x, err);
 }

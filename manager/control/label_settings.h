@@ -13,6 +13,13 @@
 void label_settings_drop_cycles(const struct view *v, Swarm__V1__ServiceSpec *spec,
                                 const Swarm__V1__ServiceSpec *was, struct sw_strs *warnings);
 
+struct sw_labels;
+
+/** label_settings_warn_of_level() - add a warning for each setting in @labels that is accepted
+ * although a manager is too old for it. */
+void label_settings_warn_of_level(const struct view *v, const struct sw_labels *labels,
+                                  struct sw_strs *warnings);
+
 /** label_settings_use() - level_use() for each setting that @spec puts into effect, or only
  * level_check() if @x is NULL. @spec need not be validated. Return: as level_use(). */
 int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,

@@ -59,8 +59,8 @@ static struct sw_label container_label(const void *source, size_t i)
     return (struct sw_label){ c->labels[i]->key, c->labels[i]->value };
 }
 
-static void warn_of_labels(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
-                           struct sw_strs *out)
+static void warn_of_labels(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                           const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
 {
     const Swarm__V1__ContainerSpec *c = spec->task->container;
     const struct sw_labels container = { .n = c->n_labels, .at = container_label, .source = c };
@@ -72,6 +72,7 @@ static void warn_of_labels(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__
         labels.mode = service_labels(was).mode;
     sw_labels_warn(&labels, SW_ON_SERVICE, collect, out);
     sw_labels_warn(&container, SW_ON_CONTAINER, collect, out);
+    label_settings_warn_of_level(v, &labels, out);
     if (sw_cron_parse(&labels, &cron, &ignored) == 0 && cron.zone_name[0] != '\0' &&
         spec->time_zone == NULL)
         sw_strs_take(out,
@@ -115,7 +116,7 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     exclusive_warn(a->view, spec, &found);
     host_ip_warn(a->view, spec, was, &found);
     label_settings_drop_cycles(a->view, spec, was, &found);
-    warn_of_labels(spec, was, &found);
+    warn_of_labels(a->view, spec, was, &found);
     templates_warn(a->view, spec, &found);
     volume_warn_options(a->view, spec, was, &found);
     volume_preview_warn(
@@ -143,7 +144,7 @@ json_t *api_rollback_warnings(const struct api *a, const struct view_service *s,
     if (spec != s->s->previous_spec && !restores_content(a->view, s->s, spec))
         sw_strs_add(&found, "The content that a secret or config had in that version is no longer "
                             "kept. The service uses the newest content.");
-    warn_of_labels(spec, s->s->spec, &found);
+    warn_of_labels(a->view, spec, s->s->spec, &found);
     volume_preview_warn(&(struct volume_preview){ a->view, s, spec, true, sw_now_ns() }, &found);
     return api_warnings_json(&found);
 }

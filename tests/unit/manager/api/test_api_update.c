@@ -326,6 +326,58 @@ static const Swarm__V1__TaskSpec *create_service(const char *name, const char *c
     return view_as_service(view_by_name(f.m.view, VIEW_SERVICE, name))->s->spec->task;
 }
 
+static void set_level(uint64_t key, enum sw_level level)
+{
+    struct txn *x = model_begin(&f.m);
+
+    txn_edit_node(x, view_node(f.m.view, key))->description->feature_level = level;
+    model_commit(&f.m, x);
+}
+
+static uint64_t create_job(const char *name, const char *labels, const char *warning)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *body = sw_asprintf("{'Name':'%s','Labels':{%s},'Mode':{'GlobalJob':{}},"
+                             "'TaskTemplate':{'ContainerSpec':{'Image':'a'}}}",
+                             name, labels);
+
+    create("/services/create", body, warning);
+    return view_by_name(f.m.view, VIEW_SERVICE, name)->key;
+}
+
+static void labels_that_an_earlier_manager_accepts_get_a_warning(void **state)
+{
+    uint64_t manager = a_manager();
+
+    (void)state;
+    set_level(manager, SW_LEVEL_DATA);
+    (void)create_job("a", "'swarm.cron':'0 3 * * ?'", "an earlier leader does not run the job");
+    (void)create_job("b", "'swarm.cron':'CRON_TZ=UTC @daily'", "upgrade or remove a;");
+    (void)create_job("c", "'swarm.cron':'@daily','swarm.cron.timeout':'1h'",
+                     "label swarm.cron.timeout needs a newer version");
+    (void)create_job("d", "'swarm.autoscale.warm-up':'5s'", "an earlier leader ignores it");
+    (void)create_job("e", "'swarm.cron':'@every 5m'", "@every is not supported");
+    (void)create_job("f", "'swarm.cron.timeout':'soon'", "swarm.cron.timeout");
+    assert_true(level_of_cluster(f.m.view) < SW_LEVEL_PLUGINS);
+    set_level(manager, SW_LEVEL_PLUGINS);
+    (void)create_job("g", "'swarm.cron':'0 3 * * ?'", "");
+    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PLUGINS);
+}
+
+static void manual_run_is_refused_until_the_managers_are_upgraded(void **state)
+{
+    uint64_t manager = a_manager();
+    uint64_t job;
+
+    (void)state;
+    set_level(manager, SW_LEVEL_DATA);
+    job = create_job("dump", "'swarm.cron':'@daily'", "");
+    post("/services/dump/run", job, NULL, 400, "(feature level 9) on every manager");
+    set_level(manager, SW_LEVEL_PLUGINS);
+    post("/services/dump/run", job, NULL, 200, "\"Index\":1");
+    assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PLUGINS);
+}
+
 static void unusable_values_are_dropped_with_a_warning(void **state)
 {
     const Swarm__V1__TaskSpec *s;
@@ -400,6 +452,8 @@ int main(void)
         T(new_volume_plugin_raises_the_feature_level),
         T(changing_a_stored_unsupported_field_is_reported),
         T(unusable_values_are_dropped_with_a_warning),
+        T(labels_that_an_earlier_manager_accepts_get_a_warning),
+        T(manual_run_is_refused_until_the_managers_are_upgraded),
         T(many_mounts_get_a_warning),
     };
 
