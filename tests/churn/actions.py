@@ -122,7 +122,19 @@ def failing_service(c):
 def scheduled_job(c):
     create_or_remove(c, "job", "--cron=*/4 * * * * *", "--cron-overlap", c.pick("skip", "wait", "replace", "allow"),
                      "--mode", c.pick("replicated-job", "global-job"), "--network=common", "--stop-grace-period=1s",
-                     IMAGES[0], "sleep", c.pick(0, 5))
+                     *c.pick([], ["--cron-timeout=3s"]), IMAGES[0], "sleep", c.pick(0, 5))
+
+
+@action(3)
+def run_job(c):
+    """Each job has a time limit, so the command ends even if no node can take the task."""
+    name, limit, command, status = c.pick(("job-succeeds", "30s", "seq 1000", 0), ("job-fails", "30s", "exit 3", 3),
+                                          ("job-hangs", "2s", "sleep 600", 124))
+    if name not in c.services():
+        c.swarm("service", "create", "--detach", f"--name={name}", "--cron=@yearly", f"--cron-timeout={limit}",
+                "--cron-overlap=replace", "--mode", c.pick("replicated-job", "global-job"), "--network=common",
+                "--stop-grace-period=1s", IMAGES[0], "sh", "-c", command)
+    c.swarm("service", "run", name, status=status)
 
 
 @action(6)
@@ -179,7 +191,7 @@ def killed_clients(c):
                 f"service logs --follow {service}", f"service stats {service}", f"service cp {task}:/bin -",
                 f"service exec {task} cat", f"service exec {task} seq 200000", f"exec -i {container} cat",
                 f"logs --follow {container}", f"wait {container}", f"export {container}",
-                f"attach --no-stdin --sig-proxy=false {container}"]
+                f"attach --no-stdin --sig-proxy=false {container}", "service run job"]
     clients = [subprocess.Popen(c.argv(command.split()), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                 stderr=subprocess.DEVNULL) for command in c.random.sample(commands, 4)]
     for client, delay_s in zip(clients, (0.03, 0.1, 0.3, 1)):

@@ -99,8 +99,8 @@ class Cluster:
         log(f"node{node}# swarm {' '.join(map(str, args))}")
         return [SWARM, "-H", "unix://" + self.lab.sock(node), *map(str, args)]
 
-    def swarm(self, *args, node=None, stdin=b""):
-        """Returns the command's output. Raises Refused."""
+    def swarm(self, *args, node=None, stdin=b"", status=0):
+        """Returns the command's output. Raises Refused if it exits with another status."""
         try:
             r = subprocess.run(self.argv(args, node), input=stdin, capture_output=True,
                                timeout=10 if self.unreachable else DEADLINE_S)
@@ -108,9 +108,10 @@ class Cluster:
             assert self.unreachable, f"swarm {args} hangs"
             raise Refused("no answer") from None
         assert r.returncode >= 0, f"swarm {args} has ended with signal {-r.returncode}"
-        if r.returncode != 0:
-            log("  " + r.stderr.decode(errors="replace").strip()[-300:])
-            raise Refused(f"swarm {args}: status {r.returncode}")
+        if r.returncode != status:
+            message = r.stderr.decode(errors="replace").strip()[-300:]
+            log("  " + message)
+            raise Refused(f"swarm {args}: status {r.returncode}: {message}")
         return r.stdout.decode(errors="replace")
 
     def attempt(self, *args, **options):

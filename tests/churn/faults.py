@@ -7,7 +7,7 @@ import signal
 import time
 
 from actions import ACTIONS, action, run_random
-from cluster import DAEMONS, DEADLINE_S, NODES, is_alive, log
+from cluster import DAEMONS, DEADLINE_S, NODES, is_alive, log, read
 from conftest import wait_for
 from workload import active_moves, nodes_with_data
 
@@ -87,6 +87,8 @@ def continue_without(c, node, seconds):
 def send(c, node, name, number):
     """Signals the daemon, or one of the shims. Returns the PIDs."""
     pids = [pid for pid, found in c.processes(node).items() if found == name]
+    # Between fork and exec a child has the name of its parent. After the exec it would miss the SIGCONT.
+    pids = [pid for pid in pids if not any(f"PPid:\t{other}\n" in read(f"/proc/{pid}/status") for other in pids)]
     if name not in DAEMONS:
         pids = c.random.sample(pids, min(1, len(pids)))
     log(f"{number.name} to {name} on node{node}")

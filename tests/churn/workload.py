@@ -9,7 +9,7 @@ import socketserver
 import tarfile
 import threading
 
-from cluster import CLIENT_IP, NODES, in_netns
+from cluster import CLIENT_IP, NODES, Refused, in_netns
 
 # Nothing listens on this port, so no registry is ever reached.
 IMAGES = ("127.0.0.1:9/churn:1", "127.0.0.1:9/churn:2")
@@ -48,6 +48,18 @@ def root_archive(version):
     return archive.getvalue()
 
 
+def set_up(c, *args, **options):
+    """Repeats a command that is refused during an election. The refused attempt may have created the object."""
+    def errors(c):
+        try:
+            c.swarm(*args, **options)
+        except Refused as e:
+            if "already exists" not in str(e):
+                yield str(e)
+
+    c.wait_for_none(errors)
+
+
 def add_webhook(c):
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
@@ -57,24 +69,24 @@ def add_webhook(c):
 
     server = in_netns(c.client_netns, socketserver.TCPServer, (CLIENT_IP, 8090), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    c.swarm("alert", "add", "mock", f"http://{CLIENT_IP}:8090/")
+    set_up(c, "alert", "add", "mock", f"http://{CLIENT_IP}:8090/")
 
 
 def create(c):
     add_webhook(c)
     for image in IMAGES:
-        c.swarm("import", "-", image, stdin=root_archive(image))
-    c.swarm("network", "create", "--driver=overlay", "--attachable", "common")
-    c.swarm("secret", "create", "key", "-", stdin=b"first")
+        set_up(c, "import", "-", image, stdin=root_archive(image))
+    set_up(c, "network", "create", "--driver=overlay", "--attachable", "common")
+    set_up(c, "secret", "create", "key", "-", stdin=b"first")
     for name, args in PERMANENT.items():
-        c.swarm("service", "create", "--detach", f"--name={name}", *args)
+        set_up(c, "service", "create", "--detach", f"--name={name}", *args)
     # A node creates some tables and folders on first use, and they must be in the baseline.
-    c.swarm("network", "create", "--driver=overlay", "--ipv6", "dual-stack")
-    c.swarm("network", "create", "--driver=overlay", "--opt=encrypted=false", "plain")
-    c.swarm("service", "create", "--quiet", "--name=first-use", "--mode=global", "--network=dual-stack",
-            "--network=plain", "--secret=key", "--container-label=swarm.userns=remap", *OPTIONS, IMAGES[1], "server")
+    set_up(c, "network", "create", "--driver=overlay", "--ipv6", "dual-stack")
+    set_up(c, "network", "create", "--driver=overlay", "--opt=encrypted=false", "plain")
+    set_up(c, "service", "create", "--quiet", "--name=first-use", "--mode=global", "--network=dual-stack",
+           "--network=plain", "--secret=key", "--container-label=swarm.userns=remap", *OPTIONS, IMAGES[1], "server")
     for node in NODES:
-        c.swarm("run", "--rm", "--pull=never", "--publish=7000:80", IMAGES[1], "true", node=node)
+        set_up(c, "run", "--rm", "--pull=never", "--publish=7000:80", IMAGES[1], "true", node=node)
 
 
 def nodes_with_data(c):
