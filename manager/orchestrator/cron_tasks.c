@@ -4,13 +4,17 @@
  * Each run is one iteration of the job, and all runs share the slots. Only the current run, the
  * newest one, gets new tasks; job.c decides on those, and the classes of the slots describe it. An
  * earlier run that may overlap keeps the tasks that it has. The tasks of an ended run are kept,
- * with their logs, as long as the run's record. */
+ * with their logs, as long as the run's record.
+ *
+ * For a global job, the rule "skip" applies to each node, so that a task that hangs does not stop
+ * the runs on the other nodes. A run that leaves out a node for this reason fails. */
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/orchestrator/cron.h"
 #include "manager/view/description.h"
+#include "manager/view/level.h"
 #include "proto/pb.h"
 
 static bool is_complete(const Swarm__V1__Task *t)
@@ -21,6 +25,38 @@ static bool is_complete(const Swarm__V1__Task *t)
 static bool is_current(const struct svc *s, const Swarm__V1__CronRun *run)
 {
     return run->iteration == s->msg->job_status->iteration;
+}
+
+/* ---- overlap on each node -------------------------------------------------------------------- */
+
+static bool skips_per_node(const struct svc *s)
+{
+    return s->mode == SVC_GLOBAL_JOB && s->cron->job.settings.overlap == SW_CRON_SKIP;
+}
+
+/* True if @t keeps the run with @iteration from getting a task on its node. */
+static bool blocks_node(const struct orch_step *x, const struct svc *s, const Swarm__V1__Task *t,
+                        uint64_t iteration)
+{
+    const Swarm__V1__CronRun *run;
+
+    if (!skips_per_node(s) || t->job_iteration >= iteration || status_ended(t))
+        return false;
+    run = cron_history_find(s->msg->cron, t->job_iteration);
+    return run != NULL && run->state == CRON_RUN(RUNNING) &&
+           (status_wanted(t) || !slot_is_over(x, t));
+}
+
+bool cron_may_run_on_idle_nodes(const struct orch_step *x, const struct svc *s)
+{
+    /* An earlier leader would start a second task on the busy nodes. */
+    static const struct level_feature feature = { "overlap per node", SW_LEVEL_PLUGINS, false };
+    struct sw_err ignored;
+
+    /* The classes describe the current run: it has ended everywhere, or on some node. */
+    return skips_per_node(s) && cron_history_running(s->msg->cron) < CRON_OVERLAPS_MAX &&
+           (s->n_class[SLOT_LIVE] == 0 || s->n_class[SLOT_DONE] + s->n_class[SLOT_ENDED] > 0) &&
+           level_check(x->view, &feature, &ignored) == 0;
 }
 
 /* ---- one slot -------------------------------------------------------------------------------- */
@@ -49,6 +85,8 @@ void cron_evaluate(struct slot_eval *v)
     const Swarm__V1__CronStatus *c = v->msg->cron;
     const Swarm__V1__CronRun *current = cron_history_find(c, v->msg->job_status->iteration);
     struct slot_eval rest = *v; /* without the tasks of runs that overlap the current one */
+    uint64_t iteration = v->msg->job_status->iteration;
+    bool blocked = false;
 
     keep_newest_of_each_run(v);
     for (uint32_t i = 0; i < v->n; i++) {
@@ -64,8 +102,12 @@ void cron_evaluate(struct slot_eval *v)
             rest.e = e + 1;
             rest.n = v->n - (i + 1);
         }
+        blocked |= blocks_node(v->x, v->svc, e->t, iteration);
     }
     if (current == NULL || current->state != CRON_RUN(RUNNING))
+        return;
+    /* The run may have a task here from before the rule was changed. */
+    if (blocked && v->e[v->n - 1].t->job_iteration != iteration)
         return;
     job_evaluate(&rest);
     v->created = rest.created;
@@ -79,6 +121,7 @@ struct tally {
     bool active;                    /* a task runs or is about to; the rest is then incomplete */
     const Swarm__V1__Task *failure; /* the last task of a slot that failed */
     const Swarm__V1__Task *stuck;   /* a task that cannot start; its error says why */
+    const Swarm__V1__Task *blocker; /* a task of an earlier run, on a node that was skipped */
 };
 
 /* No node can take it, or it waits for a dependency. */
@@ -94,9 +137,12 @@ static void tally_slot(struct orch_step *x, const struct slot *slot, uint64_t it
     SW_CLEANUP(sw_free_ptr) struct entry *e = NULL;
     uint32_t n = slot_entries(x, slot, &e);
     const struct entry *last = NULL;
+    const Swarm__V1__Task *blocker = sum->blocker;
 
     step_spend(x, n);
     for (uint32_t i = 0; i < n; i++) {
+        if (blocks_node(x, slot->svc, e[i].t, iteration))
+            blocker = e[i].t;
         if (e[i].t->job_iteration != iteration)
             continue;
         last = &e[i];
@@ -104,9 +150,9 @@ static void tally_slot(struct orch_step *x, const struct slot *slot, uint64_t it
             (status_wanted(last->t) && !status_ended(last->t) && !slot_node_dead(x, last->t)))
             break;
     }
-    if (last == NULL)
-        return;
-    if (is_complete(last->t)) {
+    if (last == NULL) {
+        sum->blocker = blocker;
+    } else if (is_complete(last->t)) {
         sum->complete++;
     } else if (!status_wanted(last->t) || status_ended(last->t) || slot_node_dead(x, last->t)) {
         sum->failed++;
@@ -168,6 +214,16 @@ static struct cron_outcome not_started(const struct orch_step *x, const Swarm__V
                         t->status->err);
 }
 
+static struct cron_outcome node_skipped(const struct orch_step *x, const Swarm__V1__Task *blocker)
+{
+    const struct view_node *n = view_node(x->view, blocker->node);
+
+    return cron_outcome(CRON_RUN(FAILED), CRON_CAUSE(NOT_STARTED),
+                        "skipped on %s, where run %" PRIu64 " had not ended",
+                        n != NULL ? description_hostname(n->n->description) : "a node",
+                        blocker->job_iteration);
+}
+
 static struct cron_outcome failure(const struct svc *s, const struct tally *sum)
 {
     const Swarm__V1__TaskStatus *status = sum->failure != NULL ? sum->failure->status : NULL;
@@ -213,6 +269,8 @@ struct cron_outcome cron_run_outcome(struct orch_step *x, struct svc *s,
     }
     if (unfinished || sum.active || sum.stuck != NULL)
         return running;
+    if (sum.failed == 0 && sum.blocker != NULL)
+        return node_skipped(x, sum.blocker);
     if (sum.failed == 0 && sum.complete >= completions(s))
         return (struct cron_outcome){ .state = CRON_RUN(COMPLETE) };
     return failure(s, &sum);

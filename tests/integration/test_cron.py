@@ -150,6 +150,17 @@ def test_run_of_a_global_job_with_a_terminal_names_the_nodes(lab):
         f"node{i} | {word}" for i in (1, 2, 3) for word in ("one", "two")]
 
 
+def test_global_job_continues_on_the_other_nodes_while_one_task_hangs(lab):
+    swarm(lab, "service", "create", "--no-resolve-image", "--name", "partial", "--mode", "global-job",
+          "--stop-signal", "KILL", "--cron", "*/2 * * * * *", "--env", "NODE={{.Node.Hostname}}",
+          "busybox:1", "sh", "-c", "[ $NODE != node2 ] || sleep 600")
+    wait_for("a run without node2",
+             lambda: any("skipped on node2" in r["Message"] for r in runs(lab, "partial", "failed")), 120)
+    nodes = swarm(lab, "service", "ps", "--format", "{{.Node}}", "partial").stdout.split()
+    assert nodes.count("node2") == 1
+    swarm(lab, "service", "rm", "partial")
+
+
 def test_run_of_a_job_without_a_schedule_waits_for_its_retries(lab):
     swarm(lab, "service", "create", "--no-resolve-image", "--name", "migrate", "--mode", "replicated-job",
           "--restart-max-attempts", "1", "--restart-delay", "1ms", "busybox:1", "sh", "-c", "echo try; exit 3",

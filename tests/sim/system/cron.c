@@ -122,6 +122,11 @@ static void check_record(struct job *j, const Swarm__V1__CronRun *run)
     }
 }
 
+static bool skips_per_node(const struct job *j)
+{
+    return j->global && strcmp(j->overlap, "skip") == 0;
+}
+
 static void check_service(struct job *j, const Swarm__V1__Service *s, bool created)
 {
     unsigned running = 0;
@@ -134,12 +139,24 @@ static void check_service(struct job *j, const Swarm__V1__Service *s, bool creat
     }
     if (s->job_status->iteration != j->iteration)
         sim_fail("cron: %s runs without a firing", j->name);
-    if (running > 1 && strcmp(j->overlap, "allow") != 0)
+    if (running > 1 && strcmp(j->overlap, "allow") != 0 && !skips_per_node(j))
         sim_fail("cron: runs of %s overlap with the rule %s", j->name, j->overlap);
     while (j->checked_s < s->cron->cursor_s - epoch_s) {
         if (is_scheduled(j, ++j->checked_s) && *outcome(j, j->checked_s) == NONE)
             sim_fail("cron: the firing of %s at second %" PRId64 " never happens and has no record",
                      j->name, j->checked_s);
+    }
+}
+
+static void check_node_is_idle(const struct job *j, const Swarm__V1__Task *t)
+{
+    sw_list_each(l, &view_service(cluster.committed, t->service)->tasks)
+    {
+        const Swarm__V1__Task *other = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (other->node == t->node && other->job_iteration < t->job_iteration &&
+            status_wanted(other) && !status_ended(other))
+            sim_fail("cron: runs of %s overlap on one node", j->name);
     }
 }
 
@@ -151,6 +168,8 @@ static void check_task(struct job *j, const Swarm__V1__Task *before, const Swarm
     if (before == NULL && !j->global && j->task[t->job_iteration][t->slot] != 0)
         sim_fail("cron: slot %" PRIu64 " of run %" PRIu64 " of %s runs twice", t->slot,
                  t->job_iteration, j->name);
+    if (skips_per_node(j) && status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING)
+        check_node_is_idle(j, t);
     j->task[t->job_iteration][t->slot] = t->meta->key;
     if (before != NULL && !status_ended(before) &&
         status_state(t) == SWARM__V1__TASK_STATE__TASK_COMPLETE)

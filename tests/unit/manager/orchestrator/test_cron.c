@@ -465,6 +465,73 @@ static void full_node_does_not_block_a_global_job_on_other_nodes(void **state)
     assert_non_null(strstr(service()->cron->runs[0]->message, "not started on n1 before the next"));
 }
 
+/* Completes the running tasks on all nodes but @node. */
+static void complete_except_on(uint64_t node)
+{
+    sw_list_each(l, &view_service(m.view, key)->tasks)
+    {
+        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
+
+        if (status_state(vt->t) == TASK_STATE(RUNNING) && vt->t->node != node)
+            model_report(&m, vt->o->key, TASK_STATE(COMPLETE));
+    }
+    model_run(&m);
+}
+
+static void hung_task_of_a_global_job_blocks_only_its_node(void **state)
+{
+    uint64_t node = model_node(&m, "hung", 0, 0);
+
+    (void)state;
+    create(global_job(), SW_CRON_HISTORY, "2");
+    for (int i = 0; i < 15; i++) {
+        pass(MINUTE);
+        model_new_leader(&m);
+        model_run(&m);
+        assert_int_equal(tasks_in(TASK_STATE(RUNNING)), 3);
+        complete_except_on(node);
+    }
+    assert_string_equal(history(), "running 1, failed 14, failed 15");
+    assert_string_equal(cron_job_last_ended(service()->cron)->message,
+                        "skipped on hung, where run 1 had not ended");
+    assert_int_equal(cron_job_last_success_ns(service()->cron), 0);
+    end_running_tasks(TASK_STATE(FAILED));
+    complete_runs(1);
+    assert_string_equal(history(), "failed 15, complete 16");
+}
+
+static void node_joins_the_current_run_when_its_earlier_task_has_ended(void **state)
+{
+    uint64_t node = model_node(&m, "hung", 0, 0);
+
+    (void)state;
+    create(global_job(), SW_CRON_TIMEOUT, "90s");
+    pass(MINUTE);
+    complete_except_on(node);
+    pass(MINUTE);
+    pass(MINUTE / 2);
+    end_running_tasks(TASK_STATE(COMPLETE));
+    assert_string_equal(history(), "failed 1, complete 2");
+    assert_int_equal(tasks_in(TASK_STATE(COMPLETE)), 5);
+}
+
+static void global_job_skips_on_all_nodes_while_a_manager_is_not_upgraded(void **state)
+{
+    uint64_t node = model_node(&m, "old", 0, 0);
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Node *n = txn_edit_node(x, view_node(m.view, node));
+
+    (void)state;
+    n->spec->desired_role = SWARM__V1__NODE_ROLE__MANAGER;
+    n->description->feature_level = SW_LEVEL_DATA;
+    model_commit(&m, x);
+    create(global_job(), NULL, NULL);
+    pass(MINUTE);
+    complete_except_on(node);
+    pass(MINUTE);
+    assert_string_equal(history(), "running 1, skipped 2");
+}
+
 static void pending_run_ends_at_the_first_firing_after_an_update(void **state)
 {
     Swarm__V1__Service *s = build_job("job", 1, 1);
@@ -605,6 +672,9 @@ int main(void)
         TEST(invalid_time_limit_is_ignored),
         TEST(last_success_and_totals_outlive_the_history),
         TEST(full_node_does_not_block_a_global_job_on_other_nodes),
+        TEST(hung_task_of_a_global_job_blocks_only_its_node),
+        TEST(node_joins_the_current_run_when_its_earlier_task_has_ended),
+        TEST(global_job_skips_on_all_nodes_while_a_manager_is_not_upgraded),
         TEST(pending_run_ends_at_the_first_firing_after_an_update),
         TEST(correcting_a_clock_that_was_behind_starts_no_run),
         TEST(firing_that_was_due_while_the_clock_was_behind_runs_late),
