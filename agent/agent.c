@@ -437,12 +437,10 @@ static void on_plugins_changed(void *arg)
 
 static void build_plugins(struct agent *a)
 {
-    static const char *const docker_dirs[] = { "/run/docker/plugins", "/etc/docker/plugins",
-                                               "/usr/lib/docker/plugins" };
-    const struct sw_opt_list *dirs = &a->o.plugin_dirs;
     const struct plugins_options o = { .loop = a->loop,
-                                       .dirs = dirs->n > 0 ? dirs->items : docker_dirs,
-                                       .n_dirs = dirs->n > 0 ? dirs->n : SW_ARRAY_LEN(docker_dirs),
+                                       .dirs = a->o.plugin_dirs.items,
+                                       .n_dirs = a->o.plugin_dirs.n,
+                                       .default_dirs = true,
                                        .count_volumes = count_plugin_volumes,
                                        .on_change = on_plugins_changed,
                                        .arg = a };

@@ -5,14 +5,18 @@
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "agent/net/kernel/kern.h"
 #include "agent/netd/netd_pipe.h"
 #include "agent/plugin/managed/managed.h"
+#include "agent/plugin/plugin.h"
 #include "agent/sandbox/stop_all.h"
 #include "agent/socket/holder.h"
+#include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
 #include "common/base/process.h"
+#include "common/crypto/secret.h"
 #include "common/io/unixsock.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -20,6 +24,7 @@
 
 /* TimeoutStopSec= in swarm-node.service must be longer than these timeouts. */
 #define CONTAINERS_MS 300000
+#define UNMOUNT_MS    60000
 #define PROGRAM_MS    10000
 
 /* Stop the process that listens on @path with SIGTERM, or with SIGKILL after PROGRAM_MS. */
@@ -69,6 +74,29 @@ static void announce_stopping(const char *netd_path)
     netd_pipe_fini(&out);
 }
 
+/* A plugin flushes its cache and detaches its disk on Unmount, not necessarily on SIGTERM. */
+static int unmount_plugin_volumes(const struct agent_options *o, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/volumes", o->state_dir);
+    uv_loop_t *loop = uv_default_loop();
+    const struct plugins_options po = {
+        .loop = loop, .dirs = o->plugin_dirs.items, .n_dirs = o->plugin_dirs.n, .default_dirs = true
+    };
+    struct plugins *plugins;
+    int r;
+
+    if (loop == NULL)
+        return sw_err_set(err, SW_E_INTERNAL, "cannot create an event loop");
+    if (sw_crypto_init(err) < 0)
+        return err->code;
+    plugins = plugins_new(&po);
+    managed_register_stored(o->state_dir, o->run_dir, plugins);
+    r = plugin_volumes_unmount_all(loop, plugins, dir, UNMOUNT_MS, err);
+    plugins_free(plugins);
+    (void)uv_run(loop, UV_RUN_NOWAIT); /* releases the closed handles */
+    return r;
+}
+
 static int remove_networks(const struct agent_options *o, struct sw_err *err)
 {
     const struct kern_options ko = { .state_dir = o->state_dir };
@@ -95,6 +123,8 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
     announce_stopping(netd);
     r = container_stop_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
     /* after the containers, which write to the plugins' volumes until they exit */
+    if (r >= 0 && unmount_plugin_volumes(o, &later) < 0)
+        log_warn("cannot unmount the volumes of plugins: %s", later.msg);
     if (managed_stop_all(o->state_dir, o->cgroup_parent, &later) < 0)
         log_warn("cannot stop the plugins: %s", later.msg);
     end_listener(manager, "swarm-manager");

@@ -6,11 +6,11 @@
 #include "agent/agent.h"
 
 /**
- * agent_stop_all() - remove the API sockets, stop the containers, then swarm-manager and swarm-netd,
- * then remove the networks and firewall rules
+ * agent_stop_all() - remove the API sockets, stop the containers, unmount the plugins' volumes, stop
+ * the managed plugins, swarm-manager and swarm-netd, then remove the networks and firewall rules
  * @o: borrowed; the caller must hold the lock on the state directory
  *
- * The state on disk is kept, so the next swarmd starts the tasks again. Blocks for up to about five
+ * The state on disk is kept, so the next swarmd starts the tasks again. Blocks for up to about seven
  * minutes.
  *
  * Return: 0, or the first error; later steps run even after an error.

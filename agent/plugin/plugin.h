@@ -20,6 +20,7 @@ struct plugins_options {
     struct uv_loop_s *loop;  /* borrowed */
     const char *const *dirs; /* searched in this order; borrowed */
     size_t n_dirs;
+    bool default_dirs; /* if @n_dirs is 0, search Docker's directories */
     /** count_volumes() - the number of this node's volumes of the plugin @name. May be NULL. */
     size_t (*count_volumes)(void *arg, const char *name);
     /** on_change() - a plugin has become available or unavailable. May be NULL. */

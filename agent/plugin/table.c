@@ -5,6 +5,7 @@
 
 #include "agent/plugin/plugin_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/rules/plugin_name.h"
 
 #define SCAN_MS 2000
@@ -82,9 +83,15 @@ static void on_scan(void *arg)
 
 struct plugins *plugins_new(const struct plugins_options *o)
 {
+    static const char *const docker_dirs[] = { "/run/docker/plugins", "/etc/docker/plugins",
+                                               "/usr/lib/docker/plugins" };
     struct plugins *all = sw_calloc(1, sizeof(*all));
 
     all->o = *o;
+    if (o->n_dirs == 0 && o->default_dirs) {
+        all->o.dirs = docker_dirs;
+        all->o.n_dirs = SW_ARRAY_LEN(docker_dirs);
+    }
     sw_list_init(&all->list);
     sw_timer_init(&all->scan, o->loop, on_scan, all);
     on_scan(all);

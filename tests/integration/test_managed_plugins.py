@@ -16,6 +16,7 @@ import pytest
 from conftest import ApiError, Lab, wait_for
 from earlier import TODAYS
 from mock_registry import Odd
+from mock_volume_plugin import MockVolumePlugin, plugin_dir
 from registries import LAYER, MANIFEST, Registry, layer
 
 PLUGIN = "application/vnd.docker.plugin.v1+json"
@@ -289,15 +290,28 @@ def test_plugin_survives_swarmd_and_is_restarted_after_a_crash(lab, remote):
     swarm(lab, "rm", "-f", "user")
 
 
-def test_plugin_stops_after_containers_and_starts_before_them(lab, remote):
+@pytest.fixture
+def mock(lab, tmp_path):
+    with MockVolumePlugin(plugin_dir(lab, 1) / "mock.sock", tmp_path) as plugin:
+        yield plugin
+
+
+def test_shutdown_unmounts_volumes_and_plugin_starts_before_containers(lab, remote, mock):
+    for name in ("one", "two"):
+        swarm(lab, "run", "-d", "--name", name, "--stop-signal", "KILL", "--mount",
+              "src=disk,dst=/v,volume-driver=mock", "busybox:1", "sleep", 999)
     swarm(lab, "run", "-d", "--name", "always", "--restart", "always", "-v", "files:/v", "busybox:1", "sh", "-c",
           "trap 'sleep 0.3; echo ok >/v/last; exit' TERM; echo ok >/v/first; sleep 999 & wait")
     wait_for("the container", lambda: (remote / "first").read_text())
     lab.run("kill", 1, "swarmd", "TERM")
     wait_for("the exit of swarmd", lambda: lab.pid("swarmd", 1) is None)
     lab.run("exec", 1, "--", f"{TODAYS}/swarmd", "--stop-all", "--state-dir", lab.state, "--run-dir",
-            os.path.dirname(lab.sock(1)), "--cgroup-parent", f"swarm-lab-{lab.name}-1")
+            os.path.dirname(lab.sock(1)), "--cgroup-parent", f"swarm-lab-{lab.name}-1",
+            "--plugin-dir", plugin_dir(lab, 1))
     assert (remote / "last").read_text() == "ok\n"
+    assert mock.mounted("disk") == []
+    [state] = lab.state.glob("plugins/sandboxes/*/upper/data/cache/docker-plugin.state")
+    assert not any(volume["mounts"] for volume in json.loads(state.read_text()))
     assert rclone_pids(lab) == mounts(lab) == []
     for power_failure in (False, True):
         if power_failure:
@@ -305,7 +319,9 @@ def test_plugin_stops_after_containers_and_starts_before_them(lab, remote):
         (remote / "first").unlink()
         lab.run("start", 1)
         wait_for("the container", lambda: (remote / "first").read_text(), 90)
-    swarm(lab, "rm", "-f", "always")
+    swarm(lab, "rm", "-f", "always", "one", "two")
+    swarm(lab, "volume", "rm", "disk")
+    assert len(mock.received("Unmount", "disk")) == 2
 
 
 def test_removal_needs_force_while_in_use_and_keeps_the_remote_data(lab, remote):

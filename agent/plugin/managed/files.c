@@ -97,7 +97,10 @@ static int list_ids(const char *dir, const char *suffix, struct sw_strs *out)
 
 /* ---- startup ---- */
 
-static int load_record(struct managed_plugins *all, const char *id, struct sw_err *err)
+typedef void record_visitor(struct managed_plugins *all, json_t *record);
+
+static int load_record(struct managed_plugins *all, const char *id, record_visitor *visit,
+                       struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = managed_record_path(all, id);
     json_auto_t *record = json_load_file(path, 0, NULL);
@@ -116,11 +119,11 @@ static int load_record(struct managed_plugins *all, const char *id, struct sw_er
     if (r < 0)
         return sw_err_wrap(err, "%s", path);
     (void)json_object_set_new(record, "Config", config);
-    (void)managed_add(all, record);
+    visit(all, record);
     return 0;
 }
 
-void managed_load(struct managed_plugins *all)
+static void load_records(struct managed_plugins *all, record_visitor *visit)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf(RECORDS, all->o.state_dir);
     SW_CLEANUP(sw_strs_fini) struct sw_strs ids = { 0 };
@@ -134,11 +137,21 @@ void managed_load(struct managed_plugins *all)
     if (r < 0)
         log_warn("cannot read %s: %s", dir, strerror(-r));
     for (size_t i = 0; i < ids.n; i++) {
-        if (load_record(all, ids.v[i], &err) < 0) {
+        if (load_record(all, ids.v[i], visit, &err) < 0) {
             log_warn("plugin is not loaded: %s", err.msg);
             all->incomplete = true;
         }
     }
+}
+
+static void add_record(struct managed_plugins *all, json_t *record)
+{
+    (void)managed_add(all, record);
+}
+
+void managed_load(struct managed_plugins *all)
+{
+    load_records(all, add_record);
 }
 
 /* ---- garbage ---- */
@@ -211,6 +224,20 @@ void managed_collect_garbage(struct managed_plugins *all)
 }
 
 /* ---- shutdown of the node ---- */
+
+static void register_record(struct managed_plugins *all, json_t *record)
+{
+    managed_register(&(struct managed_plugin){ .all = all, .record = record });
+}
+
+void managed_register_stored(const char *state_dir, const char *run_dir, struct plugins *plugins)
+{
+    struct managed_plugins all = {
+        .o = { .state_dir = state_dir, .run_dir = run_dir, .plugins = plugins }
+    };
+
+    load_records(&all, register_record);
+}
 
 int managed_stop_all(const char *state_dir, const char *cgroup_parent, struct sw_err *err)
 {

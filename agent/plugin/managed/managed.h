@@ -34,6 +34,9 @@ struct managed_plugins *managed_new(const struct managed_options *o);
 void managed_free(struct managed_plugins *all);
 /** managed_has_sandbox() - whether the sandbox @id belongs to a plugin. */
 bool managed_has_sandbox(const struct managed_plugins *all, const char *id);
+/** managed_register_stored() - for "swarmd --stop-all": register the enabled plugins with @plugins,
+ * without adopting or starting them. Blocks. An unreadable record is logged and skipped. */
+void managed_register_stored(const char *state_dir, const char *run_dir, struct plugins *plugins);
 /** managed_stop_all() - for "swarmd --stop-all": stop the plugins and detach their mounts. They stay
  * enabled. Blocks, and needs no loop. Return: 0; -errno. */
 int managed_stop_all(const char *state_dir, const char *cgroup_parent, struct sw_err *err);

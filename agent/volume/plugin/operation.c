@@ -334,6 +334,8 @@ static bool remove_discarded(struct op *op)
 {
     struct sw_err in_use;
 
+    if (op->e->all->of_plugins->stopping)
+        return false;
     if (op->record->remove && check_users(op, &in_use) < 0) {
         op->record->remove = false;
         op->e->dirty = true;

@@ -100,4 +100,14 @@ void plugin_volumes_discard(struct volumes *all, const Swarm__V1__ContainerSpec 
 void plugin_volumes_recover(struct volumes *all, bool (*is_alive)(void *arg, const char *owner),
                             void *arg);
 
+/**
+ * plugin_volumes_unmount_all() - for "swarmd --stop-all", after all containers have stopped
+ * @loop: that of @plugins; this function runs it for up to @wait_ms
+ * @dir:  as in volumes_options
+ *
+ * Return: 0; -errno; SW_E_UNAVAILABLE if some Unmounts are left for the next swarmd.
+ */
+int plugin_volumes_unmount_all(struct uv_loop_s *loop, struct plugins *plugins, const char *dir,
+                               uint64_t wait_ms, struct sw_err *err);
+
 #endif

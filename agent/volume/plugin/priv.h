@@ -32,6 +32,7 @@ struct plugin_volumes {
     struct sw_list listings; /* list.c */
     struct sw_timer relist;
     uint64_t clock; /* counts the List calls */
+    bool stopping;  /* shutdown.c: the users of the volumes are unknown, so none is removed */
 };
 
 /* table.c */
