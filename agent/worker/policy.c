@@ -12,6 +12,7 @@
 #include "common/base/text.h"
 #include "common/conf/conf.h"
 #include "common/io/file.h"
+#include "common/rules/image_ref.h"
 #include "common/rules/log_driver.h"
 #include "common/rules/plugin_name.h"
 
@@ -357,7 +358,7 @@ static int check_plugin(const struct policy *p, const struct container_spec *s, 
     return p->unconfined ? 0 : refuse(p, "unconfined", "true", err);
 }
 
-int policy_check_plugin(const char *path, const char *name, const struct container_spec *spec,
+int policy_check_plugin(const char *path, const char *remote, const struct container_spec *spec,
                         struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -367,10 +368,13 @@ int policy_check_plugin(const char *path, const char *name, const struct contain
 
     if (r != 0)
         return r == SW_FILE_ABSENT ? 0 : r;
+    if (remote == NULL)
+        return check_plugin(&p, spec, err);
+    remote = sw_image_name_familiar(remote);
     for (size_t i = 0; i < p.trusted_plugins.n; i++)
-        if (sw_plugin_name_equal(p.trusted_plugins.items[i], name))
+        if (sw_plugin_name_equal(sw_image_name_familiar(p.trusted_plugins.items[i]), remote))
             return 0;
     if (check_plugin(&p, spec, &missing) == 0)
         return 0;
-    return sw_err_set(err, missing.code, "%s and no \"trusted-plugin = %s\"", missing.msg, name);
+    return sw_err_set(err, missing.code, "%s and no \"trusted-plugin = %s\"", missing.msg, remote);
 }

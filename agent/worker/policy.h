@@ -31,9 +31,10 @@ int policy_check_exec(const char *path, bool privileged, struct sw_err *err);
 int policy_check_volume_transfer(const char *path, struct sw_err *err);
 
 struct container_spec;
-/** policy_check_plugin() - may the managed plugin @name run with @spec, which is borrowed? @path and
+/** policy_check_plugin() - may a managed plugin run with @spec, which is borrowed? @remote is the full
+ * reference that it was pulled from, or NULL if it was created on this node. @path and
  * the result: see policy_check(). */
-int policy_check_plugin(const char *path, const char *name, const struct container_spec *spec,
+int policy_check_plugin(const char *path, const char *remote, const struct container_spec *spec,
                         struct sw_err *err);
 
 #endif

@@ -111,6 +111,22 @@ def test_privileges_must_be_granted(lab):
     swarm(lab, "plugin", "rm", remote)
 
 
+def test_policy_trusts_the_remote_and_not_the_name(lab, tmp_path):
+    trusted, other = (publish(lab, repo, "1", script("exit 7")) for repo in ("trusted", "other"))
+    refusal = f'no "trusted-plugin = {other}"'
+    lab.policy.write_text(f"trusted-plugin = {trusted}\n")
+    try:
+        assert refusal in swarm(lab, "plugin", "install", "--alias", trusted, other, status=1)
+        swarm(lab, "plugin", "create", trusted, plugin_folder(tmp_path, script("exit 7"), "busybox"))
+        assert 'no "unconfined = true"' in swarm(lab, "plugin", "enable", trusted, status=1)
+        swarm(lab, "plugin", "install", "--disable", "--alias", "alias", trusted)
+        assert refusal in swarm(lab, "plugin", "upgrade", "--skip-remote-check", "alias", other, status=1)
+        assert "exited with status 7" in swarm(lab, "plugin", "enable", "alias", status=1)
+    finally:
+        lab.policy.unlink()
+    swarm(lab, "plugin", "rm", trusted, "alias")
+
+
 def test_other_kinds_and_images_are_refused(lab):
     remote = publish(lab, "csi", "1", script("true", interface={"types": ["docker.csinode/1.0"]}))
     assert "CSI plugins are not supported" in lab.docker("plugin", "install", remote, check=False).stderr

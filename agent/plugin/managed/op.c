@@ -57,11 +57,13 @@ int managed_op_open(struct managed_op *op, const char *name, struct sw_err *err)
 int managed_op_check(const struct managed_op *op, const char *policy, struct sw_err *err)
 {
     SW_CLEANUP(plugin_spec_fini) struct plugin_spec spec = { 0 };
+    const bool pulled = json_is_true(json_object_get(op->record, "Pulled"));
 
     if (plugin_spec_init(&spec, json_object_get(op->record, "Config"),
                          json_object_get(op->record, "Values"), err) < 0)
         return err->code;
-    return policy_check_plugin(policy, op->name, &spec.container, err);
+    return policy_check_plugin(policy, pulled ? plugin_text(op->record, "Reference") : NULL,
+                               &spec.container, err);
 }
 
 /* ---- saving ---- */

@@ -147,6 +147,7 @@ static int pull(struct managed_op *op, const struct managed_source *from, struct
         return err->code;
     image_ref_full(&ref, full);
     (void)json_object_set_new(op->record, "Reference", json_string(full));
+    (void)json_object_set_new(op->record, "Pulled", json_true());
     op->granted = from->granted != NULL ? json_deep_copy(from->granted) : json_array();
     op->action = "pull";
     return image_pull(op->all->images, &op->transfer, &what, &cb, op, err);

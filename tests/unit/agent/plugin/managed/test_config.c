@@ -206,8 +206,11 @@ static void policy_must_allow_every_privilege(void **state)
 
     (void)state;
     assert_int_equal(plugin_spec_init(&s, config, NULL, &err), 0);
-    dprintf(fd, "trusted-plugin = other\n");
-    assert_int_equal(policy_check_plugin(path, "other:latest", &s.container, &err), 0);
+    dprintf(fd, "trusted-plugin = a/b\ntrusted-plugin = docker.io/a/c:1\n");
+    assert_int_equal(policy_check_plugin(path, "docker.io/a/b:latest", &s.container, &err), 0);
+    assert_int_equal(policy_check_plugin(path, "docker.io/a/c:1", &s.container, &err), 0);
+    assert_int_equal(policy_check_plugin(path, "r.test/a/c:1", &s.container, &err), SW_E_INVALID);
+    assert_int_equal(policy_check_plugin(path, NULL, &s.container, &err), SW_E_INVALID);
     for (size_t i = 0; i < SW_ARRAY_LEN(lines); i++) {
         assert_int_equal(policy_check_plugin(path, "p:latest", &s.container, &err), SW_E_INVALID);
         assert_error(lines[i]);
