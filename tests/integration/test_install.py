@@ -14,8 +14,8 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 BUILD = os.path.dirname(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")).rstrip("/"))
 PROGRAMS = ["swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack",
             "swarm-logger", "swarm-registry", "swarm-tls", "swarm-socket"]
-GROUPS = ["alert", "builder", "compose", "config", "container", "context", "image", "network", "node", "secret",
-          "service", "stack", "system", "volume"]
+GROUPS = ["alert", "builder", "compose", "config", "container", "context", "image", "network", "node", "plugin",
+          "secret", "service", "stack", "system", "volume"]
 MANUAL = ["visualizer.png", *(f"{page}.md" for page in (
     "README", "install", "services", "networking", "images", "data", "logs", "visualizer", "security", "operations",
     "troubleshooting", "compatibility", "migrating", "reference", "performance", "monitoring", "settings",
