@@ -67,6 +67,18 @@ static Swarm__V1__VolumeCopy__Loss loss_on(const struct view_node *node,
     return VOLUME_LOSS(MISSING);
 }
 
+/* Just after a restore, a user may choose a node that has not yet reported that its copy was replaced.
+ * The choice then holds for the copy that is there. */
+static bool was_chosen_before_report(const struct view *v, const Swarm__V1__VolumeCopy *copy,
+                                     const Swarm__V1__VolumeIdentity *reported)
+{
+    uint64_t restored_ns = view_cluster(v)->restored_ns;
+
+    return restored_ns != 0 && copy->used_ns <= restored_ns && copy->stamp != NULL &&
+           copy->stamp->epoch >= restored_ns / SW_NS_PER_MS && reported->stamp != NULL &&
+           reported->stamp->epoch < copy->stamp->epoch;
+}
+
 static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *record,
                               Swarm__V1__VolumeCopy *copy)
 {
@@ -94,7 +106,8 @@ static void compare_with_node(const struct volume_batch *b, Swarm__V1__Volume *r
              loss_on(node, copy) == VOLUME_LOSS(REMOVED_BY_USER)))
             lose(b, copy, loss_on(node, copy));
     } else if (reported->identity != NULL && copy->identity != NULL &&
-               reported->identity->id != copy->identity->id) {
+               reported->identity->id != copy->identity->id &&
+               !was_chosen_before_report(b->view, copy, reported->identity)) {
         lose(b, copy, loss_on(node, copy));
     } else {
         volume_edit_learn(record, copy, reported, b->now_ns);

@@ -433,18 +433,20 @@ static uint64_t preferred_node(const struct placement *p, const struct volume_ne
 
     for (size_t i = 0; n->copy != NULL && i < n->record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
-        bool is_successor =
-            copy->node == n->copy->successor || (!n->copy->has_data && is_shared(p, n, copy));
+        /* A slot that is not known to have run joins the other services, like a new one. */
+        bool joins = n->copy->used_ns == 0 && is_shared(p, n, copy);
+        bool is_successor = copy->node == n->copy->successor && !joins;
         bool may_have_rejoined =
-            n->copy->identity == NULL && strcmp(copy->hostname, n->hostname) == 0;
+            n->copy->identity == NULL && copy->listed && strcmp(copy->hostname, n->hostname) == 0;
         struct volume_fit fit;
 
         if (copy == n->copy ||
-            !(has_left(p, copy) || copy->candidate || is_successor || may_have_rejoined))
+            !(has_left(p, copy) || copy->candidate || joins || is_successor || may_have_rejoined))
             continue;
         fit = fit_of(p, copy->node);
         if (fit.refusal != NULL ||
-            (!has_left(p, copy) && (fit.has_failed || p->q->has_replica(p->q->arg, copy->node))))
+            (!has_left(p, copy) &&
+             ((fit.has_failed && !joins) || p->q->has_replica(p->q->arg, copy->node))))
             continue;
         if (found == 0 || !is_successor)
             found = copy->node;

@@ -25,15 +25,16 @@ static uint64_t epoch_of(const Swarm__V1__VolumeStamp *stamp)
     return stamp != NULL ? stamp->epoch : 0;
 }
 
-/* The move decides what becomes of such a copy, also if its node has been removed. It is done with a target
- * that has installed the volume, although it may wait for the source for a long time. */
+/* The move decides what becomes of such a copy, also if its node has been removed. That ends when the source
+ * has released the volume or the target has installed it, although the move may then wait for a long time. */
 static bool is_being_moved(const struct view *v, const Swarm__V1__Volume *record,
                            const Swarm__V1__VolumeCopy *copy)
 {
     const Swarm__V1__VolumeMove *move =
         moving_volume_find(v, record->name, copy->node != 0 ? copy->node : copy->former_node);
 
-    return move != NULL && !(move->stage == MOVE_STAGE(CLEANING) && move->target == copy->node);
+    return move != NULL && move->stage != MOVE_STAGE(DISCARDING) &&
+           !(move->stage == MOVE_STAGE(CLEANING) && move->target == copy->node);
 }
 
 /* ---- changes that a restored store has missed ------------------------------------------------ */
@@ -121,18 +122,21 @@ static bool is_gone(const struct view *v, const Swarm__V1__Volume *record,
            (local_volume_on(node, record->name) == NULL && local_volume_list_is_complete(node));
 }
 
-/* @other is not current, but its disk may say that it has replaced a current copy. */
+/* The disk of @other may say that it has replaced a current copy. */
 static void catch_up(const struct view *v, Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *other,
                      int64_t now_ns)
 {
     const Swarm__V1__VolumeStamp *stamp = identity_of(other)->stamp;
     bool was_diverged = other->n_departed > 0;
 
-    for (size_t i = 0; i < record->n_copies && other->n_users == 0; i++) {
+    for (size_t i = 0; i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
         bool moved = was_moved_to(record, copy, other);
         bool unused;
 
+        /* Another slot may have been placed there before the move was recognized. */
+        if (other->n_users > 0 && !(moved && copy->n_users > 0 && is_gone(v, record, copy)))
+            continue;
         /* The stamp does not say which slot has used the copy, so recorded departures are kept as they are. */
         if (copy->n_users > 0 && !was_diverged && was_used_in_between(copy, other)) {
             mark_diverged(copy, other, now_ns);

@@ -313,14 +313,20 @@ static void import_departure(const struct usage *u)
     }
 }
 
-/* That a reader has run with a new copy does not tie a writer to it. */
+/* A writer whose tasks have all ended without running has no data in a new copy, even if a reader has run
+ * there or the slot has left in the meantime. */
 static void note_writer(const struct usage *u, bool has_run)
 {
-    if (has_run || status_state(u->task) == SWARM__V1__TASK_STATE__TASK_ORPHANED)
+    if (has_run || status_state(u->task) == SWARM__V1__TASK_STATE__TASK_ORPHANED) {
         u->here->unwritten = false;
-    else if (status_ended(u->task) && volume_copy_was_only_read(u->view, u->here) &&
-             !volume_node_has_slot(u->node, u->task))
+        return;
+    }
+    if (!status_ended(u->task) || (u->here->has_data && !u->here->unwritten) ||
+        volume_node_is_down(u->node) || volume_node_has_slot(u->node, u->task))
+        return;
+    if (volume_copy_was_only_read(u->view, u->here))
         volume_edit_unbind(u->here, u->slot);
+    volume_edit_accept(u->here, u->slot);
 }
 
 static void apply(struct usage *u)

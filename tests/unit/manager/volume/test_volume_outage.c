@@ -144,6 +144,20 @@ static void unreported_first_task_still_counts_after_its_replacement_was_rejecte
     assert_string_equal(state_on(n[0]), "diverged");
 }
 
+static void copy_is_not_diverged_if_its_node_reports_that_the_first_task_never_ran(void **state)
+{
+    uint64_t first = model_in_slot(&m, unreported_database("new"), 1);
+
+    (void)state;
+    set_state(n[0], NODE_STATE(DOWN));
+    assert_string_equal(state_on(n[0]), "diverged");
+    model_node_state(&m, n[0], NODE_STATE(READY));
+    report(n[0], "data", IDENTITY(.id = 7));
+    model_report(&m, first, TASK_STATE(SHUTDOWN));
+    run();
+    assert_string_equal(state_on(n[0]), "unused");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +170,7 @@ int main(void)
         T(scaling_down_in_an_outage_keeps_the_slot_with_the_data),
         T(first_task_may_have_written_before_its_node_was_removed),
         T(unreported_first_task_still_counts_after_its_replacement_was_rejected),
+        T(copy_is_not_diverged_if_its_node_reports_that_the_first_task_never_ran),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -295,6 +295,37 @@ static void target_that_the_restore_has_removed_returns_with_the_moved_volume(vo
     assert_int_equal(task(db, 1)->node, again);
 }
 
+static void choice_before_the_first_report_holds_for_the_copy_that_the_node_has(void **state)
+{
+    uint64_t db = restored_database();
+
+    (void)state;
+    assert_string_equal(use(n[0], NULL), "");
+    vanish(n[0], false);
+    report_later_choice(n[0]);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    assert_int_equal(task(db, 1)->volume->claims[0]->id, 7);
+}
+
+static void move_is_learned_after_another_replica_was_placed_on_its_target(void **state)
+{
+    uint64_t db = restored_database();
+    struct txn *x;
+
+    (void)state;
+    start_move(n[0], n[2]);
+    vanish(n[0], false);
+    report(n[2], "data", IDENTITY(.id = 101, .move = 1));
+    scale(db, 2);
+    pass(30);
+    assert_int_equal(task(db, 2)->node, n[2]);
+    x = model_begin(&m);
+    edit_cluster(x)->volume_moves[0]->stage = SWARM__V1__VOLUME_MOVE__STAGE__DISCARDING;
+    model_commit(&m, x);
+    run();
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -316,6 +347,8 @@ int main(void)
         T(task_of_the_backup_on_a_dead_node_does_not_count_as_a_later_use),
         T(move_is_not_attributed_to_a_lost_copy_without_an_identity),
         T(target_that_the_restore_has_removed_returns_with_the_moved_volume),
+        T(choice_before_the_first_report_holds_for_the_copy_that_the_node_has),
+        T(move_is_learned_after_another_replica_was_placed_on_its_target),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

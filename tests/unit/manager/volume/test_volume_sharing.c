@@ -301,6 +301,23 @@ static void new_user_with_the_policy_new_also_waits_for_a_disconnected_node(void
     assert_int_equal(task(create(build_service("app", 1), "new"), 1)->node, 0);
 }
 
+static void service_that_has_never_run_stays_with_the_other_after_its_node_was_removed(void **state)
+{
+    uint64_t app = model_create(&m, VIEW_SERVICE, mounting(build_service("app", 1), "data"));
+    uint64_t db;
+
+    (void)state;
+    model_settle(&m);
+    model_node_remove(&m, n[0]);
+    scale(app, 0);
+    db = database(NULL);
+    model_scale(&m, app, 1);
+    model_settle(&m);
+    model_report(&m, model_in_slot(&m, app, 1), TASK_STATE(REJECTED));
+    run();
+    assert_int_equal(task(app, 1)->node, task(db, 1)->node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -327,6 +344,7 @@ int main(void)
         T(writer_waits_for_a_volume_that_existed_before_the_read_only_job),
         T(copy_on_which_only_the_read_only_job_has_run_is_not_diverged),
         T(new_user_with_the_policy_new_also_waits_for_a_disconnected_node),
+        T(service_that_has_never_run_stays_with_the_other_after_its_node_was_removed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
