@@ -13,7 +13,8 @@
 #include "common/log/log.h"
 
 /* A manager allocates and frees small objects by the thousand, and glibc's per-thread cache keeps only
- * seven of each size. A process cannot change that once it runs. The cache takes at most 2 MiB. */
+ * seven of each size. A process cannot change that once it runs. The cache takes at most 2 MiB
+ * in each thread, and fills slowly in those that rarely free a block. */
 #define TUNABLES "GLIBC_TUNABLES=glibc.malloc.tcache_count=1000:glibc.malloc.tcache_max=232"
 
 void manager_paths(const struct manager_process *p, char dir[512], char run[512])

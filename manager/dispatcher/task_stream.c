@@ -15,8 +15,10 @@
 #define PIECE_TASKS       512
 #define CACHE_BYTES_MAX   ((size_t)16 * 1024 * 1024)
 #define CACHE_ENTRIES_MAX 16384
+#define CACHE_SLACK       32 /* entries that may be added between two sweeps, at least */
 
 struct cached_spec {
+    uint64_t key; /* in spec_cache.entries */
     uint64_t service, spec_version;
     uint64_t source;     /* source_of() for which @bytes are known to be right */
     uint64_t id;         /* changes whenever the contents do */
@@ -50,6 +52,35 @@ void spec_cache_clear(struct spec_cache *cache)
     }
     sw_map_fini(&cache->entries);
     cache->bytes = 0;
+    cache->n_kept = 0;
+}
+
+static bool is_obsolete(const struct view *v, const struct cached_spec *e)
+{
+    const struct view_service *s = view_service(v, e->service);
+
+    for (size_t i = 0; s != NULL && i < s->s->n_history; i++) {
+        if (s->s->history[i]->spec_version == e->spec_version)
+            return false;
+    }
+    return s == NULL || s->s->spec_version != e->spec_version;
+}
+
+/* Frees the entries of removed services and specifications whenever the cache has doubled. */
+static void sweep_cache(struct spec_cache *cache, const struct view *v)
+{
+    struct cached_spec *e;
+
+    if (cache->entries.len < 2 * cache->n_kept + CACHE_SLACK)
+        return;
+    for (size_t it = 0; (e = sw_map_next(&cache->entries, &it)) != NULL;) {
+        if (!is_obsolete(v, e))
+            continue;
+        cache->bytes -= e->bytes.len;
+        sw_buf_fini(&e->bytes);
+        sw_free(sw_map_del(&cache->entries, e->key));
+    }
+    cache->n_kept = cache->entries.len;
 }
 
 static int encode_common(const struct view_task *t, uint64_t id, struct sw_buf *out)
@@ -105,6 +136,7 @@ static const struct cached_spec *common_of(struct spec_cache *cache, const struc
         if (cache->bytes > CACHE_BYTES_MAX || cache->entries.len >= CACHE_ENTRIES_MAX)
             spec_cache_clear(cache);
         e = sw_calloc(1, sizeof(*e));
+        e->key = key;
         sw_map_set(&cache->entries, key, e);
     } else if (e->id != 0 && e->service == t->t->service && e->spec_version == t->t->spec_version &&
                e->source == version) {
@@ -221,6 +253,7 @@ int task_stream_write(struct task_stream *ts, const struct task_stream_source *f
     uint64_t removed[PIECE_TASKS];
     size_t n = 0;
 
+    sweep_cache(from->cache, from->view);
     if (ts->batch.n == 0)
         begin_batch(ts, from->node, &a);
     a.removed = removed;

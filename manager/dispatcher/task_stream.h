@@ -22,6 +22,7 @@ struct key_array {
 struct spec_cache {
     struct sw_map entries;
     size_t bytes;
+    size_t n_kept; /* entries after the last sweep */
     uint64_t last_id;
 };
 
