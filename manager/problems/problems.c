@@ -656,8 +656,7 @@ static void task_changed(struct problems *p, const Swarm__V1__Task *before,
 {
     const Swarm__V1__Task *t = after != NULL ? after : before;
     /* Another task may have been waiting for this one to end. */
-    bool ends = before != NULL && !status_ended(before) && status_ended(t) &&
-                sw_map_get(&p->findings, t->service) != NULL;
+    bool ends = status_ended(t) && sw_map_get(&p->findings, t->service) != NULL;
 
     if ((ends || waits_has_reason(before) || waits_has_reason(after) ||
          failures_of(p->failures, t) != NULL) &&

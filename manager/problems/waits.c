@@ -16,6 +16,7 @@ static const struct {
     { "waiting for service *", WAITS_PLANNED_MS },
     { "waiting for its dependencies", WAITS_PLANNED_MS },     /* dispatcher/reboot.c */
     { "waiting for * is still stopping*", WAITS_PLANNED_MS }, /* the scheduler, agent/worker */
+    { "waiting for volume * has just been restored", WAITS_PLANNED_MS },
     { "exclusive: waiting for *", WAITS_PLANNED_MS },
     { "moving volume *", WAITS_PLANNED_MS }, /* volume/claims.c */
 };
