@@ -140,7 +140,8 @@ def drain(lab):
     node = lab.wait_running("shop_db", 1, 120)[0]["NodeID"]
     swarm(lab, f"node update --availability drain {node}")
     for name, replicas in (("shop_db", 1), ("shop_web", 3)):
-        wait_for(f"the move of {name}", lambda: sum(t["NodeID"] != node for t in lab.running(name)) == replicas, 180, 0.5)
+        wait_for(f"the move of {name}",
+                 lambda: sum(t["NodeID"] != node for t in lab.running(name)) == replicas, 180, 0.5)
     swarm(lab, f"node update --availability active {node}")
     lab.wait_running("shop_proxy", 3, 120)
 

@@ -405,12 +405,14 @@ def test_unavailable_service_comes_first_and_jobs_show_their_current_run(chrome,
     server = page(ps.cluster(
         [ps.node(1), ps.node(2), ps.node(3), ps.node(4, state="down")],
         [ps.service(100, "db"), ps.service(101, "web", replicas=2), ps.service(102, "migrate", mode="replicated-job"),
-         ps.service(103, "backup", mode="replicated-job", iteration=3, schedule="@daily", succeeded=ps.now() - 9 * 10**7)],
+         ps.service(103, "backup", mode="replicated-job", iteration=3, schedule="@daily",
+                    succeeded=ps.now() - 9 * 10**7)],
         [ps.task(1000, 100, 1, 4), ps.task(1001, 100, 1, 0, "pending", error="waiting for volume data"),
          ps.task(1002, 101, 1, 1), ps.task(1003, 101, 2, 0, "pending", error="no suitable node"),
          ps.task(1004, 102, 0, 1, "failed"), ps.task(1005, 102, 0, 2, "complete"),
          *(ps.task(1010 + i, 103, 0, i, "failed", iteration=i) for i in (1, 2, 3))],
-        problems=[ps.problem("waiting", 101, "web", count=1), ps.problem("failed", 103, "backup", 3600, run=1, **ps.EXIT_3),
+        problems=[ps.problem("waiting", 101, "web", count=1),
+                  ps.problem("failed", 103, "backup", 3600, run=1, **ps.EXIT_3),
                   ps.problem("waiting", 100, "db", count=1), ps.problem("down", 4, "node4", 3600, pending=1)],
         spans=[ps.span("failed", 103, "backup", 1500), ps.span("loop", 101, "web", 1480, 600)]))
     assert chrome.texts(".problem b") == ["node4", "db", "backup", "web"]
