@@ -10,7 +10,11 @@
  * fails, only for a limited time. Like an update, it has no state of its own: each
  * evaluation of a slot puts it on one of the lists svc.drain, or on none. */
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "manager/orchestrator/step.h"
+
+/* Long enough to pull a large image, because the old task serves in the meantime. */
+#define PREPARE_LIMIT_NS (1800 * SW_NS_PER_S)
 
 static void put(struct slot *slot, enum drain_stage stage)
 {
@@ -54,6 +58,15 @@ static bool is_first_attempt(const struct entry *next)
     return next != NULL && (next->t->moved || next->t->by_update) && !status_ended(next->t);
 }
 
+/* True if the node of @e is up, but drained or excluded by the constraints. */
+static bool had_to_leave(const struct slot_eval *v, const struct entry *e)
+{
+    if (e->vt->node == NULL || slot_node_dead(v->x, e->t))
+        return false;
+    return slot_node_lost(v->x, e->t) ||
+           (e->clean && !constraint_match(&v->svc->constraints, e->vt->node->n));
+}
+
 /* Restarts may fail for ever, so they are waited for only from when a drain stopped the slot's task,
  * and while that is in the task history. Return: until when; 0 if there is no such task. */
 static int64_t restart_deadline(const struct slot_eval *v)
@@ -63,11 +76,23 @@ static int64_t restart_deadline(const struct slot_eval *v)
 
         if (slot_task_serves(v->x, t))
             return 0;
-        if (!status_wanted(t) && slot_node_lost(v->x, t) && !slot_node_dead(v->x, t) &&
+        if (!status_wanted(t) && had_to_leave(v, &v->e[i]) &&
             !step_is_ahead(v->x, t->meta->updated_ns))
             return step_later((int64_t)t->meta->updated_ns, ORCH_DRAIN_WAIT_NS);
     }
     return 0;
+}
+
+bool drain_prepare_timed_out(const struct slot_eval *v, const struct entry *next)
+{
+    int64_t due_ns = step_later((int64_t)next->t->meta->created_ns, PREPARE_LIMIT_NS);
+
+    if (status_state(next->t) >= SWARM__V1__TASK_STATE__TASK_READY)
+        return false;
+    if (due_ns <= v->x->now_ns)
+        return true;
+    cache_wake_slot(v->x->o, v->slot, due_ns);
+    return false;
 }
 
 static void wait_until(struct slot_eval *v, enum drain_stage stage, int64_t until_ns)

@@ -85,6 +85,9 @@ bool enforce_is_gradual(const struct svc *s, const struct entry *e)
     const Swarm__V1__TaskSpec *spec = view_task_spec(e->vt, NULL);
     const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
 
+    if (s->mode == SVC_REPLICATED && update_config(s)->parallelism != 0 &&
+        s->msg->spec->replicated->replicas > update_config(s)->parallelism)
+        return true;
     /* The data may be on a file server, where the replacement would be a second writer. */
     for (size_t i = 0; s->mode == SVC_REPLICATED && c != NULL && i < c->n_mounts; i++) {
         if (!c->mounts[i]->read_only && c->mounts[i]->source[0] != '\0')

@@ -269,7 +269,8 @@ static bool may_leave(const struct slot_eval *v, const struct live *l, const str
         return !v->created;
     if ((e->unfit || slot_node_lost(v->x, e->t)) && dependency_is_unmet(v, next))
         return true;
-    return succeed_is_stuck(next) || succeed_may_stop(v, e, next);
+    return succeed_is_stuck(next) || succeed_may_stop(v, e, next) ||
+           drain_prepare_timed_out(v, next);
 }
 
 static bool may_stop(const struct slot_eval *v, const struct live *l, const struct entry *e)

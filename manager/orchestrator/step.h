@@ -140,6 +140,9 @@ void promote(struct slot_eval *v, struct entry *e);
 /* ---- drain.c --------------------------------------------------------------------------------- */
 /** drain_measure() - record the slot's drain stage. @next is the live task that stays, or NULL. */
 void drain_measure(struct slot_eval *v, const struct entry *next);
+/** drain_prepare_timed_out() - true if the replacement @next has taken too long to become READY.
+ * If it still has time, the slot is evaluated again at the deadline. */
+bool drain_prepare_timed_out(const struct slot_eval *v, const struct entry *next);
 /** drain_advance() - stop as many tasks that have to leave their nodes as the parallelism allows. */
 void drain_advance(struct orch_step *x, struct svc *s);
 /** drain_count_starting() - the number of slots, up to the parallelism, whose task is starting on

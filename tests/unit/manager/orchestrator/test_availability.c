@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * How many replicas serve during a drain, and which tasks an update waits for. */
+#include "common/base/level.h"
 #include "common/base/macro.h"
 #include "tests/unit/manager/orchestrator/updates.h"
 
@@ -257,6 +258,75 @@ static void update_waits_for_a_task_that_restarts_after_a_reboot(void **state)
     assert_int_equal(update_state(f, web), UPDATE(COMPLETED));
 }
 
+static void drain_waits_half_an_hour_for_a_pull(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web;
+
+    set_nodes(f, "appp");
+    web = service(f, 2, 1, 0, MODEL_S(1), ORDER(START_FIRST));
+    set_nodes(f, "daaa");
+    model_advance(&f->m, MODEL_S(1799));
+    assert_int_equal(on_drained_nodes(f, web), 2);
+    model_advance(&f->m, MODEL_S(2));
+    assert_int_equal(on_drained_nodes(f, web), 1);
+    model_advance(&f->m, MODEL_S(301));
+    assert_int_equal(on_drained_nodes(f, web), 0);
+}
+
+static void change_of_a_node_label_respects_the_parallelism(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t node = view_after(f->m.view, VIEW_NODE, 0)->key;
+
+    for (unsigned rejected = 0; rejected < 2; rejected++) {
+        Swarm__V1__Service *s = build_service("web", 3);
+        uint64_t web;
+
+        model_node_label(&f->m, node, "disk", "ssd");
+        set_nodes(f, "appp");
+        build_constraint(s, "node.labels.disk != hdd");
+        web = model_create(&f->m, VIEW_SERVICE, s);
+        model_run(&f->m);
+        set_nodes(f, "aaaa");
+        model_node_label(&f->m, node, "disk", "hdd");
+        model_settle(&f->m);
+        for (uint64_t slot = 1; rejected && slot <= 3; slot++)
+            model_report(&f->m, model_in_slot(&f->m, web, slot), TASK_STATE(REJECTED));
+        assert_int_equal(run_for(f, web, 30), 2);
+        assert_int_equal(running(f, web), 3);
+        for (uint64_t slot = 1; slot <= 3; slot++)
+            assert_int_not_equal(model_task(&f->m, model_in_slot(&f->m, web, slot))->node, node);
+        model_delete(&f->m, web);
+        model_run(&f->m);
+    }
+}
+
+static void drain_of_an_exclusive_service_is_stop_first(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_service("web", 3);
+    struct txn *x = model_begin(&f->m);
+    uint64_t web;
+
+    sw_list_each(l, view_list(f->m.view, VIEW_NODE))
+    {
+        uint64_t key = sw_list_entry(l, struct view_object, link)->key;
+
+        txn_edit_node(x, view_node(f->m.view, key))->description->feature_level = SW_LEVEL_OWN;
+    }
+    model_commit(&f->m, x);
+    set_nodes(f, "appp");
+    s->spec->task->container->exclusive_lease_ns = MODEL_S(30);
+    build_update(s, 1, 0, MODEL_S(1))->order = ORDER(START_FIRST);
+    web = model_create(&f->m, VIEW_SERVICE, s);
+    model_run(&f->m);
+    set_nodes(f, "daaa");
+    assert_int_equal(run_for(f, web, 15), 2);
+    assert_int_equal(on_drained_nodes(f, web), 0);
+    assert_int_equal(running(f, web), 3);
+}
+
 int main(void)
 {
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
@@ -271,6 +341,9 @@ int main(void)
         T(drain_ignores_the_failed_task_of_an_update_that_was_rolled_back),
         T(update_and_canary_pass_a_slot_without_a_node),
         T(update_waits_for_a_task_that_restarts_after_a_reboot),
+        T(drain_waits_half_an_hour_for_a_pull),
+        T(change_of_a_node_label_respects_the_parallelism),
+        T(drain_of_an_exclusive_service_is_stop_first),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
