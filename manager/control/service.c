@@ -358,19 +358,21 @@ static bool is_repeated(const Swarm__V1__ServiceSpec *current, const Swarm__V1__
             next->replicated->replicas == current->replicated->replicas);
 }
 
-/* Clients take "rollback_completed" for a failure of their own request, so no update keeps it. */
-static bool keeps_status(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpec *next,
+/* Clients take "rollback_completed" for a failure of their own request, so no update keeps it.
+ * Docker's client takes "completed" for a success without checking the tasks. */
+static bool keeps_status(const struct view_service *s, const Swarm__V1__ServiceSpec *next,
                          bool repeated)
 {
-    const Swarm__V1__UpdateStatus *u = s->update_status;
+    const Swarm__V1__UpdateStatus *u = s->s->update_status;
 
     if (u == NULL)
         return false;
     if (u->state == SWARM__V1__UPDATE_STATUS__STATE__UPDATING ||
         u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED)
-        return repeated || spec_same_tasks(s->spec, next);
-    return repeated &&
-           (u->awaits_promotion || u->state == SWARM__V1__UPDATE_STATUS__STATE__COMPLETED);
+        return repeated || spec_same_tasks(s->s->spec, next);
+    if (repeated && u->state == SWARM__V1__UPDATE_STATUS__STATE__COMPLETED)
+        return s->s->stopped_ns != 0 || update_attempt_is_stable(s, (uint64_t)sw_now_ns());
+    return repeated && u->awaits_promotion;
 }
 
 /* @next (owned) becomes the specification of @s, a copy of @was. */
@@ -424,9 +426,15 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
     bool runs_again = (is_job(next) && s->s->cron == NULL) || update_attempt_has_failed(s->s);
 
     copy->spec_base = s->s->meta->version;
-    if (rollback || !keeps_status(s->s, next, repeated))
+    if (rollback || !keeps_status(s, next, repeated))
         pb_free(sw_steal(copy->update_status));
     set_first_status(copy, rollback);
+    /* As in Docker, a rollback succeeds after any update. */
+    if (repeated && copy->previous_spec == NULL) {
+        spec_history_complete(copy);
+        copy->previous_spec = pb_clone(next);
+        copy->previous_spec_version = copy->spec_version;
+    }
     /* A repeated request is still stored if it has new registry credentials, for example. */
     if (repeated && !runs_again && pb_equal(s->s->spec, next)) {
         pb_free(next);

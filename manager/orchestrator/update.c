@@ -33,6 +33,7 @@
 #include "manager/orchestrator/step.h"
 #include "manager/view/exclusive.h"
 #include "manager/view/rollout.h"
+#include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
@@ -337,6 +338,20 @@ static void roll_back(struct orch_step *x, struct svc *s, const char *message)
     rollout_record(edit, view_service(x->view, s->key), &change);
 }
 
+/* A leader of an earlier release does not know the target, and may have deleted its revisions. */
+static void replace_deleted_revisions(const struct view *v, Swarm__V1__TaskSpec *t)
+{
+    for (size_t i = 0; i < revision_refs(t); i++) {
+        struct revision_ref ref = revision_ref_at(t, i);
+
+        if (revision_find(v, ref.key, ref.number) != NULL)
+            continue;
+        if (*ref.revision == NULL)
+            *ref.revision = pb_new(&swarm__v1__revision__descriptor);
+        (*ref.revision)->number = revision_held(view_object(v, ref.key));
+    }
+}
+
 /* The store accepts an earlier revision of a secret only if the current or previous specification
  * has it, and all managers must agree on that, whatever their release. The target therefore becomes
  * the previous specification in a write of its own, and the next step rolls back to it. */
@@ -346,6 +361,7 @@ static void make_target_previous(struct orch_step *x, struct svc *s)
 
     pb_free(edit->previous_spec);
     edit->previous_spec = sw_steal(edit->update_attempt->working_spec);
+    replace_deleted_revisions(x->view, edit->previous_spec->task);
     edit->previous_spec_version = 0;
     txn_mark(x->txn);
 }
@@ -359,7 +375,9 @@ static void fail(struct orch_step *x, struct svc *s, const char *cause)
         update_config(s)->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__ROLLBACK;
     char message[512];
 
-    if (wants_rollback && !rolling_back && target != NULL) {
+    /* A rollback to the same specification would replace no task and be reported as completed. */
+    if (wants_rollback && !rolling_back && target != NULL &&
+        !spec_same_but_replicas(target, s->msg->spec)) {
         enum view_kind kind;
         const char *missing = rollout_missing(x->view, target->task, &kind);
 

@@ -152,3 +152,20 @@ def test_repeated_deploy_keeps_the_update_and_a_rollback_skips_the_unfinished_ve
     wait_for("the first version", lambda: [t["Spec"]["ContainerSpec"]["Args"][-1] for t in lab.wait_running(name, 2)]
              == ["sleep 100000"] * 2, 60)
     swarm(lab, "service", "rm", name)
+
+
+def test_docker_checks_the_tasks_after_a_repeated_update_of_a_failed_service(lab):
+    def docker(*args):
+        return subprocess.run(["/usr/bin/docker", "-H", "unix://" + lab.sock(1), "service", *args],
+                              check=True, capture_output=True, text=True, timeout=90).stdout
+
+    docker("create", "-d", "--name", "same", "--no-resolve-image", "--stop-grace-period", "0s",
+           "--update-monitor", "100ms", "--rollback-monitor", "100ms", "--update-failure-action", "continue",
+           "busybox:1", "sleep", "100000")
+    assert "converged" in docker("update", "same")
+    docker("rollback", "same")
+    docker("update", "-d", "--entrypoint", "/missing", "same")
+    wait_for_update(lab, "same", "completed")
+    docker("update", "-d", "same")
+    assert "UpdateStatus" not in lab.service("same")  # on "completed", docker would exit with 0
+    docker("rm", "same")

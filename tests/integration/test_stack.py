@@ -192,7 +192,7 @@ secrets:
     assert template["ContainerSpec"]["Image"].startswith("site-web:latest@sha256:")
     assert deploy("--build").returncode == 0
     assert lab.service("Site_web")["Spec"]["TaskTemplate"] == template
-    assert "PreviousSpec" not in lab.service("Site_web")
+    assert lab.service("Site_web")["PreviousSpec"] == lab.service("Site_web")["Spec"]
     (tmp_path / "app/page").write_text("two")
     assert deploy("--build").returncode == 0
     wait_content(lab, "Site_web", "/page", "two", "two")

@@ -73,6 +73,27 @@ bool update_attempt_retries(const Swarm__V1__Service *s, const Swarm__V1__Task *
            !passed_monitoring(s, t, a.retried_ns);
 }
 
+bool update_attempt_is_stable(const struct view_service *s, uint64_t now_ns)
+{
+    const Swarm__V1__ServiceSpec *spec = s->s->spec;
+    uint64_t running = 0;
+
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (!status_wanted(t))
+            continue;
+        if (status_current_state(t) != SWARM__V1__TASK_STATE__TASK_RUNNING ||
+            !passed_monitoring(s->s, t, now_ns))
+            return false;
+        running++;
+    }
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+        return running >= spec->replicated->replicas;
+    return running > 0;
+}
+
 /* ---- recording a change ---------------------------------------------------------------------- */
 
 /* The placement is ignored, because a change of it leaves the tasks that satisfy it running. */

@@ -12,6 +12,10 @@
 
 #include "manager/view/view.h"
 
+/** update_attempt_is_stable() - true if all replicas of @s run, and have run for the monitoring period
+ * at the wall-clock time @now_ns. */
+bool update_attempt_is_stable(const struct view_service *s, uint64_t now_ns);
+
 /** update_attempt_record() - set the attempt of @edit, a copy of @was whose specification, previous
  * specification and version have been set by @change. */
 void update_attempt_record(Swarm__V1__Service *edit, const struct view_service *was,

@@ -56,6 +56,7 @@ static void check_unchanged(const Swarm__V1__Service *a, const Swarm__V1__Servic
 
     /* The orchestrator makes the target of an automatic rollback the previous specification first. */
     if (!pb_equal(a->previous_spec, b->previous_spec) &&
+        (a->previous_spec != NULL || !pb_equal(b->spec, b->previous_spec)) &&
         (a->spec_version != b->spec_version || a->update_attempt == NULL ||
          !pb_equal(a->update_attempt->working_spec, b->previous_spec)))
         sim_fail("C1: a repeated deploy changes the rollback target of %s", name);
@@ -64,7 +65,7 @@ static void check_unchanged(const Swarm__V1__Service *a, const Swarm__V1__Servic
     if (a->spec_version != b->spec_version)
         sim_fail("C1: a repeated deploy gives %s a new version", name);
     if (a->update_status != NULL && b->update_status == NULL &&
-        update_state(a) != UPDATE(ROLLBACK_COMPLETED))
+        update_state(a) != UPDATE(COMPLETED) && update_state(a) != UPDATE(ROLLBACK_COMPLETED))
         sim_fail("C1: a repeated deploy resets the update of %s", name);
     if (awaits_promotion(a) && !awaits_promotion(b) && b->promoted_version != b->spec_version)
         sim_fail("C1: the update of %s continues without a promotion", name);

@@ -162,6 +162,7 @@ static void repeated_deploy_changes_nothing_during_a_canary_update_and_rollback(
     (void)state;
     for (unsigned global = 0; global < 2; global++) {
         create(global ? build_global("web") : build_service("web", 2), ACTION(ROLLBACK));
+        deploy("good");
         assert_deploy_changes_nothing("good");
         build_label(file, "swarm.update.pause-after", "1");
         deploy("new");
@@ -312,7 +313,8 @@ static void version_that_ran_without_an_update_is_the_target(void **state)
     assert_ends(STATE(ROLLBACK_COMPLETED), "new", 2);
 }
 
-static void target_keeps_its_secret_and_the_content(void **state)
+/* Return: the key of a secret that only the rollback target uses, and that has got new content. */
+static uint64_t rotate_secret_of_target(void)
 {
     Swarm__V1__Secret *secret = pb_new(&swarm__v1__secret__descriptor);
     Swarm__V1__SecretReference *ref = pb_new(&swarm__v1__secret_reference__descriptor);
@@ -320,10 +322,8 @@ static void target_keeps_its_secret_and_the_content(void **state)
     Swarm__V1__ContainerSpec *c = s->spec->task->container;
     struct control_data_update u = { .kind = VIEW_SECRET, .has_data = true };
     uint8_t content = 'b';
-    struct txn *x;
     uint64_t key;
 
-    (void)state;
     secret->spec = pb_new(&swarm__v1__secret_spec__descriptor);
     secret->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
     secret->spec->annotations->name = sw_strdup("key");
@@ -344,7 +344,25 @@ static void target_keeps_its_secret_and_the_content(void **state)
     u.templating = view_secret(f.m.view, key)->spec->templating;
     u.data = (ProtobufCBinaryData){ 1, &content };
     accepted(control_data_update(&f.c, "key", &u, on_done, &outcome, &err));
-    x = model_begin(&f.m);
+    return key;
+}
+
+static void target_gets_the_newest_content_if_an_older_leader_deleted_its_own(void **state)
+{
+    uint64_t key = rotate_secret_of_target();
+
+    (void)state;
+    model_delete(&f.m, revision_find(f.m.view, key, 1)->key);
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 1);
+    assert_int_equal(revision_ref_to(stored()->spec->task, key).number, 2);
+}
+
+static void target_keeps_its_secret_and_the_content(void **state)
+{
+    uint64_t key = rotate_secret_of_target();
+    struct txn *x = model_begin(&f.m);
+
+    (void)state;
     revision_sweep(f.m.view, x);
     assert_int_equal(txn_len(x), 0);
     txn_free(x);
@@ -391,6 +409,87 @@ static void rollback_does_not_complete_while_its_task_waits(void **state)
     assert_ends(STATE(ROLLBACK_COMPLETED), "new", 1);
 }
 
+static void rollback_succeeds_after_a_deploy_that_changed_nothing(void **state)
+{
+    (void)state;
+    create(build_service("web", 2), ACTION(ROLLBACK));
+    deploy("good");
+    roll_back();
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 2);
+    assert_int_equal(fewest_good, 2);
+}
+
+static void update_pauses_if_its_target_is_the_failing_version(void **state)
+{
+    (void)state;
+    create(build_service("web", 1), ACTION(ROLLBACK));
+    deploy("new");
+    run_for(4);
+    deploy("good");
+    run_for(4);
+    model_report(&f.m, model_in_slot(&f.m, web, 1), TASK_STATE(FAILED));
+    run_for(1);
+    assert_int_equal(stored()->update_status->state, STATE(PAUSED));
+}
+
+static void repeated_deploy_is_not_completed_while_a_replica_fails(void **state)
+{
+    (void)state;
+    for (unsigned second = 0; second < 10; second++) {
+        create(build_service("web", 2), ACTION(PAUSE));
+        deploy("new");
+        assert_ends(STATE(COMPLETED), "new", 2);
+        model_report(&f.m, model_in_slot(&f.m, web, 1), TASK_STATE(FAILED));
+        run_for(second);
+        deploy("new");
+        run_for(1);
+        assert_null(stored()->update_status);
+        assert_string_equal(stored()->previous_spec->task->container->image, "good");
+    }
+}
+
+static void target_keeps_its_network(void **state)
+{
+    Swarm__V1__Service *s = build_service("web", 1);
+    Swarm__V1__TaskSpec *t = s->spec->task;
+
+    (void)state;
+    build_network(s, model_network(&f.m, "back", "10.9.0.0/24"));
+    pb_set_string(&t->networks[0]->target, "back");
+    create(s, ACTION(ROLLBACK));
+    pb_free(t->networks[--t->n_networks]);
+    deploy("bad");
+    run_for(3);
+    deploy("bad2");
+    run_for(1);
+    assert_true(control_network_remove(&f.c, "back", on_done, &outcome, &err) < 0);
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 1);
+}
+
+/* A leader of an earlier release keeps Service.update_attempt as an unknown field. */
+static void record_left_by_an_older_leader_does_not_decide_the_target(void **state)
+{
+    (void)state;
+    for (unsigned updated = 0; updated < 2; updated++) {
+        const char *image = updated ? "v4" : "v3";
+        Swarm__V1__UpdateAttempt *stale;
+        struct txn *x;
+
+        create(build_service("web", 2), ACTION(ROLLBACK));
+        deploy("v2");
+        deploy("v3");
+        stale = pb_clone(stored()->update_attempt);
+        assert_non_null(stale->working_spec);
+        deploy(image);
+        assert_ends(STATE(COMPLETED), image, 2);
+        x = model_begin(&f.m);
+        txn_edit_service(x, view_service(f.m.view, web))->update_attempt = stale;
+        model_commit(&f.m, x);
+        deploy("bad");
+        assert_ends(STATE(ROLLBACK_COMPLETED), image, 2);
+    }
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -403,10 +502,16 @@ int main(void)
         T(paused_update_is_tried_again_in_the_slot_that_failed),
         T(version_that_failed_is_never_the_target),
         T(version_that_ran_without_an_update_is_the_target),
+        T(target_gets_the_newest_content_if_an_older_leader_deleted_its_own),
         T(target_keeps_its_secret_and_the_content),
         T(only_a_job_without_a_schedule_runs_again),
         T(autoscaled_count_is_not_a_change),
         T(rollback_does_not_complete_while_its_task_waits),
+        T(rollback_succeeds_after_a_deploy_that_changed_nothing),
+        T(update_pauses_if_its_target_is_the_failing_version),
+        T(repeated_deploy_is_not_completed_while_a_replica_fails),
+        T(target_keeps_its_network),
+        T(record_left_by_an_older_leader_does_not_decide_the_target),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -167,6 +167,19 @@ static void the_previous_specification_keeps_the_image(void **state)
     assert_true(is_kept_for(s));
 }
 
+static void the_target_of_an_automatic_rollback_keeps_the_image(void **state)
+{
+    Swarm__V1__Service *s = service_of("web:3");
+    Swarm__V1__Service *working = service_of("web");
+
+    (void)state;
+    s->update_attempt = pb_new(&swarm__v1__update_attempt__descriptor);
+    s->update_attempt->spec_version = s->spec_version;
+    s->update_attempt->working_spec = sw_steal(working->spec);
+    pb_free(working);
+    assert_true(is_kept_for(s));
+}
+
 static void the_last_copy_goes_only_if_a_registry_has_the_image(void **state)
 {
     (void)state;
@@ -222,6 +235,7 @@ int main(void)
         TEST(every_form_of_reference_keeps_the_image),
         TEST(an_image_mount_keeps_the_image),
         TEST(the_previous_specification_keeps_the_image),
+        TEST(the_target_of_an_automatic_rollback_keeps_the_image),
         TEST(the_last_copy_goes_only_if_a_registry_has_the_image),
         TEST(of_the_last_two_copies_only_one_is_released),
         TEST(a_copy_on_a_node_without_a_session_does_not_count),
