@@ -7,6 +7,7 @@
 
 #include "agent/worker/resources.h"
 #include "agent/worker/unit.h"
+#include "common/rules/task_status.h"
 
 static bool has_named_resource(const struct unit *u)
 {
@@ -55,8 +56,9 @@ bool resource_wait_check(struct unit *u)
             continue;
         sw_list_del(&u->resource_link);
         sw_list_push_back(&u->w->resource_waiters, &u->resource_link);
-        (void)snprintf(why, sizeof(why), "waiting for %.64s %.128s: task %.128s is still stopping",
-                       g->kind, g->value, holder->name);
+        (void)snprintf(why, sizeof(why),
+                       "waiting for %.64s %.128s: task %.128s" SW_TASK_WAIT_STOPPING, g->kind,
+                       g->value, holder->name);
         task_block_start(u->task, why);
         return true;
     }

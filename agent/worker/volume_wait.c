@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "common/rules/task_status.h"
 
 struct written_volume { /* in worker.volumes while it has mounts */
     char *name;
@@ -258,7 +259,7 @@ void volume_wait_check(struct unit *u)
         if (other == NULL)
             continue;
         sw_list_push_back(&other->waiters, &user->waiting);
-        (void)snprintf(why, sizeof(why), "waiting for volume %s: task %s is still stopping",
+        (void)snprintf(why, sizeof(why), "waiting for volume %s: task %s" SW_TASK_WAIT_STOPPING,
                        v->name, task_assigned(other->unit->task)->name);
         task_block_start(u->task, why);
         return;

@@ -6,6 +6,16 @@
 /* The error of a task that was stopped because of its health check. */
 #define SW_TASK_UNHEALTHY "task: unhealthy container"
 
+/* Parts of the errors by which the managers recognize that a task's wait is planned. They must not
+ * change, because they are stored, and nodes of earlier releases send them. */
+#define SW_TASK_WAIT_SERVICE      "waiting for service "
+#define SW_TASK_WAIT_CREATION     "be created"
+#define SW_TASK_WAIT_DEPENDENCIES "waiting for its dependencies"
+#define SW_TASK_WAIT_STOPPING     " is still stopping"
+#define SW_TASK_WAIT_RESTORE      "the swarm has just been restored"
+#define SW_TASK_WAIT_EXCLUSIVE    "exclusive: waiting for "
+#define SW_TASK_WAIT_MOVE         "moving volume "
+
 #define SW_TASK_PROBE_OUTPUT_MAX 512 /* bytes of TaskProbe.output */
 
 #endif

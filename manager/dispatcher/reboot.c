@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/service/depends_on.h"
+#include "common/rules/task_status.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
@@ -38,7 +39,7 @@ static void mark_task(struct session *s, const struct view_task *vt, struct txn 
     if (set_status)
         t->status->restarting = t->status->stopping = true;
     if (set_wait)
-        pb_set_string(&t->restart_wait, "waiting for its dependencies");
+        pb_set_string(&t->restart_wait, SW_TASK_WAIT_DEPENDENCIES);
     txn_mark(x);
     write_limit_charge(&s->reboots, protobuf_c_message_get_packed_size(&t->base));
 }

@@ -8,11 +8,12 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/rules/service/depends_on.h"
+#include "common/rules/task_status.h"
 #include "manager/view/service_labels.h"
 #include "proto/pb.h"
 
 #define TASK(x) SWARM__V1__TASK_STATE__TASK_##x
-#define REASON  "waiting for service "
+#define REASON  SW_TASK_WAIT_SERVICE
 
 #define REASON_MAX      (SW_DEPENDENCY_NAME_MAX + 64)
 #define SESSION_POLL_NS (250 * SW_NS_PER_MS)
@@ -245,7 +246,7 @@ static const char *awaited_event(const struct dependency *d)
                                           [SW_CONDITION_COMPLETED] = "complete" };
 
     if (d->state.service == 0)
-        return "be created";
+        return SW_TASK_WAIT_CREATION;
     return d->state.met ? "be updated" : events[d->on.condition];
 }
 

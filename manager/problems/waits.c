@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 
 #include "common/base/macro.h"
+#include "common/rules/task_status.h"
 #include "manager/problems/object_state.h"
 #include "manager/view/status.h"
 
@@ -12,13 +13,13 @@ static const struct {
     const char *pattern;
     int64_t limit_ms;
 } reasons[] = {
-    { "waiting for service * to be created", WAITS_MISSING_MS }, /* orchestrator/dependency.c */
-    { "waiting for service *", WAITS_PLANNED_MS },
-    { "waiting for its dependencies", WAITS_PLANNED_MS },     /* dispatcher/reboot.c */
-    { "waiting for * is still stopping*", WAITS_PLANNED_MS }, /* the scheduler, agent/worker */
-    { "waiting for volume * has just been restored", WAITS_PLANNED_MS },
-    { "exclusive: waiting for *", WAITS_PLANNED_MS },
-    { "moving volume *", WAITS_PLANNED_MS }, /* volume/claims.c */
+    { SW_TASK_WAIT_SERVICE "* to " SW_TASK_WAIT_CREATION, WAITS_MISSING_MS },
+    { SW_TASK_WAIT_SERVICE "*", WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_DEPENDENCIES, WAITS_PLANNED_MS },
+    { "*" SW_TASK_WAIT_STOPPING "*", WAITS_PLANNED_MS },
+    { "*" SW_TASK_WAIT_RESTORE, WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_EXCLUSIVE "*", WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_MOVE "*", WAITS_PLANNED_MS },
 };
 
 bool waits_has_reason(const Swarm__V1__Task *t)

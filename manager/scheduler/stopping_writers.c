@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/task_status.h"
 #include "manager/view/status.h"
 
 #define DEFAULT_GRACE_NS (10 * 1000000000ll)
@@ -219,7 +220,7 @@ static void explain(const Swarm__V1__Mount *m, const struct view_task *writer, s
 {
     const Swarm__V1__NodeDescription *node = writer->node->n->description;
 
-    sw_buf_printf(why, "waiting for volume %s: task %s is still stopping on %s", m->source,
+    sw_buf_printf(why, "waiting for volume %s: task %s" SW_TASK_WAIT_STOPPING " on %s", m->source,
                   writer->o->id, node != NULL ? node->hostname : writer->node->o->id);
 }
 

@@ -3,6 +3,7 @@
  *
  * Clients show only the first 30 characters of a message by default. */
 #include "common/base/time.h"
+#include "common/rules/task_status.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/placement.h"
@@ -24,7 +25,7 @@ static void explain_move(const Swarm__V1__VolumeMove *move, const struct volume_
             "waiting for volume %s: its move to %s was aborted, and %s has not released it yet",
             n->name, move->target_hostname, move->source_hostname);
     else if (moving_volume_holds_tasks(move))
-        sw_buf_printf(out, "moving volume %s from %s to %s", n->name, move->source_hostname,
+        sw_buf_printf(out, SW_TASK_WAIT_MOVE "%s from %s to %s", n->name, move->source_hostname,
                       move->target_hostname);
     else
         sw_buf_printf(out, "waiting for volume %s: it is on %s, which %s, and its move %s", n->name,
@@ -42,10 +43,9 @@ void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out)
         return;
     }
     if (n->why == NULL) {
-        sw_buf_printf(out,
-                      "waiting for volume %s: a node may still report it, because the swarm has "
-                      "just been restored",
-                      n->name);
+        sw_buf_printf(
+            out, "waiting for volume %s: a node may still report it, because " SW_TASK_WAIT_RESTORE,
+            n->name);
         return;
     }
     sw_buf_printf(out, "waiting for volume %s: it %s on %s, which %s", n->name, tense(n),
