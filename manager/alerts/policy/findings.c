@@ -16,7 +16,8 @@
  * packets are missing. A new leader gives such warnings time to go away. */
 #define WARNINGS_AFTER_MS 30000
 /* After a partition, the nodes on both sides still report the missing packets for a while. */
-#define PATHS_AFTER_MS 60000
+#define PATHS_AFTER_MS     60000
+#define PATHS_DELAY_MAX_MS 180000 /* if nodes keep returning */
 
 #define STABLE_MS        10000 /* a task has recovered when it has been running for this long, */
 #define STABLE_FAILED_MS 60000 /* or for this long if its replica has failed recently */
@@ -38,6 +39,7 @@ struct alert_findings {
     int64_t now_ms;                                  /* of the last update */
     bool node_returned;                              /* since the last update */
     int64_t node_returned_ms; /* when a node that was down or disconnected last became ready */
+    int64_t first_return_ms;  /* the first such time after a pause */
 };
 
 /* Return: 0 if there is no specification, or out of memory. */
@@ -208,6 +210,7 @@ static bool is_delayed(const struct alert_findings *f, const Swarm__V1__AlertPro
 
     return worst != NULL && (is_within(f, f->counting_since_ms, WARNINGS_AFTER_MS, due_ms) ||
                              (strncmp(worst->kind, "data-path", strlen("data-path")) == 0 &&
+                              is_within(f, f->first_return_ms, PATHS_DELAY_MAX_MS, due_ms) &&
                               is_within(f, f->node_returned_ms, PATHS_AFTER_MS, due_ms)));
 }
 
@@ -215,6 +218,9 @@ int alert_findings_update(struct alert_findings *f, int64_t now_ms, struct alert
                           int64_t *due_ms)
 {
     f->now_ms = now_ms;
+    /* The pause must be long enough for a delayed warning to be confirmed. */
+    if (f->node_returned && now_ms - f->node_returned_ms > PATHS_AFTER_MS + 2 * ALERT_BEGIN_MS)
+        f->first_return_ms = now_ms;
     if (f->node_returned)
         f->node_returned_ms = now_ms;
     f->node_returned = false;

@@ -512,28 +512,48 @@ static void wait_that_becomes_a_crash_loop_is_resolved_only_with_it(void **state
     expect(2, 2);
 }
 
+static void report_missing_packets(uint64_t node)
+{
+    Swarm__V1__NodeProblem *p = pb_new(&swarm__v1__node_problem__descriptor);
+    struct txn *x = model_begin(&t.m);
+    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(t.m.view, node))->description;
+
+    pb_set_string(&p->kind, "data-path");
+    p->prevents = SWARM__V1__NODE_PROBLEM__PREVENTS__AVOID_OVERLAYS;
+    pb_add(&d->n_problems, &d->problems, p);
+    model_commit(&t.m, x);
+}
+
 static void path_warning_is_delayed_after_a_node_returns(void **state)
 {
     uint64_t node = model_node(&t.m, "cut", 1, 1);
-    Swarm__V1__NodeProblem *p = pb_new(&swarm__v1__node_problem__descriptor);
-    Swarm__V1__NodeDescription *d;
-    struct txn *x;
 
     (void)state;
     (void)start_service();
     model_node_state(&t.m, node, NODE_STATE(DOWN));
     pass(MINUTES(2));
     model_node_state(&t.m, node, NODE_STATE(READY));
-    x = model_begin(&t.m);
-    d = txn_edit_node(x, view_node(t.m.view, node))->description;
-    pb_set_string(&p->kind, "data-path");
-    p->prevents = SWARM__V1__NODE_PROBLEM__PREVENTS__AVOID_OVERLAYS;
-    pb_add(&d->n_problems, &d->problems, p);
-    model_commit(&t.m, x);
+    report_missing_packets(node);
     pass(SECONDS(55));
     expect(1, 1);
     pass(SECONDS(15));
     expect(2, 1);
+}
+
+static void path_warning_is_sent_while_another_node_keeps_reconnecting(void **state)
+{
+    uint64_t node = model_node(&t.m, "unstable", 1, 1);
+
+    (void)state;
+    (void)start_service();
+    report_missing_packets(model_node(&t.m, "firewalled", 1, 1));
+    for (int i = 0; i < 7; i++) {
+        expect(0, 0);
+        model_node_state(&t.m, node, NODE_STATE(DISCONNECTED));
+        model_node_state(&t.m, node, NODE_STATE(READY));
+        pass(SECONDS(30));
+    }
+    expect(1, 0);
 }
 
 static void combined_message_has_no_incomplete_advice(void **state)
@@ -679,6 +699,7 @@ int main(void)
         TEST(problem_that_returns_while_its_end_is_delayed_begins_again),
         TEST(wait_that_becomes_a_crash_loop_is_resolved_only_with_it),
         TEST(path_warning_is_delayed_after_a_node_returns),
+        TEST(path_warning_is_sent_while_another_node_keeps_reconnecting),
         TEST(combined_message_has_no_incomplete_advice),
         TEST(late_discord_message_has_times_and_no_markup_and_fits),
         TEST(quorum_state_has_no_address),
