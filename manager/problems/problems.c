@@ -709,10 +709,23 @@ static bool may_be_diverged(const struct problems *p, uint64_t service)
     return o != NULL && diverged_index_has(&p->diverged, o->name);
 }
 
+static bool stops_or_starts(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
+{
+    return before != NULL && after != NULL && before->stopped_ns != after->stopped_ns;
+}
+
 static bool needs_search(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
 {
-    return is_paused(after) || after->cron != NULL ||
-           (before != NULL && before->stopped_ns != after->stopped_ns);
+    return is_paused(after) || after->cron != NULL || stops_or_starts(before, after);
+}
+
+/* Every service with a waiting task has a finding. */
+static void mark_findings(struct problems *p)
+{
+    struct finding *f;
+
+    for (size_t it = 0; (f = sw_map_next(&p->findings, &it)) != NULL;)
+        p->dirty = f->dirty = true;
 }
 
 void problems_note(struct problems *p, const struct view_change *c)
@@ -720,6 +733,8 @@ void problems_note(struct problems *p, const struct view_change *c)
     if ((p->watches_drain && c->kind != VIEW_TASK) ||
         (c->kind == VIEW_CLUSTER && moving_volume_changed(c->before, c->after)))
         mark_nodes(p);
+    if (c->kind == VIEW_SERVICE && stops_or_starts(c->before, c->after))
+        mark_findings(p); /* it may be a dependency */
     if (c->kind == VIEW_TASK) {
         task_changed(p, c->before, c->after);
     } else if (c->kind == VIEW_NODE) {

@@ -2,8 +2,11 @@
 #include "manager/problems/waits.h"
 
 #include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "common/base/macro.h"
+#include "common/rules/service/depends_on.h"
 #include "common/rules/task_status.h"
 #include "manager/problems/object_state.h"
 #include "manager/view/status.h"
@@ -35,6 +38,19 @@ int64_t waits_since_ms(const Swarm__V1__Task *t)
     return t->status->restarting ? state_task_ms(t) : state_ms(t->meta->created_ns);
 }
 
+static bool is_for_stopped_service(const struct view *v, const char *reason)
+{
+    char name[SW_DEPENDENCY_NAME_MAX + 1];
+    const struct view_object *o;
+
+    if (strncmp(reason, SW_TASK_WAIT_SERVICE, strlen(SW_TASK_WAIT_SERVICE)) != 0)
+        return false;
+    reason += strlen(SW_TASK_WAIT_SERVICE);
+    (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(reason, " "), reason);
+    o = view_by_name(v, VIEW_SERVICE, name);
+    return o != NULL && view_as_service(o)->s->stopped_ns != 0;
+}
+
 int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t)
 {
     const struct view_task *old = t->in_place ? view_task(v, t->replaces) : NULL;
@@ -43,6 +59,8 @@ int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t)
     if (old != NULL && !status_ended(old->t) && !view_task_is_away(old) &&
         status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING)
         return WAITS_PLANNED_MS;
+    if (is_for_stopped_service(v, state_task_error(t)))
+        return WAITS_MISSING_MS;
     for (size_t i = 0; i < SW_ARRAY_LEN(reasons); i++) {
         if (fnmatch(reasons[i].pattern, state_task_error(t), 0) == 0)
             return reasons[i].limit_ms;

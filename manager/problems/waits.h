@@ -6,7 +6,7 @@
 #include "manager/view/view.h"
 
 #define WAITS_DEFAULT_MS 3000
-#define WAITS_MISSING_MS 60000  /* for a dependency that does not exist */
+#define WAITS_MISSING_MS 60000  /* for a dependency that does not exist or is stopped */
 #define WAITS_PLANNED_MS 600000 /* for a wait that normally ends by itself */
 
 /** waits_has_reason() - true if @t should run but does not, and its error says why. @t may be NULL. */

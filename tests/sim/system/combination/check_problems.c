@@ -14,6 +14,7 @@
 #define DELAY_NS        SIM_S(5)
 #define LOOP_NS         SIM_S(300)
 #define PLANNED_WAIT_NS SIM_S(600)
+#define DEPENDENCY_NS   SIM_S(60) /* if the dependency is stopped */
 
 enum expectation { FORBIDDEN, OPTIONAL, REQUIRED };
 
@@ -74,6 +75,7 @@ static enum expectation expect_paused(const struct view_service *s)
 
 static enum expectation expect_waiting(const struct view_service *s)
 {
+    const bool depends = view_label(s->s->spec->annotations, "swarm.depends-on") != NULL;
     enum expectation e = FORBIDDEN;
 
     each_task(t, s)
@@ -83,7 +85,7 @@ static enum expectation expect_waiting(const struct view_service *s)
         if (fits_nowhere(t) && !t->t->in_place && waited_ns > DELAY_NS)
             return REQUIRED;
         if (status_wanted(t->t) && status_current_state(t->t) < TASK_STATE(RUNNING) &&
-            (!on_node(t->t) || waited_ns >= PLANNED_WAIT_NS))
+            (!on_node(t->t) || waited_ns >= (depends ? DEPENDENCY_NS : PLANNED_WAIT_NS)))
             e = OPTIONAL;
     }
     return e;

@@ -484,6 +484,22 @@ static void set_stopped(uint64_t service, bool stopped)
     pass(0);
 }
 
+static void wait_for_a_stopped_dependency_is_not_planned(void **state)
+{
+    uint64_t db = start(build_service("db", 1));
+    Swarm__V1__Service *s = build_service("web", 1);
+
+    (void)state;
+    build_label(s, "swarm.depends-on", "db:completed");
+    (void)start_at_once(s);
+    pass(60);
+    assert_int_equal(count("spans"), 0);
+    set_stopped(db, true);
+    only_problem("waiting");
+    set_stopped(db, false);
+    assert_int_equal(count("problems"), 0);
+}
+
 static void stop_ends_a_crash_loop(void **state)
 {
     uint64_t web = start(build_service("web", 1));
@@ -653,6 +669,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(wait_for_a_dependency_is_a_problem_only_after_its_limit,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(canary_that_awaits_promotion_is_no_problem, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(wait_for_a_stopped_dependency_is_not_planned, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(stop_ends_a_crash_loop, setup, teardown),
         cmocka_unit_test_setup_teardown(latest_run_decides_whether_a_job_has_failed, setup,
