@@ -515,6 +515,18 @@ static void stop_ends_a_crash_loop(void **state)
     assert_int_equal(count("problems"), 0);
 }
 
+static void complete_on(uint64_t service, uint64_t node)
+{
+    sw_list_each(l, &view_service(m.view, service)->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (t->t->node == node && t->t->status->state == TASK_STATE(RUNNING))
+            model_report(&m, t->o->key, TASK_STATE(COMPLETE));
+    }
+    pass(0);
+}
+
 /* The job fires every minute, and its first run has just started. */
 static uint64_t start_scheduled(const char *label, const char *value)
 {
@@ -628,6 +640,35 @@ static void outage_is_a_problem_only_if_no_run_makes_up_for_it(void **state)
     only_problem("skipped");
 }
 
+static void global_job_that_hangs_on_one_node_has_one_problem(void **state)
+{
+    Swarm__V1__Service *s = build_global("backup");
+    uint64_t job;
+
+    (void)state;
+    pb_free(s->spec->global);
+    s->spec->mode_case = SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+    s->spec->global_job = pb_new(&swarm__v1__global_job_mode__descriptor);
+    s->job_status = pb_new(&swarm__v1__job_status__descriptor);
+    build_label(s, SW_CRON, "* * * * *");
+    cron_job_respecify(s, NULL, m.now_ns);
+    job = start_at_once(s);
+    for (int i = 0; i < 10; i++) {
+        pass(60);
+        complete_on(job, nodes[0]);
+    }
+    only_problem("failed");
+    assert_string_equal(json_string_value(of_last("problems", "error")),
+                        "skipped on n2, where run 1 had not ended");
+    complete_on(job, nodes[1]);
+    pass(60);
+    complete_on(job, nodes[0]);
+    only_problem("failed");
+    complete_on(job, nodes[1]);
+    assert_int_equal(count("problems"), 0);
+    assert_int_equal(count("spans"), 1);
+}
+
 static void suspended_schedule_is_a_problem(void **state)
 {
     (void)state;
@@ -682,6 +723,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(hung_run_is_a_problem_with_each_overlap_policy_until_a_stop,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(outage_is_a_problem_only_if_no_run_makes_up_for_it, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(global_job_that_hangs_on_one_node_has_one_problem, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(suspended_schedule_is_a_problem, setup, teardown),
     };
