@@ -158,8 +158,8 @@ static void rebind_followers(const struct usage *u, const Swarm__V1__VolumeCopy 
         Swarm__V1__VolumeCopy *from = u->record->copies[i];
         bool is_unwritten = !u->read_only && u->slot.number == 1 &&
                             volume_copy_is_unwritten(u->view, u->record, from);
-        bool is_abandoned =
-            from == left && !(u->read_only ? volume_copy_has_replicas(u->view, u->record, from, "")
+        bool is_abandoned = left != NULL && from == left &&
+                            !(u->read_only ? volume_copy_has_replicas(u->view, u->record, from, "")
                                            : has_writer(u, from));
 
         if (from == u->here || !(is_unwritten || is_abandoned))
