@@ -87,6 +87,10 @@ static void assign_one(struct worker *w, const Swarm__V1__AssignedTask *t)
         if (task_update(u->task, t) < 0)
             log_error("no memory to update task=%s", t->id);
         unit_save(u);
+        /* A restored leader may assign a task a second time, and has ignored its status until now. */
+        if (t->state == SWARM__V1__TASK_STATE__TASK_ASSIGNED &&
+            task_status(u->task)->state > SWARM__V1__TASK_STATE__TASK_RUNNING)
+            w->o.report(w->o.arg, u->key, task_status(u->task));
         unit_run(u);
         return;
     }

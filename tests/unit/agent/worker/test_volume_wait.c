@@ -205,6 +205,19 @@ static void wait_for_a_deleted_task_survives_a_restart_of_swarmd(void **state)
     assert_true(is_running(&next));
 }
 
+static void ended_task_is_reported_when_a_restored_leader_assigns_it_again(void **state)
+{
+    struct world *w = *state;
+    struct test_task t;
+
+    add_task(&t, 1, 100, 1);
+    exit_task(&t);
+    w->states[0] = '\0';
+    t.assigned.state = STATE(ASSIGNED);
+    assign(&t, STATE(RUNNING));
+    world_expect_states(w, "COMPLETE, ");
+}
+
 static void waiting_task_can_be_stopped(void **state)
 {
     struct world *w = *state;
@@ -321,6 +334,7 @@ int main(void)
         WORLD_CASE(later_stop_does_not_extend_the_wait),
         WORLD_CASE(stop_and_start_in_one_message_are_ordered),
         WORLD_CASE(wait_for_a_deleted_task_survives_a_restart_of_swarmd),
+        WORLD_CASE(ended_task_is_reported_when_a_restored_leader_assigns_it_again),
         WORLD_CASE(waiting_task_can_be_stopped),
         WORLD_CASE(read_only_mounts_and_other_volumes_do_not_wait),
         WORLD_CASE(start_first_updates_do_not_wait),
