@@ -120,8 +120,12 @@ bool oracle_awaits_move(const struct oracle *o, const struct view_task *vt)
     sw_list_each(l, view_list(o->w->m.view, VIEW_SERVICE))
     {
         const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+        /* A rollback in the same round may have removed the label that the scheduler saw. */
+        bool just_changed = s->meta->version == vt->t->meta->version &&
+                            update_state(s) == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED &&
+                            first_mount(s->spec->task)[0] != '\0';
 
-        if (view_label(s->spec->annotations, "swarm.drain-volume") != NULL &&
+        if ((just_changed || view_label(s->spec->annotations, "swarm.drain-volume") != NULL) &&
             strcmp(first_mount(s->spec->task), first_mount(view_task_spec(vt, NULL))) == 0)
             return vt->node->n->spec->availability ==
                    SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
