@@ -12,9 +12,12 @@
 static const struct quotation {
     const char *start;
     const char *separators;
+    const char *replacement;
 } quotations[] = {
-    { "exec: \"", " \t\n=:" }, /* a command line that was given as one word */
-    { "template \"", "=" },    /* nodes below feature level 9 quote a whole variable */
+    { "exec: \"", " \t\n=:", "********\"" }, /* a command line that was given as one word */
+    { "template \"", "=", "********\"" },    /* nodes below level 9 quote a whole variable */
+    /* A plugin's message may quote the options of the volume. */
+    { ": VolumeDriver.", " ", "failed (see \"service ps --no-trunc\")" },
 };
 
 static const char *const reasons[] = {
@@ -51,16 +54,20 @@ static const char *find_separator(const char *text, const struct quotation *q)
 const char *redact_error(const char *text, struct sw_buf *scratch)
 {
     const char *first = NULL;
+    const char *replacement = "";
 
     for (size_t i = 0; i < SW_ARRAY_LEN(quotations); i++) {
         const char *at = find_separator(text, &quotations[i]);
 
-        if (at != NULL && (first == NULL || at < first))
+        if (at != NULL && (first == NULL || at < first)) {
             first = at;
+            replacement = quotations[i].replacement;
+        }
     }
     if (first == NULL)
         return text;
-    sw_buf_printf(scratch, "%.*s********\"%s", (int)(first + 1 - text), text, reason_in(first));
+    sw_buf_printf(scratch, "%.*s%s%s", (int)(first + 1 - text), text, replacement,
+                  reason_in(first));
     return sw_buf_str(scratch);
 }
 

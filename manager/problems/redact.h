@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * redact.h - remove the arguments of commands and the values of variables from a task's error. Pure.
+ * redact.h - remove command arguments, values of variables and plugin messages from a task's error. Pure.
  *
  * They may contain passwords, and those who read the visualizer or an alert need not have access
  * to the service's specification. The API shows the whole error. */

@@ -76,6 +76,9 @@ static void errors_lose_arguments_and_values(void **state)
         { "exec: \"/app\": stat /app: not a directory", NULL },
         { "template \"{{.X}}\": no value for \".X\"", NULL },
         { "exec: \"", NULL },
+        { "volume plugin s3: VolumeDriver.Mount: key=hunter2: permission denied",
+          "volume plugin s3: VolumeDriver.Mount: failed (see \"service ps --no-trunc\"): "
+          "permission denied" },
     };
 
     (void)state;
