@@ -30,6 +30,7 @@ enum ctr_network_state {
 struct ctr_plugins {
     enum { CTR_PLUGINS_LIST, CTR_PLUGINS_MOUNT, CTR_PLUGINS_DONE } next; /* step of the prepare */
     struct volume_request *request; /* that a prepare or a stop waits for, or NULL */
+    bool unmounted; /* this prepare only creates the volumes; its sandbox is never started */
 };
 
 struct ctr {
@@ -183,6 +184,8 @@ int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struc
 void ctr_plugins_cancel(struct ctr *ctr);
 /** ctr_plugins_unmount() - unmount the volumes in the background. Idempotent. */
 void ctr_plugins_unmount(struct ctr *ctr);
+/** ctr_plugins_hide_exit() - clear the exit status of the sandbox that was stopped after "create". */
+void ctr_plugins_hide_exit(struct ctr *ctr);
 /** ctr_plugins_delay_stop() - Return: true if ctr_answer_stop() will be called after the Unmounts. */
 bool ctr_plugins_delay_stop(struct ctr *ctr);
 /** ctr_plugins_remove() - unmount the volumes, and remove the anonymous ones unless

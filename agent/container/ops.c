@@ -214,6 +214,7 @@ static void on_exited(struct container *c, const struct container_exit *exit, vo
         return; /* killed by adoption, which has reported it as lost */
     ctr->exit = *exit;
     ctr->finished_ns = exit->finished_ns;
+    ctr_plugins_hide_exit(ctr);
     if (ctr->work == CTR_WORK_ADOPT) {
         ctr->started_ns = exit->started_ns;
         ctr_adopt_ended(ctr);

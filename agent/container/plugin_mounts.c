@@ -1,10 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
  * plugin_mounts.c - the volumes of plugins are mounted from just before a container's sandbox is created
- * until it has exited. */
+ * until it has exited. The first sandbox of a standalone container is stopped without being started, so
+ * it needs the volumes only to copy the image's files into them. */
+#include <fcntl.h>
+#include <signal.h>
 #include <string.h>
 
 #include "agent/container/ctr_priv.h"
+#include "agent/sandbox/core/copy_tree.h"
+#include "agent/sandbox/core/inroot.h"
 #include "agent/volume/plugin/plugin_volume.h"
+#include "common/base/alloc.h"
 #include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 
@@ -22,6 +28,11 @@ static bool has_plugin_volumes(const struct ctr *ctr)
 {
     return ctr->table->o.volumes != NULL && spec_of(ctr) != NULL &&
            mounts_have_plugin(spec_of(ctr));
+}
+
+static bool is_standalone(const struct ctr *ctr)
+{
+    return ctr_spec(ctr)->owner[0] == '\0';
 }
 
 void ctr_plugins_cancel(struct ctr *ctr)
@@ -61,6 +72,35 @@ static void add_image_volumes(struct ctr *ctr, const struct image_config *image)
     }
 }
 
+static int stop_at_entry(void *arg, int dir, const char *name)
+{
+    (void)arg, (void)dir, (void)name;
+    return 1;
+}
+
+static bool layer_has_files(const char *layer, const char *path)
+{
+    SW_CLEANUP(sw_close_ptr) int root = open(layer, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    SW_CLEANUP(sw_close_ptr)
+    int dir = root >= 0 ? inroot_open(root, path, O_PATH | O_DIRECTORY, 0) : -1;
+
+    return dir >= 0 && copy_tree_each(dir, stop_at_entry, NULL) > 0;
+}
+
+/* This misses a symbolic link into another layer. The start copies the files in that case. */
+static bool has_files_to_copy(const Swarm__V1__ContainerSpec *c, const struct image_config *image)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+
+        for (size_t k = 0; mount_has_plugin(m) && !m->volume_nocopy && k < image->n_lower; k++) {
+            if (layer_has_files(image->lower[k], m->target))
+                return true;
+        }
+    }
+    return false;
+}
+
 static void on_step_done(void *arg, const struct sw_err *failed)
 {
     struct sw_err err = failed != NULL ? *failed : (struct sw_err){ 0 };
@@ -95,7 +135,11 @@ int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struc
     plugin_volumes_settle(volumes, spec_of(ctr));
     if (!has_plugin_volumes(ctr))
         return 0;
-    if (ctr->ops->before_mount == NULL)
+    ctr->plugins.unmounted =
+        is_standalone(ctr) && !ctr->reused && !has_files_to_copy(spec_of(ctr), image);
+    if (ctr->plugins.unmounted)
+        ctr->plugins.request = plugin_volumes_create(volumes, spec_of(ctr), on_step_done, ctr);
+    else if (ctr->ops->before_mount == NULL)
         ctr_mount_volumes(ctr);
     else if (ctr->ops->before_mount(ctr->arg, err) < 0)
         return err->code;
@@ -111,6 +155,15 @@ void ctr_plugins_unmount(struct ctr *ctr)
                                      NULL, NULL);
 }
 
+void ctr_plugins_hide_exit(struct ctr *ctr)
+{
+    if (!is_standalone(ctr) || !has_plugin_volumes(ctr) || ctr->exit.started ||
+        ctr->exit.signal != SIGKILL)
+        return;
+    ctr->exit = (struct container_exit){ 0 };
+    ctr->finished_ns = 0;
+}
+
 static void on_unmounted(void *arg, const struct sw_err *err)
 {
     struct ctr *ctr = arg;
@@ -122,8 +175,7 @@ static void on_unmounted(void *arg, const struct sw_err *err)
 
 bool ctr_plugins_delay_stop(struct ctr *ctr)
 {
-    const uint64_t wait_ms =
-        ctr_spec(ctr)->owner[0] != '\0' ? TASK_UNMOUNT_MS : STANDALONE_UNMOUNT_MS;
+    const uint64_t wait_ms = is_standalone(ctr) ? STANDALONE_UNMOUNT_MS : TASK_UNMOUNT_MS;
 
     if (ctr->stage != CTR_DEAD || !has_plugin_volumes(ctr))
         return false;

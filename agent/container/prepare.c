@@ -112,6 +112,7 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
     in.bundle = bundle;
     in.link_env = link_env.v;
     in.cdi = &cdi;
+    in.plugins_unmounted = ctr->plugins.unmounted;
     in.provisional = !ctr->reused && in.ctr->options != NULL; /* see ctr_depends_on_others() */
     r = resolve_devices(ctr, &cdi, err);
     if (r == 0)

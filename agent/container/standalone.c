@@ -3,7 +3,7 @@
  *
  * Each request is a job, which runs these operations of ctr.h one after the other:
  *
- *   create:   prepare
+ *   create:   prepare [, stop]
  *   start:    [reset, prepare,] start
  *   stop:     stop
  *   restart:  [stop,] reset, prepare, start
@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "agent/container/standalone_name.h"
+#include "agent/volume/plugin/plugin_volume.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/io/timer.h"
@@ -88,6 +89,12 @@ static bool has_auto_remove(const struct standalone *p)
     const struct ctr_info i = get_info(p);
 
     return i.spec->options != NULL && i.spec->options->auto_remove;
+}
+
+/* Such a container has no sandbox until it starts, because another node may need the disk. */
+static bool has_plugin_volumes(const struct standalone *p)
+{
+    return mounts_have_plugin(get_info(p).spec->container);
 }
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
@@ -205,7 +212,7 @@ static void begin_start(struct standalone *p)
     const struct ctr_info i = get_info(p);
 
     p->error = (struct sw_err){ 0 };
-    if (i.stage == CTR_PREPARED && !ctr_depends_on_others(i.spec)) {
+    if (i.stage == CTR_PREPARED && !ctr_depends_on_others(i.spec) && !has_plugin_volumes(p)) {
         ctr_start(p->ctr);
     } else if (i.stage == CTR_PREPARED || i.stage == CTR_BROKEN) { /* needs a new sandbox */
         stop_ctr(p, 0);
@@ -345,7 +352,7 @@ static void on_stopped(struct standalone *p, const struct job *j)
     sw_timer_stop(&p->deadline);
     if (j->o.what == STANDALONE_REMOVE)
         begin_remove(p, j);
-    else if (j->o.what == STANDALONE_STOP)
+    else if (j->o.what == STANDALONE_STOP || j->created != NULL)
         finish(p, NULL);
     else
         begin_start(p);
@@ -383,6 +390,8 @@ static void on_prepared(struct standalone *p, const struct job *j, const struct 
         ctr_start(p->ctr);
     } else if (j->created == NULL) {
         on_started(p, err);
+    } else if (err == NULL && has_plugin_volumes(p)) {
+        stop_ctr(p, 0);
     } else if (err == NULL) {
         finish(p, NULL);
     } else {

@@ -256,6 +256,38 @@ def test_subpath_and_cp_with_a_volume_that_another_node_has_created(lab, mock, t
     assert sorted(map(str, mock.received("Mount", "shared"))) == sorted(map(str, mock.received("Unmount", "shared")))
 
 
+def test_created_container_holds_no_mount(lab, mock, tmp_path):
+    def state():
+        found = lab.api("GET", "/containers/created/json")["State"]
+        return found["Status"], found["ExitCode"], found["FinishedAt"][:4]
+
+    create = ("create", *RUN[1:], "--volume-driver", "mock")
+    swarm(lab, *create, "--name", "filler", "-v", "filled:/etc", *SLEEP)
+    assert (mock.root / "filled/passwd").exists()
+    wait_for("the Unmount", lambda: not mock.mounted("filled"))
+    swarm(lab, *create, "--name", "created", "--restart", "always", "-v", "idle:/d", *SLEEP)
+    assert state() == ("created", 0, "0001")
+    lab.run("kill", 1, "swarmd")
+    lab.run("start", 1)
+    assert state() == ("created", 0, "0001")
+    assert mock.received("Create", "idle") and not mock.received("Mount", "idle")
+    (tmp_path / "file").write_text("copied")
+    swarm(lab, "cp", str(tmp_path / "file"), "created:/d")
+    swarm(lab, "start", "created")
+    assert swarm(lab, "exec", "created", "cat", "/d/file").stdout == "copied"
+    swarm(lab, "rm", "-fv", "created", "filler")
+    assert (mock.root / "idle/file").exists()
+
+
+def test_compose_unmounts_before_the_new_container_mounts(lab, mock, tmp_path):
+    compose = ("compose", "-p", "single", "-f", project(tmp_path, "mock"))
+    for _ in range(2):
+        swarm(lab, *compose, "up", "-d", "--pull", "never", "--force-recreate")
+    calls = [method for method, body in mock.calls if "ID" in body and body["Name"] == "single_data"]
+    assert calls == ["Mount", "Unmount", "Mount"]
+    swarm(lab, *compose, "down", "-v")
+
+
 def test_anonymous_volumes_are_removed_only_on_request(lab, mock):
     def run(*args):
         swarm(lab, *RUN, "--name", "anonymous", "--volume-driver", "mock", *args, "touch", "/d/file")
@@ -377,7 +409,7 @@ def test_mounts_stay_balanced_across_a_crash_of_swarmd(lab, mock):
     swarm(lab, *RUN, "-d", "--name", "survivor", "--volume-driver", "mock", "-v", "kept:/d", *SLEEP)
     with concurrent.futures.ThreadPoolExecutor() as pool, mock.hanging("Mount"):
         create = pool.submit(lab.api, "POST", "/containers/create", timeout=120, body={
-            "Image": "busybox:1", "Cmd": ["true"], "HostConfig": {"Binds": ["hung:/d"], "VolumeDriver": "mock"}})
+            "Image": "busybox:1", "Cmd": ["true"], "HostConfig": {"Binds": ["hung:/etc"], "VolumeDriver": "mock"}})
         wait_for("the Mount", lambda: mock.mounted("hung"))
         assert sh(lab, "echo ok", "-v", "unaffected:/d") == "ok\n"
         lab.run("kill", 1, "swarmd")

@@ -37,7 +37,8 @@ struct spec_input {
     const struct cdi_edits *cdi;         /* of the requested CDI devices; NULL: none */
     /* The sandbox is created again before it starts, so a volume's subpath need not exist yet. */
     bool provisional;
-    bool summary; /* build only argv and the mounts, for a list of containers */
+    bool plugins_unmounted; /* an empty tmpfs takes the place of each volume of a plugin */
+    bool summary;           /* build only argv and the mounts, for a list of containers */
 };
 
 /** spec_build() - @out: spec_free(). Return: 0; SW_E_INVALID with the reason; -ENOMEM. */

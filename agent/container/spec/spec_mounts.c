@@ -139,6 +139,10 @@ static int mount_local_volume(struct spec *s, const struct spec_input *in,
 static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
                         struct container_mount *out, struct sw_err *err)
 {
+    if (in->plugins_unmounted && mount_has_plugin(m)) {
+        *out = (struct container_mount){ .type = CONTAINER_MOUNT_TMPFS, .target = out->target };
+        return 0;
+    }
     out->copy_up = !m->volume_nocopy;
     if (m->subpath_enabled && m->volume_subpath[0] != '\0') {
         out->subpath = m->volume_subpath;

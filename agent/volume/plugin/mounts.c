@@ -54,6 +54,21 @@ void plugin_volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *
     }
 }
 
+struct volume_request *plugin_volumes_create(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                                             volume_request_done *done, void *arg)
+{
+    struct volume_request *r = volume_request_new(all, CHANGE_WAIT_MS, false, done, arg);
+    const struct volume_op_options o = { .kind = VOLUME_OP_CREATE, .request = r };
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        const struct volume_wish w = volume_wish_of(c->mounts[i]);
+
+        if (mount_has_plugin(c->mounts[i]))
+            volume_entry_queue_create(all, &w, c->mounts[i]->generated_source, o);
+    }
+    return r;
+}
+
 struct volume_request *plugin_volumes_mount(struct volumes *all, const Swarm__V1__ContainerSpec *c,
                                             const char *owner, bool create,
                                             volume_request_done *done, void *arg)

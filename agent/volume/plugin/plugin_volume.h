@@ -75,6 +75,9 @@ bool plugin_volumes_may_have(const struct volumes *all, const Swarm__V1__Contain
  * names to the anonymous volumes of plugins. */
 void plugin_volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c);
 
+/** plugin_volumes_create() - create the missing plugin volumes of the settled @c, and mount none. */
+struct volume_request *plugin_volumes_create(struct volumes *all, const Swarm__V1__ContainerSpec *c,
+                                             volume_request_done *done, void *arg);
 /**
  * plugin_volumes_mount() - mount the plugin volumes of the settled @c
  * @owner:  the container's id, or another unique text
