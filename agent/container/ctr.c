@@ -33,6 +33,7 @@ static struct ctr *ctr_alloc(struct ctr_table *table, Swarm__V1__ContainerRecord
     sw_list_init(&ctr->connects);
     sw_timer_init(&ctr->answer, table->o.loop, ctr_on_answer, ctr);
     sw_timer_init(&ctr->stop_delay, table->o.loop, ctr_send_stop, ctr);
+    sw_timer_init(&ctr->plugins.progress, table->o.loop, ctr_plugins_check_progress, ctr);
     sw_list_push_back(&table->list, &ctr->link);
     return ctr;
 }
@@ -140,6 +141,7 @@ void ctr_free(struct ctr *ctr)
     ctr_log_forward_free(ctr);
     sw_timer_fini(&ctr->answer);
     sw_timer_fini(&ctr->stop_delay);
+    sw_timer_fini(&ctr->plugins.progress);
     if (ctr->container != NULL)
         container_free(ctr->container);
     ctr->container = NULL;

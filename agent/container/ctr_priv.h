@@ -31,6 +31,9 @@ struct ctr_plugins {
     enum { CTR_PLUGINS_LIST, CTR_PLUGINS_MOUNT, CTR_PLUGINS_DONE } next; /* step of the prepare */
     struct volume_request *request; /* that a prepare or a stop waits for, or NULL */
     bool unmounted; /* this prepare only creates the volumes; its sandbox is never started */
+    struct sw_timer progress; /* runs while the sandbox is being created */
+    uint64_t cpu_ns;          /* that the sandbox had used at the last check */
+    unsigned blocked_s;       /* for how long that has not changed */
 };
 
 struct ctr {
@@ -180,6 +183,9 @@ bool ctr_cancel_inputs(struct ctr *ctr);
 /** ctr_plugins_prepare() - take the next step towards mounted volumes. Return: 0 if none is left;
  * CTR_PLUGINS_PENDING, and ctr_resume_prepare() follows; < 0. */
 int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struct sw_err *err);
+/** ctr_plugins_watch_create() - fail the creation of the sandbox if it stops making progress. */
+void ctr_plugins_watch_create(struct ctr *ctr);
+void ctr_plugins_check_progress(void *arg); /* callback of ctr_plugins.progress */
 /** ctr_plugins_cancel() - stop waiting for ctr_plugins_prepare() or ctr_plugins_delay_stop(). */
 void ctr_plugins_cancel(struct ctr *ctr);
 /** ctr_plugins_unmount() - unmount the volumes in the background. Idempotent. */

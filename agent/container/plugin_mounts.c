@@ -19,6 +19,8 @@
 #define TASK_UNMOUNT_MS       60000
 #define STANDALONE_UNMOUNT_MS 10000
 
+#define BLOCKED_MAX_S 120u /* as long as a plugin may take to reply */
+
 static Swarm__V1__ContainerSpec *spec_of(const struct ctr *ctr)
 {
     return ctr->record->spec->container;
@@ -144,6 +146,40 @@ int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struc
     else if (ctr->ops->before_mount(ctr->arg, err) < 0)
         return err->code;
     return CTR_PLUGINS_PENDING;
+}
+
+/* ---- a mounted file system that hangs ---- */
+
+void ctr_plugins_watch_create(struct ctr *ctr)
+{
+    ctr->plugins.blocked_s = 0;
+    if (has_plugin_volumes(ctr))
+        sw_timer_start(&ctr->plugins.progress, 1000);
+}
+
+/* Copying the image's files to a remote volume may take any time, but it uses some CPU time. */
+void ctr_plugins_check_progress(void *arg)
+{
+    struct ctr *ctr = arg;
+    struct container_stats stats;
+    struct sw_err err;
+
+    if (ctr->stage != CTR_CREATING)
+        return;
+    if (container_stats(ctr->container, &stats, &err) == 0 && stats.cpu_ns != ctr->plugins.cpu_ns) {
+        ctr->plugins.cpu_ns = stats.cpu_ns;
+        ctr->plugins.blocked_s = 0;
+    }
+    if (!ctr->stopping && ctr->plugins.blocked_s++ < BLOCKED_MAX_S) {
+        sw_timer_start(&ctr->plugins.progress, 1000);
+        return;
+    }
+    /* A process that waits for FUSE may survive SIGKILL, so the answer does not wait for the exit. */
+    (void)container_stop(ctr->container, SIGKILL, 0, &err);
+    (void)sw_err_set(&err, SW_E_DEADLINE,
+                     "the file system of a volume has not responded for %u s: check its plugin",
+                     BLOCKED_MAX_S);
+    ctr_fail(ctr, &err);
 }
 
 /* ---- unmount ---- */

@@ -63,8 +63,10 @@ static int create_sandbox(struct ctr *ctr, const struct spec *spec,
         c.files = ctr->ops->files(ctr->arg, &c.files_len);
     r = container_create(&ctr->container, ctr->table->o.host, &c, &events, err);
     ctr_go(ctr, r < 0 ? CTR_DEAD : CTR_CREATING);
-    if (r == 0)
+    if (r == 0) {
         ctr->created_ns = ctr_created_at(bundle);
+        ctr_plugins_watch_create(ctr);
+    }
     return r;
 }
 

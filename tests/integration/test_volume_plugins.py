@@ -208,6 +208,36 @@ def test_hung_fuse_mount_affects_nothing_else(lab, rclone, tmp_path):
     swarm(lab, "volume", "rm", "fuse")
 
 
+@pytest.mark.slow
+def test_start_on_a_hung_fuse_mount_has_a_deadline(lab, rclone, mock, tmp_path, monkeypatch):
+    """The mock replies to Mount with the mount point of a stopped rclone."""
+    swarm(lab, *RUN, "-d", "--name", "holder", "--mount",
+          f"src=held,dst=/data,volume-driver=rclone,volume-opt=remote={tmp_path}", *SLEEP)
+    source = lab.api("GET", "/containers/holder/json")["Mounts"][0]["Source"]
+    monkeypatch.setitem(mock.replies, "Mount", response({"Mountpoint": source}))
+    names = [f"blocked{i}" for i in range(20)]  # more than any thread pool has threads
+    for name in names:
+        swarm(lab, "create", *RUN[1:], "--name", name, "--volume-driver", "mock", "-v", "blocked:/d", *SLEEP)
+    rclone.send_signal(signal.SIGSTOP)
+    try:
+        with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+            starts = [pool.submit(lab.api, "POST", f"/containers/{name}/start", timeout=300) for name in names]
+            swarm(lab, "service", "create", *QUICK, "--name", "blocked", "--constraint", "node.hostname==node1",
+                  "--mount", "src=blocked-task,dst=/d,volume-driver=mock", *SLEEP)
+            wait_for("the Mounts", lambda: len(mock.mounted("blocked")) == 20 and mock.mounted("blocked-task"), 60)
+            assert sh(lab, "echo ok", "-v", "beside-blocked:/data") == "ok\n"
+            swarm(lab, "service", "rm", "blocked")
+            wait_for("the task's Unmount", lambda: not mock.mounted("blocked-task"), 60)
+            for start in starts:
+                assert "has not responded for 120 s" in str(start.exception())
+        wait_for("the Unmounts", lambda: not mock.mounted("blocked"), 60)
+    finally:
+        rclone.send_signal(signal.SIGCONT)
+    swarm(lab, "start", names[0])
+    swarm(lab, "rm", "-f", "holder", *names)
+    wait_reported(lab, 1, "rclone")
+
+
 # ---- volumes and containers ----
 
 def test_volume_commands(lab, mock, tmp_path):

@@ -197,6 +197,12 @@ pid_t container_pid(const struct container *c)
     return c->state == CONTAINER_DEAD ? 0 : c->sandbox->pid;
 }
 
+int container_stats(struct container *c, struct container_stats *out, struct sw_err *err)
+{
+    (void)c, (void)out;
+    return sw_err_set(err, SW_E_UNSUPPORTED, "the fake sandbox has no cgroup");
+}
+
 int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_err *err)
 {
     char text[64];
