@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * record.c - the file of each stored volume. A volume's name may contain slashes, so the file is named
- * by its SHA-256 digest. */
+ * by its SHA-256 digest.
+ *
+ * A symbolic link to that file occupies the path that a local volume of the same name would have. After
+ * a downgrade, a version without plugins therefore fails to create an empty volume there. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -25,6 +28,7 @@ struct entry_save {
 
     /* These belong to the thread. */
     char *parent, *dir, *path;
+    char *link;            /* NULL if no local volume can have the name */
     struct sw_buf content; /* empty: delete the file */
     int result;
     struct sw_err err;
@@ -78,23 +82,47 @@ int volume_entries_load(struct volumes *all, struct sw_err *err)
     return 0;
 }
 
+static int sync_parent(struct entry_save *s)
+{
+    SW_CLEANUP(sw_close_ptr) int parent = open(s->parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    return parent < 0 || fsync(parent) < 0 ? sw_err_errno(&s->err, errno, "sync '%s'", s->parent)
+                                           : 0;
+}
+
+static const char *link_target(const struct entry_save *s)
+{
+    return s->path + strlen(s->parent) + 1;
+}
+
 static int write_file(struct entry_save *s)
 {
-    SW_CLEANUP(sw_close_ptr) int parent = -1;
+    int r = mkdir(s->dir, 0700) == 0 ? sync_parent(s) : 0;
 
-    if (mkdir(s->dir, 0700) == 0) {
-        parent = open(s->parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (parent < 0 || fsync(parent) < 0)
-            return sw_err_errno(&s->err, errno, "sync '%s'", s->parent);
-    }
-    return sw_file_write(s->path, s->content.data, s->content.len, 0600, &s->err);
+    if (r == 0)
+        r = sw_file_write(s->path, s->content.data, s->content.len, 0600, &s->err);
+    if (r < 0 || s->link == NULL)
+        return r;
+    if (symlink(link_target(s), s->link) == 0)
+        return sync_parent(s);
+    return errno == EEXIST ? 0 : sw_err_errno(&s->err, errno, "make '%s'", s->link);
+}
+
+static int remove_file(struct entry_save *s)
+{
+    char target[2 * FILE_NAME_CHARS] = "";
+
+    if (s->link != NULL && readlink(s->link, target, sizeof(target) - 1) > 0 &&
+        strcmp(target, link_target(s)) == 0 && sw_file_remove(s->link, &s->err) < 0)
+        return s->err.code;
+    return sw_file_remove(s->path, &s->err);
 }
 
 static void save(void *arg)
 {
     struct entry_save *s = arg;
 
-    s->result = s->content.len > 0 ? write_file(s) : sw_file_remove(s->path, &s->err);
+    s->result = s->content.len > 0 ? write_file(s) : remove_file(s);
 }
 
 static void on_saved(void *arg)
@@ -110,12 +138,14 @@ static void on_saved(void *arg)
     sw_free(s->parent);
     sw_free(s->dir);
     sw_free(s->path);
+    sw_free(s->link);
     sw_free(s);
 }
 
 void volume_entry_save(struct volume_entry *e, volume_request_done *done, void *arg)
 {
     struct entry_save *s = e->save = sw_malloc(sizeof(*s));
+    struct sw_err ignored;
 
     *s = (struct entry_save){ .entry = e,
                               .done = done,
@@ -124,6 +154,8 @@ void volume_entry_save(struct volume_entry *e, volume_request_done *done, void *
                               .dir = sw_strdup(e->all->of_plugins->dir),
                               .path = path_of(e->all, e->v.record->name),
                               .content = SW_BUF_INIT };
+    if (volume_name_check(e->v.record->name, &ignored) == 0)
+        s->link = sw_asprintf("%s/%s", e->all->dir, e->v.record->name);
     if (e->v.stored && pb_pack(e->v.record, &s->content) < 0)
         sw_out_of_memory();
     e->dirty = false;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * The volumes of plugins, with a fake clock and a fake HTTP client in place of the plugin. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -230,6 +231,32 @@ static void restart_unmounts_only_for_owners_that_are_gone(void **state)
     assert_int_equal(result_after(0, remove_data(true)), SW_E_CONFLICT);
 }
 
+static int create_local_without_plugins(void)
+{
+    const struct volumes_options o = { .loop = &f.loop, .dir = f.dir, .users = no_users };
+    const struct volume *v;
+    struct volumes *all;
+    struct sw_err err;
+    int r;
+
+    stop_agent();
+    assert_int_equal(volumes_new(&all, &o, &err), 0);
+    r = volume_create(all, &(struct volume_wish){ .name = "data" }, &v, &err);
+    pass(0);
+    volumes_free(all);
+    start_agent();
+    return r;
+}
+
+static void downgrade_creates_no_local_volume_of_the_same_name(void **state)
+{
+    (void)state;
+    assert_int_equal(result_after(0, plugin_volumes_create(f.all, f.spec, done, NULL)), 0);
+    assert_int_equal(create_local_without_plugins(), -ENOTDIR);
+    assert_int_equal(result_after(0, remove_data(false)), 0);
+    assert_int_equal(create_local_without_plugins(), 0);
+}
+
 static void refused_mount_gets_no_unmount(void **state)
 {
     (void)state;
@@ -387,6 +414,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(restart_unmounts_only_for_owners_that_are_gone),
+        T(downgrade_creates_no_local_volume_of_the_same_name),
         T(refused_mount_gets_no_unmount),
         T(timed_out_mount_gets_an_unmount_and_is_a_problem),
         T(mount_that_is_canceled_while_it_waits_is_not_sent),
