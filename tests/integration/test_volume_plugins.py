@@ -137,6 +137,15 @@ def test_rclone_with_run(lab, rclone, tmp_path):
     assert "bucket" not in volumes(lab)
 
 
+def test_failed_copy_names_the_file_and_leaves_the_volume_empty(lab, rclone, tmp_path):
+    swarm(lab, "volume", "create", "-d", "rclone", "-o", f"remote={tmp_path}", "no-links")
+    swarm(lab, *RUN, "--name", "linker", "busybox:1", "sh", "-c", "mkdir /d; echo x >/d/file; ln -s file /d/alias")
+    swarm(lab, "commit", "linker", "with-link:1")
+    message = refusal(lab, *RUN, "-v", "no-links:/d", "with-link:1", "true")
+    assert "copy the symbolic link 'alias' from the image" in message and "nocopy" in message
+    assert swarm(lab, *RUN, "--rm", "-v", "no-links:/d:nocopy", "with-link:1", "ls", "/d").stdout == ""
+
+
 def test_rclone_with_compose(lab, rclone, tmp_path):
     compose = ("compose", "-p", "shop", "-f", project(tmp_path, "rclone"))
     swarm(lab, *compose, "up", "-d", "--pull", "never")

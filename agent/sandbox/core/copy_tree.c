@@ -26,6 +26,7 @@ struct copy {
     int to; /* the directory that is being filled */
     int links;
     int depth;
+    char *failed;
     unsigned long files; /* regular files and directories so far */
 };
 
@@ -212,20 +213,31 @@ static int copy_dir(struct copy *c, int dir, const char *name, const struct stat
 
 static int copy_entry(void *arg, int dir, const char *name)
 {
+    struct copy *c = arg;
     struct stat st;
+    int r;
 
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return -errno;
     if (S_ISSOCK(st.st_mode))
         return 0;
-    return S_ISDIR(st.st_mode) ? copy_dir(arg, dir, name, &st) : copy_or_link(arg, dir, name, &st);
+    r = S_ISDIR(st.st_mode) ? copy_dir(c, dir, name, &st) : copy_or_link(c, dir, name, &st);
+    if (r < 0 && c->failed[0] == '\0')
+        (void)snprintf(c->failed, COPY_TREE_FAILED_BYTES, "the %s '%.255s'",
+                       S_ISLNK(st.st_mode)   ? "symbolic link"
+                       : S_ISDIR(st.st_mode) ? "directory"
+                                             : "file",
+                       name);
+    return r;
 }
 
-int copy_tree(int from, int to, int links)
+int copy_tree(int from, int to, int links, char failed[COPY_TREE_FAILED_BYTES])
 {
-    struct copy c = { .to = to, .links = links };
-    int r = copy_tree_each(from, copy_entry, &c);
+    struct copy c = { .to = to, .links = links, .failed = failed };
+    int r;
 
+    failed[0] = '\0';
+    r = copy_tree_each(from, copy_entry, &c);
     if (r == 0)
         r = sync_file(&c, to);
     return r == 0 && c.files > FSYNCS_MAX && syncfs(to) < 0 ? -errno : r;

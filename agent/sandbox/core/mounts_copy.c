@@ -78,7 +78,7 @@ static int discard_partial(int staging)
 }
 
 /* Steps 1 and 2. */
-static int stage(int from, int volume, int staging)
+static int stage(int from, int volume, int staging, char *failed)
 {
     SW_CLEANUP(sw_close_ptr) int partial = make_dir(staging, "partial");
     SW_CLEANUP(sw_close_ptr) int links = make_dir(staging, "links");
@@ -86,7 +86,7 @@ static int stage(int from, int volume, int staging)
 
     if (partial < 0 || links < 0)
         return partial < 0 ? partial : links;
-    r = copy_tree(from, partial, links);
+    r = copy_tree(from, partial, links, failed);
     if (r == 0) /* now, because the container that finishes step 3 may have another image */
         r = copy_tree_attributes(from, volume);
     return r == 0 && renameat(staging, "partial", staging, "complete") < 0 ? -errno : r;
@@ -109,8 +109,8 @@ static int publish(int volume, int staging)
     return r == 0 && complete >= 0 && fsync(volume) < 0 && errno != EINVAL ? -errno : r;
 }
 
-/* @from: -1 only cleans up after an earlier attempt. */
-static int fill_through_staging(int from, int volume)
+/* @from: -1 only cleans up after an earlier attempt. @failed: see copy_tree(). */
+static int fill_through_staging(int from, int volume, char *failed)
 {
     SW_CLEANUP(sw_close_ptr) int staging = make_dir(volume, STAGING);
     SW_CLEANUP(sw_close_ptr) int lock = staging >= 0 ? lock_staging(staging) : -1;
@@ -124,7 +124,7 @@ static int fill_through_staging(int from, int volume)
     if (r == -ESTALE && !is_empty(volume))
         return 0; /* another node has finished while we waited for the lock */
     if (r == 0 && from >= 0 && !exists(staging, "complete") && is_empty(volume)) {
-        r = stage(from, volume, staging);
+        r = stage(from, volume, staging, failed);
         staged = true;
     }
     if (r == 0)
@@ -143,6 +143,7 @@ int mounts_copy_up(int from, int to, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int source = from >= 0 ? openat(from, ".", DIR_FLAGS) : -1;
     SW_CLEANUP(sw_close_ptr) int volume = -1;
+    char failed[COPY_TREE_FAILED_BYTES] = "";
     int r = 0;
 
     if (from >= 0 && source < 0)
@@ -158,11 +159,14 @@ int mounts_copy_up(int from, int to, struct sw_err *err)
         return 0;
     (void)flock(volume, LOCK_EX); /* released by close */
     if (exists(volume, STAGING))
-        r = fill_through_staging(source, volume);
+        r = fill_through_staging(source, volume, failed);
     else if (source >= 0 && is_empty(volume))
         r = is_empty(source) ? copy_tree_attributes(source, volume)
-                             : fill_through_staging(source, volume);
-    return r < 0 && r != -EROFS ? sw_err_errno(err, -r, "copy") : 0;
+                             : fill_through_staging(source, volume, failed);
+    if (r >= 0 || r == -EROFS)
+        return 0;
+    return sw_err_errno(err, -r, "copy %s from the image (the volume option nocopy disables this)",
+                        failed[0] != '\0' ? failed : "the directory");
 }
 
 int mounts_fill(int root, const char *target, int to, struct sw_err *err)
