@@ -137,7 +137,8 @@ struct plugin_call *plugin_call(struct plugins *all, const char *name, const cha
     sw_list_push_back(&c->plugin->calls, &c->link);
     if (c->plugin->state == PLUGIN_REFUSED) /* its spec file may have been corrected */
         plugin_activate(c->plugin);
-    else if (c->plugin->state == PLUGIN_FAILED && c->plugin->probe == NULL)
+    else if (c->plugin->state == PLUGIN_FAILED && c->plugin->probe == NULL &&
+             c->plugin->lookup == NULL)
         sw_timer_start(&c->plugin->next_probe, 0);
     return c;
 }

@@ -32,13 +32,12 @@ static int decode_tcp(const char *authority, struct plugin_address *out, struct 
     struct sw_hostport at;
 
     (void)snprintf(a.text, sizeof(a.text), "%.*s", (int)strcspn(authority, "/"), authority);
-    if (sw_hostport_parse(a.text, 80, &at, err) < 0)
+    if (strcspn(authority, "/") >= sizeof(a.text) || sw_hostport_parse(a.text, 80, &at, err) < 0)
         return sw_err_set(err, SW_E_UNSUPPORTED, "its address is not of the form HOST:PORT");
     if (at.host[0] == '\0' || strcmp(at.host, "localhost") == 0)
         (void)snprintf(at.host, sizeof(at.host), "127.0.0.1");
     if (sw_hostport_numeric(&at, &a.tcp, err) < 0)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "host names are not supported in its address: use an IP address");
+        a.name = at;
     *out = a;
     return 0;
 }

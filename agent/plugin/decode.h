@@ -10,12 +10,14 @@
 #include <sys/socket.h>
 
 #include "common/base/err.h"
+#include "common/io/hostport.h"
 
 #define PLUGIN_VOLUME_NAME_MAX 255 /* bytes */
 
 struct plugin_address {
     char text[108];              /* the path of a Unix socket, or host:port */
-    struct sockaddr_storage tcp; /* AF_UNSPEC for a Unix socket */
+    struct sockaddr_storage tcp; /* AF_UNSPEC for a Unix socket or an unresolved name */
+    struct sw_hostport name;     /* its host is "" unless it has to be resolved */
 };
 
 /** plugin_address_unix() - the address of the socket @path. Return: 0; SW_E_UNSUPPORTED. */

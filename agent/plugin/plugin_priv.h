@@ -7,6 +7,7 @@
 #include "agent/plugin/decode.h"
 #include "common/base/list.h"
 #include "common/io/timer.h"
+#include "common/io/work.h"
 
 struct plugin {
     struct sw_list link; /* plugins.list */
@@ -25,6 +26,8 @@ struct plugin {
     struct plugin_address address;
     struct sw_timer next_probe;
     struct plugin_request *probe; /* in progress, or NULL */
+    struct sw_work *lookup;       /* of its host name, or NULL */
+    unsigned lookups;             /* so far */
     struct sw_list calls;         /* call.c */
 };
 
@@ -46,7 +49,13 @@ void plugin_discover(const struct plugins_options *o, struct sw_strs *out);
 int plugin_locate(const struct plugins_options *o, const char *name, struct plugin_address *out,
                   struct sw_err *err);
 
+/* resolve.c */
+/** plugin_resolve() - set p->address.tcp from its host name, then call plugin_handshake() or
+ * plugin_fail(). To cancel, abandon p->lookup. */
+void plugin_resolve(struct plugin *p);
+
 /* probe.c */
+void plugin_handshake(struct plugin *p);
 void plugin_probe(void *arg); /* callback of plugin.next_probe; may free the plugin */
 /** plugin_activate() - forget the plugin's state, and begin with a new handshake. */
 void plugin_activate(struct plugin *p);

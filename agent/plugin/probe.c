@@ -5,6 +5,8 @@
  *   READY --locate, Capabilities--> READY
  *
  * An error in any step leads to FAILED or REFUSED. Either a probe or its timer is always running. */
+#include <string.h>
+
 #include "agent/plugin/plugin_priv.h"
 #include "agent/problem/problem.h"
 #include "common/base/alloc.h"
@@ -31,6 +33,7 @@ static void enter(struct plugin *p, enum plugin_state state, uint64_t next_probe
 
     p->state = state;
     plugin_request_cancel(sw_steal(p->probe));
+    sw_work_abandon(sw_steal(p->lookup));
     sw_timer_start(&p->next_probe, next_probe_ms);
     plugin_calls_resume(p);
     if (changed && o->on_change != NULL)
@@ -100,19 +103,36 @@ static void on_activated(void *arg, const json_t *reply, const struct sw_err *er
         ask_capabilities(p);
 }
 
+void plugin_handshake(struct plugin *p)
+{
+    p->probe = plugin_request(p, "Plugin.Activate", NULL, TIMEOUT_MS, on_activated, p);
+}
+
+static void connect_to(struct plugin *p, const struct plugin_address *address)
+{
+    p->address = *address;
+    if (address->name.host[0] != '\0')
+        plugin_resolve(p);
+    else
+        plugin_handshake(p);
+}
+
 void plugin_probe(void *arg)
 {
     struct plugin *p = arg;
+    struct plugin_address address;
     struct sw_err err;
-    const int r = p->socket != NULL ? plugin_address_unix(p->socket, &p->address, &err)
-                                    : plugin_locate(&p->all->o, p->name, &p->address, &err);
+    const int r = p->socket != NULL ? plugin_address_unix(p->socket, &address, &err)
+                                    : plugin_locate(&p->all->o, p->name, &address, &err);
 
     if (r < 0)
         plugin_fail(p, &err);
-    else if (p->state == PLUGIN_READY)
-        ask_capabilities(p);
+    else if (p->state != PLUGIN_READY)
+        connect_to(p, &address);
+    else if (strcmp(address.text, p->address.text) != 0)
+        plugin_activate(p);
     else
-        p->probe = plugin_request(p, "Plugin.Activate", NULL, TIMEOUT_MS, on_activated, p);
+        ask_capabilities(p);
     if (r == SW_E_NOT_FOUND && sw_list_empty(&p->calls) &&
         plugins_count_volumes(p->all, p->name) == 0)
         plugin_free(p);

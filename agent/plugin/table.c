@@ -56,6 +56,7 @@ void plugin_free(struct plugin *p)
 {
     assert(sw_list_empty(&p->calls));
     plugin_request_cancel(p->probe);
+    sw_work_abandon(p->lookup);
     sw_timer_fini(&p->next_probe);
     sw_list_del(&p->link);
     set_registration(p, &(struct plugin_registration){ 0 });

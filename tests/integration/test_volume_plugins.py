@@ -185,7 +185,7 @@ def test_task_waits_for_a_node_with_the_plugin_or_its_volume(lab, rclone, tmp_pa
 def test_spec_file_with_a_tcp_address(lab, tmp_path):
     spec = plugin_dir(lab, 1) / "remote.spec"
     with serve_rclone(lab, tmp_path, "127.0.0.1:8787"):
-        spec.write_text("tcp://localhost:8787\n")
+        spec.write_text("tcp://LOCALHOST:8787\n")  # in upper case, it is looked up in /etc/hosts
         wait_reported(lab, 1, "remote")
         swarm(lab, "volume", "create", "-d", "remote", "-o", f"remote={tmp_path}", "by-tcp")
         assert volumes(lab)["by-tcp"] == "remote"

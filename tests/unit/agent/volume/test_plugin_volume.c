@@ -386,7 +386,7 @@ static void unusable_addresses_and_mount_points_are_refused(void **state)
 {
     static const char *const specs[][2] = {
         { "https://127.0.0.1:1", "TLS" },
-        { "tcp://storage.invalid:1", "host names" },
+        { "tcp://127.0.0.1:port", "HOST:PORT" },
         { "unix://relative", "must be" },
         { "{}", "Addr" },
         { "{\"Addr\":\"tcp://127.0.0.1:1\",\"TLSConfig\":{\"CAFile\":\"/ca\"}}", "TLS" },
