@@ -179,8 +179,10 @@ static void drop_excess_keys(struct session *s)
 
 void register_describe(struct session *s, Swarm__V1__NodeDescription *d)
 {
+    const struct view_node *n = view_node(s->d->view, s->node);
     struct sw_err err;
 
+    description_keep_plugin_volumes(d, n != NULL ? n->n->description : NULL);
     if (description_fit(d, &err) < 0) {
         warn_once(s, &err);
         pb_free(sw_steal(d));

@@ -69,6 +69,37 @@ int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err)
     return 0;
 }
 
+static bool has_volume(const Swarm__V1__NodeDescription *d, const char *name)
+{
+    for (size_t i = 0; i < d->n_volumes; i++) {
+        if (strcmp(d->volumes[i]->name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+void description_keep_plugin_volumes(Swarm__V1__NodeDescription *now,
+                                     const Swarm__V1__NodeDescription *was)
+{
+    Swarm__V1__NodeDescription without_images;
+    size_t size;
+
+    if (now == NULL || was == NULL || now->feature_level >= SW_LEVEL_PLUGINS)
+        return;
+    without_images = *now;
+    without_images.n_images = 0;
+    size = size_of(&without_images);
+    for (size_t i = 0; i < was->n_volumes; i++) {
+        const Swarm__V1__NodeVolume *v = was->volumes[i];
+
+        if (v->driver[0] == '\0' || has_volume(now, v->name))
+            continue;
+        size += protobuf_c_message_get_packed_size(&v->base) + 5; /* with its tag and length */
+        if (size <= DESCRIPTION_BYTES_MAX)
+            pb_add(&now->n_volumes, &now->volumes, pb_clone(v));
+    }
+}
+
 bool description_hostname_is_plain(const char *hostname)
 {
     bool plain = isalnum((unsigned char)hostname[0]);

@@ -18,6 +18,11 @@
  * Return: 0; SW_E_INVALID if it is too large even without images, or has too many standalone
  * endpoints. */
 int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err);
+/** description_keep_plugin_volumes() - if @now comes from a version without plugins, copy the plugin
+ * volumes of @was into it, as far as they fit. Otherwise their tasks would get empty local volumes on
+ * other nodes. Either may be NULL. Call description_fit() next. */
+void description_keep_plugin_volumes(Swarm__V1__NodeDescription *now,
+                                     const Swarm__V1__NodeDescription *was);
 /** description_hostname() - the hostname, borrowed; "" if @d is NULL. */
 const char *description_hostname(const Swarm__V1__NodeDescription *d);
 /** description_hostname_is_plain() - true if @hostname, which its node chooses, is safe in a

@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/level.h"
 #include "manager/scheduler/scheduler.h"
+#include "manager/view/description.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -370,6 +371,30 @@ static void mount_without_a_driver_needs_the_volume_and_its_plugin(void **state)
     assert_int_equal(on(f, 2, web), 2);
 }
 
+static void downgraded_node_keeps_its_plugin_volumes(void **state)
+{
+    Swarm__V1__NodeDescription *was = pb_new(&swarm__v1__node_description__descriptor);
+    Swarm__V1__NodeDescription *now = pb_clone(was);
+    Swarm__V1__NodeVolume *v = pb_new(&swarm__v1__node_volume__descriptor);
+
+    (void)state;
+    pb_set_string(&v->name, "removed-local");
+    pb_add(&was->n_volumes, &was->volumes, pb_clone(v));
+    pb_set_string(&v->name, "data");
+    pb_set_string(&v->driver, "rexray");
+    pb_add(&was->n_volumes, &was->volumes, v);
+    now->feature_level = SW_LEVEL_PLUGINS;
+    description_keep_plugin_volumes(now, was);
+    assert_int_equal(now->n_volumes, 0);
+    now->feature_level--;
+    description_keep_plugin_volumes(now, was);
+    description_keep_plugin_volumes(now, was);
+    assert_int_equal(now->n_volumes, 1);
+    assert_true(pb_equal(now->volumes[0], v));
+    pb_free(was);
+    pb_free(now);
+}
+
 static void named_resources_are_given_out_once(void **state)
 {
     struct fixture *f = *state;
@@ -692,6 +717,7 @@ int main(void)
         T(tasks_go_to_the_architectures_of_their_image),
         T(volume_drivers_must_be_there),
         T(mount_without_a_driver_needs_the_volume_and_its_plugin),
+        T(downgraded_node_keeps_its_plugin_volumes),
         T(named_resources_are_given_out_once),
         T(reservations_of_one_kind_add_up_and_may_name_a_resource),
         T(all_gpus_are_reserved_only_on_a_node_where_all_are_free),
