@@ -15,6 +15,7 @@
 #include "common/rules/image_ref.h"
 #include "common/rules/log_driver.h"
 #include "common/rules/plugin_name.h"
+#include "proto/pb.h"
 
 #define FILE_MAX_BYTES 65535
 
@@ -285,7 +286,18 @@ static int load(struct policy *p, struct sw_buf *text, struct sw_err *err)
     return 0;
 }
 
-int policy_check(const char *path, const Swarm__V1__ContainerConfig *ctr, struct sw_err *err)
+/* A mount that propagates into a read-only bind is writable there. */
+static void make_read_only_binds_private(const struct policy *p, Swarm__V1__ContainerSpec *c)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        Swarm__V1__Mount *m = c->mounts[i];
+
+        if (m->type == SWARM__V1__MOUNT__TYPE__BIND && !has_path(&p->binds, m->source))
+            pb_set_string(&m->propagation, "rprivate");
+    }
+}
+
+int policy_check(const char *path, Swarm__V1__ContainerConfig *ctr, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct policy p = { .path = path };
@@ -293,7 +305,12 @@ int policy_check(const char *path, const Swarm__V1__ContainerConfig *ctr, struct
 
     if (r != 0)
         return r == SW_FILE_ABSENT ? 0 : r;
-    return ctr != NULL ? check(&p, ctr, err) : 0;
+    if (ctr == NULL)
+        return 0;
+    if (check(&p, ctr, err) < 0)
+        return err->code;
+    make_read_only_binds_private(&p, ctr->container);
+    return 0;
 }
 
 int policy_check_volume_drivers(const char *path, const Swarm__V1__ContainerSpec *c,

@@ -14,11 +14,12 @@
 /**
  * policy_check() - may a task have this container? Blocks for a small file
  * @path: of the policy; NULL or absent: there is none
- * @ctr:  borrowed, its placeholders filled in; NULL: only the file is checked
+ * @ctr:  borrowed, its placeholders filled in; NULL: only the file is checked. Binds that the
+ *        policy allows only read-only are changed to rprivate.
  *
  * Return: 0; SW_E_INVALID: with the line that would allow it, or the line that is wrong; -errno.
  */
-int policy_check(const char *path, const Swarm__V1__ContainerConfig *ctr, struct sw_err *err);
+int policy_check(const char *path, Swarm__V1__ContainerConfig *ctr, struct sw_err *err);
 /** policy_check_volume_drivers() - may a task use the volume plugins that @c names? @path and the result:
  * see policy_check(). */
 int policy_check_volume_drivers(const char *path, const Swarm__V1__ContainerSpec *c,

@@ -76,6 +76,27 @@ def test_bind_rule_allows_only_the_exact_path(lab):
         assert "refused by this node's policy" in verdict(lab, bind(source)), source
 
 
+@pytest.mark.parametrize("key, options, propagates", (
+    ("bind", {}, True), ("bind-read-only", {}, False), ("bind-read-only", {"Propagation": "rslave"}, False)))
+def test_read_only_rule_excludes_later_mounts(lab, key, options, propagates):
+    def on_node(script):
+        lab.run("exec", 1, "--", "sh", "-ec", script)
+
+    name = f"s{next(NUMBERS)}"
+    source = lab.api("GET", "/info")["DockerRootDir"] + "/" + name
+    on_node(f"mkdir {source}; mount -t tmpfs --make-shared d {source}; mkdir {source}/later")
+    lab.policy.write_text(f"{key} = {source}")
+    lab.create(name, ContainerSpec={"Image": "busybox:1", "Command": ["sleep", "1000"], "StopSignal": "SIGKILL",
+                                    **bind(source, ReadOnly=True, BindOptions=options)})
+    try:
+        pid = lab.container_pid(lab.wait_running(name, 1)[0], 1)
+        on_node(f"mount -t tmpfs later {source}/later")
+        assert (" /m/later " in pathlib.Path(f"/proc/{pid}/mounts").read_text()) == propagates
+    finally:
+        lab.api("DELETE", "/services/" + name)
+        on_node(f"umount --lazy {source}")
+
+
 @pytest.fixture
 def prunable(lab):
     """Creates a stopped container and an unused network. Returns a function that counts those that remain."""
