@@ -31,6 +31,7 @@ struct request {
     /** on_response() - the API has answered; @response is borrowed, and NULL if @err is set. */
     void (*on_response)(struct request *q, const json_t *response, const struct sw_err *err);
     int status;
+    bool has_policy;
     struct sw_buf body;
 
     Swarm__V1__NodePruneRequest *asked;
@@ -225,7 +226,7 @@ static void start_step(struct request *q)
             return;
         add_warning(q, steps[q->step].name, err.msg);
     }
-    if (image_gc_collect(q->with->gc, &q->run, on_collected, q, &err) < 0)
+    if (image_gc_collect(q->with->gc, q->has_policy, &q->run, on_collected, q, &err) < 0)
         on_collected(q, &(struct image_gc_result){ 0 }, &err);
 }
 
@@ -260,7 +261,8 @@ static void on_prune_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t 
         return;
     }
     q->on_response = on_pruned;
-    if (has_policy(q->with)) {
+    q->has_policy = has_policy(q->with);
+    if (q->has_policy) {
         add_warning(q, "containers, networks, volumes and build cache",
                     "the node has a policy file; run \"swarm system prune\" on the node itself");
         q->step = STEP_IMAGES;

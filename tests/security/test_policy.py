@@ -120,6 +120,19 @@ def test_node_with_a_policy_file_is_pruned_only_locally(lab, prunable):
         lab.policy.unlink()
 
 
+def test_managers_cannot_prune_the_builds_of_a_node_with_a_policy_file(lab, tmp_path):
+    def survives_prune():
+        swarm(lab, "system", "prune", "--force", "--all-nodes", check=False)
+        return swarm(lab, "image", "inspect", image, check=False).returncode == 0
+
+    (tmp_path / "Dockerfile").write_text("FROM scratch\nCOPY Dockerfile /\n")
+    image = swarm(lab, "build", "-q", str(tmp_path)).stdout.strip()
+    lab.policy.write_text("")
+    assert survives_prune()
+    lab.policy.unlink()
+    wait_for("the removal", lambda: not survives_prune())
+
+
 def test_prune_removes_nothing_if_it_cannot_apply_a_filter(lab, prunable):
     lab.policy.unlink(missing_ok=True)
     for option, message in (("--all-nodes", "cannot specify both"), ("--volumes", "filter is not supported")):

@@ -48,13 +48,14 @@ typedef void image_gc_done(void *arg, const struct image_gc_result *result,
 /**
  * image_gc_collect() - remove every candidate that the leader allows, whatever its age and however
  *                      full the disk is
+ * @only_fetched: keep the images that were built on this node
  * @out:  borrowed until @done or image_gc_cancel()
  * @done: runs once, never from within this call
  *
  * Return: 0; SW_E_CANCELED.
  */
-int image_gc_collect(struct image_gc *gc, struct image_gc_run **out, image_gc_done *done, void *arg,
-                     struct sw_err *err);
+int image_gc_collect(struct image_gc *gc, bool only_fetched, struct image_gc_run **out,
+                     image_gc_done *done, void *arg, struct sw_err *err);
 /** image_gc_cancel() - stop @run, which may be NULL. Its callback does not run. */
 void image_gc_cancel(struct image_gc_run *run);
 

@@ -47,12 +47,18 @@ bool gc_is_candidate(const struct image_store *s, const struct image *img, int64
            img->used_ns <= used_before_ns && !image_is_used(s, img);
 }
 
+static bool matches_goal(const struct image_store *s, const struct image *img,
+                         const struct gc_goal *goal)
+{
+    return (img->automatic || !goal->only_fetched) && gc_is_candidate(s, img, goal->used_before_ns);
+}
+
 static struct image *find_candidate(const struct image_gc_run *run, const char *id)
 {
     const struct image_store *s = run->o->swarm->images;
     struct image *img = store_by_id(s, id);
 
-    return img != NULL && gc_is_candidate(s, img, run->goal.used_before_ns) ? img : NULL;
+    return img != NULL && matches_goal(s, img, &run->goal) ? img : NULL;
 }
 
 /* ---- ending ---- */
@@ -278,7 +284,7 @@ struct image_gc_run *gc_run_start(const struct image_gc_options *o, struct sw_li
     for (size_t i = 0; i < s->n_images; i++) {
         struct candidate *c = &run->candidates[run->n_candidates];
 
-        if (!gc_is_candidate(s, s->images[i], goal->used_before_ns))
+        if (!matches_goal(s, s->images[i], goal))
             continue;
         memcpy(c->id, s->images[i]->id, sizeof(c->id));
         c->used_ns = s->images[i]->used_ns;

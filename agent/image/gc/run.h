@@ -13,6 +13,7 @@ struct gc_goal {
     image_gc_done *done;
     void *arg;
     bool by_user;
+    bool only_fetched; /* the builds of this node stay */
 };
 
 /** gc_options() - Return: those of @gc, borrowed; NULL with SW_E_CANCELED after image_gc_stop(). */

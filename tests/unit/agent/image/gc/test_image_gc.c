@@ -192,7 +192,7 @@ static void collect(struct fixture *f)
 {
     struct image_gc_run *run;
 
-    assert_int_equal(image_gc_collect(w.gc, &run, on_collected, NULL, &f->err), 0);
+    assert_int_equal(image_gc_collect(w.gc, false, &run, on_collected, NULL, &f->err), 0);
     pass(f, 0);
 }
 
@@ -313,7 +313,7 @@ static void failed_and_canceled_runs_remove_nothing(void **state)
     struct image_gc_run *run;
 
     fetch(f, "ab");
-    assert_int_equal(image_gc_collect(w.gc, &run, on_collected, NULL, &f->err), 0);
+    assert_int_equal(image_gc_collect(w.gc, false, &run, on_collected, NULL, &f->err), 0);
     pass(f, 0);
     assert_non_null(w.call.done);
     image_gc_cancel(run);
