@@ -52,6 +52,8 @@ struct api_options {
     struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
     /** images_only_on() - image_copies_only_on() of the dispatcher. May be NULL. */
     bool (*images_only_on)(void *arg, uint64_t node, struct sw_strs *out);
+    /** image_is_missing() - image_copies_is_missing() of the dispatcher. May be NULL. */
+    bool (*image_is_missing)(void *arg, const char *digest);
     /** webhook_conn() - a connection to a swarmd that can post an alert; NULL if there is none.
      * @attempts: how often the message has failed so far */
     struct sw_rpc_conn *(*webhook_conn)(void *arg, uint32_t attempts);

@@ -255,6 +255,11 @@ static bool images_only_on(void *arg, uint64_t node, struct sw_strs *out)
     return image_copies_only_on(((struct manager *)arg)->dispatcher, node, out);
 }
 
+static bool image_is_missing(void *arg, const char *digest)
+{
+    return image_copies_is_missing(((struct manager *)arg)->dispatcher, digest);
+}
+
 static int build_api(struct manager *m, struct sw_err *err)
 {
     static const struct http_route backup = { "GET", "/swarm/backup", manager_on_backup,
@@ -274,6 +279,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .self = self,
                              .node_conn = node_conn,
                              .images_only_on = images_only_on,
+                             .image_is_missing = image_is_missing,
                              .visualizer_addr = visualizer_addr,
                              .lock = manager_autolock_state,
                              .unlock_key = manager_autolock_fetch,

@@ -203,3 +203,11 @@ def test_untagged_builds_are_removed_unless_a_rollback_needs_them(lab, tmp_path)
              and second not in anywhere())
     # No update has run a task, so an automatic rollback would return to the first version.
     assert ids(lab, 1) >= {tagged, first, previous, current}
+
+    def rollback_warns(version):
+        done = swarm(lab, "service", "rollback", "--detach", "--to", str(version), "built")
+        assert done.returncode == 0, done.stderr
+        return "No ready node has the image" in done.stderr
+
+    wait_for("the warning", lambda: rollback_warns(2))
+    assert not rollback_warns(6)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/api/service/warnings.h"
 
+#include <string.h>
+
 #include "common/base/time.h"
 #include "common/io/hostport.h"
 #include "common/rules/host_ip.h"
@@ -134,6 +136,21 @@ static bool restores_content(const struct view *v, const Swarm__V1__Service *s,
     return true;
 }
 
+static void warn_of_missing_image(const struct api *a, const Swarm__V1__ContainerSpec *c,
+                                  struct sw_strs *out)
+{
+    const char *at = strchr(c->image, '@');
+    const char *digest = at != NULL ? at + 1 : c->image_digest;
+
+    if (digest[0] != '\0' && a->o.image_is_missing != NULL &&
+        a->o.image_is_missing(a->o.arg, digest))
+        sw_strs_take(
+            out,
+            sw_asprintf("No ready node has the image of that version (%.*s@%s); it may have been "
+                        "pruned. Unless a registry has it, the new tasks cannot start.",
+                        (int)strcspn(c->image, "@"), c->image, digest));
+}
+
 json_t *api_rollback_warnings(const struct api *a, const struct view_service *s,
                               const Swarm__V1__ServiceSpec *spec)
 {
@@ -144,6 +161,8 @@ json_t *api_rollback_warnings(const struct api *a, const struct view_service *s,
     if (spec != s->s->previous_spec && !restores_content(a->view, s->s, spec))
         sw_strs_add(&found, "The content that a secret or config had in that version is no longer "
                             "kept. The service uses the newest content.");
+    if (spec != s->s->previous_spec)
+        warn_of_missing_image(a, spec->task->container, &found);
     warn_of_labels(a->view, spec, s->s->spec, &found);
     volume_preview_warn(&(struct volume_preview){ a->view, s, spec, true, sw_now_ns() }, &found);
     return api_warnings_json(&found);

@@ -155,6 +155,16 @@ bool image_copies_is_reachable(struct dispatcher *d, const char *digest, bool wi
     return image != NULL && (image->n_tags > 0 || (with_history && image->n_versions > 0));
 }
 
+bool image_copies_is_missing(const struct dispatcher *d, const char *digest)
+{
+    const struct inventory_image *image;
+
+    if (d->copies == NULL || d->copies->queue == NULL)
+        return false;
+    image = sw_strmap_get(&d->copies->inv->images, digest);
+    return image == NULL || image->n_ready == 0;
+}
+
 bool image_copies_only_on(const struct dispatcher *d, uint64_t node, struct sw_strs *out)
 {
     const struct inventory_node *n;

@@ -30,6 +30,9 @@ bool image_copies_is_referenced(struct dispatcher *d, const char *key);
 /** image_copies_is_reachable() - whether a tag of the cluster refers to @digest or, if
  * @with_history, a version that "service rollback --to" can restore. It loads the services too. */
 bool image_copies_is_reachable(struct dispatcher *d, const char *digest, bool with_history);
+/** image_copies_is_missing() - whether no ready node lists @digest; false until the inventory is
+ * loaded. */
+bool image_copies_is_missing(const struct dispatcher *d, const char *digest);
 /** image_copies_only_on() - add to the sorted list @out the needed images that @node has, and neither
  * another ready node nor, as far as is known, a registry.
  * Return: false if the inventory is not loaded. */
