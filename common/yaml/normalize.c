@@ -50,7 +50,8 @@ struct scanner {
     size_t block;         /* the index of the current indentation */
     const char *tab_line; /* the last line whose indentation had a tab */
     size_t tab_offset;    /* of the space that replaced it */
-    char previous;        /* the first character of the last token; 'a' for a plain scalar */
+    long tab_column;
+    char previous; /* the first character of the last token; 'a' for a plain scalar */
     bool in_document, has_tag_directive, has_colon_anchor;
 };
 
@@ -163,6 +164,7 @@ static void scan_blanks(struct scanner *s)
     if (s->p == s->line && s->p[spaces] == '\t') {
         s->tab_line = s->line;
         s->tab_offset = s->out.len + spaces;
+        s->tab_column = (long)spaces;
     }
     while (is_one_of(*s->p, BLANKS))
         replace(s, 1, " ");
@@ -277,7 +279,12 @@ static void scan_plain(struct scanner *s)
 static bool starts_entry_or_comment(const char *p)
 {
     size_t n = strcspn(p, BLANKS "\n");
+    const char *end = is_one_of(*p, "\"'") ? memchr(p + 1, *p, strcspn(p + 1, "\n")) : NULL;
 
+    end = end != NULL ? end + 1 : p + n;
+    end += strspn(end, BLANKS);
+    if (*end == ':' && is_space(end[1]))
+        return true;
     return n == 0 || *p == '#' || p[n - 1] == ':' || (n == 1 && is_one_of(*p, "-?"));
 }
 
@@ -505,8 +512,7 @@ static void end_block_collections(struct scanner *s)
 {
     while (indentation(s) > s->p - s->line)
         s->block--;
-    if (s->tab_line == s->line && s->levels[0].node.line == NULL &&
-        (long)strspn(s->line, " ") <= indentation(s))
+    if (s->tab_line == s->line && s->levels[0].node.line == NULL && s->tab_column <= indentation(s))
         forbid_tab(s);
 }
 

@@ -57,6 +57,7 @@ static void text_is_not_truncated_or_extended(void **state)
     check("a: 'x''''yz'", "(a=x''yz)");
     check("a: \"x\\\n\n\n y\"", "(a=x\n\ny)");
     check("a:\n  b: |\n  c: 1", "(a=(b=|c=1))");
+    check("a:\n  b: |\n  c : |\n  'd e': 1", "(a=(b=|c=|d e=1))");
 }
 
 static void tabs_separate_but_do_not_indent(void **state)
@@ -151,6 +152,17 @@ static void large_inputs_take_linear_time(void **state)
     }
 }
 
+static void long_indentation_takes_linear_time(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    (void)state;
+    sw_buf_printf(&text, "%2000000s\t", "");
+    for (int i = 0; i < 2000000; i++)
+        sw_buf_putc(&text, ',');
+    check(sw_buf_str(&text), "f:1: yaml: tab character may not be used as indentation");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +177,7 @@ int main(void)
         cmocka_unit_test(long_keys_keep_the_line_numbers),
         cmocka_unit_test(errors_name_the_start_of_what_is_open),
         cmocka_unit_test(large_inputs_take_linear_time),
+        cmocka_unit_test(long_indentation_takes_linear_time),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
