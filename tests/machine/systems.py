@@ -30,7 +30,7 @@ PC = ("qemu-system-x86_64", "-machine", "q35", "-cpu", "Westmere,+rdrand")
 ARM_CPU = "cortex-a72"
 TOOLS = ("curl", "openssh-server", "ufw")
 FOR_CASES = ("nfs-kernel-server", "socat", "swarm")
-FOR_EARLIER_PACKAGE = ("libcap-ng0", "libipsec-mb1", "libraft2", "libuv1")
+FOR_EARLIER_PACKAGE = ("libcap-ng0", "libfyaml0", "libipsec-mb1", "libraft2", "libuv1")
 FOR_LAB_TESTS = ("curl", "gcc", "libc6-dev", "python3-pytest")
 
 DEBIAN_12 = System("debian12", "bookworm", "amd64", PC, "ttyS0", TOOLS, FOR_CASES + FOR_EARLIER_PACKAGE, "docker.io")
