@@ -34,7 +34,9 @@ static const struct sw_yaml_node *find_value(struct resolver *r, const struct sw
 {
     const struct sw_yaml_node *merged = NULL;
 
-    if (n == NULL || depth > SW_YAML_DEPTH_MAX)
+    if (depth > SW_YAML_DEPTH_MAX)
+        r->steps = 0; /* ends the search, which takes exponential time if a mapping merges itself */
+    if (n == NULL)
         return NULL;
     for (const struct sw_yaml_node *item = n->first; item != NULL && take_step(r);
          item = item->next) {
