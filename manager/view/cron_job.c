@@ -116,6 +116,14 @@ const char *cron_job_state_name(Swarm__V1__CronRun__State state)
     return (size_t)state < SW_ARRAY_LEN(names) ? names[state] : "unknown";
 }
 
+/* A run that timed out or lost its node has no failed task that would show the reason. */
+static void explain_failure(const Swarm__V1__CronRun *run, struct sw_buf *out)
+{
+    if (run != NULL && run->state == CRON_RUN(FAILED))
+        sw_buf_printf(out, "Run %llu failed: %s. ", (unsigned long long)run->iteration,
+                      run->message);
+}
+
 void cron_job_explain(const struct view *v, const struct view_service *s, int64_t now_ns,
                       struct sw_buf *out)
 {
@@ -130,6 +138,7 @@ void cron_job_explain(const struct view *v, const struct view_service *s, int64_
         sw_buf_puts(out, "The job does not run, because a swarm.cron label is invalid.");
         return;
     }
+    explain_failure(cron_job_last_ended(s->s->cron), out);
     next_ns = cron_job_next(&job, s->s->cron, s->s->cron->cursor_s) * SW_NS_PER_S;
     sw_rfc3339(next_ns, text);
     if (next_ns <= now_ns && job.settings.overlap == SW_CRON_WAIT)

@@ -48,7 +48,7 @@ const Swarm__V1__CronRun *cron_job_last_ended(const Swarm__V1__CronStatus *statu
 const char *cron_job_state_name(Swarm__V1__CronRun__State state);
 
 /** cron_job_explain() - if @s has a schedule and is not stopped, append a sentence about its next
- * firing to @out. */
+ * firing to @out, after one about its last run if that failed. */
 void cron_job_explain(const struct view *v, const struct view_service *s, int64_t now_ns,
                       struct sw_buf *out);
 

@@ -416,6 +416,8 @@ static void stopped_job_ends_its_run_and_skips_firings(void **state)
 
 static void run_is_stopped_at_its_time_limit_by_any_leader(void **state)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+
     (void)state;
     create_simple(SW_CRON_TIMEOUT, "90s");
     pass(MINUTE);
@@ -426,6 +428,8 @@ static void run_is_stopped_at_its_time_limit_by_any_leader(void **state)
     pass(MODEL_S(1));
     assert_int_equal(tasks_in(TASK_STATE(RUNNING)), 0);
     assert_int_equal(cron_job_last_ended(service()->cron)->cause, CRON_CAUSE(TIMED_OUT));
+    cron_job_explain(m.view, view_service(m.view, service()->meta->key), m.now_ns, &why);
+    assert_non_null(strstr(sw_buf_str(&why), "Run 1 failed: timed out after 1m30s. The next run"));
     pass(MODEL_S(30));
     assert_string_equal(history(), "failed 1, skipped 2, running 3");
 }
