@@ -13,6 +13,11 @@
 void volume_warn_options(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                          const Swarm__V1__ServiceSpec *was, struct sw_strs *out);
 
+/** volume_warn_of_level() - while a manager does not support plugins, add a line to @out for each of
+ * the first 32 mounts of @c that names a plugin's volume but no driver. */
+void volume_warn_of_level(const struct view *v, const Swarm__V1__ContainerSpec *c,
+                          struct sw_strs *out);
+
 /** volume_warn_node_removal() - add lines to @out that name the current, diverged and only copies on
  * @node. It reads all records and the volumes of all nodes. */
 void volume_warn_node_removal(const struct view *v, const struct view_node *node,

@@ -120,6 +120,7 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     label_settings_drop_cycles(a->view, spec, was, &found);
     warn_of_labels(a->view, spec, was, &found);
     templates_warn(a->view, spec, &found);
+    volume_warn_of_level(a->view, spec->task->container, &found);
     volume_warn_options(a->view, spec, was, &found);
     volume_preview_warn(
         &(struct volume_preview){ a->view, service_of(a, was), spec, false, sw_now_ns() }, &found);

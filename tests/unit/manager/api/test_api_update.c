@@ -425,6 +425,26 @@ static void unusable_values_are_dropped_with_a_warning(void **state)
            "swarmd. IPAM.Options is ignored");
 }
 
+static void external_plugin_volume_gets_a_warning_with_an_earlier_manager(void **state)
+{
+    uint64_t manager = a_manager();
+    uint64_t worker = model_node(&f.m, "b", 4000000000, 1 << 30);
+    struct txn *x = model_begin(&f.m);
+    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f.m.view, worker))->description;
+
+    (void)state;
+    d->volumes = sw_calloc(1, sizeof(Swarm__V1__NodeVolume *));
+    d->volumes[d->n_volumes++] = pb_new(&swarm__v1__node_volume__descriptor);
+    pb_set_string(&d->volumes[0]->name, "photos");
+    pb_set_string(&d->volumes[0]->driver, "rclone");
+    model_commit(&f.m, x);
+    set_level(manager, SW_LEVEL_DATA);
+    create("/services/create",
+           "{'Name':'web','TaskTemplate':{'ContainerSpec':{'Image':'a',"
+           "'Mounts':[{'Type':'volume','Source':'photos','Target':'/data'}]}}}",
+           "volume photos: a volume plugin needs a newer version");
+}
+
 static void many_mounts_get_a_warning(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf mounts = SW_BUF_INIT;
@@ -454,6 +474,7 @@ int main(void)
         T(unusable_values_are_dropped_with_a_warning),
         T(labels_that_an_earlier_manager_accepts_get_a_warning),
         T(manual_run_is_refused_until_the_managers_are_upgraded),
+        T(external_plugin_volume_gets_a_warning_with_an_earlier_manager),
         T(many_mounts_get_a_warning),
     };
 
