@@ -351,6 +351,12 @@ int policy_check_volume_transfer(const char *path, struct sw_err *err)
 
 /* ---- checking a managed plugin --------------------------------------------------------------- */
 
+/* See make_read_only_binds_private(). A plugin may rely on propagation, so its binds are not changed. */
+static bool stays_read_only(const struct container_mount *m)
+{
+    return m->read_only && m->propagation != NULL && strcmp(m->propagation, "rprivate") == 0;
+}
+
 static int check_plugin(const struct policy *p, const struct container_spec *s, struct sw_err *err)
 {
     Swarm__V1__HostOptions host = SWARM__V1__HOST_OPTIONS__INIT;
@@ -362,7 +368,7 @@ static int check_plugin(const struct policy *p, const struct container_spec *s, 
         return err->code;
     for (size_t i = 0; i < s->mounts_len; i++)
         if (s->mounts[i].type == CONTAINER_MOUNT_BIND &&
-            check_bind(p, s->mounts[i].source, s->mounts[i].read_only, err) < 0)
+            check_bind(p, s->mounts[i].source, stays_read_only(&s->mounts[i]), err) < 0)
             return err->code;
     for (size_t i = 0; i < s->devices_len; i++)
         if (!has_path(&p->devices, s->devices[i].source))

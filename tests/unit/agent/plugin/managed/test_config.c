@@ -197,10 +197,11 @@ static void policy_must_allow_every_privilege(void **state)
                                          "device = /dev/x",     "capability = CAP_SYS_ADMIN",
                                          "host-network = true", "unconfined = true" };
     SW_CLEANUP(plugin_spec_fini) struct plugin_spec s = { 0 };
-    json_auto_t *config = parse("'pidhost':true, 'ipchost':true, 'network':{'type':'host'},"
-                                "'linux':{'allowAllDevices':true, 'capabilities':['CAP_SYS_ADMIN'],"
-                                "'devices':[{'path':'/dev/x'}]},"
-                                "'mounts':[{'source':'/srv', 'destination':'/s', 'type':'bind'}]");
+    json_auto_t *config =
+        parse("'pidhost':true, 'ipchost':true, 'network':{'type':'host'},"
+              "'linux':{'allowAllDevices':true, 'capabilities':['CAP_SYS_ADMIN'],"
+              "'devices':[{'path':'/dev/x'}]},"
+              "'mounts':[{'source':'/srv', 'destination':'/s', 'type':'bind', 'options':['ro']}]");
     char path[] = "/tmp/swarm-policy-XXXXXX";
     SW_CLEANUP(sw_close_ptr) int fd = mkstemp(path);
 
