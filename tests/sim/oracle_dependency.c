@@ -36,6 +36,11 @@ static bool meets(const Swarm__V1__Task *t, enum sw_condition c)
     return status_state(t) == TASK_STATE(COMPLETE) && t->desired < TASK_STATE(REMOVE);
 }
 
+static bool is_down(const struct view_node *n)
+{
+    return n != NULL && n->n->status->state == NODE_STATE(DOWN);
+}
+
 bool oracle_condition_is_met(const struct view *v, const struct sw_dependency *d, bool newest)
 {
     const struct view_object *o = view_by_name(v, VIEW_SERVICE, d->service);
@@ -59,6 +64,8 @@ bool oracle_condition_is_met(const struct view *v, const struct sw_dependency *d
 
         if (slots.len >= needed)
             break;
+        if (d->condition == SW_CONDITION_HEALTHY && is_down(view_node(v, t->node)))
+            continue;
         if (t->spec_version > s->s->stopped_version && meets(t, d->condition) &&
             (!newest || t->spec_version == s->s->spec_version))
             (void)sw_map_put(&slots, oracle_slot_of(s, t) + 1, &slots);

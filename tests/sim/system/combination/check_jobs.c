@@ -2,6 +2,7 @@
  * check_jobs.c - without faults, every job that is due runs, and its runs end (C6). */
 #include <string.h>
 
+#include "proto/pb.h"
 #include "tests/sim/oracle_dependency.h"
 #include "tests/sim/system/combination/check.h"
 #include "tests/sim/system/combination/spec.h"
@@ -111,7 +112,7 @@ static bool dependencies_are_met(const struct view_service *s)
 static bool blocks_any_run(const struct view_task *t)
 {
     return !is_global_job(t->service->s) && is_blocked(t) &&
-           t->t->spec_version == t->service->s->spec_version;
+           pb_equal(view_task_spec(t, NULL), t->service->s->spec->task);
 }
 
 static void check_nodes(const struct view_service *s, const struct record *r)
