@@ -134,22 +134,23 @@ static bool tasks_show_success(const struct view_service *s, uint64_t now_ns)
 }
 
 static bool is_unverified(const struct view_service *s, const Swarm__V1__ServiceSpec *next,
-                          uint64_t now_ns)
+                          const Swarm__V1__SpecChange *change)
 {
     const Swarm__V1__ServiceSpec *target = update_attempt_target(s->s);
 
     if (!attempt_of(s->s).unverified || target == NULL)
         return false;
     /* The version that a user is rolling back is deployed again, and must not be its own target. */
-    if (state_of(s->s) == STATE(ROLLBACK_STARTED) && target == s->s->previous_spec &&
-        spec_same_tasks(target, next) && !spec_same_tasks(s->s->spec, next))
+    if (change->action != SPEC_ACTION(ROLLBACK) && state_of(s->s) == STATE(ROLLBACK_STARTED) &&
+        target == s->s->previous_spec && spec_same_tasks(target, next) &&
+        !spec_same_tasks(s->s->spec, next))
         return false;
-    return state_of(s->s) == STATE(UPDATING) || !tasks_show_success(s, now_ns);
+    return state_of(s->s) == STATE(UPDATING) || !tasks_show_success(s, change->time_ns);
 }
 
 /* Return: UpdateAttempt.working_spec for @edit, whose predecessor @was is unverified; pb_free(). */
 static Swarm__V1__ServiceSpec *inherit_target(const Swarm__V1__Service *edit,
-                                              const Swarm__V1__Service *was)
+                                              const Swarm__V1__Service *was, bool rollback)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *target = pb_clone(update_attempt_target(was));
 
@@ -158,7 +159,9 @@ static Swarm__V1__ServiceSpec *inherit_target(const Swarm__V1__Service *edit,
         was->spec->replicated->replicas != edit->spec->replicated->replicas &&
         spec_same_but_replicas(was->spec, edit->spec))
         target->replicated->replicas = edit->spec->replicated->replicas;
-    if (pb_equal(target, edit->previous_spec) ||
+    /* A rollback keeps even an equal copy, or is_unverified() would take it for the version that the
+     * user has rejected. */
+    if ((!rollback && pb_equal(target, edit->previous_spec)) ||
         protobuf_c_message_get_packed_size(&target->base) > WORKING_SPEC_MAX_BYTES)
         return NULL;
     return sw_steal(target);
@@ -195,9 +198,9 @@ void update_attempt_record(Swarm__V1__Service *edit, const struct view_service *
     a = edit->update_attempt = pb_new(&swarm__v1__update_attempt__descriptor);
     a->spec_version = a->first_version = edit->spec_version;
     a->unverified = !same_tasks;
-    if (is_unverified(was, edit->spec, change->time_ns)) {
+    if (is_unverified(was, edit->spec, change)) {
         a->unverified = true;
-        a->working_spec = inherit_target(edit, was->s);
+        a->working_spec = inherit_target(edit, was->s, change->action == SPEC_ACTION(ROLLBACK));
     }
     if (change->action == SPEC_ACTION(ROLLBACK) && !same_tasks)
         return;
