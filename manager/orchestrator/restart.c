@@ -145,6 +145,7 @@ void restart_or_end(struct slot_eval *v, const struct entry *newest, const struc
     if (returning ? !slot_is_over(v->x, newest->t) : !restart_is_allowed(v, newest))
         return;
     plan.spec_version = update_restart_version(v, newest);
+    plan.by_update = plan.moved && !returning && update_waits_for(v, newest);
     task_create(v->x, v->svc, &plan);
     v->created = true;
 }

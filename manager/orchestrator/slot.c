@@ -375,6 +375,8 @@ static void evaluate_global(struct slot_eval *v)
 static void evaluate_by_mode(struct slot_eval *v)
 {
     volume_move_watch_drain(v);
+    if (v->msg->job_status == NULL)
+        update_disregard_earlier_attempts(v);
     if (v->svc->mode == SVC_REPLICATED)
         evaluate_replicated(v);
     else if (v->svc->mode == SVC_GLOBAL)

@@ -182,6 +182,13 @@ void update_enqueue(struct slot_eval *v, const struct entry *newest);
 bool update_start_first(const struct svc *s);
 /** update_is_held() - true if an update of @s, which exists, would pause for a promotion. */
 bool update_is_held(const struct svc *s);
+/** update_disregard_earlier_attempts() - clear entry.clean of the tasks with which an earlier update
+ * failed to replace an outdated one. If that specification is deployed again, the slot then gets a
+ * monitored update instead of a restart. */
+void update_disregard_earlier_attempts(struct slot_eval *v);
+/** update_waits_for() - true if the update in progress has created @e, which has not run yet. If @e
+ * loses its node, the update must monitor the replacement instead. */
+bool update_waits_for(const struct slot_eval *v, const struct entry *e);
 /** update_restart_version() - the task_plan.spec_version for a restart of @newest, which the caller
  * is about to create. Until an update is promoted, a slot that it has not reached keeps its version.
  * So does a task that leaves its node while the update is paused by a failure. */

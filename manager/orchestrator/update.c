@@ -95,6 +95,25 @@ static uint64_t slots_to_start(const struct svc *s)
                              : s->n_outdated;
 }
 
+bool update_waits_for(const struct slot_eval *v, const struct entry *e)
+{
+    return update_is_active(v->svc) && e->clean && update_attempt_created(v->msg, e->t) &&
+           (e->t->status == NULL || e->t->status->running_ns == 0);
+}
+
+void update_disregard_earlier_attempts(struct slot_eval *v)
+{
+    bool outdated = false;
+
+    for (struct entry *e = v->e; e < v->e + v->n; e++) {
+        if (status_wanted(e->t))
+            outdated |= !e->clean;
+        else if (outdated && e->t->spec_version != v->msg->spec_version &&
+                 !update_attempt_created(v->msg, e->t))
+            e->clean = false;
+    }
+}
+
 /* A drain must not spread a specification that has failed to the replicas that still work. */
 static bool leaves_during_failed_update(const struct slot_eval *v, const struct entry *e)
 {
@@ -173,6 +192,17 @@ static bool is_unplaced(const struct slot_eval *v)
     return stuck;
 }
 
+/* False if the slot's tasks of the current specification come from scaling, for example, and have
+ * never had a node. As a canary, such a slot would keep the update from ever starting a task. */
+static bool has_tried_current(const struct slot_eval *v)
+{
+    for (const struct entry *e = v->e; e < v->e + v->n; e++) {
+        if (e->clean && (e->t->by_update || e->t->replaces != 0))
+            return true;
+    }
+    return false;
+}
+
 static enum slot_progress progress_of(const struct slot_eval *v)
 {
     if (v->created)
@@ -211,16 +241,19 @@ void update_measure(struct slot_eval *v)
     int64_t monitor = monitor_of(c);
     struct slot *slot = v->slot;
     const Swarm__V1__Task *last = NULL;
+    bool replaceable = false; /* a task that this step creates continues the update */
 
-    slot->current = is_current(v);
     slot->unplaced = is_unplaced(v);
+    slot->current = is_current(v) && (!slot->unplaced || has_tried_current(v));
     slot->progress = progress_of(v);
     for (uint32_t i = 0; i < v->n; i++) {
         const Swarm__V1__Task *t = v->e[i].t;
 
         if (!v->e[i].clean || !update_attempt_created(v->msg, t))
             continue;
-        last = t;
+        replaceable = !status_ended(t) && update_waits_for(v, &v->e[i]);
+        if (last == NULL || status_wanted(t) || !status_wanted(last))
+            last = t; /* a replacement is dropped if the node of the first task returns */
         if (!ended_early(t, monitor))
             continue;
         slot->failures++;
@@ -229,7 +262,7 @@ void update_measure(struct slot_eval *v)
     if (last == NULL)
         return;
     slot->touched = true;
-    slot->done_ns = done_at(v->x, last);
+    slot->done_ns = v->created && replaceable ? 0 : done_at(v->x, last);
     if (slot->done_ns == 0 && slot->unplaced)
         return;
     v->svc->in_place |= last->in_place && update_start_first(v->svc);
@@ -567,7 +600,8 @@ static void finish(struct orch_step *x, struct svc *s)
     (void)snprintf(message, sizeof(message), "%s completed%s", rolling ? "rollback" : "update",
                    s->in_place ? in_place : "");
     edit = set_status(x, s, rolling ? STATE(ROLLBACK_COMPLETED) : STATE(COMPLETED), message);
-    if (edit != NULL && !exceeds_failure_ratio(s))
+    /* An update that has replaced no task does not show that its specification works. */
+    if (edit != NULL && s->n_touched > 0 && !exceeds_failure_ratio(s))
         pb_free(sw_steal(edit->update_attempt));
 }
 

@@ -34,6 +34,7 @@ void oracle_free(struct oracle *o)
     sw_free(o->made);
     sw_map_fini(&o->full);
     sw_map_fini(&o->moves);
+    sw_map_fini(&o->reaped);
     sw_map_fini(&o->failed_moves);
     sw_map_fini(&o->version_images);
     sw_free(o);
@@ -311,6 +312,8 @@ static void check_failure_ratio(struct oracle *o, const Swarm__V1__Service *befo
 
     if (oracle_rollout_explains(after))
         return;
+    if ((uintptr_t)sw_map_get(&o->reaped, after->meta->key) == (uintptr_t)view_index(o->w->m.view))
+        return; /* this entry has deleted a failed task, whose slot was scaled away */
     sw_list_each(l, &vs->tasks)
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
@@ -324,14 +327,24 @@ static void check_failure_ratio(struct oracle *o, const Swarm__V1__Service *befo
             (t->status->running_ns == 0 ||
              t->status->applied_ns <= t->status->running_ns + (uint64_t)monitor);
         failed += early;
-        made += early || t->spec_version == before->spec_version; /* others may be outdated */
+        if (!t->moved) /* otherwise its slot has been counted */
+            made += early || t->spec_version == before->spec_version; /* others may be outdated */
     }
     if (failed == 0)
         oracle_fail(o->w, "O8: service %lu acts on failures, but none happened",
                     ul(after->meta->key));
-    if ((double)failed / made <= (c != NULL ? c->max_failure_ratio : 0))
+    if (made > 0 && (double)failed / made <= (c != NULL ? c->max_failure_ratio : 0))
         oracle_fail(o->w, "O8: service %lu acts on %u failures of at least %u",
                     ul(after->meta->key), failed, made);
+}
+
+static void record_deletion(struct oracle *o, const Swarm__V1__Task *t)
+{
+    const struct view_service *vs = view_service(o->w->m.view, t->service);
+
+    if (vs != NULL && update_attempt_created(vs->s, t) && status_ended(t) &&
+        status_state(t) != TASK_STATE(SHUTDOWN))
+        sw_map_set(&o->reaped, t->service, (void *)(uintptr_t)view_index(o->w->m.view));
 }
 
 static void record_made(struct oracle *o, const Swarm__V1__Task *t)
@@ -486,6 +499,8 @@ void oracle_change(struct oracle *o, const struct view_change *c)
         check_update(o, c->before, c->after);
     if (c->kind == VIEW_TASK && c->after == NULL && status_state(c->before) < TASK_STATE(ASSIGNED))
         forget_restart(o, c->key);
+    if (c->kind == VIEW_TASK && c->after == NULL)
+        record_deletion(o, c->before);
     if (c->kind == VIEW_TASK && c->after != NULL) {
         const struct view_task *vt = view_task(o->w->m.view, c->key);
 

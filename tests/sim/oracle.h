@@ -25,7 +25,8 @@ struct oracle {
     size_t n_restarts, cap_restarts;
     struct sw_map full;  /* calm: services that had all tasks running when their update began */
     struct sw_map moves; /* service -> its moves since the faults and actions ended */
-    struct sw_map failed_moves;   /* service -> its moves that may have counted as failed */
+    struct sw_map failed_moves; /* service -> its moves that may have counted as failed */
+    struct sw_map reaped; /* service -> view_index() when a failed task of its update was deleted */
     struct sw_map version_images; /* oracle_rollout.c: service and version -> hash of the image */
 };
 

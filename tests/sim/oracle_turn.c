@@ -82,7 +82,7 @@ void oracle_parallelism(struct oracle *o, const struct view_task *created)
     const Swarm__V1__UpdateConfig *c = update_of(created);
     uint64_t n = 0;
 
-    if (o->w->disturbed || c == NULL || c->parallelism == 0)
+    if (o->w->disturbed || c == NULL || c->parallelism == 0 || created->t->moved)
         return;
     sw_list_each(l, &created->service->tasks)
     {

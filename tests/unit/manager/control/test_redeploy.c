@@ -301,6 +301,49 @@ static void version_that_failed_is_never_the_target(void **state)
     }
 }
 
+static void repeated_rollbacks_keep_the_target(void **state)
+{
+    (void)state;
+    for (unsigned rollbacks = 1; rollbacks <= 4; rollbacks++) {
+        create(build_service("web", 2), ACTION(ROLLBACK));
+        deploy("bad");
+        run_for(3);
+        for (unsigned i = 0; i < rollbacks; i++)
+            roll_back();
+        if (rollbacks == 2)
+            deploy("good");
+        deploy("bad2");
+        assert_ends(STATE(ROLLBACK_COMPLETED), "good", 2);
+    }
+}
+
+static void missing_image_is_rolled_back_each_time_that_it_is_deployed(void **state)
+{
+    (void)state;
+    create(build_service("web", 1), ACTION(ROLLBACK));
+    for (unsigned i = 0; i < 3; i++) {
+        deploy("missing");
+        model_settle(&f.m);
+        model_report(&f.m, model_in_slot(&f.m, web, 1), TASK_STATE(REJECTED));
+        assert_ends(STATE(ROLLBACK_COMPLETED), "good", 1);
+    }
+}
+
+static void rollback_of_scaling_does_not_make_a_bad_version_the_target(void **state)
+{
+    (void)state;
+    create(build_service("web", 1), ACTION(CONTINUE));
+    deploy("bad");
+    run_for(20);
+    file->spec->replicated->replicas = 2;
+    deploy("bad");
+    roll_back();
+    run_for(20);
+    file->spec->update->failure_action = ACTION(ROLLBACK);
+    deploy("bad2");
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 1);
+}
+
 static void version_that_ran_without_an_update_is_the_target(void **state)
 {
     (void)state;
@@ -501,6 +544,9 @@ int main(void)
         T(scaling_labels_and_constraints_do_not_hide_a_failing_update),
         T(paused_update_is_tried_again_in_the_slot_that_failed),
         T(version_that_failed_is_never_the_target),
+        T(repeated_rollbacks_keep_the_target),
+        T(missing_image_is_rolled_back_each_time_that_it_is_deployed),
+        T(rollback_of_scaling_does_not_make_a_bad_version_the_target),
         T(version_that_ran_without_an_update_is_the_target),
         T(target_gets_the_newest_content_if_an_older_leader_deleted_its_own),
         T(target_keeps_its_secret_and_the_content),

@@ -234,6 +234,40 @@ static void update_and_canary_pass_a_slot_without_a_node(void **state)
     }
 }
 
+static void added_replica_without_a_node_is_not_the_canary(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web = with_host_port(f, 4);
+    Swarm__V1__Service *s = model_edit(&f->m, web);
+
+    build_image(s, "nginx:2");
+    build_label(s, "swarm.update.pause-after", "2");
+    s->spec->replicated->replicas = 6;
+    model_update(&f->m, s);
+    (void)run_for(f, web, 30);
+    assert_int_equal(fresh(f, web, TASK_STATE(RUNNING)), 2);
+    assert_int_equal(update_state(f, web), UPDATE(PAUSED));
+}
+
+static void update_monitors_the_replacement_of_a_task_that_lost_its_node(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web;
+
+    set_nodes(f, "appp");
+    web = service(f, 1, 1, 0, MODEL_S(5), ORDER(STOP_FIRST));
+    set_nodes(f, "paaa");
+    change_image(f, web, "missing");
+    model_settle(&f->m);
+    model_node_state(&f->m, model_task(&f->m, model_in_slot(&f->m, web, 1))->node,
+                     NODE_STATE(DOWN));
+    model_settle(&f->m);
+    model_report(&f->m, model_in_slot(&f->m, web, 1), TASK_STATE(REJECTED));
+    model_advance(&f->m, MODEL_S(10));
+    assert_int_equal(update_state(f, web), UPDATE(PAUSED));
+    assert_int_equal(running(f, web), 1);
+}
+
 static void set_restarting(struct fixture *f, uint64_t task, bool restarting)
 {
     struct txn *x = model_begin(&f->m);
@@ -340,6 +374,8 @@ int main(void)
         T(drain_does_not_spread_a_failed_update),
         T(drain_ignores_the_failed_task_of_an_update_that_was_rolled_back),
         T(update_and_canary_pass_a_slot_without_a_node),
+        T(added_replica_without_a_node_is_not_the_canary),
+        T(update_monitors_the_replacement_of_a_task_that_lost_its_node),
         T(update_waits_for_a_task_that_restarts_after_a_reboot),
         T(drain_waits_half_an_hour_for_a_pull),
         T(change_of_a_node_label_respects_the_parallelism),
