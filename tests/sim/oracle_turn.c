@@ -97,6 +97,8 @@ void oracle_parallelism(struct oracle *o, const struct view_task *created)
 
 void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__Task *before)
 {
+    const struct view_task *next = NULL;
+
     if (o->w->disturbed || vt->service == NULL || before->desired >= TASK_STATE(SHUTDOWN) ||
         vt->t->spec_version <= vt->service->s->stopped_version ||
         vt->t->desired != TASK_STATE(SHUTDOWN) || status_state(vt->t) != TASK_STATE(RUNNING) ||
@@ -111,10 +113,12 @@ void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__
     {
         const struct view_task *other = sw_list_entry(l, struct view_task, of_service);
 
-        if (other != vt && other->t->slot == vt->t->slot && takes_over(other->t)) {
-            check_order(o, vt, other);
-            return;
-        }
+        if (other != vt && other->t->slot == vt->t->slot && takes_over(other->t) &&
+            (next == NULL || status_state(other->t) == TASK_STATE(RUNNING)))
+            next = other;
     }
-    oracle_fail(o->w, "12.5: task %lu has to stop and none can take over", ul(vt->o->key));
+    if (next != NULL)
+        check_order(o, vt, next);
+    else
+        oracle_fail(o->w, "12.5: task %lu has to stop and none can take over", ul(vt->o->key));
 }
