@@ -114,7 +114,7 @@ void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__
         const struct view_task *other = sw_list_entry(l, struct view_task, of_service);
 
         if (other != vt && other->t->slot == vt->t->slot && takes_over(other->t) &&
-            (next == NULL || status_state(other->t) == TASK_STATE(RUNNING)))
+            (next == NULL || other->t->in_place || status_state(other->t) == TASK_STATE(RUNNING)))
             next = other;
     }
     if (next != NULL)

@@ -46,7 +46,13 @@ static bool is_same_file(const Swarm__V1__Service *a, const Swarm__V1__Service *
 
 static bool starts_rollback(const Swarm__V1__Service *a, const Swarm__V1__Service *b)
 {
-    return a->spec_version != b->spec_version && update_state(b) == UPDATE(ROLLBACK_STARTED);
+    if (a->spec_version == b->spec_version)
+        return false;
+    /* In a stopped service, a rollback is completed at once. */
+    if (a->stopped_ns != 0 && b->update_status != NULL)
+        return a->previous_spec != NULL &&
+               label_is(b, SPEC_REVISION, view_label(a->previous_spec->annotations, SPEC_REVISION));
+    return update_state(b) == UPDATE(ROLLBACK_STARTED);
 }
 
 static void check_unchanged(const Swarm__V1__Service *a, const Swarm__V1__Service *b)
