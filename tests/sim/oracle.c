@@ -389,6 +389,8 @@ static void check_completed(struct oracle *o, const Swarm__V1__Service *s)
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
 
+        if (!status_wanted(t) && status_state(t) != TASK_STATE(FAILED))
+            continue; /* its node may report its start only after it has been replaced */
         if (t->by_update && t->spec_version == s->spec_version && t->status->running_ns != 0 &&
             (int64_t)t->status->running_ns + monitor_of(c) > o->w->m.now_ns)
             oracle_fail(o->w, "12.7: update of service %lu completed before it was watched",
