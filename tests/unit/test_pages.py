@@ -110,10 +110,12 @@ def missing_paths(page: pathlib.Path, known: set[str]) -> Iterator[Fault]:
 def string_literals(top: pathlib.Path) -> str:
     """The string literals of the product, one a line. Adjacent ones are joined as the compiler does."""
     token = re.compile(r"""/\*.*?\*/|'(?:[^'\\]|\\.)+'|((?:"(?:[^"\\\n]|\\.)*"[\s\\]*)+)""", re.S)
+    macros = dict(re.findall(r'#define (\w+) +(".*")', (top / "common/rules/task_status.h").read_text()))
     literals = []
     for root in PRODUCT:
         for source in (top / root).rglob("*.[ch]"):
-            for found in token.finditer(source.read_text()):
+            text = re.sub(r"SW_TASK_\w+", lambda name: macros.get(name[0], name[0]), source.read_text())
+            for found in token.finditer(text):
                 literals.append("".join(re.findall(r'"((?:[^"\\]|\\.)*)"', found[1] or "")).replace('\\"', '"'))
     return "\n".join(literals)
 
