@@ -639,6 +639,12 @@ void update_step(struct orch_step *x, struct svc *s)
     bool resumes = state == STATE(UNKNOWN) && s->n_touched > 0 && s->msg->update_attempt != NULL &&
                    s->msg->update_attempt->first_version != s->msg->update_attempt->spec_version;
 
+    if (s->mode != SVC_REPLICATED && s->mode != SVC_GLOBAL) {
+        /* A job has no rolling update: its next run uses the restored specification. */
+        if (state == STATE(ROLLBACK_STARTED))
+            (void)set_status(x, s, STATE(ROLLBACK_COMPLETED), "rollback completed");
+        return;
+    }
     if (state == STATE(PAUSED) || state == STATE(ROLLBACK_PAUSED) ||
         (!active && !resumes && s->n_outdated == 0))
         return;

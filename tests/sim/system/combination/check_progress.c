@@ -94,6 +94,8 @@ void check_progress(void)
         each_task(t, s) check_task(t);
         if (s->s->job_status == NULL)
             check_update(s);
+        else if (is_updating(s->s))
+            sim_fail("C4: the rollback of the job %s does not end", s->o->name);
         check_minimum(s);
     }
 }

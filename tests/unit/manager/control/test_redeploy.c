@@ -426,6 +426,21 @@ static void only_a_job_without_a_schedule_runs_again(void **state)
     assert_deploy_changes_nothing("new");
 }
 
+static void rollback_of_a_job_completes(void **state)
+{
+    (void)state;
+    for (unsigned scheduled = 0; scheduled < 2; scheduled++) {
+        Swarm__V1__Service *s = build_job("web", 1, 1);
+
+        if (scheduled)
+            build_label(s, "swarm.cron", "0 3 29 2 *");
+        create(s, ACTION(PAUSE));
+        deploy("new");
+        roll_back();
+        assert_ends(STATE(ROLLBACK_COMPLETED), "good", scheduled ? 0 : 1);
+    }
+}
+
 static void autoscaled_count_is_not_a_change(void **state)
 {
     (void)state;
@@ -551,6 +566,7 @@ int main(void)
         T(target_gets_the_newest_content_if_an_older_leader_deleted_its_own),
         T(target_keeps_its_secret_and_the_content),
         T(only_a_job_without_a_schedule_runs_again),
+        T(rollback_of_a_job_completes),
         T(autoscaled_count_is_not_a_change),
         T(rollback_does_not_complete_while_its_task_waits),
         T(rollback_succeeds_after_a_deploy_that_changed_nothing),
