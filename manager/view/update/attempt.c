@@ -133,6 +133,21 @@ static bool tasks_show_success(const struct view_service *s, uint64_t now_ns)
     return passed;
 }
 
+/* True if a task with the current specification, which may have been stopped since, has run for the
+ * monitoring period and has not failed. */
+static bool has_run_successfully(const struct view_service *s, uint64_t now_ns)
+{
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (status_state(t->t) != SWARM__V1__TASK_STATE__TASK_FAILED &&
+            passed_monitoring(s->s, t->t, now_ns) && has_current_spec(t))
+            return true;
+    }
+    return false;
+}
+
 static bool is_unverified(const struct view_service *s, const Swarm__V1__ServiceSpec *next,
                           const Swarm__V1__SpecChange *change)
 {
@@ -140,10 +155,11 @@ static bool is_unverified(const struct view_service *s, const Swarm__V1__Service
 
     if (!attempt_of(s->s).unverified || target == NULL)
         return false;
-    /* The version that a user is rolling back is deployed again, and must not be its own target. */
+    /* The version that a user is rolling back is deployed again. The restored version is then the
+     * better target, provided that it is known to run. */
     if (change->action != SPEC_ACTION(ROLLBACK) && state_of(s->s) == STATE(ROLLBACK_STARTED) &&
         target == s->s->previous_spec && spec_same_tasks(target, next) &&
-        !spec_same_tasks(s->s->spec, next))
+        !spec_same_tasks(s->s->spec, next) && has_run_successfully(s, change->time_ns))
         return false;
     return state_of(s->s) == STATE(UPDATING) || !tasks_show_success(s, change->time_ns);
 }

@@ -317,6 +317,39 @@ static void repeated_rollbacks_keep_the_target(void **state)
     }
 }
 
+static void interrupted_rollback_to_a_bad_version_keeps_the_target(void **state)
+{
+    (void)state;
+    for (unsigned second = 0; second < 8; second++) {
+        create(build_service("web", 2), ACTION(PAUSE));
+        deploy("bad");
+        run_for(20);
+        file->spec->update->failure_action = ACTION(ROLLBACK);
+        deploy("new");
+        assert_ends(STATE(COMPLETED), "new", 2);
+        roll_back();
+        run_for(second);
+        deploy("new");
+        run_for(1);
+        deploy("bad2");
+        assert_ends(STATE(ROLLBACK_COMPLETED), "new", 2);
+    }
+}
+
+static void version_deployed_during_its_rollback_is_rolled_back_if_it_fails(void **state)
+{
+    (void)state;
+    create(build_service("web", 1), ACTION(ROLLBACK));
+    deploy("new");
+    assert_ends(STATE(COMPLETED), "new", 1);
+    roll_back();
+    run_for(4);
+    deploy("new");
+    run_for(4);
+    model_report(&f.m, model_in_slot(&f.m, web, 1), TASK_STATE(FAILED));
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 1);
+}
+
 static void missing_image_is_rolled_back_each_time_that_it_is_deployed(void **state)
 {
     (void)state;
@@ -560,6 +593,8 @@ int main(void)
         T(paused_update_is_tried_again_in_the_slot_that_failed),
         T(version_that_failed_is_never_the_target),
         T(repeated_rollbacks_keep_the_target),
+        T(interrupted_rollback_to_a_bad_version_keeps_the_target),
+        T(version_deployed_during_its_rollback_is_rolled_back_if_it_fails),
         T(missing_image_is_rolled_back_each_time_that_it_is_deployed),
         T(rollback_of_scaling_does_not_make_a_bad_version_the_target),
         T(version_that_ran_without_an_update_is_the_target),
