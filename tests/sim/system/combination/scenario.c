@@ -35,16 +35,34 @@ static bool passes(void (*check)(void), int64_t deadline_ns)
     return false;
 }
 
+static bool serves_on_drained_node(const struct view_task *t)
+{
+    return is_serving(t) && is_drained(t->node);
+}
+
+static unsigned tasks_to_drain(void)
+{
+    unsigned n = 0;
+
+    each_service(s) n += count_tasks(s, serves_on_drained_node);
+    return n;
+}
+
 /* Schedules and crash loops write all the time, so this cannot wait for the cluster to be at rest. */
 static void wait_for_progress(void)
 {
-    const int64_t deadline_ns = sim.now_ns + PROGRESS_NS;
+    int64_t deadline_ns = sim.now_ns + PROGRESS_NS;
+    unsigned to_drain = tasks_to_drain();
     /* Times that were stored during a clock jump can lie in the future. */
     const int64_t tolerance_ns = SIM_S((cluster.plan.faults & SW_BIT(FAULT_CLOCK)) != 0 ? 70 : 30);
     int64_t problems_right_ns = sim.now_ns;
 
     for (unsigned passed = 0; passed < STEADY_S;) {
         sim_run(SIM_S(1));
+        if (tasks_to_drain() < to_drain) { /* a drain may wait five minutes for each batch */
+            to_drain = tasks_to_drain();
+            deadline_ns = sim.now_ns + PROGRESS_NS;
+        }
         passed = passes(check_all, deadline_ns) ? passed + 1 : 0;
         if (passes(check_problems, SW_MIN(problems_right_ns + tolerance_ns, deadline_ns)))
             problems_right_ns = sim.now_ns;
