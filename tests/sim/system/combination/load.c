@@ -18,7 +18,7 @@ void load_set(bool busy)
     sim_note("load: the tasks are %s", busy ? "busy" : "idle");
     earlier_cpu_ns = cpu_ns();
     changed_ns = sim.now_ns;
-    load = busy ? 4 : 0;
+    load = busy ? 12 : 0;
 }
 
 void load_read_cgroup(struct container_stats *out)

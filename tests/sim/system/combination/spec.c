@@ -153,6 +153,9 @@ static void choose_autoscaling(json_t *spec)
         return;
     set(labels, "swarm.autoscale.min", number_text(1, 3, ""));
     set(labels, "swarm.autoscale.max", number_text(3, 14, ""));
+    /* With a limit per node, the running replicas can then be fewer than the tolerance of 10 %. */
+    if (json_object_get(task_of(spec), "Placement") != NULL)
+        set(labels, "swarm.autoscale.max", json_string("40"));
     set(labels, "swarm.autoscale.up-window", number_text(3, 5, "s"));
     set(labels, "swarm.autoscale.window", number_text(5, 10, "s"));
     if (sim_chance(50))
