@@ -322,9 +322,16 @@ static void on_start(void *transport, const struct http_answer_head *head)
             sw_free(head->body);
         c->drop = true;
     }
-    for (size_t i = 0; i < head->n_headers && c->response != NULL; i++)
-        if (!is_framing(head->headers[i].name))
-            MHD_add_response_header(c->response, head->headers[i].name, head->headers[i].value);
+    for (size_t i = 0; i < head->n_headers && c->response != NULL; i++) {
+        const struct http_header *h = &head->headers[i];
+
+        /* The library refuses an empty value, and in some versions a tab. Any other failure means
+         * that memory ran out, and the client must not get the answer without the header. */
+        if (!is_framing(h->name) &&
+            MHD_add_response_header(c->response, h->name, h->value) != MHD_YES &&
+            h->value[0] != '\0' && strchr(h->value, '\t') == NULL)
+            c->drop = true;
+    }
     wake(c);
 }
 
