@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/scheduler/policy/affinity.h"
 #include "manager/scheduler/scheduler_priv.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
@@ -440,8 +441,9 @@ static size_t try_spec(struct scheduler *s, struct spec *p, uint32_t most, struc
 }
 
 /* A service with an affinity is tried after the others, on whose placement it may depend. If it
- * found no node, the task that it replaces on a drained node would be stopped too early. */
-static void defer_followers(struct scheduler *s)
+ * found no node, the task that it replaces on a drained node would be stopped too early.
+ * A global service that others avoid is tried first, because their tasks do not keep it from a node. */
+static void order_by_affinity(struct scheduler *s)
 {
     const struct sw_list *last = s->dirty.prev;
     bool done = sw_list_empty(&s->dirty) || sw_list_empty(&s->policies.all);
@@ -454,6 +456,9 @@ static void defer_followers(struct scheduler *s)
         if (p != NULL && p->labels.affinity.n > 0) {
             sw_list_del(l);
             sw_list_push_back(&s->dirty, l);
+        } else if (p != NULL && p->avoiders.n > 0 && anti_affinity_is_exempt(p->svc)) {
+            sw_list_del(l);
+            sw_list_push_front(&s->dirty, l);
         }
     }
 }
@@ -506,7 +511,7 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     enqueue_drafts(s, txn);
     s->event |= stopping_writers_expire(&s->writers, now_ns);
     wake = unblock(s, now_ns);
-    defer_followers(s);
+    order_by_affinity(s);
     place_all(s, &a);
     check = s->stale ? 0 : mover_step(s, v, now_ns, txn);
     if (check != 0 && (wake == 0 || check < wake))

@@ -56,14 +56,20 @@ static const struct policy *avoided_on(const struct filter_run *f, uint32_t node
     return NULL;
 }
 
+bool anti_affinity_is_exempt(const struct service_specs *svc)
+{
+    Swarm__V1__ServiceSpec__ModeCase mode = svc->msg->spec->mode_case;
+
+    return mode == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
+           mode == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+}
+
 /* Return: a service on @node that has an anti-affinity to f->svc, or NULL. */
 static const struct policy *avoider_on(const struct filter_run *f, uint32_t node)
 {
     const struct policy *p = f->svc->policy;
-    Swarm__V1__ServiceSpec__ModeCase mode = f->svc->msg->spec->mode_case;
 
-    if (mode == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-        mode == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB)
+    if (anti_affinity_is_exempt(f->svc))
         return NULL; /* it has no other node, so the other service is moved */
     for (size_t i = 0; i < p->avoiders.n; i++) {
         if (specs_count(p->avoiders.v[i]->svc, node) > 0)

@@ -91,6 +91,22 @@ static void global_service_is_not_kept_from_its_nodes(void **state)
     assert_string_equal(layout(web), "001");
 }
 
+static void global_task_is_assigned_before_tasks_that_avoid_it(void **state)
+{
+    uint64_t probe = create(build_global("probe"));
+    uint64_t web =
+        model_create(&m, VIEW_SERVICE, labeled("web", 1, "swarm.anti-affinity", "probe"));
+
+    (void)state;
+    model_settle(&m);
+    add_node("east");
+    (void)model_round(&m);
+    model_new_leader(&m); /* it queues the older task first */
+    run_to_rest();
+    assert_string_equal(layout(probe), "1111");
+    assert_string_equal(layout(web), "0000");
+}
+
 static void name_refers_to_the_own_stack_first(void **state)
 {
     Swarm__V1__Service *s = labeled("shop_web", 1, "swarm.affinity", "db");
@@ -192,6 +208,7 @@ int main(void)
         TEST(anti_affinity_to_itself_allows_one_task_per_node_and_updates),
         TEST(node_is_vacated_for_an_avoided_service_that_fits_nowhere_else),
         TEST(global_service_is_not_kept_from_its_nodes),
+        TEST(global_task_is_assigned_before_tasks_that_avoid_it),
         TEST(name_refers_to_the_own_stack_first),
         TEST(task_follows_in_the_update_order_and_stays_if_no_node_fits),
         TEST(replacement_stays_with_the_tasks_that_follow_it),
