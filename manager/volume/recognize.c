@@ -224,11 +224,13 @@ static int64_t unavailable_since_ns(const struct view *v, const Swarm__V1__Volum
     return (int64_t)(node != NULL ? node->n->status->since_ns : copy->since_ns);
 }
 
-/* Nodes below feature level 8 report no identity, so the hostname has to do. */
+/* Nodes below feature level 8 report no identity, so the hostname has to do. It does not count for
+ * the node of a task that was placed without its data, because that task creates a volume. */
 static bool is_same_data(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
 {
     if (copy->identity == NULL)
-        return copy->node == 0 && strcmp(copy->hostname, other->hostname) == 0;
+        return copy->node == 0 && strcmp(copy->hostname, other->hostname) == 0 &&
+               copy->successor != other->node;
     return copy->identity->id == volume_copy_id(other) &&
            copy->identity->move == identity_of(other)->move;
 }
@@ -330,6 +332,15 @@ static void skip_unused_node(const struct view *v, Swarm__V1__Volume *record,
     }
 }
 
+/* As has_rejoined_as(), if the node of @copy never reported it. Only that node's removal decides this. */
+static bool may_have_rejoined_as(const Swarm__V1__VolumeCopy *copy,
+                                 const Swarm__V1__VolumeCopy *other, int64_t now_ns)
+{
+    return copy->identity == NULL && !copy->listed && copy->node != 0 && other->node > copy->node &&
+           other->n_users == 0 && strcmp(copy->hostname, other->hostname) == 0 &&
+           (int64_t)other->since_ns >= now_ns - REJOIN_NS;
+}
+
 bool volume_recognize_is_pending(const Swarm__V1__Volume *record, uint64_t node, int64_t now_ns)
 {
     const Swarm__V1__VolumeCopy *other = volume_copy_on(record, node);
@@ -337,7 +348,8 @@ bool volume_recognize_is_pending(const Swarm__V1__Volume *record, uint64_t node,
     for (size_t i = 0; other != NULL && i < record->n_copies; i++) {
         const Swarm__V1__VolumeCopy *copy = record->copies[i];
 
-        if (copy->n_users + copy->n_departed > 0 && has_rejoined_as(copy, other, now_ns))
+        if (copy->n_users + copy->n_departed > 0 &&
+            (has_rejoined_as(copy, other, now_ns) || may_have_rejoined_as(copy, other, now_ns)))
             return true;
     }
     return false;

@@ -147,6 +147,49 @@ static void target_is_recognized_after_both_nodes_of_a_move_were_removed(void **
     check_rejoin_after_undone_move("n1", 1);
 }
 
+/* Return: a service that runs on n2, which has not reported the volume. */
+static uint64_t unreported_database(void)
+{
+    uint64_t db = model_create(&m, VIEW_SERVICE, on_n2(mounting(build_service("db", 1), "data")));
+
+    model_run(&m);
+    return db;
+}
+
+static void empty_volume_of_a_replacement_is_not_recognized_by_its_hostname(void **state)
+{
+    uint64_t db = unreported_database();
+    uint64_t again = join("n2");
+
+    (void)state;
+    model_node_remove(&m, n[2]);
+    model_advance(&m, MODEL_S(6));
+    assert_int_equal(task(db, 1)->node, again);
+    report(again, "data", IDENTITY(.id = 7));
+    model_settle(&m);
+    run();
+    assert_string_equal(volume_copy_state(volume_record(m.view, "data")->copies[0]), "diverged");
+}
+
+static void move_waits_for_a_former_node_that_never_reported_the_volume(void **state)
+{
+    struct txn *x = model_begin(&m);
+    uint64_t again;
+
+    (void)state;
+    (void)unreported_database();
+    again = join("n2");
+    report(again, "data", IDENTITY(.id = 101));
+    start_move(again, n[0]);
+    model_settle(&m);
+    assert_false(transfer_is_possible(m.view, view_cluster(m.view)->volume_moves[0], x));
+    model_node_remove(&m, n[2]);
+    model_settle(&m);
+    assert_string_equal(state_on(again), "current");
+    assert_true(transfer_is_possible(m.view, view_cluster(m.view)->volume_moves[0], x));
+    txn_free(x);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -159,6 +202,8 @@ int main(void)
         T(original_that_returns_after_its_clone_has_joined_is_diverged),
         T(source_is_recognized_after_both_nodes_of_a_move_were_removed),
         T(target_is_recognized_after_both_nodes_of_a_move_were_removed),
+        T(empty_volume_of_a_replacement_is_not_recognized_by_its_hostname),
+        T(move_waits_for_a_former_node_that_never_reported_the_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
