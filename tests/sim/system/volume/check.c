@@ -32,6 +32,7 @@ struct use {
     uint64_t task; /* 0: a decision, which concerns all slots */
     uint64_t slot;
     const struct node *node;  /* of a task; after a restore, it may be assigned again */
+    uint64_t node_key;        /* that the host had then */
     unsigned write;           /* its last one; 0: it has not started, or was refused */
     int64_t begin_ns, end_ns; /* it was committed in this interval */
     uint64_t decided_index;   /* the last entry that the leader knew when it placed the task */
@@ -192,6 +193,7 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         struct use *u = add_use(use_by(d, t, i));
 
         u->node = policy_host_of(t->node);
+        u->node_key = t->t->node;
         u->decided_index = cluster.decided_index;
         u->may_leave = policy_permission(d, view_task_spec(t, NULL));
         forget_lost_runs(u);
@@ -536,12 +538,15 @@ static bool may_exist_on_former_node(const char *volume)
     return false;
 }
 
-/* True if a node was removed before it could say that its task with @volume had not started. */
+/* True if a node was removed before it could say that its task with @volume had not started. A copy
+ * that the host got after joining again says nothing about that. */
 static bool may_exist_on_removed_node(const char *volume)
 {
     for (const struct use *p = uses; p != NULL; p = p->older) {
+        const struct copy *c = copy_find(p->node, volume);
+
         if (p->is_orphaned && p->write == 0 && strcmp(p->volume, volume) == 0 &&
-            !has_written_before(p, NULL) && copy_find(p->node, volume) == NULL)
+            !has_written_before(p, NULL) && (c == NULL || c->node_key > p->node_key))
             return true;
     }
     return false;

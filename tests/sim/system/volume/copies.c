@@ -51,8 +51,11 @@ struct copy *copy_clone(const struct copy *c)
 
 void copy_install(struct copy *c, const struct node *n)
 {
+    const struct view_node *object = node_object(n);
+
     sim_note("volume %s is created with the id %llx", c->name, (unsigned long long)c->identity->id);
     c->node = n;
+    c->node_key = object != NULL ? object->o->key : 0;
     c->next = copies;
     copies = c;
     report_later(n);

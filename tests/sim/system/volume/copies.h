@@ -13,6 +13,7 @@
 struct copy {
     struct copy *next;
     const struct node *node;
+    uint64_t node_key; /* that the host had when it got the copy, or 0 */
     const char *name;
     Swarm__V1__VolumeIdentity *identity;
     bool has_write[WRITES_MAX];
