@@ -181,6 +181,15 @@ static bool races_with_rejoin(const struct use *u)
     return false;
 }
 
+/* True if a start-first update was undone before it had stopped the task that @t replaces. */
+static bool is_withdrawn(const struct view_task *t)
+{
+    const struct view_task *old = view_task(cluster.committed, t->t->replaces);
+
+    return !status_wanted(t->t) && old != NULL && old->t->spec_version != t->t->spec_version &&
+           status_wanted(old->t) && status_state(old->t) == STATE(RUNNING);
+}
+
 static void record_task(const struct data_service *d, const struct view_task *t,
                         const Swarm__V1__Task *before)
 {
@@ -200,6 +209,10 @@ static void record_task(const struct data_service *d, const struct view_task *t,
     }
     for (struct use *u = uses; status_state(t->t) == STATE(ORPHANED) && u != NULL; u = u->older)
         u->is_orphaned |= u->task == t->o->key;
+    for (struct use *u = is_withdrawn(t) ? uses : NULL; u != NULL; u = u->older) {
+        if (u->task == t->o->key)
+            u->confirmed_index = 0;
+    }
     if (!status_wanted(t->t) || status_state(t->t) != STATE(RUNNING))
         return;
     for (struct use *u = uses; u != NULL; u = u->older) {
