@@ -224,13 +224,11 @@ static int64_t unavailable_since_ns(const struct view *v, const Swarm__V1__Volum
     return (int64_t)(node != NULL ? node->n->status->since_ns : copy->since_ns);
 }
 
-/* Nodes below feature level 8 report no identity, so the hostname has to do. It does not count for
- * the node of a task that was placed without its data, because that task creates a volume. */
+/* Nodes below feature level 8 report no identity, so the hostname has to do. */
 static bool is_same_data(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
 {
     if (copy->identity == NULL)
-        return copy->node == 0 && strcmp(copy->hostname, other->hostname) == 0 &&
-               copy->successor != other->node;
+        return copy->node == 0 && strcmp(copy->hostname, other->hostname) == 0;
     return copy->identity->id == volume_copy_id(other) &&
            copy->identity->move == identity_of(other)->move;
 }
@@ -256,6 +254,22 @@ static bool has_rejoined_as(const Swarm__V1__VolumeCopy *copy, const Swarm__V1__
            has_appeared_since(copy, other, since_ns);
 }
 
+/* True if a task that was placed without @copy may have created @other, whose node must exist.
+ * Only the node of the last such task is recorded as the successor. */
+static bool may_be_new(const struct view *v, const Swarm__V1__Volume *record,
+                       const Swarm__V1__VolumeCopy *copy, const Swarm__V1__VolumeCopy *other)
+{
+    sw_list_each(l, &view_node(v, other->node)->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+
+        if (t->t->volume != NULL && t->t->volume->left &&
+            local_volume_is_mounted_by(t, record->name))
+            return true;
+    }
+    return copy->successor == other->node;
+}
+
 /* Return: the copy that takes the place of the unavailable @copy, or NULL. @is_only: no other current
  * copy is unavailable, so an import can only be meant for this one. */
 static Swarm__V1__VolumeCopy *find_replacement(const struct view *v,
@@ -279,6 +293,7 @@ static Swarm__V1__VolumeCopy *find_replacement(const struct view *v,
             continue;
         other->candidate |= has_appeared_since(copy, other, since_ns);
         if (other->candidate && is_same_data(copy, other) &&
+            (copy->identity != NULL || !may_be_new(v, record, copy, other)) &&
             (copy->node == 0 || strcmp(copy->hostname, other->hostname) == 0))
             return other;
         if (other->node == copy->former_node

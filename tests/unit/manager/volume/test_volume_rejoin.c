@@ -171,6 +171,26 @@ static void empty_volume_of_a_replacement_is_not_recognized_by_its_hostname(void
     assert_string_equal(volume_copy_state(volume_record(m.view, "data")->copies[0]), "diverged");
 }
 
+static void empty_volume_is_not_recognized_if_replicas_leave_for_several_nodes(void **state)
+{
+    uint64_t db = unreported_database();
+    uint64_t again[2];
+
+    (void)state;
+    model_scale(&m, db, 2);
+    model_run(&m);
+    again[0] = join("n2");
+    again[1] = join("n2");
+    model_node_remove(&m, n[2]);
+    model_advance(&m, MODEL_S(6));
+    assert_int_not_equal(task(db, 1)->node, task(db, 2)->node);
+    report(again[0], "data", IDENTITY(.id = 7));
+    report(again[1], "data", IDENTITY(.id = 8));
+    model_settle(&m);
+    run();
+    assert_string_equal(volume_copy_state(volume_record(m.view, "data")->copies[0]), "diverged");
+}
+
 static void move_waits_for_a_former_node_that_never_reported_the_volume(void **state)
 {
     struct txn *x = model_begin(&m);
@@ -203,6 +223,7 @@ int main(void)
         T(source_is_recognized_after_both_nodes_of_a_move_were_removed),
         T(target_is_recognized_after_both_nodes_of_a_move_were_removed),
         T(empty_volume_of_a_replacement_is_not_recognized_by_its_hostname),
+        T(empty_volume_is_not_recognized_if_replicas_leave_for_several_nodes),
         T(move_waits_for_a_former_node_that_never_reported_the_volume),
     };
 
