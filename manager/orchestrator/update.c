@@ -579,6 +579,21 @@ static void pause_for_promotion(struct orch_step *x, struct svc *s)
         edit->update_status->awaits_promotion = true;
 }
 
+/* False if the update has created no task, or if all were scaled away before they ran, for example. */
+static bool has_run_a_task(const struct orch_step *x, const struct svc *s)
+{
+    const struct view_service *vs = view_service(x->view, s->key);
+
+    sw_list_each(l, &vs->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (update_attempt_created(s->msg, t) && t->status != NULL && t->status->running_ns != 0)
+            return true;
+    }
+    return false;
+}
+
 /* The update has taken all the slots that it may, and waits for none of their tasks to start. */
 static void finish(struct orch_step *x, struct svc *s)
 {
@@ -601,7 +616,7 @@ static void finish(struct orch_step *x, struct svc *s)
                    s->in_place ? in_place : "");
     edit = set_status(x, s, rolling ? STATE(ROLLBACK_COMPLETED) : STATE(COMPLETED), message);
     /* An update that has replaced no task does not show that its specification works. */
-    if (edit != NULL && s->n_touched > 0 && !exceeds_failure_ratio(s))
+    if (edit != NULL && s->n_touched > 0 && !exceeds_failure_ratio(s) && has_run_a_task(x, s))
         pb_free(sw_steal(edit->update_attempt));
 }
 

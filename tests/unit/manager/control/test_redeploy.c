@@ -11,6 +11,7 @@
 #include "common/base/level.h"
 #include "common/base/macro.h"
 #include "manager/view/rollout.h"
+#include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 #include "tests/lib/test_clock.h"
 #include "tests/unit/manager/control/fake.h"
@@ -377,6 +378,20 @@ static void rollback_of_scaling_does_not_make_a_bad_version_the_target(void **st
     assert_ends(STATE(ROLLBACK_COMPLETED), "good", 1);
 }
 
+static void version_whose_task_was_scaled_away_before_it_ran_is_not_the_target(void **state)
+{
+    (void)state;
+    create(build_service("web", 1), ACTION(ROLLBACK));
+    deploy("bad");
+    run_for(0);
+    file->spec->replicated->replicas = 0;
+    deploy("bad");
+    run_for(0);
+    model_advance(&f.m, MODEL_S(10));
+    assert_int_equal(stored()->update_status->state, STATE(COMPLETED));
+    assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
+}
+
 static void version_that_ran_without_an_update_is_the_target(void **state)
 {
     (void)state;
@@ -597,6 +612,7 @@ int main(void)
         T(version_deployed_during_its_rollback_is_rolled_back_if_it_fails),
         T(missing_image_is_rolled_back_each_time_that_it_is_deployed),
         T(rollback_of_scaling_does_not_make_a_bad_version_the_target),
+        T(version_whose_task_was_scaled_away_before_it_ran_is_not_the_target),
         T(version_that_ran_without_an_update_is_the_target),
         T(target_gets_the_newest_content_if_an_older_leader_deleted_its_own),
         T(target_keeps_its_secret_and_the_content),
