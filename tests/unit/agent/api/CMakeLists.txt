@@ -21,5 +21,6 @@ swarm_test(test_create_codec SOURCES create/test_create_codec.c USES agent_api)
 swarm_test(test_inspect_defaults SOURCES container/test_inspect_defaults.c USES agent_api)
 swarm_test(test_engine_id SOURCES test_engine_id.c USES agent_api)
 swarm_test(test_container_inspect SOURCES container/test_inspect.c USES agent_api test_lib)
-target_link_options(test_container_inspect PRIVATE -Wl,--wrap=image_find)
+target_link_options(test_container_inspect PRIVATE
+                    -Wl,--wrap=image_find,--wrap=net_result_of,--wrap=net_table_of,--wrap=net_table_find)
 swarm_test_clock(test_container_inspect)

@@ -80,21 +80,24 @@ bool container_view_standalone(const struct agent_api *n, const char *id,
     return false;
 }
 
-const struct net_result *net_result_of(const struct net *net, const char *container_id)
+const struct net_result *__wrap_net_result_of(const struct net *net, const char *container_id);
+const struct net_result *__wrap_net_result_of(const struct net *net, const char *container_id)
 {
     (void)net;
     (void)container_id;
     return on_networks;
 }
 
-const Swarm__V1__NetworkTable *net_table_of(const struct net *net, uint64_t key)
+const Swarm__V1__NetworkTable *__wrap_net_table_of(const struct net *net, uint64_t key);
+const Swarm__V1__NetworkTable *__wrap_net_table_of(const struct net *net, uint64_t key)
 {
     (void)net;
     (void)key;
     return NULL;
 }
 
-const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char *name)
+const Swarm__V1__NetworkTable *__wrap_net_table_find(const struct net *net, const char *name);
+const Swarm__V1__NetworkTable *__wrap_net_table_find(const struct net *net, const char *name)
 {
     (void)net;
     (void)name;
