@@ -74,7 +74,8 @@ def wait_until_resumed(lab, noted):
     """Until the node reports the new process, the manager still lists the one from before the shutdown as running."""
     def resumed():
         tasks = lab.running("noted")
-        return identity(tasks) == noted and 0 < lab.container_pid(tasks[0], 1) == tasks[0]["Status"]["ContainerStatus"]["PID"]
+        return identity(tasks) == noted and (
+            0 < lab.container_pid(tasks[0], 1) == tasks[0]["Status"]["ContainerStatus"]["PID"])
 
     wait_for("the same task with its current process", resumed)
 
