@@ -325,6 +325,8 @@ class Lab:
         self.namespaces.append(ns)
         for key in ("net.ipv6.conf.all.disable_ipv6=1", "net.ipv6.conf.default.disable_ipv6=1"):
             sh(*ns_argv(ns, "sysctl", "-qw", key))
+        no_br_netfilter = (f"net.bridge.bridge-nf-call-{family}tables=0" for family in ("ip", "ip6", "arp"))
+        sh(*ns_argv(ns, "sysctl", "-qw", *no_br_netfilter), check=False)
         self.ip(ns, "link", "set", "lo", "up")
 
     def _underlay(self, wire):
@@ -359,7 +361,6 @@ class Lab:
             for feature in ("gro on", "tso off", "tx-udp-segmentation off",
                             "tx-udp_tnl-segmentation off", "tx-udp_tnl-csum-segmentation off"):
                 sh(*ns_argv(h, "ethtool", "-K", "u0", *feature.split()), check=False)
-        sh(*ns_argv(h, "sysctl", "-qw", "net.bridge.bridge-nf-call-iptables=0"), check=False)
         self.ip(h, "link", "add", "br0", "address", "02:aa:00:00:00:%02x" % i, "type", "bridge")
         self.ip(h, "link", "set", "br0", "up")
         self.ip(c, "link", "add", "eth0", "address", mac_of(i), "type", "veth", "peer", "name",
