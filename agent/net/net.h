@@ -329,6 +329,10 @@ struct net_attach {
     size_t n_avoid;
     const struct net_port *ports;
     size_t n_ports;
+    /* The ports of the routing mesh that get a struct net_proxy_socket. Only their proto and target
+     * are used. If there are none, the sockets of an earlier attach stay in use. */
+    const struct net_port *mesh_ports;
+    size_t n_mesh_ports;
     struct net_dns dns;
     const char *const *hosts; /* further lines "addr name" of /etc/hosts */
     size_t n_hosts;
@@ -350,6 +354,18 @@ struct net_iface {
     struct sw_ip gateway6;
 };
 
+/* 192.0.0.6 (RFC 7335). It is neither a loopback nor a private address, which programs often trust. */
+#define NET_PROXY_SOURCE 0xc0000006u
+
+/* A socket in a task's namespace that receives the IPv6 clients of a mesh port while the program has
+ * no IPv6 socket for it. The caller relays them from NET_PROXY_SOURCE to @addr and @target. */
+struct net_proxy_socket {
+    int fd; /* the attach callback takes it over and leaves -1 */
+    enum net_proto proto;
+    uint32_t addr;
+    uint16_t target;
+};
+
 /* What the container needs to know of its network. Lives until net_detach(). */
 struct net_result {
     struct net_iface ifaces[NET_IFACE_MAX];
@@ -359,6 +375,8 @@ struct net_result {
     uint32_t port_addr; /* the address that they lead to; 0: the node cannot reach one */
     char *resolv_conf;  /* content for /etc/resolv.conf */
     char *hosts;        /* content for /etc/hosts */
+    struct net_proxy_socket *proxy_sockets;
+    size_t n_proxy_sockets;
 };
 
 /**

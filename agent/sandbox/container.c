@@ -437,6 +437,7 @@ int container_proxy(struct container *c, int fd, const struct container_port *to
     proxy.udp = to->udp;
     proxy.addr = to->addr;
     proxy.port = to->port;
+    proxy.source = to->source;
     req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_PROXY;
     req.proxy = &proxy;
     return container_send(c, &req, &fd, fd >= 0 ? 1 : 0, err);

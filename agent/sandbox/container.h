@@ -449,10 +449,13 @@ struct container_port {
     bool udp;
     uint32_t addr; /* the container's address: 10.0.1.5 = 0x0a000105 */
     uint16_t port;
+    /* Not 0: the socket is in the container's network namespace, and the proxy connects from this
+     * address there. Such a port is never redirected. */
+    uint32_t source;
 };
 /**
  * container_proxy() - have the shim forward a published IPv6 port to the container
- * @fd: owned; a socket bound to an address of the node. Its traffic is forwarded to @to until the
+ * @fd: owned; a socket that is bound to an IPv6 address. Its traffic is forwarded to @to until the
  *      container exits. If @fd is -1, all existing ports are redirected to to->addr instead, or
  *      closed if that is 0.
  *
