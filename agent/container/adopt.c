@@ -175,6 +175,8 @@ static void on_each(void *arg, const char *container_id, const struct net_result
     else if (ctr->stage == CTR_PREPARED &&
              ctr_write_net_files(ctr, r->hosts, r->resolv_conf, &local) < 0)
         log_warn("hosts and resolver of container=%.12s: %s", ctr->id, local.msg);
+    if (err->code == 0 && ctr->container != NULL)
+        publish_mesh(ctr->container, r);
 }
 
 /* With ports_at_start, a PREPARED container has a network only if a start was interrupted, and then

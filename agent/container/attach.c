@@ -106,6 +106,19 @@ static void add_ports(const Swarm__V1__ContainerConfig *s, uint32_t host_addr,
     out->a.n_ports = s->n_ports;
 }
 
+/* They follow the host-mode ports in the same array. */
+static void add_mesh_ports(const Swarm__V1__ContainerConfig *s, struct ctr_attach *out)
+{
+    struct net_port *ports = out->ports + s->n_ports;
+
+    for (size_t i = 0; i < s->n_mesh_ports; i++) {
+        ports[i].proto = to_net(s->mesh_ports[i]->protocol);
+        ports[i].target = (uint16_t)s->mesh_ports[i]->target;
+    }
+    out->a.mesh_ports = ports;
+    out->a.n_mesh_ports = s->n_mesh_ports;
+}
+
 static void attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
                       struct ctr_attach *out)
 {
@@ -113,7 +126,7 @@ static void attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s
 
     memset(out, 0, sizeof(*out));
     out->nets = sw_calloc(s->n_networks + 1, sizeof(*out->nets));
-    out->ports = sw_calloc(s->n_ports + 1, sizeof(*out->ports));
+    out->ports = sw_calloc(s->n_ports + s->n_mesh_ports + 1, sizeof(*out->ports));
     out->a.container_id = ctr->id;
     out->a.container_name = s->name;
     out->a.netns_fd = -1;
@@ -122,6 +135,8 @@ static void attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s
     out->a.router = ctr_is_router(s);
     add_networks(s, out);
     add_ports(s, out->a.bridge ? ctr->table->o.defaults.host_addr : 0, out);
+    if (ctr->stage != CTR_RUNNING) /* otherwise the shim has the sockets and may be using them */
+        add_mesh_ports(s, out);
     /* The name the container sees: what it looks up to find its own address. */
     if (c->hostname[0] != '\0')
         out->a.hostname = c->hostname;
@@ -264,6 +279,8 @@ static void apply_result(struct ctr *ctr, const struct net_result *r, const stru
     else if (ctr_write_net_files(ctr, r->hosts, r->resolv_conf, &local) == 0 &&
              publish_ip6(ctr->container, r, &local) == 0)
         ctr_save_ports(ctr, r);
+    if (local.code == 0)
+        publish_mesh(ctr->container, r);
     if (local.code == 0 && ctr->reused)
         ctr_copy_net_files(ctr, r);
     if (ctr_spec(ctr)->owner[0] == '\0' &&

@@ -87,6 +87,18 @@ int publish_ip6(struct container *c, const struct net_result *r, struct sw_err *
     return result;
 }
 
+void publish_mesh(struct container *c, const struct net_result *r)
+{
+    for (size_t i = 0; i < r->n_proxy_sockets; i++) {
+        struct net_proxy_socket *s = &r->proxy_sockets[i];
+        const struct container_port to = { s->proto == NET_UDP, s->addr, s->target,
+                                           NET_PROXY_SOURCE };
+        struct sw_err ignored; /* the loss of the shim is reported as the container's exit */
+
+        (void)container_proxy(c, sw_steal_fd(&s->fd), &to, &ignored);
+    }
+}
+
 void publish_moved(struct container *c, const struct net_result *r)
 {
     /* The previous address may be given to another container, and 0 would close the ports for good.

@@ -3,6 +3,7 @@
  * container, and of net_let_route(). */
 #include <string.h>
 
+#include "agent/net/kernel/proxy.h"
 #include "agent/net/net_priv.h"
 #include "agent/net/net_spec.h"
 #include "common/base/alloc.h"
@@ -23,6 +24,7 @@ void net_result_free(struct net_result *r)
 {
     if (r == NULL)
         return;
+    kern_proxy_close(r);
     sw_free(r->ports);
     sw_free(r->resolv_conf);
     sw_free(r->hosts);

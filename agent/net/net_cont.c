@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/net/kernel/proxy.h"
 #include "agent/net/net_priv.h"
 #include "agent/net/net_spec.h"
 #include "agent/net/netlink/ns.h"
@@ -104,6 +105,7 @@ static void attach_run(struct net_job *j)
     if (j->result < 0)
         return;
     a->result = net_result_copy(&k->result);
+    kern_proxy_open(j->net->kern, k, &a->c->a, a->result);
     /* An adopted container's sockets are in netd, unless that says otherwise. */
     if (!a->resolver || a->c->adopt)
         return;

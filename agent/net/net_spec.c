@@ -51,6 +51,7 @@ void net_spec_free(struct net_attach *a)
     sw_free((void *)(uintptr_t)a->domainname);
     sw_free((void *)(uintptr_t)a->stack);
     sw_free((void *)(uintptr_t)a->ports);
+    sw_free((void *)(uintptr_t)a->mesh_ports);
     sw_free((void *)(uintptr_t)a->egress_sysctls);
     sw_free((void *)(uintptr_t)a->link_sysctls);
     sw_free((void *)(uintptr_t)a->avoid);
@@ -98,6 +99,8 @@ void net_spec_copy(struct net_attach *to, const struct net_attach *from)
     to->domainname = sw_strdup(from->domainname != NULL ? from->domainname : "");
     to->stack = sw_strdup(from->stack != NULL ? from->stack : "");
     to->ports = sw_memdup(from->ports, from->n_ports * sizeof(*from->ports));
+    to->mesh_ports = sw_memdup(from->mesh_ports, from->n_mesh_ports * sizeof(*from->mesh_ports));
+    to->n_mesh_ports = from->n_mesh_ports;
     to->dns.servers = list_copy(from->dns.servers, from->dns.n_servers);
     to->dns.search = list_copy(from->dns.search, from->dns.n_search);
     to->dns.options = list_copy(from->dns.options, from->dns.n_options);

@@ -243,6 +243,7 @@ static void first_reaped(struct shim *s, int status)
     }
     if (s->host_pids)
         (void)cgroup_kill(&s->cg); /* no namespace did that */
+    proxy_drain(s);
     shim_go(s, SHIM_DYING);
     s->finish_at_ms = s->now_ms + SHIM_DRAIN_MS;
 }
@@ -258,7 +259,7 @@ static void reap(struct shim *s)
         if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) < 0 || info.si_pid == 0)
             return;
         pid = info.si_pid;
-        if (pending && pid != s->pid && pid != s->proxy && !exec_knows(s, pid))
+        if (pending && pid != s->pid && !proxy_has_pid(s, pid) && !exec_knows(s, pid))
             return; /* whose it is comes with a message: this runs again then */
         /* messages sent since the last poll(2) */
         while (pid == s->pid && s->sync >= 0 && sync_read(s))
@@ -278,7 +279,7 @@ static void reap(struct shim *s)
 
 static bool output_ended(const struct shim *s)
 {
-    return s->out[0].fd < 0 && s->out[1].fd < 0;
+    return s->out[0].fd < 0 && s->out[1].fd < 0 && !proxy_is_running(s);
 }
 
 /* Who hears of the end may use the bundle again at once: first everything is gone, then it is on
@@ -408,7 +409,7 @@ static void run(struct shim *s)
     size_t cap = 0;
 
     while (s->state != SHIM_DYING || !(output_ended(s) || s->now_ms >= s->finish_at_ms)) {
-        size_t need = 9 + ctl_conns(s) + exec_count(s) + s->n_ports;
+        size_t need = 9 + ctl_conns(s) + exec_count(s) + proxy_count(s);
 
         if (need > cap || fds == NULL) {
             struct pollfd *more = sw_try_realloc(fds, need * sizeof(*fds));

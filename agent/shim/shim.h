@@ -52,10 +52,17 @@ struct shim_out {
     uint8_t *line;   /* LOGFILE_DATA_MAX bytes of static memory */
 };
 
-struct shim_port {
-    int fd; /* bound to an IPv6 address of the node */
-    bool udp;
-    struct sockaddr_in to;
+enum {
+    SHIM_PROXY_HOST, /* ports of the node; runs in the node's network namespace */
+    SHIM_PROXY_MESH, /* ports of the routing mesh; runs in the container's */
+    SHIM_PROXIES
+};
+
+struct shim_proxy {
+    struct relay_port *ports;
+    size_t n_ports;
+    pid_t pid; /* the process that serves @ports; 0: not running */
+    unsigned exits;
 };
 
 struct shim_lease {                 /* all zero: the container has none */
@@ -103,10 +110,7 @@ struct shim {
     struct sw_list conns; /* struct conn */
     struct sw_list execs; /* struct exec */
 
-    struct shim_port *ports;
-    size_t n_ports;
-    pid_t proxy; /* the process that serves @ports; 0: not running */
-    unsigned proxy_exits;
+    struct shim_proxy proxies[SHIM_PROXIES];
 };
 
 /* ---- main.c ---- */
@@ -138,12 +142,17 @@ int group_make(struct shim *s, struct sw_err *err); /* creates s->cg */
 
 /* ---- proxy.c ---- */
 struct pollfd;
-/** proxy_add() - add the port with the socket @fd, which is owned. If @fd is -1, redirect all ports
- * to req->addr instead, or close them if that is 0. */
+/** proxy_add() - add the port with the socket @fd, which is owned. If @fd is -1, redirect the
+ * ports of the node to req->addr instead, or close all ports if that is 0. */
 void proxy_add(struct shim *s, const Swarm__V1__ShimProxy *req, int fd);
-size_t proxy_poll(const struct shim *s, struct pollfd *fds); /* fills s->n_ports entries */
+size_t proxy_count(const struct shim *s);                    /* the number of ports */
+size_t proxy_poll(const struct shim *s, struct pollfd *fds); /* fills proxy_count() entries */
 void proxy_handle(struct shim *s, const struct pollfd *fds);
 bool proxy_reaped(struct shim *s, pid_t pid);
+bool proxy_has_pid(const struct shim *s, pid_t pid);
+bool proxy_is_running(const struct shim *s);
+/** proxy_drain() - the container has exited: have the proxies pass on its last data and exit. */
+void proxy_drain(struct shim *s);
 void proxy_end(struct shim *s);
 
 /* ---- child.c: the first process ---- */

@@ -138,9 +138,16 @@ static void copy_networks(const Swarm__V1__AssignedTask *t, Swarm__V1__Container
         }
     }
     for (size_t i = 0; i < t->n_ports; i++) {
-        if (t->ports[i]->mode != SWARM__V1__PORT_CONFIG__MODE__HOST)
-            continue; /* published by the routing mesh */
-        pb_add(&b->n_ports, &b->ports, pb_clone(t->ports[i]));
+        Swarm__V1__PortConfig *p;
+
+        if (t->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__HOST) {
+            pb_add(&b->n_ports, &b->ports, pb_clone(t->ports[i]));
+            continue;
+        }
+        p = pb_new(&swarm__v1__port_config__descriptor);
+        p->protocol = t->ports[i]->protocol;
+        p->target = t->ports[i]->target;
+        pb_add(&b->n_mesh_ports, &b->mesh_ports, p);
     }
     b->ports_at_start = t->in_place && b->n_ports > 0;
 }

@@ -12,6 +12,7 @@
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/kernel/return_bpf.h"
 #include "agent/net/model/rules.h"
+#include "agent/net/netlink/local_route.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "agent/net/netlink/peer6.h"
@@ -53,6 +54,7 @@ int inside_sysctls(bool mesh, struct sw_err *err)
 static void inside_return_routes(struct nlk *nl, const struct kern_port *p, bool ip6)
 {
     static const struct sw_ip gateway6 = { 16, { 0xfe, 0x80, [15] = 8 } };
+    const struct sw_ip own = sw_ip4(p->addr);
     const struct sw_ip gateway = sw_ip4(RULES_RETURN_GATEWAY);
     struct policy_rule rule = { .family = AF_INET,
                                 .pref = INSIDE_RULE_RETURN,
@@ -76,6 +78,7 @@ static void inside_return_routes(struct nlk *nl, const struct kern_port *p, bool
     policy_route_add(nl, &rule, p->inner, &gateway6);
     policy_rule_add(nl, &rule);
     policy_rule_add(nl, &udp6);
+    local_route_add(nl, INSIDE_LO, sw_ip4(NET_PROXY_SOURCE), &own); /* see proxy.h */
 }
 
 /* All subnets of an overlay are on one link. The ingress network needs no such routes. */
