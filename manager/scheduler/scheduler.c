@@ -371,6 +371,13 @@ static bool may_retry(const struct spec *p, int64_t now_ns)
     return p->pending.n > 0 ? p->waiting.n <= SCHED_TASKS_PER_STEP / 2 : p->not_before_ns <= now_ns;
 }
 
+static void retry(struct scheduler *s, struct spec *p)
+{
+    sw_list_del(&p->blocked);
+    p->due = p->waiting.n;
+    make_dirty(s, p);
+}
+
 /* Something was freed: what fitted nowhere may fit now. Return: when to look again. */
 static int64_t unblock(struct scheduler *s, int64_t now_ns)
 {
@@ -385,9 +392,7 @@ static int64_t unblock(struct scheduler *s, int64_t now_ns)
         struct spec *p = sw_list_entry(l, struct spec, blocked);
 
         if (may_retry(p, now_ns)) {
-            sw_list_del(&p->blocked);
-            p->due = p->waiting.n;
-            make_dirty(s, p);
+            retry(s, p);
         } else {
             s->event = true;
             wake = wake == 0 ? p->not_before_ns : SW_MIN(wake, p->not_before_ns);
@@ -438,6 +443,37 @@ static size_t try_spec(struct scheduler *s, struct spec *p, uint32_t most, struc
         specs_tidy(&s->specs, svc);
     }
     return cost;
+}
+
+static bool is_updating(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__UpdateStatus *u = s != NULL ? s->update_status : NULL;
+
+    return u != NULL && (u->state == SWARM__V1__UPDATE_STATUS__STATE__UPDATING ||
+                         u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED);
+}
+
+/* During an update, the newer versions of a service are tried first, even before their retry is due.
+ * If outdated tasks took all the capacity, a canary would never start and could not be promoted. */
+static void order_by_version(struct scheduler *s)
+{
+    sw_list_each(l, &s->dirty)
+    {
+        const struct spec *p = sw_list_entry(l, struct spec, dirty);
+
+        if (!is_updating(p->svc->msg))
+            continue;
+        for (size_t i = p->svc->n_specs; i-- > 0 && p->svc->specs[i] != p;) {
+            struct spec *newer = p->svc->specs[i];
+
+            if (s->event && newer->due == 0 && !sw_list_empty(&newer->blocked))
+                retry(s, newer);
+            if (!sw_list_empty(&newer->dirty)) {
+                sw_list_del(&newer->dirty);
+                sw_list_insert_after(l->prev, &newer->dirty);
+            }
+        }
+    }
 }
 
 /* A service with an affinity is tried after the others, on whose placement it may depend. If it
@@ -512,6 +548,7 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     s->event |= stopping_writers_expire(&s->writers, now_ns);
     wake = unblock(s, now_ns);
     order_by_affinity(s);
+    order_by_version(s);
     place_all(s, &a);
     check = s->stale ? 0 : mover_step(s, v, now_ns, txn);
     if (check != 0 && (wake == 0 || check < wake))

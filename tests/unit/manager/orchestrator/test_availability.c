@@ -234,6 +234,32 @@ static void update_and_canary_pass_a_slot_without_a_node(void **state)
     }
 }
 
+static void pending_canary_gets_a_node_before_the_outdated_tasks(void **state)
+{
+    struct fixture *f = *state;
+
+    for (unsigned seconds = 0; seconds < 3; seconds++) {
+        Swarm__V1__Service *s;
+        uint64_t web;
+
+        set_nodes(f, "pppp");
+        web = with_host_port(f, 4);
+        model_advance(&f->m, MODEL_S(1));
+        s = model_edit(&f->m, web);
+        build_image(s, "nginx:2");
+        build_label(s, "swarm.update.pause-after", "1");
+        model_update(&f->m, s);
+        model_settle(&f->m);
+        model_advance(&f->m, MODEL_S(seconds));
+        set_nodes(f, "appp");
+        (void)run_for(f, web, 30);
+        assert_int_equal(fresh(f, web, TASK_STATE(RUNNING)), 1);
+        assert_true(get(f, web)->update_status->awaits_promotion);
+        model_delete(&f->m, web);
+        model_run(&f->m);
+    }
+}
+
 static void added_replica_without_a_node_is_not_the_canary(void **state)
 {
     struct fixture *f = *state;
@@ -374,6 +400,7 @@ int main(void)
         T(drain_does_not_spread_a_failed_update),
         T(drain_ignores_the_failed_task_of_an_update_that_was_rolled_back),
         T(update_and_canary_pass_a_slot_without_a_node),
+        T(pending_canary_gets_a_node_before_the_outdated_tasks),
         T(added_replica_without_a_node_is_not_the_canary),
         T(update_monitors_the_replacement_of_a_task_that_lost_its_node),
         T(update_waits_for_a_task_that_restarts_after_a_reboot),
