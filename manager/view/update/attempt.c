@@ -2,6 +2,7 @@
 #include "manager/view/update/attempt.h"
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
@@ -111,6 +112,55 @@ static bool has_current_spec(const struct view_task *t)
     return spec_same_task(&task, current->task) && spec_same_endpoint(endpoint, current->endpoint);
 }
 
+/* Return: the time of the last status of the tasks that have run with another specification, or 0. */
+static uint64_t other_specs_ended_ns(const struct view_service *s)
+{
+    uint64_t compared = s->s->spec_version;
+    uint64_t ended_ns = 0;
+    bool current = true;
+
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (t->t->status == NULL || t->t->status->running_ns == 0)
+            continue;
+        if (t->t->spec_version != compared)
+            current = has_current_spec(t);
+        compared = t->t->spec_version;
+        if (!current)
+            ended_ns = SW_MAX(ended_ns, status_ended(t->t) ? t->t->status->applied_ns
+                                                           : t->t->meta->updated_ns);
+    }
+    return ended_ns;
+}
+
+/* True if a task ran for the monitoring period while all tasks had the current specification, and was
+ * then stopped, as by a drain or "service stop". */
+static bool stopped_task_shows_success(const struct view_service *s)
+{
+    uint64_t since_ns = other_specs_ended_ns(s);
+
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        uint64_t until_ns;
+
+        if (status_wanted(t) || t->by_update)
+            continue;
+        if (status_state(t) == SWARM__V1__TASK_STATE__TASK_SHUTDOWN)
+            until_ns = t->status->applied_ns;
+        else if (status_state(t) == SWARM__V1__TASK_STATE__TASK_RUNNING)
+            until_ns = t->meta->updated_ns;
+        else
+            continue;
+        if (passed_monitoring(s->s, t, until_ns) &&
+            (int64_t)(until_ns - since_ns) > update_attempt_monitor_ns(s->s->spec->update))
+            return true;
+    }
+    return false;
+}
+
 /* For a specification whose update did not complete or was not needed, as in a stopped service. */
 static bool tasks_show_success(const struct view_service *s, uint64_t now_ns)
 {
@@ -130,7 +180,7 @@ static bool tasks_show_success(const struct view_service *s, uint64_t now_ns)
         compared = t->t->spec_version;
         passed |= passed_monitoring(s->s, t->t, now_ns);
     }
-    return passed;
+    return passed || stopped_task_shows_success(s);
 }
 
 /* True if a task with the current specification, which may have been stopped since, has run for the
