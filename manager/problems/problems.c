@@ -464,8 +464,9 @@ static void group_task(struct problems *p, const Swarm__V1__Task *t)
     struct scan *s = &p->scan;
 
     /* In a crash loop each new attempt may wait on its node. Do not report that as a second
-     * problem. */
-    if (waits_has_reason(t) && (t->node == 0 || r == NULL || r->in_loop == 0) &&
+     * problem. A global task has a node even before it is assigned. */
+    if (waits_has_reason(t) &&
+        (status_state(t) < STATE(ASSIGNED) || r == NULL || r->in_loop == 0) &&
         has_come(p, &s->due_ms, waits_since_ms(t) + waits_limit_ms(p->view, t)))
         group_add(p, &s->waiting, t, NULL, waits_since_ms(t), waits_since_ms(t));
     if (r == NULL || r->newest != t->meta->key)

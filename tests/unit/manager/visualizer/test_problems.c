@@ -126,6 +126,31 @@ static void crash_loop_starts_at_three_failures_and_ends_after_five_minutes(void
     assert_int_equal(count("spans"), 0);
 }
 
+static void global_task_that_no_longer_fits_is_reported_during_a_crash_loop(void **state)
+{
+    Swarm__V1__Service *s = build_global("agent");
+    const struct view_service *agent;
+
+    (void)state;
+    model_node_remove(&m, nodes[1]);
+    build_reserve(s, 1000000000, 0);
+    agent = view_service(m.view, start(s));
+    for (int i = 0; i < 4; i++) {
+        if (i == 3) {
+            struct txn *x = model_begin(&m);
+
+            only_problem("loop");
+            txn_edit_node(x, view_node(m.view, nodes[0]))->description->resources->nano_cpus = 1;
+            model_commit(&m, x);
+        }
+        model_report(&m, sw_list_entry(agent->tasks.prev, struct view_task, of_service)->o->key,
+                     TASK_STATE(FAILED));
+        pass(10);
+    }
+    assert_int_equal(count("problems"), 2);
+    assert_string_equal(json_string_value(of_last("problems", "kind")), "waiting");
+}
+
 static void rarer_failures_are_only_counted(void **state)
 {
     (void)state;
@@ -685,6 +710,8 @@ int main(void)
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(burst_in_a_large_cluster_restarts_the_history, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(
+            global_task_that_no_longer_fits_is_reported_during_a_crash_loop, setup, teardown),
         cmocka_unit_test_setup_teardown(rarer_failures_are_only_counted, setup, teardown),
         cmocka_unit_test_setup_teardown(
             crash_loop_survives_scaling_and_snapshots_but_not_a_new_image, setup, teardown),
