@@ -20,6 +20,7 @@
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
 #include "manager/view/spec_compare.h"
+#include "manager/view/status.h"
 #include "proto/pb.h"
 
 #define CURRENT_SLOTS 16
@@ -222,7 +223,8 @@ static void consider(struct task_list *l, const struct view_object *o)
 {
     const struct view_task *t = view_as_task(o);
 
-    if (!matches(l, t))
+    /* A task that ended before its service was removed has no origin, and is about to be deleted. */
+    if ((t->service == NULL && t->t->origin == NULL && status_ended(t->t)) || !matches(l, t))
         return;
     api_list_item(&l->list);
     l->list.work += task_json_write(l->list.a->task_json, t, &l->list.out);

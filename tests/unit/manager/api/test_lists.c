@@ -521,6 +521,22 @@ static void removed_service_is_not_found_but_its_tasks_keep_their_labels(void **
     is_error("/tasks?filters={\"node\":[\"no-such\"]}", 404, "node no-such not found");
 }
 
+static void task_history_of_a_removed_service_is_not_listed(void **state)
+{
+    json_auto_t *list = NULL;
+    uint64_t web;
+
+    (void)state;
+    (void)add_node("a");
+    web = deploy("web", 2, "a");
+    model_report(&f.m, model_in_slot(&f.m, web, 1), TASK_STATE(FAILED));
+    assert_int_equal(count("/tasks"), 2);
+    model_delete(&f.m, web);
+    list = get("/tasks");
+    assert_int_equal(json_array_size(list), 1);
+    assert_non_null(json_object_get(json_array_get(list, 0), "ServiceID"));
+}
+
 static void cached_specification_follows_an_update(void **state)
 {
     uint64_t web = deploy("web", 1, "a");
@@ -562,6 +578,7 @@ int main(void)
         T(desired_state_matches_exactly),
         T(task_of_a_down_node_is_shown_as_shut_down),
         T(removed_service_is_not_found_but_its_tasks_keep_their_labels),
+        T(task_history_of_a_removed_service_is_not_listed),
         T(cached_specification_follows_an_update),
     };
 
