@@ -11,6 +11,7 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/service/converge.h"
+#include "cli/render/escape.h"
 #include "common/base/time.h"
 
 #define POLL_MS    200
@@ -215,6 +216,26 @@ static void say_interrupted(struct wait *w)
     progress_message(&w->progress, "", hint);
 }
 
+/* As with Docker's client, a rollback that converges is not an error. Only the history says whether
+ * it was automatic, and why. */
+static void warn_of_automatic_rollback(const struct wait *w)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *history = NULL;
+    struct sw_err ignored;
+    const json_t *last;
+
+    url_path(&url, "/services/", w->service, "/history");
+    if (cmd_list(w->cli, sw_buf_str(&url), NULL, &history, &ignored) < 0)
+        return;
+    last = json_array_get(history, json_array_size(history) - 1);
+    if (!js_bool(last, "Automatic"))
+        return;
+    fflush(stdout);
+    escape_printf(stderr, "WARNING: service %s runs an earlier version: %s\n",
+                  js_str(last, "Spec.Name"), js_str(last, "Reason"));
+}
+
 static int wait_until(struct cli *cli, const char *service, bool quiet, bool complete,
                       struct sw_err *err)
 {
@@ -241,6 +262,8 @@ static int wait_until(struct cli *cli, const char *service, bool quiet, bool com
     }
     sigaction(SIGINT, &old, NULL);
     progress_fini(&w.progress);
+    if (r > 0 && w.rollback)
+        warn_of_automatic_rollback(&w);
     converge_fini(&w.converge);
     sw_free(w.last_word);
     return r < 0 ? r : 0;

@@ -7,7 +7,8 @@
 
 /** wait_service() - polls until the service is as asked and stayed so for its monitor time.
  * An interrupt ends the waiting, not the service: a hint is printed and 0 returned.
- * Return: 0; SW_E_INTERNAL "service update paused: ...", "service rolled back: ..."; errors of the
+ * After an automatic rollback, a warning is printed even with @quiet, and 0 is returned.
+ * Return: 0; SW_E_INTERNAL "service update paused: ...", "service rollback paused: ..."; errors of the
  * requests. */
 int wait_service(struct cli *cli, const char *service, bool quiet, struct sw_err *err);
 /** wait_service_completed() - like wait_service(), but if the service runs once, wait until its tasks
