@@ -201,6 +201,7 @@ json_t *doctor_judge(const json_t *facts)
     judge_cluster(&j);
     judge_overlay(&j);
     judge_volumes(&j);
+    judge_jobs(&j);
     json_array_foreach(j.nodes, i, node) judge_node(&j, node);
     return report_finish(&j);
 }

@@ -34,7 +34,7 @@ void judge_volumes(struct judge *j)
         .on_manager = true
     };
     static const struct finding unknown = { SEVERITY_UNCHECKED, "volumes",
-                                            "The volumes of the services",
+                                            "The volumes and scheduled runs of the services",
                                             .inspect = "swarm service ls" };
     json_t *item;
     size_t i;

@@ -141,6 +141,10 @@ def test_run_prints_the_output_of_one_run_and_returns_its_status(lab):
     assert lab.service("dump")["CronStatus"]["LastSuccessAt"] == runs(lab, "dump")[0]["EndedAt"]
     assert next_run(lab, "dump", "Asia/Tokyo").strftime("%d %H:%M") == "01 04:30"
     assert swarm(lab, "service", "runs", "dump").stdout.count("(manual)") == 2
+    assert "dump: task: non-zero exit (7)" in swarm(lab, "doctor", check=False).stdout
+    swarm(lab, "service", "stop", "dump")
+    dump, = (s for s in lab.api("GET", "/services?status=true") if s["Spec"]["Name"] == "dump")
+    assert "RunFailed" not in dump["ServiceStatus"]
 
 
 def test_run_of_a_global_job_with_a_terminal_names_the_nodes(lab):

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/http/peer.h"
 #include "common/json/member.h"
 #include "manager/api/api_priv.h"
@@ -14,6 +15,7 @@
 #include "manager/control/host_options.h"
 #include "manager/control/label_settings.h"
 #include "manager/problems/diverged.h"
+#include "manager/problems/runs.h"
 #include "manager/scheduler/inspect.h"
 #include "manager/view/job/cron_history.h"
 #include "manager/view/service_labels.h"
@@ -114,6 +116,21 @@ static void add_volume_status(const struct service_list *l, const struct view_se
     (void)json_object_set_new(status, "VolumeDiverged", why_text(sw_buf_str(&text)));
 }
 
+/* Both members are extensions, and agree with the problems "failed" and "skipped". */
+static void add_run_status(const Swarm__V1__Service *s, json_t *status)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    const Swarm__V1__CronRun *failed = runs_failed(s);
+    int64_t skipped_ms = runs_skipped_ms(s, &why);
+
+    if (s->stopped_ns != 0)
+        return;
+    if (failed != NULL)
+        (void)json_object_set_new(status, "RunFailed", why_text(failed->message));
+    if (skipped_ms != 0 && skipped_ms <= sw_now_ns() / SW_NS_PER_MS)
+        (void)json_object_set_new(status, "RunSkipped", why_text(sw_buf_str(&why)));
+}
+
 /* Counts one more task, or adds the service once all are counted. */
 static void step_status(struct service_list *l)
 {
@@ -135,6 +152,7 @@ static void step_status(struct service_list *l)
     j = api_service_json(l->list.a, s, false);
     (void)json_object_set_new(j, "ServiceStatus", status_json(s->s, &l->counts));
     add_volume_status(l, s, json_object_get(j, "ServiceStatus"));
+    add_run_status(s->s, json_object_get(j, "ServiceStatus"));
     api_list_add(&l->list, j);
 }
 

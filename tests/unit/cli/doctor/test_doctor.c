@@ -423,6 +423,17 @@ static void diverged_and_awaited_volumes_and_blocked_drains_are_findings(void **
     expect("Unchecked", "unchecked volumes: swarm service ls");
 }
 
+static void failed_and_skipped_runs_are_findings(void **state)
+{
+    (void)state;
+    js_set(facts, "Services",
+           parse("[{'Spec':{'Name':'backup'},'ServiceStatus':{'RunFailed':''}},"
+                 "{'Spec':{'Name':'a;b'},'ServiceStatus':{'RunSkipped':'x'}},"
+                 "{'Spec':{'Name':'report'},'ServiceStatus':{}}]"));
+    expect("Findings", "warning jobs: swarm service runs backup\n"
+                       "warning jobs: swarm service runs SERVICE");
+}
+
 static void part_that_failed_is_not_called_healthy(void **state)
 {
     (void)state;
@@ -587,6 +598,7 @@ int main(void)
         TEST(two_managers_are_a_warning),
         TEST(diverged_and_awaited_volumes_and_blocked_drains_are_findings),
         TEST(old_node_is_unchecked_but_its_problems_are_shown),
+        TEST(failed_and_skipped_runs_are_findings),
         TEST(part_that_failed_is_not_called_healthy),
         TEST(own_manager_that_is_locked_or_silent_is_found_without_a_leader),
         TEST(startup_checks_are_shown_without_a_daemon),
