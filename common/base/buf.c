@@ -47,6 +47,8 @@ uint8_t *sw_buf_reserve(struct sw_buf *b, size_t n)
             b->failed = true;
             return NULL;
         }
+        if (b->data == NULL)
+            p[0] = 0; /* the caller may commit nothing */
         b->data = p;
         b->cap = cap;
     }
