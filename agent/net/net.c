@@ -79,6 +79,7 @@ static void net_timers(struct net *net)
     sw_timer_init(&net->guard, net->loop, net_watch_fire, net);
     sw_timer_init(&net->resolv, net->loop, net_resolv_fire, net);
     sw_timer_init(&net->delete_links, net->loop, net_cont_delete_links_fire, net);
+    sw_timer_init(&net->listeners.timer, net->loop, net_ports_fire, net);
     net_reset_init(net);
 }
 
@@ -109,6 +110,8 @@ static void net_destroy(struct net *net)
     sw_timer_fini(&net->delete_links);
     net_reset_forget(net);
     sw_timer_fini(&net->reset.timer);
+    sw_timer_fini(&net->listeners.timer);
+    bindings_fini(&net->listeners.active);
     net_netd_free(net);
     kern_free(net->kern);
     sw_free(net->state_dir);
@@ -183,6 +186,7 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
     if (r == 0) {
         kern_hold(net->kern);
         net_save_load(net);
+        net_ports_load(net);
         net_config_load(net);
         r = net_netd_start(net, err);
     }
@@ -222,6 +226,7 @@ void net_free(struct net *net, void (*done)(void *arg), void *arg)
 {
     struct net_job *j = sw_calloc(1, sizeof(*j));
 
+    net_flush_now(net); /* as in net_save_fire() */
     net->closing = true;
     net->freed = done;
     net->freed_arg = arg;
@@ -232,6 +237,7 @@ void net_free(struct net *net, void (*done)(void *arg), void *arg)
     sw_timer_stop(&net->resolv);
     sw_timer_stop(&net->delete_links);
     sw_timer_stop(&net->reset.timer);
+    sw_timer_stop(&net->listeners.timer);
     net_watch_close(net);
     net_cont_close_all(net);
     net_change_end(net);

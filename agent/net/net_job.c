@@ -24,6 +24,7 @@ static void job_after(void *arg)
     net->stat_netlink = net->kern->node.changes + net->kern->over.changes;
     net->stat_nft = net->kern->nft_runs;
     net_reset_after_job(net);
+    net_ports_after_job(net);
     job_start(net);
     j->done(j); /* may free the job */
     net_idle(net);

@@ -3,7 +3,8 @@
  *
  * A container cannot publish a port that the mesh has. The other order cannot be refused, because
  * the managers do not know the ports of standalone containers. The container then keeps the port on
- * its node. The visualizer loses its port to the mesh. Both are reported as a node problem.
+ * its node, and so does a listener of the host (listeners/listeners.h). The visualizer loses its port to
+ * the mesh. All three are reported as a node problem.
  *
  * Only the services in a change are checked, and only those in conflict are remembered. */
 #include <errno.h>
@@ -15,10 +16,13 @@
 #include "agent/net/net_priv.h"
 #include "agent/problem/problem.h"
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/rules/host_ip.h"
+#include "common/rules/port_conflict.h"
 #include "proto/pb.h"
 
-#define KIND "port-conflict"
+#define KIND        SW_PORT_CONFLICT
+#define ADDRS_SHOWN 2
 
 static const struct {
     enum net_proto proto;
@@ -118,6 +122,29 @@ static bool has_visualizer_port(const struct net *net, const Swarm__V1__NetworkS
     return false;
 }
 
+static bool find_host_listener(const struct net *net, const Swarm__V1__NetworkService *s,
+                               const Swarm__V1__PortConfig *p, struct sw_buf *text)
+{
+    const struct binding port = { .proto = (uint8_t)protocols[protocol_index(p)].proto,
+                                  .port = (uint16_t)p->published };
+    struct bindings same = bindings_of_port(&net->listeners.active, &port);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf addrs = SW_BUF_INIT;
+    size_t n = 0;
+
+    for (size_t i = 0; i < same.n; i++)
+        if (sw_host_ip_overlap(same.v[i].addr, sw_host_ip_of(p->host_ip)) && ++n <= ADDRS_SHOWN)
+            sw_buf_printf(&addrs, "%s%s", n > 1 ? " and " : "", sw_ip_text(same.v[i].addr).s);
+    if (n > ADDRS_SHOWN)
+        sw_buf_printf(&addrs, " and %zu more", n - ADDRS_SHOWN);
+    if (n > 0)
+        sw_buf_printf(text,
+                      SW_PORT_CONFLICT_FORMAT
+                      "is not published on %s of this node, because a "
+                      "program of the host listens there; stop it or publish another port",
+                      p->published, protocols[protocol_index(p)].name, s->name, sw_buf_str(&addrs));
+    return n > 0;
+}
+
 /* @publishers: array of const struct net_cont *. Return: true, with the description in @text. */
 static bool find_conflict(const struct net *net, const struct sw_buf *publishers,
                           const Swarm__V1__NetworkService *s, struct sw_buf *text)
@@ -130,14 +157,16 @@ static bool find_conflict(const struct net *net, const struct sw_buf *publishers
         for (size_t k = 0; k < publishers->len / sizeof(*conts); k++) {
             if (!has_port(conts[k]->result->ports, conts[k]->result->n_ports, p))
                 continue;
-            sw_buf_printf(
-                text,
-                "port %u/%s of service %s does not work on this node, because container %s "
-                "already publishes it",
-                p->published, protocols[protocol_index(p)].name, s->name,
-                conts[k]->a.container_name);
+            sw_buf_printf(text,
+                          SW_PORT_CONFLICT_FORMAT
+                          "does not work on this node, because container %s "
+                          "already publishes it",
+                          p->published, protocols[protocol_index(p)].name, s->name,
+                          conts[k]->a.container_name);
             return true;
         }
+        if (find_host_listener(net, s, p, text))
+            return true;
         if (is_visualizer_port(net, p) &&
             has_listener(sw_host_ip_of(p->host_ip), (uint16_t)p->published)) {
             sw_buf_printf(
@@ -180,23 +209,24 @@ static void check_service(void *arg, const void *entry)
         sw_map_set(&c->net->port_conflicts, s->key, pb_clone(s));
 }
 
-/* Forget the conflicts that have ended, and report that of the oldest service. */
+/* Forget the conflicts that have ended, and report that of the newest service, which a client may
+ * be waiting for. */
 static void check_end(struct check *c)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_map *all = &c->net->port_conflicts;
-    const Swarm__V1__NetworkService *s, *oldest = NULL;
+    const Swarm__V1__NetworkService *s, *newest = NULL;
     size_t n = 0;
 
     for (size_t it = 0; (s = sw_map_next(all, &it)) != NULL;) {
         if (find_conflict(c->net, &c->publishers, s, &text)) {
-            oldest = n++ == 0 || s->key < oldest->key ? s : oldest;
+            newest = n++ == 0 || s->key > newest->key ? s : newest;
         } else if (!has_visualizer_port(c->net, s)) {
             pb_free(sw_map_del(all, s->key));
         }
     }
     sw_buf_clear(&text);
-    if (oldest != NULL && find_conflict(c->net, &c->publishers, oldest, &text)) {
+    if (newest != NULL && find_conflict(c->net, &c->publishers, newest, &text)) {
         if (n > 1)
             sw_buf_printf(&text, " (%zu services have such conflicts)", n);
         problem_set(KIND, 0, PROBLEM_WARNING, "%s", sw_buf_str(&text));
@@ -250,4 +280,60 @@ void net_ports_check_again(struct net *net)
         return;
     c = check_begin(net);
     check_end(&c);
+}
+
+/* ---- listeners of the host ------------------------------------------------------------------- */
+
+static void add_saved(void *listeners, const void *service)
+{
+    listeners_add_saved(listeners, service);
+}
+
+void net_ports_load(struct net *net)
+{
+    const struct net_table *t = ingress_table(net);
+
+    if (t != NULL)
+        replica_each(t->replica, REPLICA_SERVICES, add_saved, &net->kern->listeners);
+}
+
+static void listeners_run(struct net_job *j)
+{
+    j->result = listeners_check(j->net->kern, sw_mono_ns() / SW_NS_PER_S, &j->err);
+}
+
+static void listeners_done(struct net_job *j)
+{
+    if (j->result < 0)
+        net_failed(j->net, "cannot update the rules for the host's listeners", &j->err);
+    j->net->listeners.checking = false;
+    sw_free(j);
+}
+
+void net_ports_fire(void *arg)
+{
+    struct net *net = arg;
+
+    if (net->listeners.checking)
+        return;
+    net->listeners.checking = true;
+    net_job_submit(net, sw_calloc(1, sizeof(struct net_job)), listeners_run, listeners_done);
+}
+
+void net_ports_after_job(struct net *net)
+{
+    const struct listeners *from = &net->kern->listeners;
+    uint64_t interval_ms = listeners_interval_ms(from);
+    struct net_listeners *l = &net->listeners;
+
+    if (interval_ms != 0 && !net->closing && !sw_timer_is_running(&l->timer))
+        sw_timer_start(&l->timer, interval_ms);
+    if (l->version == from->version)
+        return;
+    l->version = from->version;
+    bindings_fini(&l->active);
+    for (size_t i = 0; i < from->reservations.n; i++)
+        if (!from->reservations.v[i].released && !from->reservations.v[i].of_container)
+            bindings_add(&l->active, from->reservations.v[i]);
+    net_ports_check_all(net);
 }

@@ -164,6 +164,13 @@ struct net_reset {
     bool running; /* a job is under way */
 };
 
+struct net_listeners {      /* net_ports.c */
+    struct bindings active; /* the reservations to report, copied from the kernel half */
+    uint64_t version;       /* of that copy */
+    struct sw_timer timer;
+    bool checking; /* a job is under way */
+};
+
 struct net_readopt; /* net_readopt.c: a readopt under way */
 
 struct net {
@@ -215,6 +222,7 @@ struct net {
     struct net_netd netd;
     struct net_applied applied;
     struct net_reset reset;
+    struct net_listeners listeners;
     uint64_t netd_starts;
     uint64_t announcements;
     uint64_t failures;
@@ -280,6 +288,9 @@ void net_problem_netd_exited(struct net *net, int64_t status, int signo);
 void net_problem_limits(struct net *net, bool always);
 
 /* net_ports.c */
+void net_ports_load(struct net *net);      /* call after net_save_load(), before the first job */
+void net_ports_after_job(struct net *net); /* call between two jobs: it reads net->kern */
+void net_ports_fire(void *arg);            /* the callback of net_listeners.timer */
 /** net_ports_explain() - if @a was refused with @err because of a port of the routing mesh, add the
  * service's name to the message. */
 void net_ports_explain(const struct net *net, const struct net_attach *a, struct sw_err *err);

@@ -129,6 +129,8 @@ static void save_submit(struct net *net, bool compact)
 
 void net_save_fire(void *arg)
 {
+    /* The next swarmd does not look for host listeners on the ports of a saved table. */
+    net_flush_now(arg);
     save_submit(arg, false);
 }
 

@@ -439,6 +439,12 @@ void flush_conntrack(struct kern *k, const struct inside_delta *d, size_t n)
     }
 }
 
+void flush_mesh_ports(struct kern *k, struct flush_port *ports, size_t n)
+{
+    flush_ports_sort(ports, n);
+    flush_node(&(struct flush){ .k = k, .ports = ports, .n_ports = n });
+}
+
 /* ---- host-mode ports ------------------------------------------------------------------------- */
 
 void flush_host_ports(struct kern *k, const struct kern_cont *c, bool gone)

@@ -70,6 +70,7 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
         return sw_err_wrap(err, "node network");
     }
     ip6_init(k);
+    listeners_load(k);
     *out = k;
     return 0;
 }
@@ -118,6 +119,7 @@ void kern_free(struct kern *k)
     kern_overlay_close(k);
     rules_balancers_fini(&k->mesh_rules.balancers);
     failclosed_fini(k);
+    listeners_fini(&k->listeners);
     reset_forget(k);
     nlk_close(&k->node);
     sw_close_ptr(&k->home);
@@ -334,6 +336,8 @@ static void kern_commit(struct kern *k, struct inside_delta *d, size_t n, int *f
     for (size_t i = 0; i < n; i++) {
         struct kern_net *net = d[i].net;
 
+        if (d[i].new->ingress)
+            listeners_follow(k, &d[i]);
         kern_apply_links(k, net, d[i].old, d[i].new, first, err);
         if (net->t == NULL && d[i].new->local != NULL)
             local_admit(k, d[i].new, true);
@@ -435,6 +439,8 @@ int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
     if (n == NULL)
         return 0;
     n->gone = true;
+    if (key == k->listeners.network)
+        listeners_clear(k);
     if (n->t != NULL && n->t->local != NULL) {
         local_admit(k, n->t, false);
         if (net_has_own_link(n))

@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "agent/net/kernel/failclosed.h"
+#include "agent/net/listeners/listeners.h"
 #include "agent/net/model/rules.h"
 #include "agent/net/model/table_index.h"
 #include "agent/net/net.h"
@@ -173,6 +174,7 @@ struct kern {
     struct nft_ctx *overlay_nft; /* NULL while @overlay is -1 */
     struct kern_vips vips;
     struct kern_mesh_rules mesh_rules;
+    struct listeners listeners;
     struct kern_antispoof antispoof;
     struct kern_failclosed failclosed;
     struct kern_forwarding forwarding;

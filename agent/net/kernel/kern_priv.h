@@ -224,6 +224,8 @@ void flush_conntrack(struct kern *k, const struct inside_delta *d, size_t n);
 void flush_host_ports(struct kern *k, const struct kern_cont *c, bool gone);
 /* call after the published ports of @c were redirected from @old_addr, which may be 0 */
 void flush_host_ports_moved(struct kern *k, const struct kern_cont *c, uint32_t old_addr);
+struct flush_port;
+void flush_mesh_ports(struct kern *k, struct flush_port *ports, size_t n); /* sorts @ports */
 void flush_published(struct kern *k); /* call after all rules were rebuilt */
 
 /* macvlan.c: macvlan, ipvlan */

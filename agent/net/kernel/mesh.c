@@ -202,6 +202,7 @@ int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
         mesh_everything(k, &b);
     else
         rules_mesh(&b, &k->mesh_rules.balancers, old, new);
+    listeners_rules(k, anew, &b);
     if (b.len > 0 || sw_buf_failed(&b))
         r = kern_nft(k, k->nft, &b, err);
     if (r == 0 && anew)

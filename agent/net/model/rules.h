@@ -119,6 +119,10 @@ void rules_mesh_base(struct sw_buf *b, struct rules_balancers *lb, const char *l
 /** rules_mesh() - the published ports of the ingress network. */
 void rules_mesh(struct sw_buf *b, struct rules_balancers *lb, const struct table *old,
                 const struct table *new);
+/** rules_listener_add() - keep the mesh from serving a port on @addr, or on all addresses of its
+ * family if it is unspecified. rules_listeners_flush() undoes that for all ports. */
+void rules_listener_add(struct sw_buf *b, struct sw_ip addr, uint8_t proto, uint16_t port);
+void rules_listeners_flush(struct sw_buf *b, const struct rules_balancers *lb);
 
 /** The parameters of a local network's rules in the node's namespace. */
 struct rules_local {

@@ -24,6 +24,31 @@ static const struct balancer_spec specs[RULES_FAMILIES] = {
                     "meta l4proto { tcp, udp, sctp } dnat ip6 to" },
 };
 
+/* Connections to the host's own listeners are neither balanced nor refused. */
+static void host_listeners(struct sw_buf *b, const struct balancer_spec *spec)
+{
+    const char *t = spec->table;
+
+    sw_buf_printf(b, "add set %s listeners { type %s ; }\n", t, spec->key_type);
+    for (size_t i = 0; i < SW_ARRAY_LEN(spec->keys); i++) {
+        sw_buf_printf(b, "add rule %s ports %s @listeners return\n", t, spec->keys[i]);
+        sw_buf_printf(b, "add rule %s input %s @listeners accept\n", t, spec->keys[i]);
+    }
+}
+
+void rules_listener_add(struct sw_buf *b, struct sw_ip addr, uint8_t proto, uint16_t port)
+{
+    sw_buf_printf(b, "add element %s listeners { %s . %s . %u }\n",
+                  specs[addr.len == 16 ? RULES_IP6 : RULES_IP4].table, sw_ip_text(addr).s,
+                  rules_proto_name(proto), port);
+}
+
+void rules_listeners_flush(struct sw_buf *b, const struct rules_balancers *lb)
+{
+    for (size_t i = 0; i < lb->n; i++)
+        sw_buf_printf(b, "flush set %s listeners\n", specs[i].table);
+}
+
 /* The chains "ports" and "input" of the family's table exist. */
 static void published_ports(struct sw_buf *b, struct balancer *lb, const struct balancer_spec *spec,
                             uint32_t seed)
@@ -31,6 +56,7 @@ static void published_ports(struct sw_buf *b, struct balancer *lb, const struct 
     const char *t = spec->table;
 
     balancer_start(lb, spec, seed, b);
+    host_listeners(b, spec);
     sw_buf_printf(b, "add rule %s ports jump balance\n", t);
     for (size_t i = 0; i < SW_ARRAY_LEN(spec->keys); i++) {
         sw_buf_printf(b,

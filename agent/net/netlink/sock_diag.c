@@ -111,3 +111,66 @@ int sock_diag_visit(int ns, int home, bool (*visit)(void *arg, const struct sock
     nlk_close(&nl);
     return r;
 }
+
+struct listener_scan {
+    void (*visit)(void *arg, const struct sock_diag_listener *l);
+    void *arg;
+};
+
+static void on_listener(void *arg, struct nlmsghdr *h)
+{
+    const struct inet_diag_msg *m = nlmsg_data(h);
+    const struct listener_scan *s = arg;
+    struct nlattr *a[INET_DIAG_MAX + 1];
+    struct sock_diag_listener l;
+
+    if (nlmsg_parse(h, sizeof(*m), a, INET_DIAG_MAX, NULL) < 0)
+        return;
+    l = (struct sock_diag_listener){ read_ip(m->idiag_family, m->id.idiag_src),
+                                     ntohs(m->id.idiag_sport), m->idiag_uid };
+    s->visit(s->arg, &l);
+    if (sw_ip_equal(l.addr, (struct sw_ip){ .len = 16 }) && a[INET_DIAG_SKV6ONLY] != NULL &&
+        nla_get_u8(a[INET_DIAG_SKV6ONLY]) == 0) {
+        l.addr = sw_ip4(0);
+        s->visit(s->arg, &l);
+    }
+}
+
+static struct nl_msg *listener_request(uint8_t family, uint8_t proto, uint16_t first, uint16_t last)
+{
+    const struct inet_diag_req_v2 request = {
+        .sdiag_family = family,
+        .sdiag_protocol = proto,
+        .idiag_states = proto == IPPROTO_TCP ? STATE(LISTEN) : STATE(CLOSE),
+    };
+    /* Each comparison is followed by its operand. Jumps are in bytes: one to the end accepts the
+     * socket, and one beyond the end rejects it. */
+    const struct inet_diag_bc_op filter[] = {
+        { .code = INET_DIAG_BC_S_GE, .yes = 8, .no = 20 },
+        { .no = first },
+        { .code = INET_DIAG_BC_S_LE, .yes = 8, .no = 12 },
+        { .no = last },
+    };
+    struct nl_msg *m = nlk_msg(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &request, sizeof(request));
+
+    if (m != NULL)
+        (void)nla_put(m, INET_DIAG_REQ_BYTECODE, sizeof(filter), filter);
+    return m;
+}
+
+int sock_diag_listeners(uint8_t proto, uint16_t first, uint16_t last,
+                        void (*visit)(void *arg, const struct sock_diag_listener *l), void *arg,
+                        struct sw_err *err)
+{
+    struct listener_scan s = { visit, arg };
+    struct nlk nl;
+    int r = nlk_open(&nl, NETLINK_SOCK_DIAG, err);
+
+    if (r < 0)
+        return r;
+    r = nlk_dump(&nl, listener_request(AF_INET, proto, first, last), on_listener, &s, err);
+    if (r == 0)
+        r = nlk_dump(&nl, listener_request(AF_INET6, proto, first, last), on_listener, &s, err);
+    nlk_close(&nl);
+    return r;
+}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * sock_diag.h - lists and aborts the TCP connections of a network namespace; see sock_diag(7). */
+ * sock_diag.h - lists sockets and aborts TCP connections; see sock_diag(7). */
 #ifndef SWARM_AGENT_NET_NETLINK_SOCK_DIAG_H
 #define SWARM_AGENT_NET_NETLINK_SOCK_DIAG_H
 
@@ -30,5 +30,26 @@ struct sock_diag_conn {
  */
 int sock_diag_visit(int ns, int home, bool (*visit)(void *arg, const struct sock_diag_conn *c),
                     void *arg, struct sw_err *err);
+
+struct sock_diag_listener {
+    struct sw_ip addr; /* the unspecified address stands for all of its family */
+    uint16_t port;
+    uint32_t uid;
+};
+
+/**
+ * sock_diag_listeners() - call @visit for each listening TCP socket or unconnected UDP socket of the
+ * calling thread's namespace, and for a dual-stack socket once for each family
+ * @proto:        IPPROTO_TCP or IPPROTO_UDP
+ * @first, @last: the range of ports
+ *
+ * The time does not depend on the number of TCP connections, but the kernel walks all UDP sockets.
+ * It finds none without CONFIG_INET_DIAG and, for UDP, CONFIG_INET_UDP_DIAG.
+ *
+ * Return: 0 or -errno.
+ */
+int sock_diag_listeners(uint8_t proto, uint16_t first, uint16_t last,
+                        void (*visit)(void *arg, const struct sock_diag_listener *l), void *arg,
+                        struct sw_err *err);
 
 #endif

@@ -13,6 +13,8 @@ swarm_test(test_net_kern SOURCES kernel/test_kern.c kern_lab.c lab.c USES agent_
 swarm_test(test_net_balancing SOURCES kernel/test_balancing.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_kern_host SOURCES kernel/test_kern_host.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_kern_connect SOURCES kernel/test_kern_connect.c kern_lab.c lab.c USES agent_net)
+swarm_test(test_net_listeners SOURCES listeners/test_listeners.c kern_lab.c lab.c USES agent_net)
+swarm_test(test_net_reservations SOURCES listeners/test_reservations.c USES agent_net)
 swarm_test(test_net_reset SOURCES kernel/test_reset.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_antispoof SOURCES kernel/test_antispoof.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_local SOURCES test_local.c lab.c USES agent_net)
