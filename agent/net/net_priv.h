@@ -182,7 +182,6 @@ struct net {
     char *netd_user; /* NULL: as swarmd itself */
     char *data_addr; /* NULL: no identity yet */
     uint16_t data_port;
-    int watch_fd;
     uint64_t node_key;
     struct sw_id node_id;
     struct sw_ip data_ip;
@@ -197,6 +196,7 @@ struct net {
     struct sw_timer resolv;       /* while containers use the node's name servers */
     uint64_t guard_ms;            /* loop time of the last firewall check */
     uv_poll_t *watch;             /* netlink notifications of nftables changes; NULL: none */
+    uv_poll_t *watch_rules;       /* likewise, of routing rules */
     struct sw_timer delete_links; /* detached containers may have left links */
     struct sw_backoff repair_pause;
     bool guard_soon; /* the guard timer was moved forward */

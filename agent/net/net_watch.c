@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_watch.c - monitors nftables in the node's namespace through netlink notifications.
+ * net_watch.c - monitors nftables and the routing rules of the node through netlink notifications.
  *
  * If swarmd's rules are removed, they are rebuilt immediately. A change to other software's tables
  * triggers a check of the host's firewall, rate-limited to one every few seconds because some hosts
@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
+#include <linux/rtnetlink.h>
 #include <netlink/attr.h>
 #include <netlink/msg.h>
 #include <string.h>
@@ -41,6 +42,8 @@ static void watch_run(struct net_job *j)
     w->lost = kern_ruleset_check(k);
     if (w->lost)
         j->result = kern_repair(k, &j->err);
+    if (j->result == 0 && !k->node_hold)
+        j->result = kern_routing_check(k, &j->err);
     net_problem_kernel(j->net, NULL);
     if (w->all && !k->node_hold && k->bridge != 0)
         kern_firewall(k, true);
@@ -56,6 +59,8 @@ static void watch_done(struct net_job *j)
     else if (w->lost)
         net_failed(net, "the firewall rules of swarmd were removed and could not be restored",
                    &j->err);
+    else if (j->result < 0)
+        net_failed(net, "cannot restore the routes of the ingress network", &j->err);
     if (w->all && !net->closing) {
         net->guard_ms = uv_now(net->loop);
         if (!sw_timer_is_running(&net->guard))
@@ -139,6 +144,28 @@ static enum watch_change watch_message(struct nlmsghdr *h)
                : WATCH_NOTHING;
 }
 
+static int watch_fd(const uv_poll_t *p)
+{
+    int fd = -1;
+
+    (void)uv_fileno((const uv_handle_t *)p, &fd);
+    return fd;
+}
+
+/* Any change of the routing rules may have removed ours or put another rule before them. */
+static void watch_on_routing_rule(uv_poll_t *p, int status, int events)
+{
+    char discarded;
+
+    (void)events;
+    if (status < 0)
+        (void)uv_poll_start(p, UV_READABLE, watch_on_routing_rule);
+    for (unsigned i = 0; i < WATCH_READS; i++)
+        if (recv(watch_fd(p), &discarded, 1, MSG_DONTWAIT) < 0)
+            break;
+    watch_submit(p->data, false);
+}
+
 static void watch_on_readable(uv_poll_t *p, int status, int events)
 {
     struct net *net = p->data;
@@ -150,7 +177,7 @@ static void watch_on_readable(uv_poll_t *p, int status, int events)
     if (status < 0) /* an overflow stops libuv's polling; recv() reports it once */
         (void)uv_poll_start(p, UV_READABLE, watch_on_readable);
     for (unsigned i = 0; i < WATCH_READS; i++) {
-        n = (int)recv(net->watch_fd, buf, NET_WATCH_BUF, MSG_DONTWAIT);
+        n = (int)recv(watch_fd(p), buf, NET_WATCH_BUF, MSG_DONTWAIT);
         if (n < 0 && errno == ENOBUFS) { /* notifications were lost: check everything */
             change = WATCH_OURS;
             watch_soon(net);
@@ -176,28 +203,34 @@ static void watch_closed(uv_handle_t *h)
 {
     struct net *net = h->data;
 
-    close(net->watch_fd);
-    net->watch_fd = -1;
     sw_free(h);
     net->closes--;
     net_idle(net);
 }
 
+static void watch_close(struct net *net, uv_poll_t *p)
+{
+    int fd;
+
+    if (p == NULL)
+        return;
+    fd = watch_fd(p);
+    net->closes++;
+    uv_close((uv_handle_t *)p, watch_closed);
+    close(fd);
+}
+
 void net_watch_close(struct net *net)
 {
     sw_timer_stop(&net->guard);
-    if (net->watch == NULL)
-        return;
-    net->closes++;
-    uv_close((uv_handle_t *)net->watch, watch_closed);
-    net->watch = NULL;
+    watch_close(net, sw_steal(net->watch));
+    watch_close(net, sw_steal(net->watch_rules));
 }
 
-static int watch_socket(void)
+static int watch_socket(int protocol, int group)
 {
     struct sockaddr_nl sa = { .nl_family = AF_NETLINK };
-    int group = NFNLGRP_NFTABLES;
-    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
 
     if (fd < 0 || (bind(fd, (const struct sockaddr *)&sa, sizeof(sa)) == 0 &&
                    setsockopt(fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group, sizeof(group)) == 0))
@@ -206,21 +239,28 @@ static int watch_socket(void)
     return -1;
 }
 
-void net_watch_start(struct net *net)
+/* Takes over @fd, which may be negative. Return: NULL after a failure, which is logged. */
+static uv_poll_t *watch_open(struct net *net, int fd, const char *what, uv_poll_cb on_readable)
 {
     uv_poll_t *p = sw_calloc(1, sizeof(*p));
 
-    sw_timer_start(&net->guard, WATCH_IDLE_MS);
-    net->watch_fd = watch_socket();
-    if (net->watch_fd < 0 || uv_poll_init(net->loop, p, net->watch_fd) < 0) {
-        log_warn("cannot monitor nftables, checking it once a minute instead");
-        if (net->watch_fd >= 0)
-            close(net->watch_fd);
+    if (fd < 0 || uv_poll_init(net->loop, p, fd) < 0) {
+        log_warn("cannot monitor %s, checking once a minute instead", what);
+        sw_close_ptr(&fd);
         sw_free(p);
-        return;
+        return NULL;
     }
     p->data = net;
-    net->watch = p;
-    (void)uv_poll_start(p, UV_READABLE, watch_on_readable);
+    (void)uv_poll_start(p, UV_READABLE, on_readable);
     uv_unref((uv_handle_t *)p);
+    return p;
+}
+
+void net_watch_start(struct net *net)
+{
+    sw_timer_start(&net->guard, WATCH_IDLE_MS);
+    net->watch = watch_open(net, watch_socket(NETLINK_NETFILTER, NFNLGRP_NFTABLES), "nftables",
+                            watch_on_readable);
+    net->watch_rules = watch_open(net, watch_socket(NETLINK_ROUTE, RTNLGRP_IPV4_RULE),
+                                  "the routing rules", watch_on_routing_rule);
 }

@@ -261,6 +261,8 @@ static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, s
         kern_note(k, mesh_rules(k, NULL, NULL, &one), &one, &first, err);
     else if (!k->node_hold && mesh != NULL)
         kern_note(k, mesh_rules(k, mesh->old, mesh->new, &one), &one, &first, err);
+    if (anew && k->mesh_rules.adopted_addr != 0)
+        kern_note(k, kern_routing_check(k, &one), &one, &first, err);
     if (local_rules6(k, &one) < 0 && kern_needs_ip6(d, n))
         kern_note(k, one.code, &one, &first, err);
     kern_note(k, failclosed_update(k, &one), &one, &first, err);
@@ -610,6 +612,8 @@ int kern_sweep(struct kern *k, bool networks, struct sw_err *err)
 
     if (r == 0 && k->overlay >= 0)
         r = sweep_ns(k, &k->over, true, networks, err);
+    if (r == 0 && networks && k->mesh == NULL)
+        r = kern_routing_check(k, err);
     return r < 0 ? sw_err_wrap(err, "remove left-over links") : 0;
 }
 

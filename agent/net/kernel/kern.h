@@ -144,6 +144,9 @@ struct kern_mesh_rules { /* mesh.c */
     bool isolation_installed;    /* false: rebuild the table swarm_mesh */
     char uplink[NET_IFNAME_MAX]; /* what that table was made for */
     uint32_t own_addr;
+    /* The address of a gateway link that an earlier version made, or 0. New connections use SNAT to
+     * it instead of masquerading, so that ingress_route_delete_old_address() cannot end them. */
+    uint32_t adopted_addr;
 };
 
 struct kern_failclosed {               /* failclosed.c */
@@ -272,6 +275,10 @@ void kern_firewall(struct kern *k, bool add);
  * or replaced by saved copies. If so, disable forwarding on the containers' interfaces and mark
  * the rules for kern_repair() to rebuild. Return: true in that case. */
 bool kern_ruleset_check(struct kern *k);
+/** kern_routing_check() - restore the routes and routing rules of the ingress network, or delete
+ * the rules if its gateway link is gone. Call it periodically and when the host's routing rules
+ * change. Return: 0; -errno, after which kern_repair() tries again. */
+int kern_routing_check(struct kern *k, struct sw_err *err);
 
 /** kern_sweep() - remove links of ours that nothing known accounts for: what is left of containers
  * that died, and of networks when @networks. Return: 0 or negative. */

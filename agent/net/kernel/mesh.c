@@ -13,6 +13,7 @@
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
+#include "agent/net/routing/ingress_route.h"
 #include "common/log/log.h"
 
 static bool mesh_has_ip6(const struct kern *k)
@@ -20,20 +21,43 @@ static bool mesh_has_ip6(const struct kern *k)
     return k->mesh != NULL && k->ip6_on_node && kern_net_has_ip6(k->mesh);
 }
 
-/* Gives the leg its address, and a route to each subnet that does not contain that address. The leg
- * must be up. A route that the host already has to such a subnet stays in use. */
-static void leg_address(struct kern *k, int index, const struct table *t)
+static int leg_routes(struct kern *k, const struct table *t, struct sw_err *err)
 {
-    struct table_subnet own = table_subnet_of(t, t->own_addr);
+    struct link_info l;
+    bool old;
+    int r = link_get(&k->node, KERN_LEG_NAME, &l, err);
 
-    link_addr_add(&k->node, index, t->own_addr, own.len);
-    for (size_t i = 0; i <= t->n_more; i++) {
-        struct table_subnet s = i < t->n_more ? t->more[i] : table_subnet_of(t, t->subnet);
-        struct link_route route = { .dst = s.base, .dst_len = s.len, .oif = index, .append = true };
-
-        if (s.base != own.base)
-            link_route_add(&k->node, &route);
+    if (r != 0)
+        return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
+    old = ingress_route_has_old_address(&k->node, l.index);
+    if (old && k->mesh_rules.adopted_addr == 0) {
+        k->mesh_rules.adopted_addr = t->own_addr;
+        k->node_dirty = true;
     }
+    if (!(l.flags & IFF_UP))
+        link_up(&k->node, l.index);
+    ingress_route_add(&k->node, l.index, t);
+    r = nlk_commit(&k->node, err);
+    if (r == 0)
+        r = ingress_rules_update(&k->node, KERN_LEG_NAME, true, err);
+    if (r < 0 || (old && k->node_dirty))
+        return r; /* the rules of the earlier version set no mark and need its routes */
+    r = ingress_route_withdraw(&k->node, l.index, t, err);
+    return r == 0 && old ? ingress_route_delete_old_address(&k->node, l.index, t, err) : r;
+}
+
+int kern_routing_check(struct kern *k, struct sw_err *err)
+{
+    struct link_info l;
+    int r;
+
+    if (k->mesh != NULL && k->mesh->has_leg) {
+        r = leg_routes(k, k->mesh->t, err);
+        k->mesh->has_leg = r == 0;
+        return r;
+    }
+    r = link_get(&k->node, KERN_LEG_NAME, &l, err);
+    return r == LINK_ABSENT ? ingress_rules_update(&k->node, KERN_LEG_NAME, false, err) : r;
 }
 
 static int leg_make(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
@@ -67,7 +91,6 @@ static int leg_make(struct kern *k, struct kern_net *n, const struct table *t, s
     failclosed_link(k, l.index, failclosed_gateway_program(t));
     ip6_disable(KERN_LEG_NAME); /* until leg_ip6() has turned off duplicate address detection */
     link_up(&k->node, l.index);
-    leg_address(k, l.index, t);
     r = nlk_commit(&k->node, err);
     link_settle(&k->node, KERN_LEG_NAME);
     link_settle(&k->over, port);
@@ -80,6 +103,8 @@ static int leg_sysctls(struct sw_err *err)
 
     if (r == 0)
         r = ns_sysctl("net/ipv4/conf/" KERN_LEG_NAME "/rp_filter", "2", err);
+    if (r == 0)
+        r = ns_sysctl("net/ipv4/conf/" KERN_LEG_NAME "/src_valid_mark", "1", err);
     if (r == 0)
         r = ns_sysctl("net/ipv4/conf/" KERN_LEG_NAME "/forwarding", "1", err);
     return r;
@@ -121,7 +146,6 @@ int mesh_leg(struct kern *k, struct kern_net *n, const struct table *t, struct s
             link_set_mtu(&k->node, inner.index, n->mtu);
         if (outer.mtu != n->mtu)
             link_set_mtu(&k->over, outer.index, n->mtu);
-        leg_address(k, inner.index, t);
         r = nlk_commit(&k->node, err);
         if (r == 0)
             r = nlk_commit(&k->over, err);
@@ -132,6 +156,8 @@ int mesh_leg(struct kern *k, struct kern_net *n, const struct table *t, struct s
     }
     if (r == 0 && t->own_addr != 0)
         r = leg_sysctls(err);
+    if (r == 0 && t->own_addr != 0)
+        r = leg_routes(k, t, err);
     if (r == 0 && t->own_addr != 0)
         r = leg_ip6(k, t, err);
     n->has_leg = r == 0 && t->own_addr != 0;
@@ -148,8 +174,12 @@ void mesh_leg_delete(struct kern *k, struct kern_net *n)
         link_del(&k->node, l.index);
         r = nlk_commit(&k->node, &err);
     }
+    if (r >= 0)
+        r = ingress_rules_update(&k->node, KERN_LEG_NAME, false, &err);
     if (r < 0)
         log_warn("ingress leg not removed error=%s", err.msg);
+    k->node_dirty = k->node_dirty || k->mesh_rules.adopted_addr != 0;
+    k->mesh_rules.adopted_addr = 0;
     n->has_leg = false;
 }
 
@@ -158,6 +188,7 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
     SW_CLEANUP(table_free_ptr) struct table *mesh = NULL;
     struct rules_node base = { .egress = KERN_EGRESS_PREFIX,
                                .leg = KERN_LEG_NAME,
+                               .leg_snat = k->mesh_rules.adopted_addr,
                                .bridge_subnet = k->bridge_subnet,
                                .bridge_len = k->bridge_len,
                                .default_bridge = egress_default_bridge_range(k),

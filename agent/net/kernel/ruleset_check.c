@@ -21,12 +21,12 @@
 static const struct ruleset_check_table {
     uint8_t family;
     const char *name;
-    const char *chains[9]; /* NULL-terminated */
+    const char *chains[16]; /* NULL-terminated */
 } ruleset_check_tables[KERN_RULES_COUNT] = {
     [KERN_RULES_NODE] = { AF_INET,
                           "swarm",
                           { "guard", "forward", "input", "ports", "nat_pre", "nat_out", "nat_post",
-                            "balance" } },
+                            "balance", "route_pre", "route_out" } },
     [KERN_RULES_VXLAN] = { FAMILY_INET,
                            "swarm_vxlan",
                            { "input", "forward", "output", "inner", "leaving" } },

@@ -100,6 +100,7 @@ struct rules_node {
     uint8_t bridge_len;
     struct sw_prefix default_bridge; /* the default bridge network: traffic within it is allowed */
     bool drop_link_local;            /* see struct net_options */
+    uint32_t leg_snat;               /* SNAT to this address on @leg; 0: masquerade */
     bool forward_drop;               /* forward container traffic only */
 };
 /** rules_forward_drop() - the last rules of chain "forward" in @table ("ip swarm"): drop what
@@ -110,6 +111,14 @@ void rules_forward_drop(struct sw_buf *b, const char *table);
  * the existing table is deleted first. The caller adds mesh and host ports in the same
  * transaction. */
 void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh);
+
+/* The bit of the packet mark that routes an IPv4 packet into the ingress network. Tailscale
+ * (0xff0000), wg-quick (0xca6c) and kube-proxy (0xc000) do not use it. */
+#define RULES_ROUTE_MARK 0x10000000u
+/** rules_route_base() - the rules that set it. They must be the first in the chain "nat_post". */
+void rules_route_base(struct sw_buf *b, const char *leg);
+/** rules_route_balance() - the jump from the chain "ports" to the IPv4 balancer. */
+void rules_route_balance(struct sw_buf *b);
 
 /** rules_mesh_base() - add the balancer of published ports after rules_node_base(), and start @lb
  * again. With @ip6 it also adds the table "ip6 swarm", which must not exist. @leg is the name of the

@@ -57,7 +57,10 @@ static void published_ports(struct sw_buf *b, struct balancer *lb, const struct 
 
     balancer_start(lb, spec, seed, b);
     host_listeners(b, spec);
-    sw_buf_printf(b, "add rule %s ports jump balance\n", t);
+    if (spec == &specs[RULES_IP4])
+        rules_route_balance(b);
+    else
+        sw_buf_printf(b, "add rule %s ports jump balance\n", t);
     for (size_t i = 0; i < SW_ARRAY_LEN(spec->keys); i++) {
         sw_buf_printf(b,
                       "add rule %s input ct state new %s @refused meta l4proto tcp "

@@ -157,7 +157,6 @@ struct link_route {
     uint8_t dst_len;
     uint32_t gateway; /* 0: on the link */
     int oif;
-    bool append; /* an existing route to @dst is not replaced and keeps precedence */
 };
 void link_route_add(struct nlk *k, const struct link_route *r);
 

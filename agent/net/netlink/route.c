@@ -301,8 +301,7 @@ void link_route_add(struct nlk *k, const struct link_route *r)
                         .rtm_protocol = RTPROT_STATIC,
                         .rtm_scope = r->gateway != 0 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
                         .rtm_type = RTN_UNICAST };
-    int flags = NLM_F_CREATE | (r->append ? NLM_F_APPEND : NLM_F_REPLACE);
-    struct nl_msg *m = nlk_msg(RTM_NEWROUTE, flags, &rt, sizeof(rt));
+    struct nl_msg *m = nlk_msg(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, &rt, sizeof(rt));
 
     if (m != NULL) {
         if (r->dst_len != 0)
@@ -311,7 +310,7 @@ void link_route_add(struct nlk *k, const struct link_route *r)
             nla_put_u32(m, RTA_GATEWAY, htonl(r->gateway));
         nla_put_u32(m, RTA_OIF, (uint32_t)r->oif);
     }
-    nlk_queue(k, m, r->append ? EEXIST : 0, "route");
+    nlk_queue(k, m, 0, "route");
 }
 
 struct route_state {
