@@ -198,7 +198,7 @@ void net_local_changed(struct net *net, const struct net_attach *a)
 /* ---- subnets in use -------------------------------------------------------------------------- */
 
 struct taken {
-    struct sw_buf networks, routes; /* arrays of struct sw_prefix */
+    struct sw_buf networks, routes, nearby; /* arrays of struct sw_prefix */
 };
 
 static void add_prefix(struct sw_buf *b, uint32_t subnet, uint32_t len)
@@ -217,9 +217,10 @@ static int find_taken(const struct net *net, struct taken *out, struct sw_err *e
     Swarm__V1__NodeDescription *site = pb_new(&swarm__v1__node_description__descriptor);
     const struct net_table *t;
     size_t it = 0;
+    int r = host_routes_list(site);
 
-    if (host_routes_list(site) < 0)
-        return sw_err_set(err, -ENOMEM, "create a network");
+    if (r < 0)
+        return sw_err_errno(err, -r, "list the host's routes");
     add_prefix(&out->networks, net->kern->bridge_subnet, net->kern->bridge_len);
     while ((t = sw_map_next(&net->tables, &it)) != NULL) {
         const Swarm__V1__LocalNetwork *l = t->msg->local;
@@ -237,7 +238,11 @@ static int find_taken(const struct net *net, struct taken *out, struct sw_err *e
     }
     for (size_t i = 0; i < site->n_site_subnets; i++)
         add_prefix(&out->routes, site->site_subnets[i]->subnet, site->site_subnets[i]->subnet_len);
-    return sw_buf_failed(&out->networks) || sw_buf_failed(&out->routes)
+    for (size_t i = 0; i < site->n_nearby_subnets; i++)
+        add_prefix(&out->nearby, site->nearby_subnets[i]->subnet,
+                   site->nearby_subnets[i]->subnet_len);
+    return sw_buf_failed(&out->nearby) || sw_buf_failed(&out->networks) ||
+                   sw_buf_failed(&out->routes)
                ? sw_err_set(err, -ENOMEM, "create a network")
                : 0;
 }
@@ -348,7 +353,7 @@ static void assign_id(Swarm__V1__NetworkTable *t)
 
 static int plan(const struct net *net, Swarm__V1__NetworkTable *t, struct sw_err *err)
 {
-    struct taken taken = { SW_BUF_INIT, SW_BUF_INIT };
+    struct taken taken = { SW_BUF_INIT, SW_BUF_INIT, SW_BUF_INIT };
     int r = find_taken(net, &taken, err);
 
     if (r == 0) {
@@ -356,12 +361,15 @@ static int plan(const struct net *net, Swarm__V1__NetworkTable *t, struct sw_err
                                               taken.networks.len / sizeof(struct sw_prefix),
                                               (const void *)taken.routes.data,
                                               taken.routes.len / sizeof(struct sw_prefix),
-                                              &net->kern->defaults };
+                                              &net->kern->defaults,
+                                              (const void *)taken.nearby.data,
+                                              taken.nearby.len / sizeof(struct sw_prefix) };
 
         r = net_local_plan(t, &list, err);
     }
     sw_buf_fini(&taken.networks);
     sw_buf_fini(&taken.routes);
+    sw_buf_fini(&taken.nearby);
     return r;
 }
 

@@ -87,6 +87,8 @@ struct net_local_taken {
     const struct sw_prefix *routes; /* avoided unless the user requests them */
     size_t n_routes;
     const struct net_defaults *defaults; /* the pools to choose from; may be NULL */
+    const struct sw_prefix *nearby;      /* avoided if the pools have other subnets */
+    size_t n_nearby;
 };
 /** net_local_plan() - validate the requested settings in @t and choose the missing ones. t->key and
  * t->id must be set. Return: as net_local_create(). */

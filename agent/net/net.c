@@ -150,6 +150,20 @@ static int net_copy_options(struct net *net, const struct net_options *o, struct
     return 0;
 }
 
+/* The stored tables are loaded first, so that a new bridge avoids the subnets of local networks. */
+static int net_load_kern(struct net *net, struct kern_options o, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) struct sw_prefix *subnets = NULL;
+    const struct net_table *t;
+
+    net_save_load(net);
+    o.networks = subnets = sw_calloc(net->tables.len + 1, sizeof(*subnets));
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
+        if (t->msg->local != NULL && t->msg->subnet_len != 0)
+            subnets[o.n_networks++] = sw_prefix4(t->msg->subnet, t->msg->subnet_len);
+    return kern_new(&net->kern, &o, err);
+}
+
 int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *o,
             const struct net_callbacks *cb, struct sw_err *err)
 {
@@ -182,10 +196,9 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
     if (r == 0)
         r = sw_dir_make(o->state_dir, 0700, err);
     if (r == 0)
-        r = kern_new(&net->kern, &k, err);
+        r = net_load_kern(net, k, err);
     if (r == 0) {
         kern_hold(net->kern);
-        net_save_load(net);
         net_ports_load(net);
         net_config_load(net);
         r = net_netd_start(net, err);

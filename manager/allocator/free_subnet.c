@@ -24,6 +24,11 @@ struct used {
     size_t n;
 };
 
+/* One pass of a search avoids the nodes' subnets whose prefix has at least this many bits. */
+struct min_len {
+    uint32_t site, nearby; /* see NodeDescription */
+};
+
 struct pools {
     struct subnet v[SW_DEFAULT_POOLS_MAX];
     size_t n;
@@ -68,9 +73,19 @@ static void used_merge(struct used *u)
     }
 }
 
-/* Collects the subnets of all networks, and the nodes' routes whose prefix has at least @min_len
- * bits. This is done once for all candidates, because there may be thousands of each. */
-static void used_read(const struct view *v, const struct txn *x, uint32_t min_len, struct used *out)
+static void used_add_all(struct used *u, Swarm__V1__SiteSubnet *const *v, size_t n,
+                         uint32_t min_len)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (v[i]->subnet_len >= min_len)
+            used_add(u, v[i]->subnet, v[i]->subnet_len);
+    }
+}
+
+/* Collects the subnets of all networks and nodes. This is done once for all candidates, because
+ * there may be thousands of each. */
+static void used_read(const struct view *v, const struct txn *x, struct min_len min_len,
+                      struct used *out)
 {
     sw_list_each(l, view_list(v, VIEW_NETWORK))
     {
@@ -85,10 +100,10 @@ static void used_read(const struct view *v, const struct txn *x, uint32_t min_le
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
         const Swarm__V1__NodeDescription *d = n->description;
 
-        for (size_t i = 0; d != NULL && i < d->n_site_subnets; i++) {
-            if (d->site_subnets[i]->subnet_len >= min_len)
-                used_add(out, d->site_subnets[i]->subnet, d->site_subnets[i]->subnet_len);
-        }
+        if (d == NULL)
+            continue;
+        used_add_all(out, d->site_subnets, d->n_site_subnets, min_len.site);
+        used_add_all(out, d->nearby_subnets, d->n_nearby_subnets, min_len.nearby);
     }
     if (sw_buf_failed(&out->memory))
         sw_out_of_memory();
@@ -139,12 +154,18 @@ static struct pools pools_of(const struct view *v)
     return p;
 }
 
-/* Picks a subnet that shadows none of the nodes' routes. That is impossible if whole private ranges
- * are routed, so the second pass avoids only routes of /17 or longer, and the third takes any free
- * subnet. */
+/* Picks a subnet that overlaps none of the nodes' subnets. That is impossible if whole private ranges
+ * are routed or the pool is small, so later passes ignore the wider ones, and the last takes any
+ * free subnet. */
 int free_subnet_first(const struct view *v, const struct txn *x, struct subnet *out)
 {
-    static const uint32_t min_len[] = { 1, 17, NO_ROUTES };
+    static const struct min_len min_len[] = { { 1, 1 },
+                                              { 1, 16 },
+                                              { 1, 17 },
+                                              { 17, 16 },
+                                              { 17, 17 },
+                                              { 17, NO_ROUTES },
+                                              { NO_ROUTES, NO_ROUTES } };
     struct pools p = pools_of(v);
 
     for (size_t i = 0; i < SW_ARRAY_LEN(min_len); i++) {
@@ -159,12 +180,13 @@ int free_subnet_first(const struct view *v, const struct txn *x, struct subnet *
     return FREE_SUBNET_NONE;
 }
 
-/* The top of the pool is far from the subnets that machines and overlays usually have. Every node
- * gets a route for an ingress subnet, so the second pass ignores only routes that are wider than
- * the subnet, and there is no third. */
+/* The top of the pool is far from the subnets that machines and overlays usually have. A node with a
+ * route inside an ingress subnet could not join again, so no pass ignores such routes. */
 int free_subnet_more(const struct view *v, const struct txn *x, uint32_t len, struct subnet *out)
 {
-    const uint32_t min_len[] = { 1, SW_MIN(len, 17u) };
+    const uint32_t inside = SW_MIN(len, 17u);
+    const struct min_len min_len[] = { { 1, 1 },       { 1, 16 },      { 1, 17 },
+                                       { inside, 16 }, { inside, 17 }, { inside, NO_ROUTES } };
     struct pools p = pools_of(v);
     uint32_t longest = SW_MAX(p.subnet_len, (uint32_t)DEFAULT_SUBNET_LEN);
 

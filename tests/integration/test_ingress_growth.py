@@ -93,13 +93,16 @@ def test_ingress_grows_without_disturbing_a_connection(lab):
         # The virtual IP takes the last address, so the task and the third node need another subnet.
         lab.create("web", command=WEB, ports=[(8001, 80)], **on(1))
         address = lab.wait_running("web", 1)[0]["NetworksAttachments"][0]["Addresses"]
-        assert (subnets(lab), address) == (["10.0.0.0/29", "10.255.240.0/20"], ["10.255.240.2/20"])
+        # The top /16 is skipped if this machine's name server is in it.
+        assert (subnets(lab), address) in [(["10.0.0.0/29", f"10.{n}.240.0/20"], [f"10.{n}.240.2/20"])
+                                           for n in (255, 254)]
         join(lab, 3)
         answers_everywhere(lab, 8000, (1, 2, 3))
         answers_everywhere(lab, 8001, (1, 2, 3))
 
         assert swarm(lab, "network", "enlarge", "--subnet", "10.200.0.0/16", "ingress").strip() == "10.200.0.0/16"
-        wait_for("the route", lambda: "swgw" in lab.run("exec", 3, "--", "ip", "route", "show", "10.200.0.0/16"))
+        wait_for("the route", lambda: "swgw" in lab.run("exec", 3, "--", "ip", "route", "show", "table", "all",
+                                                        "10.200.0.0/16"))
         lab.run("kill", 3, "swarmd")
         lab.run("start", 3)
         answers_everywhere(lab, 8000, (3,))

@@ -23,11 +23,11 @@ def lab():
         token = lab.docker("swarm", "join-token", "-q", "manager").stdout.strip()
         join = ("swarm", "join", "--token", token, lan(1) + ":2377")  # node 2 must advertise its address on that LAN
         # A local subnet that collides with ingress makes the join fail, without preventing a later one.
-        lab.run("exec", 2, "--", "ip", "addr", "add", "10.0.1.7/24", "dev", "eth0")
+        lab.run("exec", 2, "--", "ip", "addr", "add", "10.1.0.7/24", "dev", "eth0")
         refused = lab.docker(*join, node=2, check=False)
         assert refused.returncode != 0
-        assert "10.0.1.0/24 (eth0) collides with the swarm's network ingress" in refused.stderr
-        lab.run("exec", 2, "--", "ip", "addr", "del", "10.0.1.7/24", "dev", "eth0")
+        assert "10.1.0.0/24 (eth0) collides with the swarm's network ingress" in refused.stderr
+        lab.run("exec", 2, "--", "ip", "addr", "del", "10.1.0.7/24", "dev", "eth0")
         lab.docker(*join, node=2)
         wait_for("two nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 2)
         assert sorted(n["Status"]["Addr"] for n in lab.nodes()) == [lan(1), lan(2)]
@@ -57,7 +57,7 @@ def web(lab):
 
 
 def test_ingress_subnet_avoids_the_lan(lab, web):
-    assert ingress(lab) == "10.0.1.0/24"
+    assert ingress(lab) == "10.1.0.0/24"
     assert "local" not in lab.run("exec", 1, "--", "ip", "route", "get", "10.0.0.2")
 
 

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "agent/net/host_routes.h"
 #include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
@@ -20,6 +21,7 @@
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/log/log.h"
+#include "proto/pb.h"
 
 #define EGRESS_LEN        16
 #define EGRESS_CANDIDATES 4096u /* subnets tried per pool */
@@ -47,34 +49,36 @@ static void egress_find_addr(void *arg, int index, const struct sw_ip *ip, uint8
     f->own_len = prefix_len;
 }
 
-static void egress_find_route(void *arg, uint32_t dst, uint8_t dst_len, int index)
+/* Subnets that are shorter than @min_len bits are ignored. */
+static bool egress_overlaps(const struct egress_find *f, Swarm__V1__SiteSubnet *const *v, size_t n,
+                            uint32_t min_len)
 {
-    struct egress_find *f = arg;
-    uint32_t mask = table_mask(SW_MIN(dst_len, f->len));
-
-    if (dst_len != 0 && index != f->bridge && (dst & mask) == (f->candidate & mask))
-        f->taken = true;
+    for (size_t i = 0; i < n; i++)
+        if (v[i]->subnet_len >= min_len &&
+            sw_prefix_overlap(sw_prefix4(f->candidate, f->len),
+                              sw_prefix4(v[i]->subnet, v[i]->subnet_len)))
+            return true;
+    return false;
 }
 
-/* Search @pool for a subnet that no route overlaps, unless @f already has one. */
-static int egress_try(struct kern *k, const struct net_pool *pool, struct egress_find *f,
-                      struct sw_err *err)
+/* Search @pool for a subnet that overlaps no route and no nearby subnet of at least @nearby_len
+ * bits, unless @f already has one. */
+static void egress_try(const Swarm__V1__NodeDescription *host, const struct net_pool *pool,
+                       uint32_t nearby_len, struct egress_find *f)
 {
-    int r = 0;
-
-    for (uint32_t i = 0; r == 0 && f->taken && i < SW_MIN(pool->count, EGRESS_CANDIDATES); i++) {
+    for (uint32_t i = 0; f->taken && i < SW_MIN(pool->count, EGRESS_CANDIDATES); i++) {
         f->candidate = net_pool_at(pool, i);
         f->len = pool->len;
-        f->taken = false;
-        r = link_route_list(&k->node, egress_find_route, f, err);
+        f->taken = egress_overlaps(f, host->site_subnets, host->n_site_subnets, 0) ||
+                   egress_overlaps(f, host->nearby_subnets, host->n_nearby_subnets, nearby_len);
     }
-    return r;
 }
 
 /* The subnet: what the bridge has already, what was asked for, or the first that nobody routes. */
 static int egress_choose(struct kern *k, const struct kern_options *o, struct egress_find *f,
                          struct sw_err *err)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *host = NULL;
     const struct net_pool *pools;
     size_t n_pools = net_defaults_pools(&k->defaults, &pools);
     int r = 0;
@@ -90,11 +94,18 @@ static int egress_choose(struct kern *k, const struct kern_options *o, struct eg
     }
     if (r < 0 || o->bridge_subnet != 0)
         return r;
+    host = pb_new(&swarm__v1__node_description__descriptor);
+    r = host_routes_list(host);
+    if (r < 0)
+        return sw_err_errno(err, -r, "list the host's routes");
     f->taken = true;
-    r = egress_try(k, &k->defaults.bridge, f, err);
-    for (size_t i = 0; r == 0 && i < n_pools; i++)
-        r = egress_try(k, &pools[i], f, err);
-    if (r == 0 && f->taken)
+    egress_try(host, &k->defaults.bridge, NET_NEARBY_NONE, f);
+    for (size_t i = 0; i < o->n_networks; i++)
+        host_routes_add(host, o->networks[i]);
+    for (size_t pass = 0; pass < NET_NEARBY_PASSES; pass++)
+        for (size_t i = 0; i < n_pools; i++)
+            egress_try(host, &pools[i], net_nearby_min_len[pass], f);
+    if (f->taken)
         r = sw_err_set(err, SW_E_EXHAUSTED,
                        "no free subnet for the bridge: specify one with --bip");
     return r;

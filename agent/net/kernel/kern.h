@@ -38,6 +38,9 @@ struct kern_options {
     uint8_t bridge_len;
     bool drop_link_local;
     struct net_defaults defaults;
+    /* borrowed; subnets of stored networks, which have no routes yet after a reboot */
+    const struct sw_prefix *networks;
+    size_t n_networks;
 };
 
 struct kern_refuse {     /* refuse.c */

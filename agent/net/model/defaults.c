@@ -14,6 +14,8 @@
 /* Docker's default pools without 172.17.0.0/16, which a dockerd on the same host would use. */
 static const struct net_pool builtin_pools[] = { { 0xac120000, 14, 16 }, { 0xc0a80000, 16, 20 } };
 
+const uint8_t net_nearby_min_len[NET_NEARBY_PASSES] = { 0, 16, 17, NET_NEARBY_NONE };
+
 static int read_subnet(const char *text, struct net_pool *out, struct sw_err *err)
 {
     struct sw_prefix p;

@@ -37,4 +37,10 @@ size_t net_defaults_pools(const struct net_defaults *d, const struct net_pool **
 /** net_pool_at() - the address of the pool's subnet number @i, which is less than p->count. */
 uint32_t net_pool_at(const struct net_pool *p, uint32_t i);
 
+/* The pools are searched in several passes, because the host's nearby subnets (host_routes.h) may
+ * cover all of them. Each pass avoids those whose prefix has at least this many bits. */
+#define NET_NEARBY_PASSES 4
+#define NET_NEARBY_NONE   33
+extern const uint8_t net_nearby_min_len[NET_NEARBY_PASSES];
+
 #endif

@@ -190,8 +190,16 @@ static void choose_subnet6(const Swarm__V1__NetworkTable *t)
     put_subnet(t->local, &p, gateway);
 }
 
-static int choose_subnet(Swarm__V1__LocalNetwork *l, const struct net_local_taken *taken,
-                         struct sw_prefix *out, struct sw_err *err)
+static bool is_nearby(struct sw_prefix p, const struct net_local_taken *taken, uint8_t min_len)
+{
+    for (size_t i = 0; i < taken->n_nearby; i++)
+        if (taken->nearby[i].bits >= min_len && sw_prefix_overlap(p, taken->nearby[i]))
+            return true;
+    return false;
+}
+
+static bool find_subnet(const struct net_local_taken *taken, uint8_t nearby_len,
+                        struct sw_prefix *out)
 {
     const struct net_pool *pools;
     size_t n = net_defaults_pools(taken->defaults, &pools);
@@ -199,9 +207,20 @@ static int choose_subnet(Swarm__V1__LocalNetwork *l, const struct net_local_take
     for (size_t i = 0; i < n; i++) {
         for (uint32_t k = 0; k < pools[i].count; k++) {
             *out = sw_prefix4(net_pool_at(&pools[i], k), pools[i].len);
-            if (overlaps(out, taken->networks, taken->n_networks) ||
-                overlaps(out, taken->routes, taken->n_routes))
-                continue;
+            if (!overlaps(out, taken->networks, taken->n_networks) &&
+                !overlaps(out, taken->routes, taken->n_routes) &&
+                !is_nearby(*out, taken, nearby_len))
+                return true;
+        }
+    }
+    return false;
+}
+
+static int choose_subnet(Swarm__V1__LocalNetwork *l, const struct net_local_taken *taken,
+                         struct sw_prefix *out, struct sw_err *err)
+{
+    for (size_t pass = 0; pass < NET_NEARBY_PASSES; pass++) {
+        if (find_subnet(taken, net_nearby_min_len[pass], out)) {
             put_subnet(l, out, sw_ip4(sw_ip4_number(out->ip) + 1));
             return 0;
         }

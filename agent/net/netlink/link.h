@@ -164,10 +164,5 @@ void link_route_add(struct nlk *k, const struct link_route *r);
 int link_addr_list(struct nlk *k,
                    void (*each)(void *arg, int index, const struct sw_ip *ip, uint8_t prefix_len),
                    void *arg, struct sw_err *err);
-/** link_route_list() - IPv4 routes of the main table. @index: outgoing link. Return: 0 or -errno.
- */
-int link_route_list(struct nlk *k,
-                    void (*each)(void *arg, uint32_t dst, uint8_t dst_len, int index), void *arg,
-                    struct sw_err *err);
 
 #endif

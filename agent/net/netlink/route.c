@@ -312,32 +312,3 @@ void link_route_add(struct nlk *k, const struct link_route *r)
     }
     nlk_queue(k, m, 0, "route");
 }
-
-struct route_state {
-    void (*each)(void *arg, uint32_t dst, uint8_t dst_len, int index);
-    void *arg;
-};
-
-static void route_one(void *arg, struct nlmsghdr *h)
-{
-    struct route_state *s = arg;
-    const struct rtmsg *rt = nlmsg_data(h);
-    struct nlattr *a[RTA_MAX + 1];
-
-    if (h->nlmsg_type != RTM_NEWROUTE || nlmsg_parse(h, sizeof(*rt), a, RTA_MAX, NULL) < 0)
-        return;
-    if (rt->rtm_table != RT_TABLE_MAIN || rt->rtm_type != RTN_UNICAST)
-        return;
-    s->each(s->arg, a[RTA_DST] != NULL ? ntohl(nla_get_u32(a[RTA_DST])) : 0, rt->rtm_dst_len,
-            a[RTA_OIF] != NULL ? (int)nla_get_u32(a[RTA_OIF]) : 0);
-}
-
-int link_route_list(struct nlk *k,
-                    void (*each)(void *arg, uint32_t dst, uint8_t dst_len, int index), void *arg,
-                    struct sw_err *err)
-{
-    struct rtmsg rt = { .rtm_family = AF_INET };
-    struct route_state s = { each, arg };
-
-    return nlk_dump(k, nlk_msg(RTM_GETROUTE, NLM_F_DUMP, &rt, sizeof(rt)), route_one, &s, err);
-}

@@ -135,6 +135,31 @@ static void allocated_subnets_avoid_the_routes_of_nodes(void **state)
     assert_int_equal(subnet_with_site(f, "e", 0xc0a80000, 16), 0x0a000400);
 }
 
+static uint32_t subnet_with_nearby(struct fixture *f, const char *name, uint32_t subnet,
+                                   uint32_t len)
+{
+    struct txn *x = model_begin(&f->m);
+    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f->m.view, f->node))->description;
+    uint64_t a;
+
+    pb_add(&d->n_nearby_subnets, &d->nearby_subnets, new_site(subnet, len));
+    model_commit(&f->m, x);
+    a = model_network(&f->m, name, NULL);
+    model_settle(&f->m);
+    return net(f, a)->subnet;
+}
+
+static void allocated_subnets_avoid_the_nearby_subnets_of_nodes(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(subnet_with_nearby(f, "a", 0x0a000000, 16), 0x0a010000);
+    assert_int_equal(subnet_with_nearby(f, "b", 0x0a000000, 8), 0xac100000);
+    assert_int_equal(subnet_with_nearby(f, "c", 0xac100000, 12), 0xc0a80000);
+    /* If a VPN routes all private ranges, the node's own /16 is still avoided. */
+    assert_int_equal(subnet_with_nearby(f, "d", 0xc0a80000, 16), 0x0a010100);
+}
+
 /* Thousands of nodes may each have routes of their own. */
 static void many_routes_of_nodes_cost_little(void **state)
 {
@@ -454,6 +479,7 @@ int main(void)
         T(ingress_gets_the_first_block_and_each_node_an_address_there),
         T(networks_get_the_next_free_block_and_vni),
         T(allocated_subnets_avoid_the_routes_of_nodes),
+        T(allocated_subnets_avoid_the_nearby_subnets_of_nodes),
         T(many_routes_of_nodes_cost_little),
         T(an_overlapping_subnet_is_refused_with_the_reason),
         T(addresses_run_on_and_are_not_used_again_at_once),

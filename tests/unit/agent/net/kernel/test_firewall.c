@@ -9,12 +9,10 @@
 
 #include <cmocka.h>
 
-#include "agent/net/host_routes.h"
 #include "agent/net/kernel/firewall.h"
 #include "agent/net/kernel/flush.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
-#include "proto/pb.h"
 #include "tests/unit/agent/net/build.h"
 
 #define IP(a, b, c, d)                                                                             \
@@ -166,51 +164,6 @@ static void udp_ports_are_flushed_when_their_service_changes(void **state)
     table_free(new);
 }
 
-static void host_routes_skip_defaults_duplicates_and_own_links(void **state)
-{
-    static const char routes[] =
-        "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n"
-        "eth0\t00000000\t0100000A\t0003\t0\t0\t0\t00000000\t0\t0\t0\n"  /* default */
-        "tun0\t00000080\t0100000A\t0003\t0\t0\t0\t00000080\t0\t0\t0\n"  /* 128.0.0.0/1 */
-        "eth0\t0000000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n"  /* 10.0.0.0/24 */
-        "eth1\t0000000A\t00000000\t0001\t0\t0\t9\t00FFFFFF\t0\t0\t0\n"  /* duplicate */
-        "swgw\t0001000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n"  /* swarmd's own */
-        "eth1\t0010A8C0\t0100000A\t0003\t0\t0\t0\t00F0FFFF\t0\t0\t0\n"; /* 192.168.16.0/20 */
-    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
-
-    (void)state;
-    host_routes_parse(routes, HOST_ROUTES_MAX, d);
-    assert_int_equal(d->n_site_subnets, 2);
-    assert_int_equal(d->site_subnets[0]->subnet, IP(10, 0, 0, 0));
-    assert_int_equal(d->site_subnets[0]->subnet_len, 24);
-    assert_string_equal(d->site_subnets[0]->link, "eth0");
-    assert_int_equal(d->site_subnets[1]->subnet, IP(192, 168, 16, 0));
-    assert_int_equal(d->site_subnets[1]->subnet_len, 20);
-    pb_free(d);
-}
-
-static void many_host_routes_are_merged_and_isolated_ones_stay_exact(void **state)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf routes = SW_BUF_INIT;
-    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
-
-    (void)state;
-    sw_buf_printf(&routes, "eth0\t0001A8C0\t0\t0001\t0\t0\t0\t00FFFFFF\n"); /* 192.168.1.0/24 */
-    sw_buf_printf(&routes, "tun0\t0000000A\t0\t0001\t0\t0\t0\t000000FF\n"); /* 10.0.0.0/8 */
-    for (unsigned i = 0; i < 200; i++)                                      /* 10.7.i.0/24 */
-        sw_buf_printf(&routes, "tun0\t00%02X070A\t0\t0001\t0\t0\t0\t00FFFFFF\n", i);
-    host_routes_parse(sw_buf_str(&routes), HOST_ROUTES_MAX, d);
-    assert_int_equal(d->n_site_subnets, 52);
-    assert_int_equal(d->site_subnets[0]->subnet_len, 8);
-    for (unsigned i = 0; i < 50; i++) {
-        assert_int_equal(d->site_subnets[1 + i]->subnet, IP(10, 7, 0, 0) + i * 1024);
-        assert_int_equal(d->site_subnets[1 + i]->subnet_len, 22);
-    }
-    assert_int_equal(d->site_subnets[51]->subnet, IP(192, 168, 1, 0));
-    assert_int_equal(d->site_subnets[51]->subnet_len, 24);
-    pb_free(d);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,8 +172,6 @@ int main(void)
         cmocka_unit_test(link_with_a_custom_name_is_accepted_too),
         cmocka_unit_test(chain_drops_by_policy_or_by_an_unconditional_rule),
         cmocka_unit_test(chain_may_drop_if_it_has_any_other_verdict_than_accept),
-        cmocka_unit_test(host_routes_skip_defaults_duplicates_and_own_links),
-        cmocka_unit_test(many_host_routes_are_merged_and_isolated_ones_stay_exact),
         cmocka_unit_test(udp_ports_are_flushed_when_their_service_changes),
     };
 

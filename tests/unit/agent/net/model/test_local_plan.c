@@ -32,7 +32,7 @@ static int setup(void **state)
     f->t->key = 0x2000000000000007;
     (void)pb_set_string(&f->t->id, "0123456789abcdef");
     (void)pb_set_string(&f->t->name, "lan");
-    f->taken = (struct net_local_taken){ f->networks, 0, f->routes, 0, NULL };
+    f->taken = (struct net_local_taken){ .networks = f->networks, .routes = f->routes };
     *state = f;
     return 0;
 }
@@ -98,6 +98,19 @@ static void network_without_a_subnet_gets_the_first_free_one(void **state)
     assert_string_equal(f->t->local->subnets[0]->gateway, "172.24.0.1");
     assert_string_equal(f->t->local->driver, "bridge");
     assert_string_equal(f->t->local->ipam_driver, "default");
+}
+
+static void nearby_subnets_are_avoided_as_far_as_possible(void **state)
+{
+    struct fixture *f = *state;
+    struct sw_prefix nearby[3];
+
+    f->taken.nearby = nearby;
+    add_prefix(nearby, &f->taken.n_nearby, "172.16.0.0/12");
+    add_prefix(nearby, &f->taken.n_nearby, "172.18.0.0/16");
+    add_prefix(nearby, &f->taken.n_nearby, "192.168.0.0/16");
+    assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
+    assert_string_equal(f->t->local->subnets[0]->subnet, "172.19.0.0/16");
 }
 
 static void second_pool_is_used_when_the_first_is_exhausted(void **state)
@@ -334,6 +347,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(network_without_a_subnet_gets_the_first_free_one),
+        T(nearby_subnets_are_avoided_as_far_as_possible),
         T(second_pool_is_used_when_the_first_is_exhausted),
         T(exhausted_pools_are_an_error),
         T(requested_subnet_may_overlap_a_route_but_not_a_network),
