@@ -61,6 +61,14 @@ def test_ingress_subnet_avoids_the_lan(lab, web):
     assert "local" not in lab.run("exec", 1, "--", "ip", "route", "get", "10.0.0.2")
 
 
+def test_published_ports_work_after_a_vpn_routes_the_ingress_subnet(lab, web):
+    lab.run("exec", 1, "--", "sh", "-ec", "ip tuntap add vpn0 mode tun; ip link set vpn0 up;"
+            "ip route add 10.1.0.0/16 dev vpn0 table 52; ip rule add pref 5270 lookup 52")
+    answers_everywhere(lab)
+    assert "dev vpn0" in lab.run("exec", 1, "--", "ip", "route", "get", "10.1.0.2")
+    lab.run("exec", 1, "--", "sh", "-ec", "ip rule del pref 5270; ip link del vpn0")
+
+
 def test_the_ingress_network_can_have_another_subnet(lab, web):
     refused = lab.docker("network", "rm", "ingress", stdin="y\n", check=False)
     assert refused.returncode != 0 and "because service" in refused.stderr

@@ -42,7 +42,7 @@ static int leg_routes(struct kern *k, const struct table *t, struct sw_err *err)
         r = ingress_rules_update(&k->node, KERN_LEG_NAME, true, err);
     if (r < 0 || (old && k->node_dirty))
         return r; /* the rules of the earlier version set no mark and need its routes */
-    r = ingress_route_withdraw(&k->node, l.index, t, err);
+    r = ingress_route_withdraw(&k->node, l.index, t, old, err);
     return r == 0 && old ? ingress_route_delete_old_address(&k->node, l.index, t, err) : r;
 }
 

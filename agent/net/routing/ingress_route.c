@@ -17,13 +17,13 @@ static struct table_subnet subnet_at(const struct table *t, size_t i)
     return i < t->n_more ? t->more[i] : table_subnet_of(t, t->subnet);
 }
 
-static void route_add(struct nlk *nl, int index, struct table_subnet s)
+static void route_add(struct nlk *nl, int index, struct table_subnet s, bool local)
 {
     struct rtmsg rt = { .rtm_family = AF_INET,
                         .rtm_dst_len = s.len,
                         .rtm_protocol = RTPROT_STATIC,
-                        .rtm_scope = RT_SCOPE_LINK,
-                        .rtm_type = RTN_UNICAST };
+                        .rtm_scope = local ? RT_SCOPE_HOST : RT_SCOPE_LINK,
+                        .rtm_type = local ? RTN_LOCAL : RTN_UNICAST };
     struct nl_msg *m = nlk_msg(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, &rt, sizeof(rt));
 
     if (m != NULL) {
@@ -52,15 +52,18 @@ void ingress_route_add(struct nlk *nl, int index, const struct table *t)
 {
     link_addr_add(nl, index, t->own_addr, 32);
     for (size_t i = 0; i <= t->n_more; i++)
-        route_add(nl, index, subnet_at(t, i));
+        route_add(nl, index, subnet_at(t, i), false);
+    route_add(nl, index, (struct table_subnet){ .base = t->own_addr, .len = 32 }, true);
 }
 
-int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t, struct sw_err *err)
+int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t, bool old,
+                           struct sw_err *err)
 {
     struct table_subnet own = table_subnet_of(t, t->own_addr);
 
     route_delete(nl, index, RT_TABLE_LOCAL, t->own_addr, 32);
-    /* Only an earlier version leaves the broadcast and subnet routes. */
+    if (!old)
+        return nlk_commit(nl, err);
     route_delete(nl, index, RT_TABLE_LOCAL, own.base, 32);
     route_delete(nl, index, RT_TABLE_LOCAL, own.base | ~table_mask(own.len), 32);
     for (size_t i = 0; i <= t->n_more; i++)

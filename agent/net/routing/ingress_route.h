@@ -16,12 +16,13 @@
 #define INGRESS_ROUTE_TABLE 21335 /* "SW" */
 
 /** ingress_route_add() - queue the address of the gateway link @index, which must be up, and a route
- * in INGRESS_ROUTE_TABLE for each subnet of @t. */
+ * in INGRESS_ROUTE_TABLE for it and for each subnet of @t. */
 void ingress_route_add(struct nlk *nl, int index, const struct table *t);
 
-/** ingress_route_withdraw() - delete the routes of link @index from the tables "main" and "local".
- * Call it only when nftables marks the packets of the routing mesh. */
-int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t, struct sw_err *err);
+/** ingress_route_withdraw() - delete the address of link @index from the table "local". With @old,
+ * also delete the routes of an earlier version; nftables must then mark packets already. */
+int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t, bool old,
+                           struct sw_err *err);
 
 /** ingress_route_has_old_address() - whether link @index has an address with the prefix length of
  * its subnet, as earlier versions assigned it. False if the query fails. */

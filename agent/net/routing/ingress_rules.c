@@ -4,7 +4,7 @@
  *   P      iif swgw goto P+2      Replies use the host's routes, even to a client in an ingress subnet.
  *   P+1    fwmark M/M lookup T    For requests, and for the reverse path check of replies.
  *   P+2    iif swgw nop
- *   32768  lookup T               For ICMP errors to tasks, if the host has no default route.
+ *   32768  lookup T               If the host has no route, as for ICMP errors to tasks.
  *
  * P is just before the host's first rule. No fixed value would do: a rule that is added without a
  * priority, as wg-quick adds its own, goes before all others. */

@@ -13,6 +13,7 @@ swarm_test(test_net_kern SOURCES kernel/test_kern.c kern_lab.c lab.c USES agent_
 swarm_test(test_net_balancing SOURCES kernel/test_balancing.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_kern_host SOURCES kernel/test_kern_host.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_host_routes SOURCES test_host_routes.c kern_lab.c lab.c USES agent_net)
+swarm_test(test_net_ingress_route SOURCES routing/test_ingress_route.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_kern_connect SOURCES kernel/test_kern_connect.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_listeners SOURCES listeners/test_listeners.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_reservations SOURCES listeners/test_reservations.c USES agent_net)
