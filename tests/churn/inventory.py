@@ -69,8 +69,8 @@ def storage(c, node):
 def neighbours(shell):
     """Returns the entries in use, and the number of those that remain for the addresses of ended tasks."""
     entries = shell("ip neighbour show nud permanent; bridge fdb show | grep -e static -e dst").splitlines()
-    ended, remote = ({e.split()[0] for e in entries if f" dev {port}" in e} for port in ("swR", "swT"))
-    used = [e for e in entries if ended.isdisjoint(e.split()) and ("lladdr" not in e or remote & set(e.split()))]
+    ended = {e.split()[0] for e in entries if " dev swR" in e}
+    used = [e for e in entries if ended.isdisjoint(e.split())]
     return used, len(entries) - len(used)
 
 

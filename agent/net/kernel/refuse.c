@@ -247,8 +247,10 @@ static void refuse_lost(struct kern *k, struct kern_net *n, const struct table *
     link_fdb_put(&k->over, n->refuse.port, addr, NULL);
 }
 
-/* @addr is in use, so its neighbor entry is right as it is. */
-static void stop_refusing(struct kern *k, struct kern_net *n, uint32_t addr, bool is_remote)
+/* @addr is in use. It keeps its neighbor entry, except on the ingress network, where only remote
+ * addresses have one. */
+static void stop_refusing(struct kern *k, struct kern_net *n, const struct table *t, uint32_t addr,
+                          bool is_remote)
 {
     struct refused *e = sw_map_get(&n->refuse.addrs, addr);
 
@@ -258,6 +260,8 @@ static void stop_refusing(struct kern *k, struct kern_net *n, uint32_t addr, boo
         link_fdb_put(&k->over, n->uplink, addr, NULL);
     else
         link_fdb_del(&k->over, n->refuse.port, addr, NULL);
+    if (t->ingress && !is_remote)
+        overlay_neighbor(k, n, t, addr, false);
     forget(&n->refuse, e);
 }
 
@@ -285,10 +289,10 @@ int refuse_apply(struct kern *k, struct kern_net *n, const struct table *old, co
         if (is_lost(k, &t->owners[i]))
             refuse_lost(k, n, t, t->owners[i].addr);
         else
-            stop_refusing(k, n, t->owners[i].addr, t->owners[i].node != k->node_key);
+            stop_refusing(k, n, t, t->owners[i].addr, t->owners[i].node != k->node_key);
     }
     for (size_t i = 0; i < t->n_services; i++)
-        stop_refusing(k, n, t->services[i].vip, false);
+        stop_refusing(k, n, t, t->services[i].vip, false);
     return nlk_commit(&k->over, err);
 }
 
