@@ -212,14 +212,30 @@ static bool cont_on_mesh(const struct kern_cont *c)
     return false;
 }
 
+/* Behind 1:1 NAT, an unencrypted overlay has a bridge but no VXLAN device. */
+static int check_uplink(const struct kern *k, const struct kern_net *net, struct sw_err *err)
+{
+    if (net->t->local != NULL || net->t->encrypted || k->data_addr_here)
+        return 0;
+    return sw_err_set(
+        err, SW_E_PRECONDITION,
+        "an unencrypted overlay network does not work behind NAT: no interface of this "
+        "node has its data path address %s; use an encrypted network",
+        sw_ip_text(k->data_addr).s);
+}
+
 int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *a, bool adopt,
                   struct sw_err *err)
 {
     int r = 0;
 
-    for (size_t i = 0; r == 0 && i < c->n_ports; i++)
-        if (c->ports[i].inner_name[0] == '\0') /* not yet created */
+    for (size_t i = 0; r == 0 && i < c->n_ports; i++) {
+        if (c->ports[i].inner_name[0] != '\0') /* already created */
+            continue;
+        r = check_uplink(k, c->ports[i].net, err);
+        if (r == 0)
             r = choose_addr(k, &c->ports[i], a, err);
+    }
     if (r == 0 && choose_egress(c, a) && c->egress_addr == 0)
         r = egress_addr_take(k, c->bridge, &c->egress_addr, err);
     if (r == 0)
