@@ -306,6 +306,16 @@ static const struct sw_opt rows[] = {
       .type = SW_OPT_FLAG,
       .at = offsetof(struct options, a.drop_link_local),
       .help = "Block containers from 169.254.0.0/16, where clouds have their metadata service" },
+    { .name = "link-local-iscsi",
+      .type = SW_OPT_CHOICE,
+      .at = offsetof(struct options, link_local_iscsi),
+      .arg = "POLICY",
+      .def = "auto",
+      .choices = (const char *const[]){ "auto", "drop", "allow", NULL },
+      .help =
+          "Connections from containers to 3260/tcp in 169.254.0.0/16, where some clouds have the "
+          "machine's disks; auto drops them unless the node was upgraded from a version "
+          "without this option" },
     { .name = "ip-forward-no-drop",
       .type = SW_OPT_FLAG,
       .at = offsetof(struct options, ip_forward_no_drop),
@@ -381,6 +391,7 @@ static int settle_networks(struct options *o, struct sw_err *err)
     struct sw_err ignored;
 
     *d = (struct net_defaults){ .bridge_mtu = (uint32_t)o->mtu,
+                                .iscsi = (enum net_iscsi)o->link_local_iscsi,
                                 .forward_no_drop = o->ip_forward_no_drop };
     if (sw_hostport_parse(o->a.visualizer_addr, 0, &page, &ignored) == 0)
         d->page_port = page.port;

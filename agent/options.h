@@ -17,6 +17,7 @@ struct options {
     int64_t mtu;
     const char *config;
     int64_t log_level;
+    int64_t link_local_iscsi; /* enum net_iscsi */
     bool ip_forward_no_drop;
     bool stop_all;
     bool check;

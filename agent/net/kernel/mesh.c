@@ -193,6 +193,7 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
                                .bridge_len = k->bridge_len,
                                .default_bridge = egress_default_bridge_range(k),
                                .drop_link_local = k->drop_link_local,
+                               .drop_iscsi = k->defaults.iscsi == NET_ISCSI_DROP,
                                .forward_drop = forwarding_is_restricted(k, FORWARDING_IP4) };
     struct kern_cont *c;
     const struct kern_net *n;

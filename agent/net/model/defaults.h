@@ -17,6 +17,9 @@ struct net_pool { /* @count consecutive subnets with prefix length @len */
     uint8_t len;
 };
 
+/* --link-local-iscsi. net_new() replaces NET_ISCSI_AUTO by one of the others. */
+enum net_iscsi { NET_ISCSI_AUTO, NET_ISCSI_DROP, NET_ISCSI_ALLOW };
+
 struct net_defaults {       /* all zero: nothing is configured */
     struct net_pool bridge; /* tried first for the node's bridge */
     uint32_t bridge_mtu;    /* bytes */
@@ -24,6 +27,7 @@ struct net_defaults {       /* all zero: nothing is configured */
     size_t n_pools;
     uint16_t page_port;   /* TCP port of the visualizer on managers; 0: none */
     bool forward_no_drop; /* --ip-forward-no-drop */
+    enum net_iscsi iscsi;
 };
 
 /** net_defaults_set_bridge() - parse --bip, such as "10.9.0.1/24". Return: 0 or SW_E_INVALID. */

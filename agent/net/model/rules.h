@@ -100,6 +100,7 @@ struct rules_node {
     uint8_t bridge_len;
     struct sw_prefix default_bridge; /* the default bridge network: traffic within it is allowed */
     bool drop_link_local;            /* see struct net_options */
+    bool drop_iscsi;                 /* to link-local addresses */
     uint32_t leg_snat;               /* SNAT to this address on @leg; 0: masquerade */
     bool forward_drop;               /* forward container traffic only */
 };

@@ -64,6 +64,18 @@ static void node_link_local(struct sw_buf *b, const struct rules_node *n)
                   n->egress, rest, rest);
 }
 
+/* Oracle Cloud attaches disks by iSCSI without authentication. Its images restrict that port to root
+ * in the OUTPUT chain, which forwarded packets do not pass. */
+static void node_iscsi(struct sw_buf *b, const struct rules_node *n)
+{
+    sw_buf_printf(b,
+                  "add chain " T "iscsi\n"
+                  "add rule " T "iscsi iifname \"%s*\" ip daddr 169.254.0.0/16 counter drop\n"
+                  "add rule " T "iscsi iifname @legs ip daddr 169.254.0.0/16 counter drop\n"
+                  "add rule " T "forward tcp dport 3260 jump iscsi\n",
+                  n->egress);
+}
+
 /* With br_netfilter, bridged frames traverse the forward hook with the bridge as both input and
  * output interface. nftables cannot compare two interfaces, so the pair (input, input) is added to
  * a set and the pair (input, output) is looked up in it. Traffic routed between two bridges does
@@ -124,6 +136,8 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
                    "add rule " T "forward ct status dnat accept\n");
     if (n->drop_link_local)
         node_link_local(b, n);
+    if (n->drop_iscsi)
+        node_iscsi(b, n);
     sw_buf_printf(b,
                   "add rule " T "forward oifname \"%s*\" ip saddr %s ip daddr %s accept\n"
                   "add rule " T "forward oifname \"%s*\" drop\n"

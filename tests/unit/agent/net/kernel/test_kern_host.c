@@ -123,6 +123,75 @@ static void flushed_rules_are_detected_and_rebuilt(void **state)
     close(l);
 }
 
+/* The client's namespace stands in for the iSCSI target. */
+static void containers_cannot_reach_iscsi_on_link_local_addresses(void **state)
+{
+    const uint32_t target = IP(169, 254, 77, 2);
+    struct fixture *f = *state;
+    int iscsi = lab_listen(f->lab.client, 0, 3260);
+    int other = lab_listen(f->lab.client, 0, 3261);
+
+    assert_int_equal(lab_run(f->lab.client, "ip address add 169.254.77.2/32 dev u0"), 0);
+    f->lab.nodes[0].k->defaults.iscsi = NET_ISCSI_DROP;
+    f->lab.nodes[1].k->defaults.iscsi = NET_ISCSI_ALLOW;
+    for (unsigned i = 0; i < LAB_NODES; i++)
+        assert_int_equal(lab_run(f->lab.nodes[i].ns, "ip route add 169.254.77.2 dev u0"), 0);
+    mesh_network(f);
+    attach(f, 0, 0, 0, 0);
+    assert_false(lab_reaches(f->c[0], target, 3260, iscsi, NULL));
+    assert_true(lab_reaches(f->c[0], target, 3261, other, NULL));
+    assert_true(lab_reaches(f->c[0], CLIENT, 3260, iscsi, NULL));
+    assert_true(lab_reaches(f->lab.nodes[0].ns, target, 3260, iscsi, NULL));
+    assert_true(lab_reaches(f->c[1], target, 3260, iscsi, NULL));
+    close(iscsi);
+    close(other);
+}
+
+static void unencrypted_overlay_behind_nat_refuses_containers(void **state)
+{
+    const struct sw_ip public = sw_ip4(IP(203, 0, 113, 1));
+    struct fixture *f = *state;
+    struct net_attachment at = { .network = NET, .addr = IP(10, 0, 1, 5) };
+    struct net_attach a = { .container_id = "c0", .attachments = &at, .n_attachments = 1 };
+    struct kern_spec s = { .a = &a, .ns = lab_ns(&f->lab) };
+    struct kern *k = lab_in(&f->lab, 0);
+    Swarm__V1__NetworkTableDiff d;
+    Swarm__V1__NetworkTableDiff *diffs[] = { &d };
+    struct kern_cont *c;
+
+    build_start(&f->b, NET, IP(10, 0, 1, 0), 24);
+    build_node(&f->b, 1, "203.0.113.1", 0);
+    d = table_as_diff(&f->b.t);
+    assert_int_equal(kern_identity(k, 1, &public, 0, &f->err), 0);
+    assert_int_equal(kern_apply(k, diffs, 1, &f->err), SW_E_PRECONDITION);
+    assert_int_equal(kern_attach(k, &s, &c, &f->err), SW_E_PRECONDITION);
+    lab_out(&f->lab);
+    assert_non_null(strstr(f->err.msg, "data path address 203.0.113.1"));
+}
+
+static void reused_ingress_address_keeps_a_neighbor_entry_only_if_remote(void **state)
+{
+    static const char *const has_entry = "ip neighbor show nud permanent | grep -q '^10.0.0.7 '";
+    struct fixture *f = *state;
+
+    mesh_network(f);
+    build_endpoint(&f->b, SERVICE, 1, IP(10, 0, 0, 7));
+    apply(f);
+    f->b.t.n_endpoints--;
+    apply(f);
+    assert_int_equal(lab_run(f->lab.nodes[0].k->overlay, "%s", has_entry), 0);
+    f->b.t.n_endpoints++;
+    apply(f);
+    assert_int_equal(lab_run(f->lab.nodes[0].k->overlay, "%s", has_entry), 1);
+    assert_int_equal(lab_run(f->lab.nodes[1].k->overlay, "%s", has_entry), 0);
+    f->b.t.n_endpoints--;
+    apply(f);
+    build_service(&f->b, SERVICE + 1, IP(10, 0, 0, 7));
+    build_port(&f->b, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, 8081, 80);
+    apply(f);
+    assert_int_equal(lab_run(f->lab.nodes[1].k->overlay, "%s", has_entry), 1);
+}
+
 static void nodes_of_a_removed_network_lose_vxlan_access(void **state)
 {
     struct fixture *f = *state;
@@ -259,6 +328,9 @@ int main(void)
         T(docker_user_rule_blocks_a_published_port),
         T(foreign_drop_chain_is_reported_until_it_accepts_our_links),
         T(flushed_rules_are_detected_and_rebuilt),
+        T(containers_cannot_reach_iscsi_on_link_local_addresses),
+        T(unencrypted_overlay_behind_nat_refuses_containers),
+        T(reused_ingress_address_keeps_a_neighbor_entry_only_if_remote),
         T(nodes_of_a_removed_network_lose_vxlan_access),
         T(vxlan_port_cannot_be_published),
         T(restored_copy_of_old_rules_is_detected_and_replaced),
