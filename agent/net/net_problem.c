@@ -139,11 +139,12 @@ static bool report_conflict(const struct net *net, const Swarm__V1__NodeDescript
         found = other.bits >= subnet.bits && sw_prefix_overlap(subnet, other);
     }
     if (found)
-        problem_set(KIND_SUBNET, 0, PROBLEM_WARNING,
-                    "the ingress subnet %s overlaps the node's network %s (%s), so some of these "
-                    "addresses are unreachable: change the node's network, or create the ingress "
-                    "network again with another --subnet",
-                    sw_prefix_text(subnet).s, sw_prefix_text(other).s, link);
+        problem_set(
+            KIND_SUBNET, 0, PROBLEM_WARNING,
+            "the ingress subnet %s overlaps the node's network %s (%s), so some of these "
+            "addresses are unreachable for tasks: change the node's network, or create the ingress "
+            "network again with another --subnet",
+            sw_prefix_text(subnet).s, sw_prefix_text(other).s, link);
     return found;
 }
 

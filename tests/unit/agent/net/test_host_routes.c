@@ -138,7 +138,7 @@ int main(void)
         T(bridge_avoids_nearby_subnets_but_not_split_default_routes),
     };
 
-    sw_log_init("test_kern_host", SW_LOG_ERROR);
+    sw_log_init("test_host_routes", SW_LOG_ERROR);
     if (!lab_possible()) {
         print_message("skipped: needs root and network namespaces\n");
         return 0;

@@ -8,7 +8,6 @@
 
 #include <cmocka.h>
 
-#include "common/io/file.h"
 #include "common/log/log.h"
 #include "tests/unit/agent/net/kern_lab.h"
 
@@ -152,7 +151,7 @@ int main(void)
         T(link_of_an_earlier_version_is_adopted_with_its_connections),
     };
 
-    sw_log_init("test_kern_host", SW_LOG_ERROR);
+    sw_log_init("test_ingress_route", SW_LOG_ERROR);
     if (!lab_possible()) {
         print_message("skipped: needs root and network namespaces\n");
         return 0;
