@@ -68,7 +68,7 @@ static void inside_return_routes(struct nlk *nl, const struct kern_port *p, bool
     uint8_t mac[6];
 
     link_neigh_put(nl, p->inner, RULES_RETURN_GATEWAY);
-    /* Sockets with rules_old_mark() reply through the node's address, which does not answer ARP. */
+    /* The node's ingress address is not a local address there, so it does not answer ARP. */
     if (p->net->t->own_addr != 0)
         link_neigh_put(nl, p->inner, p->net->t->own_addr);
     policy_route_add(nl, &rule, p->inner, &gateway);

@@ -116,7 +116,9 @@ void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh);
 /* The bit of the packet mark that routes an IPv4 packet into the ingress network. Tailscale
  * (0xff0000), wg-quick (0xca6c) and kube-proxy (0xc000) do not use it. */
 #define RULES_ROUTE_MARK 0x10000000u
-/** rules_route_base() - the rules that set it. They must be the first in the chain "nat_post". */
+/* A packet from the gateway link is routed back to it only if it also has this bit. */
+#define RULES_HAIRPIN_MARK 0x20000000u
+/** rules_route_base() - the rules that set them. They must be the first in the chain "nat_post". */
 void rules_route_base(struct sw_buf *b, const char *leg);
 /** rules_route_balance() - the jump from the chain "ports" to the IPv4 balancer. */
 void rules_route_balance(struct sw_buf *b);

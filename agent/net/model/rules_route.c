@@ -25,6 +25,12 @@ void rules_route_base(struct sw_buf *b, const char *leg)
     sw_buf_puts(b, "add chain " T "route_pre { type filter hook prerouting priority -110 ; }\n"
                    "add chain " T "route_out { type filter hook output priority -110 ; }\n"
                    "add chain " T "route_other\n");
+    /* A task may connect to a published port at a node's ingress address, which is not local. */
+    sw_buf_printf(b,
+                  "add rule " T "route_pre iifname \"%s\" ct original ip daddr @own_mesh "
+                  "meta mark set 0x%x accept\n"
+                  "add rule " T "nat_pre iifname \"%s\" ip daddr @own_mesh jump ports\n",
+                  leg, M | RULES_HAIRPIN_MARK, leg);
     /* Replies need the mark only for rp_filter, and only if the host has an unreachable route for
      * the task's address. Another mark is kept, because it may select the route to the client. */
     sw_buf_printf(

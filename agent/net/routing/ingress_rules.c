@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  * ingress_rules.c - the routing rules that select INGRESS_ROUTE_TABLE. Source: ip-rule(8).
  *
- *   P      iif swgw goto P+2      Replies use the host's routes, even to a client in an ingress subnet.
- *   P+1    fwmark M/M lookup T    For requests, and for the reverse path check of replies.
+ *   P      iif swgw fwmark 0/H goto P+2   Replies use the host's routes, whatever their destination.
+ *   P+1    fwmark M/M lookup T            For requests, and for the reverse path check of replies.
  *   P+2    iif swgw nop
- *   32768  lookup T               If the host has no route, as for ICMP errors to tasks.
+ *   32768  lookup T                       If the host has no route, as for ICMP errors to tasks.
+ *
+ * M is RULES_ROUTE_MARK and H is RULES_HAIRPIN_MARK.
  *
  * P is just before the host's first rule. No fixed value would do: a rule that is added without a
  * priority, as wg-quick adds its own, goes before all others. */
@@ -64,8 +66,10 @@ static void queue_rule(struct nlk *nl, const char *link, struct rule rule, bool 
             nla_put_u32(m, FRA_TABLE, INGRESS_ROUTE_TABLE);
         else
             nla_put_string(m, FRA_IIFNAME, link);
-        if (rule.action == FR_ACT_GOTO)
+        if (rule.action == FR_ACT_GOTO) {
             nla_put_u32(m, FRA_GOTO, rule.priority + 2);
+            nla_put_u32(m, FRA_FWMASK, RULES_HAIRPIN_MARK);
+        }
         if (rule.action == FR_ACT_TO_TBL && rule.priority != PRIORITY_LAST) {
             nla_put_u32(m, FRA_FWMARK, RULES_ROUTE_MARK);
             nla_put_u32(m, FRA_FWMASK, RULES_ROUTE_MARK);

@@ -182,14 +182,14 @@ static void reused_ingress_address_keeps_a_neighbor_entry_only_if_remote(void **
     assert_int_equal(lab_run(f->lab.nodes[0].k->overlay, "%s", has_entry), 0);
     f->b.t.n_endpoints++;
     apply(f);
-    assert_int_equal(lab_run(f->lab.nodes[0].k->overlay, "%s", has_entry), 1);
+    assert_int_equal(lab_run(f->lab.nodes[0].k->overlay, "! %s", has_entry), 0);
     assert_int_equal(lab_run(f->lab.nodes[1].k->overlay, "%s", has_entry), 0);
     f->b.t.n_endpoints--;
     apply(f);
     build_service(&f->b, SERVICE + 1, IP(10, 0, 0, 7));
     build_port(&f->b, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, 8081, 80);
     apply(f);
-    assert_int_equal(lab_run(f->lab.nodes[1].k->overlay, "%s", has_entry), 1);
+    assert_int_equal(lab_run(f->lab.nodes[1].k->overlay, "! %s", has_entry), 0);
 }
 
 static void nodes_of_a_removed_network_lose_vxlan_access(void **state)

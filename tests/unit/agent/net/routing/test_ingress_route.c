@@ -43,6 +43,7 @@ static void assert_published(struct fixture *f, int listener)
     assert_true(lab_reaches(f->lab.client, NODE1, 8080, listener, NULL));
     assert_true(lab_reaches(f->lab.nodes[0].ns, NODE1, 8080, listener, NULL));
     assert_true(lab_reaches(f->lab.nodes[0].ns, LOOPBACK, 8080, listener, NULL));
+    assert_true(lab_reaches(f->c[1], GATEWAY, 8080, listener, NULL));
 }
 
 static void host_reaches_and_serves_machines_with_ingress_addresses(void **state)
