@@ -8,10 +8,12 @@ import contextlib
 import os
 import socket
 import struct
+import tempfile
 import threading
 
 import pytest
 
+import earlier
 from conftest import Lab, wait_for
 from inside import Netns
 from test_connections import DEBIAN, SECOND, nginx, pid_of
@@ -30,7 +32,7 @@ def vpn_lab(name):
         for node in 1, 2:
             lab.run("exec", node, "--", "sh", "-ec", f"""
                 ip addr add fd00:150::{node}/64 dev eth0 nodad
-                ip link add vpn0 mtu 1420 up type vxlan id 1 remote {lab.ip(3 - node)} dstport 41641
+                ip link add vpn0 mtu 1280 up type vxlan id 1 remote {lab.ip(3 - node)} dstport 41641
                 ip addr add 100.64.0.{node}/24 dev vpn0""")
         lab.client("ip", "addr", "add", CLIENT + "/64", "dev", "eth0", "nodad")
         lab.docker("swarm", "init", "--advertise-addr", "100.64.0.1")
@@ -160,6 +162,15 @@ def test_proxy_passes_on_a_half_close_and_a_reset(lab):
             client.recv(1)
 
 
+@pytest.mark.parametrize("bound", ["0.0.0.0", "::"])
+@pytest.mark.parametrize("node", [1, 2])
+def test_mesh_answers_on_ipv6_loopback(lab, node, bound):
+    host = Netns(lab.pid("swarmd", node))
+    with listen(lab, bound) as tcp, listen(lab, bound, UDP) as udp, connect(host, "::1", UDP) as client:
+        for source in udp_source(client, udp), tcp_source(host, tcp, "::1"):
+            assert source == PROXY if bound == "0.0.0.0" else source.startswith("fd")
+
+
 def http_get(lab, port):
     with connect(lab.outer, port=port) as s, s.makefile("rb") as stream:
         s.sendall(b"GET / HTTP/1.0\r\n\r\n")
@@ -224,3 +235,40 @@ def test_proxy_works_while_swarmd_is_stopped_and_after_its_start(lab):
             start_swarmd(lab, 2)
         transfer(client, server)
         assert tcp_source(lab.outer, four) == PROXY
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("order", [(1, 2), (2, 1)])
+def test_upgrade_and_downgrade_with_a_small_mtu(order, monkeypatch):
+    def check_ipv4():
+        with listen(lab, "0.0.0.0", UDP) as udp, connect(lab.outer, lab.ip(1), UDP) as client:
+            for size in 100, 1220, 8000:
+                udp_source(client, udp, size)
+        with listen(lab, "0.0.0.0") as tcp:
+            tcp_source(lab.outer, tcp, lab.ip(1))
+
+    def restart(node, programs):
+        lab.run("kill", node, "swarmd")
+        lab.env["SWARM_BIN"] = programs
+        start_swarmd(lab, node)
+        wait_for("the manager", lab.nodes, 60)
+        check_ipv4()
+
+    with tempfile.TemporaryDirectory() as folder:
+        old = earlier.build("17b1dbc", folder)
+        monkeypatch.setenv("SWARM_BIN", old)
+        with vpn_lab("mesh6-old") as lab:
+            check_ipv4()
+            for node in order:
+                restart(node, earlier.TODAYS)
+            with listen(lab, "::") as six:
+                assert wait_for("IPv6", lambda: tcp_source(lab.outer, six), 60) == CLIENT
+            with listen(lab, "0.0.0.0"), pytest.raises(ConnectionRefusedError):
+                connect(lab.outer)  # the task has no proxy, and the client can fall back to IPv4
+            lab.docker("service", "update", "-d", "--force", "idle")
+            wait_for("a new task", lambda: lab.wait_running("idle", 1, 60)[0]["ID"] != lab.task["ID"], 60)
+            find_task(lab)
+            with listen(lab, "0.0.0.0") as four:
+                assert tcp_source(lab.outer, four) == PROXY
+            for node in order:
+                restart(node, old)

@@ -21,6 +21,7 @@
 #include "common/log/log.h"
 
 #define INSIDE_LO          1
+#define INSIDE_RULE_MTU4   998
 #define INSIDE_RULE_RETURN 999   /* earlier versions used 1000 and 1001 */
 #define INSIDE_RULE_UDP6   32767 /* after the main table */
 
@@ -84,6 +85,39 @@ static void inside_return_routes(struct nlk *nl, const struct kern_port *p, bool
     local_route_add(nl, INSIDE_LO, sw_ip4(NET_PROXY_SOURCE), &own); /* see proxy.h */
 }
 
+/* Replaces the IPv4 return route by one with @mtu. It has its own table, because after a downgrade
+ * swarmd overwrites the other route and leaves the interface's MTU as it is. */
+static void inside_return_mtu4(struct nlk *nl, const struct kern_port *p, uint32_t mtu)
+{
+    const struct sw_ip gateway = sw_ip4(RULES_RETURN_GATEWAY);
+    const struct policy_rule rule = { .family = AF_INET,
+                                      .pref = INSIDE_RULE_MTU4,
+                                      .mark = RULES_RETURN_MARK,
+                                      .mask = RULES_RETURN_MASK,
+                                      .table = RULES_RETURN_MARK + 1,
+                                      .route_mtu = mtu };
+
+    if (mtu == 0)
+        return;
+    policy_route_add(nl, &rule, p->inner, &gateway);
+    policy_rule_add(nl, &rule);
+}
+
+/* The mesh sends IPv6 clients to every task, including one whose interface @l an earlier version
+ * created with too small an MTU. */
+static int inside_raise_mtu(struct kern *k, struct nlk *nl, const struct kern_port *p,
+                            struct link_info *l, struct sw_err *err)
+{
+    if (p->addr6.len == 0 || l->mtu >= IP6_MTU_MIN)
+        return 0;
+    l->mtu = IP6_MTU_MIN;
+    link_set_mtu(&k->over, p->outer, l->mtu);
+    link_set_mtu(nl, p->inner, l->mtu);
+    if (nlk_commit(&k->over, err) < 0 || nlk_commit(nl, err) < 0)
+        return err->code;
+    return ip6_enable(l->name, err);
+}
+
 /* All subnets of an overlay are on one link. The ingress network needs no such routes. */
 static void inside_subnet_routes(struct nlk *nl, const struct kern_port *p)
 {
@@ -119,7 +153,7 @@ static int inside_new_link(struct nlk *nl, const struct link_info *l, const stru
     return sysctls_write(sysctls, l->name, err);
 }
 
-static int inside_port(struct nlk *nl, struct kern_port *p, struct sysctls sysctls,
+static int inside_port(struct kern *k, struct nlk *nl, struct kern_port *p, struct sysctls sysctls,
                        struct sw_err *err)
 {
     struct link_info l;
@@ -133,10 +167,15 @@ static int inside_port(struct nlk *nl, struct kern_port *p, struct sysctls sysct
     if (!(l.flags & IFF_UP))
         link_up(nl, p->inner);
     inside_subnet_routes(nl, p);
+    if (p->net->t->ingress) {
+        inside_return_mtu4(nl, p, overlay_ingress_mtu4(k, p->net->t));
+        if (inside_raise_mtu(k, nl, p, &l, err) < 0)
+            return err->code;
+    }
     if (ip6_inside_port(nl, p, &l, err) < 0)
         return err->code;
     if (p->net->t->ingress)
-        inside_return_routes(nl, p, p->addr6.len != 0 && l.mtu >= IP6_MTU_MIN);
+        inside_return_routes(nl, p, p->addr6.len != 0);
     return inside_new_link(nl, &l, &p->endpoint, p->addr6.len != 0 || p->ip6 == NET_IP6_ENABLED,
                            sysctls, err);
 }
@@ -184,7 +223,7 @@ int inside_links(struct kern *k, struct kern_cont *c, const struct net_attach *a
         return r;
     link_up(&nl, INSIDE_LO);
     for (size_t i = 0; i < c->n_ports && r == 0; i++)
-        r = inside_port(&nl, &c->ports[i], sysctls_of(c, a, i), err);
+        r = inside_port(k, &nl, &c->ports[i], sysctls_of(c, a, i), err);
     if (r == 0 && c->egress_addr != 0)
         r = inside_egress(k, &nl, c, sysctls_of(c, a, c->n_ports), err);
     if (r == 0 && way != NULL) {

@@ -48,6 +48,10 @@ void overlay_own_mac(struct kern *k, const struct kern_port *p);
 void overlay_cut(struct kern *k, const struct table *t);
 void overlay_delete(struct kern *k, struct kern_net *n);
 uint32_t overlay_bridge_addr(const struct table *t); /* the bridge's MAC is derived from it */
+/** overlay_ingress_mtu4() - the MTU in bytes of the IPv4 routes on the ingress network @t; 0: that of
+ * its links. Earlier versions did not raise the links' MTU for IPv6 if the data path is IPv4, and
+ * their nodes drop larger frames without an ICMP error. */
+uint32_t overlay_ingress_mtu4(const struct kern *k, const struct table *t);
 /** overlay_bridge() - create or find the bridge n->bridge and set its MTU to n->mtu. */
 int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
 

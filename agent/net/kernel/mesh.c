@@ -11,6 +11,7 @@
 #include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/model/rules.h"
+#include "agent/net/netlink/local_route.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "agent/net/routing/ingress_route.h"
@@ -36,7 +37,7 @@ static int leg_routes(struct kern *k, const struct table *t, struct sw_err *err)
     }
     if (!(l.flags & IFF_UP))
         link_up(&k->node, l.index);
-    ingress_route_add(&k->node, l.index, t);
+    ingress_route_add(&k->node, l.index, t, overlay_ingress_mtu4(k, t));
     r = nlk_commit(&k->node, err);
     if (r == 0)
         r = ingress_rules_update(&k->node, KERN_LEG_NAME, true, err);
@@ -110,6 +111,16 @@ static int leg_sysctls(struct sw_err *err)
     return r;
 }
 
+/* A reply to a client on ::1 has that destination again when it is routed, and the kernel then looks
+ * only for routes through the input interface. It drops packets that arrive with ::1 before NAT. */
+static void leg_loopback_route(struct kern *k, int index)
+{
+    long disabled = 1;
+
+    if (ns_sysctl_get("net/ipv6/conf/lo/disable_ipv6", &disabled) == 0 && disabled == 0)
+        local_route_add(&k->node, index, (struct sw_ip){ 16, { [15] = 1 } }, NULL);
+}
+
 static int leg_ip6(struct kern *k, const struct table *t, struct sw_err *err)
 {
     const struct sw_ip addr = table_ip6(t, t->own_addr);
@@ -126,6 +137,7 @@ static int leg_ip6(struct kern *k, const struct table *t, struct sw_err *err)
     if (r != 0)
         return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
     link_addr6_add(&k->node, l.index, &addr, t->subnet6.bits);
+    leg_loopback_route(k, l.index);
     return nlk_commit(&k->node, err);
 }
 

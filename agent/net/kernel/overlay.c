@@ -88,19 +88,33 @@ int overlay_nft(struct kern *k, const struct sw_buf *text, struct sw_err *err)
 
 /* -------------------------------------------------------------------------------------- links */
 
-static uint32_t overlay_mtu(const struct kern *k, const struct table *t)
+/* The largest packet that the data path carries without splitting it. */
+static uint32_t unsplit_mtu(const struct kern *k, const struct table *t)
 {
     bool v6 = k->data_addr.len == 16;
     uint32_t overhead = t->encrypted ? (v6 ? NETD_MTU_OVERHEAD_V6 : NETD_MTU_OVERHEAD_V4)
                                      : (v6 ? VXLAN_OVERHEAD_V6 : VXLAN_OVERHEAD_V4);
-    uint32_t fits =
-        k->underlay_mtu > overhead + OVERLAY_MTU_MIN ? k->underlay_mtu - overhead : OVERLAY_MTU_MIN;
+
+    return k->underlay_mtu > overhead + OVERLAY_MTU_MIN ? k->underlay_mtu - overhead
+                                                        : OVERLAY_MTU_MIN;
+}
+
+static uint32_t overlay_mtu(const struct kern *k, const struct table *t)
+{
+    uint32_t fits = unsplit_mtu(k, t);
 
     /* IPv6 needs its minimum MTU even if swarm-netd must then split packets. The kernel's VXLAN
      * device would drop them. */
-    if (t->subnet6.ip.len != 0 && t->encrypted && (!t->ingress || v6))
+    if (t->subnet6.ip.len != 0 && t->encrypted)
         fits = SW_MAX(fits, IP6_MTU_MIN);
     return t->mtu != 0 ? t->mtu : fits;
+}
+
+uint32_t overlay_ingress_mtu4(const struct kern *k, const struct table *t)
+{
+    uint32_t fits = unsplit_mtu(k, t);
+
+    return t->mtu == 0 && k->data_addr.len != 16 && fits < overlay_mtu(k, t) ? fits : 0;
 }
 
 /* On a local network, the gateway link has the gateway's MAC. In a /31 the subnet's first address

@@ -70,7 +70,7 @@ static void published_ports(struct sw_buf *b, struct balancer *lb, const struct 
     }
 }
 
-/* The kernel routes neither ::1 nor a link-local address to another interface. No source needs SNAT
+/* The kernel does not route a link-local address to another interface. Only ::1 needs SNAT
  * here: the table swarm_local masquerades this node's containers. */
 static void ip6_base(struct sw_buf *b, const char *leg)
 {
@@ -78,11 +78,12 @@ static void ip6_base(struct sw_buf *b, const char *leg)
                    "add chain " T6 "ports\n"
                    "add chain " T6 "nat_pre { type nat hook prerouting priority -101 ; }\n"
                    "add chain " T6 "nat_out { type nat hook output priority -101 ; }\n"
+                   "add chain " T6 "nat_post { type nat hook postrouting priority 99 ; }\n"
                    "add chain " T6 "forward { type filter hook forward priority 0 ; }\n"
                    "add chain " T6 "input { type filter hook input priority 0 ; }\n"
                    "add rule " T6 "nat_pre fib daddr type local jump ports\n"
                    "add rule " T6 "nat_out fib daddr type local jump ports\n"
-                   "add rule " T6 "ports ip6 daddr { ::1, fe80::/10 } return\n"
+                   "add rule " T6 "ports ip6 daddr fe80::/10 return\n"
                    "add rule " T6 "forward ct state established,related accept\n"
                    "add rule " T6 "forward ct status dnat accept\n"
                    "add rule " T6 "input ct state established,related accept\n"
@@ -93,6 +94,7 @@ static void ip6_base(struct sw_buf *b, const char *leg)
                   "add rule " T6 "forward iifname \"%s\" drop\n"
                   "add rule " T6 "input iifname \"%s\" drop\n",
                   leg, leg, leg);
+    sw_buf_printf(b, "add rule " T6 "nat_post oifname \"%s\" ip6 saddr ::1 masquerade\n", leg);
 }
 
 void rules_mesh_base(struct sw_buf *b, struct rules_balancers *lb, const char *leg, bool ip6,

@@ -33,6 +33,16 @@ void policy_rule_del(struct nlk *k, const struct policy_rule *r)
     nlk_queue(k, rule_msg(RTM_DELRULE, 0, r), ENOENT, "routing rule");
 }
 
+void policy_put_mtu(struct nl_msg *m, uint32_t mtu)
+{
+    struct nlattr *metrics = mtu != 0 ? nla_nest_start(m, RTA_METRICS) : NULL;
+
+    if (metrics == NULL)
+        return;
+    nla_put_u32(m, RTAX_MTU, mtu);
+    nla_nest_end(m, metrics);
+}
+
 void policy_route_add(struct nlk *k, const struct policy_rule *r, int index,
                       const struct sw_ip *gateway)
 {
@@ -48,6 +58,7 @@ void policy_route_add(struct nlk *k, const struct policy_rule *r, int index,
             nla_put(m, RTA_GATEWAY, gateway->len, gateway->b);
         nla_put_u32(m, RTA_OIF, (uint32_t)index);
         nla_put_u32(m, RTA_TABLE, r->table);
+        policy_put_mtu(m, r->route_mtu);
     }
     nlk_queue(k, m, 0, "default route");
 }

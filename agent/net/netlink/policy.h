@@ -14,6 +14,7 @@ struct policy_rule {
     uint32_t mask; /* the bits of @mark that are compared; 0: none */
     uint8_t proto; /* IPPROTO_*; 0: any */
     uint32_t table;
+    uint32_t route_mtu; /* for policy_route_add(), in bytes; 0: that of the link */
 };
 
 /** policy_rule_add(), policy_rule_del() - an existing or a missing rule is not an error. */
@@ -24,5 +25,8 @@ void policy_rule_del(struct nlk *k, const struct policy_rule *r);
  * @gateway need not be in a subnet of the link. If it is NULL, every destination is on the link. */
 void policy_route_add(struct nlk *k, const struct policy_rule *r, int index,
                       const struct sw_ip *gateway);
+
+/** policy_put_mtu() - add an MTU of @mtu bytes to the route message @m, unless it is 0. */
+void policy_put_mtu(struct nl_msg *m, uint32_t mtu);
 
 #endif

@@ -10,6 +10,7 @@
 #include <linux/rtnetlink.h>
 
 #include "agent/net/netlink/link.h"
+#include "agent/net/netlink/policy.h"
 
 /* @i is 0 .. t->n_more. */
 static struct table_subnet subnet_at(const struct table *t, size_t i)
@@ -17,7 +18,7 @@ static struct table_subnet subnet_at(const struct table *t, size_t i)
     return i < t->n_more ? t->more[i] : table_subnet_of(t, t->subnet);
 }
 
-static void route_add(struct nlk *nl, int index, struct table_subnet s, bool local)
+static void route_add(struct nlk *nl, int index, struct table_subnet s, bool local, uint32_t mtu)
 {
     struct rtmsg rt = { .rtm_family = AF_INET,
                         .rtm_dst_len = s.len,
@@ -30,6 +31,7 @@ static void route_add(struct nlk *nl, int index, struct table_subnet s, bool loc
         nla_put_u32(m, RTA_TABLE, INGRESS_ROUTE_TABLE);
         nla_put_u32(m, RTA_DST, htonl(s.base));
         nla_put_u32(m, RTA_OIF, (uint32_t)index);
+        policy_put_mtu(m, mtu);
     }
     nlk_queue(nl, m, 0, "route to the ingress network");
 }
@@ -48,12 +50,12 @@ static void route_delete(struct nlk *nl, int index, uint8_t table, uint32_t dst,
     nlk_queue(nl, m, ESRCH, "delete a route");
 }
 
-void ingress_route_add(struct nlk *nl, int index, const struct table *t)
+void ingress_route_add(struct nlk *nl, int index, const struct table *t, uint32_t mtu)
 {
     link_addr_add(nl, index, t->own_addr, 32);
     for (size_t i = 0; i <= t->n_more; i++)
-        route_add(nl, index, subnet_at(t, i), false);
-    route_add(nl, index, (struct table_subnet){ .base = t->own_addr, .len = 32 }, true);
+        route_add(nl, index, subnet_at(t, i), false, mtu);
+    route_add(nl, index, (struct table_subnet){ .base = t->own_addr, .len = 32 }, true, 0);
 }
 
 int ingress_route_withdraw(struct nlk *nl, int index, const struct table *t, bool old,

@@ -16,8 +16,9 @@
 #define INGRESS_ROUTE_TABLE 21335 /* "SW" */
 
 /** ingress_route_add() - queue the address of the gateway link @index, which must be up, and a route
- * in INGRESS_ROUTE_TABLE for it and for each subnet of @t. */
-void ingress_route_add(struct nlk *nl, int index, const struct table *t);
+ * in INGRESS_ROUTE_TABLE for it and for each subnet of @t.
+ * @mtu is that of the routes, in bytes; 0: that of the link. */
+void ingress_route_add(struct nlk *nl, int index, const struct table *t, uint32_t mtu);
 
 /** ingress_route_withdraw() - delete the address of link @index from the table "local". With @old,
  * also delete the routes of an earlier version; nftables must then mark packets already. */

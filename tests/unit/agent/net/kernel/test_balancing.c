@@ -567,7 +567,7 @@ static void published_port_answers_over_ipv6_and_the_task_sees_the_client(void *
         assert_tcp(f, f->lab.client, nodes[i], 8080, tcp, "fd00:51::9");
         assert_tcp(f, f->lab.nodes[i].ns, nodes[i], 8080, tcp, nodes[i]);
         assert_udp(f, f->lab.client, nodes[i], 5353, udp, 100);
-        assert_refused(f, f->lab.nodes[i].ns, "::1", 8080);
+        assert_udp(f, f->lab.nodes[i].ns, "::1", 5353, udp, 100);
     }
     close(tcp);
     close(udp);
