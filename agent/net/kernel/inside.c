@@ -43,6 +43,8 @@ int inside_sysctls(bool mesh, struct sw_err *err)
      * address, and a TIME_WAIT socket of the previous connection would reject the new one for a
      * second. Delayed packets are still recognized by those numbers. */
     (void)ns_sysctl("net/ipv4/tcp_max_tw_buckets", "0", &ignored);
+    /* Most tasks have no IPv6 default route, so the reset from a closed port needs the mark too. */
+    (void)ns_sysctl("net/ipv6/fwmark_reflect", "1", &ignored);
     if (r == 0)
         r = ns_sysctl("net/ipv4/tcp_fwmark_accept", "1", err);
     return r;

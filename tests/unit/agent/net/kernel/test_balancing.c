@@ -570,6 +570,7 @@ static void published_port_answers_over_ipv6_and_the_task_sees_the_client(void *
         assert_udp(f, f->lab.nodes[i].ns, "::1", 5353, udp, 100);
     }
     close(tcp);
+    assert_refused(f, f->lab.client, nodes[0], 8080);
     close(udp);
 }
 
