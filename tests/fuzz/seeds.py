@@ -402,6 +402,19 @@ def view_patch() -> Seeds:
 
 
 @generator
+def net_nft() -> Seeds:
+    def attribute(kind: int, value: bytes) -> bytes:
+        return struct.pack("HH", 4 + len(value), kind) + value
+
+    def message(kind: int, body: bytes) -> bytes:
+        return struct.pack("IHHII", 16 + len(body), kind, 0, 1, 0) + body
+
+    chain = b"\2\0\0\0" + attribute(1, b"nat\0") + attribute(3, b"out\0") + attribute(4, attribute(1, bytes(4)))
+    yield message(0xa03, chain) + message(3, bytes(4))
+    yield message(2, struct.pack("i16x", -2))
+
+
+@generator
 def volume_copy() -> Seeds:
     def frame(kind: int, payload: bytes = b"", value: int = 0) -> bytes:
         return struct.pack("<BIQ", kind, len(payload), value) + payload

@@ -79,8 +79,7 @@ void *__libc_calloc(size_t n, size_t size);
 void *__libc_realloc(void *p, size_t size);
 
 /* These libraries exit or crash when an allocation fails, also one in strdup() of libc. */
-static const char *const spared_names[] = { "/libnft", "/libmnl", "/libgmp", "/libseccomp",
-                                            "/libc.so" };
+static const char *const spared_names[] = { "/libseccomp", "/libc.so" };
 static struct {
     uintptr_t from, to;
 } spared[8];

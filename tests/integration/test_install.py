@@ -179,9 +179,9 @@ def test_the_package_needs_what_programs_are_linked_with(deb):
     depends = field(deb[0], "Depends")
     for library in ("libc6", "liblz4-1", "libsodium23", "libprotobuf-c1", "libsqlite3-0", "libseccomp2",
                     "libmicrohttpd12", "libnghttp2-14", "libcurl4", "libssl3", "libjansson4", "libyaml-0-2",
-                    "libarchive13", "libnl-3-200", "libnftables1"):
+                    "libarchive13", "libnl-3-200"):
         assert re.search(rf"(^|, ){re.escape(library)}(t64)?( |,|$)", depends), (library, depends)
-    assert "-dev" not in depends
+    assert "-dev" not in depends and "libnft" not in depends
 
 
 def test_package_needs_no_library_that_differs_between_releases(deb):

@@ -59,7 +59,7 @@ PURE = ["manager/autoscaler", "manager/volume", "common/metrics", "manager/probl
         "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/stackfile", "cli/composefile",
         "agent/netd/path", "cli/base", "cli/yaml", "cli/schema", "cli/spec", "agent/net/model", "agent/container/spec",
         "common/rules", "common/template", "common/json", "common/yaml", "agent/dockerd", "cli/doctor",
-        "manager/exclusive", "manager/alerts/policy"]
+        "manager/exclusive", "manager/alerts/policy", "agent/net/nft"]
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"
                       r"fcntl\.h|sys/stat\.h")
@@ -299,7 +299,7 @@ class Tree(unittest.TestCase):
     def test_every_header_compiles_alone(self):
         flags = subprocess.run(["pkg-config", "--cflags", "libuv", "raft", "libnghttp2", "libsodium", "libprotobuf-c",
                                 "sqlite3", "libseccomp", "libmicrohttpd", "libcurl", "openssl", "jansson", "yaml-0.1",
-                                "libarchive", "libnl-3.0", "libnftables"],
+                                "libarchive", "libnl-3.0"],
                                capture_output=True, text=True, check=True).stdout.split()
         # raft.h's and others' own headers are none of ours: system includes
         command = [CC, "-std=gnu11", "-D_GNU_SOURCE", "-fsyntax-only", "-w", f"-I{TOP}",

@@ -11,16 +11,19 @@
  * backend, and neither copes with rules that it did not create.
  *
  * Native nftables tables of other software are never changed. A chain that drops forwarded traffic
- * is only reported in the log. */
+ * is only reported in the log. Its rules are read with the nft program; if that is not installed,
+ * only its policy is known. */
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -30,22 +33,28 @@
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
+#include "common/io/file.h"
 #include "common/log/log.h"
 
+#define PROGRAM_TIMEOUT_MS 20000
+#define LISTING_MAX_BYTES  (64u << 20)
+
+#define PLACES(name)                                                                               \
+    ((const char *const[]){ "/usr/sbin/" name, "/sbin/" name, "/usr/bin/" name, NULL })
+
 extern char **environ;
+
+static const char *first_executable(const char *const *paths)
+{
+    while (*paths != NULL && access(*paths, X_OK) != 0)
+        paths++;
+    return *paths;
+}
 
 /* Return: NULL if the program for @family is not installed. */
 static const char *firewall_program(size_t family)
 {
-    static const char *const places[RULES_FAMILIES][3] = {
-        [RULES_IP4] = { "/usr/sbin/iptables", "/sbin/iptables", "/usr/bin/iptables" },
-        [RULES_IP6] = { "/usr/sbin/ip6tables", "/sbin/ip6tables", "/usr/bin/ip6tables" },
-    };
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(places[family]); i++)
-        if (access(places[family][i], X_OK) == 0)
-            return places[family][i];
-    return NULL;
+    return first_executable(family == RULES_IP6 ? PLACES("ip6tables") : PLACES("iptables"));
 }
 
 /* Start the program @args with stdin @in and stdout @out; -1 means /dev/null. Return: the pid or
@@ -72,11 +81,15 @@ static pid_t firewall_spawn(const char *const *args, int in, int out)
     return r != 0 ? -r : pid;
 }
 
-/* Wait for @pid. Return: its exit status or -errno. */
+/* Wait for @pid, and kill it after PROGRAM_TIMEOUT_MS. Return: its exit status or -errno. */
 static int firewall_wait(pid_t pid)
 {
+    SW_CLEANUP(sw_close_ptr) int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+    struct pollfd exited = { .fd = pidfd, .events = POLLIN };
     int status = 0;
 
+    if (pidfd >= 0 && TEMP_FAILURE_RETRY(poll(&exited, 1, PROGRAM_TIMEOUT_MS)) == 0)
+        (void)kill(pid, SIGKILL);
     while (waitpid(pid, &status, 0) < 0)
         if (errno != EINTR)
             return -errno;
@@ -108,24 +121,21 @@ static int firewall_change(const char *program, const struct firewall_step *step
     return pid < 0 ? pid : firewall_wait(pid);
 }
 
-/* Run "iptables -S" and append its output to @out. Return: its exit status or -errno. */
+/* Run @args and append its output to @out. Return: its exit status or a negative code. */
+static int firewall_output(const char *const *args, struct sw_buf *out)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = memfd_create("listing", MFD_CLOEXEC);
+    pid_t pid = fd < 0 ? -EIO : firewall_spawn(args, -1, fd);
+    int r = pid < 0 ? pid : firewall_wait(pid);
+
+    if (r != 0)
+        return r;
+    return lseek(fd, 0, SEEK_SET) != 0 ? -EIO : sw_fd_read(fd, LISTING_MAX_BYTES, out);
+}
+
 static int firewall_list(const char *program, struct sw_buf *out)
 {
-    const char *const args[] = { program, "-w", "5", "-S", NULL };
-    char chunk[4096];
-    int fds[2];
-    ssize_t n;
-    pid_t pid;
-
-    if (pipe2(fds, O_CLOEXEC) < 0)
-        return -errno;
-    pid = firewall_spawn(args, -1, fds[1]);
-    close(fds[1]);
-    while (pid > 0 && ((n = read(fds[0], chunk, sizeof(chunk))) > 0 || (n < 0 && errno == EINTR)))
-        if (n > 0)
-            sw_buf_add(out, chunk, (size_t)n);
-    close(fds[0]);
-    return pid < 0 ? pid : firewall_wait(pid);
+    return firewall_output((const char *const[]){ program, "-w", "5", "-S", NULL }, out);
 }
 
 /* Add or remove swarmd's iptables rules. Return: whether FORWARD now accepts swarmd's
@@ -153,35 +163,26 @@ static bool firewall_iptables(const char *program, bool add)
 
 /* ---- other software's nftables tables -------------------------------------------------------- */
 
-/* The hook of the chain that starts at @at in the output of "nft list chains"; NULL if it is none of
- * the three that filter. */
-static const char *foreign_hook(const char *at)
+/* nft joins its arguments and parses them, so a name must not contain any of its syntax. */
+static bool is_identifier(const char *name)
 {
-    static const char *const hooks[] = { "input", "output", "forward" };
-    const char *end = strchr(at, '}');
-    const char *hook = strstr(at, " hook ");
-
-    for (size_t i = 0; hook != NULL && end != NULL && hook < end && i < SW_ARRAY_LEN(hooks); i++)
-        if (strncmp(hook + strlen(" hook "), hooks[i], strlen(hooks[i])) == 0)
-            return hooks[i];
-    return NULL;
+    for (const char *at = name; *at != '\0'; at++)
+        if (!isalnum((unsigned char)*at) && strchr("_-./", *at) == NULL)
+            return false;
+    return name[0] != '-';
 }
 
-/* Advance @at to the next such chain. @c keeps the current table between calls. Return: false at
- * the end of the listing. */
-static bool foreign_next(const char **at, struct firewall_chain *c)
+/* Append the rules of the chain @c, or its whole table with the sets. Return: false if nft is not
+ * installed or fails. */
+static bool foreign_list(const struct nft_base_chain *c, bool table, struct sw_buf *out)
 {
-    while (**at != '\0') {
-        const char *line = *at;
-        size_t len = strcspn(line, "\n");
+    const char *nft = first_executable(PLACES("nft"));
+    const char *const args[] = { nft,       "list",   table ? "table" : "chain",
+                                 c->family, c->table, table ? NULL : c->name,
+                                 NULL };
 
-        *at += len + (line[len] == '\n');
-        if (len == 0 || sscanf(line, "table %15s %127s {", c->family, c->table) == 2)
-            continue;
-        if (sscanf(line, " chain %127s {", c->name) == 1 && (c->hook = foreign_hook(line)) != NULL)
-            return true;
-    }
-    return false;
+    return nft != NULL && is_identifier(c->table) && is_identifier(c->name) &&
+           firewall_output(args, out) == 0;
 }
 
 static bool is_own_table(const char *table)
@@ -206,44 +207,42 @@ static bool foreign_is_exempt(const struct kern *k, const char *family, const ch
 
 /* A base chain may jump to other chains, so the whole table is searched for swarmd's interface
  * names. */
-static bool foreign_drops(struct kern *k, const char *family, const char *table, const char *chain)
+static bool foreign_drops(const struct nft_base_chain *c)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf q = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    sw_buf_printf(&q, "list chain %s %s %s\n", family, table, chain);
-    if (nft_list(k->nft, &q, &text) < 0 || !firewall_drops(sw_buf_str(&text)))
+    if (!c->policy_drop && !(foreign_list(c, false, &text) && firewall_drops(sw_buf_str(&text))))
         return false;
-    sw_buf_clear(&q);
     sw_buf_clear(&text);
-    sw_buf_printf(&q, "list table %s %s\n", family, table);
-    return nft_list(k->nft, &q, &text) == 0 && !firewall_names_our_links(sw_buf_str(&text));
+    return !foreign_list(c, true, &text) || !firewall_names_our_links(sw_buf_str(&text));
 }
 
-/* Append to @out the names of other software's chains that drop forwarded container traffic. */
-static void foreign_find(struct kern *k, const char *listing, const bool iptables[RULES_FAMILIES],
-                         struct sw_buf *out)
-{
-    struct firewall_chain c = { 0 };
+struct foreign_search {
+    const struct kern *k;
+    const bool *iptables;           /* for each family */
+    struct sw_buf *names;           /* the result of foreign_on_chain() */
+    struct firewall_report *report; /* the result of inspect_on_chain() */
+};
 
-    while (foreign_next(&listing, &c)) {
-        if (strcmp(c.hook, "forward") == 0 &&
-            !foreign_is_exempt(k, c.family, c.table, c.name, iptables) &&
-            foreign_drops(k, c.family, c.table, c.name))
-            sw_buf_printf(out, "%s%s %s %s", out->len > 0 ? ", " : "", c.family, c.table, c.name);
-    }
+/* Collect the names of other software's chains that drop forwarded container traffic. */
+static void foreign_on_chain(void *arg, const struct nft_base_chain *c)
+{
+    const struct foreign_search *s = arg;
+
+    if (strcmp(c->hook, "forward") == 0 &&
+        !foreign_is_exempt(s->k, c->family, c->table, c->name, s->iptables) && foreign_drops(c))
+        sw_buf_printf(s->names, "%s%s %s %s", s->names->len > 0 ? ", " : "", c->family, c->table,
+                      c->name);
 }
 
 static void firewall_foreign(struct kern *k, const bool iptables[RULES_FAMILIES])
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf q = SW_BUF_INIT;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf all = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf found = SW_BUF_INIT;
+    struct foreign_search search = { .k = k, .iptables = iptables, .names = &found };
+    struct sw_err err;
 
-    sw_buf_puts(&q, "list chains\n");
-    if (nft_list(k->nft, &q, &all) == 0)
-        foreign_find(k, sw_buf_str(&all), iptables, &found);
-    nft_forget(k->nft);
+    if (nft_base_chains(k->nft, foreign_on_chain, &search, &err) < 0)
+        return;
     if (sw_buf_failed(&found) ||
         strcmp(k->foreign != NULL ? k->foreign : "", sw_buf_str(&found)) == 0)
         return;
@@ -341,36 +340,46 @@ static bool inspect_iptables(const struct kern *k, size_t family, struct firewal
     return true;
 }
 
-static bool inspect_chain(struct kern *k, const struct firewall_chain *c,
+static bool inspect_chain(const struct kern *k, const struct nft_base_chain *c,
                           const bool iptables[RULES_FAMILIES])
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf q = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     static const bool none[RULES_FAMILIES] = { false };
     bool ip6 = strcmp(c->family, "ip6") == 0;
     bool inet = strcmp(c->family, "inet") == 0;
 
-    if (is_own_table(c->table) || !(ip6 || inet || strcmp(c->family, "ip") == 0))
+    if (is_own_table(c->table) || strcmp(c->hook, "prerouting") == 0 ||
+        strcmp(c->hook, "postrouting") == 0)
         return false;
     /* inspect_iptables() has seen the chains that iptables-nft creates, whose names are upper case. */
     if (!inet && iptables[ip6 ? RULES_IP6 : RULES_IP4] && strcmp(c->table, "filter") == 0 &&
         isupper((unsigned char)c->name[0]) && strcasecmp(c->name, c->hook) == 0)
         return false;
     if (strcmp(c->hook, "forward") == 0)
-        return !foreign_is_exempt(k, c->family, c->table, c->name, none) &&
-               foreign_drops(k, c->family, c->table, c->name);
-    sw_buf_printf(&q, "list chain %s %s %s\n", c->family, c->table, c->name);
-    return nft_list(k->nft, &q, &text) == 0 && firewall_may_drop(sw_buf_str(&text));
+        return !foreign_is_exempt(k, c->family, c->table, c->name, none) && foreign_drops(c);
+    return c->policy_drop ||
+           (foreign_list(c, false, &text) && firewall_may_drop(sw_buf_str(&text)));
+}
+
+static void inspect_on_chain(void *arg, const struct nft_base_chain *c)
+{
+    const struct foreign_search *s = arg;
+    struct firewall_chain found = { .hook = c->hook };
+
+    if (!inspect_chain(s->k, c, s->iptables))
+        return;
+    found.tool = strcmp(c->table, "firewalld") == 0 ? "firewalld" : "nft";
+    (void)snprintf(found.family, sizeof(found.family), "%s", c->family);
+    (void)snprintf(found.table, sizeof(found.table), "%s", c->table);
+    (void)snprintf(found.name, sizeof(found.name), "%s", c->name);
+    inspect_add(s->report, &found);
 }
 
 int kern_firewall_inspect(struct kern *k, struct firewall_report *out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf q = SW_BUF_INIT;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf all = SW_BUF_INIT;
-    struct firewall_chain c = { 0 };
     bool iptables[RULES_FAMILIES];
+    struct foreign_search search = { .k = k, .iptables = iptables, .report = out };
     long forwarding = 1;
-    int r;
 
     (void)ns_sysctl_get("net/ipv4/ip_forward", &forwarding);
     out->forwarding_off =
@@ -378,13 +387,5 @@ int kern_firewall_inspect(struct kern *k, struct firewall_report *out, struct sw
     out->n = 0;
     for (size_t family = 0; family < RULES_FAMILIES; family++)
         iptables[family] = inspect_iptables(k, family, out);
-    sw_buf_puts(&q, "list chains\n");
-    r = nft_list(k->nft, &q, &all);
-    for (const char *at = sw_buf_str(&all); r == 0 && foreign_next(&at, &c);) {
-        c.tool = strcmp(c.table, "firewalld") == 0 ? "firewalld" : "nft";
-        if (inspect_chain(k, &c, iptables))
-            inspect_add(out, &c);
-    }
-    nft_forget(k->nft);
-    return r < 0 ? sw_err_set(err, r, "cannot list the nftables chains") : 0;
+    return nft_base_chains(k->nft, inspect_on_chain, &search, err);
 }

@@ -24,13 +24,8 @@
 
 int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err)
 {
-    int r = nft_run(c, text, err);
-
     k->nft_runs++;
-    /* long-lived contexts: free their cache */
-    if (c == k->nft || (c != NULL && c == k->overlay_nft))
-        nft_forget(c);
-    return r;
+    return nft_run(c, text, err);
 }
 
 int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err)

@@ -102,7 +102,8 @@ static void probe_swarm_hooks(void)
 {
     static const struct probe_rule chains[] = {
         { "CONFIG_NF_TABLES_BRIDGE", "overlay networks",
-          "table bridge probe { chain c { type filter hook input priority 0 ; } ; }" },
+          "add table bridge probe\n"
+          "add chain bridge probe c { type filter hook input priority 0 ; }" },
     };
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct nft_ctx *ctx = nft_open();

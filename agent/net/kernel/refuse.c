@@ -36,24 +36,29 @@ static void delete_table(struct sw_buf *b, uint64_t key)
 
 /* A SYN-ACK is dropped, because it may be for a new container that has reused the address and is not
  * in this node's table yet. */
-#define REFUSE_RULES                                                                               \
-    "tcp flags & (syn | ack) == syn | ack drop\n"                                                  \
-    "meta l4proto tcp reject with tcp reset\n"                                                     \
-    "meta l4proto udp reject with icmpx type port-unreachable\n"                                   \
-    "reject with icmpx type host-unreachable\n"                                                    \
-    "drop\n"
+static void refuse_rules(struct sw_buf *b, const char *table)
+{
+    sw_buf_printf(b,
+                  "add rule %s refuse tcp flags & (syn | ack) == syn | ack drop\n"
+                  "add rule %s refuse meta l4proto tcp reject with tcp reset\n"
+                  "add rule %s refuse meta l4proto udp reject with icmpx type port-unreachable\n"
+                  "add rule %s refuse reject with icmpx type host-unreachable\n"
+                  "add rule %s refuse drop\n",
+                  table, table, table, table, table);
+}
 
 static int reject_at_ingress(struct kern *k, uint64_t key, const struct link_info *peer,
                              struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *table = sw_asprintf(REFUSE_TABLE, key);
 
     delete_table(&b, key);
     sw_buf_printf(&b,
-                  "table " REFUSE_TABLE " {\n"
-                  "chain refuse {\n"
-                  "type filter hook ingress device \"%s\" priority 0 ;\n" REFUSE_RULES "}\n}\n",
-                  key, peer->name);
+                  "add table %s\n"
+                  "add chain %s refuse { type filter hook ingress device \"%s\" priority 0 ; }\n",
+                  table, table, peer->name);
+    refuse_rules(&b, table);
     return overlay_nft(k, &b, err);
 }
 
@@ -71,12 +76,12 @@ static int reject_at_bridge(struct kern *k, uint64_t key, const struct link_info
 
     sw_buf_puts(&b, "add table bridge swarm_refuse\n"
                     "delete table bridge swarm_refuse\n"
-                    "table bridge swarm_refuse {\n"
-                    "chain refuse {\n" REFUSE_RULES "}\n"
-                    "chain prerouting {\n"
-                    "type filter hook prerouting priority -400 ;\n"
-                    "iifname \"swr*\" goto refuse\n"
-                    "}\n}\n");
+                    "add table bridge swarm_refuse\n"
+                    "add chain bridge swarm_refuse refuse\n"
+                    "add chain bridge swarm_refuse prerouting "
+                    "{ type filter hook prerouting priority -400 ; }\n"
+                    "add rule bridge swarm_refuse prerouting iifname \"swr*\" goto refuse\n");
+    refuse_rules(&b, "bridge swarm_refuse");
     if (overlay_nft(k, &b, err) < 0)
         return err->code;
     name_of_net(name, 'Q', key);

@@ -1,36 +1,42 @@
 /* SPDX-License-Identifier: Apache-2.0
- * nft.h - run one nftables transaction. The only includer of libnftables. */
+ * nft.h - runs nftables transactions over a netlink socket. agent/net/nft translates their text.
+ * The calls block while the kernel works. One thread at a time may use a context. */
 #ifndef SWARM_AGENT_NET_NETLINK_NFT_H
 #define SWARM_AGENT_NET_NETLINK_NFT_H
 
+#include "agent/net/nft/translate.h"
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
 struct nft_ctx;
 
 /**
- * nft_open() - a context for the namespace the calling thread is in; later transactions go there
- * from everywhere. Return: NULL when memory or sockets are gone.
+ * nft_open() - create a context for the network namespace that the calling thread is in now
  *
- * Closing one costs some milliseconds after deletions (the kernel waits for readers): keep the
- * node's, and close containers' together.
+ * Closing one takes some milliseconds after a deletion, because the kernel waits for an RCU grace
+ * period.
+ *
+ * Return: the context, for nft_close(); NULL if the socket cannot be created.
  */
 struct nft_ctx *nft_open(void);
 void nft_close(struct nft_ctx *c);
 
-/** nft_run() - all of @text or nothing. Return: 0; -ENOMEM when @text failed; -EINVAL with the
- * first line of libnftables' complaint. */
+/**
+ * nft_run() - apply all commands of @text, or none
+ *
+ * A set that @text uses must have been declared through the same context.
+ *
+ * Return: 0; -EINVAL if the kernel rejects a command; SW_E_INTERNAL if one cannot be translated;
+ * -ENOMEM, also if @c is NULL or @text has failed; an error of the socket. The message quotes the
+ * command.
+ */
 int nft_run(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
 
 /** nft_check() - like nft_run(), but as a dry run. */
 int nft_check(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
 
-/** nft_list() - run the list command @text and append its output to @answer. Return: 0; -ENOMEM;
- * -EINVAL if the object does not exist. */
-int nft_list(struct nft_ctx *c, const struct sw_buf *text, struct sw_buf *answer);
-
-/** nft_forget() - free what was read of the namespace's tables: half a megabyte even when there are
- * few. Each transaction makes it out of date, so the next one reads anew in any case. */
-void nft_forget(struct nft_ctx *c);
+/** nft_base_chains() - call @fn, which must not use @c, for each base chain of the families ip, ip6
+ * and inet. Return: 0 or -errno. */
+int nft_base_chains(struct nft_ctx *c, nft_chain_fn *fn, void *arg, struct sw_err *err);
 
 #endif
