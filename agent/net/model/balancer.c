@@ -12,28 +12,26 @@
  * nftables has no variables, so the ID and the slot number are kept in the packet's priority. The
  * packet mark and the connection mark may be in use by the host's firewall.
  *
- * Chains are few because libnftables reads all of them before each transaction. The large maps
- * contain no jumps, because the kernel follows every jump when it validates a table.
- *
- * The counter of round robin is part of a rule, so it needs a chain for each frontend. Frontends
+ * The counter of round robin is part of a rule, so each frontend needs its own picker. Frontends
  * cannot share one: a client that alternates between two of them would never reach half of their
- * backends. Random choice has no state, so its chains are shared by the number of backends. */
+ * backends.
+ *
+ * After a new rule or jump, the kernel validates the table by following every jump in it. A picker's
+ * rule therefore never changes. When the number of backends does, the frontend switches to another
+ * picker, and the previous one is kept as a spare. Repeated restarts and rolling updates then change
+ * only elements without jumps. */
 #include "agent/net/model/balancer.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 
-/* The ID of a picker is one of these plus the number of its counter, or the number of backends. */
-#define PICKER_COUNTER 0x10000000u
-#define PICKER_RANDOM  0x20000000u
-#define PICKER_NUMBER  0x0fffffffu
-
-#define CHAIN_COUNTER "round_robin_"
-#define CHAIN_RANDOM  "random_"
+/* The ID of a picker is PICKER_BASE plus the number in its chain's name. */
+#define PICKER_BASE   0x10000000u
+#define PICKER_NUMBER 0x0fffffffu
+#define PICKER_CHAIN  "round_robin_"
 
 #define CLASSID(n) (unsigned)(n) >> 16, (unsigned)(n)&0xffff /* for "%x:%x" */
 
@@ -60,10 +58,8 @@ void balancer_fini(struct balancer *b)
 
     for (size_t it = 0; (p = sw_map_next(&b->frontends, &it)) != NULL;)
         frontend_free(p);
-    for (size_t it = 0; (p = sw_map_next(&b->random, &it)) != NULL;)
-        sw_free(p);
     sw_map_fini(&b->frontends);
-    sw_map_fini(&b->random);
+    sw_map_fini(&b->pickers);
     *b = (struct balancer){ 0 };
 }
 
@@ -104,108 +100,76 @@ void balancer_start(struct balancer *b, const struct balancer_spec *spec, uint32
 
 /* ------------------------------------------------------------------------------------ pickers */
 
-struct chain_name {
-    char s[24];
-};
-
-static struct chain_name picker_chain(uint32_t picker)
-{
-    struct chain_name name;
-
-    (void)snprintf(name.s, sizeof(name.s), "%s%u",
-                   (picker & PICKER_COUNTER) != 0 ? CHAIN_COUNTER : CHAIN_RANDOM,
-                   picker & PICKER_NUMBER);
-    return name;
-}
-
 bool balancer_is_picker_chain(const char *name)
 {
-    return strncmp(name, CHAIN_COUNTER, strlen(CHAIN_COUNTER)) == 0 ||
-           strncmp(name, CHAIN_RANDOM, strlen(CHAIN_RANDOM)) == 0;
+    return strncmp(name, PICKER_CHAIN, strlen(PICKER_CHAIN)) == 0;
 }
 
-static void picker_add_chain(const struct balancer *b, uint32_t picker, struct sw_buf *out)
-{
-    sw_buf_printf(out, "add chain %s %s\n", b->spec->table, picker_chain(picker).s);
-    sw_buf_printf(out, "add element %s picker_chains { %x:%x : jump %s }\n", b->spec->table,
-                  CLASSID(picker), picker_chain(picker).s);
-}
-
-static void picker_set_rule(const struct balancer *b, uint32_t picker, size_t n, struct sw_buf *out)
-{
-    sw_buf_printf(out, "flush chain %s %s\n", b->spec->table, picker_chain(picker).s);
-    sw_buf_printf(out, "add rule %s %s meta priority set numgen %s mod %zu\n", b->spec->table,
-                  picker_chain(picker).s, (picker & PICKER_COUNTER) != 0 ? "inc" : "random", n);
-}
-
-static uint32_t picker_take_counter(struct balancer *b, size_t n, struct sw_buf *out)
-{
-    uint32_t counter = (uint32_t)__builtin_ctzll(~b->counters_used);
-    uint64_t bit = (uint64_t)1 << counter;
-
-    if ((b->counters_added & bit) == 0)
-        picker_add_chain(b, PICKER_COUNTER | counter, out);
-    b->counters_added |= bit;
-    b->counters_used |= bit;
-    picker_set_rule(b, PICKER_COUNTER | counter, n, out);
-    return PICKER_COUNTER | counter;
-}
-
-static uint32_t picker_take_random(struct balancer *b, size_t n, struct sw_buf *out)
-{
-    uint32_t picker = PICKER_RANDOM | (uint32_t)n;
-    size_t *users = sw_map_get(&b->random, n);
-
-    if (users == NULL) {
-        users = sw_calloc(1, sizeof(*users));
-        sw_map_set(&b->random, n, users);
-        picker_add_chain(b, picker, out);
-        picker_set_rule(b, picker, n, out);
-    }
-    ++*users;
-    return picker;
-}
-
-/* The chain of a counter is kept for its next user. */
-static void picker_release(struct balancer *b, uint32_t picker, struct sw_buf *out)
+static uint32_t picker_add(struct balancer *b, size_t backends, struct sw_buf *out)
 {
     const char *t = b->spec->table;
-    uint32_t number = picker & PICKER_NUMBER;
-    size_t *users;
+    uint32_t number;
 
-    if ((picker & PICKER_COUNTER) != 0) {
-        b->counters_used &= ~((uint64_t)1 << number);
-        return;
-    }
-    users = sw_map_get(&b->random, number);
-    if (--*users > 0)
-        return;
-    sw_free(sw_map_del(&b->random, number));
-    sw_buf_printf(out, "delete element %s picker_chains { %x:%x }\n", t, CLASSID(picker));
-    sw_buf_printf(out, "flush chain %s %s\n", t, picker_chain(picker).s);
-    sw_buf_printf(out, "delete chain %s %s\n", t, picker_chain(picker).s);
+    do
+        number = b->next_picker++ & PICKER_NUMBER;
+    while (sw_map_get(&b->pickers, PICKER_BASE | number) != NULL);
+    sw_map_set(&b->pickers, PICKER_BASE | number, b);
+    sw_buf_printf(out, "add chain %s " PICKER_CHAIN "%u\n", t, number);
+    sw_buf_printf(out, "add rule %s " PICKER_CHAIN "%u meta priority set numgen inc mod %zu\n", t,
+                  number, backends);
+    sw_buf_printf(out, "add element %s picker_chains { %x:%x : jump " PICKER_CHAIN "%u }\n", t,
+                  CLASSID(PICKER_BASE | number), number);
+    return PICKER_BASE | number;
 }
 
-/* Call after the number of backends has changed. */
-static void picker_update(struct balancer *b, struct frontend *f, struct sw_buf *out)
+static void picker_delete(struct balancer *b, uint32_t id, struct sw_buf *out)
 {
-    static_assert(BALANCER_COUNTERS == 8 * sizeof(b->counters_used), "one bit for each counter");
+    const char *t = b->spec->table;
 
-    if ((f->picker & PICKER_COUNTER) != 0 && f->n > 1) {
-        picker_set_rule(b, f->picker, f->n, out);
-        return;
-    }
-    if (f->picker != 0) {
+    sw_map_del(&b->pickers, id);
+    sw_buf_printf(out, "delete element %s picker_chains { %x:%x }\n", t, CLASSID(id));
+    sw_buf_printf(out, "flush chain %s " PICKER_CHAIN "%u\n", t, id & PICKER_NUMBER);
+    sw_buf_printf(out, "delete chain %s " PICKER_CHAIN "%u\n", t, id & PICKER_NUMBER);
+}
+
+static uint32_t spare_take(struct balancer *b, size_t i)
+{
+    uint32_t id = b->spare[i].id;
+
+    b->n_spare--;
+    memmove(b->spare + i, b->spare + i + 1, (b->n_spare - i) * sizeof(b->spare[0]));
+    return id;
+}
+
+static uint32_t picker_take(struct balancer *b, size_t backends, struct sw_buf *out)
+{
+    for (size_t i = 0; i < b->n_spare; i++)
+        if (b->spare[i].backends == backends)
+            return spare_take(b, i);
+    return picker_add(b, backends, out);
+}
+
+static void picker_release(struct balancer *b, uint32_t id, size_t backends, struct sw_buf *out)
+{
+    if (b->n_spare == BALANCER_SPARE_PICKERS)
+        picker_delete(b, spare_take(b, 0), out);
+    b->spare[b->n_spare].id = id;
+    b->spare[b->n_spare++].backends = backends;
+}
+
+/* Call after the number of backends has changed from @n_old. */
+static void picker_update(struct balancer *b, struct frontend *f, size_t n_old, struct sw_buf *out)
+{
+    uint32_t old = f->picker;
+
+    f->picker = f->n > 1 ? picker_take(b, f->n, out) : 0;
+    if (old != 0) {
         sw_buf_printf(out, "delete element %s pickers { %s }\n", b->spec->table, f->key);
-        picker_release(b, f->picker, out);
-        f->picker = 0;
+        picker_release(b, old, n_old, out);
     }
-    if (f->n <= 1)
-        return;
-    f->picker = b->counters_used != UINT64_MAX ? picker_take_counter(b, f->n, out)
-                                               : picker_take_random(b, f->n, out);
-    sw_buf_printf(out, "add element %s pickers { %s : %x:%x }\n", b->spec->table, f->key,
-                  CLASSID(f->picker));
+    if (f->picker != 0)
+        sw_buf_printf(out, "add element %s pickers { %s : %x:%x }\n", b->spec->table, f->key,
+                      CLASSID(f->picker));
 }
 
 /* -------------------------------------------------------------------------------------- slots */
@@ -297,7 +261,7 @@ static void frontend_change(struct balancer *b, struct frontend *f,
             slot_add(b, f, i, new[i], out);
     }
     if (f->n != n_old)
-        picker_update(b, f, out);
+        picker_update(b, f, n_old, out);
 }
 
 /* ---------------------------------------------------------------------------------- frontends */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * balancer.h - load balancing in nftables with a bounded number of chains. Does no I/O.
+ * balancer.h - round-robin load balancing in nftables. Does no I/O.
  *
  * A frontend is a VIP or a published port. Its backends occupy the slots 0 to n-1 of a map, so a
  * change of one backend changes a few map elements, however many frontends there are. A balancer
@@ -20,8 +20,8 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 
-/* This many frontends with several backends get round robin. Any others choose at random. */
-#define BALANCER_COUNTERS 64
+/* This many unused round-robin chains are kept for reuse. */
+#define BALANCER_SPARE_PICKERS 16
 
 /* The nftables syntax of one balancer. */
 struct balancer_spec {
@@ -39,9 +39,13 @@ struct balancer {
     uint32_t seed;
     struct sw_map frontends; /* key -> struct frontend */
     struct sw_list retired;
-    uint64_t counters_used;  /* one bit for each round-robin chain */
-    uint64_t counters_added; /* those that exist in the kernel */
-    struct sw_map random;    /* number of backends -> size_t: the frontends that share the chain */
+    struct sw_map pickers; /* the set of IDs of the round-robin chains that exist */
+    uint32_t next_picker;
+    struct {
+        uint32_t id;
+        size_t backends;
+    } spare[BALANCER_SPARE_PICKERS]; /* oldest first */
+    size_t n_spare;
 };
 
 struct balancer_backends {

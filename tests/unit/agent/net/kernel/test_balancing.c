@@ -482,10 +482,9 @@ static void udp_flow_moves_to_another_backend_on_a_busy_node(void **state)
     close(far);
 }
 
-/* More services than there are counters for round robin. */
-static void random_choice_reaches_every_backend(void **state)
+static void each_of_many_services_has_round_robin(void **state)
 {
-    enum { SERVICES = BALANCER_COUNTERS + 1 };
+    enum { SERVICES = 100 };
     Swarm__V1__NetworkTableDiff d = SWARM__V1__NETWORK_TABLE_DIFF__INIT;
     Swarm__V1__NetworkTableDiff *diffs[] = { &d };
     struct fixture *f = *state;
@@ -506,17 +505,22 @@ static void random_choice_reaches_every_backend(void **state)
         assert_int_equal(kern_apply(lab_in(&f->lab, 0), diffs, 1, &f->err), 0);
         lab_out(&f->lab);
     }
-    assert_int_equal(lab_nft_lines(f->lab.nodes[0].k->overlay, "numgen random mod 2"), 1);
+    assert_int_equal(lab_nft_lines(f->lab.nodes[0].k->overlay, "numgen inc mod 2"), SERVICES);
     l[0] = lab_listen(f->c[1], 0, 80);
     l[1] = lab_listen(f->c[2], 0, 80);
-    for (int i = 0; i < 40; i++)
+    for (int i = 0; i < 16; i++)
         close(lab_connect(f->c[0], f->b.sv[0].vip, 80));
     for (size_t i = 0; i < 2; i++) {
         for (int fd; (fd = accept(l[i], NULL, NULL)) >= 0; close(fd))
             hits[i]++;
         close(l[i]);
     }
-    assert_true(hits[0] > 0 && hits[1] > 0);
+    assert_int_equal(hits[0], 8);
+    assert_int_equal(hits[1], 8);
+    vip_table(f, false);
+    apply(f);
+    assert_int_equal(lab_nft_lines(f->lab.nodes[0].k->overlay, "numgen"),
+                     1 + BALANCER_SPARE_PICKERS);
 }
 
 static void preferred_local_task_gets_all_connections_while_it_serves(void **state)
@@ -706,7 +710,7 @@ int main(void)
         T(sweep_removes_the_rules_of_a_network_that_was_removed_while_stopped),
         T(removed_service_keeps_its_connections_until_its_tasks_end),
         T(udp_flow_moves_to_another_backend_on_a_busy_node),
-        T(random_choice_reaches_every_backend),
+        T(each_of_many_services_has_round_robin),
         T(preferred_local_task_gets_all_connections_while_it_serves),
         T(published_port_answers_over_ipv6_and_the_task_sees_the_client),
         T(published_port_works_with_ip6tables_policy_drop),

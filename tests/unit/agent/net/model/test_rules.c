@@ -66,9 +66,8 @@ static void vip_changes_are_map_elements_and_one_rule(void **state)
                 "add element ip swarm_vips first_backend { 9 . 10.0.1.2 : 10.0.1.5 }\n"
                 "add element ip swarm_vips other_backends { 9 . 10.0.1.2 . 0:1 : 10.0.1.6 }\n"
                 "add chain ip swarm_vips round_robin_0\n"
-                "add element ip swarm_vips picker_chains { 1000:0 : jump round_robin_0 }\n"
-                "flush chain ip swarm_vips round_robin_0\n"
                 "add rule ip swarm_vips round_robin_0 meta priority set numgen inc mod 2\n"
+                "add element ip swarm_vips picker_chains { 1000:0 : jump round_robin_0 }\n"
                 "add element ip swarm_vips pickers { 9 . 10.0.1.2 : 1000:0 }\n"
                 "add element ip swarm_vips refused { 9 . 10.0.1.3 }\n");
     old = new;
@@ -99,7 +98,7 @@ static const struct balancer_spec spec = {
     "ip t", "mark", { "meta mark" }, "ipv4_addr", "dnat to"
 };
 
-static void frontends_beyond_the_counters_share_a_random_chain(void **state)
+static void every_frontend_has_its_own_counter(void **state)
 {
     SW_CLEANUP(balancer_fini) struct balancer lb = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
@@ -113,18 +112,16 @@ static void frontends_beyond_the_counters_share_a_random_chain(void **state)
         snprintf(key, sizeof(key), "%u", i);
         balancer_set(&lb, key, &(struct balancer_backends){ .addrs = addrs, .n = 3 }, &b);
     }
-    assert_int_equal(count(&b, "add chain"), BALANCER_COUNTERS + 1);
-    assert_int_equal(count(&b, "numgen random mod 3"), 1);
+    assert_int_equal(count(&b, "numgen inc mod 3"), 1000);
+    sw_buf_clear(&b);
     for (unsigned i = 0; i < 1000; i++) {
-        assert_int_equal(count(&b, "delete chain"), 0);
-        sw_buf_clear(&b);
         snprintf(key, sizeof(key), "%u", i);
         balancer_retire(&lb, key);
         balancer_sweep(&lb, &b);
     }
-    assert_int_equal(count(&b, "delete chain ip t random_3"), 1);
+    assert_int_equal(count(&b, "delete chain"), 1000 - BALANCER_SPARE_PICKERS);
     assert_true(balancer_is_empty(&lb));
-    assert_true(balancer_is_picker_chain("random_3") && balancer_is_picker_chain("round_robin_0"));
+    assert_true(balancer_is_picker_chain("round_robin_0"));
     assert_false(balancer_is_picker_chain("balance"));
 }
 
@@ -145,8 +142,16 @@ static void removing_one_of_many_backends_changes_two_slots(void **state)
                         "delete element ip t first_backend { 1 }\n"
                         "add element ip t first_backend { 1 : 10.0.3.231 }\n"
                         "delete element ip t other_backends { 1 . 0:3e7 }\n"
-                        "flush chain ip t round_robin_0\n"
-                        "add rule ip t round_robin_0 meta priority set numgen inc mod 999\n");
+                        "add chain ip t round_robin_1\n"
+                        "add rule ip t round_robin_1 meta priority set numgen inc mod 999\n"
+                        "add element ip t picker_chains { 1000:1 : jump round_robin_1 }\n"
+                        "delete element ip t pickers { 1 }\n"
+                        "add element ip t pickers { 1 : 1000:1 }\n");
+    sw_buf_clear(&b);
+    balancer_set(&lb, "1", &(struct balancer_backends){ .addrs = addrs, .n = 1000 }, &b);
+    assert_string_equal(sw_buf_str(&b), "add element ip t other_backends { 1 . 0:3e7 : 10.0.0.0 }\n"
+                                        "delete element ip t pickers { 1 }\n"
+                                        "add element ip t pickers { 1 : 1000:0 }\n");
 }
 
 static void published_port_follows_its_host_address_and_the_nodes_with_ipv6(void **state)
@@ -208,7 +213,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(vip_changes_are_map_elements_and_one_rule),
-        cmocka_unit_test(frontends_beyond_the_counters_share_a_random_chain),
+        cmocka_unit_test(every_frontend_has_its_own_counter),
         cmocka_unit_test(removing_one_of_many_backends_changes_two_slots),
         cmocka_unit_test(published_port_follows_its_host_address_and_the_nodes_with_ipv6),
         cmocka_unit_test(only_nodes_may_send_to_the_port_of_unencrypted_networks),
