@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Upgrades of running clusters from earlier releases, which are compiled from the Git history on first use."""
+import concurrent.futures
 import contextlib
 import functools
 import glob
@@ -165,6 +166,49 @@ def test_no_task_is_lost_in_an_upgrade(cluster, commit):
     lab.docker("node", "demote", "node1")
     wait_for("one manager", lambda: str(lab.nodes(2)).count("'ManagerStatus'") == 1, 60)
     wait_for("the name that the other had", lambda: lab.api("GET", "/distribution/early:1/json", node=2))
+
+
+@pytest.mark.parametrize("commit", earlier.COMMITS[2:])
+def test_no_request_fails_while_the_nftables_rules_are_adopted(cluster, commit):
+    lab = cluster
+    lab.api("POST", "/networks/create", {"Name": "inner", "Driver": "overlay"})
+    lab.create("web", command=("httpd", "-f", "-h", "/etc"), replicas=4, networks=["inner"], ports=[(8086, 80)])
+    lab.wait_running("web", 4)
+    wait_for("answers", lambda: answers(lab))
+    idle, stop = open_connections(lab), threading.Event()
+    pid = lab.running("web")[0]["Status"]["ContainerStatus"]["PID"]
+    routes = [(Netns(name=f"swl-{lab.name}-client"), (lab.ip(node), 8086)) for node in (1, 2)]
+    routes.append((Netns(pid), idle[-1].getpeername()))
+
+    def send_requests(netns, address):
+        count = 0
+        with netns:
+            while not stop.wait(0.002):
+                check_connections([socket.create_connection(address, 30)])
+                count += 1
+        return count
+
+    def table_handle(node):
+        return subprocess.check_output(["nsenter", "-t", str(lab.pid("swarmd", node)), "-n", "nft", "-a",
+                                        "list table ip swarm"], timeout=30).splitlines()[0]
+
+    install(earlier.TODAYS, lab.bin)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        clients = [pool.submit(send_requests, *route) for route in routes]
+        try:
+            for node in (1, 2):
+                before = table_handle(node)
+                lab.run("kill", node, "swarmd", "TERM")
+                wait_for("the end of swarmd", lambda: lab.pid("swarmd", node) is None)
+                lab.run("start", node)
+                wait_for("new rules", lambda: table_handle(node) != before and answers(lab), 60)
+        finally:
+            stop.set()
+    counts = [client.result() for client in clients]
+    print("requests:", counts)
+    assert all(counts)
+    check_connections(idle)
+    assert "nftables:" not in lab.log(1) + lab.log(2)
 
 
 @pytest.mark.parametrize("commit", [earlier.SECOND])
