@@ -108,6 +108,17 @@ static void ip6_proxy(struct fixture *f)
     lab_out(&f->lab);
 }
 
+static void host_listeners(struct fixture *f)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct kern *k = lab_in(&f->lab, 0);
+
+    rules_listeners_flush(&b, &k->mesh_rules.balancers);
+    rules_listener_add(&b, sw_ip4(NODE1), NET_TCP, 22);
+    rules_listener_add(&b, (struct sw_ip){ .len = 16 }, NET_UDP, 53);
+    check(f, kern_nft(k, k->nft, &b, &f->err));
+}
+
 static const struct local {
     const char *link;
     const char *options[3][2];
@@ -193,9 +204,12 @@ static void generate_all_rules(void **state)
                                                  "ip addr add fd00::1/64 dev u0 nodad"),
                      0);
     lab_kern_start(&f->lab, 0);
-    f->lab.nodes[0].k->drop_link_local = true;
+    f->lab.nodes[0].k->defaults.iscsi = NET_ISCSI_DROP;
     overlay(f, MESH, IP(10, 0, 0, 0));
     ip6_proxy(f);
+    f->lab.nodes[0].k->drop_link_local = f->lab.nodes[0].k->node_dirty = true;
+    check(f, kern_repair(lab_in(&f->lab, 0), &f->err));
+    host_listeners(f);
     unsupported = "add chain netdev swarm_refuse";
     overlay(f, NET, IP(10, 0, 1, 0));
     publish(f, "standalone", standalone, 0);
