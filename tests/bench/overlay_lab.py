@@ -24,9 +24,10 @@ from own_names import own, own_folder  # noqa: E402
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 CLONE_NEWNET = 0x40000000
+DEADLINE = 60  # seconds for anything that is expected to happen, also on an overloaded machine
 
 
-def sh(*argv, check=True, timeout=30, **kw):
+def sh(*argv, check=True, timeout=DEADLINE, **kw):
     return subprocess.run(argv, check=check, timeout=timeout, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, **kw)
 
@@ -88,7 +89,7 @@ def protoc(direction, kind, data):
     return subprocess.run(
         ["protoc", "--%s=swarm.v1.%s" % (direction, kind), "-I" + ROOT + "/proto",
          ROOT + "/proto/swarm/v1/netd.proto"],
-        input=data, stdout=subprocess.PIPE, check=True, timeout=20).stdout
+        input=data, stdout=subprocess.PIPE, check=True, timeout=DEADLINE).stdout
 
 
 class Signer:
@@ -131,10 +132,10 @@ class Netd:
         self.connect()
 
     def connect(self):
-        deadline = time.monotonic() + 10
+        deadline = time.monotonic() + DEADLINE
         while True:
             self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-            self.sock.settimeout(10)
+            self.sock.settimeout(DEADLINE)
             try:
                 self.sock.connect(self.path)
                 break
@@ -462,7 +463,7 @@ class Lab:
         return p
 
     @staticmethod
-    def wait(predicate, seconds=10):
+    def wait(predicate, seconds=DEADLINE):
         deadline = time.monotonic() + seconds
         while not predicate():
             if time.monotonic() > deadline:
