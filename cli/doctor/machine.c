@@ -136,7 +136,7 @@ static const struct remedy of_problems[] = {
                    .inspect = "swarm network ls --filter driver=overlay" } },
     { "port-conflict", .finding = { SEVERITY_WARNING, "ports",
                                     "A service publishes a port that is in use on the node",
-                                    .inspect = "swarm ps" } },
+                                    .inspect = "ss -lntup; swarm ps" } },
     { "neighbor-limit", .finding = { SEVERITY_WARNING, "kernel", "The neighbor table is too small",
                                      .inspect = "sysctl -a -r 'neigh.default.gc_thresh'" } },
     { "conntrack-limit",

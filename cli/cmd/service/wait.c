@@ -13,6 +13,7 @@
 #include "cli/cmd/service/converge.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
+#include "common/rules/port_conflict.h"
 
 #define POLL_MS    200
 #define MONITOR_NS (5 * SW_NS_PER_S)
@@ -40,7 +41,8 @@ struct wait {
     unsigned failure_polls;
     int64_t since_ns; /* monotonic; 0: not converged */
     int64_t monitor_ns;
-    char *last_word; /* printed behind "converged" */
+    char *port_conflict; /* what a node last reported about a port of the service, or NULL */
+    char *last_word;     /* printed behind "converged" */
 };
 
 static json_t *active_nodes(const json_t *nodes)
@@ -55,6 +57,25 @@ static json_t *active_nodes(const json_t *nodes)
             json_object_set_new(active, js_str(n, "ID"), json_true());
     }
     return active;
+}
+
+static char *find_port_conflict(const json_t *service, const json_t *nodes)
+{
+    const json_t *node, *problem;
+    size_t i, j;
+
+    json_array_foreach(nodes, i, node)
+    {
+        json_array_foreach(js_get(node, "Status.Problems"), j, problem)
+        {
+            const char *message = js_str(problem, "Message");
+
+            if (sw_port_conflict_is_of(js_str(problem, "Kind"), message,
+                                       js_str(service, "Spec.Name")))
+                return cli_printf("node %s: %s", js_str(node, "Description.Hostname"), message);
+        }
+    }
+    return NULL;
 }
 
 static int get_tasks(struct wait *w, const json_t *service, json_t **out, struct sw_err *err)
@@ -197,6 +218,8 @@ static int round_of(struct wait *w, struct sw_err *err)
     if (get_tasks(w, service, &tasks, err) < 0 || cmd_list(w->cli, "/nodes", NULL, &nodes, err) < 0)
         return err->code;
     active = active_nodes(nodes);
+    sw_free(w->port_conflict);
+    w->port_conflict = find_port_conflict(service, nodes);
     in = (struct converge_input){ service, tasks, active, w->rollback, w->until_complete };
     if (converge_step(&w->converge, &in, &w->progress, &w->converged, err) < 0 ||
         check_final_failure(w, &in, err) < 0)
@@ -266,6 +289,9 @@ static int wait_until(struct cli *cli, const char *service, bool quiet, bool com
         warn_of_automatic_rollback(&w);
     converge_fini(&w.converge);
     sw_free(w.last_word);
+    if (w.port_conflict != NULL)
+        escape_printf(stderr, "WARNING: %s\n", w.port_conflict);
+    sw_free(w.port_conflict);
     return r < 0 ? r : 0;
 }
 

@@ -7,6 +7,7 @@
 #include "common/io/hostport.h"
 #include "common/rules/host_ip.h"
 #include "common/rules/limit.h"
+#include "common/rules/port_conflict.h"
 #include "common/rules/service/cron.h"
 #include "common/rules/settings/warnings.h"
 #include "manager/autoscaler/policy.h"
@@ -17,6 +18,7 @@
 #include "manager/control/volume_warnings.h"
 #include "manager/exclusive/labels.h"
 #include "manager/scheduler/preference.h"
+#include "manager/view/problems.h"
 #include "manager/view/rollout.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/use/preview.h"
@@ -25,6 +27,11 @@
 #define VISUALIZER_WARNING                                                                         \
     "The service publishes the port of the visualizer, which it hides on the managers. Publish "   \
     "another port, or move the visualizer with \"visualizer-addr\" in swarmd.conf."
+#define SSH_PORT 22
+#define SSH_WARNING                                                                                \
+    "The service publishes port 22. On a node that runs an SSH server, that server keeps the "     \
+    "port, "                                                                                       \
+    "unless the node runs an earlier version of swarm."
 #define AUTOSCALE_WARNING                                                                          \
     "The service is autoscaled, so it keeps its number of replicas, within swarm.autoscale.min "   \
     "and swarm.autoscale.max."
@@ -46,6 +53,48 @@ static bool hides_visualizer(const struct api *a, const Swarm__V1__ServiceSpec *
             return true;
     }
     return false;
+}
+
+static bool publishes_ssh(const Swarm__V1__ServiceSpec *spec)
+{
+    for (size_t i = 0; spec != NULL && spec->endpoint != NULL && i < spec->endpoint->n_ports; i++) {
+        const Swarm__V1__PortConfig *p = spec->endpoint->ports[i];
+
+        if (p->published == SSH_PORT && p->protocol == SWARM__V1__PORT_CONFIG__PROTOCOL__TCP &&
+            p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS)
+            return true;
+    }
+    return false;
+}
+
+static bool keeps_ports(const Swarm__V1__EndpointSpec *e, const Swarm__V1__EndpointSpec *was)
+{
+    if (e == NULL || was == NULL || e->n_ports != was->n_ports)
+        return false;
+    for (size_t i = 0; i < e->n_ports; i++)
+        if (!pb_equal(e->ports[i], was->ports[i]))
+            return false;
+    return e->n_ports > 0;
+}
+
+/* Repeats what the first node with such a conflict reports. */
+static void warn_of_port_conflict(const struct view *v, const char *service, struct sw_strs *out)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__NodeProblem *p;
+
+        if (n->description == NULL ||
+            (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN))
+            continue;
+        for (size_t i = 0; (p = node_problem_at(n, i)) != NULL; i++) {
+            if (sw_port_conflict_is_of(p->kind, p->message, service)) {
+                sw_strs_take(out, sw_asprintf("node %s: %s", n->description->hostname, p->message));
+                return;
+            }
+        }
+    }
 }
 
 static void collect(void *list, const char *key, const char *text)
@@ -103,6 +152,10 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
         return json_array();
     if (hides_visualizer(a, spec) && !hides_visualizer(a, was))
         sw_strs_add(&found, VISUALIZER_WARNING);
+    if (publishes_ssh(spec) && !publishes_ssh(was))
+        sw_strs_add(&found, SSH_WARNING);
+    if (was != NULL && keeps_ports(spec->endpoint, was->endpoint))
+        warn_of_port_conflict(a->view, was->annotations->name, &found);
     if (autoscale_overrides_count(was, spec))
         sw_strs_add(&found, AUTOSCALE_WARNING);
     if (spec->task->placement != NULL && spec->task->placement->n_spread > PLACE_PREFERENCES_MAX)
