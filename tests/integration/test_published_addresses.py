@@ -7,6 +7,7 @@ import pytest
 
 from conftest import make_lab, wait_for
 from earlier import TODAYS
+from host_listener import HostListener, ask
 
 SWARM = os.path.join(TODAYS, "swarm")
 QUICK = ("-d", "--stop-grace-period", "0s", "--no-resolve-image")
@@ -117,3 +118,21 @@ def test_conflicts_with_containers_and_the_visualizer_are_named(lab):
     wait_for("the service gets the port", lambda: lab.get(2, 8084))
     wait_for("the problems end", lambda: not problems(lab, 1) and not problems(lab, 2))
     lab.docker("service", "rm", "mesh")
+
+
+def test_listeners_of_the_host_keep_their_addresses(lab):
+    with HostListener(lab, 1, "::", 8085), HostListener(lab, 1, "0.0.0.0", 8086), HostListener(lab, 1, IP6, 8087):
+        swarm(lab, "service", "create", *QUICK, "--name", "late", "-p", "8085-8087:80", "--update-monitor", "1ms",
+              "web:1", *DUAL_STACK_SERVER)
+        wait_for("the free addresses", lambda: lab.get(2, 8085) and lab.get(1, 8087), 90)
+        wait_for("the free family", lambda: from_node(lab, 1, f"[{IP6}]", 8086), 90)
+        assert [lab.get(1, port, seconds=20) for port in (8085, 8086)] == ["host", "host"]
+        assert {ask(lab, 1, *at) for at in ((IP6, 8085), ("::1", 8085), (IP6, 8087))} == {"host"}
+        message = "port 8085/tcp of service late is not published on 0.0.0.0 and :: of this node"
+        wait_for("the problem", lambda: message in "".join(problems(lab, 1)), 90)
+        assert "node1: " + message in lab.docker("service", "update", "-d", "late").stderr
+        scaled = subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), "service", "scale", "late=1"], text=True,
+                                capture_output=True, timeout=120)
+        assert "WARNING: node node1: " + message in scaled.stderr
+    wait_for("the service gets the port", lambda: lab.get(1, 8085) == "Hello\n", 120)
+    lab.docker("service", "rm", "late")
