@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the commands of a Docker course (fixtures/course.txt) on a node with the Docker CLI and checks their output."""
+"""Runs the commands of a Docker course (fixtures/course.txt) on a node with the Docker CLI and checks their output.
+
+The node is a realistic host, whose own traffic must work before and after the course."""
 import os
 import re
 import shlex
@@ -12,7 +14,8 @@ import time
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import LAB, make_lab, wait_for  # noqa: E402
+import realistic_host  # noqa: E402
+from conftest import LAB, Lab, wait_for  # noqa: E402
 from own_names import own_folder  # noqa: E402
 from registries import Registry  # noqa: E402
 
@@ -29,8 +32,8 @@ SAME = ((r"\b([0-9a-z]{12}|[0-9a-z]{25}|[0-9a-f]{64})\b", "ID"), (r"\b\d+(\.\d+)
 FILES = {"hello": "#!/bin/sh\necho 'Hello from Docker!'"}
 IMAGES = {"hello-world": ('CMD ["/hello"]',), "ubuntu:16.04": ('CMD ["sh"]',), "willfarrell/ping": ('CMD ["sh"]',),
           "dockersamples/visualizer:stable": ("CMD /socat TCP-LISTEN:8080,fork UNIX:/var/run/docker.sock",)}
-# Python ignores SIGTERM as PID 1, so each stop would take ten seconds. A lab has no DNS server.
-PYTHON = ("STOPSIGNAL SIGINT", 'ENV RES_OPTIONS="timeout:1 attempts:1" PIP_DISABLE_PIP_VERSION_CHECK=1')
+# Python ignores SIGTERM as PID 1, so each stop would take ten seconds.
+PYTHON = ("STOPSIGNAL SIGINT", 'ENV PIP_DISABLE_PIP_VERSION_CHECK=1')
 
 
 def sections():
@@ -52,10 +55,13 @@ SECTIONS = sections()
 def lab():
     """The images are loaded from an archive."""
     python = installed("python-base", lambda new: [HERE + "/python-base", new]) + "/root.tar"
-    lab = make_lab("course", 1, join=False, images=("redis",))
+    lab = Lab("course")
     top = own_folder("course")
     lab.folder = top + "/iut"
     try:
+        realistic_host.up(lab, top, 1, "--no-join")
+        realistic_host.check_host_traffic(lab, 1)
+        lab.images("redis")
         os.mkdir(lab.folder)
         Registry(lab, top)  # stops with the lab
         lab.docker("import", *("--change=" + c for c in PYTHON), python, "python:2.7-slim")
@@ -162,3 +168,20 @@ def test_course_section_gives_the_documented_output(lab, title):
                       if "com.docker.swarm.task.id" not in c["Labels"]]
         if containers:
             lab.docker("rm", "-f", *containers, check=False)  # a --rm container may be removed concurrently
+
+
+def test_host_traffic_works_after_the_course(lab):
+    realistic_host.check_host_traffic(lab, 1)
+    for network, peer, node in (("cloud", "10.0.1.10", "10.0.0.1"), ("vpn", "10.1.0.10", "100.64.0.1")):
+        curl = (network, "--", "curl", "-s", "--max-time", "10", "--interface", peer, node + ":4000")
+        wait_for(f"the stack from {peer}", lambda curl=curl: "Visits" in lab.run(*curl, check=False), 90)
+
+
+def test_host_traffic_works_while_a_service_publishes_ssh_and_dns(lab):
+    created = lab.docker("service", "create", "--detach", "--name", "gitea", "-p", "22:80", "-p", "53:80",
+                         "-p", "53:53/udp", "friendlyhello")
+    assert "SSH" in created.stderr
+    curl = ("cloud", "--", "curl", "-s", "--max-time", "10", "10.0.0.1:53")
+    wait_for("the service", lambda: "Visits" in lab.run(*curl, check=False), 90)
+    realistic_host.check_host_traffic(lab, 1)
+    assert "10.0.1.10" in lab.docker("run", "--rm", "ubuntu:16.04", "nslookup", "neighbor.internal").stdout
