@@ -6,7 +6,8 @@ import subprocess
 import time
 
 from cluster import CLIENT_IP, NODES, UNAVAILABLE, Refused, in_netns, log
-from convergence import http_get
+from convergence import answering_task, http_get
+from host_listener import HostListener
 from workload import IMAGES, OPTIONS, SERVER, has_standalone, nodes_with_data
 
 ACTIONS = {}  # function -> weight
@@ -172,6 +173,27 @@ def standalone_container(c):
     args = c.pick(["--rm", IMAGES[1], "true"], ["--detach", "--restart=always", "--publish=7000:80", *SERVER])
     c.swarm("run", "--name=standalone", "--pull=never", "--network", c.pick("bridge", "common", *overlays(c)), *args,
             node=node)
+
+
+@action(2)
+def publish_port_of_host_listener(c):
+    """The listener ends with the action, so the service must have the port when the cluster has converged."""
+    if "conflict" in c.services():
+        c.swarm("service", "rm", "conflict")
+        return
+    node = c.pick(*sorted(set(NODES) - c.unreachable))
+    if time.monotonic() < c.next_port_conflict.get(node, 0):
+        return
+    # A node reports a problem that returns sooner for longer each time, which would delay convergence.
+    c.next_port_conflict[node] = time.monotonic() + 900
+    c.counts["host listeners"] += 1
+    port = 10000 + c.counts["host listeners"]  # a node may still publish the previous one
+    with HostListener(c.lab, node, c.pick("0.0.0.0", "::", "127.0.0.1"), port):
+        c.swarm("service", "create", "--detach", "--name=conflict", f"--publish={port}:80", *OPTIONS, *SERVER)
+        for _ in range(10):
+            time.sleep(0.1)
+            answer = answering_task(f"{c.proc(node)}/ns/net", "127.0.0.1", port)
+            assert answer == "host" or isinstance(answer, TimeoutError), f"node{node}:{port} answers {answer!r}"
 
 
 @action(3)

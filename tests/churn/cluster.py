@@ -66,6 +66,7 @@ class Cluster:
         self.daemons = {}  # (node, name) -> PID of a daemon that has no reason to exit
         self.log_offsets = collections.Counter()
         self.counts = collections.Counter()
+        self.next_port_conflict = {}  # node -> monotonic time
         self.ports = set()  # that have ever been published
         self.records = set()  # whose write to the volume was acknowledged
         self.secret_values = {"first"}  # the last one that was acknowledged, and those tried since
