@@ -53,11 +53,14 @@ struct sysctl {
 
 /* A new namespace inherits the host's IPv4 settings, so the defaults cannot be relied on. Without
  * tcp_be_liberal, a segment outside the window would reach the client untranslated and make it reset
- * the connection. */
+ * the connection. The namespace has no IPv4 addresses and no IP sockets, so accept_local and
+ * ip_early_demux only save each packet a route lookup and a socket lookup. */
 static const struct sysctl sysctls4[] = {
     { "net/netfilter/nf_conntrack_tcp_be_liberal", "1", NULL },
     { "net/ipv4/fwmark_reflect", "1", NULL },
     { "net/ipv4/icmp_ratemask", "0", NULL },
+    { "net/ipv4/ip_early_demux", "0", NULL },
+    { "net/ipv4/conf/all/accept_local", "1", NULL },
     { "net/ipv4/conf/all/rp_filter", "0", NULL },
     { "net/ipv4/conf/all/send_redirects", "0", NULL },
     { "net/ipv4/conf", "0", "rp_filter" },
