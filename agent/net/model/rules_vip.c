@@ -28,8 +28,10 @@
 #define LEARNED "flags dynamic,timeout ; timeout 5d ; size 1048576 ;"
 /* The kernel's default is to scan a set for expired elements every second. */
 #define LARGE "gc-interval 10m ;"
-/* For elements that only the packet that adds them needs. */
+/* For elements that any later packet can add again. */
 #define SCRATCH "flags dynamic,timeout ; timeout 1m ; size 65535 ;"
+
+#define RECENT_KEY "oif . meta mark . ip saddr . ip daddr"
 
 struct family {
     const char *name; /* also the name of its header in expressions */
@@ -62,7 +64,10 @@ static const struct family families[RULES_FAMILIES] = {
  * "ports" has the bridge ports that translated packets have used, with the MAC of their bridge. It
  * keeps a pair from matching on a network without VIPs. "refusing_ports" has those that send
  * resets in the name of dead backends. "senders" lets a routed frame keep its
- * source MAC, which swarm-netd on the receiving node checks. */
+ * source MAC, which swarm-netd on the receiving node checks.
+ *
+ * "recent" caches that MAC for the IPv4 packets that have refreshed "pairs" and "ports" within the
+ * last minute. Further ones need one lookup, and do not write to those sets. */
 static void bridge_base(struct sw_buf *b)
 {
     sw_buf_puts(b, "add table " B "\n"
@@ -72,6 +77,8 @@ static void bridge_base(struct sw_buf *b)
                    "add map " B "refusing_ports { type ifname : ether_addr ; }\n"
                    "flush map " B "refusing_ports\n"
                    "add map " B "senders { type mark : ether_addr ; " SCRATCH " }\n"
+                   "add map " B "recent { type iface_index . mark . ipv4_addr . ipv4_addr : "
+                   "ether_addr ; " SCRATCH " }\n"
                    "add chain " B "prerouting { type filter hook prerouting priority -100 ; }\n"
                    "add chain " B "input { type filter hook input priority 0 ; }\n"
                    "add chain " B "output { type filter hook output priority 0 ; }\n"
@@ -90,18 +97,22 @@ static void bridge_base(struct sw_buf *b)
                    "add rule " B "prerouting ip6 saddr . ip6 daddr @pairs6 goto pass_up\n");
     /* Neighbor discovery must not be routed (RFC 4861, section 7.1). */
     sw_buf_puts(b, "add rule " B "pass_up icmpv6 type 133-137 accept\n"
-                   "add rule " B "pass_up ether daddr set iif map @ports\n"
+                   "add rule " B "pass_up ether daddr set iif map @ports accept\n"
                    "add rule " B "pass_up ether daddr set iifname map @refusing_ports\n"
                    "add rule " B "input meta pkttype != host drop\n"
                    "add rule " B "input meta mark set @ll,64,32 "
                    "update @senders { meta mark : ether saddr } meta mark set 0\n");
-    sw_buf_puts(b, "add rule " B "output meta priority " TAG_REQUEST
+    sw_buf_puts(b, "add rule " B "output ether saddr set " RECENT_KEY " map @recent "
+                   "meta mark set 0 meta priority set 0:0 accept\n"
+                   "add rule " B "output meta priority " TAG_REQUEST
                    " update @pairs { ip saddr . ip daddr }\n"
                    "add rule " B "output meta priority " TAG_REQUEST
                    " update @pairs6 { ip6 saddr . ip6 daddr }\n"
                    "add rule " B "output meta priority { " TAG_REQUEST ", " TAG_REPLY " } "
                    "update @ports { oif : ether saddr }\n"
-                   "add rule " B "output ether saddr set meta mark map @senders\n"
+                   "add rule " B "output ether saddr set meta mark map @senders "
+                   "meta priority { " TAG_REQUEST ", " TAG_REPLY " } "
+                   "update @recent { " RECENT_KEY " : ether saddr }\n"
                    "add rule " B "output meta mark set 0 meta priority set 0:0\n");
 }
 
