@@ -480,6 +480,11 @@ static int store_stamp(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw
     return volume_store_stamp(((struct agent *)arg)->volumes, claim, err);
 }
 
+static void store_writer(void *arg, const Swarm__V1__VolumeClaim *claim)
+{
+    volume_store_writer(((struct agent *)arg)->volumes, claim);
+}
+
 static bool is_plugin_sandbox(void *arg, const char *id)
 {
     return managed_has_sandbox(((struct agent *)arg)->managed_plugins, id);
@@ -521,6 +526,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
         .check_volume = check_volume,
         .check_claim = check_claim,
         .store_stamp = store_stamp,
+        .store_writer = store_writer,
         .arg = a,
     };
     int r;

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/volume/claim.h"
 
+#include "proto/pb.h"
+
+#define WRITERS_MAX 8 /* keeps an identity below VOLUME_IDENTITY_BYTES_MAX */
+
 int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_err *err)
 {
     return sw_err_set(err, SW_E_PRECONDITION,
@@ -37,4 +41,31 @@ bool volume_claim_has_newer_stamp(const Swarm__V1__VolumeClaim *claim,
         identity != NULL && identity->stamp != NULL ? identity->stamp->epoch : 0;
 
     return claim->stamp != NULL && claim->stamp->epoch > stored;
+}
+
+bool volume_claim_add_writer(const Swarm__V1__VolumeClaim *claim,
+                             Swarm__V1__VolumeIdentity *identity)
+{
+    Swarm__V1__VolumeWriter *entry = NULL;
+    Swarm__V1__VolumeWriter *oldest = NULL;
+
+    if (claim->slot_hash == 0 || claim->epoch == 0 || (claim->id != 0 && claim->id != identity->id))
+        return false;
+    for (size_t i = 0; i < identity->n_writers; i++) {
+        if (identity->writers[i]->slot_hash == claim->slot_hash)
+            entry = identity->writers[i];
+        if (oldest == NULL || identity->writers[i]->epoch < oldest->epoch)
+            oldest = identity->writers[i];
+    }
+    if (entry == NULL && identity->n_writers >= WRITERS_MAX)
+        entry = oldest;
+    if (entry == NULL) {
+        entry = pb_new(&swarm__v1__volume_writer__descriptor);
+        pb_add(&identity->n_writers, &identity->writers, entry);
+    }
+    if (entry->epoch >= claim->epoch)
+        return false;
+    entry->slot_hash = claim->slot_hash;
+    entry->epoch = claim->epoch;
+    return true;
 }

@@ -25,6 +25,11 @@ int volume_claim_check(const Swarm__V1__VolumeClaim *claim, const struct volume_
 bool volume_claim_has_newer_stamp(const Swarm__V1__VolumeClaim *claim,
                                   const Swarm__V1__VolumeIdentity *identity);
 
+/** volume_claim_add_writer() - note in @identity that a task with @claim has run. The eight slots with the
+ * highest epochs are kept. Return: whether @identity has changed. */
+bool volume_claim_add_writer(const Swarm__V1__VolumeClaim *claim,
+                             Swarm__V1__VolumeIdentity *identity);
+
 /** volume_claim_refuse_moved() - describe a volume that is now on @hostname. Return: SW_E_PRECONDITION. */
 int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_err *err);
 

@@ -196,3 +196,11 @@ int volume_store_stamp(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
     }
     return VOLUME_PENDING;
 }
+
+void volume_store_writer(struct volumes *all, const Swarm__V1__VolumeClaim *claim)
+{
+    struct volume *v = volume_get(all, claim->name);
+
+    if (v != NULL && v->identity != NULL && volume_claim_add_writer(claim, v->identity))
+        volume_save(all, v, false);
+}

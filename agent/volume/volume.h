@@ -105,6 +105,9 @@ int volume_check_claim(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
  * -errno. */
 int volume_store_stamp(struct volumes *all, const Swarm__V1__VolumeClaim *claim,
                        struct sw_err *err);
+/** volume_store_writer() - add the slot of @claim (borrowed) to the volume's writers. They are written in
+ * the background, and again after an error. */
+void volume_store_writer(struct volumes *all, const Swarm__V1__VolumeClaim *claim);
 /** volumes_wait_saved() - call @done once, when all changed identities have been synced or have failed
  * to, or from volumes_free(). If there are none, it is called inside this call. */
 void volumes_wait_saved(struct volumes *all, void (*done)(void *arg), void *arg);

@@ -116,6 +116,8 @@ int unit_check_volumes(const struct unit *u, struct sw_err *err);
 /** unit_start_ctr() - check the volumes, store the stamps of the claims, and call ctr_start(). A
  * failure reaches task_on_started() in a later loop iteration. */
 void unit_start_ctr(struct unit *u);
+/** unit_store_writers() - note in the task's volumes that its container has started. */
+void unit_store_writers(const struct unit *u);
 /** unit_cancel_start() - give up a start that has not reached ctr_start(), without answering it.
  * Return: whether there was one. */
 bool unit_cancel_start(struct unit *u);

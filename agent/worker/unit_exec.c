@@ -88,6 +88,8 @@ static void on_started(struct unit *u, int result, const struct sw_err *err)
     struct ctr_info i;
 
     ctr_get_info(u->ctr, &i);
+    if (result == 0)
+        unit_store_writers(u);
     task_on_started(u->task, result, i.id, i.pid, i.health == NULL, err);
 }
 

@@ -101,6 +101,15 @@ static int check_and_stamp(const struct unit *u, struct sw_err *err)
     return result;
 }
 
+void unit_store_writers(const struct unit *u)
+{
+    const struct worker_options *o = &u->w->o;
+    const Swarm__V1__AssignedTask *t = task_assigned(u->task);
+
+    for (size_t i = 0; o->store_writer != NULL && i < t->n_volume_claims; i++)
+        o->store_writer(o->arg, t->volume_claims[i]);
+}
+
 bool unit_cancel_start(struct unit *u)
 {
     if (u->delayed_start == NULL)

@@ -46,6 +46,8 @@ struct worker_options {
     /** store_stamp() - store the stamp of @claim (borrowed) if it is newer than the volume's. May be
      * NULL. Return: 0 if it is on disk; > 0 to be called again soon; < 0 ends the task. */
     int (*store_stamp)(void *arg, const Swarm__V1__VolumeClaim *claim, struct sw_err *err);
+    /** store_writer() - a container with @claim (borrowed) has started. May be NULL. */
+    void (*store_writer)(void *arg, const Swarm__V1__VolumeClaim *claim);
     void *arg;
 };
 
