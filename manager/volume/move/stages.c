@@ -190,14 +190,24 @@ static void on_finishing(const struct move *m)
 
 /* ---- after the commit or the abort ----------------------------------------------------------- */
 
+/* True if the target has installed its copy, and the source has got another one of that name since. */
+static bool is_other_copy(const Swarm__V1__VolumeMove *move,
+                          const Swarm__V1__VolumeIdentity *source,
+                          const Swarm__V1__VolumeIdentity *target)
+{
+    return source != NULL && target != NULL && target->move == move->id && source->id != target->id;
+}
+
 /* By the nodes' own lists of volumes. */
 static bool only_target_has_volumes(const struct move *m)
 {
     const Swarm__V1__VolumeMove *move = m->record;
 
     for (size_t i = 0; i < move->n_volumes; i++) {
-        if (local_volume_on(m->source, move->volumes[i]) != NULL ||
-            local_volume_on(m->target, move->volumes[i]) == NULL)
+        const Swarm__V1__NodeVolume *old = local_volume_on(m->source, move->volumes[i]);
+        const Swarm__V1__NodeVolume *moved = local_volume_on(m->target, move->volumes[i]);
+
+        if (moved == NULL || (old != NULL && !is_other_copy(move, old->identity, moved->identity)))
             return false;
     }
     return true;
