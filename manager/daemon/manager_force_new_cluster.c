@@ -16,6 +16,7 @@
  * member and must leave and rejoin, because two clusters with a common history must not be
  * merged. */
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/time.h"
 #include "common/log/log.h"
@@ -23,11 +24,14 @@
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/volume/batch.h"
+#include "proto/pb.h"
 
 #define LOST_MIN 1000000
 #define RETRY_MS 100
 /* Extra time for workers to learn this manager's address (manager/leader/announce.h). */
 #define ANNOUNCE_NS (20 * SW_NS_PER_S)
+/* A recovery this soon after another one may be the repetition of an interrupted one. */
+#define REPEATED_NS (3600 * SW_NS_PER_S)
 
 uint64_t manager_lost_numbers(const struct manager *m)
 {
@@ -126,9 +130,27 @@ static void on_restored_written(void *arg, uint64_t index, const struct sw_err *
         sw_timer_start(&m->restored_timer, RETRY_MS);
         return;
     }
+    dispatcher_note_restore(m->dispatcher);
     driver_start(m->driver);
     if (!m->dropping)
         drop_next(m);
+}
+
+/* Their nodes are about to be removed, but the machines may rejoin with volumes. */
+static void list_lost_managers(const struct manager *m, Swarm__V1__Cluster *edit, int64_t now_ns)
+{
+    while (edit->n_lost_managers > 0 && now_ns > (int64_t)edit->restored_ns + REPEATED_NS)
+        sw_free(edit->lost_managers[--edit->n_lost_managers]);
+    sw_list_each(l, view_list(m->view, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (n->role == SWARM__V1__NODE_ROLE__MANAGER && n->description != NULL &&
+            edit->n_lost_managers < CONSENSUS_MEMBERS_MAX &&
+            memcmp(n->meta->id.data, m->identity->cert.node_id.b, SW_ID_BYTES) != 0)
+            pb_add(&edit->n_lost_managers, &edit->lost_managers,
+                   sw_strdup(n->description->hostname));
+    }
 }
 
 static void write_restored(void *arg)
@@ -144,6 +166,7 @@ static void write_restored(void *arg)
         return;
     x = txn_new(proposer_keys(m->proposer), now_ns, proposer_random());
     edit = txn_edit(x, view_object(m->view, cluster->meta->key));
+    list_lost_managers(m, edit, now_ns);
     edit->restored_ns = (uint64_t)now_ns;
     /* Only a new object stores the gap in the keys, which must survive a restart. */
     volume_batch_consume_key(m->view, x);

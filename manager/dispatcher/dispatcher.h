@@ -59,6 +59,9 @@ void dispatcher_leader_failed(struct dispatcher *d, uint64_t raft_id, int64_t de
 /** dispatcher_wait_longer() - extend that grace period by @ns. Call it right after
  * dispatcher_start(). */
 void dispatcher_wait_longer(struct dispatcher *d, int64_t ns);
+/** dispatcher_note_restore() - Cluster.restored_ns has been committed: write it to the nodes that already
+ * have a session. */
+void dispatcher_note_restore(struct dispatcher *d);
 /** dispatcher_stop() - it does not any more: nodes are told to look for the next leader. */
 void dispatcher_stop(struct dispatcher *d);
 /** dispatcher_managers_changed() - tell every node the new list. */

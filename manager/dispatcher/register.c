@@ -82,6 +82,7 @@ static void set_certificate(const struct session *s, Swarm__V1__Node *n)
 
 static int fill(struct session *s, Swarm__V1__Node *n)
 {
+    const Swarm__V1__Cluster *cluster = view_cluster(s->d->view);
     char host[SW_RPC_ADDRESS_MAX];
 
     set_certificate(s, n);
@@ -95,6 +96,9 @@ static int fill(struct session *s, Swarm__V1__Node *n)
         pb_free(n->description);
         n->description = copy;
     }
+    if (cluster != NULL &&
+        (s->describing || s->said == NULL || !description_is_awaited(n->description, s->said)))
+        n->status->restored_ns = cluster->restored_ns;
     if (s->stream != NULL) {
         host_of(sw_rpc_stream_peer(s->stream)->address, host, sizeof(host));
         /* A manager reaches itself over loopback: its advertised address says more. */
@@ -301,6 +305,21 @@ void register_node(struct session *s)
     if ((s->request != NULL || s->describing) && write_node(s, n->n, &err) < 0) {
         s->put_off = false;
         session_close(s, &err);
+    }
+}
+
+void dispatcher_note_restore(struct dispatcher *d)
+{
+    sw_list_each(l, &d->sessions)
+    {
+        struct session *s = sw_list_entry(l, struct session, link);
+
+        if (s->stream == NULL)
+            continue;
+        if (s->request == NULL) /* a write in progress may have to be repeated with its keys */
+            s->request = s->sent != NULL ? pb_clone(s->sent)
+                                         : pb_new(&swarm__v1__session_request__descriptor);
+        register_node(s);
     }
 }
 

@@ -262,6 +262,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, size_
         return true;
     retry_volumes_at(a->s, answer.retry_ns);
     volume_answer_explain(&answer, &why);
+    volume_answer_defer(&answer, &a->s->volumes, vt);
     if (answer.verdict == VOLUME_CROWDED) {
         uint32_t node = nodes_find(&a->s->nodes, answer.node);
 

@@ -9,10 +9,13 @@
 #include "manager/volume/placement.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/usage.h"
+#include "manager/volume/writers.h"
 #include "proto/pb.h"
 
 static const char *tense(const struct volume_need *n)
 {
+    if (n->is_unreported)
+        return "may be";
     return n->copy != NULL && n->copy->loss > VOLUME_LOSS(NODE_REMOVED) ? "was" : "is";
 }
 
@@ -115,6 +118,27 @@ static void note_use_after_restore(struct volume_batch *b, const char *name, uin
         volume_copy_on(volume_batch_edit(b, name), node)->used_ns = restored_ns;
 }
 
+void volume_answer_defer(const struct volume_answer *a, struct volume_tracker *t,
+                         const struct view_task *task)
+{
+    const struct volume_slot slot = { task->service->o->name, task->t->slot };
+    struct volume_batch *b = &t->batch;
+
+    for (const struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
+        const struct view_node *node = view_node(b->view, n->node);
+        Swarm__V1__VolumeCopy *copy;
+        Swarm__V1__Volume *record;
+
+        if (!n->was_written || n->is_bound || node == NULL ||
+            view_cluster(b->view)->restored_ns == 0)
+            continue;
+        record = volume_inventory_open(b, &t->holders, n->name);
+        copy = volume_edit_add_copy(record, node, b->now_ns);
+        if (volume_copy_of(record, slot) == NULL)
+            volume_writers_bind(record, copy, slot, b->now_ns);
+    }
+}
+
 void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,
                          const struct view_task *task, Swarm__V1__Task *edit)
 {
@@ -127,6 +151,10 @@ void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t
     for (const struct volume_need *n = a->needs; n < a->needs + a->volumes.n; n++) {
         Swarm__V1__VolumeClaim *claim = claim_new(n, edit->node, t->batch.now_ns);
 
+        if (!local_volume_is_read_only(task->service->s->spec, n->name) &&
+            (edit->slot <= VOLUME_WRITER_SLOT_MAX || a->volumes.of_slot))
+            claim->slot_hash =
+                volume_writer_hash((struct volume_slot){ task->service->o->name, edit->slot });
         if (claim->must_exist && placed->expected[0] == '\0')
             pb_set_string(&placed->expected, n->name);
         if (claim->left && !placed->left) {

@@ -31,6 +31,8 @@ void volume_edit_learn(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
                        const Swarm__V1__NodeVolume *reported, int64_t now_ns)
 {
     const Swarm__V1__VolumeIdentity *identity = reported->identity;
+    const uint64_t max_epoch =
+        SW_MAX(record->epoch, (uint64_t)(now_ns / SW_NS_PER_MS) + EPOCH_AHEAD_MAX_MS);
 
     copy->listed = true;
     if (identity == NULL || pb_equal(identity, copy->identity))
@@ -42,12 +44,15 @@ void volume_edit_learn(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
     pb_free(copy->identity);
     copy->identity = pb_clone(identity);
     /* A node must not be able to take the epochs far ahead of the clock. */
-    if (identity->stamp != NULL &&
-        identity->stamp->epoch >
-            SW_MAX(record->epoch, (uint64_t)(now_ns / SW_NS_PER_MS) + EPOCH_AHEAD_MAX_MS))
+    if (identity->stamp != NULL && identity->stamp->epoch > max_epoch)
         pb_free(sw_steal(copy->identity->stamp));
     if (copy->identity->stamp != NULL)
         record->epoch = SW_MAX(record->epoch, copy->identity->stamp->epoch);
+    for (size_t i = 0; i < identity->n_writers; i++) {
+        if (identity->writers[i]->epoch > max_epoch)
+            copy->identity->writers[i]->epoch = 0;
+        record->epoch = SW_MAX(record->epoch, copy->identity->writers[i]->epoch);
+    }
 }
 
 Swarm__V1__VolumeCopy *volume_edit_add_copy(Swarm__V1__Volume *record, const struct view_node *node,

@@ -11,11 +11,14 @@
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/recognize.h"
+#include "manager/volume/writers.h"
 
 /* A node that is removed this soon after a restore is assumed to be one of the other managers. */
 #define RESTORE_REMOVAL_NS (60 * SW_NS_PER_S)
 /* A new leader does not know for how long the cluster was off, so it waits up to this long itself. */
 #define NEW_LEADER_WAIT_NS (600 * SW_NS_PER_S)
+/* Tasks that are created later after a restore do not wait for the managers that it has removed. */
+#define LOST_MANAGER_WAIT_NS (86400 * SW_NS_PER_S)
 
 #define ADVICE_MOVE "change the constraints, or run \"swarm volume move\" or \"swarm volume use\""
 
@@ -58,7 +61,7 @@ static bool is_shared(const struct placement *p, const struct volume_need *n,
 /* Services that must run on different nodes may each write to their own copy under one name. */
 static bool may_have_own_copy(const struct placement *p, const struct volume_need *n)
 {
-    if (n->is_bound || local_volume_is_follower(p->service->spec, n->name))
+    if (n->is_bound || n->was_written || local_volume_is_follower(p->service->spec, n->name))
         return false;
     return is_shared(p, n, n->copy) ||
            !volume_copy_is_valuable(n->copy, view_node(p->q->view, n->node), n->name);
@@ -80,18 +83,25 @@ static void want(const struct placement *p, struct volume_need *n,
 static bool insists(const struct placement *p, const struct volume_need *n,
                     const Swarm__V1__VolumeCopy *copy)
 {
-    return p->slot.number == (p->is_job ? 0 : 1) || p->answer->volumes.of_slot ||
+    return n->was_written || p->slot.number == (p->is_job ? 0 : 1) || p->answer->volumes.of_slot ||
            (p->is_job &&
             (p->service->spec->replicated_job->max_concurrent == 1 || is_shared(p, n, copy)));
+}
+
+static const Swarm__V1__VolumeIdentity *identity_on(const struct placement *p, const char *name,
+                                                    uint64_t node)
+{
+    const Swarm__V1__NodeVolume *reported = local_volume_on(view_node(p->q->view, node), name);
+
+    return reported != NULL ? reported->identity : NULL;
 }
 
 /* Without a current copy, as after a restore, one that has replaced another is probably the latest. */
 static bool has_replaced_another(const struct placement *p, const char *name, uint64_t node)
 {
-    const Swarm__V1__NodeVolume *reported = local_volume_on(view_node(p->q->view, node), name);
+    const Swarm__V1__VolumeIdentity *identity = identity_on(p, name, node);
 
-    return reported != NULL && reported->identity != NULL &&
-           (reported->identity->move != 0 || reported->identity->stamp != NULL);
+    return identity != NULL && (identity->move != 0 || identity->stamp != NULL);
 }
 
 /* Return: the rank of the copy on @node, of which lower is better; UINT64_MAX if it is no choice. */
@@ -144,6 +154,96 @@ static uint64_t rank_of(const struct placement *p, const struct volume_need *n,
     return rank << 32 | fit.n_tasks;
 }
 
+/* Wants the copy that was last written by the slot with @slot_hash, or by any slot if that is 0. @outdated
+ * selects the copies to consider. Return: the epoch of that run; 0 if there is none. */
+static uint64_t choose_last_written(const struct placement *p, struct volume_need *n,
+                                    uint32_t slot_hash, bool outdated)
+{
+    const uint64_t *holders;
+    size_t n_holders = volume_holders_of(&p->tracker->holders, n->name, &holders);
+    bool recorded = n->record != NULL && n->record->n_copies > 0;
+    uint64_t best_epoch = 0;
+    uint64_t best_move = 0;
+
+    for (size_t i = 0; i < (recorded ? n->record->n_copies : n_holders); i++) {
+        const Swarm__V1__VolumeCopy *copy = recorded ? n->record->copies[i] : NULL;
+        uint64_t node = recorded ? copy->node : holders[i];
+        const Swarm__V1__VolumeIdentity *identity =
+            recorded ? copy->identity : identity_on(p, n->name, node);
+        uint64_t epoch =
+            volume_writer_epoch(slot_hash == 0 ? n->record : NULL, identity, slot_hash);
+
+        if (epoch == 0 || epoch < best_epoch || node == 0 ||
+            (copy != NULL && copy->outdated != outdated))
+            continue;
+        /* A move or a rejoin keeps the writers, and the former node may still list the volume. */
+        if (epoch == best_epoch &&
+            (identity->move != best_move ? identity->move < best_move : node < n->node))
+            continue;
+        best_epoch = epoch;
+        best_move = identity->move;
+        want(p, n, copy, node);
+        n->must_exist = true;
+    }
+    return best_epoch;
+}
+
+static bool is_of_other_replica(const struct placement *p, const Swarm__V1__VolumeCopy *copy)
+{
+    bool found = volume_users_find(copy->users, copy->n_users, p->slot.service) != NULL;
+
+    for (struct volume_slot s = { p->slot.service, 1 }; s.number <= VOLUME_WRITER_SLOT_MAX;
+         s.number++) {
+        if (volume_writer_epoch(NULL, copy->identity, volume_writer_hash(s)) == 0)
+            continue;
+        if (s.number == p->slot.number)
+            return false;
+        found = true;
+    }
+    return found;
+}
+
+/* A "volume use" cannot switch a slot that is not bound, so the choice of @chosen (may be NULL) is applied
+ * here, unless it was meant for another replica. Return: false if the slot has not written to any copy. */
+static bool choose_own(const struct placement *p, struct volume_need *n,
+                       const Swarm__V1__VolumeCopy *chosen)
+{
+    const uint32_t hash = volume_writer_hash(p->slot);
+    uint64_t epoch = choose_last_written(p, n, hash, false);
+
+    if (chosen == NULL)
+        return epoch != 0;
+    if (epoch == 0)
+        epoch = choose_last_written(p, n, hash, true);
+    if (epoch != 0 && epoch < n->record->chosen_epoch && !is_of_other_replica(p, chosen))
+        want(p, n, chosen, chosen->node);
+    return epoch != 0;
+}
+
+/* Looks for data from runs that the record lacks. A follower needs the data of others, not its own. */
+static bool choose_by_writers(const struct placement *p, struct volume_need *n)
+{
+    const Swarm__V1__VolumeCopy *chosen = NULL;
+    bool has_current = false;
+    bool has_diverged = false;
+
+    if (p->slot.number > VOLUME_WRITER_SLOT_MAX && !p->answer->volumes.of_slot)
+        return false;
+    for (size_t i = 0; n->record != NULL && i < n->record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = n->record->copies[i];
+
+        has_current |= copy->n_users > 0;
+        has_diverged |= copy->n_departed > 0;
+        if (volume_copy_is_chosen(n->record, copy))
+            chosen = copy;
+    }
+    if (has_current && local_volume_is_follower(p->service->spec, n->name))
+        return false;
+    n->was_written = choose_own(p, n, chosen);
+    return n->was_written || (!has_current && !has_diverged && insists(p, n, NULL) &&
+                              choose_last_written(p, n, 0, false) != 0);
+}
+
 static void choose(const struct placement *p, struct volume_need *n)
 {
     const uint64_t *holders;
@@ -185,6 +285,15 @@ static enum volume_verdict wait_until(const struct placement *p, int64_t end_ns)
     return VOLUME_WAIT;
 }
 
+/* True if the task only reads the wanted copy, whose writer has had no task since a restore. */
+static bool has_unbound_writer(const struct placement *p, const struct volume_need *n)
+{
+    return view_cluster(p->q->view)->restored_ns != 0 &&
+           local_volume_is_read_only(p->service->spec, n->name) &&
+           (n->copy == NULL || n->copy->n_users + n->copy->n_departed == (n->is_bound ? 1 : 0)) &&
+           volume_writer_epoch(NULL, identity_on(p, n->name, n->node), 0) != 0;
+}
+
 /* @since_ns: when an outage began that may end by itself; negative if a user has caused it. */
 static enum volume_verdict judge_unavailable(const struct placement *p, struct volume_need *n,
                                              const char *why, int64_t since_ns)
@@ -195,7 +304,7 @@ static enum volume_verdict judge_unavailable(const struct placement *p, struct v
         return VOLUME_WAIT;
     /* A backup job must not report success on an empty volume. It leaves when the service does. */
     if (p->is_job && view_label(p->service->spec->annotations, SW_LABEL_LOST_VOLUME) == NULL &&
-        is_shared(p, n, n->copy)) {
+        (is_shared(p, n, n->copy) || has_unbound_writer(p, n))) {
         n->wait_ns = 0;
         return VOLUME_WAIT;
     }
@@ -293,6 +402,9 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
         n->wait_ns = wait_ns;
         return VOLUME_WAIT;
     }
+    /* The backup may have the constraints from before the run that it lacks. */
+    if (n->was_written && wait_ns != 0 && view_cluster(p->q->view)->restored_ns != 0)
+        return VOLUME_WAIT;
     if (!n->is_bound || wait_ns == 0)
         return VOLUME_LEAVE;
     /* Nobody has asked for these constraints now. */
@@ -321,7 +433,8 @@ static enum volume_verdict judge_crowded(const struct placement *p, struct volum
     int64_t wait_ns = volume_policy_wait_ns(p->q->view, p->service->spec, n->record, n->copy);
 
     n->why = fit->refusal;
-    if (n->is_bound || wait_ns == SW_LOST_VOLUME_WAIT || fit->refusal_if_active == NULL)
+    if (n->is_bound || n->was_written || wait_ns == SW_LOST_VOLUME_WAIT ||
+        fit->refusal_if_active == NULL)
         return VOLUME_CROWDED;
     /* It may never fit beside the other service, because of a port or an anti-affinity. */
     return wait_ns == 0 || (!p->is_job && is_shared(p, n, n->copy)) ? VOLUME_LEAVE : VOLUME_CROWDED;
@@ -398,8 +511,8 @@ static enum volume_verdict judge_apart(const struct placement *p, struct volume_
     enum volume_verdict verdict = judge_unavailable(p, n, "lacks the task's other volumes", -1);
 
     n->advice = "run \"swarm volume move\"";
-    if (verdict == VOLUME_WAIT || n->wait_ns == 0 || !n->is_bound || p->is_job ||
-        is_shared(p, n, n->copy) || is_shared(p, other, other->copy))
+    if (verdict == VOLUME_WAIT || n->wait_ns == 0 || !(n->is_bound || n->was_written) ||
+        p->is_job || is_shared(p, n, n->copy) || is_shared(p, other, other->copy))
         return verdict;
     n->wait_ns = 0;
     return VOLUME_WAIT;
@@ -506,6 +619,63 @@ static void wait_if_only_outdated(const struct placement *p, struct volume_need 
     p->answer->cause = n;
 }
 
+/* True if the copy that an unbound slot wants is right, whatever other nodes may report after a restore. */
+static bool is_confirmed(const struct placement *p, const struct volume_need *n)
+{
+    const Swarm__V1__VolumeIdentity *identity = identity_on(p, n->name, n->node);
+    uint64_t restored_ns = view_cluster(p->q->view)->restored_ns;
+
+    if (n->was_written ||
+        (n->record != NULL && n->record->chosen_epoch > restored_ns / SW_NS_PER_MS))
+        return true;
+    if (n->hostname == NULL)
+        return false;
+    if (n->copy != NULL && n->copy->n_users > 0 &&
+        ((n->copy->has_data && n->copy->since_ns < restored_ns) ||
+         local_volume_is_follower(p->service->spec, n->name)))
+        return true;
+    if (identity == NULL) /* a node below feature level 8 stores no writers */
+        return n->must_exist && (n->copy == NULL || n->copy->n_users == 0);
+    return identity->requested || identity->imported_ns != 0;
+}
+
+/* The slot may have run after the backup was taken, on a machine that has not reported since the restore.
+ * Return: true if the task waits for that. */
+static bool wait_for_reports(const struct placement *p, struct volume_need *n)
+{
+    const struct view *v = p->q->view;
+    const struct view_node *node = view_node(v, p->tracker->unreported.node);
+    const char *manager = volume_unreported_manager(&p->tracker->unreported, v);
+    int64_t restored_ns = (int64_t)view_cluster(v)->restored_ns;
+    int64_t wait_ns;
+
+    if ((node == NULL && manager == NULL) || waits_after_restore(p) || is_confirmed(p, n))
+        return false;
+    wait_ns = volume_policy_wait_ns(v, p->service->spec, NULL, NULL);
+    if (wait_ns != SW_LOST_VOLUME_WAIT) {
+        if (node == NULL || wait_ns == 0 || wait_until(p, restored_ns + wait_ns) != VOLUME_WAIT)
+            return false;
+    } else if (node == NULL &&
+               (int64_t)p->q->task->t->meta->created_ns > restored_ns + LOST_MANAGER_WAIT_NS) {
+        return false;
+    }
+    *n = (struct volume_need){
+        .name = n->name,
+        .record = n->record,
+        .hostname = node != NULL ? volume_node_name(node) : manager,
+        .is_unreported = true,
+        .verdict = VOLUME_WAIT,
+        .why = node != NULL ? "has not connected since the restore"
+                            : "has not rejoined since the restore",
+        .wait_ns = wait_ns,
+        .advice = n->hostname != NULL ? "to start with another copy, run \"swarm volume use\""
+                                      : "to start empty, run \"swarm volume create\" on a node",
+    };
+    p->answer->verdict = VOLUME_WAIT;
+    p->answer->cause = n;
+    return true;
+}
+
 /* Volumes that the slot has used decide before those that are new to it. */
 static void add_needs(const struct placement *p)
 {
@@ -521,6 +691,7 @@ static void add_needs(const struct placement *p)
         n->is_bound = bound != NULL && holds_slot(p, bound) && !has_lost_its_replica(p, n, bound);
         p->answer->n_copies += n->record != NULL ? n->record->n_copies : 0;
         if (n->is_bound) {
+            n->was_written = volume_writers_is_tentative(p->q->view, bound, p->slot);
             want(p, n, bound, bound->node);
             add_need(p, n);
         }
@@ -528,7 +699,11 @@ static void add_needs(const struct placement *p)
     for (struct volume_need *n = needs; n < needs + p->answer->volumes.n; n++) {
         if (n->is_bound)
             continue;
-        choose(p, n);
+        if (!choose_by_writers(p, n))
+            choose(p, n);
+        /* If another volume ties the task to a node, a run would have been there too. */
+        if (p->answer->verdict <= VOLUME_LEAVE && wait_for_reports(p, n))
+            return;
         if (n->hostname != NULL)
             add_need(p, n);
         else

@@ -45,6 +45,8 @@ struct volume_need { /* of one volume */
     uint64_t node;                     /* of the wanted copy; 0: none, or it is lost */
     const char *hostname;              /* NULL if no copy is wanted */
     bool is_bound;                     /* it is the slot's current copy */
+    bool was_written;   /* the slot has run with it, which only the node's list of writers shows */
+    bool is_unreported; /* no copy is known, but @hostname may have one */
     bool must_exist;
     enum volume_verdict verdict;
     const char
@@ -73,6 +75,11 @@ void volume_answer_fini(struct volume_answer *a);
 
 /** volume_answer_explain() - append the reason why the task is pending (claims.c). */
 void volume_answer_explain(const struct volume_answer *a, struct sw_buf *out);
+/** volume_answer_defer() - @task stays pending. In a restored cluster, bind its slot in @t to the copies that it has
+ * written to, so that moves, choices and other services take it into account. Afterwards, the records and copies
+ * in @a are no longer valid (claims.c). */
+void volume_answer_defer(const struct volume_answer *a, struct volume_tracker *t,
+                         const struct view_task *task);
 /** volume_answer_apply() - give @edit, which is @task with a node just assigned, its claims and its note,
  * and record them in @t. This ends the validity of @a (claims.c). */
 void volume_answer_apply(const struct volume_answer *a, struct volume_tracker *t,

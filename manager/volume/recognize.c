@@ -56,6 +56,12 @@ static bool is_recorded_elsewhere(const Swarm__V1__Volume *record,
 static bool was_moved_to(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy,
                          const Swarm__V1__VolumeCopy *other)
 {
+    const Swarm__V1__VolumeStamp *stamp = identity_of(copy)->stamp;
+
+    /* A user has chosen @copy after that move. */
+    if (stamp != NULL && !stamp->failover && stamp->epoch > identity_of(other)->move &&
+        stamp->epoch != epoch_of(identity_of(other)->stamp))
+        return false;
     if (identity_of(other)->move <=
         SW_MAX(other->last_move, SW_MAX(copy->last_move, identity_of(copy)->move)))
         return false;
@@ -108,6 +114,8 @@ static bool was_used_since_restore(const struct view *v, const Swarm__V1__Volume
 {
     uint64_t restored_ns = view_cluster(v)->restored_ns;
 
+    if (volume_copy_is_chosen(record, copy) && record->chosen_epoch > restored_ns / SW_NS_PER_MS)
+        return true;
     return copy->used_ns >= restored_ns || volume_copy_last_used_ns(v, record, copy, now_ns) >
                                                (int64_t)restored_ns + VOLUME_RESTORE_SETTLED_NS;
 }
@@ -395,11 +403,11 @@ void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t n
         Swarm__V1__VolumeCopy *copy = record->copies[i];
         Swarm__V1__VolumeCopy *other;
 
-        if (copy->n_users + copy->n_departed == 0 || !volume_copy_is_unavailable(v, copy) ||
-            is_being_moved(v, record, copy))
+        if (copy->n_users + copy->n_departed == 0 || !volume_copy_is_unavailable(v, copy))
             continue;
+        /* This also notes the candidates, which must be known when a move ends much later. */
         other = find_replacement(v, record, copy, unavailable == 1);
-        if (other != NULL)
+        if (other != NULL && !is_being_moved(v, record, copy))
             replace(record, copy, other, now_ns);
     }
     for (size_t i = 0; unavailable == 0 && i < record->n_copies; i++)

@@ -171,6 +171,11 @@ uint64_t volume_copy_lineage(const Swarm__V1__VolumeCopy *copy)
     return copy->stamp != NULL ? copy->stamp->lineage : volume_copy_id(copy);
 }
 
+bool volume_copy_is_chosen(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy)
+{
+    return !copy->outdated && copy->stamp != NULL && copy->stamp->epoch == record->chosen_epoch;
+}
+
 bool volume_copy_is_unavailable(const struct view *v, const Swarm__V1__VolumeCopy *copy)
 {
     return volume_node_is_down(view_node(v, copy->node));
@@ -205,7 +210,7 @@ bool volume_copy_is_valuable(const Swarm__V1__VolumeCopy *copy, const struct vie
     return (copy != NULL && copy->has_data) ||
            (reported != NULL && reported->identity != NULL &&
             (reported->identity->imported_ns != 0 || reported->identity->stamp != NULL ||
-             reported->identity->move != 0));
+             reported->identity->move != 0 || reported->identity->n_writers > 0));
 }
 
 bool volume_copy_was_only_read(const struct view *v, const Swarm__V1__VolumeCopy *copy)

@@ -33,6 +33,8 @@ const char *volume_copy_state(const Swarm__V1__VolumeCopy *copy);
 uint64_t volume_copy_id(const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_lineage() - the VolumeStamp.lineage of a copy that replaces it; 0 if not known. */
 uint64_t volume_copy_lineage(const Swarm__V1__VolumeCopy *copy);
+/** volume_copy_is_chosen() - true if it has the data that the last "volume use" has chosen. */
+bool volume_copy_is_chosen(const Swarm__V1__Volume *record, const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_is_unavailable() - true if it is lost, or its node is down or was removed. */
 bool volume_copy_is_unavailable(const struct view *v, const Swarm__V1__VolumeCopy *copy);
 /** volume_copy_has_replicas() - true if it is current for a replicated service that exists and is not

@@ -138,6 +138,7 @@ static void note_service(struct volume_tracker *t, const struct view_change *c)
 
 void volume_tracker_note(struct volume_tracker *t, const struct view_change *c)
 {
+    volume_unreported_note(&t->unreported, c);
     if (c->kind == VIEW_NODE) {
         note_node(t, c);
     } else if (c->kind == VIEW_VOLUME) {
@@ -265,6 +266,7 @@ void volume_tracker_begin(struct volume_tracker *t, const struct view *v, int64_
     if (t->awake_ns == 0)
         t->awake_ns = now_ns;
     work_fini(&t->proposed);
+    volume_unreported_update(&t->unreported, v);
     import_slot_records(t);
     if (t->todo.slot_records.n > 0)
         return;

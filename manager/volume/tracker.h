@@ -11,6 +11,7 @@
 
 #include "manager/view/key_queue.h"
 #include "manager/volume/inventory.h"
+#include "manager/volume/unreported.h"
 
 struct volume_work {
     struct keys slot_records, tasks;
@@ -21,6 +22,7 @@ struct volume_work {
 
 struct volume_tracker { /* {0} is a new one; the members are private to this folder */
     struct volume_holders holders;
+    struct volume_unreported unreported;
     struct volume_batch batch;
     struct volume_work todo;
     struct volume_work proposed; /* of the last step, which is repeated if that is refused */

@@ -8,6 +8,7 @@
 #include "manager/view/status.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/writers.h"
 #include "proto/pb.h"
 
 /* For each copy of the volume, so that restarts rewrite a large record less often. */
@@ -115,6 +116,9 @@ static Swarm__V1__VolumeCopy *left_copy(const struct usage *u)
     for (size_t i = 0; u->bound == NULL && i < u->record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = u->record->copies[i];
 
+        if (copy != u->here && !copy->outdated &&
+            volume_writer_epoch(u->record, copy->identity, volume_writer_hash(u->slot)) != 0)
+            return copy;
         if (copy != u->here && !copy->outdated &&
             (found == NULL || (found->n_users == 0 && copy->n_users > 0)))
             found = copy;
@@ -329,6 +333,16 @@ static void note_writer(const struct usage *u, bool has_run)
     volume_edit_accept(u->here, u->slot);
 }
 
+/* A rejoin or a move can overrule a failover whose task has already run. Unlike a user's choice, that does
+ * not give up what the task wrote. */
+static void note_overruled_run(const struct usage *u)
+{
+    if (u->claim.left && u->claim.name[0] != '\0' && !u->read_only && !is_job(u->service) &&
+        !u->here->outdated && u->task->status->applied_ns >= u->here->since_ns &&
+        !volume_writers_is_superseded(u->record, u->bound, u->claim.epoch))
+        volume_edit_depart(u->here, u->slot, u->now_ns);
+}
+
 static void apply(struct usage *u)
 {
     bool has_run = local_volume_task_has_run(u->task);
@@ -343,6 +357,8 @@ static void apply(struct usage *u)
         return;
     if (has_run)
         note_time(u);
+    if (has_run && !may_bind && u->service != NULL && u->bound != NULL)
+        note_overruled_run(u);
     if (!u->read_only)
         note_writer(u, has_run);
     if (u->claim.left && u->claim.name[0] == '\0' && u->here == u->bound && is_live(u->task))

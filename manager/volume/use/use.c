@@ -128,6 +128,7 @@ static void record_decision(const struct choice *c, int64_t now_ns)
     Swarm__V1__VolumeStamp stamp = SWARM__V1__VOLUME_STAMP__INIT;
 
     volume_edit_new_epoch(c->record, c->target, now_ns);
+    c->record->chosen_epoch = c->target->epoch;
     c->target->has_data = true;
     c->target->outdated = false;
     c->target->unwritten = false;

@@ -727,6 +727,25 @@ static void volume_without_a_record_gets_an_id_and_is_otherwise_unchanged(void *
     assert_int_equal(volume_find(f->all, "data")->record->created_ns, 5 * SW_NS_PER_S);
 }
 
+static void latest_eight_writers_are_stored(void **state)
+{
+    Swarm__V1__VolumeClaim c = SWARM__V1__VOLUME_CLAIM__INIT;
+    struct fixture *f = *state;
+
+    put(f, "data/_data/file", "old");
+    restart(f);
+    c.name = TEXT("data");
+    for (uint32_t i = 0; i < 20; i++) {
+        c.epoch = c.slot_hash = 1 + i % 10;
+        volume_store_writer(f->all, &c);
+    }
+    (void)synced_id(f);
+    restart(f);
+    assert_int_equal(reported(f)->n_writers, 8);
+    for (size_t i = 0; i < 8; i++)
+        assert_in_range(reported(f)->writers[i]->slot_hash, 3, 10);
+}
+
 static void failed_write_is_retried_without_the_stamp(void **state)
 {
     struct fixture *f = *state;
@@ -927,6 +946,7 @@ int main(void)
         T(staged_files_do_not_replace_a_file_that_appeared_meanwhile),
         T(id_is_reported_only_after_it_was_synced),
         T(volume_without_a_record_gets_an_id_and_is_otherwise_unchanged),
+        T(latest_eight_writers_are_stored),
         T(failed_write_is_retried_without_the_stamp),
         T(only_a_higher_epoch_replaces_the_stamp),
         T(pending_write_does_not_reach_a_new_volume_of_the_same_name),

@@ -210,6 +210,23 @@ static void move_waits_for_a_former_node_that_never_reported_the_volume(void **s
     txn_free(x);
 }
 
+static void failover_that_is_reported_after_the_rejoin_leaves_a_diverged_copy(void **state)
+{
+    uint64_t db = database("new");
+    uint64_t failover;
+
+    (void)state;
+    model_node_remove(&m, n[0]);
+    model_advance(&m, MODEL_S(6));
+    failover = model_in_slot(&m, db, 1);
+    assert_int_equal(task(db, 1)->node, n[1]);
+    report(join("n0"), "data", IDENTITY(.id = 101));
+    model_settle(&m);
+    model_report(&m, failover, TASK_STATE(RUNNING));
+    model_settle(&m);
+    assert_string_equal(state_on(n[1]), "diverged");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -225,6 +242,7 @@ int main(void)
         T(empty_volume_of_a_replacement_is_not_recognized_by_its_hostname),
         T(empty_volume_is_not_recognized_if_replicas_leave_for_several_nodes),
         T(move_waits_for_a_former_node_that_never_reported_the_volume),
+        T(failover_that_is_reported_after_the_rejoin_leaves_a_diverged_copy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

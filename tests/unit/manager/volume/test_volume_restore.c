@@ -2,14 +2,37 @@
  * What a restored store learns from the nodes. */
 #include "manager/volume/move/transfer.h"
 #include "manager/volume/recognize.h"
+#include "manager/volume/writers.h"
 #include "tests/unit/manager/volume/fixture.h"
 
-static void restore(void)
+static void connect_node(uint64_t node)
 {
     struct txn *x = model_begin(&m);
 
-    edit_cluster(x)->restored_ns = m.now_ns;
+    txn_edit_node(x, view_node(m.view, node))->status->restored_ns =
+        view_cluster(m.view)->restored_ns;
     model_commit(&m, x);
+}
+
+/* @absent: the key of a node that does not connect, or 0. @manager: the hostname of a removed one, or NULL. */
+static void restore_without(uint64_t absent, const char *manager)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__Cluster *c = edit_cluster(x);
+
+    c->restored_ns = m.now_ns;
+    if (manager != NULL)
+        pb_add(&c->n_lost_managers, &c->lost_managers, sw_strdup(manager));
+    model_commit(&m, x);
+    for (size_t i = 0; i < 3; i++) {
+        if (n[i] != absent && view_node(m.view, n[i]) != NULL)
+            connect_node(n[i]);
+    }
+}
+
+static void restore(void)
+{
+    restore_without(0, NULL);
 }
 
 /* Return: a service that was on n0 at the time of the backup, and whose task has ended since. */
@@ -326,6 +349,170 @@ static void move_is_learned_after_another_replica_was_placed_on_its_target(void 
     assert_int_equal(task(db, 1)->node, n[2]);
 }
 
+/* @node connects with a copy that @slot of the service "db" has written to. */
+static void report_written(uint64_t node, uint64_t slot, uint64_t epoch)
+{
+    Swarm__V1__VolumeWriter writer = SWARM__V1__VOLUME_WRITER__INIT;
+    Swarm__V1__VolumeWriter *writers[] = { &writer };
+
+    writer.slot_hash = volume_writer_hash((struct volume_slot){ "db", slot });
+    writer.epoch = epoch;
+    report(node, "data", IDENTITY(.id = node, .n_writers = 1, .writers = writers));
+    connect_node(node);
+    run();
+}
+
+static void hash_of_a_slot_is_stable(void **state)
+{
+    (void)state;
+    assert_int_equal(volume_writer_hash((struct volume_slot){ "db", 1 }), 0xb1f99d02);
+}
+
+static void unknown_volume_is_awaited_until_all_nodes_have_reported(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore_without(n[2], NULL);
+    db = database("wait");
+    pass(200000);
+    assert_non_null(strstr(task(db, 1)->status->err, "may be on n2, which has not connected"));
+    report_written(n[2], 1, 5);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_true(task(db, 1)->volume->claims[0]->must_exist);
+}
+
+static void removal_of_the_node_ends_the_wait_for_its_report(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore_without(n[2], NULL);
+    db = database("wait");
+    pass(30);
+    model_node_remove(&m, n[2]);
+    run();
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void removed_manager_is_awaited_until_the_volume_is_created(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore_without(0, "m2");
+    db = database("wait");
+    pass(200000);
+    assert_non_null(strstr(task(db, 1)->status->err, "may be on m2, which has not rejoined"));
+    report(n[1], "data", IDENTITY(.id = 7, .requested = true));
+    run();
+    assert_int_equal(task(db, 1)->node, n[1]);
+}
+
+static void removed_manager_does_not_delay_new_services_a_day_later(void **state)
+{
+    (void)state;
+    restore_without(0, "m2");
+    pass(86401);
+    assert_int_equal(task(database("wait"), 1)->node, n[0]);
+}
+
+static void first_copy_that_is_reported_after_the_wait_is_diverged(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore_without(n[2], NULL);
+    db = database(NULL);
+    pass(500);
+    assert_int_equal(task(db, 1)->node, 0);
+    pass(100);
+    assert_int_equal(task(db, 1)->node, n[0]);
+    report_written(n[2], 1, 5);
+    assert_string_equal(state_on(n[2]), "diverged");
+    assert_string_equal(use(n[0], NULL), "");
+    assert_string_equal(state_on(n[2]), "outdated");
+}
+
+static void replicas_that_the_backup_lacks_get_their_own_latest_copies(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore();
+    report_written(n[0], 2, 5);
+    report_written(n[1], 1, 4);
+    report_written(n[2], 1, 6);
+    db = create(build_service("db", 2), NULL);
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_int_equal(task(db, 2)->node, n[0]);
+    assert_string_equal(state_on(n[1]), "diverged");
+}
+
+static void constraint_does_not_bypass_the_first_copy(void **state)
+{
+    (void)state;
+    restore();
+    report_written(n[0], 1, 5);
+    pass(30);
+    assert_int_equal(task(create(on_n2(build_service("db", 1)), NULL), 1)->node, 0);
+}
+
+static void pending_slot_keeps_its_latest_copy_when_that_node_is_removed(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore();
+    report_written(n[1], 1, 4);
+    db = database("wait");
+    assert_string_equal(state_on(n[1]), "current");
+    report_written(n[2], 1, 6);
+    assert_string_equal(state_on(n[1]), "diverged");
+    model_node_remove(&m, n[2]);
+    pass(3600);
+    assert_non_null(strstr(task(db, 1)->status->err, "n2, which was removed"));
+}
+
+static void choice_for_one_replica_does_not_take_the_data_of_another(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore();
+    report_written(n[1], 2, 5);
+    report_written(n[2], 1, 6);
+    assert_string_equal(use(n[1], NULL), "");
+    db = create(build_service("db", 2), NULL);
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_int_equal(task(db, 2)->node, n[1]);
+}
+
+static void move_from_before_the_restore_does_not_overrule_a_choice(void **state)
+{
+    uint64_t db = restored_database();
+
+    (void)state;
+    assert_string_equal(use(n[0], NULL), "");
+    report(n[2], "data", IDENTITY(.id = 101, .move = 5));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
+static void rejoin_ends_the_wait_for_the_former_node(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    restore_without(n[2], NULL);
+    db = database("wait");
+    connect_node(join("n2"));
+    pass(30);
+    assert_int_equal(task(db, 1)->node, n[0]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -349,6 +536,18 @@ int main(void)
         T(target_that_the_restore_has_removed_returns_with_the_moved_volume),
         T(choice_before_the_first_report_holds_for_the_copy_that_the_node_has),
         T(move_is_learned_after_another_replica_was_placed_on_its_target),
+        T(hash_of_a_slot_is_stable),
+        T(unknown_volume_is_awaited_until_all_nodes_have_reported),
+        T(removal_of_the_node_ends_the_wait_for_its_report),
+        T(removed_manager_is_awaited_until_the_volume_is_created),
+        T(removed_manager_does_not_delay_new_services_a_day_later),
+        T(first_copy_that_is_reported_after_the_wait_is_diverged),
+        T(replicas_that_the_backup_lacks_get_their_own_latest_copies),
+        T(constraint_does_not_bypass_the_first_copy),
+        T(pending_slot_keeps_its_latest_copy_when_that_node_is_removed),
+        T(choice_for_one_replica_does_not_take_the_data_of_another),
+        T(move_from_before_the_restore_does_not_overrule_a_choice),
+        T(rejoin_ends_the_wait_for_the_former_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/unreported.h"
+
+#include <string.h>
+
+#include "manager/volume/record.h"
+
+static uint64_t reported_ns(const Swarm__V1__Node *n)
+{
+    return n != NULL && n->status != NULL ? n->status->restored_ns : 0;
+}
+
+void volume_unreported_note(struct volume_unreported *u, const struct view_change *c)
+{
+    if (c->kind == VIEW_CLUSTER) {
+        const Swarm__V1__Cluster *was = c->before;
+        const Swarm__V1__Cluster *is = c->after;
+
+        u->is_stale |= was == NULL || is == NULL || was->restored_ns != is->restored_ns;
+    } else if (c->kind == VIEW_NODE && (u->node != 0 || u->manager != 0)) {
+        u->is_stale |= c->after == NULL || reported_ns(c->before) != reported_ns(c->after);
+    }
+}
+
+/* @former: the key of the machine's earlier node, or 0. */
+static bool has_rejoined(const struct view *v, const char *hostname, uint64_t former)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (node->o->key > former && reported_ns(node->n) == view_cluster(v)->restored_ns &&
+            strcmp(volume_node_name(node), hostname) == 0)
+            return true;
+    }
+    return false;
+}
+
+void volume_unreported_update(struct volume_unreported *u, const struct view *v)
+{
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    if (!u->is_stale)
+        return;
+    *u = (struct volume_unreported){ 0 };
+    if (c == NULL || c->restored_ns == 0)
+        return;
+    for (size_t i = 0; u->manager == 0 && i < c->n_lost_managers; i++) {
+        if (!has_rejoined(v, c->lost_managers[i], 0))
+            u->manager = i + 1;
+    }
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (reported_ns(n) != c->restored_ns && n->meta->created_ns <= c->restored_ns &&
+            (n->description == NULL || !has_rejoined(v, n->description->hostname, n->meta->key))) {
+            u->node = n->meta->key;
+            return;
+        }
+    }
+}
+
+const char *volume_unreported_manager(const struct volume_unreported *u, const struct view *v)
+{
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    return u->manager != 0 && u->manager <= c->n_lost_managers ? c->lost_managers[u->manager - 1]
+                                                               : NULL;
+}

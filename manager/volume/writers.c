@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/writers.h"
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "manager/volume/edit.h"
+
+#define FNV_OFFSET 2166136261u
+#define FNV_PRIME  16777619u
+
+/* FNV-1a. The result is stored, so the function must not change. */
+uint32_t volume_writer_hash(struct volume_slot slot)
+{
+    uint32_t hash = FNV_OFFSET;
+
+    for (const char *c = slot.service; *c != '\0'; c++)
+        hash = (hash ^ (uint8_t)*c) * FNV_PRIME;
+    for (unsigned shift = 0; shift < 64; shift += 8)
+        hash = (hash ^ (uint8_t)(slot.number >> shift)) * FNV_PRIME;
+    return hash != 0 ? hash : 1;
+}
+
+uint64_t volume_writer_epoch(const Swarm__V1__Volume *record,
+                             const Swarm__V1__VolumeIdentity *identity, uint32_t slot_hash)
+{
+    uint64_t epoch = 0;
+
+    for (size_t i = 0; identity != NULL && i < identity->n_writers; i++) {
+        if (slot_hash == 0 || identity->writers[i]->slot_hash == slot_hash)
+            epoch = SW_MAX(epoch, identity->writers[i]->epoch);
+    }
+    return record != NULL && epoch < record->chosen_epoch ? 0 : epoch;
+}
+
+static bool is_choice_after(const Swarm__V1__VolumeStamp *stamp, uint64_t epoch)
+{
+    return stamp != NULL && !stamp->failover && stamp->epoch > epoch;
+}
+
+bool volume_writers_is_superseded(const Swarm__V1__Volume *record,
+                                  const Swarm__V1__VolumeCopy *bound, uint64_t epoch)
+{
+    return epoch < record->chosen_epoch || is_choice_after(bound->stamp, epoch) ||
+           (bound->identity != NULL && is_choice_after(bound->identity->stamp, epoch));
+}
+
+void volume_writers_bind(Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy,
+                         struct volume_slot slot, int64_t now_ns)
+{
+    volume_edit_bind(volume_copy_of(record, slot), copy, slot);
+    volume_edit_new_epoch(record, copy, now_ns);
+    copy->has_data = true;
+}
+
+bool volume_writers_is_tentative(const struct view *v, const Swarm__V1__VolumeCopy *bound,
+                                 struct volume_slot slot)
+{
+    return view_cluster(v)->restored_ns != 0 && bound->used_ns == 0 &&
+           volume_writer_epoch(NULL, bound->identity, volume_writer_hash(slot)) != 0;
+}
+
+/* Return: the copy with the last run of the slot with @hash, which may be @bound. */
+static Swarm__V1__VolumeCopy *last_written(const Swarm__V1__Volume *record,
+                                           Swarm__V1__VolumeCopy *bound, uint32_t hash)
+{
+    Swarm__V1__VolumeCopy *last = bound;
+
+    for (size_t i = 0; i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *copy = record->copies[i];
+        const uint64_t epoch = volume_writer_epoch(record, copy->identity, hash);
+
+        if (copy->node != 0 && !copy->outdated &&
+            epoch > volume_writer_epoch(NULL, last->identity, hash))
+            last = copy;
+    }
+    return last;
+}
+
+/* Entries with one ID come from a move, a rejoin or a cloned machine, which recognize.c handles. */
+static bool is_recorded(const Swarm__V1__Volume *record, uint64_t id, struct volume_slot slot)
+{
+    for (size_t i = 0; i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (volume_copy_id(copy) == id &&
+            (volume_users_have(copy->users, copy->n_users, slot) ||
+             volume_users_have(copy->departed, copy->n_departed, slot)))
+            return true;
+    }
+    return false;
+}
+
+/* True if usage.c decides whether @slot has left @other: it is a job that follows a service, or the
+ * status of its task there is still to come. */
+static bool is_decided_by_tasks(const struct view *v, const Swarm__V1__Volume *record,
+                                const Swarm__V1__VolumeCopy *other, struct volume_slot slot)
+{
+    const struct view_object *o = view_by_name(v, VIEW_SERVICE, slot.service);
+    const struct view_node *node = view_node(v, other->node);
+
+    if (o == NULL ||
+        (local_volume_is_follower(view_as_service(o)->s->spec, record->name) &&
+         volume_copy_has_replicas(v, record, volume_copy_of(record, slot), slot.service)))
+        return true;
+    return !volume_node_is_down(node) &&
+           volume_node_has_slot(node, &(Swarm__V1__Task){ .service = o->key, .slot = slot.number });
+}
+
+/* Return: false if the slot was bound to another copy, which invalidates @slot and the users of @bound. */
+static bool reconcile_slot(const struct view *v, Swarm__V1__Volume *record,
+                           Swarm__V1__VolumeCopy *bound, struct volume_slot slot, int64_t now_ns)
+{
+    const uint32_t hash = volume_writer_hash(slot);
+
+    if (volume_writers_is_tentative(v, bound, slot) && last_written(record, bound, hash) != bound &&
+        !local_volume_is_in_use(view_node(v, bound->node), record->name)) {
+        volume_writers_bind(record, last_written(record, bound, hash), slot, now_ns);
+        return false;
+    }
+    if (volume_writer_epoch(NULL, bound->identity, hash) != 0) {
+        bound->has_data = true;
+        bound->unwritten = false;
+    }
+    for (size_t i = 0; bound->has_data && i < record->n_copies; i++) {
+        Swarm__V1__VolumeCopy *other = record->copies[i];
+        const uint64_t epoch = volume_writer_epoch(record, other->identity, hash);
+
+        if (epoch == 0 || other == bound || other->loss > VOLUME_LOSS(NODE_REMOVED) ||
+            (other->outdated && epoch <= other->epoch) ||
+            volume_writers_is_superseded(record, bound, epoch) ||
+            is_recorded(record, volume_copy_id(other), slot) ||
+            is_decided_by_tasks(v, record, other, slot))
+            continue;
+        other->has_data = true;
+        volume_edit_depart(other, slot, now_ns);
+    }
+    return true;
+}
+
+/* @hashes: those of all writers. Return: false if @bound has lost a slot, and must be examined again. */
+static bool reconcile_users(const struct view *v, Swarm__V1__Volume *record,
+                            Swarm__V1__VolumeCopy *bound, const struct sw_map *hashes,
+                            int64_t now_ns)
+{
+    for (size_t i = 0; i < bound->n_users; i++) {
+        const Swarm__V1__VolumeUser *user = bound->users[i];
+
+        for (size_t k = 0; k < user->n_slots && k <= VOLUME_WRITER_SLOT_MAX; k++) {
+            const struct volume_slot slot = { user->service, user->slots[k] };
+
+            if (sw_map_get(hashes, volume_writer_hash(slot)) != NULL &&
+                !reconcile_slot(v, record, bound, slot, now_ns))
+                return false;
+        }
+    }
+    return true;
+}
+
+void volume_writers_reconcile(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map hashes = { 0 };
+
+    for (size_t i = 0; i < record->n_copies; i++) {
+        const Swarm__V1__VolumeIdentity *identity = record->copies[i]->identity;
+
+        for (size_t k = 0; identity != NULL && k < identity->n_writers; k++)
+            sw_map_set(&hashes, identity->writers[k]->slot_hash, record);
+    }
+    for (size_t i = 0; hashes.len > 0 && i < record->n_copies; i++) {
+        while (!reconcile_users(v, record, record->copies[i], &hashes, now_ns))
+            continue;
+    }
+}
