@@ -381,6 +381,7 @@ static void agent_main(void *arg)
                                       .ask_content = ask_content,
                                       .check_claim = copies_check_claim,
                                       .store_stamp = copies_store_stamp,
+                                      .store_writer = copies_store_writer,
                                       .arg = n };
     struct sw_err err;
 

@@ -147,26 +147,6 @@ static bool concerns(const struct use *p, const struct use *u)
            (p->task == 0 || (p->service == u->service && p->slot == u->slot));
 }
 
-/* If a restore has lost all runs of a slot, the managers see only a volume that nobody uses. They
- * ignore it if its node has not reported it or is excluded. A copy does not say which replica it belongs to. */
-static void forget_lost_runs(const struct use *u)
-{
-    bool is_ambiguous = u->service->scales && !u->service->per_slot &&
-                        (u->slot > 1 || copy_find(u->node, u->volume) != NULL);
-
-    for (const struct use *p = u->older; p != NULL; p = p->older) {
-        if (p->task != 0 && concerns(p, u) &&
-            (p->begin_ns <= cluster.backup_ns || p->begin_ns > cluster.restored_ns))
-            return;
-    }
-    for (struct use *p = u->older; p != NULL; p = p->older) {
-        if (p->task != 0 && concerns(p, u) &&
-            (is_ambiguous || (u->may_leave.excluded & SW_BIT(p->node->host.index)) != 0 ||
-             local_volume_on(node_object(p->node), p->volume) == NULL))
-            p->write = 0;
-    }
-}
-
 /* True if another host with the volume has rejoined since the task of @u was created. */
 static bool races_with_rejoin(const struct use *u)
 {
@@ -205,7 +185,6 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         u->node_key = t->t->node;
         u->decided_index = cluster.decided_index;
         u->may_leave = policy_permission(d, view_task_spec(t, NULL));
-        forget_lost_runs(u);
     }
     for (struct use *u = uses; status_state(t->t) == STATE(ORPHANED) && u != NULL; u = u->older)
         u->is_orphaned |= u->task == t->o->key;
@@ -245,6 +224,9 @@ static void note_record(const Swarm__V1__Volume *record)
         print_slots(&line, " departed=", c->departed, c->n_departed);
         if (c->identity != NULL && c->identity->move != 0)
             sw_buf_printf(&line, " move=%" PRIu64, c->identity->move);
+        for (size_t k = 0; c->identity != NULL && k < c->identity->n_writers; k++)
+            sw_buf_printf(&line, " writer=%" PRIx32 "@%" PRIu64, c->identity->writers[k]->slot_hash,
+                          c->identity->writers[k]->epoch);
         if (stamp != NULL)
             sw_buf_printf(&line, " %s=%" PRIx64 "@%" PRIu64,
                           stamp->failover ? "failover" : "chosen", stamp->lineage, stamp->epoch);
@@ -398,6 +380,15 @@ static bool has_separated_volumes(const struct data_service *d)
     return false;
 }
 
+static bool is_on(unsigned write, host_set hosts)
+{
+    for (const struct copy *c = copies; c != NULL; c = c->next) {
+        if (c->has_write[write] && (hosts & SW_BIT(c->node->host.index)) != 0)
+            return true;
+    }
+    return false;
+}
+
 static void check_copy(const struct use *use, const struct copy *c)
 {
     const struct use u = owner_of(use);
@@ -412,7 +403,8 @@ static void check_copy(const struct use *use, const struct copy *c)
         if (c->has_write[before.v[i]->write])
             return;
         allowed |= may_do_without(&u, c, before.v[i]->write) ||
-                   (u.service != use->service && is_unknown_to_backup(before.v[i]));
+                   (is_unknown_to_backup(before.v[i]) &&
+                    is_on(before.v[i]->write, u.may_leave.if_unknown));
     }
     if (!allowed)
         sim_fail("V1: task %" PRIu64 " of %s runs on %s with an empty or stale copy of volume %s "
@@ -489,18 +481,6 @@ static bool has_volume_problem(const char *service)
     return found;
 }
 
-/* A run that the managers do not know of leaves no stamp on the copy of another slot. */
-static bool is_undetectable(const struct use *p)
-{
-    for (const struct copy *c = copies; p->confirmed_index == 0 && c != NULL; c = c->next) {
-        for (const struct use *q = uses; c->has_write[p->write] && q != NULL; q = q->older) {
-            if (c->has_write[q->write] && !concerns(q, p))
-                return true;
-        }
-    }
-    return false;
-}
-
 /* A decision gives up the writes of the tasks that were assigned before it. */
 static void check_problem(const struct use *u, const struct copy *c)
 {
@@ -511,8 +491,7 @@ static void check_problem(const struct use *u, const struct copy *c)
             decided_ns = SW_MAX(decided_ns, p->end_ns);
     }
     for (const struct use *p = uses; p != NULL && p->begin_ns > decided_ns; p = p->older) {
-        if (concerns(p, u) && !c->has_write[p->write] && !is_undetectable(p) &&
-            !is_unknown_to_backup(p) && !has_volume_problem(u->service->name))
+        if (concerns(p, u) && !c->has_write[p->write] && !has_volume_problem(u->service->name))
             sim_fail("V2: volume %s on %s lacks the writes of task %" PRIu64
                      ", and %s has no problem",
                      c->name, c->node->host.name, p->task, u->service->name);

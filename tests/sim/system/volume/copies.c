@@ -139,3 +139,11 @@ int copies_store_stamp(void *node, const Swarm__V1__VolumeClaim *claim, struct s
     }
     return 1;
 }
+
+void copies_store_writer(void *node, const Swarm__V1__VolumeClaim *claim)
+{
+    struct copy *c = copy_find(node, claim->name);
+
+    if (c != NULL && volume_claim_add_writer(claim, c->identity))
+        report_later(node);
+}

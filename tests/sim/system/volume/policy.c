@@ -20,7 +20,8 @@ struct service_state {
 struct state {
     const struct state *previous;
     uint64_t index;
-    host_set members, up, drained; /* after a rejoin: by any node of the host */
+    host_set reported; /* its latest node has had a session since the restore */
+    host_set members, up, drained, managers; /* after a rejoin: by any node of the host */
     int64_t down_since_ns[HOSTS_MAX];
     uint64_t latest_node[HOSTS_MAX];
     struct service_state services[DATA_SERVICES];
@@ -28,6 +29,7 @@ struct state {
 
 static const struct state initial;
 static const struct state *latest = &initial;
+static host_set managers_at_backup;
 
 static unsigned host_named(const char *name)
 {
@@ -63,6 +65,10 @@ static void record_node(struct state *s, const Swarm__V1__Node *n)
     s->latest_node[host] = SW_MAX(s->latest_node[host], n->meta->key);
     if (n->meta->key == s->latest_node[host])
         s->members |= SW_BIT(host);
+    if (n->meta->key == s->latest_node[host] && n->status->restored_ns != 0)
+        s->reported |= SW_BIT(host);
+    if (n->role == SWARM__V1__NODE_ROLE__MANAGER)
+        s->managers |= SW_BIT(host);
     if (n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
         s->drained |= SW_BIT(host);
     if (n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN)
@@ -125,6 +131,7 @@ static const struct state *state_at(uint64_t index)
 void policy_rewind(uint64_t index)
 {
     latest = state_at(index);
+    managers_at_backup = latest->managers;
 }
 
 struct permission policy_permission(const struct data_service *d, const Swarm__V1__TaskSpec *spec)
@@ -134,6 +141,11 @@ struct permission policy_permission(const struct data_service *d, const Swarm__V
     struct permission p = { .excluded = policy_excluded(spec) };
     int64_t now_ns = host_wall_ns(NULL);
 
+    if (service->wait_ns != FOREVER && sim.now_ns - cluster.restored_ns >= service->wait_ns)
+        p.if_unknown = ~s->reported;
+    else if (service->wait_ns != FOREVER)
+        p.if_unknown = ~s->members;
+    p.if_unknown |= ~s->reported & ~(s->members | managers_at_backup);
     if (service->wait_ns == FOREVER || d->read_only)
         return p;
     if ((cluster.plan.faults & SW_BIT(FAULT_CLOCK)) != 0)

@@ -12,10 +12,11 @@ typedef unsigned host_set; /* SW_BIT() of each host.index */
 
 struct permission { /* the hosts whose data a task may do without */
     host_set always;
-    host_set to_return; /* only if it gets a copy that its slot has used before */
-    host_set excluded;  /* by its constraint, whatever the policy */
-    bool if_missing;    /* also a host that no longer has the copy */
-    bool if_separated;  /* also a host that lacks its other volume */
+    host_set to_return;  /* only if it gets a copy that its slot has used before */
+    host_set excluded;   /* by its constraint, whatever the policy */
+    bool if_missing;     /* also a host that no longer has the copy */
+    bool if_separated;   /* also a host that lacks its other volume */
+    host_set if_unknown; /* if a restore has lost all runs of the slot */
 };
 
 /** policy_record() - record the committed state. Return: SW_BIT() of each enum data_service_id that

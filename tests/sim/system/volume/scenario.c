@@ -53,6 +53,22 @@ static void run_round(bool restores)
     scenario_settle();
 }
 
+/* The backup is older than the services, which are deployed again while one worker is still off. */
+static void restore_without_services(void)
+{
+    struct node *late = cluster.nodes[cluster.n_nodes - 1];
+
+    volume_workload_start();
+    act_for(sim_between(SIM_S(2), SIM_S(15)));
+    node_power_off(late);
+    node_start_after(late, sim_between(SIM_S(5), SIM_S(60)));
+    recovery_restore();
+    volume_check_observe();
+    sim_run(SIM_S(5));
+    volume_workload_deploy();
+    act_for(sim_between(0, SIM_S(40)));
+}
+
 void scenario_volumes(void)
 {
     struct plan *p = &cluster.plan;
@@ -66,7 +82,10 @@ void scenario_volumes(void)
     sim_note("plan for volumes: managers=%u workers=%u", p->managers, p->workers);
     scenario_form_cluster();
     volume_check_observe();
-    volume_workload_start();
+    if (sim.seed % 6 == 1 && recovery_back_up())
+        restore_without_services();
+    else
+        volume_workload_start();
     for (int i = 1; i <= ROUNDS; i++)
         run_round(i == ROUNDS && sim.seed % 3 == 0);
 }

@@ -307,6 +307,14 @@ void volume_workload_act(void)
         actions[i].run();
 }
 
+void volume_workload_deploy(void)
+{
+    for (size_t i = 0; i < DATA_SERVICES; i++) {
+        if (stack_file[i] != NULL)
+            submit(i, stack_file[i], "");
+    }
+}
+
 /* With few services and kinds of action, each service goes through longer sequences of them. */
 void volume_workload_start(void)
 {

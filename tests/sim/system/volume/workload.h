@@ -35,6 +35,8 @@ const struct view_service *data_service_object(const struct data_service *d);
 
 /** volume_workload_start() - choose the services and actions of this run, and create the services. */
 void volume_workload_start(void);
+/** volume_workload_deploy() - submit the first specification of each service again. */
+void volume_workload_deploy(void);
 /** volume_workload_act() - start one random action. Errors are ignored. */
 void volume_workload_act(void);
 
