@@ -268,6 +268,21 @@ static bool is_only_a_reason(struct model *m, const Swarm__V1__Change *c)
            c->task->status->err[0] != '\0';
 }
 
+/* A new leader begins a timed wait for a volume again, which changes the message of a task that no node can take. */
+static bool is_only_a_restarted_wait(struct model *m, const Swarm__V1__Change *c)
+{
+    const Swarm__V1__Task *t;
+
+    if (c->object_case != SWARM__V1__CHANGE__OBJECT_TASK ||
+        c->action != SWARM__V1__CHANGE__ACTION__UPDATE ||
+        status_state(c->task) != TASK_STATE(PENDING))
+        return false;
+    t = model_task(m, c->task->meta->key);
+    return t != NULL && t->desired == c->task->desired &&
+           strstr(t->status->err, "no suitable node") != NULL &&
+           strstr(c->task->status->err, "the task may start elsewhere") != NULL;
+}
+
 /* VolumeCopy.used_ns is approximate, and its resolution depends on the number of copies. */
 static bool is_only_a_time_of_use(const struct model *m, const Swarm__V1__Change *c)
 {
@@ -289,7 +304,8 @@ static size_t take_stock(struct model *m, struct txn *x, const char *whose)
 
     while (txn_take(x, &t) == 0) {
         for (size_t i = 0; i < t->n_changes; i++) {
-            if (is_only_a_reason(m, t->changes[i]) || is_only_a_time_of_use(m, t->changes[i]))
+            if (is_only_a_reason(m, t->changes[i]) || is_only_a_time_of_use(m, t->changes[i]) ||
+                is_only_a_restarted_wait(m, t->changes[i]))
                 continue;
             n++;
             if (m->silent)
