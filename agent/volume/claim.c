@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/volume/claim.h"
 
+#include "common/rules/task_status.h"
 #include "proto/pb.h"
 
 #define WRITERS_MAX 8 /* keeps an identity below VOLUME_IDENTITY_BYTES_MAX */
@@ -8,7 +9,8 @@
 int volume_claim_refuse_moved(const char *name, const char *hostname, struct sw_err *err)
 {
     return sw_err_set(err, SW_E_PRECONDITION,
-                      "volume %s was moved to %s, but the managers expect it here, as after a "
+                      "volume %s" SW_TASK_VOLUME_MOVED
+                      "%s, but the managers expect it here, as after a "
                       "restore: constrain the service to the node with the data, or create the "
                       "volume here to start with an empty one",
                       name, hostname);
@@ -23,7 +25,7 @@ int volume_claim_check(const Swarm__V1__VolumeClaim *claim, const struct volume_
         return volume_claim_refuse_moved(claim->name, found->moved_to, err);
     if (!found->exists)
         return sw_err_set(err, SW_E_PRECONDITION,
-                          "volume %s is missing on this node: restore its directory, or choose "
+                          "volume %s" SW_TASK_VOLUME_MISSING ": restore its directory, or choose "
                           "another copy with \"swarm volume use NODE/%s\"",
                           claim->name, claim->name);
     if (claim->id != 0 && (found->identity == NULL || found->identity->id != claim->id))

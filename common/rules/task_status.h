@@ -16,6 +16,10 @@
 #define SW_TASK_WAIT_EXCLUSIVE    "exclusive: waiting for "
 #define SW_TASK_WAIT_MOVE         "moving volume "
 
+/* Likewise for a task that was rejected because its node lacks a volume. They follow the volume's name. */
+#define SW_TASK_VOLUME_MISSING " is missing on this node"
+#define SW_TASK_VOLUME_MOVED   " was moved to "
+
 #define SW_TASK_PROBE_OUTPUT_MAX 512 /* bytes of TaskProbe.output */
 
 #endif

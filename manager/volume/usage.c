@@ -5,6 +5,7 @@
 
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/rules/task_status.h"
 #include "manager/view/status.h"
 #include "manager/volume/edit.h"
 #include "manager/volume/policy.h"
@@ -343,6 +344,14 @@ static void note_overruled_run(const struct usage *u)
         volume_edit_depart(u->here, u->slot, u->now_ns);
 }
 
+/* The reason is reported only as text. */
+static bool was_rejected_as_missing(const Swarm__V1__Task *t)
+{
+    return status_state(t) == SWARM__V1__TASK_STATE__TASK_REJECTED &&
+           (strstr(t->status->err, SW_TASK_VOLUME_MISSING) != NULL ||
+            strstr(t->status->err, SW_TASK_VOLUME_MOVED) != NULL);
+}
+
 static void apply(struct usage *u)
 {
     bool has_run = local_volume_task_has_run(u->task);
@@ -364,8 +373,7 @@ static void apply(struct usage *u)
     if (u->claim.left && u->claim.name[0] == '\0' && u->here == u->bound && is_live(u->task))
         import_departure(u);
     /* The volume may have vanished before its node first reported it. From now on, the list decides. */
-    if (status_state(u->task) == SWARM__V1__TASK_STATE__TASK_REJECTED && u->claim.must_exist &&
-        u->claim.epoch == u->here->epoch)
+    if (was_rejected_as_missing(u->task) && u->claim.must_exist && u->claim.epoch == u->here->epoch)
         u->here->listed = true;
 }
 

@@ -158,6 +158,28 @@ static void copy_is_not_diverged_if_its_node_reports_that_the_first_task_never_r
     assert_string_equal(state_on(n[0]), "unused");
 }
 
+static void unlisted_copy_is_lost_only_if_a_task_is_rejected_for_lacking_it(void **state)
+{
+    uint64_t db = unreported_database("wait");
+    Swarm__V1__TaskStatus *status = pb_new(&swarm__v1__task_status__descriptor);
+    struct txn *x;
+
+    (void)state;
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(RUNNING));
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(FAILED));
+    model_advance(&m, MODEL_S(60));
+    model_report(&m, model_in_slot(&m, db, 1), TASK_STATE(REJECTED));
+    model_advance(&m, MODEL_S(60));
+    assert_int_equal(task(db, 1)->node, n[0]);
+    status->state = TASK_STATE(REJECTED);
+    status->err = sw_strdup("volume data is missing on this node: restore its directory");
+    x = model_begin(&m);
+    txn_task_status(x, model_in_slot(&m, db, 1), status);
+    model_commit(&m, x);
+    model_advance(&m, MODEL_S(60));
+    assert_non_null(strstr(task(db, 1)->status->err, "no longer has it"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -171,6 +193,7 @@ int main(void)
         T(first_task_may_have_written_before_its_node_was_removed),
         T(unreported_first_task_still_counts_after_its_replacement_was_rejected),
         T(copy_is_not_diverged_if_its_node_reports_that_the_first_task_never_ran),
+        T(unlisted_copy_is_lost_only_if_a_task_is_rejected_for_lacking_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
