@@ -378,6 +378,18 @@ bool volume_recognize_is_pending(const Swarm__V1__Volume *record, uint64_t node,
     return false;
 }
 
+/* The target of a recorded move may rejoin with a copy that nobody uses. That move was not missed. */
+static void inherit_last_move(const Swarm__V1__Volume *record, Swarm__V1__VolumeCopy *copy)
+{
+    for (size_t i = 0; identity_of(copy)->move > copy->last_move && i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *former = record->copies[i];
+
+        if (former->n_users == 0 && !former->outdated &&
+            former->last_move == identity_of(copy)->move && is_same_data(former, copy))
+            copy->last_move = former->last_move;
+    }
+}
+
 void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t now_ns)
 {
     size_t unavailable = 0;
@@ -385,6 +397,7 @@ void volume_recognize(const struct view *v, Swarm__V1__Volume *record, int64_t n
     for (size_t i = 0; i < record->n_copies; i++) {
         Swarm__V1__VolumeCopy *copy = record->copies[i];
 
+        inherit_last_move(record, copy);
         if (copy->node != 0 && !is_being_moved(v, record, copy) &&
             (identity_of(copy)->move > copy->last_move ||
              epoch_of(identity_of(copy)->stamp) > copy->epoch)) {

@@ -170,6 +170,15 @@ static bool is_withdrawn(const struct view_task *t)
            status_wanted(old->t) && status_state(old->t) == STATE(RUNNING);
 }
 
+/* A task that was placed before a decision may be committed after it. The decision then overrules it too. */
+static void extend_concurrent_decisions(const struct use *u)
+{
+    for (struct use *p = u->older; p != NULL; p = p->older) {
+        if (p->task == 0 && concerns(p, u) && p->confirmed_index > u->decided_index)
+            p->end_ns = SW_MAX(p->end_ns, u->begin_ns);
+    }
+}
+
 static void record_task(const struct data_service *d, const struct view_task *t,
                         const Swarm__V1__Task *before)
 {
@@ -185,6 +194,7 @@ static void record_task(const struct data_service *d, const struct view_task *t,
         u->node_key = t->t->node;
         u->decided_index = cluster.decided_index;
         u->may_leave = policy_permission(d, view_task_spec(t, NULL));
+        extend_concurrent_decisions(u);
     }
     for (struct use *u = uses; status_state(t->t) == STATE(ORPHANED) && u != NULL; u = u->older)
         u->is_orphaned |= u->task == t->o->key;
