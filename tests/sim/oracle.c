@@ -365,6 +365,11 @@ static void record_failure(struct oracle *o, const struct view_task *vt)
     Swarm__V1__TaskState s = status_state(t);
     const Swarm__V1__ServiceSpec *spec = vt->service != NULL ? vt->service->s->spec : NULL;
 
+    /* The concurrent removal of its node can overwrite a failure before the orchestrator sees it. */
+    for (size_t i = 0; s == TASK_STATE(ORPHANED) && status_wanted(t) && i < o->n_made; i++) {
+        if (o->made[i].task == vt->o->key)
+            o->made[i].failed_index = 0;
+    }
     if (!t->by_update || spec == NULL || t->spec_version != vt->service->s->spec_version ||
         (s != TASK_STATE(FAILED) && s != TASK_STATE(REJECTED) && s != TASK_STATE(COMPLETE)))
         return;
