@@ -66,6 +66,8 @@ bool oracle_condition_is_met(const struct view *v, const struct sw_dependency *d
             break;
         if (d->condition == SW_CONDITION_HEALTHY && is_down(view_node(v, t->node)))
             continue;
+        if (newest && s->s->job_status != NULL && t->job_iteration != s->s->job_status->iteration)
+            continue;
         if (t->spec_version > s->s->stopped_version && meets(t, d->condition) &&
             (!newest || t->spec_version == s->s->spec_version))
             (void)sw_map_put(&slots, oracle_slot_of(s, t) + 1, &slots);
