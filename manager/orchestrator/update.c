@@ -579,16 +579,22 @@ static void pause_for_promotion(struct orch_step *x, struct svc *s)
         edit->update_status->awaits_promotion = true;
 }
 
-/* False if the update has created no task, or if all were scaled away before they ran, for example. */
-static bool has_run_a_task(const struct orch_step *x, const struct svc *s)
+/* False if the update has created no task, or if scaling or a drain has stopped all of them before the
+ * end of their monitoring period. */
+static bool has_run_a_task(const struct orch_step *x, struct svc *s)
 {
+    uint64_t monitor_ns = (uint64_t)update_attempt_monitor_ns(update_config(s));
     const struct view_service *vs = view_service(x->view, s->key);
 
     sw_list_each(l, &vs->tasks)
     {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
+        const Swarm__V1__Task *t = vt->t;
 
-        if (update_attempt_created(s->msg, t) && t->status != NULL && t->status->running_ns != 0)
+        if (!update_attempt_created(s->msg, t) || t->status == NULL || t->status->running_ns == 0)
+            continue;
+        if ((status_wanted(t) || t->status->applied_ns >= t->status->running_ns + monitor_ns) &&
+            relation_is_clean(x, s, vt))
             return true;
     }
     return false;
