@@ -121,7 +121,14 @@ int label_settings_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
         if ((raises ? level_use(v, &feature, x, err) : level_check(v, &feature, err)) < 0)
             return err->code;
     }
-    if (x != NULL && has_schedule_syntax(&next) && !has_schedule_syntax(&stored))
-        (void)level_use(v, &schedule_syntax, x, &ignored);
+    if (has_schedule_syntax(&next) && !has_schedule_syntax(&stored)) {
+        /* Below level 8, a leader that cannot read the schedule would run the job at once. */
+        static const struct level_feature suspends = { "", SW_LEVEL_DATA, false };
+
+        if (level_check(v, &suspends, &ignored) < 0)
+            return level_check(v, &schedule_syntax, err);
+        if (x != NULL)
+            (void)level_use(v, &schedule_syntax, x, &ignored);
+    }
     return use_lost_volume(v, &next, &stored, x, err);
 }

@@ -364,6 +364,18 @@ static void labels_that_an_earlier_manager_accepts_get_a_warning(void **state)
     assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_PLUGINS);
 }
 
+static void schedule_is_refused_if_an_earlier_leader_would_run_the_job_at_once(void **state)
+{
+    uint64_t manager = a_manager();
+
+    (void)state;
+    set_level(manager, SW_LEVEL_OPERATIONS);
+    post("/services/create", manager,
+         "{\"Name\":\"dump\",\"Labels\":{\"swarm.cron\":\"0 3 * * ?\"},"
+         "\"Mode\":{\"GlobalJob\":{}},\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}",
+         400, "(feature level 9) on every manager");
+}
+
 static void manual_run_is_refused_until_the_managers_are_upgraded(void **state)
 {
     uint64_t manager = a_manager();
@@ -473,6 +485,7 @@ int main(void)
         T(changing_a_stored_unsupported_field_is_reported),
         T(unusable_values_are_dropped_with_a_warning),
         T(labels_that_an_earlier_manager_accepts_get_a_warning),
+        T(schedule_is_refused_if_an_earlier_leader_would_run_the_job_at_once),
         T(manual_run_is_refused_until_the_managers_are_upgraded),
         T(external_plugin_volume_gets_a_warning_with_an_earlier_manager),
         T(many_mounts_get_a_warning),
