@@ -81,7 +81,7 @@ def test_label_and_deadline_leave_the_task_of_a_stack_running(lab):
     lab.docker("service", "update", "--label-add", "team=shop", "shop_db")  # it sorts the mounts
     assert {t["ID"] for t in lab.tasks("shop_db")} == before
     warned = swarm(lab, "service", "update", "--quiet", "--reserve-cpu", "100000", "shop_db")
-    assert "WARNING: service shop_db runs an earlier version: update rolled back due to its deadline" in warned.stderr
+    assert "WARNING: the last change of shop_db was undone: update rolled back due to its deadline" in warned.stderr
     wait_for_update(lab, "shop_db", "rollback_completed")
     assert [t["ID"] for t in lab.wait_running("shop_db", 1)] == [task]
     history = swarm(lab, "service", "history", "shop_db").stdout

@@ -255,7 +255,7 @@ static void warn_of_automatic_rollback(const struct wait *w)
     if (!js_bool(last, "Automatic"))
         return;
     fflush(stdout);
-    escape_printf(stderr, "WARNING: service %s runs an earlier version: %s\n",
+    escape_printf(stderr, "WARNING: the last change of %s was undone: %s\n",
                   js_str(last, "Spec.Name"), js_str(last, "Reason"));
 }
 
