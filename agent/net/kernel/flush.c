@@ -47,6 +47,7 @@ struct flush {
     size_t n_ports;
     uint16_t zone;       /* entries of other conntrack zones are ignored */
     bool saw_vip;        /* result: a container has an entry with DNAT for a VIP */
+    bool no_dnat;        /* result: the whole table was read, and no entry has DNAT */
     struct sw_buf local; /* array of struct sw_ip: the addresses of this namespace */
     /* the CTA_TUPLE_ORIG attributes of the entries to delete, for IPv4 and for IPv6 */
     struct sw_buf found[2];
@@ -214,6 +215,7 @@ static void flush_one(void *arg, struct nlmsghdr *h)
     e.status = ntohl(nla_get_u32(a[CTA_STATUS]));
     e.is_open = is_open(a[CTA_PROTOINFO]);
     f->saw_vip = f->saw_vip || ((e.status & IPS_DST_NAT) != 0 && !is_for_own_socket(f, &e));
+    f->no_dnat = f->no_dnat && (e.status & IPS_DST_NAT) == 0;
     backend = backend_of(f, &e);
     if (!(backend != NULL && handle_backend(f, &e, backend)) && !port_is_stale(f, &e))
         return;
@@ -279,6 +281,16 @@ static int dump_backends(struct flush *f, struct nlk *nl, struct sw_err *err)
     return r;
 }
 
+static int dump_all(struct flush *f, struct nlk *nl, struct sw_err *err)
+{
+    int r;
+
+    f->no_dnat = true;
+    r = nlk_dump(nl, ct_msg(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC), flush_one, f, err);
+    f->no_dnat = f->no_dnat && r == 0;
+    return r;
+}
+
 /* Handle the entries of the network namespace @ns. */
 static int flush_in(struct flush *f, int ns, struct sw_err *err)
 {
@@ -299,7 +311,7 @@ static int flush_in(struct flush *f, int ns, struct sw_err *err)
     if (shared && f->n_ports == 0 && (size_t)entries > f->n_gone * FLUSH_WALK_ENTRIES)
         r = dump_backends(f, &nl, err);
     else
-        r = nlk_dump(&nl, ct_msg(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC), flush_one, f, err);
+        r = dump_all(f, &nl, err);
     queue_deletions(&nl, &f->found[0], AF_INET, f->zone);
     queue_deletions(&nl, &f->found[1], AF_INET6, f->zone);
     if (nlk_commit(&nl, r == 0 ? err : &ignored) < 0)
@@ -326,6 +338,26 @@ static void flush_node(struct flush *f)
         flush_in(f, f->k->home, &err) < 0)
         log_warn("cannot flush stale conntrack entries error=%s", err.msg);
     sw_buf_fini(&f->local);
+}
+
+/* A dump takes milliseconds even if the table is nearly empty, and every node would do one for every
+ * task that ends. But a connection through the mesh begins with a packet on the gateway link. If that
+ * has sent nothing since a dump found no DNAT, there is nothing to delete. */
+static void flush_mesh(struct flush *f)
+{
+    struct kern_mesh_traffic *idle = &f->k->mesh_idle;
+    struct kern_mesh_traffic now = { 0 };
+    struct sw_err ignored;
+    struct link_info l;
+
+    if (f->n_gone == 0 && f->n_ports == 0)
+        return;
+    if (link_get(&f->k->node, KERN_LEG_NAME, &l, &ignored) == 0 && (l.flags & IFF_RUNNING))
+        now = (struct kern_mesh_traffic){ l.index, l.tx_packets + l.tx_dropped };
+    if (f->n_ports == 0 && now.link != 0 && now.link == idle->link && now.packets == idle->packets)
+        return;
+    flush_node(f);
+    *idle = f->no_dnat ? now : (struct kern_mesh_traffic){ 0 };
 }
 
 static bool flush_has_net(const struct kern_cont *c, const struct kern_net *net)
@@ -364,7 +396,7 @@ static void flush_network(struct flush *f)
     if (f->n_gone > 1)
         qsort(f->gone, f->n_gone, sizeof(*f->gone), by_number);
     if (f->net->t->ingress)
-        flush_node(f);
+        flush_mesh(f);
     else
         flush_clients(f);
 }

@@ -152,6 +152,11 @@ struct kern_mesh_rules { /* mesh.c */
     uint32_t adopted_addr;
 };
 
+struct kern_mesh_traffic { /* flush.c: how much the ingress network's gateway link has sent */
+    int link;              /* its index; 0: unknown */
+    uint64_t packets;
+};
+
 struct kern_failclosed {               /* failclosed.c */
     int programs[FAILCLOSED_PROGRAMS]; /* negative: not loaded */
     int last_error;                    /* the last error that was logged */
@@ -181,6 +186,7 @@ struct kern {
     struct kern_vips vips;
     struct kern_mesh_rules mesh_rules;
     struct listeners listeners;
+    struct kern_mesh_traffic mesh_idle; /* when conntrack was last found to have no DNAT entry */
     struct kern_antispoof antispoof;
     struct kern_failclosed failclosed;
     struct kern_forwarding forwarding;

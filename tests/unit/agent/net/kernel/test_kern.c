@@ -356,6 +356,35 @@ static void udp_is_published_with_the_client_address_kept(void **state)
     close(server);
 }
 
+static void udp_client_of_a_previously_idle_node_moves_to_the_next_task(void **state)
+{
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_close_ptr) int client = lab_udp(f->lab.client, 0, 0);
+    SW_CLEANUP(sw_close_ptr) int first = -1;
+    SW_CLEANUP(sw_close_ptr) int second = -1;
+
+    mesh_network(f);
+    first = lab_udp(f->c[1], 0, 53);
+    /* An entry without DNAT, because an empty conntrack table is never read. */
+    second = lab_udp(f->lab.nodes[0].ns, 0, 99);
+    assert_true(lab_udp_echo(client, NODE1, 99, second, CLIENT));
+    close(second);
+    for (unsigned i = 0; i < 2; i++) {
+        build_endpoint(&f->b, SERVICE, 2, IP(10, 0, 0, 8));
+        apply(f);
+        f->b.t.n_endpoints--;
+        apply(f);
+        assert_int_equal(f->lab.nodes[0].k->mesh_idle.link != 0, i == 0);
+        if (i == 0)
+            assert_true(lab_udp_echo(client, NODE1, 5353, first, CLIENT));
+    }
+    f->b.ep[0].addr = IP(10, 0, 0, 7);
+    apply(f);
+    attach(f, 2, 1, 0, IP(10, 0, 0, 7));
+    second = lab_udp(f->c[2], 0, 53);
+    assert_true(lab_udp_echo(client, NODE1, 5353, second, CLIENT));
+}
+
 static void a_published_port_without_task_refuses(void **state)
 {
     struct fixture *f = *state;
@@ -653,6 +682,7 @@ int main(void)
         T(a_task_reaches_its_own_published_port_through_any_node),
         T(a_client_may_use_its_port_again_through_another_node),
         T(udp_is_published_with_the_client_address_kept),
+        T(udp_client_of_a_previously_idle_node_moves_to_the_next_task),
         T(a_published_port_without_task_refuses),
         T(the_mesh_drains_when_a_backend_stops_serving),
         T(a_network_may_go_and_come_back),
