@@ -83,6 +83,7 @@ struct attach_job {
     struct net_job job;
     struct net_cont *c;
     bool resolver;
+    bool rules_failed; /* result */
     int dns[NETD_DNS_FDS];
     struct net_result *result;
 };
@@ -94,7 +95,7 @@ static void attach_undo(struct attach_job *a)
     kern_delete_links(a->job.net->kern);
 }
 
-static void attach_run(struct net_job *j)
+static void attach_container(struct net_job *j)
 {
     struct attach_job *a = (struct attach_job *)j;
     struct kern_spec s = { .a = &a->c->a, .ns = a->c->ns, .adopt = a->c->adopt };
@@ -112,6 +113,16 @@ static void attach_run(struct net_job *j)
     j->result = kern_resolver(j->net->kern, a->c->a.container_id, a->dns, &j->err);
     if (j->result < 0)
         attach_undo(a);
+}
+
+static void attach_run(struct net_job *j)
+{
+    struct kern *k = j->net->kern;
+    uint64_t before = k->nft_failures;
+
+    attach_container(j);
+    if (j->result < 0 && k->nft_failures != before)
+        ((struct attach_job *)j)->rules_failed = k->container_rules_failed = true;
 }
 
 static void cont_attached(struct net_cont *c, struct attach_job *a)
@@ -137,7 +148,10 @@ static void attach_done(struct net_job *j)
         for (size_t i = 0; i < NETD_DNS_FDS; i++)
             sw_close_ptr(&a->dns[i]);
     } else if (j->result < 0) {
-        j->net->failures++;
+        if (a->rules_failed) /* the repair reports a node problem if it fails too */
+            net_failed(j->net, "cannot install the rules of a container", &j->err);
+        else
+            j->net->failures++;
         net_ports_explain(j->net, &c->a, &j->err);
         cont_forget(c);
         cont_report(c, &j->err);

@@ -20,6 +20,7 @@
 #define KIND_NETD_TABLE "netd-table"
 #define KIND_SETUP      "network-setup"
 #define KIND_PORTS      "published-ports"
+#define KIND_RULES      "network-rules"
 #define KIND_NETD       "netd-down"
 #define KIND_NEIGHBORS  "neighbor-limit"
 #define KIND_CONNTRACK  "conntrack-limit"
@@ -50,6 +51,21 @@ void net_problem_forget(uint64_t key)
     problem_clear(KIND_SETUP, key);
 }
 
+/* @reported: another problem already describes @err. Return: whether rules are missing. */
+static bool report_rules(const struct kern *k, bool reported, const struct sw_err *err)
+{
+    bool node_rules = k->node_dirty || k->ip6_dirty || k->failclosed.text == NULL;
+
+    if (!k->container_rules_failed && (reported || !node_rules)) {
+        problem_clear(KIND_RULES, 0);
+        return false;
+    }
+    if (err != NULL)
+        problem_set(KIND_RULES, 0, k->container_rules_failed ? PROBLEM_OVERLAYS : PROBLEM_WARNING,
+                    "cannot install nftables rules: %s", err->msg);
+    return true;
+}
+
 void net_problem_kernel(struct net *net, const struct sw_err *err)
 {
     const struct kern *k = net->kern;
@@ -73,7 +89,7 @@ void net_problem_kernel(struct net *net, const struct sw_err *err)
                         err->msg);
         any = any || broken;
     }
-    net->kernel_problems = any;
+    net->kernel_problems = report_rules(k, any, err) || any;
 }
 
 void net_problem_netd_exited(struct net *net, int64_t status, int signo)

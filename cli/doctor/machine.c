@@ -129,6 +129,8 @@ static const struct remedy of_problems[] = {
       .finding = { SEVERITY_ERROR, "nodes", "A network does not work", .inspect = SHOW_LOG } },
     { "network-setup",
       .finding = { SEVERITY_ERROR, "nodes", "A network does not work", .inspect = SHOW_LOG } },
+    { "network-rules", .finding = { SEVERITY_ERROR, "nodes", "The kernel rejects nftables rules",
+                                    .inspect = SHOW_LOG } },
     { "published-ports", .finding = { SEVERITY_ERROR, "nodes", "The routing mesh does not work",
                                       .inspect = SHOW_LOG } },
     { "unencrypted-nat",

@@ -168,7 +168,7 @@ int antispoof_build(struct kern *k, struct sw_err *err)
         n += antispoof_has_ports(c);
         antispoof_elements(&b, c);
     }
-    if (n == 0)
+    if (n == 0 && !(k->container_rules_failed && k->overlay >= 0))
         return 0;
     r = overlay_nft(k, &b, err);
     k->antispoof.unsupported = r == -EINVAL && antispoof_is_unsupported(k);

@@ -24,8 +24,11 @@
 
 int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err)
 {
+    int r = nft_run(c, text, err);
+
     k->nft_runs++;
-    return nft_run(c, text, err);
+    k->nft_failures += r < 0;
+    return r;
 }
 
 int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err)
@@ -469,6 +472,16 @@ void kern_net_release(struct kern *k, struct kern_net *n)
     kern_net_free(k, n);
 }
 
+static int repair_container_rules(struct kern *k, struct sw_err *err)
+{
+    int r = antispoof_build(k, err);
+
+    if (r == 0 && k->container_rules_failed)
+        r = probe_container_rules(k, err);
+    k->container_rules_failed = r < 0;
+    return r;
+}
+
 int kern_repair(struct kern *k, struct sw_err *err)
 {
     struct sw_err one;
@@ -487,7 +500,7 @@ int kern_repair(struct kern *k, struct sw_err *err)
     /* This removes the VIP rules of an earlier version from adopted containers. */
     if (!k->node_hold && !vip_is_pending(k))
         kern_note(k, inside_repair(k, &one), &one, &first, err);
-    kern_note(k, antispoof_build(k, &one), &one, &first, err);
+    kern_note(k, repair_container_rules(k, &one), &one, &first, err);
     return first;
 }
 

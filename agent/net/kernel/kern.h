@@ -215,13 +215,15 @@ struct kern {
     struct sw_map silent;       /* the set of keys of unreachable nodes */
     struct sw_map silent_plain; /* those of them that unencrypted networks avoid too */
     uint32_t next_egress,
-        next_default_bridge;   /* where egress_addr_take() continues; 0: at the start */
-    bool has_flood_rules;      /* flood.c has installed its table in the overlay namespace */
-    struct sw_map unreachable; /* the set of keys of nodes that have been silent for some time */
-    struct sw_list resets;     /* reset.c: addresses whose connections are being probed */
-    int probe_socket;          /* a packet socket in the overlay namespace; -1: not open yet */
-    struct sw_strs detached;   /* ids of the containers detached since kern_delete_links() */
+        next_default_bridge;     /* where egress_addr_take() continues; 0: at the start */
+    bool has_flood_rules;        /* flood.c has installed its table in the overlay namespace */
+    struct sw_map unreachable;   /* the set of keys of nodes that have been silent for some time */
+    struct sw_list resets;       /* reset.c: addresses whose connections are being probed */
+    int probe_socket;            /* a packet socket in the overlay namespace; -1: not open yet */
+    struct sw_strs detached;     /* ids of the containers detached since kern_delete_links() */
+    bool container_rules_failed; /* kern_repair() must check whether that affects all containers */
     uint64_t nft_runs;
+    uint64_t nft_failures;
     uint64_t failures;
 };
 

@@ -129,6 +129,10 @@ void failclosed_purge(struct kern *k, struct sw_buf *b);
 int antispoof_admit(struct kern *k, const struct kern_cont *c, struct sw_err *err);
 /** antispoof_build() - rebuild the rules for all containers, if a rebuild is due. */
 int antispoof_build(struct kern *k, struct sw_err *err);
+
+/** probe_container_rules() - try the rules that a container needs in a temporary namespace. The thread
+ * is in the node's namespace. Return: 0 or negative. */
+int probe_container_rules(const struct kern *k, struct sw_err *err);
 /* false for a router's port, or one without rules */
 bool antispoof_is_fixed(const struct link_info *port);
 

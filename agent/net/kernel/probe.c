@@ -153,3 +153,25 @@ int net_probe(struct sw_err *err)
     sw_buf_fini(&p.missing);
     return r;
 }
+
+int probe_container_rules(const struct kern *k, struct sw_err *err)
+{
+    const uint32_t addr = 0xc0000201; /* 192.0.2.1; the values do not matter */
+    const struct rules_return_addrs addrs[RULES_FAMILIES] = {
+        [RULES_IP4] = { sw_ip4(addr), sw_prefix4(addr, 32), sw_ip4(addr) },
+    };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct nft_ctx *ctx;
+    int r;
+
+    if (unshare(CLONE_NEWNET) < 0)
+        return sw_err_errno(err, errno, "make a network namespace");
+    ctx = nft_open();
+    ns_leave(k->home);
+    rules_resolver(&b, 1, 1);
+    if (k->mesh != NULL)
+        rules_return(&b, "eth0", addrs);
+    r = nft_run(ctx, &b, err);
+    nft_close(ctx);
+    return r;
+}
