@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/base/fd.h"
 #include "common/base/ip.h"
 #include "common/base/macro.h"
 
@@ -30,7 +29,7 @@ static int listen_at(const struct net_port *p)
         bind(fd, (const struct sockaddr *)&sa, sizeof(sa)) < 0 ||
         (p->proto == NET_TCP && listen(fd, BACKLOG) < 0))
         return -errno;
-    return sw_fd_aside(sw_steal_fd(&fd)); /* a range of ports takes thousands */
+    return sw_steal_fd(&fd);
 }
 
 static bool is_ip6(const struct net_port *p)

@@ -19,7 +19,6 @@
 #include "agent/net/net_spec.h"
 #include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
-#include "common/base/fd.h"
 #include "common/log/log.h"
 
 #define CONT_WAIT_STEP_MS 100
@@ -344,7 +343,6 @@ static int cont_new(struct net *net, const struct net_attach *a, struct net_cont
     c->ns = a->netns_fd >= 0 ? fcntl(a->netns_fd, F_DUPFD_CLOEXEC, 3) : ns_open_pid(a->pid, err);
     if (c->ns < 0 && a->netns_fd >= 0)
         sw_err_errno(err, errno, "network namespace");
-    c->ns = sw_fd_aside(c->ns);
     if (c->ns >= 0 && ns_foreign(c->ns, err) < 0)
         sw_err_wrap(err, "attach container %s", a->container_id);
     else if (c->ns >= 0 && sw_strmap_put(&net->conts, c->a.container_id, c) < 0)

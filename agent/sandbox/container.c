@@ -20,7 +20,6 @@
 #include "agent/sandbox/files.h"
 #include "agent/sandbox/spec.h"
 #include "common/base/alloc.h"
-#include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
@@ -298,7 +297,7 @@ static int container_make(struct container **out, struct container_host *host, c
     c->bundle = sw_strdup(bundle);
     if (c->bundle == NULL)
         return sw_err_set(err, -ENOMEM, "container");
-    c->dir = sw_fd_aside(open(bundle, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    c->dir = open(bundle, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (c->dir < 0)
         return sw_err_errno(err, errno, "open bundle '%s'", bundle);
     r = host_cgroup_of(host, id, c->dir, &c->cg, err);

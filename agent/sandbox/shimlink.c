@@ -10,7 +10,6 @@
 #include "agent/sandbox/core/wire.h"
 #include "agent/sandbox/fdio.h"
 #include "common/base/alloc.h"
-#include "common/base/fd.h"
 #include "common/io/unixsock.h"
 
 struct shimlink {
@@ -113,7 +112,7 @@ int shimlink_new(struct shimlink **out, struct uv_loop_s *loop, int fd,
         return sw_err_set(err, -ENOMEM, "connect to swarm-shim");
     }
     l->events = *events;
-    r = fdio_new(&l->io, loop, sw_fd_aside(fd), true, &ev, err);
+    r = fdio_new(&l->io, loop, fd, true, &ev, err);
     if (r < 0) {
         sw_free(l);
         return r;

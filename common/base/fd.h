@@ -13,10 +13,9 @@ int sw_write_all(int fd, const void *bytes, size_t n);
 void sw_fd_allow(unsigned n);
 
 /**
- * sw_fd_aside() - give @fd a number that select() can't take
+ * sw_fd_aside() - give @fd a number of at least 1024
  *
- * For descriptors that stay open for long and may be many, one for each container, say: libnftables
- * waits with select() and aborts the process when its own has a number beyond FD_SETSIZE.
+ * For a descriptor that must survive while a child process assigns its low numbers with dup2().
  * @fd: owned; < 0 is passed on
  * Return: the new descriptor (close-on-exec), or @fd as it was when the process may have none
  * there.

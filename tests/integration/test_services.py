@@ -39,31 +39,6 @@ def set_availability(lab, number, availability):
     wait_for(f"node{number} {availability}", once, 10)
 
 
-def low_descriptors(lab, number):
-    """Of that node's swarmd: those that select() takes."""
-    for p in filter(str.isdigit, os.listdir("/proc")):
-        try:
-            with open(f"/proc/{p}/cmdline", "rb") as f:
-                args = f.read().split(b"\0")
-            if args[0].endswith(b"/swarmd") and f"/{lab.name}/{number}/".encode() in b" ".join(args):
-                return len([fd for fd in os.listdir(f"/proc/{p}/fd") if int(fd) < 1024])
-        except OSError:
-            continue
-    raise AssertionError(f"node{number} has no swarmd")
-
-
-def test_many_containers_take_no_low_descriptors(lab):
-    """libnftables aborts swarmd when it gets none below 1024."""
-    lab.api("POST", "/networks/create", {"Name": "inner", "Driver": "overlay"})
-    lab.create("many", replicas=3, networks=["inner"])
-    lab.wait_running("many", 3)
-    few = low_descriptors(lab, 1)
-    lab.update("many", lambda spec: spec["Mode"]["Replicated"].update(Replicas=45))
-    lab.wait_running("many", 45)
-    wait_for("work that is still under way", lambda: low_descriptors(lab, 1) < few + 8, 20)
-    remove(lab, "many")
-
-
 def test_replicas_spread_over_nodes_and_an_image_of_one_node_reaches_all(lab):
     lab.create("spread", replicas=6)
     assert spread(lab, lab.wait_running("spread", 6)) == [2, 2, 2]

@@ -142,7 +142,7 @@ static int spawn(struct ctr_log_forwarder *s, struct sw_err *err)
 
     if (pipe2(ends, O_CLOEXEC) < 0)
         return sw_err_errno(err, errno, "make a pipe");
-    s->stop = sw_fd_aside(ends[1]);
+    s->stop = ends[1];
     o.stdin_fd = ends[0];
     r = sw_helper_spawn(&s->process, &o, err);
     (void)close(ends[0]);

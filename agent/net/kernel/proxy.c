@@ -11,7 +11,6 @@
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
-#include "common/base/fd.h"
 #include "common/log/log.h"
 
 #define T "ip6 swarm_proxy "
@@ -96,7 +95,7 @@ static int open_socket(const struct net_attach *a, enum net_proto proto, struct 
         *port = ntohs(sa.sin6_port);
         if (!is_target(a->mesh_ports, a->n_mesh_ports, proto, *port) &&
             !is_target(a->ports, a->n_ports, proto, *port))
-            return sw_fd_aside(sw_steal_fd(&fd));
+            return sw_steal_fd(&fd);
     }
     return sw_err_set(err, SW_E_EXHAUSTED, "no ephemeral port is free");
 }

@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/base/fd.h"
 #include "proto/pb.h"
 
 void copy_inode_fini(struct copy_inode *i)
@@ -59,8 +58,6 @@ int copy_inode_open(struct copy_inode *out, int dir, const char *name, struct sw
         out->fd = open(path, flags);
     if (out->fd < 0)
         return errno == EWOULDBLOCK ? COPY_LEASED : sw_err_errno(err, errno, "open");
-    if (S_ISDIR(out->st.st_mode))
-        out->fd = sw_fd_aside(out->fd); /* one stays open for each level of the tree */
     return 0;
 }
 

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "agent/volume/copy/receiver.h"
-#include "common/base/fd.h"
 #include "common/base/time.h"
 #include "common/io/remove.h"
 #include "proto/pb.h"
@@ -182,7 +181,7 @@ static int receive_dir(struct copy_receiver *r, int dir, const Swarm__V1__CopyEn
         if (mkdirat(dir, m->name, 0700) < 0)
             return sw_err_errno(err, errno, "create");
     }
-    fd = sw_fd_aside(openat(dir, m->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    fd = openat(dir, m->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return sw_err_errno(err, errno, "open");
     return receive_children(r, fd, m, *e, err);
