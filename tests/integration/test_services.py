@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Services on three nodes: placement, scaling, updates, restarts, drain, the loss of a node."""
-import os
 import resource
 import subprocess
 

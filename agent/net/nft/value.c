@@ -5,10 +5,10 @@
 #include <linux/if_packet.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/rtnetlink.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/nft/parser.h"
+#include "common/base/parse.h"
 
 static const struct nft_symbol nf_protos[] = {
     { "ipv4", NFPROTO_IPV4 },
@@ -171,14 +171,13 @@ struct nft_value nft_value_of_number(struct nft_type type, uint32_t number)
 static bool hex_groups(const char *text, size_t width, struct nft_value *v)
 {
     for (size_t at = 0; at < v->len; at += width) {
-        size_t digits = strspn(text, "0123456789abcdef");
-        unsigned long group = strtoul(text, NULL, 16);
+        uint64_t group;
 
-        if (digits == 0 || digits > 2 * width || text[digits] != (at + width < v->len ? ':' : '\0'))
+        if (sw_uint_scan(&text, 16, &group) != 0 || group >> 8 * width != 0 ||
+            *text++ != (at + width < v->len ? ':' : '\0'))
             return false;
         for (size_t i = width; i-- > 0; group >>= 8)
             v->bytes[at + i] = (uint8_t)group;
-        text += digits + 1;
     }
     return true;
 }
