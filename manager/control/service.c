@@ -531,35 +531,89 @@ static int requested_spec(const struct update *u, const struct view_object *o,
     return 0;
 }
 
+/* Checks @next as an update of @was, and fills in what it inherits. */
+static int complete_update(struct control *c, const Swarm__V1__Service *was, uint64_t key,
+                           Swarm__V1__ServiceSpec *next, struct sw_err *err)
+{
+    int r;
+
+    keep_mode(was->spec, next);
+    mount_options_inherit(next, was->spec);
+    r = host_ip_resolve(next, was->spec, err);
+    if (r == 0)
+        r = check(c, next, was->spec, key, err);
+    if (r == 0)
+        r = check_update(was, next, err);
+    if (r == 0)
+        r = keep_digest(was->spec->task, next->task, err);
+    if (r == 0)
+        rotate_settle(c->view, was, next->task);
+    return r;
+}
+
+static int complete_rollback(struct control *c, const struct view_service *vs,
+                             Swarm__V1__ServiceSpec *next, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *restored = NULL;
+    int r;
+
+    keep_mode(vs->s->spec, next);
+    restored = pb_clone(next);
+    r = check(c, next, restored, vs->o->key, err);
+    if (r == 0)
+        r = check_update(vs->s, next, err);
+    if (r == 0)
+        rollback_restore_revisions(c->view, vs->s, next->task);
+    return r;
+}
+
+/* An automatic rollback can begin between a client's read and its update, and Docker's client does
+ * not retry. If the update only repeats the one that failed, it is ordered before the rollback, where
+ * it changes nothing. */
+static bool repeats_rolled_back_update(struct control *c, const struct update *u,
+                                       const struct view_service *vs)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *failed = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = NULL;
+    Swarm__V1__Service before = *vs->s;
+    const Swarm__V1__SpecChange *last;
+    struct sw_err ignored;
+
+    if (u->rollback || u->version == 0 || u->version > vs->s->spec_base)
+        return false;
+    s = pb_clone(vs->s);
+    spec_history_complete(s);
+    last = s->n_spec_history >= 2 ? s->spec_history[s->n_spec_history - 1]->change : NULL;
+    if (last == NULL || last->action != SPEC_ACTION(AUTOMATIC_ROLLBACK))
+        return false;
+    before.spec = failed = spec_history_spec(s, s->n_spec_history - 2);
+    before.spec_base = 0; /* newer content of a secret or config is a change */
+    next = pb_clone(u->spec);
+    if (failed == NULL || complete_update(c, &before, vs->o->key, next, &ignored) < 0)
+        return false;
+    autoscale_keep_count(failed, next);
+    return is_repeated(failed, next);
+}
+
 static int update_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
                        struct sw_err *err)
 {
     const struct update *u = op;
     const struct view_service *vs = view_as_service(o);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = NULL;
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *restored = NULL;
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
     const Swarm__V1__Service *copy;
     int r = requested_spec(u, o, &next, err);
 
+    if (r == SW_E_SEQUENCE && repeats_rolled_back_update(c, u, vs)) {
+        (void)txn_edit_service(x, vs); /* the commit confirms that the view was current */
+        return 0;
+    }
     if (r < 0)
         return r;
-    keep_mode(vs->s->spec, next);
-    if (u->rollback)
-        restored = pb_clone(next);
-    else
-        mount_options_inherit(next, vs->s->spec);
-    r = u->rollback ? 0 : host_ip_resolve(next, vs->s->spec, err);
-    if (r == 0)
-        r = check(c, next, u->rollback ? restored : vs->s->spec, o->key, err);
-    if (r == 0)
-        r = check_update(vs->s, next, err);
-    if (r == 0 && !u->rollback)
-        r = keep_digest(vs->s->spec->task, next->task, err);
-    if (r == 0 && !u->rollback)
-        rotate_settle(c->view, vs->s, next->task);
-    if (r == 0 && u->rollback)
-        rollback_restore_revisions(c->view, vs->s, next->task);
+    r = u->rollback ? complete_rollback(c, vs, next, err)
+                    : complete_update(c, vs->s, o->key, next, err);
     if (r == 0)
         keep_auth(vs->s->spec, next);
     if (r == 0)

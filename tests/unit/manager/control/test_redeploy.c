@@ -244,6 +244,30 @@ static void second_bad_deploy_at_any_moment_is_rolled_back(void **state)
     }
 }
 
+static void deploy_that_races_with_an_automatic_rollback_succeeds_if_it_is_repeated(void **state)
+{
+    struct control_service_update u = { .what = "web" };
+
+    (void)state;
+    create(build_service("web", 2), ACTION(ROLLBACK));
+    deploy("bad");
+    u.version = version_of(web);
+    assert_ends(STATE(ROLLBACK_COMPLETED), "good", 2);
+    u.spec = pb_clone(file->spec);
+    accepted(control_service_update(&f.c, &u, on_done, &outcome, &err));
+    assert_string_equal(stored()->spec->task->container->image, "good");
+    assert_int_equal(stored()->update_status->state, STATE(ROLLBACK_COMPLETED));
+
+    /* Scaling from the stale copy would deploy the failed image again. */
+    u.spec = pb_clone(file->spec);
+    u.spec->replicated->replicas = 3;
+    assert_int_equal(control_service_update(&f.c, &u, on_done, &outcome, &err), SW_E_SEQUENCE);
+
+    u.spec = pb_clone(file->spec);
+    deploy("new");
+    assert_int_equal(control_service_update(&f.c, &u, on_done, &outcome, &err), SW_E_SEQUENCE);
+}
+
 static void scaling_labels_and_constraints_do_not_hide_a_failing_update(void **state)
 {
     (void)state;
@@ -604,6 +628,7 @@ int main(void)
         T(new_credentials_and_omitted_platforms_keep_the_canary),
         T(canary_during_a_rollback_does_not_reach_a_restarted_task),
         T(second_bad_deploy_at_any_moment_is_rolled_back),
+        T(deploy_that_races_with_an_automatic_rollback_succeeds_if_it_is_repeated),
         T(scaling_labels_and_constraints_do_not_hide_a_failing_update),
         T(paused_update_is_tried_again_in_the_slot_that_failed),
         T(version_that_failed_is_never_the_target),
