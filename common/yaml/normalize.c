@@ -366,7 +366,7 @@ static void scan_tag(struct scanner *s)
     const char *start = s->p;
     bool verbatim = s->p[1] == '<';
 
-    while (!is_space(*s->p) && (verbatim || !is_separator(s, *s->p))) {
+    while (!is_space(*s->p) && (verbatim || *s->p == '[' || !is_separator(s, *s->p))) {
         verbatim = verbatim && *s->p != '>';
         if (*s->p == '!' && s->p > start + 1 && s->has_tag_directive)
             replace(s, 1, ":");
@@ -399,6 +399,8 @@ static void scan_block_colon(struct scanner *s)
 
     start_block_entry(s, column);
     if (!has_key) {
+        if (s->previous == ':') /* "key: : value" */
+            sw_buf_printf(&s->out, "\r%*s", (int)column, "");
         sw_buf_puts(&s->out, "''");
     } else if (key->line == s->line && s->out.len - key->offset > IMPLICIT_KEY_MAX) {
         insert(s, key->offset, "? ");

@@ -204,6 +204,7 @@ int sw_yaml_next(struct sw_yaml *y, const struct sw_yaml_node **root, struct sw_
 static int prepare_text(struct sw_yaml *y, char *text, size_t len, struct sw_err *err)
 {
     char *out = text;
+    bool is_1_1 = false;
     size_t n;
 
     for (size_t i = strncmp(text, "\ufeff", 3) == 0 ? 3 : 0; i < len; i += n) {
@@ -216,6 +217,12 @@ static int prepare_text(struct sw_yaml *y, char *text, size_t len, struct sw_err
             continue;
         if (text[i] == '\r')
             text[i] = '\n';
+        if ((out == text || out[-1] == '\n') && strncmp(text + i, "%YAML ", 6) == 0)
+            is_1_1 = strncmp(text + i + 6, "1.1", 3) == 0;
+        if (is_1_1 && strncmp(text + i, "\xc2\x85", 2) == 0) { /* a line break in that version */
+            text[++i] = '\n';
+            n = 1;
+        }
         y->line += text[i] == '\n';
         memmove(out, text + i, n);
         out += n;

@@ -51,6 +51,14 @@ static void layouts_of_docker_are_accepted(void **state)
     check("a: &x k\n*x: 1", "(a=k|k=1)");
 }
 
+static void unusual_forms_of_earlier_releases_are_accepted(void **state)
+{
+    (void)state;
+    check("a: :\nb: : x\nc: 1", "(a=(=~)|b=(=x)|c=1)");
+    check("a: [![ x]", "(a=(x))");
+    check("%YAML 1.1\n---\nj: 1\xc2\x85k: 2", "(j=1|k=2)");
+}
+
 static void text_is_not_truncated_or_extended(void **state)
 {
     (void)state;
@@ -167,6 +175,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(layouts_of_docker_are_accepted),
+        cmocka_unit_test(unusual_forms_of_earlier_releases_are_accepted),
         cmocka_unit_test(text_is_not_truncated_or_extended),
         cmocka_unit_test(tabs_separate_but_do_not_indent),
         cmocka_unit_test(flow_collections_follow_yaml_1_2),
