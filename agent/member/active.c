@@ -97,6 +97,7 @@ static int on_network(void *arg, const Swarm__V1__NetworkTableDiff *diff)
     if (r < 0)
         log_error("network update failed, requesting a complete copy key=%llu: %s",
                   (unsigned long long)diff->key, err.msg);
+    member_request_network_received(arg);
     return r;
 }
 

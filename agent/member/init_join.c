@@ -2,7 +2,7 @@
  * init_join.c - "swarm init" and "swarm join". Both succeed completely or leave the node unchanged.
  *
  *   init: create the root CA and this node's certificate -> bootstrap the manager -> save the
- *         files -> session
+ *         files -> session -> ingress network
  *   join: try each given manager -> certificate -> save the files -> (as a manager: join Raft)
  *         -> session
  *
@@ -181,6 +181,7 @@ static int begin_init(struct member *m, const json_t *body, struct sw_err *err)
         pb_free(setup);
         return r;
     }
+    m->member_request.awaits_ingress = true;
     enter_start_first(m, setup);
     return 0;
 }

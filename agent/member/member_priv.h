@@ -60,7 +60,8 @@ struct member_request {
     char **remotes;
     size_t n_remotes, next_remote;
     char *token;
-    bool trust_remotes; /* the user named @remotes as managers, so the node list is not checked */
+    bool trust_remotes;  /* the user named @remotes as managers, so the node list is not checked */
+    bool awaits_ingress; /* init: the node's version changes when it gets its ingress address */
 
     struct sw_timer find_timer; /* see find_managers.c */
     struct sw_rpc_stream *find_call;
@@ -160,6 +161,7 @@ void member_request_resume(struct member *m); /* legal without a deferred reques
  * session or a timeout, so that a following `node ls` shows the node as ready. */
 void member_request_continue(struct member *m);
 void member_request_session_up(struct member *m);
+void member_request_network_received(struct member *m);
 /** member_request_end() - clear the request, then call its member_answer. */
 void member_request_end(struct member *m, const char *node_id, const struct sw_err *err);
 void member_request_clear(struct member *m); /* does not answer */

@@ -8,6 +8,7 @@
 #include "proto/pb.h"
 
 #define SESSION_WAIT_MS 8000
+#define INGRESS_WAIT_MS 3000 /* the address pool may have no free subnet */
 
 void member_request_clear(struct member *m)
 {
@@ -17,7 +18,7 @@ void member_request_clear(struct member *m)
     o->on_timeout = o->on_session_up = NULL;
     o->begin = NULL;
     o->deferred = NULL;
-    o->trust_remotes = false;
+    o->trust_remotes = o->awaits_ingress = false;
     json_decref(o->body);
     o->body = NULL;
     sw_timer_fini(&o->limit);
@@ -75,7 +76,18 @@ void member_request_session_up(struct member *m)
 {
     if (m->member_request.on_session_up != NULL)
         m->member_request.on_session_up(m);
+    else if (m->member_request.awaits_ingress)
+        sw_timer_start(&m->member_request.limit, INGRESS_WAIT_MS);
     else
+        end_as_member(m);
+}
+
+void member_request_network_received(struct member *m)
+{
+    if (!m->member_request.awaits_ingress)
+        return;
+    m->member_request.awaits_ingress = false;
+    if (session_is_up(m->session))
         end_as_member(m);
 }
 

@@ -55,6 +55,7 @@ def test_init_makes_a_leader(lab):
     nodes = lab.nodes()
     assert [n["ID"] for n in nodes] == [node_id]
     assert nodes[0]["ManagerStatus"]["Leader"] and nodes[0]["Status"]["State"] == "ready"
+    assert lab.api("GET", "/networks/ingress")["IPAM"]["Config"][0]["Subnet"]
 
 
 @step(test_init_makes_a_leader)
