@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the lab tests that depend on the cgroup version on Debian 13, which has only cgroup v2. The machine that runs
 tests/run may have version 1."""
-import files
+import lab_tests
 from systems import DEBIAN_13_LAB
 
 # Not test_limits_are_in_the_cgroup: Debian 13's docker client drops --device-read-bps (docker/cli#5321).
@@ -20,11 +20,5 @@ TESTS = ("integration/test_services.py::test_limits_reach_the_control_group",
 
 
 def case(machines):
-    source = f"{machines.folder}/source.tar"
-    files.run("tar", "-C", files.TOP, "-cf", source, "deploy", "tests/integration", "tests/compat")
-    m = machines.new(template=machines.template(DEBIAN_13_LAB, {"source.tar": source}))
-    m.sh("test -e /sys/fs/cgroup/cgroup.controllers && systemd-sysusers --inline 'u swarm -'")
-    m.sh("mkdir /opt/swarm && tar -C /opt/swarm -xf /files/source.tar && dpkg-deb -x /files/swarmd.deb /opt/swarm", 120)
-    pytest = "PATH=$PATH:/bin SWARM_BIN=/opt/swarm/usr/bin python3 -m pytest -q --tb=short"
-    output = m.sh(f"cd /opt/swarm/tests && {pytest} {' '.join(TESTS)}", 2400)
+    output = lab_tests.run(machines, DEBIAN_13_LAB, TESTS)
     assert f"{len(TESTS)} passed" in output, output
