@@ -255,6 +255,7 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
     if (r < 0)
         return r;
     cont_settle(k, c);
+    mesh_redirect_add_task(k, c);
     /* The rules of an earlier version stay until those that replace them are installed. */
     return c->has_own_dnat && k->node_hold ? 0 : inside_rules(k, c, err);
 }
@@ -425,6 +426,7 @@ static void cont_remove(struct kern *k, struct kern_cont *c, bool links)
             macvlan_unlink(k, c, &c->ports[i]);
         else if (links && k->overlay >= 0)
             link_doom(&k->over, name);
+        mesh_redirect_remove_task(&c->ports[i]);
         kern_net_release(k, c->ports[i].net);
     }
     if (links && c->egress_addr != 0) {

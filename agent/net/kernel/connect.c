@@ -77,6 +77,7 @@ static void doom_removed(struct change *h, struct kern_port *list, size_t n,
         if (list[i].net->t->local == NULL)
             reset_container(h->k, h->c, &list[i]);
         name_of_port(name, h->c->id, list[i].net->key);
+        mesh_redirect_remove_task(&list[i]);
         link_doom(&h->k->over, name);
     }
 }

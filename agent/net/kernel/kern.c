@@ -81,6 +81,7 @@ static void kern_net_free(struct kern *k, struct kern_net *n)
     k->guard_stale = k->guard_stale || (n->t != NULL && n->t->local == NULL && !n->t->encrypted);
     flood_forget(n);
     refuse_forget(n);
+    mesh_redirect_free(n->redirect);
     table_index_free(n->index);
     table_free(n->t);
     sw_free(n);
@@ -224,6 +225,7 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
                 : sw_err_set(&one, SW_E_UNAVAILABLE, "network %llu: not without its rules",
                              (unsigned long long)n->key);
 
+    mesh_redirect_remove_remotes(n, t);
     n->dirty = n->dirty || r < 0;
     n->has_ip6 = ip6_is_usable(k, t, n->mtu);
 
@@ -236,6 +238,8 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     if (!was_dirty && n->has_leg && own == t->own_addr && n_more == t->n_more && mtu == n->mtu)
         return;
     kern_note(k, mesh_leg(k, n, t, &one), &one, first, err);
+    if (n->has_leg)
+        mesh_redirect_add_gateway(k, n, t->own_addr);
 }
 
 /* Whether a failure of the IPv6 rules is an error: during a repair (@n is 0), or if one of the

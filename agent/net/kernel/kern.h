@@ -67,6 +67,7 @@ struct kern_net {
     bool dirty;                /* kernel entries unknown: compare with a dump */
     struct sw_map flood_peers; /* flood.c: the multicast destinations of its VXLAN device */
     struct kern_refuse refuse;
+    struct mesh_redirect *redirect; /* owned; NULL except on the ingress network */
     bool has_leg;
     bool has_ip6;     /* see kern_net_has_ip6() */
     bool has_filters; /* failclosed.c has attached the tc filters to its interfaces */

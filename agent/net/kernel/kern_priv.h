@@ -88,6 +88,18 @@ int mesh_forward_ip6(struct kern *k, struct sw_err *err);
  * @d is the change of that network, or NULL. */
 int mesh_isolate(struct kern *k, const struct inside_delta *d, struct sw_err *err);
 
+/* mesh_redirect.c: works from any namespace. A failure is logged, and the bridge then forwards the
+ * frames. syscalls: bpf */
+/** mesh_redirect_add_gateway() - call after the gateway link of the ingress network @n has got the
+ * address @addr. Until then, and for other networks, the functions below do nothing. */
+void mesh_redirect_add_gateway(struct kern *k, struct kern_net *n, uint32_t addr);
+void mesh_redirect_add_task(struct kern *k, const struct kern_cont *c);
+void mesh_redirect_remove_task(const struct kern_port *p);
+/** mesh_redirect_remove_remotes() - stop redirecting the addresses that @t has on other nodes. A
+ * local task may still have one of them after this node was declared down. */
+void mesh_redirect_remove_remotes(const struct kern_net *n, const struct table *t);
+void mesh_redirect_free(struct mesh_redirect *m); /* leaves the filters in place */
+
 /* vip.c */
 /** vip_update() - apply the @n changes in @d to the VIPs, and add the networks that have no rules
  * yet. After a failure everything is rebuilt by the next call. */

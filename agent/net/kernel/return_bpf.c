@@ -13,8 +13,6 @@
 #define DESTINATION_TAIL 2
 #define SOURCE_TAIL      (ETH_ALEN + 2)
 
-#define READ_WORD(at) INSN(BPF_LD | BPF_ABS | BPF_W, 0, 0, 0, at) /* in host byte order */
-
 static int load_received(struct sw_err *err)
 {
     const struct bpf_insn insns[] = {
@@ -33,11 +31,9 @@ static int load_sent(struct sw_err *err)
         INSN(BPF_JMP32 | BPF_JEQ | BPF_K, 0, 0, 2, (int32_t)RULES_RETURN_GATEWAY),
         RETURN(CONTINUE),
         READ(mark),
-        INSN(BPF_STX | BPF_MEM | BPF_W, 10, 0, -4, 0), /* onto the stack */
         COPY(1, 6),
         SET(2, DESTINATION_TAIL),
-        COPY(3, 10),
-        INSN(BPF_ALU64 | BPF_ADD | BPF_K, 3, 0, 0, -4),
+        PUSH_WORD(3),
         SET(4, 4),
         SET(5, 0),
         CALL(BPF_FUNC_skb_store_bytes),

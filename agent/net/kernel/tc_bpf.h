@@ -22,12 +22,22 @@
 #define READ(name)              INSN(BPF_LDX | BPF_MEM | BPF_W, 0, 6, FIELD(name), 0)
 #define WRITE(name)             INSN(BPF_STX | BPF_MEM | BPF_W, 6, 0, FIELD(name), 0)
 #define READ_BYTE(at)           INSN(BPF_LD | BPF_ABS | BPF_B, 0, 0, 0, at)
+#define READ_HALF(at)           INSN(BPF_LD | BPF_ABS | BPF_H, 0, 0, 0, at) /* in host byte order */
+#define READ_WORD(at)           INSN(BPF_LD | BPF_ABS | BPF_W, 0, 0, 0, at) /* in host byte order */
 #define SKIP_IF(test, value, n) INSN(BPF_JMP | (test) | BPF_K, 0, 0, n, value)
 #define CALL(helper)            INSN(BPF_JMP | BPF_CALL, 0, 0, 0, helper)
-#define RETURN(verdict)         SET(0, verdict), INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0)
+#define EXIT                    INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0)
+#define RETURN(verdict)         SET(0, verdict), EXIT
 /* Each of these two expands to three instructions. */
 #define RETURN_IF(value, verdict)     SKIP_IF(BPF_JNE, value, 2), RETURN(verdict)
 #define RETURN_UNLESS(value, verdict) SKIP_IF(BPF_JEQ, value, 2), RETURN(verdict)
+/* Register @dst = the map with the file descriptor @fd. Two instructions. */
+#define SET_MAP(dst, fd)                                                                           \
+    INSN(BPF_LD | BPF_DW | BPF_IMM, dst, BPF_PSEUDO_MAP_FD, 0, fd), INSN(0, 0, 0, 0, 0)
+/* Store 32 bits of register 0 on the stack, and their address in register @dst. Three instructions. */
+#define PUSH_WORD(dst)                                                                             \
+    INSN(BPF_STX | BPF_MEM | BPF_W, 10, 0, -4, 0), COPY(dst, 10),                                  \
+        INSN(BPF_ALU64 | BPF_ADD | BPF_K, dst, 0, 0, -4)
 
 #define CONTINUE TC_ACT_UNSPEC /* continue with other software's filters */
 #define DROP     TC_ACT_SHOT

@@ -22,6 +22,7 @@ swarm_test(test_net_ingress_route SOURCES routing/test_ingress_route.c kern_lab.
 swarm_test(test_net_kern_connect SOURCES kernel/test_kern_connect.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_listeners SOURCES listeners/test_listeners.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_reservations SOURCES listeners/test_reservations.c USES agent_net)
+swarm_test(test_net_mesh_redirect SOURCES kernel/test_mesh_redirect.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_reset SOURCES kernel/test_reset.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_antispoof SOURCES kernel/test_antispoof.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_local SOURCES test_local.c lab.c USES agent_net)
