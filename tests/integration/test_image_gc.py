@@ -199,17 +199,10 @@ def test_untagged_builds_are_removed_unless_a_rollback_needs_them(lab, tmp_path)
         assert anywhere() >= {first, second}
     finally:
         restart(lab, 1)
-
-    def prune():
-        return swarm(lab, "system", "prune", "--all-nodes", "--force").returncode == 0
-
-    wait_for("the prune", prune)
-    assert second in anywhere()
+    wait_for("the prune", lambda: swarm(lab, "system", "prune", "--all-nodes", "--force").returncode == 0
+             and second not in anywhere())
     # No update has run a task, so an automatic rollback would return to the first version.
     assert ids(lab, 1) >= {tagged, first, previous, current}
-    for node in (1, 2, 3):
-        if second in ids(lab, node):
-            lab.api("DELETE", f"/images/{second}?force=1", node=node)
 
     def rollback_warns(version):
         done = swarm(lab, "service", "rollback", "--detach", "--to", str(version), "built")

@@ -156,7 +156,7 @@ void image_gc_free(struct image_gc *gc)
 int image_gc_collect(struct image_gc *gc, bool only_fetched, struct image_gc_run **out,
                      image_gc_done *done, void *arg, struct sw_err *err)
 {
-    const struct gc_goal goal = { UINT64_MAX, INT64_MAX, done, arg, only_fetched };
+    const struct gc_goal goal = { UINT64_MAX, INT64_MAX, done, arg, true, only_fetched };
 
     if (gc->stopped.code != 0)
         return sw_err_set(err, gc->stopped.code, "%s", gc->stopped.msg);

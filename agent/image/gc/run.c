@@ -212,6 +212,7 @@ static void fill_batch(struct image_gc_run *run)
 {
     pb_free(run->batch);
     run->batch = pb_new(&swarm__v1__release_images_request__descriptor);
+    run->batch->by_user = run->goal.by_user;
     while (run->next < run->n_candidates && run->batch->n_images < BATCH_IMAGES) {
         const struct image *img = find_candidate(run, run->candidates[run->next++].id);
 

@@ -12,6 +12,7 @@ struct gc_goal {
     int64_t used_before_ns; /* images that were used later are not candidates */
     image_gc_done *done;
     void *arg;
+    bool by_user;
     bool only_fetched; /* the builds of this node stay */
 };
 

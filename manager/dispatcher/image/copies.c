@@ -148,11 +148,11 @@ bool image_copies_is_referenced(struct dispatcher *d, const char *key)
     return inventory_is_referenced(loaded_inventory(d), key);
 }
 
-bool image_copies_is_reachable(struct dispatcher *d, const char *digest)
+bool image_copies_is_reachable(struct dispatcher *d, const char *digest, bool with_history)
 {
     const struct inventory_image *image = sw_strmap_get(&loaded_inventory(d)->images, digest);
 
-    return image != NULL && (image->n_tags > 0 || image->n_versions > 0);
+    return image != NULL && (image->n_tags > 0 || (with_history && image->n_versions > 0));
 }
 
 bool image_copies_is_missing(const struct dispatcher *d, const char *digest)

@@ -27,9 +27,9 @@ void image_copies_on_node(const struct dispatcher *d, uint64_t node);
 /** image_copies_is_referenced() - whether a service refers to @key, a digest or a full tag. If the
  * services have not been loaded yet, this call loads them. */
 bool image_copies_is_referenced(struct dispatcher *d, const char *key);
-/** image_copies_is_reachable() - whether a tag of the cluster, or a version that
- * "service rollback --to" can restore, refers to @digest. It loads the services too. */
-bool image_copies_is_reachable(struct dispatcher *d, const char *digest);
+/** image_copies_is_reachable() - whether a tag of the cluster refers to @digest or, if
+ * @with_history, a version that "service rollback --to" can restore. It loads the services too. */
+bool image_copies_is_reachable(struct dispatcher *d, const char *digest, bool with_history);
 /** image_copies_is_missing() - whether no ready node lists @digest; false until the inventory is
  * loaded. */
 bool image_copies_is_missing(const struct dispatcher *d, const char *digest);

@@ -44,22 +44,24 @@ static void add_reference(struct review *r, struct verdict *v, const char *refer
     }
 }
 
-static bool is_obsolete_build(struct dispatcher *d, const Swarm__V1__UnusedImage *image)
+static bool is_obsolete_build(struct dispatcher *d, const Swarm__V1__UnusedImage *image,
+                              bool by_user)
 {
     if (!image->untagged_build)
         return false;
     for (size_t i = 0; i < image->n_digests; i++)
-        if (image_copies_is_reachable(d, image->digests[i]))
+        if (image_copies_is_reachable(d, image->digests[i], !by_user))
             return false;
-    return !image_copies_is_reachable(d, image->manifest);
+    return !image_copies_is_reachable(d, image->manifest, !by_user);
 }
 
-static void add_image(struct review *r, const Swarm__V1__UnusedImage *image)
+static void add_image(struct review *r, const Swarm__V1__UnusedImage *image, bool by_user)
 {
     struct verdict *v = &r->verdicts[r->n++];
 
     *v = (struct verdict){ .image = image,
-                           .has_copy = image->in_registry || is_obsolete_build(r->d, image) };
+                           .has_copy =
+                               image->in_registry || is_obsolete_build(r->d, image, by_user) };
     add_reference(r, v, image->manifest);
     for (size_t i = 0; i < image->n_digests; i++)
         add_reference(r, v, image->digests[i]);
@@ -166,7 +168,7 @@ int release_images(struct dispatcher *d, uint64_t node, const Swarm__V1__Release
         return sw_err_set(err, SW_E_INVALID, "more than %u images", RELEASE_IMAGES_MAX);
     sw_map_init(&r.by_reference);
     for (size_t i = 0; i < req->n_images; i++)
-        add_image(&r, req->images[i]);
+        add_image(&r, req->images[i], req->by_user);
     if (req->for_prune) {
         for (size_t i = 0; i < r.n; i++)
             removable[i] = !r.verdicts[i].in_use;
