@@ -416,6 +416,42 @@ static void version_whose_task_was_scaled_away_before_it_ran_is_not_the_target(v
     assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
 }
 
+static void version_whose_tasks_were_stopped_is_the_target_if_they_ran_long_enough(void **state)
+{
+    (void)state;
+    for (unsigned kind = 0; kind < 4; kind++) {
+        create(build_service("web", 2), ACTION(ROLLBACK));
+        act(CONTROL_SERVICE_STOP);
+        deploy("new");
+        act(CONTROL_SERVICE_START);
+        run_for(kind < 3 ? 20 : 3);
+        act(CONTROL_SERVICE_STOP);
+        run_for(kind);
+        if (kind >= 2) {
+            act(CONTROL_SERVICE_START);
+            run_for(2);
+        }
+        deploy("bad");
+        assert_string_equal(update_attempt_target(stored())->task->container->image,
+                            kind < 3 ? "new" : "good");
+    }
+}
+
+static void version_whose_task_was_drained_during_its_monitoring_is_not_the_target(void **state)
+{
+    (void)state;
+    create(build_global("web"), ACTION(ROLLBACK));
+    deploy("new");
+    model_run(&f.m);
+    assert_int_equal(running("new"), 1);
+    sw_list_each(l, view_list(f.m.view, VIEW_NODE))
+        model_node_availability(&f.m, sw_list_entry(l, struct view_object, link)->key,
+                                SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
+    assert_ends(STATE(COMPLETED), "new", 0);
+    deploy("bad");
+    assert_string_equal(update_attempt_target(stored())->task->container->image, "good");
+}
+
 static void version_that_ran_without_an_update_is_the_target(void **state)
 {
     (void)state;
@@ -638,6 +674,8 @@ int main(void)
         T(missing_image_is_rolled_back_each_time_that_it_is_deployed),
         T(rollback_of_scaling_does_not_make_a_bad_version_the_target),
         T(version_whose_task_was_scaled_away_before_it_ran_is_not_the_target),
+        T(version_whose_tasks_were_stopped_is_the_target_if_they_ran_long_enough),
+        T(version_whose_task_was_drained_during_its_monitoring_is_not_the_target),
         T(version_that_ran_without_an_update_is_the_target),
         T(target_gets_the_newest_content_if_an_older_leader_deleted_its_own),
         T(target_keeps_its_secret_and_the_content),
