@@ -38,6 +38,14 @@ def check_enforcement(m):
                   "2>/dev/null").split(), done, profile)
 
 
+def check_stacked_label(m):
+    """With the label that Ubuntu's kernel gives them, processes can signal each other, but not those of the host."""
+    stacked = "aa-exec -p 'swarm-default//&unconfined' --"
+    assert "swarm-default//&unconfined" in m.sh(f"{stacked} {LABEL}")
+    m.sh(f"{stacked} sh -c 'sleep 60 & kill $!'")
+    refused(m, f"{stacked} sh -c 'kill -0 1'", "Permission denied")
+
+
 def check_loading_and_unloading(m):
     own = f"docker run --rm --security-opt apparmor=own web:1 {LABEL}"
     refused(m, own, 'AppArmor profile "own": it is not loaded')
@@ -56,5 +64,6 @@ def case(machines):
     m = machines.node()
     check_profile_selection(m)
     check_enforcement(m)
+    check_stacked_label(m)
     check_loading_and_unloading(m)
     machines.end(m)
