@@ -20,5 +20,5 @@ TESTS = ("integration/test_services.py::test_limits_reach_the_control_group",
 
 
 def case(machines):
-    output = lab_tests.run(machines, DEBIAN_13_LAB, TESTS)
+    output = lab_tests.run(lab_tests.boot(machines, DEBIAN_13_LAB), TESTS)
     assert f"{len(TESTS)} passed" in output, output
