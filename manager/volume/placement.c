@@ -176,6 +176,10 @@ static uint64_t choose_last_written(const struct placement *p, struct volume_nee
         if (epoch == 0 || epoch < best_epoch || node == 0 ||
             (copy != NULL && copy->outdated != outdated))
             continue;
+        /* Constraints choose among the copies that other services left, unless they may be outdated. */
+        if (slot_hash == 0 && view_cluster(p->q->view)->restored_ns == 0 &&
+            fit_of(p, node).excluded != NULL)
+            continue;
         /* A move or a rejoin keeps the writers, and the former node may still list the volume. */
         if (epoch == best_epoch &&
             (identity->move != best_move ? identity->move < best_move : node < n->node))
@@ -389,6 +393,15 @@ static bool was_found_after_restore(const struct placement *p, const Swarm__V1__
     return true;
 }
 
+static bool was_last_written_before_restore(const struct placement *p, const struct volume_need *n)
+{
+    uint64_t restored_ns = view_cluster(p->q->view)->restored_ns;
+    uint64_t epoch =
+        volume_writer_epoch(NULL, identity_on(p, n->name, n->node), volume_writer_hash(p->slot));
+
+    return n->was_written && restored_ns != 0 && epoch <= restored_ns / SW_NS_PER_MS;
+}
+
 static enum volume_verdict judge_excluded(const struct placement *p, struct volume_need *n,
                                           const struct volume_fit *fit)
 {
@@ -403,7 +416,7 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
         return VOLUME_WAIT;
     }
     /* The backup may have the constraints from before the run that it lacks. */
-    if (n->was_written && wait_ns != 0 && view_cluster(p->q->view)->restored_ns != 0)
+    if (wait_ns != 0 && was_last_written_before_restore(p, n))
         return VOLUME_WAIT;
     if (!n->is_bound || wait_ns == 0)
         return VOLUME_LEAVE;
@@ -619,6 +632,17 @@ static void wait_if_only_outdated(const struct placement *p, struct volume_need 
     p->answer->cause = n;
 }
 
+static bool was_written_by_service(const struct placement *p,
+                                   const Swarm__V1__VolumeIdentity *identity)
+{
+    for (struct volume_slot s = { p->slot.service, 1 }; s.number <= VOLUME_WRITER_SLOT_MAX;
+         s.number++) {
+        if (volume_writer_epoch(NULL, identity, volume_writer_hash(s)) != 0)
+            return true;
+    }
+    return false;
+}
+
 /* True if the copy that an unbound slot wants is right, whatever other nodes may report after a restore. */
 static bool is_confirmed(const struct placement *p, const struct volume_need *n)
 {
@@ -636,7 +660,9 @@ static bool is_confirmed(const struct placement *p, const struct volume_need *n)
         return true;
     if (identity == NULL) /* a node below feature level 8 stores no writers */
         return n->must_exist && (n->copy == NULL || n->copy->n_users == 0);
-    return identity->requested || identity->imported_ns != 0;
+    /* If another replica has used it, the user did not create it for this one. */
+    return (identity->requested || identity->imported_ns != 0) &&
+           !was_written_by_service(p, identity);
 }
 
 /* The slot may have run after the backup was taken, on a machine that has not reported since the restore.

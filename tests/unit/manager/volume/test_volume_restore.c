@@ -513,6 +513,42 @@ static void rejoin_ends_the_wait_for_the_former_node(void **state)
     assert_int_equal(task(db, 1)->node, n[0]);
 }
 
+static void created_copy_of_another_replica_does_not_end_the_wait(void **state)
+{
+    Swarm__V1__VolumeWriter writer = SWARM__V1__VOLUME_WRITER__INIT;
+    Swarm__V1__VolumeWriter *writers[] = { &writer };
+    uint64_t db;
+
+    (void)state;
+    writer.slot_hash = volume_writer_hash((struct volume_slot){ "db", 2 });
+    writer.epoch = 5;
+    restore_without(n[2], NULL);
+    report(n[1], "data", IDENTITY(.id = 7, .requested = true, .n_writers = 1, .writers = writers));
+    db = create(build_service("db", 2), "wait");
+    pass(3600);
+    assert_int_equal(task(db, 2)->node, n[1]);
+    assert_int_equal(task(db, 1)->node, 0);
+    report_written(n[2], 1, 6);
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void constraint_applies_to_a_copy_that_was_written_after_the_restore(void **state)
+{
+    (void)state;
+    restore();
+    pass(3600);
+    report_written(n[0], 1, m.now_ns / 1000000);
+    assert_int_equal(task(create(on_n2(build_service("db", 1)), NULL), 1)->node, n[2]);
+}
+
+static void constraint_chooses_among_the_copies_of_a_removed_service(void **state)
+{
+    (void)state;
+    report_written(n[0], 1, 6);
+    report_written(n[2], 2, 5);
+    assert_int_equal(task(create(on_n2(build_service("other", 1)), "wait"), 1)->node, n[2]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -548,6 +584,9 @@ int main(void)
         T(choice_for_one_replica_does_not_take_the_data_of_another),
         T(move_from_before_the_restore_does_not_overrule_a_choice),
         T(rejoin_ends_the_wait_for_the_former_node),
+        T(created_copy_of_another_replica_does_not_end_the_wait),
+        T(constraint_applies_to_a_copy_that_was_written_after_the_restore),
+        T(constraint_chooses_among_the_copies_of_a_removed_service),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
