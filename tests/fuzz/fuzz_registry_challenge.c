@@ -7,8 +7,25 @@
 
 #include "agent/registry/helper/challenge.h"
 #include "agent/registry/helper/no_proxy.h"
+#include "agent/registry/helper/response_headers.h"
 #include "common/base/text.h"
 #include "common/rules/shown_text.h"
+
+static void parse_headers(const char *text, size_t size)
+{
+    struct response_headers h = { .complete = false };
+
+    for (size_t from = 0, to = 1; to <= size; to++) {
+        if (to == size || text[to - 1] == '\n') {
+            (void)response_headers_add(&h, text + from, to - from);
+            from = to;
+        }
+    }
+    for (const char *v = NULL; (v = response_headers_get(&h, "a", v)) != NULL;)
+        if (strchr(v, '\n') != NULL)
+            abort();
+    response_headers_fini(&h);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -17,6 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (text == NULL)
         return 0;
+    parse_headers((const char *)data, size);
     memcpy(text, data, size);
     text[size] = '\0';
     challenge_add(&c, text);

@@ -2,11 +2,16 @@
 #include "agent/registry/helper/endpoints.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <curl/curl.h>
 
 #include "agent/registry/protocol.h"
 #include "common/base/alloc.h"
@@ -15,9 +20,10 @@
 #include "common/base/text.h"
 #include "common/io/file.h"
 
-#define HUB      "docker.io"
-#define HUB_HOST "registry-1.docker.io"
-#define FILE_MAX ((size_t)1 << 20)
+#define HUB        "docker.io"
+#define HUB_HOST   "registry-1.docker.io"
+#define FILE_MAX   ((size_t)1 << 20)
+#define BUNDLE_MAX ((size_t)16 << 20)
 
 /* ---- reading the configuration, as root ------------------------------------------------------ */
 
@@ -56,10 +62,33 @@ static int read_pair(const char *dir, const char *cert, struct endpoint *e, stru
     return r;
 }
 
+/* libcurl before 7.77 reads CAs only from files, and certs.d may be readable only by root. So they
+ * are copied to a memfd, which stays open. That file replaces the system's bundle. Debian's libcurl
+ * still finds the system's CAs in a directory; Red Hat's has none, so the bundle is appended. */
+static int make_ca_file(struct endpoint *e, struct sw_buf *pem, struct sw_err *err)
+{
+    const curl_version_info_data *curl = curl_version_info(CURLVERSION_NOW);
+    int fd;
+
+    if (curl->capath == NULL && curl->cainfo != NULL &&
+        sw_file_read(curl->cainfo, BUNDLE_MAX, pem, err) < 0)
+        return err->code;
+    fd = memfd_create("ca.crt", MFD_CLOEXEC);
+    if (fd < 0)
+        return sw_err_errno(err, errno, "create a memfd");
+    if (write(fd, pem->data, pem->len) != (ssize_t)pem->len) {
+        (void)close(fd);
+        return sw_err_errno(err, ENOMEM, "write to a memfd");
+    }
+    (void)snprintf(e->ca_file, sizeof(e->ca_file), "/proc/self/fd/%d", fd);
+    return 0;
+}
+
 static int read_certificates(const char *config, struct endpoint *e, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *dir = sw_asprintf("%s/certs.d/%s", config, strstr(e->url, "://") + 3);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf ca = SW_BUF_INIT;
     DIR *d = opendir(dir);
     int r = 0;
 
@@ -67,11 +96,13 @@ static int read_certificates(const char *config, struct endpoint *e, struct sw_e
         return 0;
     for (const struct dirent *f; r == 0 && (f = readdir(d)) != NULL;) {
         if (ends_in(f->d_name, ".crt"))
-            r = read_part(dir, f->d_name, &e->ca, err);
+            r = read_part(dir, f->d_name, &ca, err);
         else if (ends_in(f->d_name, ".cert"))
             r = read_pair(dir, f->d_name, e, err);
     }
     (void)closedir(d);
+    if (r == 0 && ca.len > 0)
+        r = make_ca_file(e, &ca, err);
     return r < 0 ? sw_err_wrap(err, "certificates in '%.200s'", dir) : 0;
 }
 

@@ -25,7 +25,7 @@ struct endpoint {
     char url[512];      /* "https://registry.example:5000", without a trailing slash */
     bool mirror;        /* gets no credentials, and is skipped after any failure */
     bool insecure;      /* its certificate is not verified */
-    struct sw_buf ca;   /* PEM, trusted in addition to the system's CAs; may be empty */
+    char ca_file[32];   /* path for CURLOPT_CAINFO; empty if certs.d has no CA for it */
     struct sw_buf cert; /* PEM client certificate; may be empty */
     struct sw_buf key;
 };

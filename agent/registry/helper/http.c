@@ -8,9 +8,11 @@
 #include <strings.h>
 #include <unistd.h>
 
+#define CURL_DISABLE_DEPRECATION /* the successor of CURLOPT_PROTOCOLS needs libcurl 7.85 */
 #include <curl/curl.h>
 
 #include "agent/registry/helper/no_proxy.h"
+#include "agent/registry/helper/response_headers.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/parse.h"
@@ -41,6 +43,7 @@ struct exchange {
     curl_off_t moved;   /* bytes sent and received */
     int64_t moved_ns;   /* when that number last changed */
     bool timed_out;
+    bool polls_connected; /* libcurl before 7.80 does not call on_connected() */
 };
 
 /* ---- libcurl callbacks ----------------------------------------------------------------------- */
@@ -60,6 +63,11 @@ static size_t on_data(char *data, size_t one, size_t n, void *arg)
         return CURL_WRITEFUNC_ERROR; /* enough for the error message */
     sw_buf_add(&c->refusal, data, n);
     return n;
+}
+
+static size_t on_header(char *line, size_t one, size_t n, void *arg)
+{
+    return response_headers_add(arg, line, n * one) ? n * one : CURL_WRITEFUNC_ERROR;
 }
 
 /* There is deliberately no seek callback, so libcurl cannot resend. Part of an interrupted chunk
@@ -95,6 +103,16 @@ static int on_connected(void *arg, char *remote_ip, char *local_ip, int remote_p
     return CURL_PREREQFUNC_OK;
 }
 
+/* Not usable with all versions: libcurl 8 also sets this time when it fails to connect. */
+static void poll_connected(const struct exchange *x)
+{
+    curl_off_t us = 0;
+
+    if (x->polls_connected &&
+        curl_easy_getinfo(x->easy, CURLINFO_PRETRANSFER_TIME_T, &us) == CURLE_OK && us > 0)
+        x->call->connected = true;
+}
+
 /* Registries are silent for minutes while they commit, fetch or scan a layer. A download that has
  * begun gets less time, because it can be resumed on a new connection. */
 static int on_progress(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t up_total,
@@ -105,6 +123,7 @@ static int on_progress(void *arg, curl_off_t down_total, curl_off_t down, curl_o
     int64_t now = sw_mono_ns();
 
     (void)down_total, (void)up_total;
+    poll_connected(x);
     if (down + up != x->moved) {
         x->moved = down + up;
         x->moved_ns = now;
@@ -124,15 +143,15 @@ static void set_blob(CURL *h, CURLoption option, const struct sw_buf *b)
         (void)curl_easy_setopt(h, option, &blob);
 }
 
-/* The system's CAs remain trusted, since libcurl still searches their directory. The client
- * certificate is sent only if the server is @known, that is, the endpoint itself. */
+/* The client certificate is sent only if the server is @known, that is, the endpoint itself. */
 static void set_trust(CURL *h, const struct endpoint *e, bool known)
 {
     if (e->insecure) {
         (void)curl_easy_setopt(h, CURLOPT_SSL_VERIFYPEER, 0L);
         (void)curl_easy_setopt(h, CURLOPT_SSL_VERIFYHOST, 0L);
     }
-    set_blob(h, CURLOPT_CAINFO_BLOB, &e->ca);
+    if (e->ca_file[0] != '\0')
+        (void)curl_easy_setopt(h, CURLOPT_CAINFO, e->ca_file);
     if (known) {
         set_blob(h, CURLOPT_SSLCERT_BLOB, &e->cert);
         set_blob(h, CURLOPT_SSLKEY_BLOB, &e->key);
@@ -201,7 +220,7 @@ static void set_call(CURL *h, struct exchange *x)
     (void)curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, on_progress);
     (void)curl_easy_setopt(h, CURLOPT_XFERINFODATA, x);
     (void)curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
-    (void)curl_easy_setopt(h, CURLOPT_PREREQFUNCTION, on_connected);
+    x->polls_connected = curl_easy_setopt(h, CURLOPT_PREREQFUNCTION, on_connected) != CURLE_OK;
     (void)curl_easy_setopt(h, CURLOPT_PREREQDATA, x);
 }
 
@@ -231,7 +250,7 @@ static void set_common_options(CURL *h, const struct endpoints *s, const char *u
     SW_CLEANUP(sw_free_ptr) char *agent = sw_asprintf("swarm/%s", sw_version);
 
     (void)curl_easy_setopt(h, CURLOPT_URL, url);
-    (void)curl_easy_setopt(h, CURLOPT_PROTOCOLS_STR, "http,https");
+    (void)curl_easy_setopt(h, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
     (void)curl_easy_setopt(h, CURLOPT_USERAGENT, agent);
     (void)curl_easy_setopt(h, CURLOPT_NOPROXY, bypasses_proxy(s, url) ? "*" : "");
     (void)curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
@@ -243,14 +262,6 @@ static void set_common_options(CURL *h, const struct endpoints *s, const char *u
 }
 
 /* ---- the response ---------------------------------------------------------------------------- */
-
-static const char *header(CURL *h, const char *name, size_t nth)
-{
-    struct curl_header *found = NULL;
-
-    return curl_easy_header(h, name, nth, CURLH_HEADER, -1, &found) == CURLHE_OK ? found->value
-                                                                                 : NULL;
-}
 
 /* Resolves @where relative to the URL @base. */
 static void resolve(const char *base, const char *where, char out[HTTP_URL_MAX])
@@ -277,15 +288,16 @@ static uint64_t received(const char *range)
     return n > 0 ? n + 1 : 0;
 }
 
-static void read_headers(CURL *h, const char *url, struct http_client_call *c)
+static void read_headers(CURL *h, const struct response_headers *fields, const char *url,
+                         struct http_client_call *c)
 {
-    const char *type = header(h, "Content-Type", 0);
-    const char *digest = header(h, "Docker-Content-Digest", 0);
-    const char *where = header(h, "Location", 0);
-    const char *link = header(h, "Link", 0);
-    const char *after = header(h, "Retry-After", 0);
-    const char *range = header(h, "Range", 0);
-    const char *modified = header(h, "Last-Modified", 0);
+    const char *type = response_headers_get(fields, "Content-Type", NULL);
+    const char *digest = response_headers_get(fields, "Docker-Content-Digest", NULL);
+    const char *where = response_headers_get(fields, "Location", NULL);
+    const char *link = response_headers_get(fields, "Link", NULL);
+    const char *after = response_headers_get(fields, "Retry-After", NULL);
+    const char *range = response_headers_get(fields, "Range", NULL);
+    const char *modified = response_headers_get(fields, "Last-Modified", NULL);
     time_t when = modified != NULL ? curl_getdate(modified, NULL) : 0;
     curl_off_t wait = 0;
 
@@ -306,8 +318,8 @@ static void read_headers(CURL *h, const char *url, struct http_client_call *c)
     if (after != NULL && curl_easy_getinfo(h, CURLINFO_RETRY_AFTER, &wait) == CURLE_OK)
         c->retry_after_s = (long)wait;
     memset(&c->challenge, 0, sizeof(c->challenge));
-    for (size_t i = 0; header(h, "WWW-Authenticate", i) != NULL; i++)
-        challenge_add(&c->challenge, header(h, "WWW-Authenticate", i));
+    for (const char *v = NULL; (v = response_headers_get(fields, "WWW-Authenticate", v)) != NULL;)
+        challenge_add(&c->challenge, v);
 }
 
 static int no_answer(struct http_client_call *c, CURL *h, const char *url, CURLcode code,
@@ -356,6 +368,7 @@ static int hop(struct http_client *w, const struct endpoints *s, const struct en
                           .timeout_ms = c->slow ? s->timeout_ms
                                                 : SW_MIN(s->timeout_ms, (int64_t)HTTP_STALL_MS),
                           .moved_ns = sw_mono_ns() };
+    SW_CLEANUP(response_headers_fini) struct response_headers fields = { .complete = false };
     struct curl_slist *list = headers(c, url);
     CURLcode code;
 
@@ -364,6 +377,9 @@ static int hop(struct http_client *w, const struct endpoints *s, const struct en
     set_trust(w->easy, e, http_same_server(url, e->url));
     set_call(w->easy, &x);
     (void)curl_easy_setopt(w->easy, CURLOPT_HTTPHEADER, list);
+    (void)curl_easy_setopt(w->easy, CURLOPT_HEADERFUNCTION, on_header);
+    (void)curl_easy_setopt(w->easy, CURLOPT_HEADERDATA, &fields);
+    (void)curl_easy_setopt(w->easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
     sw_buf_clear(&c->refusal);
     c->status = 0;
     c->sent = 0;
@@ -372,13 +388,16 @@ static int hop(struct http_client *w, const struct endpoints *s, const struct en
     c->retry_after_s = -1;
     code = curl_easy_perform(w->easy);
     curl_slist_free_all(list);
-    read_headers(w->easy, url, c);
+    poll_connected(&x);
+    read_headers(w->easy, &fields, url, c);
     if (x.stopped)
         return sw_err_set(err, SW_E_CANCELED, "canceled");
     if (x.timed_out && code != CURLE_OK)
         return timed_out(c, &x, url, err);
     if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && c->status >= 300))
         return 0;
+    if (code == CURLE_SSL_CACERT_BADFILE && e->ca_file[0] != '\0')
+        strcpy(why, "a *.crt file in certs.d is not a PEM certificate");
     return no_answer(c, w->easy, url, code, why, err);
 }
 
