@@ -27,29 +27,8 @@ if(BUILD_TESTING)
 endif()
 find_program(PROTOC_C protoc REQUIRED) # with the plugin protoc-gen-c
 
-# One package must run on several Debian and Ubuntu releases, so the programs contain the libraries that differ between
-# them. libraft and libipsec-mb have other sonames there, and later versions of libuv use io_uring. Unit tests link the
-# shared libraries, because they replace functions with --wrap.
-#
-# swarm_static_in_programs(target name [library...])   "library..." are the dependencies of lib<name>.a
-function(swarm_static_in_programs target name)
-    find_library(SWARM_STATIC_${name} lib${name}.a)
-    if(SWARM_STATIC AND SWARM_STATIC_${name})
-        get_target_property(shared ${target} INTERFACE_LINK_LIBRARIES)
-        set(program $<BOOL:$<TARGET_PROPERTY:SWARM_PROGRAM>>)
-        set(static ${SWARM_STATIC_${name}} ${ARGN})
-        list(TRANSFORM static REPLACE ".+" "$<${program}:\\0>")
-        list(TRANSFORM shared REPLACE ".+" "$<$<NOT:${program}>:\\0>")
-        set_property(TARGET ${target} PROPERTY INTERFACE_LINK_LIBRARIES ${static} ${shared})
-    endif()
-endfunction()
-
-option(SWARM_STATIC "link libraft, libuv and libipsec-mb statically into the programs" ON)
 if(IPSEC_MB_LIBRARY AND IPSEC_MB_INCLUDE AND CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
     add_library(IPSec::MB INTERFACE IMPORTED)
     target_link_libraries(IPSec::MB INTERFACE ${IPSEC_MB_LIBRARY})
-    swarm_static_in_programs(IPSec::MB IPSec_MB)
 endif()
-find_library(SWARM_STATIC_uv NAMES libuv_a.a libuv.a) # Debian 12 uses the first name
-swarm_static_in_programs(PkgConfig::UV uv)
-swarm_static_in_programs(PkgConfig::RAFT raft PkgConfig::UV -l:liblz4.so.1)
+include(SwarmLinkage)

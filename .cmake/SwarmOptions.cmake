@@ -50,17 +50,14 @@ else()
                         -fstack-protector-strong -fstack-clash-protection
                         -ffunction-sections -fdata-sections)
     add_link_options(-pie -Wl,-z,relro,-z,now -Wl,--as-needed -Wl,--gc-sections)
-    # Tables of pointers need many relocations. The packed format (DT_RELR) takes a fortieth of the space, so use it if
-    # the system's loader supports it.
+    # Tables of pointers need many relocations. The packed format (DT_RELR) takes a fortieth of the space, but needs
+    # glibc 2.36, so only a program that contains glibc may use it.
     if(NOT CMAKE_CROSSCOMPILING)
         include(CheckCSourceRuns)
         set(CMAKE_REQUIRED_LINK_OPTIONS -pie -Wl,-z,pack-relative-relocs)
         check_c_source_runs("static int a; int *const p = &a; int main(void) { return *p; }"
                             SWARM_PACKED_RELOCATIONS)
         unset(CMAKE_REQUIRED_LINK_OPTIONS)
-        if(SWARM_PACKED_RELOCATIONS)
-            add_link_options(-Wl,-z,pack-relative-relocs)
-        endif()
     endif()
     if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
         add_compile_options(-fcf-protection)

@@ -3,6 +3,7 @@ foreach(dir base spec render client adopt doctor provision yaml schema stackfile
     add_subdirectory(${dir})
 endforeach()
 swarm_program(swarm SOURCES main.c USES cli_cmd)
+add_subdirectory(static)
 
 # swarm-manual generates the man pages of "swarm" from the same tables as its help.
 add_executable(swarm-manual manual.c)

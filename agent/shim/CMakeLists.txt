@@ -9,6 +9,9 @@ if(SWARM_SANITIZE)
 else()
     add_dependencies(swarm-shim agent_sandbox_core swarm_proto swarm_base)
     target_link_options(swarm-shim PRIVATE -static-pie)
+    if(SWARM_PACKED_RELOCATIONS)
+        target_link_options(swarm-shim PRIVATE -Wl,-z,pack-relative-relocs)
+    endif()
     target_link_libraries(swarm-shim PRIVATE
         $<TARGET_FILE:agent_sandbox_core> $<TARGET_FILE:swarm_proto> $<TARGET_FILE:swarm_base>
         -l:libprotobuf-c.a m)

@@ -104,8 +104,33 @@ static int find_spared(struct dl_phdr_info *lib, size_t size, void *arg)
     return 0;
 }
 
+/* jansson is linked statically, so its functions cannot be interposed. SWARM_TEST_JANSSON is the
+ * hexadecimal offset in swarmd of the variable that json_set_alloc_funcs() sets. */
+static void *(**json_allocator)(size_t size);
+static void *(*json_allocate)(size_t size);
+
+static void *json_allocate_marked(size_t size)
+{
+    void *p;
+
+    in_jansson = true;
+    p = json_allocate(size);
+    in_jansson = false;
+    return p;
+}
+
+/* Takes effect at the first allocation after swarmd has set its allocator, before it has threads. */
+static void wrap_json_allocator(void)
+{
+    if (json_allocator == NULL || json_allocate != NULL || *json_allocator == malloc)
+        return;
+    json_allocate = *json_allocator;
+    *json_allocator = json_allocate_marked;
+}
+
 static bool allocation_fails(const char *call, const void *caller)
 {
+    wrap_json_allocator();
     for (size_t i = 0; i < n_spared; i++)
         if ((uintptr_t)caller >= spared[i].from && (uintptr_t)caller < spared[i].to)
             return false;
@@ -130,28 +155,6 @@ void *calloc(size_t n, size_t size)
 void *realloc(void *p, size_t size)
 {
     return ALLOCATION_FAILS() ? NULL : __libc_realloc(p, size);
-}
-
-static void *(*json_allocate)(size_t size);
-
-static void *json_allocate_marked(size_t size)
-{
-    void *p;
-
-    in_jansson = true;
-    p = json_allocate(size);
-    in_jansson = false;
-    return p;
-}
-
-void json_set_alloc_funcs(void *(*allocate)(size_t), void (*release)(void *));
-void json_set_alloc_funcs(void *(*allocate)(size_t), void (*release)(void *))
-{
-    void (*real)(void *(*)(size_t), void (*)(void *));
-
-    *(void **)&real = dlsym(RTLD_NEXT, __func__);
-    json_allocate = allocate;
-    real(json_allocate_marked, release);
 }
 
 /* ---- writes ---------------------------------------------------------------------------------- */
@@ -261,6 +264,7 @@ int open64(const char *path, int flags, ...) __attribute__((alias("open")));
 __attribute__((constructor)) static void start(void)
 {
     const char *path = getenv("SWARM_TEST_FAULTS");
+    const char *jansson = getenv("SWARM_TEST_JANSSON");
     const int fd = path != NULL ? open(path, O_RDWR | O_CLOEXEC) : -1;
     void *map = mmap(NULL, sizeof(*control), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     struct stat st;
@@ -274,6 +278,8 @@ __attribute__((constructor)) static void start(void)
     (void)backtrace(&frame, 1); /* the first call loads a library, which allocates */
     (void)signal(SIGSEGV, on_crash);
     (void)dl_iterate_phdr(find_spared, NULL);
+    if (jansson != NULL && *jansson != '\0')
+        json_allocator = (void *)(_r_debug.r_map->l_addr + strtoul(jansson, NULL, 16));
     disk_device = st.st_dev;
     control = map;
 }

@@ -5,6 +5,7 @@ Its state directory is an ext4 file system on a loop device. The image file of t
 really written, without the page cache, so a copy of it is what a disk would hold after a power failure."""
 import contextlib
 import enum
+import functools
 import mmap
 import os
 import re
@@ -39,6 +40,13 @@ def read(path: str) -> str:
     with contextlib.suppress(OSError), open(path) as f:
         return f.read()
     return ""
+
+
+@functools.cache
+def json_allocator() -> str:
+    """The value of SWARM_TEST_JANSSON for faults.c."""
+    symbols = subprocess.check_output(["nm", BIN + "/swarmd"], text=True, timeout=60)
+    return "".join(re.findall(r"(?m)^(\w+) d do_malloc$", symbols))
 
 
 def thread_states(pid: int) -> set[str]:
@@ -95,6 +103,7 @@ class FaultyNode(Lab):
         with open(self.dir + "/log", "a") as log:
             self.swarmd = subprocess.Popen(self.enter(
                 "env", f"LD_PRELOAD={self.dir}/faults.so", f"SWARM_TEST_FAULTS={self.dir}/control",
+                f"SWARM_TEST_JANSSON={json_allocator()}",
                 f"SWARM_TEST_DISK={self.state_dir}", os.path.abspath(BIN) + "/swarmd", "--state-dir", self.state_dir,
                 "--run-dir", self.dir + "/run", "--cgroup-parent", f"swarm-lab-{self.name}-1"),
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
@@ -119,7 +128,7 @@ class FaultyNode(Lab):
             f.seek(self.log_start)
             log = f.read()
         if status == -signal.SIGABRT:  # libuv aborts after some of its own allocations
-            assert re.search(rb"faults\.so.*\n\S*/libuv\.", log.rpartition(b"fault injected")[2]), self.last_fault()
+            assert self.last_fault().startswith("uv_"), self.last_fault()
         else:
             assert status == 1 and b"swarmd: out of memory\n" in log, f"status {status}: {self.last_fault()}"
         return True

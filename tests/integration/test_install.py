@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What "cmake --install" and the Debian package put where. Nothing is installed on this machine."""
 import gzip
+import json
 import os
 import pathlib
 import re
@@ -175,36 +176,35 @@ def test_the_package_holds_what_is_installed(deb):
     assert "ExecStart=/usr/bin/swarmd\n" in unit, "the build's own prefix is another"
 
 
+# The older of the versions in Ubuntu 22.04 and RHEL 9.0.
+OLDEST_LIBRARIES = {
+    "libarchive13": "3.5.3", "libc6": "2.34", "libcurl4": "7.76.1", "liblz4-1": "1.9.3", "libmicrohttpd12": "0.9.72",
+    "libnettle8": "3.7.3", "libnghttp2-14": "1.43.0", "libnl-3-200": "3.5.0", "libseccomp2": "2.5.2",
+    "libssl3": "3.0.1", "libyaml-0-2": "0.2.2", "libzstd1": "1.4.8", "zlib1g": "1:1.2.11"}
+
+
 def test_the_package_needs_what_programs_are_linked_with(deb):
     depends = field(deb[0], "Depends")
-    for library in ("libc6", "liblz4-1", "libsodium23", "libprotobuf-c1", "libsqlite3-0", "libseccomp2",
-                    "libmicrohttpd12", "libnghttp2-14", "libcurl4", "libssl3", "libjansson4", "libyaml-0-2",
-                    "libarchive13", "libnl-3-200"):
+    for library in OLDEST_LIBRARIES:
         assert re.search(rf"(^|, ){re.escape(library)}(t64)?( |,|$)", depends), (library, depends)
     assert "-dev" not in depends and "libnft" not in depends
 
 
-def test_package_needs_no_library_that_differs_between_releases(deb):
-    assert not re.search("libraft|libipsec|libuv", field(deb[0], "Depends"))
-    assert {"glibc", "libuv1", "protobuf-c", "raft"} <= set(field(deb[0], "Built-Using").split())
+@pytest.mark.skipif("bookworm" not in pathlib.Path("/etc/os-release").read_text(),
+                    reason="only a package that is built on Debian 12 installs on older systems")
+def test_oldest_supported_libraries_satisfy_the_dependencies(deb):
+    minimums = dict(re.findall(r"(z?lib[^ ,]+)(?: \(>= (\S+)\))?", field(deb[0], "Depends")))
+    assert minimums.keys() == OLDEST_LIBRARIES.keys()
+    for package, minimum in minimums.items():
+        run("dpkg", "--compare-versions", minimum, "le", OLDEST_LIBRARIES[package])
 
 
-def test_copyright_file_lists_every_linked_library(deb):
-    docs = deb[1] / "usr/share/doc/swarmd"
-    listed_static, listed_shared = (set(re.findall(r"^  (lib\S+) +\S", part, re.M))
-                                    for part in (docs / "copyright").read_text().split("These are shared libraries"))
-    shared, static = set(), set()
-    for program in PROGRAMS:
-        shared.update(re.findall(r"NEEDED.*\[(lib.*)\.so", run("readelf", "-d", str(deb[1] / "usr/bin" / program))))
-        command = run("ninja", "-C", BUILD, "-t", "commands", "-s", f"bin/{program}")
-        static.update(re.findall(r" (?:/usr/\S*/|-l:)(lib\S+?)(?:_a)?\.a\b", command))
-        if "-static" in command:
-            static.add("libc")
-    if field(deb[0], "Architecture") != "amd64":
-        listed_static.remove("libIPSec_MB")
-    assert listed_shared == shared
-    assert listed_static == static
-    assert len(list((docs / "libraries").iterdir())) == len(static)
+def test_package_has_the_notices_and_source_versions_of_its_static_libraries(deb):
+    rows = [row for row in json.loads(run(f"{TOP}/deploy/licenses/list", BUILD, "--json"))
+            if row["linkage"] == "static" and row["programs"] != ["swarm-static"] and row["name"] != "libgcc"]
+    assert set(field(deb[0], "Built-Using").split(", ")) == {f"{row['source']} (= {row['version']})" for row in rows}
+    notices = {path.name.removesuffix(".gz") for path in (deb[1] / "usr/share/doc/swarmd/libraries").iterdir()}
+    assert notices == {row["package"].removesuffix("-dev") for row in rows}
 
 
 def test_programs_contain_no_source_or_build_paths(deb):

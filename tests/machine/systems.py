@@ -28,6 +28,8 @@ class System:
 PC = ("qemu-system-x86_64", "-machine", "q35", "-cpu", "Westmere,+rdrand")
 # Debian 13 uses pointer authentication, which is very slow to emulate. This CPU does not have it, but has AES.
 ARM_CPU = "cortex-a72"
+# Unit tests and earlier packages need these as shared libraries.
+STATIC_IN_PACKAGE = ("libdeflate0", "libjansson4", "libprotobuf-c1", "libsodium23", "libsqlite3-0")
 TOOLS = ("curl", "openssh-server", "ufw")
 FOR_CASES = ("nfs-kernel-server", "socat", "swarm")
 FOR_EARLIER_PACKAGE = ("libcap-ng0", "libfyaml0", "libipsec-mb1", "libraft2", "libuv1")
@@ -63,6 +65,7 @@ def base(system: System, deb: str) -> str:
     What the package needs is installed on the base disk, because that would take minutes in an emulated VM. The arm64
     disk is itself built under emulation, so it does without the recommended packages."""
     needed = needed_by(deb, "Depends") if system is ARM64 else needed_by(deb, "Depends", "Recommends")
+    needed = sorted({*needed, *STATIC_IN_PACKAGE})
     arguments = [system.codename, system.arch, " ".join([*needed, *system.installed]), system.docker, *system.available]
     folder = f"{CACHE}/{system.name}-{cache_key(arguments)}"
     os.makedirs(CACHE, exist_ok=True)
