@@ -1,6 +1,6 @@
 # What a machine needs besides the programs. Debian keeps these in /usr/lib, whatever the prefix's LIBDIR.
 # The units contain the directory of the programs, which is known only at install time: the package uses a different
-# prefix than "cmake --install".
+# prefix than "cmake --install". Installations may run in parallel, so each has its own temporary directory.
 file(GLOB units CONFIGURE_DEPENDS *.service *.slice *.target *.timer *.socket *.mount *.path)
 foreach(unit ${units})
     install(CODE "set(unit \"${unit}\")
@@ -9,9 +9,11 @@ foreach(unit ${units})
         string(REPLACE \"/usr/bin/swarm\" \"\${bindir}swarm\" text \"\${text}\")
         string(REPLACE \"file:/usr/\" \"file:\${CMAKE_INSTALL_PREFIX}/\" text \"\${text}\")
         get_filename_component(name \"\${unit}\" NAME)
-        file(WRITE \"${CMAKE_CURRENT_BINARY_DIR}/units/\${name}\" \"\${text}\")
-        file(INSTALL \"${CMAKE_CURRENT_BINARY_DIR}/units/\${name}\"
-            DESTINATION \"\${CMAKE_INSTALL_PREFIX}/lib/systemd/system\")")
+        string(MD5 id \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}\")
+        set(staged \"${CMAKE_CURRENT_BINARY_DIR}/units-\${id}\")
+        file(WRITE \"\${staged}/\${name}\" \"\${text}\")
+        file(INSTALL \"\${staged}/\${name}\" DESTINATION \"\${CMAKE_INSTALL_PREFIX}/lib/systemd/system\")
+        file(REMOVE_RECURSE \"\${staged}\")")
 endforeach()
 install(FILES docker.service.conf DESTINATION lib/systemd/system/docker.service.d RENAME swarmd.conf)
 install(FILES needrestart.conf DESTINATION /etc/needrestart/conf.d RENAME swarmd.conf)
