@@ -8,7 +8,9 @@ import tempfile
 from pathlib import Path
 
 from .assemble import assemble
+from .build import build_all
 from .commands import ReleaseError
+from .deb import MACHINES
 from .origin import Origin
 from .signing import open_key
 
@@ -19,8 +21,10 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--key", required=True,
                         help="the OpenPGP signing key: a file with the secret key, or a fingerprint in your keyring")
     parser.add_argument("--out", required=True, type=Path, metavar="DIR", help="the directory to create")
-    parser.add_argument("--from", dest="inputs", nargs="+", type=Path, metavar="FILE", required=True,
-                        help="build nothing, and publish only these .deb files, .rpm files and clients")
+    scope = parser.add_mutually_exclusive_group()
+    scope.add_argument("--arch", choices=list(MACHINES), help="build for this architecture only")
+    scope.add_argument("--from", dest="inputs", nargs="+", type=Path, metavar="FILE",
+                       help="build nothing, and publish only these packages, tarballs and clients")
     return parser.parse_args()
 
 
@@ -33,7 +37,8 @@ def release(args: argparse.Namespace) -> None:
     with open_key(args.key) as key, tempfile.TemporaryDirectory(prefix=".release-", dir=out.parent) as temporary:
         origin = Origin(args.url, key.public())
         root = Path(temporary, "release")
-        assemble(root, args.inputs, key, origin)
+        inputs = args.inputs or build_all(root, Path(temporary), [args.arch] if args.arch else list(MACHINES))
+        assemble(root, inputs, key, origin)
         root.rename(out)
         print(f"{out}: version {(out / 'VERSION').read_text().strip()}, signed with {key.fingerprint}")
 

@@ -20,7 +20,7 @@ def _write_client(root: Path, client: Path, origin: Origin) -> None:
 
 
 def assemble(root: Path, inputs: list[Path], key: Key, origin: Origin) -> None:
-    """Adds `inputs` (.deb, .rpm and clients) to `root`. The signed checksums also cover what `root` already holds."""
+    """Adds `inputs` (packages, tarballs and clients) to `root`, and signs the checksums of all files there."""
     debs = [Deb(path) for path in inputs if path.suffix == ".deb"]
     versions = {deb.version for deb in debs}
     if not any(deb.name == "swarmd" for deb in debs):
@@ -33,7 +33,9 @@ def assemble(root: Path, inputs: list[Path], key: Key, origin: Origin) -> None:
     if rpms := [path for path in inputs if path.suffix == ".rpm"]:
         repositories.write_rpm(root / "rpm", rpms, key, epoch, origin.url)
     for path in inputs:
-        if path.suffix not in (".deb", ".rpm"):
+        if path.name.endswith(".tar.gz"):
+            files.write(root / "tar" / path.name, path.read_bytes())
+        elif path.suffix not in (".deb", ".rpm"):
             _write_client(root, path, origin)
     files.write(root / "install", origin.fill_script((TOP / "deploy/install").read_text()), 0o755)
     files.write(root / "VERSION", f"{debs[0].version}\n")

@@ -1,0 +1,153 @@
+# SPDX-License-Identifier: Apache-2.0
+"""deploy/release with the programs that are already built. tests/release builds a complete release."""
+import gzip
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+
+import pytest
+
+from releases import TOP, apt_download, assemble, checksums, make_key, run
+
+sys.path.append(str(TOP / "deploy"))
+from releaselib import convert, libraries, sbom, source  # noqa: E402
+from releaselib.deb import Deb  # noqa: E402
+
+BUILD = pathlib.Path(os.environ.get("SWARM_BIN", TOP / "build/bin")).parent
+URL = "https://example.com/swarm"
+
+
+@pytest.fixture(scope="module")
+def work(tmp_path_factory):
+    path = tmp_path_factory.mktemp("release")
+    yield path
+    shutil.rmtree(path)
+
+
+@pytest.fixture(scope="module")
+def deb(work):
+    """The package, made in the unpacked source archive while the command git fails."""
+    if not (TOP / ".git").exists():
+        pytest.skip("a source archive is made from a Git clone")
+    source.unpack(source.write_archive(work), work / "source")
+    (work / "bin").mkdir()
+    (work / "bin/git").symlink_to("/bin/false")
+    out = run(work / "source/deploy/package", "--build", BUILD, "--out", work,
+              env=dict(os.environ, PATH=f"{work}/bin:{os.environ['PATH']}"))
+    package = Deb(pathlib.Path(out.splitlines()[-1]))
+    run("dpkg-deb", "--extract", package.path, work / "files")
+    return package
+
+
+@pytest.fixture(scope="module")
+def linked():
+    return libraries.read(BUILD)
+
+
+@pytest.fixture(scope="module")
+def key(work):
+    return make_key(work / "key")
+
+
+@pytest.fixture(scope="module")
+def inputs(work, deb, linked):
+    return [*work.glob("*.deb"), convert.write_rpm(deb, linked, work), work / "files/usr/bin/swarm"]
+
+
+@pytest.fixture(scope="module")
+def release(work, key, inputs):
+    return assemble(work / "release", URL + "/", key, *inputs)
+
+
+def test_source_archive_has_the_version_and_time_of_its_commit(work, deb):
+    assert run(work / "source/.cmake/version") == run(TOP / ".cmake/version")
+    assert deb.epoch == int(run("git", "-c", "safe.directory=*", "log", "-1", "--format=%ct", cwd=TOP))
+
+
+def test_changelog_describes_this_version_number(work, deb):
+    text = gzip.decompress((work / "files/usr/share/doc/swarmd/changelog.gz").read_bytes()).decode()
+    assert text.startswith(f"swarmd ({deb.version}) stable; urgency=medium\n\n  * Version {deb.version.split('+')[0]}")
+
+
+@pytest.mark.parametrize("verifier", ["gpgv", "sqv"])
+def test_signed_checksums_cover_every_file(release, verifier):
+    run(verifier, "--keyring", "./swarm.gpg", "SHA256SUMS.sig", "SHA256SUMS", cwd=release)
+    listed = {name: digest for digest, name in map(str.split, (release / "SHA256SUMS").read_text().splitlines())}
+    assert listed == {name: digest for name, digest in checksums(release).items() if "SHA256SUMS" not in name}
+
+
+def test_apt_downloads_the_packages(release, deb, tmp_path):
+    r = apt_download(release, release / "swarm.gpg", deb.arch, tmp_path)
+    assert (r.returncode, r.stderr) == (0, "")
+    assert (tmp_path / deb.path.name).read_bytes() == deb.path.read_bytes()
+
+
+@pytest.mark.parametrize("name, old, new, message", [
+    ("pool/swarm-docker_*", b"100644", b"100600", "Hash Sum mismatch"),
+    ("dists/stable/InRelease", b"Label: swarm", b"Label: other", "BAD|verification failed"),
+])
+def test_apt_refuses_a_changed_file(release, deb, tmp_path, name, old, new, message):
+    (path,) = shutil.copytree(release / "apt", tmp_path / "apt").glob(name)
+    path.write_bytes(path.read_bytes().replace(old, new, 1))
+    r = apt_download(tmp_path, release / "swarm.gpg", deb.arch, tmp_path / "work")
+    assert r.returncode != 0 and re.search(message, r.stdout + r.stderr)
+
+
+def test_rpm_and_its_repository_are_signed(release, tmp_path):
+    (package,) = release.glob("rpm/*.rpm")
+    run("rpmkeys", "--dbpath", tmp_path, "--import", release / "swarm.asc")
+    assert run("rpmkeys", "--dbpath", tmp_path, "--checksig", package).endswith("digests signatures OK\n")
+    run("gpgv", "--keyring", release / "swarm.gpg", "repomd.xml.asc", "repomd.xml", cwd=release / "rpm/repodata")
+
+
+def test_rpm_requires_the_shared_libraries_by_soname(release, linked, tmp_path):
+    required = run("rpm", "--dbpath", tmp_path, "-qp", "--requires", *release.glob("rpm/*.rpm")).splitlines()
+    assert {f"{row['file']}()(64bit)" for row in linked if row["linkage"] == "shared"} <= set(required)
+    assert "libc.so.6(GLIBC_2.34)(64bit)" in required
+    assert not [name for name in required if "CURL_" in name]
+
+
+@pytest.mark.slow
+def test_tarball_is_for_usr_local(work, deb):
+    with tarfile.open(convert.write_tarball(deb, work)) as tar:
+        unit = tar.extractfile(f"{deb.stem}/lib/systemd/system/swarmd.service").read().decode()
+        names = {name.removeprefix(f"{deb.stem}/") for name in tar.getnames()}
+    assert "\nExecStart=/usr/local/bin/swarmd\n" in unit
+    assert {"bin/swarmd", "etc/swarm/swarmd.conf", "share/licenses/swarmd/LGPL-2.1"} <= names
+
+
+def test_bill_of_materials_agrees_with_built_using(deb, linked):
+    bom = json.loads(sbom.document(deb, [row for row in linked if libraries.in_package(row)]))
+    components = {component["bom-ref"]: component for component in bom["components"]}
+    uses = {entry["ref"]: entry["dependsOn"] for entry in bom["dependencies"]}
+    assert {ref for refs in uses.values() for ref in refs} == set(components)
+    assert "libc:static" in uses["swarm-shim"] and "libc:shared" in uses["swarmd"]
+    contained = {f"{re.search('([^/]+)@', c['purl'])[1]} (= {c['version']})" for c in bom["components"] if "purl" in c}
+    # The licence of libgcc does not require its source, so Built-Using omits it.
+    assert {name for name in contained if not name.startswith("gcc-")} == set(deb.fields["Built-Using"].split(", "))
+
+
+def test_signing_again_gives_the_same_files(work, release, key, inputs):
+    assert checksums(assemble(work / "again", URL, key, *reversed(inputs))) == checksums(release)
+
+
+def test_invalid_arguments_leave_no_directory(work, release, deb, key, tmp_path):
+    for option, value, message in [
+        ("--url", "example.com", "invalid base URL"),
+        ("--url", "https://example.com/$HOME", "invalid base URL"),
+        ("--key", release / "swarm.gpg", "expected one secret key, found 0"),
+        ("--key", make_key(work / "expired", expires="1d"), "has expired"),
+        ("--key", work / "absent", "does not exist"),
+        ("--out", release, "is not empty"),
+        ("--from", release / "VERSION", "needs the Debian package"),
+    ]:
+        options = {"--url": URL, "--key": key, "--out": tmp_path / "out", "--from": deb.path, option: value}
+        r = subprocess.run([TOP / "deploy/release", *(f"{name}={text}" for name, text in options.items())],
+                           capture_output=True, text=True, timeout=300)
+        assert r.returncode == 1 and message in r.stderr, r.stderr
+        assert not list(tmp_path.iterdir())
