@@ -9,7 +9,7 @@
 #define CLOCK_SKEW_MAX_S 60 /* what the nodes tolerate when they order events */
 
 /* Copies the value of the last line that begins with @prefix. */
-static void read_value(const struct strv *lines, const char *prefix, char out[FACT_MAX])
+static void read_text(const struct strv *lines, const char *prefix, char *out, size_t size)
 {
     const char *value = "";
     size_t n = 0;
@@ -17,9 +17,14 @@ static void read_value(const struct strv *lines, const char *prefix, char out[FA
     for (size_t i = 0; i < lines->n; i++)
         if (text_prefix(lines->v[i], prefix))
             value = lines->v[i] + strlen(prefix);
-    for (; value[n] != '\0' && n < FACT_MAX - 1; n++)
+    for (; value[n] != '\0' && n < size - 1; n++)
         out[n] = (char)(value[n] >= ' ' && value[n] <= '~' ? value[n] : '?');
     out[n] = '\0';
+}
+
+static void read_value(const struct strv *lines, const char *prefix, char out[FACT_MAX])
+{
+    read_text(lines, prefix, out, FACT_MAX);
 }
 
 int facts_parse(const char *text, struct facts *out, struct sw_err *err)
@@ -33,6 +38,7 @@ int facts_parse(const char *text, struct facts *out, struct sw_err *err)
     read_value(&lines, "hostname=", f.hostname);
     read_value(&lines, "kernel=", f.kernel);
     read_value(&lines, "arch=", f.arch);
+    read_value(&lines, "format=", f.format);
     read_value(&lines, "package=", f.package);
     read_value(&lines, "version=", f.version);
     read_value(&lines, "state=", f.state);
@@ -44,6 +50,23 @@ int facts_parse(const char *text, struct facts *out, struct sw_err *err)
     if (*f.arch == '\0' || *f.state == '\0' || text_int(time, &f.time_s, err) < 0 || f.time_s < 0)
         return sw_err_set(err, SW_E_PROTOCOL, "the machine's description of itself is incomplete");
     *out = f;
+    return 0;
+}
+
+int facts_parse_release(const char *text, char version[FACT_MAX], struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv lines = { 0 };
+    char reason[SW_ERR_MSG_MAX];
+    char found[FACT_MAX] = "";
+
+    text_split(text, '\n', &lines);
+    read_text(&lines, "unavailable=", reason, sizeof(reason));
+    if (*reason != '\0')
+        return sw_err_set(err, SW_E_NOT_FOUND, "%s", reason);
+    read_value(&lines, "release=", found);
+    if (*found == '\0')
+        return sw_err_set(err, SW_E_PROTOCOL, "the machine did not report the release's version");
+    memcpy(version, found, sizeof(found));
     return 0;
 }
 
@@ -94,6 +117,15 @@ int facts_check_identity(const struct facts *f, const char *id, const char *host
         return 0;
     return sw_err_set(err, SW_E_PRECONDITION,
                       "the login leads to the machine %s, which is not this node", f->hostname);
+}
+
+int facts_check_deb(const struct facts *f, struct sw_err *err)
+{
+    if (strcmp(f->format, "deb") == 0)
+        return 0;
+    return sw_err_set(err, SW_E_NOT_FOUND,
+                      "the machine needs the %s package: name a release directory with --release",
+                      f->format);
 }
 
 int facts_check_clock(const struct facts *f, int64_t other_s, const char *other, struct sw_err *err)

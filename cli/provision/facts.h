@@ -15,6 +15,7 @@ struct facts {             /* a text that is not known is "" */
     char hostname[FACT_MAX];
     char kernel[FACT_MAX];  /* "6.1.0-18-amd64" */
     char arch[FACT_MAX];    /* as dpkg names it */
+    char format[FACT_MAX];  /* of its packages: "deb", "rpm" or "tar" */
     char package[FACT_MAX]; /* version of the installed package swarmd */
     char version[FACT_MAX]; /* version of the running swarmd */
     char state[FACT_MAX];   /* the API's LocalNodeState, or "stopped" */
@@ -29,6 +30,11 @@ struct facts {             /* a text that is not known is "" */
  * print anything. Long values are truncated, and bytes other than printable ASCII become "?".
  * Return: 0; SW_E_PROTOCOL if the architecture, the state or the time is missing. */
 int facts_parse(const char *text, struct facts *out, struct sw_err *err);
+
+/** facts_parse_release() - read the output of the step "release-check" in the same way.
+ * Return: 0; SW_E_NOT_FOUND, with the machine's reason, if it could not download the list of
+ * checksums; SW_E_PROTOCOL. */
+int facts_parse_release(const char *text, char version[FACT_MAX], struct sw_err *err);
 
 #define FACTS_MEMBER 1
 
@@ -45,6 +51,10 @@ int facts_may_init(const struct facts *f, struct sw_err *err);
  * the @hostname can be compared. Return: 0; SW_E_PRECONDITION. */
 int facts_check_identity(const struct facts *f, const char *id, const char *hostname,
                          struct sw_err *err);
+
+/** facts_check_deb() - check that the machine can install a .deb.
+ * Return: 0; SW_E_NOT_FOUND with the remedy. */
+int facts_check_deb(const struct facts *f, struct sw_err *err);
 
 /** facts_check_clock() - compare the machine's clock with that of @other, such as "the manager".
  * @other_s: that clock at about the time of the report, in seconds since 1970

@@ -10,6 +10,7 @@
 #include "cli/provision/machine.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,7 +32,9 @@
 #define SSH_FAILED        255 /* ssh's own exit status */
 
 /* The remote login shell parses these, so they use only syntax that csh and fish share with sh. */
-#define LOGIN_COMMAND "sh -c 'echo; echo login=$(id -u):$(id -un):ready; exec cat >/dev/null'"
+#define LOGIN_COMMAND                                                                              \
+    "sh -c 'echo; echo connection=$SSH_CONNECTION; "                                               \
+    "echo login=$(id -u):$(id -un):ready; exec cat >/dev/null'"
 #define UPLOAD_COMMAND                                                                             \
     "sh -c 'umask 022; mkdir -p /var/cache/swarm && cd /var/cache/swarm && rm -f upload.deb && "   \
     "cat >upload.deb'"
@@ -46,6 +49,7 @@ struct machine {
     char *name;
     char *destination; /* NULL: this computer */
     char *user;
+    char address[INET6_ADDRSTRLEN];
     struct control_socket *control;
     struct process master;
     struct login *login;
@@ -166,7 +170,7 @@ int machine_step(struct machine *m, const char *const *words, const char *input,
                  struct sw_buf *output, struct sw_err *err)
 {
     SW_CLEANUP(sw_secret_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    bool installs = strcmp(words[0], "install") == 0;
+    bool installs = strcmp(words[0], "install") == 0 || text_prefix(words[0], "release-");
     const struct process_io io = { .input = &text,
                                    .output = output,
                                    .timeout_s = installs ? INSTALL_TIMEOUT_S : STEP_TIMEOUT_S };
@@ -316,6 +320,22 @@ static int login_failure(int status, const struct messages *said, const char *ou
     return sw_err_set(err, SW_E_UNAVAILABLE, "cannot log in: %s%s", reason, hint);
 }
 
+/* SSH_CONNECTION has the client's address and port, and then the server's (ssh(1)). The steps cannot
+ * read it, because sudo removes it. */
+static void read_address(struct machine *m, const char *output)
+{
+    const char *line = strstr(output, "\nconnection=");
+
+    if (line == NULL || sscanf(line, " connection=%*s %*s %45s", m->address) != 1 ||
+        !text_is_ip(m->address))
+        *m->address = '\0';
+}
+
+const char *machine_address(const struct machine *m)
+{
+    return m->address;
+}
+
 static int log_in(struct machine *m, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
@@ -341,6 +361,7 @@ static int log_in(struct machine *m, struct sw_err *err)
         sscanf(line, " login=%15[0-9]:%255[^:\n]", uid, user) != 2)
         return login_failure(r, &said, sw_buf_str(&output), err);
     m->user = cli_strdup(strcmp(uid, "0") == 0 ? "" : user);
+    read_address(m, sw_buf_str(&output));
     return 0;
 }
 

@@ -39,6 +39,10 @@ int machine_become_root(struct machine *m, struct sw_err *err);
 /** machine_user() - the name of the user who is logged in; "" for root. Borrowed. */
 const char *machine_user(const struct machine *m);
 
+/** machine_address() - the machine's own IP address of the SSH connection; "" if it is not known.
+ * Borrowed. */
+const char *machine_address(const struct machine *m);
+
 /** machine_say() - print one line of progress on standard output, after the machine's name. */
 void machine_say(const struct machine *m, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));

@@ -126,7 +126,8 @@ static int export_from(const struct source_query *q, const char *destination, st
 
     if (machine_open(&m, destination, name, q->login, err) < 0 || machine_facts(m, &f, err) < 0)
         return sw_err_wrap(err, "look for the package on %s", name);
-    if (strcmp(f.arch, q->arch) != 0 || !package_has_program(f.package, q->version))
+    if (strcmp(f.format, "deb") != 0 || strcmp(f.arch, q->arch) != 0 ||
+        !package_has_program(f.package, q->version))
         return SOURCE_OTHER;
     machine_say(q->target, "using the package %s that is installed on %s", f.package, name);
     if (machine_step(m, MACHINE_WORDS("export"), NULL, &output, err) < 0)
@@ -159,6 +160,6 @@ int source_find(const struct source_query *q, struct sw_buf *out, struct sw_err 
     return sw_err_set(
         err, SW_E_NOT_FOUND,
         "found no package swarmd_%s_%s.deb: build it with 'deploy/package --arch %s', "
-        "or name a package with --package",
+        "or name a package with --package or a release directory with --release",
         q->version, q->arch, q->arch);
 }

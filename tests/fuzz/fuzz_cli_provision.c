@@ -22,6 +22,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (facts_parse(text, &facts, &err) == 0)
         (void)facts_check_clock(&facts, 1800000000, "the manager", &err);
+    (void)facts_parse_release(text, facts.version, &err);
     (void)package_name_parse(text, &name);
     if (destination_parse(text, &destination, &err) < 0)
         return 0;

@@ -109,9 +109,9 @@ def test_a_machine_that_cannot_be_added_is_left_unchanged(lab, machines):
     with background(machines, 5, "exec socat -d -d TCP-LISTEN:7946 /dev/null"):
         wait_for("the listener", lambda: machines.sh(5, "ss -Hltn sport = :7946"))
         assert refusal(f"root@{lab.ip(5)}") == f"root@{lab.ip(5)}: port 7946/tcp is in use by socat"
-    machines.sh(5, "mv /etc/os-release /tmp; printf 'ID=ubuntu\\nVERSION_ID=22.04\\n' >/etc/os-release")
+    machines.sh(5, "cd /usr/local/bin; printf '#!/bin/sh\\necho glibc 2.31\\n' >getconf; chmod +x getconf")
     assert "is too old" in refusal(f"root@{lab.ip(5)}")
-    machines.sh(5, "mv /tmp/os-release /etc")
+    machines.sh(5, "rm /usr/local/bin/getconf")
     machines.sh(5, f"ip route add unreachable {lab.ip(lab.leader())}")
     assert "cannot connect to the manager at" in refusal(f"root@{lab.ip(5)}")
     machines.sh(5, "ip route flush type unreachable; test ! -e /usr/bin/swarmd; test ! -e /var/cache/swarm")

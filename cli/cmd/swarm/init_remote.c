@@ -20,28 +20,30 @@ const char init_remote_more[] =
     "user must be root or be allowed to use sudo, and is added to the group\n"
     "swarm-users. After a failure, the command can be repeated.\n"
     "\n"
-    "Without --package, it takes the package of this client's version from the current\n"
-    "directory, from the build directory, or from this computer's own installation.";
+    "The machine downloads and verifies its package from the release directory that\n"
+    "this client came from. Without one, the package of this client's version is taken\n"
+    "from the current directory, the build directory, or this computer's installation.\n"
+    "A machine with several addresses advertises the one that SSH connected to.";
 
 static int install(struct setup *s, struct machine *m, const struct facts *facts,
                    const struct args *args, struct sw_err *err)
 {
-    struct setup_plan plan = { .version = sw_version, .manager_address = "" };
+    const struct setup_plan plan = { .version = sw_version, .or_later = true };
+    SW_CLEANUP(strv_fini) struct strv ports = { 0 };
     struct sw_err skew;
-    int r;
 
     /* Only a warning, because this computer's clock may be the wrong one. */
     if (facts_check_clock(facts, sw_now_ns() / SW_NS_PER_S, "this computer", &skew) < 0)
         machine_say(m, "warning: %s", skew.msg);
     if (!args_set(args, "listen-addr")) { /* otherwise swarmd chooses the ports, and checks them */
-        strv_add(&plan.ports, "2377/tcp");
-        strv_add(&plan.ports, "7946/tcp");
+        strv_add(&ports, "2377/tcp");
+        strv_add(&ports, "7946/tcp");
         if (args_int(args, "data-path-port") == 0)
-            strv_add(&plan.ports, "4789/udp");
+            strv_add(&ports, "4789/udp");
     }
-    r = setup_install(s, m, facts, &plan, err);
-    strv_fini(&plan.ports);
-    return r;
+    if (setup_check(m, facts, &ports, err) < 0)
+        return err->code;
+    return setup_install(s, m, facts, &plan, err);
 }
 
 static int create_swarm(struct machine *m, const struct strv *forwarded, struct sw_err *err)
@@ -49,8 +51,8 @@ static int create_swarm(struct machine *m, const struct strv *forwarded, struct 
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
     machine_say(m, "creating the swarm");
-    strv_add(&words, "client");
     strv_add(&words, "init");
+    strv_add(&words, machine_address(m));
     for (size_t i = 0; i < forwarded->n; i++)
         strv_add(&words, forwarded->v[i]);
     return machine_step(m, (const char *const *)words.v, NULL, NULL, err);
@@ -121,6 +123,7 @@ static int set_up(struct cli *cli, const struct args *args, const struct strv *f
         setup_label_node(cli, facts.node, destination, &(struct strv){ 0 }, false, err) < 0 ||
         node_wait(cli, &wait, err) < 0 || select_context(destination, url, &context, err) < 0)
         return err->code;
+    setup_show_manager_ports(cli, facts.node);
     printf("Swarm initialized: %s (%s) is a manager.\n"
            "The current context is now \"%s\". Add machines with '%s node add USER@HOST'.\n",
            destination, facts.node, context, cli->program);

@@ -41,9 +41,9 @@ const char node_add_more[] =
     "or be allowed to use sudo. ~/.ssh/config applies. After a failure, the command\n"
     "can be repeated.\n"
     "\n"
-    "Without --package, it takes the package of the manager's version from the current\n"
-    "directory, from the build directory, or from the installation on this computer or\n"
-    "on the manager of an ssh:// context.";
+    "Without --package or --release, it installs the manager's version: from the release\n"
+    "directory that this client came from, the current directory, the build directory,\n"
+    "or the installation on this computer or on the manager of an ssh:// context.";
 
 struct add {
     struct cli *cli;
@@ -60,38 +60,48 @@ static void add_fini(struct add *a)
     json_decref(a->info);
 }
 
-static const char *leader_address(const json_t *nodes)
+static const json_t *find_leader(const json_t *nodes)
 {
     for (size_t i = 0; i < json_array_size(nodes); i++)
         if (js_bool(json_array_get(nodes, i), "ManagerStatus.Leader"))
-            return js_str(json_array_get(nodes, i), "ManagerStatus.Addr");
-    return "";
+            return json_array_get(nodes, i);
+    return NULL;
 }
 
-static int install(struct add *a, struct machine *m, const struct facts *facts, const char *address,
-                   struct sw_err *err)
+static int check_connection(struct add *a, struct machine *m, const json_t *leader,
+                            struct sw_err *err)
+{
+    const char *address = js_str(leader, "ManagerStatus.Addr");
+    int r = machine_step(m, MACHINE_WORDS("connect", address), NULL, NULL, err);
+
+    if (r == SW_E_PRECONDITION)
+        setup_show_manager_ports(a->cli, js_str(leader, "ID"));
+    return r;
+}
+
+static int install(struct add *a, struct machine *m, const struct facts *facts,
+                   const json_t *leader, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *manager_login = destination_of_url(a->cli->host);
     int64_t manager_ns = cmd_time(a->info, "SystemTime") + (sw_mono_ns() - a->info_mono_ns);
     int64_t data_port = js_int(a->info, "Swarm.Cluster.DataPathPort");
-    struct setup_plan plan = { .version = js_str(a->info, "ServerVersion"),
-                               .manager_login = manager_login,
-                               .manager_address = address };
-    int r;
+    const struct setup_plan plan = { .version = js_str(a->info, "ServerVersion"),
+                                     .manager_login = manager_login };
+    SW_CLEANUP(strv_fini) struct strv ports = { 0 };
 
     if (facts_check_clock(facts, manager_ns / SW_NS_PER_S, "the manager", err) < 0)
         return err->code;
     if (!args_set(a->args,
                   "listen-addr")) { /* otherwise swarmd chooses the ports, and checks them */
         if (a->manager)
-            strv_add(&plan.ports, "2377/tcp");
-        strv_add(&plan.ports, "7946/tcp");
+            strv_add(&ports, "2377/tcp");
+        strv_add(&ports, "7946/tcp");
     }
     if (data_port > 0)
-        strv_take(&plan.ports, cli_printf("%lld/udp", (long long)data_port));
-    r = setup_install(&a->setup, m, facts, &plan, err);
-    strv_fini(&plan.ports);
-    return r;
+        strv_take(&ports, cli_printf("%lld/udp", (long long)data_port));
+    if (setup_check(m, facts, &ports, err) < 0 || check_connection(a, m, leader, err) < 0)
+        return err->code;
+    return setup_install(&a->setup, m, facts, &plan, err);
 }
 
 static int join(struct add *a, struct machine *m, const char *address, struct sw_err *err)
@@ -118,6 +128,7 @@ static int join(struct add *a, struct machine *m, const char *address, struct sw
 static int make_member(struct add *a, struct machine *m, struct facts *facts, struct sw_err *err)
 {
     json_auto_t *nodes = NULL;
+    const json_t *leader;
     const char *address;
     int r;
 
@@ -129,10 +140,11 @@ static int make_member(struct add *a, struct machine *m, struct facts *facts, st
                     "the machine is already a member; its version and addresses are not changed");
     if (r != 0)
         return r < 0 ? r : 0;
-    address = leader_address(nodes);
+    leader = find_leader(nodes);
+    address = js_str(leader, "ManagerStatus.Addr");
     if (*address == '\0')
         return sw_err_set(err, SW_E_UNAVAILABLE, "the swarm has no leader");
-    if (install(a, m, facts, address, err) < 0 || join(a, m, address, err) < 0)
+    if (install(a, m, facts, leader, err) < 0 || join(a, m, address, err) < 0)
         return err->code;
     return machine_facts(m, facts, err);
 }
@@ -145,6 +157,7 @@ static int add_machine(struct add *a, const char *destination, struct sw_err *er
     struct node_wait wait = { .id = facts.node,
                               .all_paths = true,
                               .timeout_ns = a->setup.timeout_ns };
+    int r;
 
     if (setup_connect(&a->setup, destination, &m, &facts, err) < 0 ||
         make_member(a, m, &facts, err) < 0 ||
@@ -152,7 +165,10 @@ static int add_machine(struct add *a, const char *destination, struct sw_err *er
                          err) < 0)
         return err->code;
     wait.machine = m;
-    if (node_wait(a->cli, &wait, err) < 0 || cmd_get(a->cli, "/nodes/", facts.node, &node, err) < 0)
+    r = node_wait(a->cli, &wait, err);
+    /* Also after success, because a node becomes Ready without the port for image transfers. */
+    setup_show_blocked_ports(a->cli, facts.node);
+    if (r < 0 || cmd_get(a->cli, "/nodes/", facts.node, &node, err) < 0)
         return err->code;
     printf("Node %s (%s) is a %s of the swarm.\n", js_str(node, "Description.Hostname"), facts.node,
            js_str(node, "Spec.Role"));

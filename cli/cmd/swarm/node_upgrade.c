@@ -5,6 +5,7 @@
  * stops the command before the swarm has mixed versions. The second pass upgrades. It chooses each
  * node from a new list, because the leader may change and managers may fail in the meantime. */
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"
@@ -26,26 +27,30 @@ const struct option node_upgrade_options[] = {
 };
 
 const char node_upgrade_more[] =
-    "Installs PACKAGE on one node after the other: workers, managers, the leader. It\n"
-    "stops at the first node that does not come back. Tasks keep running. Without\n"
-    "--all or NODE, it upgrades the current node. PACKAGE is a file or a directory;\n"
-    "packages for other architectures are taken from the same directory.\n"
+    "Upgrades one node after the other: workers, managers, the leader. It stops at the\n"
+    "first node that does not come back. Tasks keep running. Without --all or NODE, it\n"
+    "upgrades the current node.\n"
+    "\n"
+    "Each node downloads and verifies its package from the release directory that this\n"
+    "client came from, unless PACKAGE names a .deb or a directory of them. Packages for\n"
+    "other architectures are taken from the same directory.\n"
     "\n"
     "It logs in by SSH to the destination in the node's label " DESTINATION_LABEL ", which\n"
     "'node add' sets, or else to the node's address.";
 
 struct target {
     struct machine *machine;
-    const char *package; /* borrowed from the setup */
+    const char *package; /* borrowed from the setup; NULL for the release */
 };
 
 struct upgrade {
     struct cli *cli;
     const struct args *args;
     struct setup setup;
-    char *self;             /* the node ID of the daemon that the client uses */
-    struct strv pending;    /* node IDs */
-    struct target *targets; /* one for each pending node, in the same order */
+    char release_version[FACT_MAX]; /* "" until a node has verified the release */
+    char *self;                     /* the node ID of the daemon that the client uses */
+    struct strv pending;            /* node IDs */
+    struct target *targets;         /* one for each pending node, in the same order */
 };
 
 static void upgrade_fini(struct upgrade *u)
@@ -75,6 +80,8 @@ static bool is_up_to_date(const struct upgrade *u, const json_t *node)
     struct package_name name;
     struct sw_err ignored;
 
+    if (*u->release_version != '\0')
+        return rollout_check_node(node, u->release_version, &ignored) == 0;
     return path != NULL && package_name_parse(path, &name) &&
            rollout_check_node(node, name.version, &ignored) == 0;
 }
@@ -115,20 +122,61 @@ static int open_node(struct upgrade *u, const json_t *node, struct machine **out
     return 0;
 }
 
+static int skip_node(struct upgrade *u, const json_t *node, struct sw_err *err)
+{
+    printf("%s: already runs %s\n", hostname(node),
+           js_str(node, "Description.Engine.EngineVersion"));
+    (void)fflush(stdout);
+    /* An earlier run may have stopped at this node because of its data path. */
+    return node_wait_paths(u->cli, js_str(node, "ID"), u->setup.timeout_ns, err);
+}
+
+static int check_release(struct upgrade *u, struct machine *m, struct sw_err *err)
+{
+    char version[FACT_MAX];
+
+    if (release_check(&u->setup.release, m, version, err) < 0)
+        return err->code;
+    if (*u->release_version != '\0' && strcmp(version, u->release_version) != 0)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "the release has version %s here, but %s on another node", version,
+                          u->release_version);
+    memcpy(u->release_version, version, sizeof(version));
+    return 0;
+}
+
+/* @path: set to a file of the setup, unless the release is used */
+static int choose_package(struct upgrade *u, struct machine *m, const struct facts *facts,
+                          const char **path, struct sw_err *err)
+{
+    const char *version = u->release_version;
+    struct package_name name = { 0 };
+
+    if (u->setup.packages.n > 0) {
+        if (facts_check_deb(facts, err) < 0 ||
+            source_choose_named(&u->setup.packages, facts->arch, path, err) < 0)
+            return err->code;
+        (void)package_name_parse(*path, &name);
+        version = name.version;
+    } else if (check_release(u, m, err) < 0) {
+        return err->code;
+    }
+    if (strverscmp(version, facts->package) < 0 && !args_bool(u->args, "allow-downgrade"))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the package has version %s, which is older than the installed %s: use "
+                          "--allow-downgrade",
+                          version, facts->package);
+    return 0;
+}
+
 static int prepare(struct upgrade *u, const json_t *node, struct sw_err *err)
 {
     SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
-    struct package_name name = { 0 };
     const char *path = NULL;
     struct facts facts = { 0 };
 
-    if (is_up_to_date(u, node)) {
-        printf("%s: already runs %s\n", hostname(node),
-               js_str(node, "Description.Engine.EngineVersion"));
-        (void)fflush(stdout);
-        /* An earlier run may have stopped at this node because of its data path. */
-        return node_wait_paths(u->cli, js_str(node, "ID"), u->setup.timeout_ns, err);
-    }
+    if (is_up_to_date(u, node))
+        return skip_node(u, node, err);
     if (open_node(u, node, &m, &facts, err) < 0) {
         fprintf(stderr,
                 "To change where the upgrade logs in, use --ssh-user, or run '%s node update "
@@ -138,33 +186,44 @@ static int prepare(struct upgrade *u, const json_t *node, struct sw_err *err)
     }
     if (facts.unpackaged)
         return sw_err_set(err, SW_E_PRECONDITION, "swarmd was installed there without the package");
-    if (source_choose_named(&u->setup.packages, facts.arch, &path, err) < 0)
+    if (choose_package(u, m, &facts, &path, err) < 0)
         return err->code;
-    if (package_name_parse(path, &name) && strverscmp(name.version, facts.package) < 0 &&
-        !args_bool(u->args, "allow-downgrade"))
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "the package has version %s, which is older than the installed %s: use "
-                          "--allow-downgrade",
-                          name.version, facts.package);
+    if (is_up_to_date(u, node)) /* the first node has only now reported the release's version */
+        return skip_node(u, node, err);
     u->targets = cli_grow(u->targets, (u->pending.n + 1) * sizeof(*u->targets));
     u->targets[u->pending.n] = (struct target){ sw_steal(m), path };
     strv_add(&u->pending, js_str(node, "ID"));
     return 0;
 }
 
-/* Sorts the operands into packages and the IDs of nodes. A shell pattern may have named several
- * packages. */
+/* A shell pattern may have named several packages. Only the first operand can be a directory. */
+static bool is_package(const struct release *release, const char *operand, bool first)
+{
+    if (text_suffix(operand, ".deb"))
+        return true;
+    return first && (release->url == NULL || strchr(operand, '/') != NULL ||
+                     (!release->named && access(operand, F_OK) == 0));
+}
+
+/* Sorts the operands into packages and the IDs of nodes. */
 static int read_operands(struct upgrade *u, struct strv *ids, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv names = { 0 };
     const struct strv *operands = &u->args->pos;
 
     for (size_t i = 0; i < operands->n; i++) {
-        if (i > 0 && !text_suffix(operands->v[i], ".deb"))
+        if (!is_package(&u->setup.release, operands->v[i], i == 0))
             strv_add(&names, operands->v[i]);
         else if (source_add_named(&u->setup.packages, operands->v[i], err) < 0)
             return err->code;
     }
+    if (u->setup.packages.n == 0 && u->setup.release.url == NULL)
+        return sw_err_set(err, SW_E_INVALID,
+                          "this client was not installed from a release directory: name a package, "
+                          "or use --release and --release-key");
+    if (u->setup.packages.n > 0 && u->setup.release.named)
+        return sw_err_set(err, SW_E_INVALID,
+                          "a package cannot be used with --release or --release-key");
     if (args_bool(u->args, "all") && names.n > 0)
         return sw_err_set(err, SW_E_INVALID, "--all cannot be used with the name of a node");
     if (!args_bool(u->args, "all") && names.n == 0)
@@ -204,10 +263,22 @@ static int prepare_all(struct upgrade *u, struct sw_err *err)
 
 /* ---- second pass ----------------------------------------------------------------------------- */
 
+static int install(struct upgrade *u, const struct target *t, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf package = SW_BUF_INIT;
+    bool downgrade = args_bool(u->args, "allow-downgrade");
+
+    if (t->package == NULL)
+        return release_install(&u->setup.release, t->machine, u->release_version, downgrade, err);
+    machine_say(t->machine, "using %s", t->package);
+    if (source_read(t->package, &package, err) < 0)
+        return err->code;
+    return machine_install(t->machine, &package, downgrade, err);
+}
+
 static int upgrade_node(struct upgrade *u, const json_t *nodes, const json_t *node,
                         const struct target *t, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf package = SW_BUF_INIT;
     struct facts facts;
     const struct node_wait wait = { .machine = t->machine,
                                     .id = js_str(node, "ID"),
@@ -221,10 +292,8 @@ static int upgrade_node(struct upgrade *u, const json_t *nodes, const json_t *no
         machine_say(t->machine,
                     "with fewer than three managers, the swarm has no leader while this "
                     "one restarts; tasks keep running");
-    machine_say(t->machine, "using %s", t->package);
-    if (source_read(t->package, &package, err) < 0 ||
-        machine_install(t->machine, &package, args_bool(u->args, "allow-downgrade"), err) < 0 ||
-        machine_facts(t->machine, &facts, err) < 0 || node_wait(u->cli, &wait, err) < 0)
+    if (install(u, t, err) < 0 || machine_facts(t->machine, &facts, err) < 0 ||
+        node_wait(u->cli, &wait, err) < 0)
         return err->code;
     printf("Node %s now runs %s.\n", hostname(node), facts.version);
     return 0;

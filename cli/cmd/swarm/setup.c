@@ -26,6 +26,12 @@ int setup_init(struct setup *s, const struct args *args, struct sw_err *err)
     for (size_t i = 0; i < packages->n; i++)
         if (source_add_named(&s->packages, packages->v[i], err) < 0)
             return err->code;
+    if (release_init(&s->release, args_str(args, "release"), args_str(args, "release-key"), err) <
+        0)
+        return err->code;
+    if (s->release.named && packages->n > 0)
+        return sw_err_set(err, SW_E_INVALID,
+                          "--package cannot be used with --release or --release-key");
     s->login.accept_host_key = args_bool(args, "accept-host-key");
     s->login.password_is_given = args_set(args, "sudo-password-file");
     if (s->login.password_is_given)
@@ -37,6 +43,7 @@ void setup_fini(struct setup *s)
 {
     sw_secret_buf_fini(&s->login.password);
     strv_fini(&s->packages);
+    release_fini(&s->release);
 }
 
 int setup_limit_requests(struct cli *cli, struct sw_err *err)
@@ -67,16 +74,15 @@ int setup_connect(struct setup *s, const char *destination, struct machine **out
     return 0;
 }
 
-static int check_machine(struct machine *m, const struct facts *facts,
-                         const struct setup_plan *plan, struct sw_err *err)
+int setup_check(struct machine *m, const struct facts *facts, const struct strv *ports,
+                struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
     machine_say(m, "checking the system, the kernel and the ports");
     strv_add(&words, "check");
-    strv_add(&words, plan->manager_address);
-    for (size_t i = 0; i < plan->ports.n; i++)
-        strv_add(&words, plan->ports.v[i]);
+    for (size_t i = 0; i < ports->n; i++)
+        strv_add(&words, ports->v[i]);
     if (machine_step(m, (const char *const *)words.v, NULL, NULL, err) < 0)
         return err->code;
     if (facts->docker)
@@ -85,36 +91,89 @@ static int check_machine(struct machine *m, const struct facts *facts,
     return 0;
 }
 
-int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
-                  const struct setup_plan *plan, struct sw_err *err)
+static int start_installed(struct machine *m, const struct facts *facts, struct sw_err *err)
+{
+    machine_say(m, "swarmd %s is already installed",
+                facts->unpackaged ? "(without the package)" : facts->package);
+    return machine_step(m, MACHINE_WORDS("start"), NULL, NULL, err);
+}
+
+static int install_named_file(struct setup *s, struct machine *m, const struct facts *facts,
+                              struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf package = SW_BUF_INIT;
+    struct package_name name;
+    const char *path = NULL;
+
+    if (facts_check_deb(facts, err) < 0 ||
+        source_choose_named(&s->packages, facts->arch, &path, err) < 0)
+        return err->code;
+    if (package_name_parse(path, &name) && strcmp(name.version, facts->package) == 0)
+        return start_installed(m, facts, err);
+    machine_say(m, "using %s", path);
+    if (source_read(path, &package, err) < 0)
+        return err->code;
+    return machine_install(m, &package, false, err);
+}
+
+static int install_found_file(struct setup *s, struct machine *m, const struct facts *facts,
+                              const struct setup_plan *plan, struct sw_err *err)
 {
     const struct source_query query = { m, facts->arch, plan->version, plan->manager_login,
                                         &s->login };
     SW_CLEANUP(sw_buf_fini) struct sw_buf package = SW_BUF_INIT;
-    struct package_name name = { 0 };
-    const char *path = NULL;
 
-    if (check_machine(m, facts, plan, err) < 0)
+    if (facts_check_deb(facts, err) < 0 || source_find(&query, &package, err) < 0)
         return err->code;
-    if (s->packages.n > 0 && facts->unpackaged)
+    return machine_install(m, &package, false, err);
+}
+
+/* Return: SW_E_NOT_FOUND if the directory is unreachable or has an unsuitable version. */
+static int install_release(struct setup *s, struct machine *m, const struct setup_plan *plan,
+                           struct sw_err *err)
+{
+    char version[FACT_MAX];
+    bool later;
+
+    if (release_check(&s->release, m, version, err) < 0)
+        return err->code;
+    later = strverscmp(version, plan->version) > 0;
+    if (s->release.named || package_has_program(version, plan->version) ||
+        (later && plan->or_later))
+        return release_install(&s->release, m, version, false, err);
+    return sw_err_set(err, SW_E_NOT_FOUND,
+                      "the release has version %s, not %s (to use it, %sname it with --release)",
+                      version, plan->version, later ? "upgrade the swarm first or " : "");
+}
+
+int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
+                  const struct setup_plan *plan, struct sw_err *err)
+{
+    struct sw_err release_err;
+    int r;
+
+    if ((s->packages.n > 0 || s->release.named) && facts->unpackaged)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "swarmd was installed there without the package: remove it, or leave "
-                          "out --package to use it");
-    if (s->packages.n > 0 && source_choose_named(&s->packages, facts->arch, &path, err) < 0)
-        return err->code;
-    if (path != NULL && package_name_parse(path, &name) &&
-        strcmp(name.version, facts->package) != 0) {
-        machine_say(m, "using %s", path);
-        if (source_read(path, &package, err) < 0)
-            return err->code;
-    } else if (*facts->package != '\0' || facts->unpackaged) {
-        machine_say(m, "swarmd %s is already installed",
-                    facts->unpackaged ? "(without the package)" : facts->package);
-        return machine_step(m, MACHINE_WORDS("start"), NULL, NULL, err);
-    } else if (source_find(&query, &package, err) < 0) {
-        return err->code;
-    }
-    return machine_install(m, &package, false, err);
+                          "out %s to use it",
+                          s->release.named ? "--release" : "--package");
+    if (s->packages.n > 0)
+        return install_named_file(s, m, facts, err);
+    if (s->release.named)
+        return install_release(s, m, plan, err);
+    if (*facts->package != '\0' || facts->unpackaged)
+        return start_installed(m, facts, err);
+    if (s->release.url == NULL)
+        return install_found_file(s, m, facts, plan, err);
+    r = install_release(s, m, plan, err);
+    if (r != SW_E_NOT_FOUND)
+        return r;
+    release_err = *err;
+    machine_say(m, "%s; looking for the package elsewhere", release_err.msg);
+    r = install_found_file(s, m, facts, plan, err);
+    if (r == SW_E_NOT_FOUND) /* the advice to build a package would not help this user */
+        *err = release_err;
+    return r;
 }
 
 static int label_once(struct cli *cli, const char *id, const char *destination,

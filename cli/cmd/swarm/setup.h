@@ -7,11 +7,14 @@
 #define SWARM_CLI_CMD_SWARM_SETUP_H
 
 #include "cli/cmd/common.h"
+#include "cli/provision/release.h"
 #include "cli/provision/source.h"
 
 /* clang-format off */
 #define SETUP_OPTIONS \
     { "accept-host-key", 0, OPT_BOOL, NULL, "Trust and record the SSH key of a host that is not yet known", NULL, NULL, false }, \
+    { "release", 0, OPT_STRING, "url", "Release directory to install from, instead of the one that this client came from", NULL, NULL, false }, \
+    { "release-key", 0, OPT_STRING, "file", "OpenPGP public key that signed the release directory", NULL, NULL, false }, \
     { "sudo-password-file", 0, OPT_STRING, "file", "Read the password for sudo from a file (\"-\" for STDIN)", NULL, NULL, false }, \
     { "timeout", 0, OPT_DURATION, NULL, "How long to wait for a node to become Ready (ns|us|ms|s|m|h)", "2m0s", NULL, false }
 #define SETUP_OPTION_PACKAGE \
@@ -21,6 +24,7 @@
 struct setup { /* initialize with {0} */
     struct login login;
     struct strv packages; /* the files that the user has named */
+    struct release release;
     int64_t timeout_ns;
 };
 
@@ -34,15 +38,20 @@ void setup_fini(struct setup *s); /* usable with SW_CLEANUP() */
 int setup_connect(struct setup *s, const char *destination, struct machine **out,
                   struct facts *facts, struct sw_err *err);
 
+/** setup_check() - check the system of a machine that is in no swarm.
+ * @ports: borrowed; those that must be free, such as "7946/tcp"
+ * Return: as machine_step(). */
+int setup_check(struct machine *m, const struct facts *facts, const struct strv *ports,
+                struct sw_err *err);
+
 struct setup_plan {
-    const char *version;         /* to install if the user has named no package */
-    const char *manager_login;   /* the SSH destination of a manager; may be NULL */
-    const char *manager_address; /* must accept connections from the machine; "" for none */
-    struct strv ports;           /* that must be free, such as "7946/tcp" */
+    const char *version;       /* to install if the user has named no package or release */
+    bool or_later;             /* a release with a later version is also accepted */
+    const char *manager_login; /* the SSH destination of a manager; may be NULL */
 };
 
-/** setup_install() - check a machine that is in no swarm, install swarmd unless it is there and no
- * package was named, and start it. Return: as source_find() and machine_step(). */
+/** setup_install() - install swarmd, unless it is there and no package or release was named, and
+ * start it. Return: as release_check(), source_find() and machine_step(). */
 int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
                   const struct setup_plan *plan, struct sw_err *err);
 
@@ -55,6 +64,16 @@ int setup_label_node(struct cli *cli, const char *id, const char *destination,
 /** setup_limit_requests() - connect to the daemon, and give every later request a timeout.
  * Return: as client_negotiate(). */
 int setup_limit_requests(struct cli *cli, struct sw_err *err);
+
+/* setup_firewall.c. Both only print advice, on standard error, and ignore errors. */
+
+/** setup_show_manager_ports() - if the manager @id has a firewall, show the commands that let other
+ * nodes reach it. */
+void setup_show_manager_ports(struct cli *cli, const char *id);
+
+/** setup_show_blocked_ports() - test the ports between the node @id and its peers as "doctor" does,
+ * and show the commands that open the blocked ones. */
+void setup_show_blocked_ports(struct cli *cli, const char *id);
 
 /* node_wait.c. All retry after API errors, because a manager may be restarting. */
 

@@ -269,6 +269,18 @@ static void paths_to_ready_peers_must_work(void **state)
     assert_fails_with(probe("unreachable,no key", false), "path to 0 is \"unreachable\"");
 }
 
+static void release_check_reports_a_version_or_an_unavailable_directory(void **state)
+{
+    char version[FACT_MAX];
+
+    (void)state;
+    assert_int_equal(facts_parse_release("Welcome\nrelease=1.7.0+git1\n", version, &err), 0);
+    assert_string_equal(version, "1.7.0+git1");
+    assert_int_equal(facts_parse_release("\nunavailable=404\033\n", version, &err), SW_E_NOT_FOUND);
+    assert_string_equal(err.msg, "404?");
+    assert_int_equal(facts_parse_release("Welcome\n", version, &err), SW_E_PROTOCOL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +291,7 @@ int main(void)
         cmocka_unit_test(facts_are_read_from_among_other_output),
         cmocka_unit_test(membership_decides_whether_a_machine_may_join_or_init),
         cmocka_unit_test(hostname_identifies_a_node_only_while_swarmd_is_stopped),
+        cmocka_unit_test(release_check_reports_a_version_or_an_unavailable_directory),
         cmocka_unit_test(clocks_may_differ_by_a_minute),
         cmocka_unit_test(order_is_broken_nodes_workers_managers_leader),
         cmocka_unit_test(manager_is_not_restarted_if_that_loses_the_quorum),
