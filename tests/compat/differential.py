@@ -51,7 +51,7 @@ class Answer(NamedTuple):
 
 
 class Known(NamedTuple):
-    """A difference that deploy/docs/compatibility.md lists with its reason. The fields are regular expressions."""
+    """A difference that the manual lists with its reason. The fields are regular expressions."""
     call: str
     ours: str
     theirs: str

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What "cmake --install" and the Debian package put where. Nothing is installed on this machine."""
+import glob
 import gzip
 import json
 import os
@@ -17,10 +18,7 @@ PROGRAMS = ["swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swa
             "swarm-logger", "swarm-registry", "swarm-tls", "swarm-socket"]
 GROUPS = ["alert", "builder", "compose", "config", "container", "context", "image", "network", "node", "plugin",
           "secret", "service", "stack", "system", "volume"]
-MANUAL = ["visualizer.png", *(f"{page}.md" for page in (
-    "README", "install", "services", "networking", "images", "data", "logs", "visualizer", "security", "operations",
-    "troubleshooting", "compatibility", "migrating", "reference", "performance", "monitoring", "settings",
-    "upgrading", "plugins"))]
+MANUAL = ["visualizer.png", *glob.glob("**/*.md", root_dir=os.path.join(TOP, "deploy/docs"), recursive=True)]
 FILES = {
     "lib/systemd/system/swarm-node.service": 0o644,
     "lib/systemd/system/swarmd.service": 0o644,
@@ -63,7 +61,7 @@ def contents(root):
 
 def assert_links_work(docs):
     """Every link in the installed pages leads to an installed file, and every page leads to the manual."""
-    for page in [*docs.glob("*.md*"), *docs.glob("docs/*.md")]:
+    for page in [*docs.glob("*.md*"), *docs.glob("docs/**/*.md")]:
         text = (gzip.decompress(page.read_bytes()) if page.suffix == ".gz" else page.read_bytes()).decode()
         targets = [page.parent / link for link in re.findall(r"\]\(([^)#:]+)[)#]", text)]
         assert [target for target in targets if not target.is_file()] == [], page

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the examples of README.md and of the manual, each page in a new lab of three nodes.
+"""Runs the examples of README.md and of the manual in labs of three nodes.
 
 The README.md of this folder describes the prompts, the placeholders and the "lab:" comments."""
 import contextlib
@@ -19,7 +19,11 @@ from own_names import LAB, TOP
 from registries import Registry
 
 BIN = os.path.abspath(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")))
-PAGES = [pathlib.Path(TOP, "README.md"), *sorted(pathlib.Path(TOP, "deploy/docs").glob("*.md"))]
+PAGES = [pathlib.Path(TOP, "README.md"), *sorted(pathlib.Path(TOP, "deploy/docs").rglob("*.md"))]
+# To save the time of starting a lab, these short pages run after another page, in its lab.
+SAME_LAB = {pathlib.Path(TOP, "deploy/docs/stacks.md"): ("jobs.md", "secrets.md")}
+OWN_LAB = [page for page in PAGES
+           if all(page != first.with_name(name) for first, names in SAME_LAB.items() for name in names)]
 PROMPT = re.compile(r"(node[123]#|client\$|#) (.*)")
 PLACEHOLDER = re.compile(r"<([a-z]+)>")
 # These commands change nothing, so they are repeated until the cluster has reached the state that the page shows.
@@ -189,13 +193,15 @@ class Reader:
         self.cleanup.callback(Registry(self.lab, str(self.folder), node=int(step.host[4:])).end)
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(TOP)))
+@pytest.mark.parametrize("page", OWN_LAB, ids=lambda page: str(page.relative_to(TOP)))
 def test_examples_work_as_shown(page, tmp_path, monkeypatch):
     if page.name == "visualizer.md":  # it shows how to open the port
         monkeypatch.setenv("LAB_OPEN_VISUALIZER", "0")
     steps = parse(page.read_text())
     join = all(step.action != "no-join" for step in steps)
     steps = [step for step in steps if step.action != "no-join"]
+    if not steps and page.parent.name == "reference":
+        return
     if not steps:
         assert page.name in ("compatibility.md", "performance.md", "reference.md", "settings.md", "upgrading.md"), \
             "a topic page needs an example"
@@ -206,6 +212,10 @@ def test_examples_work_as_shown(page, tmp_path, monkeypatch):
         reader = Reader(lab, tmp_path, cleanup)
         for step in steps:
             getattr(reader, step.action)(step)
+        for name in SAME_LAB.get(page, ()):
+            print(f"continuing with {name}")
+            for step in parse(page.with_name(name).read_text()):
+                getattr(reader, step.action)(step)
 
 
 @pytest.mark.parametrize("text", [

@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that the Markdown pages of the tree refer only to things that exist.
+"""Checks that the Markdown pages of the tree refer only to things that exist, and that the manual is complete.
 
   test_pages.py SOURCE-DIR
 
 - The target of every relative link exists, and so does the heading that its anchor names.
 - Every source path in backquotes exists. A path may be abbreviated to its last components, and may contain
   wildcards or braces. A module may be named without its ".c".
-- Every message in a "Message" column of the troubleshooting page occurs in the source. "..." stands for the
-  variable parts."""
+- Every message in a "Message" column of the page "Messages" occurs in the source. "..." stands for the
+  variable parts.
+- The pages and anchors in published_links.txt exist, and the index of the reference lists all its pages.
+- The page "API extensions" has every route that Docker lacks, and no route that the source lacks.
+- Only the page "Upgrading" mentions other versions and feature levels, and it has a version for every level."""
 import fnmatch
 import functools
 import os
@@ -23,7 +26,29 @@ SOURCE_SUFFIXES = (".c", ".h", ".py", ".proto", ".md", ".cmake", ".js")
 # The state and run directories also have a folder "manager".
 RUNTIME_PATH = re.compile(r"manager/(raft\b.*|visualizer-history|.*\.(pb|sock))")
 PLACEHOLDER = re.compile(r"(?<![A-Za-z])[A-Z]{3,}(?![A-Za-z]|\.md)|_x\.[ch]$")  # as in test_NAME.c or test_x.c
-TROUBLESHOOTING = "deploy/docs/troubleshooting.md"
+MANUAL = "deploy/docs"
+MESSAGES = f"{MANUAL}/reference/messages.md"
+API = f"{MANUAL}/reference/api.md"
+INDEX = f"{MANUAL}/reference/README.md"
+UPGRADING = f"{MANUAL}/upgrading.md"
+PERFORMANCE = f"{MANUAL}/performance.md"  # names the version that was measured
+PUBLISHED = "tests/unit/published_links.txt"
+VERSION_REMARK = re.compile(r"feature\s+level|\b(earlier|older)\s+(version|release)|\b(this|first)\s+release\b"
+                            r"|(?<!-)\bdowngrade|(?<![\d.])(0\.1|1\.6)\.0(?!\.?\d)", re.I)
+# Docker's routes that have no row in tests/compat/api-1.51.tsv.
+DOCKER_ROUTES = {
+    "DELETE /configs/*", "DELETE /networks/*", "DELETE /plugins/*", "DELETE /secrets/*", "DELETE /services/*",
+    "GET /_ping", "GET /configs/*", "GET /containers/*/changes", "GET /containers/*/export", "GET /distribution/*/json",
+    "GET /exec/*/json", "GET /images/search", "GET /nodes/*", "GET /plugins", "GET /plugins/*/json",
+    "GET /plugins/privileges", "GET /secrets/*", "GET /swarm", "GET /swarm/unlockkey", "GET /tasks/*", "GET /version",
+    "GET /volumes/*", "POST /auth", "POST /build/cancel", "POST /build/prune", "POST /containers/*/pause",
+    "POST /containers/*/unpause", "POST /containers/*/update", "POST /grpc", "POST /plugins/*/disable",
+    "POST /plugins/*/enable", "POST /plugins/*/push", "POST /plugins/*/set", "POST /plugins/*/upgrade",
+    "POST /plugins/create", "POST /plugins/pull", "POST /session", "PUT /volumes/*",
+}
+# swarmd sends the first three to its manager. The others are served on the ports for metrics and the visualizer.
+OTHER_ROUTES = {"GET /containers/*/tasks", "GET /metrics/targets", "GET /metrics", "GET /targets", "GET /",
+                "GET /state.json", "GET /past.json", "GET /why.json"}
 Fault = tuple[int, str]
 
 
@@ -39,9 +64,10 @@ def prose(page: pathlib.Path) -> Iterator[tuple[int, str]]:
 
 @functools.cache
 def anchors(page: pathlib.Path) -> set[str]:
-    """The anchors that GitHub derives from the headings."""
+    """The anchors that GitHub derives from the headings, and the explicit ones."""
     found: set[str] = set()
     for _, line in prose(page):
+        found.update(re.findall(r'<a id="(.*?)">', line))
         if heading := re.match(r"#+ +(.*)", line):
             title = re.sub(r"\[(.*?)\]\(.*?\)", r"\1", heading[1])
             anchor = base = re.sub(r"[^\w\- ]", "", title.strip().lower()).replace(" ", "-")
@@ -133,14 +159,63 @@ def unknown_messages(page: pathlib.Path, literals: str) -> Iterator[Fault]:
         yield 1, "no table has a column \"Message\""
 
 
+def lost_links(top: pathlib.Path) -> Iterator[Fault]:
+    for number, link in enumerate((top / PUBLISHED).read_text().splitlines(), 1):
+        name, _, anchor = link.partition("#")
+        page = top / MANUAL / name
+        if name and (not page.exists() or (anchor and anchor not in anchors(page))):
+            yield number, f"{link} no longer exists"
+
+
+def unlisted_pages(top: pathlib.Path) -> Iterator[Fault]:
+    index = (top / INDEX).read_text()
+    for page in (top / MANUAL).glob("reference/*.md"):
+        if page != top / INDEX and f"]({page.name})" not in index:
+            yield 1, f"there is no link to {page.name}"
+
+
+def routes(pattern: str, text: str) -> set[str]:
+    """The matches of a pattern for a method and a path, with "*" for each path parameter."""
+    return {re.sub(r"\{.*?\}", "*", f"{method} {path}") for method, path in re.findall(pattern, text)}
+
+
+def wrong_routes(top: pathlib.Path) -> Iterator[Fault]:
+    source = "".join(path.read_text() for root in ("agent", "manager") for path in (top / root).rglob("*.c"))
+    served = routes(r'\{ "([A-Z]+)",\s+"(/[^"]*)",', source)
+    docker = DOCKER_ROUTES | routes(r"\n([A-Z]+) (/\S*)", (top / "tests/compat/api-1.51.tsv").read_text())
+    documented = routes(r"`([A-Z]+) (/[^`?]*)", (top / API).read_text())
+    for route in served - docker - OTHER_ROUTES - documented:
+        yield 1, f"the route {route} is not documented"
+    for route in documented - served:
+        yield 1, f"the source has no route {route}"
+
+
+def version_remarks(page: pathlib.Path) -> Iterator[Fault]:
+    text = page.read_text()
+    for found in VERSION_REMARK.finditer(text):
+        yield text.count("\n", 0, found.start()) + 1, f"{found[0]!r}: remarks on versions belong in {UPGRADING}"
+
+
+def unmapped_levels(top: pathlib.Path) -> Iterator[Fault]:
+    levels = re.findall(r"SW_LEVEL_\w+ = (\d+)", (top / "common/base/level.h").read_text())
+    mapped = re.findall(r"^\| (\d+) \| \d+\.\d+\.\d+\S* \|", (top / UPGRADING).read_text(), re.M)
+    if not levels or mapped != levels:
+        yield 1, f"the table of versions has the levels {mapped}, but common/base/level.h has {levels}"
+
+
 def main() -> int:
     top = pathlib.Path(sys.argv[1])
     paths = tree(top)
     known = abbreviations(paths)
-    faults = [(TROUBLESHOOTING, *fault) for fault in unknown_messages(top / TROUBLESHOOTING, string_literals(top))]
+    faults = [(MESSAGES, *fault) for fault in unknown_messages(top / MESSAGES, string_literals(top))]
+    for name, check in ((PUBLISHED, lost_links), (INDEX, unlisted_pages), (API, wrong_routes),
+                        (UPGRADING, unmapped_levels)):
+        faults += [(name, *fault) for fault in check(top)]
     for name in paths:
         if name.endswith(".md"):
             faults += [(name, *fault) for fault in (*broken_links(top / name), *missing_paths(top / name, known))]
+            if name.startswith((MANUAL, "README.md")) and name not in (UPGRADING, PERFORMANCE):
+                faults += [(name, *fault) for fault in version_remarks(top / name)]
     for name, number, text in sorted(faults):
         print(f"{name}:{number}: {text}")
     return 1 if faults else 0

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that the table in deploy/docs/reference.md matches the option table of swarmd.
+"""Checks that the table in deploy/docs/reference/options.md matches the option table of swarmd.
 
   test_reference.py SOURCE-DIR PROGRAM-DIR [--write]
 
@@ -32,7 +32,7 @@ def table(swarmd: pathlib.Path) -> str:
 
 
 def main() -> int:
-    page = pathlib.Path(sys.argv[1], "deploy/docs/reference.md")
+    page = pathlib.Path(sys.argv[1], "deploy/docs/reference/options.md")
     old = page.read_text()
     new, count = GENERATED.subn(lambda _: table(pathlib.Path(sys.argv[2], "swarmd")), old)
     if count != 1:

@@ -6,7 +6,7 @@
  *
  * FLAG also declares an option of "service create" and "service update". The options of a row are
  * members of struct sw_setting, or their abbreviations in table.c. After a change, regenerate
- * deploy/docs/settings.md as that page says. */
+ * deploy/docs/reference/labels.md as that page says. */
 #ifndef SWARM_COMMON_RULES_SETTINGS_TABLE_H
 #define SWARM_COMMON_RULES_SETTINGS_TABLE_H
 

@@ -2,7 +2,7 @@
  * format.h - turn a message into the HTTP request that a type of webhook expects. Pure.
  *
  * Names and errors come from users, nodes and containers. They appear only in the body, never in a
- * header. The manual (deploy/docs/monitoring.md) describes the formats. */
+ * header. The manual (deploy/docs/reference/alerts.md) describes the formats. */
 #ifndef SWARM_MANAGER_ALERTS_POLICY_FORMAT_H
 #define SWARM_MANAGER_ALERTS_POLICY_FORMAT_H
 

@@ -9,7 +9,7 @@
  *   every message and error text, since they quote commands, mount options and probe output
  *
  * A filter may test only fields that are served. "_up-to-date" compares whole specifications, so it
- * is left out. deploy/docs/security.md describes these lists for users. */
+ * is left out. deploy/docs/reference/access.md describes these lists for users. */
 #include "manager/api/read_only/allowlist.h"
 
 /* clang-format off */

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Common nftables operations by an administrator, and the firewall recipes in deploy/docs/networking.md."""
+"""Common nftables operations by an administrator, and the firewall recipes in deploy/docs/firewalls.md."""
 from machine import Failed, same
 
 RELOAD = "systemctl reload nftables"

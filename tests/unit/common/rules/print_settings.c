@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Prints the tables of deploy/docs/settings.md, for test_settings_page.py. */
+ * Prints the tables of deploy/docs/reference/labels.md, for test_settings_page.py. With the
+ * argument "levels", it prints the table of deploy/docs/upgrading.md. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/time.h"
 #include "common/rules/settings/settings.h"
@@ -36,9 +38,6 @@ static void print_details(const struct sw_setting *s)
     if (s->default_value != NULL || s->type == SW_SETTING_BOOL)
         printf(" `%s`", s->default_value != NULL ? s->default_value : "false");
     printf(" |");
-    if (s->level != SW_LEVEL_FIRST)
-        printf(" %d%s", (int)s->level, s->workers ? ", all nodes" : "");
-    printf(" |");
     if (s->flag != NULL)
         printf(" `--%s`", s->flag);
     if (s->stack_key != NULL)
@@ -63,10 +62,40 @@ static void print_rows(bool internal)
     }
 }
 
-int main(void)
+static void print_level(int level, bool workers)
 {
-    printf("\n| Label | On | Value | Default | Level | Option, stack key | Meaning |\n"
-           "|---|---|---|---|---|---|---|\n");
+    bool found = false;
+
+    for (const struct sw_setting *s = sw_settings; s->key != NULL; s++) {
+        if ((int)s->level != level || s->workers != workers)
+            continue;
+        if (!found)
+            printf("| %d | all %s | ", level, workers ? "nodes" : "managers");
+        printf("%s`%s`", found ? ", " : "", s->key);
+        found = true;
+    }
+    if (found)
+        printf(" |\n");
+}
+
+static void print_levels(void)
+{
+    printf("\n| Level | On | Labels |\n|---|---|---|\n");
+    for (int level = SW_LEVEL_FIRST + 1; level <= SW_LEVEL_OWN; level++) {
+        print_level(level, false);
+        print_level(level, true);
+    }
+    printf("\n");
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 2 && strcmp(argv[1], "levels") == 0) {
+        print_levels();
+        return 0;
+    }
+    printf("\n| Label | On | Value | Default | Option, stack key | Meaning |\n"
+           "|---|---|---|---|---|---|\n");
     print_rows(false);
     printf("\nThese are internal. The programs set them, and you should not:\n\n"
            "| Label | On | Meaning |\n|---|---|---|\n");
