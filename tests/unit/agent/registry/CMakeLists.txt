@@ -2,3 +2,5 @@ swarm_test(test_registry_challenge SOURCES helper/test_registry_challenge.c USES
 swarm_test(test_registry_no_proxy SOURCES helper/test_no_proxy.c USES agent_registry_helper)
 swarm_test(test_registry_gzip SOURCES helper/test_gzip.c USES agent_registry_helper PkgConfig::ZLIB)
 swarm_test(test_registry_headers SOURCES helper/test_response_headers.c USES agent_registry_helper)
+swarm_test(test_registry_endpoints SOURCES helper/test_endpoints.c USES agent_registry_helper)
+target_link_options(test_registry_endpoints PRIVATE -Wl,--wrap=curl_version_info)
