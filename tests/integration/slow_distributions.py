@@ -20,6 +20,9 @@ def run(*argv, **options):
 
 def bootstrap(suite, root, *options):
     source = run(f"{TOP}/deploy/packaging/apt-sources", suite).splitlines()[0]
+    # If this machine's mirror is a snapshot, its apt has a setting for that, which mmdebstrap does not inherit.
+    if setting := run("apt-config", "dump", "Acquire::Check-Valid-Until").strip():
+        options += (f"--aptopt={setting}",)
     run("unshare", "--mount", "mmdebstrap", "--mode=root", "--dpkgopt=force-unsafe-io", *options, suite, root, source)
 
 
@@ -33,7 +36,7 @@ def assert_programs_start(command, **options):
 def test_package_installs_on_debian_testing(tmp_path):
     deb = run(f"{TOP}/deploy/package", "--build", BIN.parent, "--out", tmp_path).splitlines()[-1]
     root = tmp_path / "root"
-    bootstrap("testing", root, "--variant=apt", "--skip=check/signed-by", f"--customize-hook=upload {deb} /swarmd.deb",
+    bootstrap("testing", root, "--variant=apt", f"--customize-hook=upload {deb} /swarmd.deb",
               '--customize-hook=chroot "$1" env -u APT_CONFIG apt-get install -y --no-install-recommends /swarmd.deb')
     assert run("chroot", root, "dpkg-query", "-Wf", "${Status}", "swarmd") == "install ok installed"
     assert_programs_start(lambda program: ["chroot", root, f"/usr/bin/{program}"])
