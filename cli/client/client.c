@@ -15,10 +15,12 @@
 
 #define ERROR_BODY_MAX (1u << 20)
 
-int client_new(struct client **out, const struct client_options *opt, struct sw_err *err)
+static int create(struct client **out, const struct client_options *opt, struct ssh_proxy *ssh,
+                  struct sw_err *err)
 {
     SW_CLEANUP(client_free_ptr) struct client *c = cli_alloc(sizeof(*c));
 
+    c->ssh = ssh_proxy_ref(ssh);
     c->host = cli_strdup(opt->host);
     c->product = cli_strdup(opt->product);
     c->server_version = cli_strdup("");
@@ -38,11 +40,16 @@ int client_new(struct client **out, const struct client_options *opt, struct sw_
     return 0;
 }
 
+int client_new(struct client **out, const struct client_options *opt, struct sw_err *err)
+{
+    return create(out, opt, NULL, err);
+}
+
 int client_clone(struct client **out, const struct client *c, struct sw_err *err)
 {
     struct client_options opt = { c->host, c->product, c->version, c->tls };
 
-    return client_new(out, &opt, err);
+    return create(out, &opt, c->ssh, err);
 }
 
 void client_free(struct client *c)
@@ -54,7 +61,7 @@ void client_free(struct client *c)
     sw_free(c->host);
     sw_free(c->socket);
     sw_free(c->base);
-    strv_fini(&c->ssh);
+    ssh_proxy_unref(c->ssh);
     sw_free((char *)(uintptr_t)c->tls.ca);
     sw_free((char *)(uintptr_t)c->tls.cert);
     sw_free((char *)(uintptr_t)c->tls.key);
@@ -121,7 +128,7 @@ int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err)
                        "run the command as root%s",
                        c->host, members));
     }
-    if (c->ssh.n > 0 && rc != CURLE_OPERATION_TIMEDOUT)
+    if (c->ssh != NULL && rc != CURLE_OPERATION_TIMEDOUT)
         return fail(c, err, SW_E_UNAVAILABLE, client_ssh_error(c));
     if (rc != CURLE_COULDNT_CONNECT && rc != CURLE_COULDNT_RESOLVE_HOST)
         return fail(c, err, SW_E_UNAVAILABLE,

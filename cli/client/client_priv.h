@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include "cli/client/client.h"
+#include "cli/client/ssh_proxy.h"
 
 #define CLIENT_AGENT "swarm-cli"
 
@@ -16,8 +17,7 @@ struct client {
     char *socket;          /* path of the unix socket, NULL for TCP */
     char *base;            /* "http://localhost" or "http://host:port" */
     struct client_tls tls; /* the paths are owned copies */
-    struct strv ssh;       /* ssh command line; empty for other transports */
-    pid_t ssh_pid;         /* the most recently started ssh process */
+    struct ssh_proxy *ssh; /* shared with clones; NULL for other transports */
     bool ssh_runs_swarm;   /* the remote command is "swarm", not "docker" */
     unsigned timeout_ms;   /* of each request; 0: none */
     char *product;
@@ -47,7 +47,7 @@ int client_outcome(struct transfer *t, CURLcode rc, struct sw_err *err);
 void transfer_fini(struct transfer *t);
 
 /** client_parse_host() - parse @c->host into @c->base and @c->socket or @c->ssh.
- * Return: 0; SW_E_INVALID. */
+ * Return: 0; SW_E_INVALID; -errno. */
 int client_parse_host(struct client *c, struct sw_err *err);
 /** client_ssh_error() - describe why the SSH connection failed. Waits briefly for ssh to exit.
  * Return: release with sw_free(). */

@@ -5,7 +5,8 @@
  * machine_open() starts one ssh process as a control master (ssh_config(5), ControlMaster), so the
  * user authenticates once. Its remote command prints who is logged in and then reads standard
  * input, so the connection ends with this process. Every step is another ssh process that uses
- * that connection and has its own exit status.
+ * that connection and has its own exit status. If the API client is already logged in to the
+ * machine, its master is used instead.
  */
 #include "cli/provision/machine.h"
 
@@ -19,6 +20,7 @@
 
 #include "cli/base/text.h"
 #include "cli/client/ssh.h"
+#include "cli/client/ssh_masters.h"
 #include "cli/provision/control_socket.h"
 #include "cli/provision/password.h"
 #include "cli/provision/process.h"
@@ -50,7 +52,8 @@ struct machine {
     char *destination; /* NULL: this computer */
     char *user;
     char address[INET6_ADDRSTRLEN];
-    struct control_socket *control;
+    struct control_socket *control; /* NULL unless @master is the control master */
+    char *control_path;
     struct process master;
     struct login *login;
     const char *sudo;       /* the prefix of commands; "" for none */
@@ -106,9 +109,9 @@ static int command_line(const struct machine *m, bool master, const char *comman
     text_split("ssh -oControlPersist=no -oRemoteCommand=none -oClearAllForwardings=yes "
                "-oServerAliveInterval=15 -oServerAliveCountMax=4 -a -x",
                ' ', argv);
-    strv_add(argv, master ? "-oControlMaster=yes" : "-oControlMaster=no");
+    strv_add(argv, master && m->control != NULL ? "-oControlMaster=yes" : "-oControlMaster=no");
     strv_add(argv, "-S");
-    strv_add(argv, control_socket_path(m->control));
+    strv_add(argv, m->control_path);
     if (m->login->accept_host_key)
         strv_add(argv, "-oStrictHostKeyChecking=accept-new");
     if (ssh_add_destination(argv, m->destination, err) < 0)
@@ -375,8 +378,13 @@ int machine_open(struct machine **out, const char *destination, const char *name
     m->login = login;
     m->sudo = "";
     if (destination != NULL) {
-        if (control_socket_new(&m->control, err) < 0)
+        const char *shared = ssh_masters_find(destination);
+
+        if (shared == NULL && control_socket_new(&m->control, err) < 0)
             return err->code;
+        m->control_path = cli_strdup(shared != NULL ? shared : control_socket_path(m->control));
+        if (shared == NULL)
+            ssh_masters_add(destination, m->control_path);
         m->destination = cli_strdup(destination);
     }
     if (log_in(m, err) < 0)
@@ -390,7 +398,10 @@ void machine_free(struct machine *m)
     if (m == NULL)
         return;
     process_fini(&m->master);
+    if (m->control != NULL)
+        ssh_masters_remove(m->control_path);
     control_socket_free(m->control);
+    sw_free(m->control_path);
     sw_secret_buf_fini(&m->password);
     sw_free(m->destination);
     sw_free(m->user);

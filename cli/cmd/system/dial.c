@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  * dial.c - "system dial-stdio": the remote end of an ssh:// connection. Relays standard input and
- * output to the daemon until the daemon closes the connection.
+ * output to the daemon until the daemon closes the connection. If the input begins with
+ * MUX_REQUEST, it carries any number of connections instead (cli/client/mux.h).
  *
  * The two directions are independent. Otherwise a client that sends a lot of data before it reads
  * would deadlock. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "cli/base/text.h"
 #include "cli/client/hijack.h"
+#include "cli/client/mux.h"
 #include "cli/cmd/system/system.h"
 #include "common/base/macro.h"
 
@@ -96,6 +100,51 @@ static int relay(struct hijack *h, struct direction *up, struct direction *down,
     return r;
 }
 
+/* Reads input into @up for as long as it matches MUX_REQUEST and the daemon is silent. */
+static bool read_mux_request(const struct hijack *h, struct direction *up)
+{
+    while (up->len < strlen(MUX_REQUEST)) {
+        struct pollfd p[] = { { .fd = STDIN_FILENO, .events = POLLIN },
+                              { .fd = hijack_fd(h), .events = POLLIN } };
+        ssize_t n = 0;
+
+        if (poll(p, SW_ARRAY_LEN(p), -1) > 0 && p[0].revents != 0)
+            n = read(STDIN_FILENO, up->data + up->len, strlen(MUX_REQUEST) - up->len);
+        if (n <= 0)
+            return false;
+        up->len += (size_t)n;
+        if (memcmp(up->data, MUX_REQUEST, up->len) != 0)
+            return false;
+    }
+    return true;
+}
+
+static int connect_stream(void *client)
+{
+    struct hijack *h = NULL;
+    struct sw_err err;
+    int fd;
+
+    if (hijack_dial(&h, client, &err) < 0) {
+        fprintf(stderr, "%s\n", err.msg);
+        return err.code;
+    }
+    fd = fcntl(hijack_fd(h), F_DUPFD_CLOEXEC, 0);
+    hijack_close(h);
+    return fd;
+}
+
+static int serve_mux(struct client *c, struct sw_err *err)
+{
+    SW_CLEANUP(mux_free_ptr)
+    struct mux *m = mux_new(STDIN_FILENO, STDOUT_FILENO, connect_stream, c);
+    int r = 0;
+
+    while (r == 0)
+        r = mux_poll(m, NULL, 0, -1, err);
+    return r == MUX_ENDED ? 0 : r;
+}
+
 int system_run_dial(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     static struct direction up, down;
@@ -107,8 +156,12 @@ int system_run_dial(struct cli *cli, const struct args *args, struct sw_err *err
     (void)args;
     if (cli_client(cli, &c, err) < 0 || hijack_dial(&h, c, err) < 0)
         return err->code;
+    if (text_prefix(cli->host, "unix://") && read_mux_request(h, &up)) {
+        hijack_close(sw_steal(h));
+        (void)dprintf(STDOUT_FILENO, MUX_RESPONSE);
+    }
     (void)fcntl(STDOUT_FILENO, F_SETFL, out | O_NONBLOCK);
-    r = relay(h, &up, &down, err);
+    r = h != NULL ? relay(h, &up, &down, err) : serve_mux(c, err);
     (void)fcntl(STDOUT_FILENO, F_SETFL, out);
     hijack_close(h);
     return r;

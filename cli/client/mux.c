@@ -1,0 +1,284 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The transport is always read, so a stream whose reader has stopped never delays another one. The
+ * window limits what is buffered for it. */
+#include "cli/client/mux.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "cli/base/mem.h"
+
+#define HEADER_BYTES 8u
+#define DATA_MAX     (64u << 10)  /* bytes in one frame */
+#define WINDOW_BYTES (2u << 20)   /* the same as that of an OpenSSH session */
+#define OUTPUT_HIGH  (128u << 10) /* no stream is read while this much waits for the transport */
+
+enum frame_type { FRAME_OPEN = 1, FRAME_DATA, FRAME_WINDOW, FRAME_EOF, FRAME_CLOSE };
+
+struct stream {
+    uint32_t id;
+    int fd;                /* -1: closed, to be removed */
+    struct sw_buf pending; /* received, and not yet written to @fd */
+    size_t window;         /* bytes that may still be sent */
+    size_t consumed;       /* bytes written to @fd since the last FRAME_WINDOW */
+    bool sent_eof, received_eof, received_close;
+};
+
+struct mux {
+    int in, out;
+    mux_connect *on_connect;
+    void *arg;
+    struct sw_buf input, output;
+    struct stream *streams;
+    size_t n_streams;
+    uint32_t last_id;
+};
+
+struct mux *mux_new(int in, int out, mux_connect *on_connect, void *arg)
+{
+    struct mux *m = cli_alloc(sizeof(*m));
+
+    *m = (struct mux){ .in = in, .out = out, .on_connect = on_connect, .arg = arg };
+    return m;
+}
+
+static void close_stream(struct stream *s)
+{
+    sw_close_ptr(&s->fd);
+    sw_buf_fini(&s->pending);
+}
+
+void mux_free(struct mux *m)
+{
+    if (m == NULL)
+        return;
+    for (size_t i = 0; i < m->n_streams; i++)
+        close_stream(&m->streams[i]);
+    sw_free(m->streams);
+    sw_buf_fini(&m->input);
+    sw_buf_fini(&m->output);
+    sw_free(m);
+}
+
+static void append(struct sw_buf *b, const void *data, size_t len)
+{
+    sw_buf_add(b, data, len);
+    if (sw_buf_failed(b))
+        sw_out_of_memory();
+}
+
+static void send_header(struct mux *m, uint32_t id, enum frame_type type, size_t len)
+{
+    const uint32_t header[] = { htonl(id), htonl((uint32_t)type << 24 | (uint32_t)len) };
+
+    append(&m->output, header, HEADER_BYTES);
+}
+
+static bool would_block(ssize_t result)
+{
+    return result < 0 && (errno == EAGAIN || errno == EINTR);
+}
+
+/* ---- streams --------------------------------------------------------------------------------- */
+
+static void add_stream(struct mux *m, uint32_t id, int fd)
+{
+    m->streams = cli_grow(m->streams, (m->n_streams + 1) * sizeof(*m->streams));
+    m->streams[m->n_streams++] = (struct stream){ .id = id, .fd = fd, .window = WINDOW_BYTES };
+}
+
+void mux_open(struct mux *m, int fd)
+{
+    add_stream(m, ++m->last_id, fd);
+    send_header(m, m->last_id, FRAME_OPEN, 0);
+}
+
+static struct stream *find_stream(const struct mux *m, uint32_t id)
+{
+    for (size_t i = 0; i < m->n_streams; i++)
+        if (m->streams[i].id == id && m->streams[i].fd >= 0)
+            return &m->streams[i];
+    return NULL;
+}
+
+static void remove_closed_streams(struct mux *m)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < m->n_streams; i++)
+        if (m->streams[i].fd >= 0)
+            m->streams[kept++] = m->streams[i];
+    m->n_streams = kept;
+}
+
+/* The peer's EOF or close takes effect after the data that preceded it. */
+static void finish_if_flushed(struct stream *s)
+{
+    if (s->pending.len == 0 && s->received_close)
+        close_stream(s);
+    else if (s->pending.len == 0 && s->received_eof)
+        (void)shutdown(s->fd, SHUT_WR);
+}
+
+static void write_stream(struct mux *m, struct stream *s)
+{
+    ssize_t n = send(s->fd, s->pending.data, s->pending.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+    /* After an error, the data is dropped but the socket is still read: a daemon that refuses an
+     * upload has sent the reason. */
+    size_t done = n >= 0 ? (size_t)n : would_block(n) ? 0 : s->pending.len;
+
+    sw_buf_consume(&s->pending, done);
+    s->consumed += done;
+    if (s->consumed >= WINDOW_BYTES / 8) {
+        send_header(m, s->id, FRAME_WINDOW, s->consumed);
+        s->consumed = 0;
+    }
+    finish_if_flushed(s);
+}
+
+static void read_stream(struct mux *m, struct stream *s)
+{
+    char data[DATA_MAX];
+    ssize_t n = recv(s->fd, data, s->window < DATA_MAX ? s->window : DATA_MAX, MSG_DONTWAIT);
+
+    if (n > 0 && !s->received_close) {
+        s->window -= (size_t)n;
+        send_header(m, s->id, FRAME_DATA, (size_t)n);
+        append(&m->output, data, (size_t)n);
+    } else if (n <= 0 && !would_block(n)) {
+        s->sent_eof = true;
+        send_header(m, s->id, FRAME_EOF, 0);
+    }
+}
+
+static struct pollfd stream_events(const struct mux *m, const struct stream *s)
+{
+    bool reads = !s->sent_eof && s->window > 0 && m->output.len < OUTPUT_HIGH;
+    short events = (short)((reads ? POLLIN : 0) | (s->pending.len > 0 ? POLLOUT : 0));
+
+    /* POLLHUP cannot be masked, and matters only when everything has been read. */
+    return (struct pollfd){ .fd = events != 0 || s->sent_eof ? s->fd : -1, .events = events };
+}
+
+static void serve_stream(struct mux *m, struct stream *s, const struct pollfd *p)
+{
+    if ((p->events & POLLIN) && (p->revents & ~POLLOUT))
+        read_stream(m, s);
+    if (s->sent_eof && (p->revents & (POLLHUP | POLLERR))) {
+        send_header(m, s->id, FRAME_CLOSE, 0);
+        close_stream(s);
+    } else if ((p->events & POLLOUT) && (p->revents & ~POLLIN)) {
+        write_stream(m, s);
+    }
+}
+
+/* ---- the transport --------------------------------------------------------------------------- */
+
+static void accept_stream(struct mux *m, uint32_t id)
+{
+    int fd = m->on_connect(m->arg);
+
+    if (fd >= 0)
+        add_stream(m, id, fd);
+    else
+        send_header(m, id, FRAME_CLOSE, 0);
+}
+
+/* Return: false if the frame violates the protocol. */
+static bool handle_frame(struct mux *m, uint32_t id, unsigned type, const uint8_t *data, size_t len)
+{
+    struct stream *s = find_stream(m, id);
+
+    if (type == FRAME_OPEN && s == NULL && m->on_connect != NULL) {
+        accept_stream(m, id);
+        return true;
+    }
+    if (s == NULL) /* it was closed here while the frame was in transit */
+        return type > FRAME_OPEN && type <= FRAME_CLOSE;
+    switch (type) {
+    case FRAME_DATA:
+        append(&s->pending, data, len);
+        return s->pending.len + s->consumed <= WINDOW_BYTES;
+    case FRAME_WINDOW:
+        s->window += len;
+        return s->window <= WINDOW_BYTES;
+    case FRAME_EOF:
+        s->received_eof = true;
+        break;
+    case FRAME_CLOSE:
+        s->received_close = true;
+        s->window = WINDOW_BYTES; /* input is discarded from now on, so that no writer blocks */
+        break;
+    default:
+        return false;
+    }
+    finish_if_flushed(s);
+    return true;
+}
+
+static int read_transport(struct mux *m, struct sw_err *err)
+{
+    char block[2 * DATA_MAX];
+    ssize_t n = read(m->in, block, sizeof(block));
+    size_t at = 0;
+
+    if (n <= 0)
+        return would_block(n) ? 0 : MUX_ENDED;
+    append(&m->input, block, (size_t)n);
+    while (m->input.len - at >= HEADER_BYTES) {
+        uint32_t header[2], type, len, payload;
+
+        memcpy(header, m->input.data + at, HEADER_BYTES);
+        type = ntohl(header[1]) >> 24;
+        len = ntohl(header[1]) & 0xffffff;
+        payload = type == FRAME_DATA ? len : 0;
+        if (payload <= DATA_MAX && m->input.len - at < HEADER_BYTES + payload)
+            break;
+        if (payload > DATA_MAX ||
+            !handle_frame(m, ntohl(header[0]), type, m->input.data + at + HEADER_BYTES, len))
+            return sw_err_set(err, SW_E_PROTOCOL, "invalid data in the SSH session");
+        at += HEADER_BYTES + payload;
+    }
+    sw_buf_consume(&m->input, at);
+    return 0;
+}
+
+static int write_transport(struct mux *m)
+{
+    ssize_t n = write(m->out, m->output.data, m->output.len);
+
+    if (n < 0)
+        return would_block(n) ? 0 : MUX_ENDED;
+    sw_buf_consume(&m->output, (size_t)n);
+    return 0;
+}
+
+int mux_poll(struct mux *m, struct pollfd *others, size_t n_others, int timeout_ms,
+             struct sw_err *err)
+{
+    size_t n = 2 + n_others + m->n_streams;
+    SW_CLEANUP(sw_free_ptr) struct pollfd *fds = cli_alloc(n * sizeof(*fds));
+    struct pollfd *streams = fds + 2 + n_others;
+    int r = 0;
+
+    fds[0] = (struct pollfd){ .fd = m->in, .events = POLLIN };
+    fds[1] = (struct pollfd){ .fd = m->output.len > 0 ? m->out : -1, .events = POLLOUT };
+    for (size_t i = 0; i < n_others; i++)
+        fds[2 + i] = (struct pollfd){ .fd = others[i].fd, .events = others[i].events };
+    for (size_t i = 0; i < m->n_streams; i++)
+        streams[i] = stream_events(m, &m->streams[i]);
+    if (poll(fds, n, timeout_ms) < 0 && errno != EINTR)
+        return sw_err_errno(err, errno, "poll");
+    for (size_t i = 0; i < n_others; i++)
+        others[i].revents = fds[2 + i].revents;
+    for (size_t i = 0; i < m->n_streams; i++)
+        serve_stream(m, &m->streams[i], &streams[i]);
+    if (fds[0].revents != 0)
+        r = read_transport(m, err);
+    remove_closed_streams(m);
+    return r == 0 && m->output.len > 0 ? write_transport(m) : r;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * mux.h - carries many socket connections over one byte stream, such as an SSH session.
+ *
+ * OpenSSH's own multiplexing is not enough, because sshd allows ten sessions for each login
+ * (MaxSessions). README.md describes the protocol. The caller must block or ignore SIGPIPE, unless
+ * it wants to end with the transport. */
+#ifndef SWARM_CLI_CLIENT_MUX_H
+#define SWARM_CLI_CLIENT_MUX_H
+
+#include <poll.h>
+#include <stddef.h>
+
+#include "common/base/alloc.h"
+#include "common/base/err.h"
+
+/* A "dial-stdio" that does not know this request passes it to the daemon, which answers the ping. */
+#define MUX_REQUEST  "HEAD /_ping HTTP/1.1\r\nX-Swarm-Mux: 1\r\nHost: localhost\r\n\r\n"
+#define MUX_RESPONSE "HTTP/1.1 101 Switching Protocols\r\nUpgrade: swarm-mux/1\r\n\r\n"
+
+#define MUX_ENDED 1
+
+struct mux; /* opaque */
+
+/** Connects a stream that the peer has opened. Return: a unix socket, owned by the caller; < 0 to
+ * close the stream. */
+typedef int mux_connect(void *arg);
+
+/**
+ * mux_new() - create one end
+ * @in, @out:   the transport; borrowed. @out must be non-blocking
+ * @on_connect: NULL at the client, which is the only end that opens streams
+ *
+ * Return: release with mux_free(), which closes all streams.
+ */
+struct mux *mux_new(int in, int out, mux_connect *on_connect, void *arg);
+void mux_free(struct mux *m);
+SW_DEFINE_CLEANUP(mux_free, struct mux *);
+
+/** mux_open() - open a stream for the connected unix socket @fd, which is owned. */
+void mux_open(struct mux *m, int fd);
+
+/**
+ * mux_poll() - wait once, and transfer what can be transferred without blocking
+ * @others:     @n_others descriptors of the caller that also end the wait; their revents are set
+ * @timeout_ms: as for poll(2)
+ *
+ * Return: 0; MUX_ENDED if the transport is closed; SW_E_PROTOCOL; -errno.
+ */
+int mux_poll(struct mux *m, struct pollfd *others, size_t n_others, int timeout_ms,
+             struct sw_err *err);
+
+#endif

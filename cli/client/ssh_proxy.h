@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * ssh_proxy.h - a child process that offers a remote daemon on a local unix socket, over one SSH
+ * login.
+ *
+ * The proxy logs in at the first connection, and again at the next one if the login has failed or
+ * was lost. It accepts only connections from this process. When this process ends, even by SIGKILL,
+ * the proxy stops ssh and removes its files. */
+#ifndef SWARM_CLI_CLIENT_SSH_PROXY_H
+#define SWARM_CLI_CLIENT_SSH_PROXY_H
+
+#include <stdbool.h>
+
+#include "common/base/err.h"
+
+#define SSH_PROXY_CONNECTED (-2)
+
+struct ssh_proxy; /* opaque */
+
+/**
+ * ssh_proxy_new() - start the proxy. Call it while the process has only one thread.
+ * @out:         returned; release with ssh_proxy_unref()
+ * @destination: copied; "[user@]host[:port]"
+ * @command:     copied; the remote command that runs "system dial-stdio"
+ *
+ * Return: 0; as ssh_add_destination(); -errno.
+ */
+int ssh_proxy_new(struct ssh_proxy **out, const char *destination, const char *command,
+                  struct sw_err *err);
+/** ssh_proxy_ref() - take a reference, on any thread. Return: @p, which may be NULL. */
+struct ssh_proxy *ssh_proxy_ref(struct ssh_proxy *p);
+/** ssh_proxy_unref() - drop a reference. The last one waits for the proxy to exit. NULL is legal. */
+void ssh_proxy_unref(struct ssh_proxy *p);
+
+/** ssh_proxy_socket() - the path of the socket, or its name if @abstract is set. Borrowed. */
+const char *ssh_proxy_socket(const struct ssh_proxy *p, bool *abstract);
+
+/** ssh_proxy_status() - find out why a connection was closed. Waits up to two seconds.
+ * Return: ssh's exit status; SSH_PROXY_CONNECTED if the login still works; otherwise < 0. */
+int ssh_proxy_status(const struct ssh_proxy *p);
+
+#endif

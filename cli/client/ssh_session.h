@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * ssh_session.h - starts the ssh processes of the proxy (ssh_proxy.h), and chooses the control
+ * master that they use. Runs in the proxy process, where all signals are blocked. */
+#ifndef SWARM_CLI_CLIENT_SSH_SESSION_H
+#define SWARM_CLI_CLIENT_SSH_SESSION_H
+
+#include <sys/types.h>
+
+#include "cli/base/mem.h"
+
+#define SSH_NO_STATUS (-1) /* ssh was killed, or has not exited */
+
+struct ssh_target {           /* the strings are borrowed */
+    const char *destination;  /* valid for ssh_add_destination() */
+    const char *command;      /* for the remote shell */
+    const char *control_path; /* for a master of our own; "" if there can be none */
+    int cancel_fd;            /* a login is abandoned when this becomes readable */
+    /* Set by ssh_log_in(): */
+    struct strv options;
+    bool prints_text; /* the remote shell prints something before it runs the command */
+};
+
+struct ssh_session {
+    pid_t pid;
+    int fd;     /* ssh's standard input and output; non-blocking */
+    int errors; /* a file that collects its standard error, or -1 */
+};
+
+enum ssh_login {
+    SSH_LOGIN_FAILED,
+    SSH_LOGIN_MUX,   /* the session carries the protocol of mux.h */
+    SSH_LOGIN_PLAIN, /* each connection needs ssh_start_plain() */
+};
+
+/**
+ * ssh_log_in() - log in and offer multiplexing; ssh may prompt on the terminal for five minutes
+ * @out:    with SSH_LOGIN_MUX, returned; release with ssh_session_end()
+ * @status: with SSH_LOGIN_FAILED, ssh's exit status or SSH_NO_STATUS; the reason has been printed
+ */
+enum ssh_login ssh_log_in(struct ssh_target *t, struct ssh_session *out, int *status);
+
+/** ssh_session_end() - close the session. @wait_ms and the result are those of ssh_stop(). */
+int ssh_session_end(struct ssh_session *s, int wait_ms);
+
+/** ssh_start_plain() - run the command with the socket @fd (borrowed) as its input and output.
+ * @new_login: do not use the control master
+ * Return: the child's PID; < 0 if it cannot be started. */
+pid_t ssh_start_plain(const struct ssh_target *t, int fd, bool new_login);
+
+/** ssh_stop() - reap the child @pid, and terminate it if it has not exited after @wait_ms.
+ * Return: its exit status; SSH_NO_STATUS. */
+int ssh_stop(pid_t pid, int wait_ms);
+
+/** ssh_log_out() - stop our own control master, if there is one, and release @t->options. */
+void ssh_log_out(struct ssh_target *t);
+
+#endif

@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each command over ssh:// logs in once and leaves nothing behind, with a real sshd. Node 2 is the laptop."""
+import contextlib
+import shutil
+
+import pytest
+
+from conftest import make_lab, wait_for
+from empty_machines import Machines, built_version, make_package
+
+HOST = "192.168.150.1"
+OURS = f"ssh://ann@{HOST}/run/swarm/swarm.sock"
+STOCK = f"ssh://ann@{HOST}"  # runs Docker's dial-stdio, which does not multiplex
+SHARING = "ControlMaster auto\nControlPath ~/.ssh/%C\nControlPersist 10m"
+UFW_LIMIT = """new="INPUT -p tcp --dport 22 -m conntrack --ctstate NEW -m recent"
+iptables {0} $new --set; iptables {0} $new --update --seconds 30 --hitcount 6 -j REJECT"""
+LEFT = "ls /tmp; pgrep --ns $$ --nslist net -a '^(ssh|swarm)$' || true"
+both = pytest.mark.parametrize("url", [OURS, STOCK], ids=["ours", "stock"])
+
+
+@contextlib.contextmanager
+def logins(machines, expected):
+    def count():
+        return machines.sh(1, "cat /var/log/sshd").count("Accepted")
+
+    before = count()
+    yield
+    assert count() - before == expected
+    wait_for("nothing left on the laptop", lambda: machines.client(LEFT) == "")
+    wait_for("no session left", lambda: machines.sh(1, "pgrep --ns $$ --nslist net -u ann || true") == "")
+
+
+@contextlib.contextmanager
+def file(machines, node, path, text):
+    machines.sh(node, f"cat >{path} <<'END'\n{text}\nEND")
+    try:
+        yield
+    finally:
+        machines.sh(node, f"rm {path}")
+
+
+@pytest.fixture(scope="module")
+def machines(tmp_path_factory):
+    """Creates the swarm while the user has a shared connection, whose sessions will lack the group of the socket."""
+    lab = make_lab("sshlogins", 2, join=False, images=())
+    try:
+        made = Machines(lab, 2, tmp_path_factory.mktemp("share"))
+        lab.sock = made.socket
+        make_package(made.share / "current", built_version())
+        made.trust(1)
+        with file(made, 2, ".ssh/config", SHARING), logins(made, 4):
+            made.client(f"ssh ann@{HOST} true")
+            assert "denied" not in made.client(f"cd /mnt/share/current; swarm init ann@{HOST}")  # twice, for the group
+            assert made.client("swarm node ls --format '{{.Hostname}}'") == "node1\n"
+            made.client(f"ssh -O exit ann@{HOST}")
+        lab.images("busybox")
+        shutil.copy("/usr/bin/docker", made.share)
+        made.sh(1, "cp /mnt/share/docker /usr/local/bin; ln -s swarm/swarm.sock /run/docker.sock")
+        yield made
+    finally:
+        lab.down()
+
+
+@both
+def test_five_commands_pass_the_rate_limit_of_ufw(machines, url):
+    machines.sh(1, UFW_LIMIT.format("-A"))
+    try:
+        with logins(machines, 5):
+            output = machines.client(f"""export SWARM_HOST={url}; mkdir -p app; head -c 20M /dev/urandom >app/data
+                printf 'FROM busybox:1\\nCOPY data /\\n' >app/Dockerfile
+                swarm build -q -t app app
+                swarm run --rm -i --log-driver none app cat <app/data | cmp - app/data
+                swarm service create -q --name app --update-monitor 1s --init app sh -c 'echo started; sleep 1000'
+                swarm service logs --raw app
+                swarm service rm app""")
+        assert output.endswith("\nstarted\napp\n")
+    finally:
+        machines.sh(1, UFW_LIMIT.format("-D"))
+
+
+@pytest.mark.parametrize("url, count", [(OURS, 24), (STOCK, 3)], ids=["ours", "stock"])
+def test_parallel_requests_share_the_login(machines, url, count):
+    project = (f"name: p\nservices:\n  s: {{image: 'busybox:1', network_mode: none, scale: {count}, "
+               "command: sh -c 'sleep 3; echo finished'}")
+    with file(machines, 2, "compose.yaml", project), logins(machines, 3):
+        assert machines.client(f"swarm -H {url} compose up").count("| finished") == count
+        assert len(machines.client(f"swarm -H {url} rm $(swarm ps -aq -f name=p-s)").split()) == count
+
+
+@both
+def test_signals_reach_the_container_and_leave_nothing(machines, url):
+    def send(signal, command):
+        return machines.client(f""": >out; setsid env --default-signal swarm -H {url} {command} >out 2>&1 &
+            timeout 60 sh -c 'until grep -q ready out; do sleep 0.1; done'; kill {signal}$!; wait; cat out""")
+
+    machines.client("swarm run -d --name waits busybox:1 sh -c 'echo ready; sleep 1000'")
+    with logins(machines, 5):
+        trap = """run --rm busybox:1 sh -c 'trap "echo interrupted; exit" INT; echo ready; sleep 100 & wait'"""
+        assert send("-INT -", trap) == "ready\ninterrupted\n"
+        send("-TERM -", "logs -f waits")
+        send("-KILL ", "logs -f waits")
+        assert machines.client(f"echo input | swarm -H {url} exec -i waits cat") == "input\n"
+        machines.client("swarm rm -f waits")
+
+
+@both
+def test_remote_command_and_login_script_are_tolerated(machines, url):
+    machines.sh(1, "mkdir -p /home/ann/.ssh")
+    with (file(machines, 2, ".ssh/config", "RemoteCommand top\nRequestTTY force"),
+          file(machines, 1, "/home/ann/.ssh/rc", "printf 'Welcome\\nto node1'"), logins(machines, 1)):
+        assert machines.client(f"seq 200000 | swarm -H {url} run --rm -i busybox:1 cat | wc -l") == "200000\n"
+
+
+@both
+def test_persistent_connection_of_the_user_is_used_and_kept(machines, url):
+    with file(machines, 2, ".ssh/config", SHARING), logins(machines, 1):
+        machines.client(f"swarm -H {url} ps; swarm -H {url} ps; ssh -O exit ann@{HOST}")
+
+
+def test_client_needs_no_writable_directory(machines):
+    with logins(machines, 1):
+        machines.client("unshare -m sh -ec 'mount -t tmpfs -o ro none /tmp; swarm run --rm busybox:1 true'")
+
+
+def test_installation_steps_and_requests_share_the_login(machines):
+    newer = "9" + built_version()[1:]
+    package = make_package(machines.share / "newer", newer)
+    with logins(machines, 2):
+        machines.client(f"swarm node upgrade /mnt/share/newer/{package.name} node1")
+        machines.client(f"swarm init ann@{HOST}")
+    assert machines.lab.api("GET", "/info")["ServerVersion"] == newer
+
+
+def test_failures_are_explained_after_one_attempt(machines):
+    with logins(machines, 1):
+        assert machines.client(f"swarm -H {OURS.replace('ann', 'bob')} ps", 1).count("permission denied") == 1
+        output = machines.client(f"swarm -H ssh://ann@{HOST}:23 ps", 1)
+        assert output.count("Connection refused") == 1 and "ssh exited with status 255" in output
