@@ -25,3 +25,7 @@ foreach(page swarm-shim.8 swarm-unpack.8 swarm-logger.8 swarm-registry.8 swarm-t
     file(WRITE ${CMAKE_BINARY_DIR}/printed/${page} ".so man8/swarmd.8\n")
     install(FILES ${CMAKE_BINARY_DIR}/printed/${page} DESTINATION share/man/man8)
 endforeach()
+
+# Only swarm-manager calls liblz4. swarmd maps it so that needrestart restarts swarmd, which replaces the manager, after
+# an update of that library.
+target_link_libraries(swarmd PRIVATE -Wl,--push-state,--no-as-needed,-l:liblz4.so.1,--pop-state)

@@ -286,6 +286,8 @@ static const char *why_outdated(const struct manager_process *p,
     (void)snprintf(program, sizeof(program), "%s/swarm-manager", p->o.libexec_dir);
     if (sw_exe_is_replaced(sw_rpc_conn_peer(p->conn)->pid, program))
         return "runs an earlier version";
+    if (p->child == NULL && sw_exe_has_deleted_library(sw_rpc_conn_peer(p->conn)->pid))
+        return "uses a library that was updated";
     if (p->child != NULL || st->log_level[0] == '\0') /* it has our options, or reports none */
         return NULL;
     if (strcmp(st->log_level, p->o.log_level) != 0)

@@ -114,8 +114,10 @@ int net_probe(struct sw_err *err);
 int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *o,
             const struct net_callbacks *cb, struct sw_err *err);
 
-/** net_netd_upgrade() - restart swarm-netd if its executable was replaced since it started. The new
- * process distributes its public keys through the managers, so call this only while the node has a
+/** net_netd_upgrade() - restart swarm-netd if its executable was replaced since it started, or
+ * one of its libraries before the first call.
+ *
+ * The new process distributes its public keys through the managers, so call this only while the node has a
  * session. */
 void net_netd_upgrade(struct net *net);
 

@@ -284,10 +284,18 @@ void net_netd_upgrade(struct net *net)
 {
     pid_t pid = net->netd.up ? netd_client_pid(net->netd.client) : 0;
     struct sw_err err;
+    bool first = !net->netd.libraries_checked;
 
-    if (pid <= 1 || net->netd_path == NULL || !sw_exe_is_replaced(pid, net->netd_path))
+    if (pid <= 1 || net->netd_path == NULL)
         return;
-    log_info("replacing swarm-netd of an earlier version pid=%d", (int)pid);
+    /* A replacement interrupts the data path, so an updated library waits for a restart of swarmd. */
+    net->netd.libraries_checked = true;
+    if (sw_exe_is_replaced(pid, net->netd_path))
+        log_info("replacing swarm-netd of an earlier version pid=%d", (int)pid);
+    else if (first && sw_exe_has_deleted_library(pid))
+        log_info("replacing swarm-netd, which uses a library that was updated pid=%d", (int)pid);
+    else
+        return;
     if (netd_client_signal(net->netd.client, SIGTERM, &err) < 0)
         log_warn("cannot replace swarm-netd error=%s", err.msg);
 }

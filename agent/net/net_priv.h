@@ -112,7 +112,8 @@ struct net_cont {
 struct net_netd {
     struct netd_client *client; /* NULL: no netd wanted */
     bool up;
-    bool off; /* after a purge: nothing to do for it, none is started */
+    bool off;               /* after a purge: nothing to do for it, none is started */
+    bool libraries_checked; /* by net_netd_upgrade() */
     uint32_t workers;
     bool differences;                 /* it accepts change_table and change_peers */
     struct sw_list tables;            /* struct net_table, waiting to be sent */
