@@ -309,6 +309,7 @@ static int build_member(struct agent *a, struct sw_err *err)
                                       .visualizer_addr = a->o.visualizer_addr,
                                       .visualizer = visualizer,
                                       .metrics_addr = a->metrics_addr,
+                                      .policy = a->o.policy,
                                       .log_level = a->o.log_level,
                                       .hostname = a->hostname,
                                       .labels = a->o.labels.items,

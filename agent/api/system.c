@@ -445,7 +445,8 @@ static void on_diagnose(struct http_request *req, void *arg)
     struct diagnosis *d;
     struct sw_err err;
 
-    if (member_diagnose(a->member, &d, on_diagnosed, req, &err) < 0)
+    if (member_diagnose(a->member, http_query_bool(req, "details", false), &d, on_diagnosed, req,
+                        &err) < 0)
         http_reply_err(req, &err);
     else
         http_on_close(req, on_diagnose_client_gone, d);

@@ -2,12 +2,15 @@
  *
  * How it works. Four parts are collected concurrently: "Machine" and "Connections" on threads of
  * their own, "Network" in a job of agent/net, and "Overlay" by swarm-netd. "VXLAN" follows
- * "Network", on a thread. The diagnosis ends when all have arrived, at the deadline, or when it is
+ * "Network", on a thread. "Details" has a thread too, if it is requested.
+ *
+ * The diagnosis ends when all have arrived, at the deadline, or when it is
  * cancelled. A job of agent/net cannot be cancelled, so the structure is freed only after that job
  * is done too. */
 #include "agent/diagnose/diagnose.h"
 
 #include "agent/diagnose/connections.h"
+#include "agent/diagnose/details.h"
 #include "agent/diagnose/machine.h"
 #include "agent/diagnose/overlay.h"
 #include "agent/diagnose/vxlan.h"
@@ -19,12 +22,20 @@
 #include "common/io/timer.h"
 #include "proto/pb.h"
 
-#define RUNNING_MAX 8u /* each takes three threads and a process */
+#define RUNNING_MAX 8u /* each takes up to four threads and two processes */
 
-enum part { PART_MACHINE, PART_CONNECTIONS, PART_NETWORK, PART_OVERLAY, PART_VXLAN, PARTS };
+enum part {
+    PART_MACHINE,
+    PART_CONNECTIONS,
+    PART_NETWORK,
+    PART_OVERLAY,
+    PART_VXLAN,
+    PART_DETAILS,
+    PARTS
+};
 
-static const char *const part_names[PARTS] = { "Machine", "Connections", "Network", "Overlay",
-                                               "VXLAN" };
+static const char *const part_names[PARTS] = { "Machine", "Connections", "Network",
+                                               "Overlay", "VXLAN",       "Details" };
 
 struct diagnosis {
     struct uv_loop_s *loop;
@@ -33,9 +44,10 @@ struct diagnosis {
     void *arg;
     unsigned missing; /* bits of enum part */
     struct sw_timer deadline;
-    struct sw_work *machine; /* these four are NULL unless they are running */
+    struct sw_work *machine; /* these five are NULL unless they are running */
     struct sw_work *connections;
     struct sw_work *vxlan;
+    struct sw_work *details;
     struct overlay_probe *overlay;
     bool inspecting; /* on_network() will be called */
 };
@@ -65,6 +77,7 @@ void diagnosis_cancel(struct diagnosis *d)
     sw_work_abandon(d->machine);
     sw_work_abandon(d->connections);
     sw_work_abandon(d->vxlan);
+    sw_work_abandon(d->details);
     overlay_probe_cancel(d->overlay);
     json_decref(d->facts);
     release(d);
@@ -133,6 +146,14 @@ static void on_connections(void *arg, void *data, const struct sw_err *err)
     set_part(d, PART_CONNECTIONS, err == NULL ? connections_json(data) : NULL, err);
 }
 
+static void on_details(void *arg, void *data, const struct sw_err *err)
+{
+    struct diagnosis *d = arg;
+
+    d->details = NULL;
+    set_part(d, PART_DETAILS, err == NULL ? details_json(data) : NULL, err);
+}
+
 static void on_overlay(void *arg, json_t *overlay, const struct sw_err *err)
 {
     struct diagnosis *d = arg;
@@ -194,6 +215,10 @@ static void start_parts(struct diagnosis *d, const struct diagnosis_options *o)
     const struct overlay_probe_options overlay = { o->loop, o->net, o->request, on_overlay, d };
     struct sw_err err;
 
+    if (!o->request->details)
+        d->missing &= ~SW_BIT(PART_DETAILS);
+    else if (details_start(&d->details, o->loop, o->policy, on_details, d, &err) < 0)
+        set_part(d, PART_DETAILS, NULL, &err);
     if (machine_start(&d->machine, o->loop, on_machine, d, &err) < 0)
         set_part(d, PART_MACHINE, NULL, &err);
     if (connections_start(&d->connections, o->loop, o->request, on_connections, d, &err) < 0)

@@ -27,6 +27,7 @@ struct diagnosis_options {
     json_t *facts; /* the object to which the results are added; a reference is taken */
     diagnosis_done *done;
     void *arg;
+    const char *policy; /* copied; the path of the node's policy if it applies, or NULL */
 };
 
 /**

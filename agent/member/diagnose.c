@@ -50,19 +50,22 @@ static json_t *swarm_json(const struct member *m)
                      "Certificate", certificate_json(m), "Interface", interface_json(m->node));
 }
 
-static int start(struct member *m, const Swarm__V1__DiagnoseRequest *request,
-                 struct diagnosis **out, diagnosis_done *done, void *arg, struct sw_err *err)
+/* @o: its request, callback and policy are set */
+static int start(struct member *m, struct diagnosis_options o, struct diagnosis **out,
+                 struct sw_err *err)
 {
     json_auto_t *facts =
         json_pack("{s:o,s:s,s:I,s:o*}", "Hostname", diagnosis_text(m->o.hostname), "Version",
                   sw_version, "Time", (json_int_t)sw_now_ns(), "Swarm", swarm_json(m));
-    const struct diagnosis_options o = { m->o.loop, m->with.net, request, facts, done, arg };
 
+    o.loop = m->o.loop;
+    o.net = m->with.net;
+    o.facts = facts;
     return diagnosis_start(out, &o, err);
 }
 
-int member_diagnose(struct member *m, struct diagnosis **out, diagnosis_done *done, void *arg,
-                    struct sw_err *err)
+int member_diagnose(struct member *m, bool details, struct diagnosis **out, diagnosis_done *done,
+                    void *arg, struct sw_err *err)
 {
     Swarm__V1__DiagnoseRequest request = SWARM__V1__DIAGNOSE_REQUEST__INIT;
     Swarm__V1__DiagnoseTarget targets[CONNECTIONS_MAX];
@@ -81,7 +84,9 @@ int member_diagnose(struct member *m, struct diagnosis **out, diagnosis_done *do
     }
     request.targets = list;
     request.n_targets = n;
-    return start(m, &request, out, done, arg, err);
+    request.details = details;
+    return start(m, (struct diagnosis_options){ .request = &request, .done = done, .arg = arg },
+                 out, err);
 }
 
 /* ---- requests from the leader ---- */
@@ -129,11 +134,14 @@ static int accept_call(struct member *m, struct sw_rpc_stream *s, const uint8_t 
     static const struct sw_rpc_stream_cb cb = { .on_close = on_close };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__DiagnoseRequest *request = NULL;
     SW_CLEANUP(sw_free_ptr) struct call *c = sw_calloc(1, sizeof(*c));
+    struct diagnosis_options o = { .done = on_diagnosed, .arg = c, .policy = m->o.policy };
 
     c->stream = s;
     c->received_ns = sw_now_ns();
-    if (pb_unpack(&swarm__v1__diagnose_request__descriptor, bytes, len, &request, err) < 0 ||
-        start(m, request, &c->diagnosis, on_diagnosed, c, err) < 0)
+    if (pb_unpack(&swarm__v1__diagnose_request__descriptor, bytes, len, &request, err) < 0)
+        return err->code;
+    o.request = request;
+    if (start(m, o, &c->diagnosis, err) < 0)
         return err->code;
     sw_rpc_stream_set_cb(s, &cb, sw_steal(c));
     return 0;

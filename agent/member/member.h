@@ -47,6 +47,7 @@ struct member_options { /* all borrowed */
     const char *visualizer_addr; /* "": disabled */
     struct visualizer_options visualizer;
     const char *metrics_addr; /* NULL or "": disabled */
+    const char *policy;       /* path of the node's policy, or NULL */
     const char *log_level;
     const char *hostname;
     const char *const *labels; /* engine labels, "name=value" */

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "cli/doctor/doctor.h"
+#include "cli/doctor/fault_report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -16,6 +17,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     js_setup();
     facts = json_loadb((const char *)data, size, 0, NULL);
     json_decref(doctor_plan(js_get(facts, "Nodes")));
+    if (js_get(facts, "Client") != NULL) /* loading the word list is slow */
+        json_decref(fault_report_new(facts));
     report = doctor_judge(facts);
     doctor_print(&text, report);
     for (size_t i = 0; i < text.len; i++)

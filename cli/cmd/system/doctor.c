@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A request that fails is a fact like any other, so only invalid arguments end the command early.
- * Requests are sent one after the other, so an ssh:// context never has two logins at a time. */
+ * A request that fails is a fact like any other, so only invalid arguments end the command early. */
 #include "cli/cmd/system/doctor.h"
 
 #include <libgen.h>
@@ -15,10 +14,12 @@
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/natural.h"
+#include "cli/cmd/system/doctor_report.h"
 #include "cli/doctor/doctor.h"
 #include "cli/render/gojson.h"
 
 #define BATCH_NODES   64u /* that the leader asks at the same time */
+#define REPORT_NODES  16u /* the same, if they send their logs */
 #define LOCAL_PING_MS 5000
 #define REQUEST_MS    30000 /* longer than the daemon's deadlines; enough to type an SSH password */
 #define DEFAULT_HOST  "unix:///run/swarm/swarm.sock"
@@ -27,6 +28,8 @@ const struct option doctor_options[] = {
     { "format", 0, OPT_STRING, NULL, "Output format: \"text\" or \"json\"", "text", NULL, false },
     { "local", 0, OPT_BOOL, NULL, "Check only the daemon's own node, without asking the leader",
       NULL, NULL, false },
+    { "report", 0, OPT_STRING, NULL,
+      "Write a fault report to this file (\"-\" for standard output)", NULL, NULL, false },
     OPTION_END,
 };
 
@@ -42,7 +45,11 @@ const char doctor_more[] =
     "lists what it could not check.\n"
     "\n"
     "Exit status: 0 if there is no finding, 1 if there is one, and 2 if there is none\n"
-    "but something could not be checked.";
+    "but something could not be checked.\n"
+    "\n"
+    "With --report, it writes the findings, versions, state, daemon logs and network\n"
+    "state to a JSON file instead, and exits with 0 if that succeeds. The file has no\n"
+    "secrets, tokens, variables, arguments, labels or driver options.";
 
 /* Add the one node of a report that is made without the leader. Return: it, borrowed. */
 static json_t *add_own_node(json_t *facts, const char *id, const char *name)
@@ -103,7 +110,7 @@ static void set_error(json_t *node, const struct sw_err *err)
     js_set_str(node, "Error", err->msg);
 }
 
-static void collect_own_node(struct client *c, json_t *facts)
+static void collect_own_node(struct client *c, bool details, json_t *facts)
 {
     json_t *node =
         add_own_node(facts, js_str(facts, "Info.Swarm.NodeID"), js_str(facts, "Info.Name"));
@@ -111,7 +118,7 @@ static void collect_own_node(struct client *c, json_t *facts)
     struct sw_err err;
 
     js_set_str(node, "Description.Engine.EngineVersion", js_str(facts, "Info.ServerVersion"));
-    if (client_call(c, "POST", "/diagnose", NULL, &own, &err) < 0)
+    if (client_call(c, "POST", details ? "/diagnose?details=1" : "/diagnose", NULL, &own, &err) < 0)
         set_error(node, &err);
     else
         js_set(node, "Facts", own);
@@ -142,15 +149,17 @@ static int select_nodes(struct cli *cli, const struct strv *names, json_t *by_id
 
 /* Add the leader's answers for the nodes in @batch to their objects. After one request has failed
  * with @failed, no further ones are sent, because each might take until its deadline. */
-static void collect_batch(struct client *c, json_t *batch, json_t *by_id, struct sw_err *failed)
+static void collect_batch(struct client *c, bool details, json_t *batch, json_t *by_id,
+                          struct sw_err *failed)
 {
+    const char *path = details ? "/nodes/diagnose?details=1" : "/nodes/diagnose";
     json_auto_t *body = json_pack("{s:O}", "Nodes", batch);
     json_auto_t *answer = NULL;
     struct sw_err err;
     json_t *entry;
     size_t i;
 
-    if (failed->code == 0 && client_call(c, "POST", "/nodes/diagnose", body, &answer, &err) < 0)
+    if (failed->code == 0 && client_call(c, "POST", path, body, &answer, &err) < 0)
         *failed = err;
     json_array_foreach(batch, i, entry)
     {
@@ -163,7 +172,7 @@ static void collect_batch(struct client *c, json_t *batch, json_t *by_id, struct
     }
 }
 
-static int collect_nodes(struct cli *cli, const struct strv *names, json_t *nodes,
+static int collect_nodes(struct cli *cli, const struct strv *names, bool details, json_t *nodes,
                          struct sw_err *err)
 {
     json_auto_t *by_id = json_object();
@@ -181,9 +190,10 @@ static int collect_nodes(struct cli *cli, const struct strv *names, json_t *node
     json_array_foreach(plan, i, entry)
     {
         json_array_append(batch, entry);
-        if (json_array_size(batch) < BATCH_NODES && i + 1 < json_array_size(plan))
+        if (json_array_size(batch) < (details ? REPORT_NODES : BATCH_NODES) &&
+            i + 1 < json_array_size(plan))
             continue;
-        collect_batch(cli->client, batch, by_id, &failed);
+        collect_batch(cli->client, details, batch, by_id, &failed);
         json_array_clear(batch);
     }
     return 0;
@@ -255,6 +265,7 @@ static json_t *list_nodes(struct client *c, json_t *facts)
 
 static int collect(struct cli *cli, const struct args *args, json_t *facts, struct sw_err *err)
 {
+    bool details = args_set(args, "report");
     struct client *c = NULL;
     json_t *info = NULL;
     json_t *nodes;
@@ -276,18 +287,32 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
     nodes = args_bool(args, "local") ? NULL : list_nodes(c, facts);
     if (nodes != NULL) {
         js_set(facts, "Nodes", nodes);
-        if (collect_nodes(cli, &args->pos, nodes, err) < 0)
+        if (collect_nodes(cli, &args->pos, details, nodes, err) < 0)
             return err->code;
         if (args->pos.n == 0)
             collect_services(c, facts);
-        collect_node_failure(c, facts, args->pos.n == 1);
+        if (!details)
+            collect_node_failure(c, facts, args->pos.n == 1);
         return 0;
     }
     if (args->pos.n > 0 && js_get(facts, "ClusterError") == NULL)
         return sw_err_set(err, SW_E_INVALID,
                           "this node is not part of a swarm, so it knows no nodes");
-    collect_own_node(c, facts);
+    collect_own_node(c, details, facts);
     return 0;
+}
+
+static int write_report(struct cli *cli, const struct args *args, json_t *facts, struct sw_err *err)
+{
+    SW_CLEANUP(output_file_fini) struct output_file file = { 0 };
+    const char *path = args_str(args, "report");
+
+    if (output_file_open(&file, path, strcmp(path, "-") == 0 ? OUTPUT_DASH : OUTPUT_PRIVATE, err) <
+            0 ||
+        collect(cli, args, facts, err) < 0)
+        return err->code;
+    return doctor_report_write(cli->client, strcmp(cli->host, DEFAULT_HOST) == 0, facts, &file,
+                               err);
 }
 
 int doctor_run(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -303,6 +328,8 @@ int doctor_run(struct cli *cli, const struct args *args, struct sw_err *err)
                           format);
     if (args_bool(args, "local") && args->pos.n > 0)
         return sw_err_set(err, SW_E_INVALID, "--local cannot be combined with the names of nodes");
+    if (args_set(args, "report"))
+        return write_report(cli, args, facts, err);
     if (collect(cli, args, facts, err) < 0)
         return err->code;
     report = doctor_judge(facts);

@@ -14,6 +14,9 @@
 #define MANAGERS_MAX 16u /* that a node connects to */
 #define FACTS_MAX    (48u << 10)
 
+#define DETAILS_MAX       (384u << 10) /* bytes of a reply with the log */
+#define DETAILS_NODES_MAX 16u
+
 /* The node's offset from this manager's clock, and the largest error that the network delay can
  * cause, in seconds. Source: RFC 5905, section 8. */
 static json_t *clock_json(int64_t sent_ns, const Swarm__V1__DiagnoseReply *r, int64_t received_ns)
@@ -98,12 +101,23 @@ static void request_init(struct request *r, const struct view *v, const struct v
     }
 }
 
-static int encode(const struct node_question *q, struct sw_buf *out)
+static int encode_request(const struct node_question *q, bool details, struct sw_buf *out)
 {
     struct request r;
 
     request_init(&r, q->view, q->node, json_object_get(q->entry, "Peers"));
+    r.m.details = details;
     return pb_pack(&r.m, out);
+}
+
+static int encode(const struct node_question *q, struct sw_buf *out)
+{
+    return encode_request(q, false, out);
+}
+
+static int encode_details(const struct node_question *q, struct sw_buf *out)
+{
+    return encode_request(q, true, out);
 }
 
 static int check(const json_t *body, struct sw_err *err)
@@ -121,6 +135,14 @@ static int check(const json_t *body, struct sw_err *err)
     return 0;
 }
 
+static int check_details(const json_t *body, struct sw_err *err)
+{
+    if (json_array_size(json_object_get(body, "Nodes")) > DETAILS_NODES_MAX)
+        return sw_err_set(err, SW_E_INVALID, "Nodes may have at most %u entries with details",
+                          DETAILS_NODES_MAX);
+    return check(body, err);
+}
+
 void api_on_node_diagnose(struct http_request *req, void *arg)
 {
     static const struct node_batch_kind kind = { .method = SWARM__V1__METHOD__METHOD_DIAGNOSE,
@@ -130,6 +152,13 @@ void api_on_node_diagnose(struct http_request *req, void *arg)
                                                  .check = check,
                                                  .encode = encode,
                                                  .decode = decode };
+    static const struct node_batch_kind details = { .method = SWARM__V1__METHOD__METHOD_DIAGNOSE,
+                                                    .deadline_ms = DEADLINE_MS,
+                                                    .reply = &swarm__v1__diagnose_reply__descriptor,
+                                                    .reply_max_bytes = DETAILS_MAX,
+                                                    .check = check_details,
+                                                    .encode = encode_details,
+                                                    .decode = decode };
 
-    node_batch_serve(arg, req, &kind);
+    node_batch_serve(arg, req, http_query_bool(req, "details", false) ? &details : &kind);
 }

@@ -5,6 +5,8 @@
  * their sessions, and tells each to connect to the managers and to its peers. It takes their
  * addresses from the store, so a client cannot make a node connect to anything else.
  *
+ * With ?details=1, at most 16 nodes can be named, and they also send their logs.
+ *
  * In the response (node_batch.h), a node's reply is "Facts" and "Clock". */
 #ifndef SWARM_MANAGER_API_NODE_NODE_DIAGNOSE_H
 #define SWARM_MANAGER_API_NODE_NODE_DIAGNOSE_H
