@@ -127,7 +127,8 @@ def test_installation_steps_and_requests_share_the_login(machines):
     package = make_package(machines.share / "newer", newer)
     with logins(machines, 2):
         machines.client(f"swarm node upgrade /mnt/share/newer/{package.name} node1")
-        machines.client(f"swarm init ann@{HOST}")
+        machines.sh(1, "swarm leave --force")
+        assert "SWMKEY" in machines.client(f"swarm init --autolock --package /mnt/share/newer/*.deb root@{HOST}")
     assert machines.lab.api("GET", "/info")["ServerVersion"] == newer
 
 

@@ -127,7 +127,8 @@ static int set_up(struct cli *cli, const struct args *args, const struct strv *f
     printf("Swarm initialized: %s (%s) is a manager.\n"
            "The current context is now \"%s\". Add machines with '%s node add USER@HOST'.\n",
            destination, facts.node, context, cli->program);
-    return 0;
+    /* The request may use the login of @m. */
+    return args_bool(args, "autolock") ? swarm_say_unlock_key(cli, err) : 0;
 }
 
 int init_remote_run(struct cli *cli, const struct args *args, const struct strv *forwarded,
@@ -148,5 +149,5 @@ int init_remote_run(struct cli *cli, const struct args *args, const struct strv 
         variable = "DOCKER_CONTEXT";
     if (variable != NULL)
         fprintf(stderr, "WARNING: %s is set and overrides the context\n", variable);
-    return args_bool(args, "autolock") ? swarm_say_unlock_key(cli, err) : 0;
+    return 0;
 }
