@@ -2,7 +2,6 @@
 """Writes the base URL and the public key of a release into the install script and the client."""
 import base64
 import re
-import sys
 
 from .commands import ReleaseError
 
@@ -29,11 +28,11 @@ class Origin:
         for name, value in (("RELEASE_URL", self.url), ("RELEASE_KEY", self._key)):
             script, count = re.subn(f'^{name}=""', f'{name}="{value}"', script, flags=re.MULTILINE)
             if count != 1:
-                print(f'the install script must have one line {name}=""', file=sys.stderr)
+                raise ReleaseError(f'the install script must have one line {name}=""')
         return script
 
     def fill_client(self, program: bytes) -> bytes:
         """Returns the client's executable with its placeholder replaced."""
         if program.count(CLIENT_PLACEHOLDER) != 1:
-            print("the client has no placeholder for the URL and the key: use one as it was built", file=sys.stderr)
+            raise ReleaseError("the client has no placeholder for the URL and the key: use one as it was built")
         return program.replace(CLIENT_PLACEHOLDER, self._client_text.ljust(len(CLIENT_PLACEHOLDER), b"\0"))

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """deploy/release with the programs that are already built. tests/release builds a complete release."""
+import base64
 import gzip
 import json
 import os
 import pathlib
+import platform
 import re
 import shutil
 import subprocess
@@ -79,6 +81,14 @@ def test_signed_checksums_cover_every_file(release, verifier):
     run(verifier, "--keyring", "./swarm.gpg", "SHA256SUMS.sig", "SHA256SUMS", cwd=release)
     listed = {name: digest for digest, name in map(str.split, (release / "SHA256SUMS").read_text().splitlines())}
     assert listed == {name: digest for name, digest in checksums(release).items() if "SHA256SUMS" not in name}
+
+
+def test_script_and_client_contain_the_url_and_the_public_key(release, deb):
+    key = base64.b64encode((release / "swarm.gpg").read_bytes()).decode()
+    assert re.findall(r'(?m)^RELEASE_(?:URL|KEY)="(.*?)"', (release / "install").read_text()) == [URL, key]
+    client = release / f"client/swarm-linux-{platform.machine()}"
+    assert f"{URL}\n{key}\n\0".encode() in client.read_bytes()
+    assert deb.version in run(client, "--version")
 
 
 def test_apt_downloads_the_packages(release, deb, tmp_path):
