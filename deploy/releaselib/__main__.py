@@ -21,6 +21,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--key", required=True,
                         help="the OpenPGP signing key: a file with the secret key, or a fingerprint in your keyring")
     parser.add_argument("--out", required=True, type=Path, metavar="DIR", help="the directory to create")
+    parser.add_argument("--no-library-sources", dest="library_sources", action="store_false",
+                        help="omit the sources of the LGPL libraries; such a release is for your own use only")
     scope = parser.add_mutually_exclusive_group()
     scope.add_argument("--arch", choices=list(MACHINES), help="build for this architecture only")
     scope.add_argument("--from", dest="inputs", nargs="+", type=Path, metavar="FILE",
@@ -37,7 +39,8 @@ def release(args: argparse.Namespace) -> None:
     with open_key(args.key) as key, tempfile.TemporaryDirectory(prefix=".release-", dir=out.parent) as temporary:
         origin = Origin(args.url, key.public())
         root = Path(temporary, "release")
-        inputs = args.inputs or build_all(root, Path(temporary), [args.arch] if args.arch else list(MACHINES))
+        architectures = [args.arch] if args.arch else list(MACHINES)
+        inputs = args.inputs or build_all(root, Path(temporary), architectures, args.library_sources)
         assemble(root, inputs, key, origin)
         root.rename(out)
         print(f"{out}: version {(out / 'VERSION').read_text().strip()}, signed with {key.fingerprint}")

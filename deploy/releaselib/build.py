@@ -17,7 +17,7 @@ def _build_client(build: Path, deb: Deb, out: Path) -> None:
     run(f"{MACHINES[deb.arch]}-linux-gnu-strip", "-o", out, build / "static/swarm")
 
 
-def build_all(root: Path, work: Path, architectures: list[str]) -> list[Path]:
+def build_all(root: Path, work: Path, architectures: list[str], library_sources: bool) -> list[Path]:
     """Builds the last commit in the directory `work`.
 
     Writes the sources, notices and bills of materials into the release directory `root`. Returns the packages,
@@ -43,7 +43,10 @@ def build_all(root: Path, work: Path, architectures: list[str]) -> list[Path]:
         files.write(root / f"sbom/swarm_{deb.version}_{arch}.cdx.json", sbom.document(deb, linked))
         all_linked += linked
 
-    _progress("downloading the sources of libraries")
-    libraries.fetch_sources(all_linked, root / "source/libraries")
+    if library_sources:
+        _progress("downloading the sources of libraries")
+        libraries.fetch_sources(all_linked, root / "source/libraries")
+    else:
+        _progress("warning: without the sources of the LGPL libraries, this release must not be passed on")
     files.write(root / "client/NOTICES", libraries.client_notices(all_linked))
     return files.below(out)

@@ -14,6 +14,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration")
 from releases import TOP, apt_download, checksums, make_key, run  # noqa: E402
 
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
+OMIT_SOURCES = ["--no-library-sources"] if os.environ.get("SWARM_NO_LIBRARY_SOURCES") else []
 each_architecture = pytest.mark.parametrize("arch", MACHINES)
 
 
@@ -31,7 +32,7 @@ def build(out, key, **options):
         with tempfile.TemporaryDirectory() as clone:
             run("git", "-c", "safe.directory=*", "clone", "--quiet", "--shared", TOP, clone, **options)
             run(f"{clone}/deploy/release", "--url", "https://example.com/swarm", "--key", key, "--out", out,
-                timeout=9000, **options)
+                *OMIT_SOURCES, timeout=9000, **options)
     return out
 
 
@@ -87,13 +88,15 @@ def test_sources_of_the_contained_lgpl_libraries_are_complete(release, version, 
     sources = {re.search("([^/]+)@", component["purl"])[1]: component["version"] for component in bom["components"]
                if "purl" in component and "LGPL" in component["licenses"][0]["expression"]}
     assert {"glibc", "raft"} <= set(sources)
+    assert f"==== glibc {sources['glibc']} ====" in (release / "client/NOTICES").read_text()
+    if OMIT_SOURCES:
+        pytest.skip("SWARM_NO_LIBRARY_SOURCES is set")
     for name, source_version in sources.items():
         dsc = release / f"source/libraries/{name}_{source_version.split(':')[-1]}.dsc"
         parts = re.findall(r"(?m)^ ([0-9a-f]{64}) \d+ (\S+)$", dsc.read_text())
         assert parts
         for digest, part in parts:
             assert hashlib.sha256(dsc.with_name(part).read_bytes()).hexdigest() == digest
-    assert f"==== glibc {sources['glibc']} ====" in (release / "client/NOTICES").read_text()
 
 
 def test_second_build_is_identical(work, release):
