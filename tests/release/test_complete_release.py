@@ -70,7 +70,7 @@ def test_all_formats_contain_the_same_programs(release, version, arch, tmp_path)
         release / f"rpm/swarmd-{version}-1.{MACHINES[arch]}.rpm")
     programs = tmp_path / stem / "bin"
     assert checksums(programs) == checksums(tmp_path / "deb/usr/bin") == checksums(tmp_path / "rpm/usr/bin")
-    assert run(f"qemu-{MACHINES[arch]}", programs / "swarm-shim", "--version").strip() == version
+    assert run(f"qemu-{MACHINES[arch]}", programs / "swarm-shim", "--version") == f"swarm-shim {version}\n"
 
 
 @each_architecture
