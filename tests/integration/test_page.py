@@ -241,6 +241,7 @@ def test_seven_tabs_share_one_stream_which_outlives_the_first(chrome, page):
     server = page(ps.many(5))
     server.send(gone=[1000])
     for _ in range(6):
+        server.send()  # this server has no heartbeat, and the page reconnects after 25 s of silence
         chrome.driver.switch_to.new_window("tab")
         chrome.open(server.url)
         chrome.sees("#summary", "4 tasks running")
