@@ -22,8 +22,8 @@ BIN = os.path.abspath(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")
 PAGES = [pathlib.Path(TOP, "README.md"), *sorted(pathlib.Path(TOP, "deploy/docs").rglob("*.md"))]
 # To save the time of starting a lab, these short pages run after another page, in its lab.
 SAME_LAB = {pathlib.Path(TOP, "deploy/docs/stacks.md"): ("jobs.md", "secrets.md")}
-OWN_LAB = [page for page in PAGES
-           if all(page != first.with_name(name) for first, names in SAME_LAB.items() for name in names)]
+OWN_LAB = [page for page in PAGES if page.name != "tutorial.md"  # slow_tutorial.py follows it
+           and all(page != first.with_name(name) for first, names in SAME_LAB.items() for name in names)]
 PROMPT = re.compile(r"(node[123]#|client\$|#) (.*)")
 PLACEHOLDER = re.compile(r"<([a-z]+)>")
 # These commands change nothing, so they are repeated until the cluster has reached the state that the page shows.
@@ -82,11 +82,11 @@ def parse(text):
             if comment is None:
                 assert line == "```console", f"line {number}: this block needs a comment that writes or skips it"
                 steps += commands(number + 1, block)
-            elif write := re.fullmatch(r"write (node[123]) (\S+)", comment):
+            elif write := re.fullmatch(r"write (node[123]|client) (\S+)", comment):
                 steps.append(Step(number, "write", write[1], write[2], block))
             comment = None
         elif directive := re.fullmatch(r"<!-- lab: (.*) -->", line):
-            if re.fullmatch(r"skip: \w.*|write node[123] \S+", directive[1]):
+            if re.fullmatch(r"skip: \w.*|write (node[123]|client) \S+", directive[1]):
                 comment = directive[1]
             elif directive[1].startswith("run "):
                 steps += commands(number, [directive[1][4:]])

@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows deploy/docs/tutorial.md on a laptop and three empty machines."""
+import functools
+import http.server
+import pathlib
+import shlex
+import threading
+
+import pytest
+
+import tutorial_images
+from conftest import make_lab, wait_for
+from empty_machines import BIN, Machines, built_version, make_package
+from inside import Netns
+from own_names import TOP
+from releases import assemble, make_key
+from test_manual import PLACEHOLDER, QUERY, match, parse
+
+pytestmark = pytest.mark.slow
+LAPTOP = 4
+
+
+class Handler(http.server.SimpleHTTPRequestHandler):
+    """Serves the release and receives the alerts."""
+
+    def do_POST(self):
+        self.server.alerts.append(self.rfile.read(int(self.headers["Content-Length"])))
+        self.send_response(204)
+        self.end_headers()
+
+
+@pytest.fixture
+def machines(tmp_path):
+    lab = make_lab("tutorial", LAPTOP, join=False, images=())
+    try:
+        made = Machines(lab, LAPTOP, tmp_path)
+        made.trust(1, 2, 3)
+        made.client("rm /usr/local/bin/swarm")
+        yield made
+    finally:
+        lab.down()
+
+
+@pytest.fixture
+def server(machines):
+    lab, share = machines.lab, machines.share
+    with Netns(name=f"swl-{lab.name}-{LAPTOP}"):
+        made = http.server.ThreadingHTTPServer((lab.ip(LAPTOP), 8000),
+                                               functools.partial(Handler, directory=share / "release"))
+    made.url, made.alerts = f"http://{lab.ip(LAPTOP)}:8000", []
+    assemble(share / "release", made.url, make_key(share / "signing-key"),
+             make_package(share / "built", built_version()), BIN / "swarm")
+    threading.Thread(target=made.serve_forever, daemon=True).start()
+    yield made
+    made.shutdown()
+    made.server_close()
+
+
+def run(machines, step, values):
+    command = PLACEHOLDER.sub(lambda name: values[name[1]], step.text)
+
+    def attempt():
+        output = machines.client(command)
+        print(f"$ {command}\n{output}")
+        found = match(step.lines, output, values) if step.lines else {}
+        values.update(found or {})
+        return found is not None
+
+    if (QUERY.match(command) or "volume moves" in command) and " -d " not in command:
+        wait_for(f"the output shown after line {step.line}", attempt, 120, every=1)
+    else:
+        assert attempt(), f"line {step.line}"
+
+
+def test_the_tutorial_works_as_shown(machines, server):
+    values = {"release": server.url, "webhook": server.url + "/topic"}
+    for step in parse(pathlib.Path(TOP, "deploy/docs/tutorial.md").read_text()):
+        assert step.host == "client"
+        if step.action == "write":
+            content = shlex.quote("\n".join(step.lines))
+            machines.client(f'mkdir -p $(dirname {step.text}); printf "%s\\n" {content} >{step.text}')
+        else:
+            run(machines, step, values)
+        if step.text.startswith("swarm init"):
+            tutorial_images.load(machines)
+    assert server.alerts
