@@ -2,6 +2,7 @@
 """swarm doctor --report has the logs and the state of all nodes, and none of the marker values planted in them."""
 import json
 import os
+import re
 import subprocess
 
 import pytest
@@ -40,6 +41,8 @@ def report(lab, missing, socket=None):
         got = {m["What"]: m["Reason"] for m in json.loads(text)["Missing"]}
         if got.keys() != missing.keys() or any(missing[what] not in got[what] for what in got):
             raise ApiError(0, printed)
+        if re.search(r'"ip address": \[\s*"\(truncated', text):  # the command has one second
+            raise ApiError(0, "ip timed out")
         assert all(f"INCOMPLETE {what}: " in printed for what in missing)
         return json.loads(text)
     return wait_for("the report", attempt, 90)
