@@ -184,8 +184,7 @@ static void use_own_master(struct ssh_target *t, const char *config)
 {
     reset_options(t);
     /* ssh_log_out() stops the master. It has to outlast the pauses between plain sessions. */
-    text_split("-oControlMaster=auto -oControlPersist=120 -oClearAllForwardings=yes -x", ' ',
-               &t->options);
+    text_split("-oControlMaster=auto -oControlPersist=120 -x", ' ', &t->options);
     strv_take(&t->options,
               cli_printf("-oControlPath=%s", *t->control_path != '\0' ? t->control_path : "none"));
     if (strstr(config, "\nserveraliveinterval 0\n") != NULL)

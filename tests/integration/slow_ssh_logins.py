@@ -117,6 +117,12 @@ def test_persistent_connection_of_the_user_is_used_and_kept(machines, url):
         machines.client(f"swarm -H {url} ps; swarm -H {url} ps; ssh -O exit ann@{HOST}")
 
 
+@both
+def test_port_forwardings_of_the_user_are_opened(machines, url):
+    with file(machines, 2, ".ssh/config", "RemoteForward 5000 localhost:5000"), logins(machines, 1):
+        assert "127.0.0.1:5000" in machines.client(f"swarm -H {url} run --rm --network host busybox:1 netstat -ltn")
+
+
 def test_client_needs_no_writable_directory(machines):
     with logins(machines, 1):
         machines.client("unshare -m sh -ec 'mount -t tmpfs -o ro none /tmp; swarm run --rm busybox:1 true'")
