@@ -26,7 +26,7 @@ static const struct ruleset_check_table {
     [KERN_RULES_NODE] = { AF_INET,
                           "swarm",
                           { "guard", "forward", "input", "ports", "nat_pre", "nat_out", "nat_post",
-                            "balance", "route_pre", "route_out", "iscsi" } },
+                            "balance", "route_pre", "route_out", "route_post", "iscsi" } },
     [KERN_RULES_VXLAN] = { FAMILY_INET,
                            "swarm_vxlan",
                            { "input", "forward", "output", "inner", "leaving" } },

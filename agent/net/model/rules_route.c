@@ -24,7 +24,7 @@ void rules_route_base(struct sw_buf *b, const char *leg)
     /* After the mangle chains, in which other software overwrites the mark. */
     sw_buf_puts(b, "add chain " T "route_pre { type filter hook prerouting priority -110 ; }\n"
                    "add chain " T "route_out { type filter hook output priority -110 ; }\n"
-                   "add chain " T "route_other\n");
+                   "add chain " T "route_post { type filter hook postrouting priority 0 ; }\n");
     /* A task may connect to a published port at a node's ingress address, which is not local. */
     sw_buf_printf(b,
                   "add rule " T "route_pre iifname \"%s\" ct original ip daddr @own_mesh "
@@ -38,13 +38,16 @@ void rules_route_base(struct sw_buf *b, const char *leg)
         M);
     mark_requests(b, "route_pre");
     mark_requests(b, "route_out");
-    /* If the routing rule is missing, a request must not go to a machine with the task's address. */
+    /* If the routing rule is missing or another precedes it, a request must not go to a machine with
+     * the task's address. A NAT chain would see only the first packet of a connection. */
+    sw_buf_printf(b,
+                  "add rule " T "route_post meta mark & 0x%x == 0x%x ct direction original "
+                  "oifname != \"%s\" ct status dnat ip daddr @own_mesh counter drop\n",
+                  M, M, leg);
     sw_buf_printf(b,
                   "add rule " T "nat_post ct status dnat oifname != \"%s\" ip daddr @own_mesh "
-                  "jump route_other\n"
-                  "add rule " T "route_other meta mark & 0x%x == 0x%x counter drop\n"
-                  "add rule " T "route_other ct mark set ct mark | 0x%x\n",
-                  leg, M, M, M);
+                  "ct mark set ct mark | 0x%x\n",
+                  leg, M);
 }
 
 void rules_route_balance(struct sw_buf *b)

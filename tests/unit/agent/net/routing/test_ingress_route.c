@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * test_ingress_route.c - a host that reaches a real network with the ingress network's addresses. */
+#include <arpa/inet.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -114,6 +115,47 @@ static void rules_move_before_those_of_a_vpn_and_go_with_the_network(void **stat
     on_node(f, "test $(ip rule | wc -l) = 5; ! ip route show table all | grep 21335");
 }
 
+static void established_flows_fail_closed_without_the_routing_rule(void **state)
+{
+    static const char *const faults[] = { "ip rule delete fwmark 0x10000000/0x10000000",
+                                          "ip rule add table main" };
+    const struct sockaddr_in to = { AF_INET, htons(5353), { htonl(NODE1) }, { 0 } };
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_close_ptr) int external = lab_udp(f->lab.client, CLIENT, 4000);
+    SW_CLEANUP(sw_close_ptr) int local = lab_udp(f->lab.nodes[0].ns, NODE1, 4000);
+    SW_CLEANUP(sw_close_ptr) int task = -1;
+
+    overlapping_network(f);
+    task = lab_udp(f->c[1], 0, 53);
+    on_node(f, "nft 'add table ip test; add chain ip test last { type filter hook postrouting "
+               "priority 500; }; add rule ip test last oifname != swgw udp dport 53 counter'");
+    for (size_t i = 0; i < SW_ARRAY_LEN(faults); i++) {
+        assert_true(lab_udp_echo(external, NODE1, 5353, task, CLIENT));
+        assert_true(lab_udp_echo(local, NODE1, 5353, task, NODE1));
+        on_node(f, faults[i]);
+        (void)sendto(local, "x", 1, 0, (const struct sockaddr *)&to, sizeof(to));
+        assert_false(lab_udp_echo(external, NODE1, 5353, task, CLIENT));
+        on_node(f, "nft list table ip test | grep -q 'packets 0 '");
+        check_routing(f);
+    }
+    assert_true(lab_udp_echo(external, NODE1, 5353, task, CLIENT));
+}
+
+static void host_connects_to_tasks_without_a_route_or_with_the_documented_rule(void **state)
+{
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_close_ptr) int task = -1;
+
+    on_node(f, "ip rule add priority 32000 iif lo table 21335");
+    overlapping_network(f);
+    task = lab_listen(f->c[1], 0, 80);
+    check_routing(f);
+    assert_true(lab_reaches(f->lab.nodes[0].ns, TASK, 80, task, NULL));
+    assert_published(f, task);
+    on_node(f, "ip rule delete priority 32000; ip route delete default");
+    assert_true(lab_reaches(f->lab.nodes[0].ns, TASK, 80, task, NULL));
+}
+
 static void link_of_an_earlier_version_is_adopted_with_its_connections(void **state)
 {
     struct fixture *f = *state;
@@ -149,6 +191,8 @@ int main(void)
         T(dnat_of_other_software_uses_the_routes_of_the_host),
         T(published_ports_work_with_an_unreachable_route_for_the_subnet),
         T(rules_move_before_those_of_a_vpn_and_go_with_the_network),
+        T(established_flows_fail_closed_without_the_routing_rule),
+        T(host_connects_to_tasks_without_a_route_or_with_the_documented_rule),
         T(link_of_an_earlier_version_is_adopted_with_its_connections),
     };
 
