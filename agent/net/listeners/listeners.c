@@ -21,7 +21,7 @@
 #define FILE_MAX       (64u << 20)
 #define DNS_PORT       53
 
-static const uint8_t protocols[] = { IPPROTO_TCP, IPPROTO_UDP };
+static const uint8_t protocols[] = { IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP };
 static const struct sw_ip any4 = { .len = 4 }, any6 = { .len = 16 };
 static const struct sw_ip loopback6 = { .len = 16, .b[15] = 1 };
 /* systemd-resolved(8) */
@@ -203,7 +203,6 @@ void listeners_add_saved(struct listeners *l, const Swarm__V1__NetworkService *s
     }
 }
 
-/* SCTP is left out, because a query for its sockets would load the kernel module. */
 static void list_ports(const struct table *t, struct bindings *out)
 {
     for (size_t i = 0; t != NULL && i < t->n_services; i++) {
@@ -213,8 +212,7 @@ static void list_ports(const struct table *t, struct bindings *out)
 
             if (host.len == 0 && p->families != (TABLE_IP4 | TABLE_IP6))
                 host = p->families == TABLE_IP4 ? any4 : any6;
-            if (p->proto != IPPROTO_SCTP)
-                add_port(out, p->proto, p->published, host);
+            add_port(out, p->proto, p->published, host);
         }
     }
     bindings_sort(out);

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/net/model/rules.h"
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/parse.h"
 
 #define SYSTEM_UID_MAX     999   /* the default in login.defs(5) */
@@ -190,9 +192,20 @@ void reservations_format(const struct bindings *list, struct sw_buf *out)
     for (size_t i = 0; i < list->n; i++) {
         const struct binding *r = &list->v[i];
 
-        sw_buf_printf(out, "%s %s %u %u %s\n", r->proto == IPPROTO_UDP ? "udp" : "tcp",
-                      sw_ip_text(r->addr).s, r->port, r->uid, state_name(r));
+        sw_buf_printf(out, "%s %s %u %u %s\n", rules_proto_name(r->proto), sw_ip_text(r->addr).s,
+                      r->port, r->uid, state_name(r));
     }
+}
+
+/* Return: 0 if @name is unknown. */
+static uint8_t proto_of_name(const char *name)
+{
+    static const uint8_t all[] = { IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(all); i++)
+        if (strcmp(name, rules_proto_name(all[i])) == 0)
+            return all[i];
+    return 0;
 }
 
 static bool parse_line(const char *line, struct binding *r)
@@ -204,14 +217,13 @@ static bool parse_line(const char *line, struct binding *r)
         sw_uint_parse(port_text, UINT16_MAX, &port) < 0 ||
         sw_uint_parse(uid_text, UINT32_MAX, &uid) < 0)
         return false;
-    *r = (struct binding){ .proto = strcmp(proto, "udp") == 0 ? IPPROTO_UDP : IPPROTO_TCP,
+    *r = (struct binding){ .proto = proto_of_name(proto),
                            .port = (uint16_t)port,
                            .uid = (uint32_t)uid,
                            .of_container = strcmp(state, "container") == 0,
                            .released = strcmp(state, "released") == 0,
                            .confirmed = true };
-    return sw_ip_parse(addr, &r->addr) && strcmp(state, state_name(r)) == 0 &&
-           (r->proto == IPPROTO_UDP || strcmp(proto, "tcp") == 0);
+    return sw_ip_parse(addr, &r->addr) && strcmp(state, state_name(r)) == 0 && r->proto != 0;
 }
 
 bool reservations_parse(struct bindings *list, const char *text, int64_t now_s)

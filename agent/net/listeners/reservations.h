@@ -27,7 +27,7 @@
 
 /* A port on one address, or with the unspecified address on all addresses of one family. */
 struct binding {
-    uint8_t proto; /* IPPROTO_TCP or IPPROTO_UDP */
+    uint8_t proto; /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
     uint16_t port;
     struct sw_ip addr;
     uint32_t uid;      /* of a socket: its owner */

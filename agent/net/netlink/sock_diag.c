@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/net/netlink/nlk.h"
 #include "agent/net/netlink/ns.h"
@@ -117,23 +118,48 @@ struct listener_scan {
     void *arg;
 };
 
-static void on_listener(void *arg, struct nlmsghdr *h)
+static void visit_address(const struct listener_scan *s, const struct inet_diag_msg *m,
+                          struct sw_ip addr, bool dual_stack)
 {
-    const struct inet_diag_msg *m = nlmsg_data(h);
-    const struct listener_scan *s = arg;
-    struct nlattr *a[INET_DIAG_MAX + 1];
-    struct sock_diag_listener l;
+    struct sock_diag_listener l = { addr, ntohs(m->id.idiag_sport), m->idiag_uid };
 
-    if (nlmsg_parse(h, sizeof(*m), a, INET_DIAG_MAX, NULL) < 0)
-        return;
-    l = (struct sock_diag_listener){ read_ip(m->idiag_family, m->id.idiag_src),
-                                     ntohs(m->id.idiag_sport), m->idiag_uid };
     s->visit(s->arg, &l);
-    if (sw_ip_equal(l.addr, (struct sw_ip){ .len = 16 }) && a[INET_DIAG_SKV6ONLY] != NULL &&
-        nla_get_u8(a[INET_DIAG_SKV6ONLY]) == 0) {
+    if (dual_stack && sw_ip_equal(addr, (struct sw_ip){ .len = 16 })) {
         l.addr = sw_ip4(0);
         s->visit(s->arg, &l);
     }
+}
+
+/* @data is a struct sockaddr_storage, which may be misaligned. */
+static struct sw_ip read_sockaddr(const void *data)
+{
+    union {
+        struct sockaddr_in in;
+        struct sockaddr_in6 in6;
+    } sa;
+
+    memcpy(&sa, data, sizeof(sa));
+    if (sa.in.sin_family == AF_INET)
+        return sw_ip4(ntohl(sa.in.sin_addr.s_addr));
+    return read_ip(AF_INET6, sa.in6.sin6_addr.s6_addr32);
+}
+
+static void on_listener(void *arg, struct nlmsghdr *h)
+{
+    const int size = sizeof(struct sockaddr_storage);
+    const struct inet_diag_msg *m = nlmsg_data(h);
+    struct nlattr *a[INET_DIAG_MAX + 1];
+    const struct nlattr *locals;
+    bool dual_stack;
+
+    if (nlmsg_parse(h, sizeof(*m), a, INET_DIAG_MAX, NULL) < 0)
+        return;
+    dual_stack = a[INET_DIAG_SKV6ONLY] != NULL && nla_get_u8(a[INET_DIAG_SKV6ONLY]) == 0;
+    locals = a[INET_DIAG_LOCALS]; /* an SCTP socket can have several addresses */
+    if (locals == NULL)
+        visit_address(arg, m, read_ip(m->idiag_family, m->id.idiag_src), dual_stack);
+    for (int at = 0; locals != NULL && at + size <= nla_len(locals); at += size)
+        visit_address(arg, m, read_sockaddr((const char *)nla_data(locals) + at), dual_stack);
 }
 
 static struct nl_msg *listener_request(uint8_t family, uint8_t proto, uint16_t first, uint16_t last)
@@ -141,7 +167,7 @@ static struct nl_msg *listener_request(uint8_t family, uint8_t proto, uint16_t f
     const struct inet_diag_req_v2 request = {
         .sdiag_family = family,
         .sdiag_protocol = proto,
-        .idiag_states = proto == IPPROTO_TCP ? STATE(LISTEN) : STATE(CLOSE),
+        .idiag_states = proto == IPPROTO_UDP ? STATE(CLOSE) : STATE(LISTEN),
     };
     /* Each comparison is followed by its operand. Jumps are in bytes: one to the end accepts the
      * socket, and one beyond the end rejects it. */
@@ -164,8 +190,12 @@ int sock_diag_listeners(uint8_t proto, uint16_t first, uint16_t last,
 {
     struct listener_scan s = { visit, arg };
     struct nlk nl;
-    int r = nlk_open(&nl, NETLINK_SOCK_DIAG, err);
+    int r;
 
+    /* Without the SCTP module there are no such sockets, and the query could load it. */
+    if (proto == IPPROTO_SCTP && access("/proc/net/sctp", F_OK) < 0)
+        return 0;
+    r = nlk_open(&nl, NETLINK_SOCK_DIAG, err);
     if (r < 0)
         return r;
     r = nlk_dump(&nl, listener_request(AF_INET, proto, first, last), on_listener, &s, err);

@@ -38,13 +38,13 @@ struct sock_diag_listener {
 };
 
 /**
- * sock_diag_listeners() - call @visit for each listening TCP socket or unconnected UDP socket of the
- * calling thread's namespace, and for a dual-stack socket once for each family
- * @proto:        IPPROTO_TCP or IPPROTO_UDP
- * @first, @last: the range of ports
+ * sock_diag_listeners() - call @visit for each address of a listening socket or unconnected UDP
+ * socket of the calling thread's namespace, and for a dual-stack socket once for each family
+ * @proto:        IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP
+ * @first, @last: the range of ports, which the kernel ignores for SCTP
  *
  * The time does not depend on the number of TCP connections, but the kernel walks all UDP sockets.
- * It finds none without CONFIG_INET_DIAG and, for UDP, CONFIG_INET_UDP_DIAG.
+ * It finds none without CONFIG_INET_DIAG and, for UDP and SCTP, their own diag modules.
  *
  * Return: 0 or -errno.
  */

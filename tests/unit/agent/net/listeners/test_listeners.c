@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * test_listeners.c - the routing mesh on a node whose own programs listen on published ports. */
 #include <arpa/inet.h>
+#include <linux/sctp.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "agent/net/netlink/ns.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "tests/unit/agent/net/kern_lab.h"
@@ -149,6 +151,42 @@ static void stub_resolver_that_starts_later_has_its_addresses(void **state)
     }
 }
 
+static int sctp_socket(struct fixture *f, int ns)
+{
+    const struct timeval timeout = { .tv_sec = 30 };
+    int fd;
+
+    assert_int_equal(ns_enter(ns, &f->err), 0);
+    fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_SCTP);
+    lab_out(&f->lab);
+    if (fd >= 0)
+        assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)), 0);
+    return fd;
+}
+
+static void sctp_listener_keeps_all_its_addresses(void **state)
+{
+    const struct sockaddr_in addrs[] = { { AF_INET, htons(3868), { htonl(LOOPBACK) }, { 0 } },
+                                         { AF_INET, htons(3868), { htonl(NODE1) }, { 0 } } };
+    struct fixture *f = *state;
+    FD host = sctp_socket(f, HOST);
+    FD client = sctp_socket(f, f->lab.client);
+
+    if (host < 0) {
+        print_message("skipped: the kernel has no SCTP\n");
+        skip();
+    }
+    assert_int_equal(setsockopt(host, IPPROTO_SCTP, SCTP_SOCKOPT_BINDX_ADD, addrs, sizeof(addrs)),
+                     0);
+    assert_int_equal(listen(host, 1), 0);
+    mesh_network(f);
+    build_port(&f->b, SWARM__V1__PORT_CONFIG__PROTOCOL__SCTP, 3868, 3868);
+    apply(f);
+    restart(f, "grep -q '^sctp 127.0.0.1 3868 ' host-listeners");
+    assert_int_equal(STATE->reservations.n, 2);
+    assert_int_equal(connect(client, (const struct sockaddr *)&addrs[1], sizeof(addrs[1])), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -158,6 +196,7 @@ int main(void)
         T(port_published_during_boot_goes_to_a_server_that_starts_later),
         T(udp_flow_follows_the_owner_of_the_port),
         T(connected_udp_socket_is_no_listener),
+        T(sctp_listener_keeps_all_its_addresses),
         T(stub_resolver_that_starts_later_has_its_addresses),
     };
 

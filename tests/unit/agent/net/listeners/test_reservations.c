@@ -122,7 +122,7 @@ static void malformed_lines_are_skipped(void **state)
 {
     (void)state;
     assert_false(reservations_parse(&list,
-                                    "tcp :: 65536 0 active\nsctp :: 1 0 active\ntcp x 1 0 active\n"
+                                    "tcp :: 65536 0 active\ndccp :: 1 0 active\ntcp x 1 0 active\n"
                                     "tcp :: 1 -1 active\n\n" VPN "tcp :: 1 0 act",
                                     0));
     expect(VPN);
