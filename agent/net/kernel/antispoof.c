@@ -35,13 +35,18 @@ static const char antispoof_empty[] =
  *
  * VLAN tags are dropped because a tag hides the headers behind it from these rules, while receivers
  * ignore a tag with ID 0. @th,64,128 is the target address of a neighbor advertisement (RFC 4861,
- * section 4.4). On the ingress network, tasks have no use for protocols other than IP and ARP. */
+ * section 4.4). It has its own chain because nft 1.1 would otherwise list it as "icmpv6 taddr",
+ * which does not have the type of the set and cannot be loaded again.
+ *
+ * On the ingress network, tasks have no use for protocols other than IP and ARP. */
 static const char antispoof_rules[] =
     "add set " T "macs { type devgroup . ether_addr ; }\n"
     "add set " T "own { type devgroup . ether_addr . ipv4_addr ; }\n"
     "add set " T "own6 { type devgroup . ipv6_addr ; }\n"
     "add set " T "targets { typeof iifgroup . @th,64,128 ; }\n"
     "add set " T "ingress { type devgroup ; }\n"
+    "add chain " T "advert\n"
+    "add rule " T "advert @th,64,16 != 0xfe80 iifgroup . @th,64,128 != @targets counter drop\n"
     "add rule " T "from iifgroup 0 accept\n"
     "add rule " T "from iifgroup . ether saddr . ip saddr @own accept\n"
     "add rule " T "from iifgroup . ether saddr != @macs counter drop\n"
@@ -50,8 +55,7 @@ static const char antispoof_rules[] =
     "add rule " T "from ether type { 8021q, 8021ad } counter drop\n"
     "add rule " T "from iifgroup . arp saddr ether . arp saddr ip @own accept\n"
     "add rule " T "from icmpv6 type { nd-router-advert, nd-redirect } counter drop\n"
-    "add rule " T "from icmpv6 type nd-neighbor-advert @th,64,16 != 0xfe80 "
-    "iifgroup . @th,64,128 != @targets counter drop\n"
+    "add rule " T "from icmpv6 type nd-neighbor-advert jump advert\n"
     "add rule " T "from iifgroup . ip6 saddr @own6 accept\n"
     "add rule " T "from ip6 saddr { ::, fe80::/64 } accept\n"
     "add rule " T "from meta protocol { ip, ip6, arp } counter drop\n";

@@ -10,6 +10,7 @@ target_link_libraries(nft_driver PRIVATE agent_net PkgConfig::CMOCKA -Wl,--wrap=
 set_target_properties(nft_driver PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_test(NAME test_net_nft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/nft/test_compare.py $<TARGET_FILE:nft_driver> ${CMAKE_SOURCE_DIR})
 set_tests_properties(test_net_nft PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
+swarm_test(test_net_reload SOURCES nft/test_reload.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_rules SOURCES model/test_rules.c USES agent_net)
 swarm_test(test_net_firewall SOURCES kernel/test_firewall.c USES agent_net)
 swarm_test(test_net_paths SOURCES test_net_paths.c USES agent_net)

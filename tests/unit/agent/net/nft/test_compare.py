@@ -65,6 +65,8 @@ class Namespace:
                       lambda m: ", ".join(sorted(e.strip() for e in m[1].split(","))), text, flags=re.S)
         # nft 1.1 uses one instruction for a range.
         text = re.sub(r"cmp gte reg 1 (.*) \]\n.*cmp lte reg 1 ", r"range eq reg 1 \1 ", text)
+        # nft 1.1 converts this part of a MAC to host byte order. Such a mark is only a key; see test_reload.c.
+        text = re.sub(r"(load 4b @ link header \+ 8 => reg 1 \]\n).*byteorder.*\n(?=.*meta set mark)", r"\1", text)
         return [line for line in text.splitlines() if line.strip()]
 
 
