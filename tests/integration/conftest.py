@@ -75,7 +75,9 @@ class Lab:
         self.name = own(what)
         self.env = dict(os.environ, LAB=self.name)
 
-    def run(self, *args, timeout=60, check=True):
+    def run(self, *args, timeout=None, check=True):
+        # "lab start" waits 90 s for swarmd, and then prints its log.
+        timeout = timeout or (120 if args[:1] == ("start",) else 60)
         # Daemons started by the lab keep its output open, hence files instead of pipes.
         with tempfile.TemporaryFile("w+") as f:
             r = subprocess.run([LAB, *map(str, args)], env=self.env, stdout=f, stderr=f,
