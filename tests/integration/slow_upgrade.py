@@ -84,6 +84,12 @@ def answers(lab):
         for t in lab.running("web"))
 
 
+def connect(address, timeout):
+    """Binds first, which makes the source port unique. A task cannot tell apart two connections that come from the same
+    address and port through different nodes."""
+    return socket.create_connection(address, timeout, source_address=("0.0.0.0", 0))
+
+
 def open_connections(lab):
     """Idle connections to the tasks: through the published port of each node, and from each task through the VIP."""
     inner = lab.api("GET", "/networks/inner")["Id"]
@@ -93,7 +99,7 @@ def open_connections(lab):
     connections = []
     for netns, address in routes * 4:
         with netns:
-            connections.append(socket.create_connection(address, 10))
+            connections.append(connect(address, 10))
     return connections
 
 
