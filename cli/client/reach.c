@@ -92,7 +92,7 @@ char *client_ssh_error(struct client *c)
             c->ssh_runs_swarm
                 ? "\"swarm\" was not found on the remote host: install the package swarmd"
                 : "\"docker\" was not found on the remote host: install the package swarm-docker, "
-                  "or Docker");
+                  "or Docker, or add " SSH_SWARM_SOCKET " to the URL");
     if (status >= 0)
         return cli_printf("error during connect to %s: ssh exited with status %d", c->host, status);
     return cli_printf("error during connect to %s: the SSH connection was lost", c->host);
