@@ -83,4 +83,7 @@ def test_the_tutorial_works_as_shown(machines, server):
             run(machines, step, values)
         if step.text.startswith("swarm init"):
             tutorial_images.load(machines)
+        if step.text.startswith("swarm context use"):  # the section about a lost machine begins
+            node = machines.client("swarm service ps book_db --filter desired-state=running --format '{{.Node}}'")
+            machines.lab.run("kill", node.strip().removeprefix("node"), "all")
     assert server.alerts
