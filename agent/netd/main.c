@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/base/loaded.h"
 #include "common/base/macro.h"
+#include "common/base/user_ns.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
 #include "common/confine/confine.h"
@@ -135,6 +136,7 @@ static int run(const struct options *o, struct sw_err *err)
     int fd = (int)o->listen_fd;
     int r = sw_aead_init(err);
 
+    sw_user_ns_detect();
     if (r == 0 && fd < 0)
         r = sw_unix_listen(o->socket, 0600, &fd, err);
     if (r == 0)

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/base/user_ns.h"
 #include "proto/network_subnets.h"
 
 /* What an endpoint or a node has added to the vtep_net. */
@@ -36,6 +37,7 @@ struct netd_owners *netd_owners_new(const Swarm__V1__NetworkTable *settings)
     }
     o->net->subnets = table_subnets(settings);
     o->net->multicast = !settings->ingress;
+    o->net->restore_source = !settings->ingress && sw_in_user_ns();
     return o;
 }
 

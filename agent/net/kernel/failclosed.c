@@ -13,6 +13,7 @@
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/kernel/tc_bpf.h"
 #include "common/base/alloc.h"
+#include "common/base/user_ns.h"
 #include "common/log/log.h"
 
 #define T                "inet swarm_pass "
@@ -33,12 +34,33 @@ void failclosed_fini(struct kern *k)
     sw_free(k->failclosed.text);
 }
 
+/* swarmd has warned at its start that this node does not fail closed. */
+static void attach_without_ebpf(struct kern *k, int index, enum failclosed_program in)
+{
+    struct sw_err err;
+    int r;
+
+    if (in == FAILCLOSED_FROM_VXLAN)
+        return;
+    link_set_group(&k->node, index, KERN_FAILCLOSED_GROUP);
+    r = failclosed_attach_classic(&k->node, index, in, &err);
+    if (r >= 0 || r == -ENODEV || r == k->failclosed.last_error)
+        return;
+    k->failclosed.last_error = r;
+    log_warn("cannot attach tc filters: containers can send any protocol to the node error=%s",
+             err.msg);
+}
+
 void failclosed_link(struct kern *k, int index, enum failclosed_program in)
 {
     int *p = k->failclosed.programs;
     struct sw_err err;
     int r = 0;
 
+    if (sw_in_user_ns()) {
+        attach_without_ebpf(k, index, in);
+        return;
+    }
     for (enum failclosed_program i = 0; i < FAILCLOSED_PROGRAMS && r >= 0; i++)
         if (p[i] < 0)
             r = p[i] = failclosed_program_load(i, &err);

@@ -41,6 +41,23 @@ static int load_from(bool ip6, struct sw_err *err)
     return tc_bpf_load(insns, SW_ARRAY_LEN(insns), err);
 }
 
+int failclosed_attach_classic(struct nlk *nl, int index, enum failclosed_program which,
+                              struct sw_err *err)
+{
+    const struct sock_filter insns[] = {
+        BPF_STMT(BPF_LD | BPF_H | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PROTOCOL)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ETH_P_ARP, 4, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ETH_P_IPV6, which == FAILCLOSED_FROM6 ? 3 : 4, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ETH_P_IP, 0, 3),
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, IP_TARGET),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IN_LOOPBACKNET, 1, 0),
+        BPF_STMT(BPF_RET | BPF_K, (uint32_t)CONTINUE),
+        BPF_STMT(BPF_RET | BPF_K, DROP),
+    };
+
+    return tc_bpf_attach_classic(nl, index, insns, SW_ARRAY_LEN(insns), err);
+}
+
 static int load_to(struct sw_err *err)
 {
     const struct bpf_insn insns[] = {

@@ -17,7 +17,9 @@
 #include "agent/net/netlink/ns.h"
 #include "agent/net/netlink/peer6.h"
 #include "agent/net/netlink/policy.h"
+#include "agent/net/routing/return_routes.h"
 #include "common/base/alloc.h"
+#include "common/base/user_ns.h"
 #include "common/log/log.h"
 
 #define INSIDE_LO          1
@@ -33,7 +35,9 @@ int inside_sysctls(bool mesh, struct sw_err *err)
     int r = 0;
 
     (void)ns_sysctl("net/ipv4/ip_unprivileged_port_start", "0", &ignored);
-    (void)ns_sysctl("net/ipv4/ping_group_range", "0 2147483647", &ignored);
+    /* In a user namespace, both ends of the range must be mapped. */
+    (void)ns_sysctl("net/ipv4/ping_group_range", sw_in_user_ns() ? "0 65535" : "0 2147483647",
+                    &ignored);
     if (!mesh)
         return 0;
     /* Clients come in by the ingress interface although the default route is elsewhere. */
@@ -277,7 +281,9 @@ static int inside_apply(struct kern *k, struct kern_cont *c, const struct kern_p
 
     if (c->has_table && is_on_overlay(c))
         rules_task_clear(&b, k->ip6_in_kernel);
-    if (mesh != NULL && link_rules)
+    if (mesh != NULL && sw_in_user_ns())
+        rules_return_routed(&b, mesh->inner_name);
+    else if (mesh != NULL && link_rules)
         rules_return_link(&b, mesh->inner_name);
     if (mesh != NULL)
         inside_return_text(&b, c, mesh);
@@ -299,7 +305,9 @@ int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err)
         if (c->ports[i].net->t->ingress)
             mesh = &c->ports[i];
     r = inside_apply(k, c, mesh, true, err);
-    if (r < 0 && r != -ENOMEM && mesh != NULL && inside_apply(k, c, mesh, false, err) == 0)
+    if (mesh != NULL && sw_in_user_ns())
+        r = r < 0 ? r : return_routes_install(k, mesh, err);
+    else if (r < 0 && r != -ENOMEM && mesh != NULL && inside_apply(k, c, mesh, false, err) == 0)
         r = return_bpf_attach(mesh->inner, err);
     c->dirty = r < 0;
     return r < 0 ? sw_err_wrap(err, "rules of container %.12s", c->id) : 0;

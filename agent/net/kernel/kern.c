@@ -15,8 +15,10 @@
 #include "agent/net/model/rules.h"
 #include "agent/net/netlink/nft.h"
 #include "agent/net/netlink/ns.h"
+#include "agent/net/routing/return_routes.h"
 #include "agent/netd/netd_open.h"
 #include "common/base/alloc.h"
+#include "common/base/user_ns.h"
 #include "common/log/log.h"
 
 #define KERN_MTU_DEFAULT 1500
@@ -269,6 +271,8 @@ static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, s
         kern_note(k, one.code, &one, &first, err);
     kern_note(k, failclosed_update(k, &one), &one, &first, err);
     kern_note(k, mesh_forward_ip6(k, &one), &one, &first, err);
+    if (mesh != NULL && sw_in_user_ns())
+        kern_note(k, return_routes_update(k, mesh, &one), &one, &first, err);
     kern_note(k, mesh_isolate(k, mesh, &one), &one, &first, err);
     kern_note(k, vip_update(k, d, n, &one), &one, &first, err);
     flush_conntrack(k, d, n);

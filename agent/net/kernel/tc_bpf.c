@@ -27,7 +27,13 @@ int tc_bpf_load(const struct bpf_insn *insns, size_t n, struct sw_err *err)
     return fd >= 0 ? (int)fd : sw_err_errno(err, errno, "load tc filter");
 }
 
-static void queue_filter(struct nlk *nl, int index, uint32_t side, int program)
+struct program {
+    int fd; /* of an eBPF program, unless @classic is set */
+    const struct sock_filter *classic;
+    uint16_t n;
+};
+
+static void queue_filter(struct nlk *nl, int index, uint32_t side, struct program p)
 {
     struct tcmsg tc = { .tcm_ifindex = index,
                         .tcm_handle = FILTER_HANDLE,
@@ -39,7 +45,12 @@ static void queue_filter(struct nlk *nl, int index, uint32_t side, int program)
     if (m != NULL) {
         nla_put_string(m, TCA_KIND, "bpf");
         options = nla_nest_start(m, TCA_OPTIONS);
-        nla_put_u32(m, TCA_BPF_FD, (uint32_t)program);
+        if (p.classic != NULL) {
+            nla_put_u16(m, TCA_BPF_OPS_LEN, p.n);
+            nla_put(m, TCA_BPF_OPS, (int)(p.n * sizeof(*p.classic)), p.classic);
+        } else {
+            nla_put_u32(m, TCA_BPF_FD, (uint32_t)p.fd);
+        }
         nla_put_string(m, TCA_BPF_NAME, "swarm");
         nla_put_u32(m, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
         nla_nest_end(m, options);
@@ -47,7 +58,7 @@ static void queue_filter(struct nlk *nl, int index, uint32_t side, int program)
     nlk_queue(nl, m, 0, "tc filter");
 }
 
-int tc_bpf_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err)
+static int attach(struct nlk *nl, int index, struct program in, int out, struct sw_err *err)
 {
     struct tcmsg tc = { .tcm_ifindex = index,
                         .tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0),
@@ -65,6 +76,17 @@ int tc_bpf_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err
         return r;
     queue_filter(nl, index, TC_H_MIN_INGRESS, in);
     if (out >= 0)
-        queue_filter(nl, index, TC_H_MIN_EGRESS, out);
+        queue_filter(nl, index, TC_H_MIN_EGRESS, (struct program){ .fd = out });
     return nlk_commit(nl, err);
+}
+
+int tc_bpf_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err)
+{
+    return attach(nl, index, (struct program){ .fd = in }, out, err);
+}
+
+int tc_bpf_attach_classic(struct nlk *nl, int index, const struct sock_filter *in, uint16_t n,
+                          struct sw_err *err)
+{
+    return attach(nl, index, (struct program){ .classic = in, .n = n }, -1, err);
 }

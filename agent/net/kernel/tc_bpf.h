@@ -4,6 +4,7 @@
 #define SWARM_AGENT_NET_KERNEL_TC_BPF_H
 
 #include <linux/bpf.h>
+#include <linux/filter.h>
 #include <linux/pkt_cls.h>
 #include <stddef.h>
 
@@ -58,5 +59,10 @@ int tc_bpf_load(const struct bpf_insn *insns, size_t n, struct sw_err *err);
  * Source: tc-bpf(8).
  */
 int tc_bpf_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err);
+
+/** tc_bpf_attach_classic() - likewise, with the @n borrowed classic BPF instructions at @in for
+ * received packets. That is permitted in a user namespace. Return: 0 or -errno. */
+int tc_bpf_attach_classic(struct nlk *nl, int index, const struct sock_filter *in, uint16_t n,
+                          struct sw_err *err);
 
 #endif

@@ -10,6 +10,7 @@
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/netlink/ns.h"
 #include "agent/net/netlink/policy.h"
+#include "common/base/user_ns.h"
 #include "common/log/log.h"
 
 #define VIP_RULE_PREF  1000
@@ -120,6 +121,8 @@ static int route(struct kern *k, const struct kern_net *n, struct sw_err *err)
     ns_leave(k->home);
     if (r < 0)
         return r;
+    if (k->vips.balancers.promiscuous)
+        link_set_promiscuous(&k->over, n->vip_bridge);
     route_family(k, n, AF_INET);
     if (n->vip_ip6) {
         link_addr6_add(&k->over, n->vip_bridge, &icmp6_source, 128);
@@ -172,6 +175,7 @@ static bool base_text(struct sw_buf *b, struct kern *k)
     }
     if (!any || (k->vips.installed && (!ip6 || k->vips.balancers.n == RULES_FAMILIES)))
         return any;
+    k->vips.balancers.promiscuous = sw_in_user_ns();
     rules_vip_base(b, &k->vips.balancers, ip6, (uint32_t)k->node_key);
     for (size_t it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;)
         n->vip_bridge = 0;

@@ -18,7 +18,8 @@ enum { RULES_IP4, RULES_IP6, RULES_FAMILIES };
 /* The balancers of the VIPs, or of the published ports. It starts zeroed. */
 struct rules_balancers {
     struct balancer of[RULES_FAMILIES];
-    size_t n; /* those in use: 0 before the base rules, 1 without IPv6 */
+    size_t n;         /* those in use: 0 before the base rules, 1 without IPv6 */
+    bool promiscuous; /* VIPs: the bridges are in promiscuous mode, and no rule may write a MAC */
 };
 void rules_balancers_fini(struct rules_balancers *lb);
 
@@ -61,6 +62,9 @@ void rules_return(struct sw_buf *b, const char *ifname,
                   const struct rules_return_addrs addrs[RULES_FAMILIES]);
 /** rules_return_link() - the rules that record and replace MACs for rules_return(). */
 void rules_return_link(struct sw_buf *b, const char *ifname);
+/** rules_return_routed() - the alternative to rules_return_link() for a task that has a route to each
+ * node: replies get the rules_mark() of their node. */
+void rules_return_routed(struct sw_buf *b, const char *ifname);
 
 /* ------------------------------------------------------------------- in the overlay namespace */
 

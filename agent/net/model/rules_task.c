@@ -12,6 +12,7 @@
 #include "agent/net/model/rules.h"
 
 #define N "netdev swarm "
+#define R "inet swarm_return "
 
 /* Earlier versions had a mark with this prefix, a routing rule and a route for each node. A TCP
  * socket that they accepted still has such a mark, and its rule and route stay in place. */
@@ -65,6 +66,19 @@ void rules_return_link(struct sw_buf *b, const char *ifname)
                   "add @gateways { meta mark : @ll,48,48 }\n"
                   "add rule " N "toward @ll,0,48 0x0242%08x @ll,0,48 set meta mark map @gateways\n",
                   ifname, ifname, RULES_RETURN_GATEWAY);
+}
+
+/* These chains run just before ret_pre, which saves the mark, and just after ret_out. */
+void rules_return_routed(struct sw_buf *b, const char *ifname)
+{
+    sw_buf_printf(b,
+                  "add table " R "\ndelete table " R "\nadd table " R "\n"
+                  "add chain " R "from { type filter hook prerouting priority -151 ; }\n"
+                  "add chain " R "toward { type route hook output priority -149 ; }\n"
+                  "add rule " R "from iifname \"%s\" meta mark set @ll,72,32 >> 8 "
+                  "meta mark set meta mark | 0x%x\n"
+                  "add rule " R "toward meta mark 0x%x meta mark set ct mark\n",
+                  ifname, RULES_RETURN_MARK, RULES_RETURN_MARK);
 }
 
 /* tcp_fwmark_accept is on in these namespaces: a connection's socket takes the mark of its first

@@ -23,6 +23,8 @@
 /* The forward chain tells the bridge by the priority that a packet was translated. */
 #define TAG_REQUEST "5357:100"
 #define TAG_REPLY   "5357:200"
+/* See bridge_promiscuous(). */
+#define TAG_PASS_UP "5357:300"
 
 /* An idle TCP connection stays in conntrack for five days. */
 #define LEARNED "flags dynamic,timeout ; timeout 5d ; size 1048576 ;"
@@ -59,26 +61,12 @@ static const struct family families[RULES_FAMILIES] = {
                       "dnat to" } },
 };
 
-/* The table is never deleted, because established connections need the learned sets.
- *
- * "ports" has the bridge ports that translated packets have used, with the MAC of their bridge. It
- * keeps a pair from matching on a network without VIPs. "refusing_ports" has those that send
- * resets in the name of dead backends. "senders" lets a routed frame keep its
- * source MAC, which swarm-netd on the receiving node checks.
- *
- * "recent" caches that MAC for the IPv4 packets that have refreshed "pairs" and "ports" within the
- * last minute. Further ones need one lookup, and do not write to those sets. */
+/* The table is never deleted, because established connections need the learned sets. */
 static void bridge_base(struct sw_buf *b)
 {
     sw_buf_puts(b, "add table " B "\n"
                    "add set " B "pairs { type ipv4_addr . ipv4_addr ; " LEARNED LARGE " }\n"
                    "add set " B "pairs6 { type ipv6_addr . ipv6_addr ; " LEARNED LARGE " }\n"
-                   "add map " B "ports { type iface_index : ether_addr ; " LEARNED " }\n"
-                   "add map " B "refusing_ports { type ifname : ether_addr ; }\n"
-                   "flush map " B "refusing_ports\n"
-                   "add map " B "senders { type mark : ether_addr ; " SCRATCH " }\n"
-                   "add map " B "recent { type iface_index . mark . ipv4_addr . ipv4_addr : "
-                   "ether_addr ; " SCRATCH " }\n"
                    "add chain " B "prerouting { type filter hook prerouting priority -100 ; }\n"
                    "add chain " B "input { type filter hook input priority 0 ; }\n"
                    "add chain " B "output { type filter hook output priority 0 ; }\n"
@@ -97,9 +85,26 @@ static void bridge_base(struct sw_buf *b)
                    "add rule " B "prerouting ip6 saddr . ip6 daddr @pairs6 goto pass_up\n");
     /* Neighbor discovery must not be routed (RFC 4861, section 7.1). */
     sw_buf_puts(b, "add rule " B "pass_up icmpv6 type 133-137 accept\n"
+                   "add rule " B "input meta pkttype != host drop\n");
+}
+
+/* "ports" has the bridge ports that translated packets have used, with the MAC of their bridge. It
+ * keeps a pair from matching on a network without VIPs. "refusing_ports" has those that send
+ * resets in the name of dead backends. "senders" lets a routed frame keep its
+ * source MAC, which swarm-netd on the receiving node checks.
+ *
+ * "recent" caches that MAC for the IPv4 packets that have refreshed "pairs" and "ports" within the
+ * last minute. Further ones need one lookup, and do not write to those sets. */
+static void bridge_rewriting(struct sw_buf *b)
+{
+    sw_buf_puts(b, "add map " B "ports { type iface_index : ether_addr ; " LEARNED " }\n"
+                   "add map " B "refusing_ports { type ifname : ether_addr ; }\n"
+                   "flush map " B "refusing_ports\n"
+                   "add map " B "senders { type mark : ether_addr ; " SCRATCH " }\n"
+                   "add map " B "recent { type iface_index . mark . ipv4_addr . ipv4_addr : "
+                   "ether_addr ; " SCRATCH " }\n"
                    "add rule " B "pass_up ether daddr set iif map @ports accept\n"
                    "add rule " B "pass_up ether daddr set iifname map @refusing_ports\n"
-                   "add rule " B "input meta pkttype != host drop\n"
                    "add rule " B "input meta mark set @ll,64,32 "
                    "update @senders { meta mark : ether saddr } meta mark set 0\n");
     sw_buf_puts(b, "add rule " B "output ether saddr set " RECENT_KEY " map @recent "
@@ -114,6 +119,40 @@ static void bridge_base(struct sw_buf *b)
                    "meta priority { " TAG_REQUEST ", " TAG_REPLY " } "
                    "update @recent { " RECENT_KEY " : ether saddr }\n"
                    "add rule " B "output meta mark set 0 meta priority set 0:0\n");
+}
+
+/* Recent kernels do not let nftables write a MAC in a user namespace. A bridge in promiscuous mode
+ * passes up a copy of every frame instead. If the frame is tagged, the bridged original is dropped;
+ * otherwise ip_drop_copies() drops the copy. A routed frame has the bridge's source MAC, which the
+ * sending swarm-netd replaces. The sets correspond to the maps "ports" and "refusing_ports". */
+static void bridge_promiscuous(struct sw_buf *b)
+{
+    sw_buf_puts(b, "add set " B "used_ports { type iface_index ; " LEARNED " }\n"
+                   "add set " B "refusing { type ifname ; }\n"
+                   "flush set " B "refusing\n"
+                   "add chain " B "forward { type filter hook forward priority -100 ; }\n"
+                   "flush chain " B "forward\n"
+                   "add rule " B "pass_up iif @used_ports meta priority set " TAG_PASS_UP "\n"
+                   "add rule " B "pass_up iifname @refusing meta priority set " TAG_PASS_UP "\n"
+                   "add rule " B "forward meta priority " TAG_PASS_UP " drop\n");
+    sw_buf_puts(b, "add rule " B "output meta priority " TAG_REQUEST
+                   " update @pairs { ip saddr . ip daddr }\n"
+                   "add rule " B "output meta priority " TAG_REQUEST
+                   " update @pairs6 { ip6 saddr . ip6 daddr }\n"
+                   "add rule " B "output meta priority { " TAG_REQUEST ", " TAG_REPLY " } "
+                   "update @used_ports { oif }\n"
+                   "add rule " B "output meta mark set 0 meta priority set 0:0\n");
+}
+
+/* The chain runs after "classify" and before conntrack. */
+static void ip_drop_copies(struct sw_buf *b, const struct balancer_spec *spec)
+{
+    const char *t = spec->table;
+
+    sw_buf_printf(b, "add set %s vips { type %s ; }\n", t, spec->key_type);
+    sw_buf_printf(b, "add chain %s copies { type filter hook prerouting priority -290 ; }\n", t);
+    sw_buf_printf(b, "add rule %s copies meta priority != " TAG_PASS_UP " %s != @vips drop\n", t,
+                  spec->keys[0]);
 }
 
 /* A packet from an interface without VIPs is dropped. It may still have the mark that the bridge
@@ -176,6 +215,10 @@ void rules_vip_base(struct sw_buf *b, struct rules_balancers *lb, bool ip6, uint
     rules_balancers_fini(lb);
     lb->n = ip6 ? RULES_FAMILIES : 1;
     bridge_base(b);
+    if (lb->promiscuous)
+        bridge_promiscuous(b);
+    else
+        bridge_rewriting(b);
     for (size_t i = 0; i < lb->n; i++) {
         const char *t = families[i].balancer.table;
 
@@ -184,6 +227,8 @@ void rules_vip_base(struct sw_buf *b, struct rules_balancers *lb, bool ip6, uint
         ip_chains(b, t);
         ip_rules(b, &families[i]);
         ip_hairpin(b, &families[i]);
+        if (lb->promiscuous)
+            ip_drop_copies(b, &families[i].balancer);
     }
 }
 
@@ -202,7 +247,10 @@ static size_t families_of(const struct rules_balancers *lb, const struct rules_v
 void rules_vip_network(struct sw_buf *b, const struct rules_balancers *lb,
                        const struct rules_vip_net *net, bool add)
 {
-    if (add)
+    if (lb->promiscuous)
+        sw_buf_printf(b, "%s element " B "refusing { \"%s\" }\n", add ? "add" : "delete",
+                      net->refusing_port);
+    else if (add)
         sw_buf_printf(b, "add element " B "refusing_ports { \"%s\" : %s }\n", net->refusing_port,
                       rules_mac_text(net->bridge_addr).s);
     else
@@ -234,6 +282,16 @@ static struct vip_key vip_key(const struct rules_vip_net *net, const struct tabl
     return key;
 }
 
+/* Add or delete the VIPs of @t, which may be NULL, in the set of ip_drop_copies(). */
+static void vip_elements(struct sw_buf *b, const char *verb, const struct rules_vip_net *net,
+                         const struct table *t, size_t family)
+{
+    for (size_t i = 0; t != NULL && i < t->n_services; i++)
+        if (t->services[i].vip != 0)
+            sw_buf_printf(b, "%s element %s vips { %s }\n", verb, families[family].balancer.table,
+                          vip_key(net, t, t->services[i].vip, family).s);
+}
+
 void rules_vip(struct sw_buf *b, struct rules_balancers *lb, const struct rules_vip_net *net,
                const struct table *old, const struct table *new)
 {
@@ -251,5 +309,9 @@ void rules_vip(struct sw_buf *b, struct rules_balancers *lb, const struct rules_
                 balancer_set(&lb->of[family], vip_key(net, new, s->vip, family).s, &backends, b);
         }
         balancer_sweep(&lb->of[family], b);
+        if (lb->promiscuous) {
+            vip_elements(b, "delete", net, old, family);
+            vip_elements(b, "add", net, new, family);
+        }
     }
 }

@@ -330,6 +330,11 @@ void link_up(struct nlk *k, int index)
     nlk_queue(k, link_change(index, IFF_UP), 0, "set link up");
 }
 
+void link_set_promiscuous(struct nlk *k, int index)
+{
+    nlk_queue(k, link_change(index, IFF_PROMISC), 0, "set promiscuous mode");
+}
+
 void link_rename(struct nlk *k, int index, const char *name)
 {
     struct nl_msg *m = link_change(index, 0);

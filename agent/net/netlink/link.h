@@ -96,6 +96,7 @@ void link_doom(struct nlk *k, const char *name);
  * RCU grace periods, however many there are. */
 void link_del_doomed(struct nlk *k);
 void link_up(struct nlk *k, int index);
+void link_set_promiscuous(struct nlk *k, int index);
 void link_rename(struct nlk *k, int index, const char *name); /* the link must be down */
 /** link_add_name() - add an alternative name. Needs Linux 5.5. */
 void link_add_name(struct nlk *k, int index, const char *name);

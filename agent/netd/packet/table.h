@@ -24,6 +24,7 @@
 struct vtep_net {
     struct sw_subnets subnets;
     bool multicast;          /* it carries multicast and broadcast frames */
+    bool restore_source;     /* frames that the bridge has routed still have its source MAC */
     unsigned refs;           /* private */
     struct vtep_map owners;  /* address -> node */
     struct vtep_map members; /* node -> node, for every node that takes part, this one included */

@@ -323,6 +323,26 @@ static uint32_t arp_target(const struct vtep_net *net, const uint8_t *frame, siz
     return sw_subnets_has4(&net->subnets, addr) ? addr : 0;
 }
 
+/* Replace a source MAC that belongs to no endpoint, which the receiver would reject, by that of the
+ * packet's source address. Containers cannot send such frames; the bridge does for service VIPs. */
+static void restore_source_mac(const struct vtep_net *net, uint8_t *frame, size_t n)
+{
+    const uint16_t type = vtep_be16(frame + 12);
+    struct sw_ip ip6 = { .len = sizeof(ip6.b) };
+    uint32_t addr = 0;
+
+    if (vtep_net_owner(net, vtep_mac_addr(frame + 6)) != 0)
+        return;
+    if (type == VTEP_ETH_IPV4 && n >= VTEP_ETH + 20u) {
+        addr = vtep_be32(frame + VTEP_ETH + 12);
+    } else if (type == VTEP_ETH_IPV6 && n >= VTEP_ETH + 40u) {
+        memcpy(ip6.b, frame + VTEP_ETH + 8, sizeof(ip6.b));
+        addr = sw_subnets_addr4(&net->subnets, ip6);
+    }
+    if (sw_subnets_has4(&net->subnets, addr))
+        memcpy(frame + 8, sw_ip4(addr).b, 4);
+}
+
 /* ---- interface ---- */
 
 static enum vtep_verdict frame_out(struct vtep_tx *tx, const struct vtep_table *t,
@@ -350,6 +370,8 @@ static enum vtep_verdict frame_out(struct vtep_tx *tx, const struct vtep_table *
     peer = vtep_table_peer(t, node);
     if (peer == NULL || peer->tx == NULL)
         return VTEP_NO_KEY;
+    if (slot->net->restore_source)
+        restore_source_mac(slot->net, frame, n);
     if (!vtep_cut_start(&cut, vnet, frame, n))
         return VTEP_BAD_FRAME;
     return frame_cut(tx, peer, slot, &cut);

@@ -194,6 +194,23 @@ static void local_network(struct fixture *f, const struct local *l, unsigned key
         publish(f, l->link, f->c[l->container] = lab_ns(&f->lab), key);
 }
 
+/* The rules of a node in a user namespace. */
+static void user_namespace(struct fixture *f)
+{
+    SW_CLEANUP(rules_balancers_fini) struct rules_balancers lb = { .promiscuous = true };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    const struct rules_vip_net net = { .bridge = "swB1", .refusing_port = "swR1", .mark = 1 };
+    struct table_service service = { .vip = IP(10, 0, 1, 4) };
+    const struct table t = { .services = &service, .n_services = 1 };
+    struct kern *k = lab_in(&f->lab, 0);
+
+    rules_return_routed(&b, "eth0");
+    rules_vip_base(&b, &lb, true, 0);
+    rules_vip_network(&b, &lb, &net, true);
+    rules_vip(&b, &lb, &net, NULL, &t);
+    check(f, kern_nft(k, k->nft, &b, &f->err));
+}
+
 static void generate_all_rules(void **state)
 {
     struct fixture *f = *state;
@@ -218,6 +235,7 @@ static void generate_all_rules(void **state)
     kern_detach(lab_in(&f->lab, 0), (const char *[]){ "c0", "standalone", "routed" }, 3);
     check(f, kern_remove(lab_in(&f->lab, 0), NET, &f->err));
     check(f, kern_remove(lab_in(&f->lab, 0), 102, &f->err));
+    user_namespace(f);
     check(f, net_probe(&f->err));
 }
 
