@@ -25,6 +25,7 @@
 #include "common/base/macro.h"
 #include "common/base/private.h"
 #include "common/base/text.h"
+#include "common/base/user_ns.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
 #include "common/crypto/secret.h"
@@ -85,6 +86,11 @@ static bool machine_will_do(const struct agent_options *o)
         else
             log_warn("%s", report.items[i].text);
     }
+    /* Not part of the report, because "swarm doctor" would then never find the node healthy. */
+    if (sw_in_user_ns())
+        log_warn("this node runs in a user namespace, where eBPF is not permitted: a container can "
+                 "use any device of the node that is mounted into it, and networks are not "
+                 "isolated while the nftables rules are flushed");
     return !report.fatal;
 }
 
@@ -190,6 +196,7 @@ int main(int argc, char **argv)
     if (o.a.libexec_dir == NULL && readlink("/proc/self/exe", self, sizeof(self) - 1) > 0)
         o.a.libexec_dir = dirname(self);
     sw_log_init("swarmd", (enum sw_log_level)o.log_level);
+    sw_user_ns_detect();
     sw_heap_frugal();
     json_set_alloc_funcs(sw_malloc, sw_free); /* jansson would omit what it cannot allocate */
     sw_loaded_release();

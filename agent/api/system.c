@@ -2,7 +2,6 @@
  * system.c - _ping, version, info, diagnose. */
 #include <stdio.h>
 #include <string.h>
-#include <sys/sysinfo.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/time.h"
+#include "common/base/user_ns.h"
 #include "common/io/os_release.h"
 #include "common/rules/log_driver.h"
 
@@ -123,11 +123,9 @@ static void info_limits(const struct agent_api *a, json_t *info)
 static void info_host(const struct agent_api *a, json_t *info)
 {
     struct utsname u = { .machine = "", .release = "" };
-    struct sysinfo mem = { .totalram = 0, .mem_unit = 1 };
     char text[256];
 
     uname(&u);
-    sysinfo(&mem);
     set(info, "KernelVersion", json_string(u.release));
     set(info, "Architecture", json_string(u.machine));
     set(info, "OSType", json_string("linux"));
@@ -136,7 +134,7 @@ static void info_host(const struct agent_api *a, json_t *info)
     sw_os_release("VERSION_ID", text, sizeof(text));
     set(info, "OSVersion", json_string(text));
     set(info, "NCPU", json_integer(sysconf(_SC_NPROCESSORS_ONLN)));
-    set(info, "MemTotal", json_integer((json_int_t)mem.totalram * mem.mem_unit));
+    set(info, "MemTotal", json_integer((json_int_t)sw_node_memory_bytes()));
     set(info, "Name", json_string(a->hostname));
     set(info, "CgroupDriver", json_string("cgroupfs"));
     set(info, "CgroupVersion", json_sprintf("%d", container_host_cgroup_version(a->host)));
@@ -242,6 +240,10 @@ static json_t *info_warnings(const struct agent_api *a)
     if (!container_host_has(a->host, CONTAINER_HAS_MEMORY))
         (void)json_array_append_new(
             list, json_string("WARNING: No memory limit support: " CONTAINER_MEMORY_REMEDY));
+    if (sw_in_user_ns())
+        (void)json_array_append_new(
+            list, json_string("WARNING: No device policy and no fail-closed network filters: this "
+                              "node runs in a user namespace"));
     if (json_array_size(list) > 0)
         return list;
     json_decref(list);

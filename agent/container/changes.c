@@ -23,6 +23,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/fd.h"
+#include "common/base/user_ns.h"
 
 #define LAYERS_MAX 128
 #define DEPTH_MAX  400
@@ -48,7 +49,7 @@ static bool is_opaque(int fd)
 {
     char v;
 
-    return fgetxattr(fd, "trusted.overlay.opaque", &v, 1) == 1 && v == 'y';
+    return fgetxattr(fd, sw_overlay_opaque_xattr(), &v, 1) == 1 && v == 'y';
 }
 
 /* Looks up @name in the image. @inside: filled if it is a directory. Return: whether it exists. */

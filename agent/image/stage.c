@@ -18,7 +18,9 @@
 #include "common/base/fd.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
+#include "common/base/user_ns.h"
 #include "common/io/file.h"
+#include "common/log/log.h"
 
 static void stage_path(const struct stage *s, const char *name, char *out, size_t size)
 {
@@ -242,7 +244,7 @@ static int set_opaque(int root, const char *path, struct sw_err *err)
 
     if (fd < 0 && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP))
         return 0; /* replaced by something that hides all below anyway, or reached by a link */
-    if (fd < 0 || fsetxattr(fd, "trusted.overlay.opaque", "y", 1, 0) < 0)
+    if (fd < 0 || fsetxattr(fd, sw_overlay_opaque_xattr(), "y", 1, 0) < 0)
         return sw_err_errno(err, errno, "%.200s: mark as opaque", path);
     return 0;
 }
@@ -265,6 +267,16 @@ static int write_implied(int root, const struct sw_buf *implied, struct sw_err *
     return r < 0 ? sw_err_errno(err, -r, "write image data") : 0;
 }
 
+static void warn_adapted(const struct frame *f)
+{
+    uint64_t counts[2] = { 0 };
+
+    memcpy(counts, f->payload, SW_MIN(f->len, sizeof(counts)));
+    log_warn("a layer has files that this node's user namespace cannot represent "
+             "devices_skipped=%llu owners_replaced_by_root=%llu",
+             (unsigned long long)counts[0], (unsigned long long)counts[1]);
+}
+
 static int unpack_frames(struct stage *s, int root, struct frame_totals *totals,
                          struct sw_buf *implied, struct sw_err *err)
 {
@@ -279,6 +291,8 @@ static int unpack_frames(struct stage *s, int root, struct frame_totals *totals,
             r = set_opaque(root, (const char *)s->frame.payload, err);
         else if (r == 0 && s->frame.type == FRAME_IMPLIED)
             r = add_implied(implied, (const char *)s->frame.payload, err);
+        else if (r == 0 && s->frame.type == FRAME_ADAPTED)
+            warn_adapted(&s->frame);
         else if (r == 0)
             r = sw_err_set(err, SW_E_PROTOCOL, "archive reader sent an unexpected frame");
         if (r < 0)

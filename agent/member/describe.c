@@ -18,6 +18,7 @@
 #include "common/base/level.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/base/user_ns.h"
 #include "common/base/version.h"
 #include "common/rules/log_driver.h"
 #include "proto/pb.h"
@@ -159,16 +160,14 @@ static void add_labels(const struct member *m, Swarm__V1__NodeDescription *d)
 static void fill_description(struct member *m, Swarm__V1__NodeDescription *d)
 {
     const Swarm__V1__NodeFile *node = m->node != NULL ? m->node : m->member_request.entering;
-    struct sysinfo si;
     struct utsname un;
     char host[256] = "";
     char peer[300] = "";
 
-    (void)sysinfo(&si);
     (void)uname(&un);
     d->resources = pb_clone(worker_resources(m->with.worker));
     d->resources->nano_cpus = (int64_t)get_nprocs() * SW_NS_PER_S;
-    d->resources->memory_bytes = (int64_t)si.totalram * si.mem_unit;
+    d->resources->memory_bytes = (int64_t)sw_node_memory_bytes();
     d->data_workers = net_data_workers(m->with.net);
     d->ports_at_start = true;
     d->reloads_files = true;

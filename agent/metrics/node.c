@@ -13,6 +13,7 @@
 #include "agent/tls/supervisor.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/base/user_ns.h"
 #include "common/base/version.h"
 #include "common/io/loop.h"
 #include "common/io/os_release.h"
@@ -29,12 +30,10 @@ static void write_engine(struct sw_buf *out, const char *engine_id)
     static const struct sw_metric memory = { "engine_daemon_engine_memory_bytes", SW_METRIC_GAUGE,
                                              "Memory of the machine." };
     struct utsname un = { 0 };
-    struct sysinfo si = { 0 };
     char os[128];
     char os_version[64];
 
     (void)uname(&un);
-    (void)sysinfo(&si);
     sw_os_release("PRETTY_NAME", os, sizeof(os));
     sw_os_release("VERSION_ID", os_version, sizeof(os_version));
     sw_metric_header(out, &info);
@@ -45,7 +44,7 @@ static void write_engine(struct sw_buf *out, const char *engine_id)
                                       { "os_version", os_version }, { "version", sw_version }),
                      1);
     sw_metric_single(out, &cpus, (uint64_t)get_nprocs());
-    sw_metric_single(out, &memory, (uint64_t)si.totalram * si.mem_unit);
+    sw_metric_single(out, &memory, sw_node_memory_bytes());
 }
 
 struct state_counts {

@@ -15,6 +15,10 @@
 #define LOW_FILES    10000
 #define OLDEST_CLOCK INT64_C(1704067200) /* 2024-01-01: before the first version of swarm */
 
+#define ENABLE_NESTING                                                                             \
+    "enable nesting on the host (Proxmox: \"pct set ID --features nesting=1\"; Incus and LXD: "    \
+    "security.nesting=true)"
+
 struct cap_name {
     const char *name;
     unsigned cap;
@@ -163,6 +167,10 @@ static void judge_overlayfs(const struct preflight_facts *f, struct preflight_re
         add(r, "module", "overlay", true,
             "the kernel has no overlayfs: load it by \"modprobe overlay\", or use a kernel with "
             "CONFIG_OVERLAY_FS");
+    else if (f->overlay_error == EACCES && f->user_ns.active) /* LXC's AppArmor profile */
+        add(r, "lxc-config", "", true,
+            "this node runs in a user namespace and is not allowed to mount "
+            "overlayfs: " ENABLE_NESTING);
     else if (f->overlay_error != 0 && !is_full(f->overlay_error))
         add(r, "overlayfs", "", true,
             "overlayfs does not work in %s: %s; put the state directory on ext4, xfs (ftype=1) or "
@@ -231,11 +239,41 @@ static void judge_network(const struct preflight_facts *f, struct preflight_repo
     };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(parts); i++)
-        if (parts[i].error != 0)
+        if (parts[i].error != 0 && f->user_ns.active && parts[i].module[0] != '\0')
+            add(r, "lxc-config", "", true,
+                "%s can't be used: %s. This node runs in a user namespace: on the host, run "
+                "\"modprobe %s\"%s",
+                parts[i].what, strerror(parts[i].error), parts[i].module,
+                strcmp(parts[i].module, "tun") == 0
+                    ? " and pass the device to the container (Proxmox: \"pct set ID --dev0 "
+                      "/dev/net/tun\")"
+                    : "");
+        else if (parts[i].error != 0)
             add(r, parts[i].module[0] != '\0' ? "module" : "kernel-feature", parts[i].module,
                 parts[i].without == NULL, "%s can't be used: %s%s%s. What helps: %s", parts[i].what,
                 strerror(parts[i].error), parts[i].without != NULL ? "; so " : "",
                 parts[i].without != NULL ? parts[i].without : "", parts[i].help);
+}
+
+/* A member of a swarm starts even if it cannot run containers, because it may be a manager. */
+static void judge_user_ns(const struct preflight_facts *f, struct preflight_report *r)
+{
+    if (!f->user_ns.active)
+        return;
+    if (f->user_ns.nesting_error != 0)
+        add(r, "lxc-config", "", !f->member,
+            "this node runs in a user namespace that cannot mount /proc and /sys for containers "
+            "(%s): " ENABLE_NESTING,
+            strerror(f->user_ns.nesting_error));
+    if (f->user_ns.ids_error != 0)
+        add(r, "lxc-config", "", !f->member,
+            "this node runs in a user namespace that cannot switch to user and group 65534 (%s): "
+            "map at least the IDs 0 to 65535 (lxc.idmap)",
+            strerror(f->user_ns.ids_error));
+    if (f->user_ns.memlock_limited)
+        add(r, "lxc-config", "", false,
+            "this node runs in a user namespace that limits locked memory, so keys and secrets "
+            "may be written to swap: set lxc.prlimit.memlock to unlimited on the host");
 }
 
 static void judge_ports(const struct preflight_facts *f, struct preflight_report *r)
@@ -313,6 +351,7 @@ void preflight_judge(const struct preflight_facts *f, struct preflight_report *o
     judge_folders(f, out);
     if ((f->capabilities >> CAP_SYS_ADMIN & 1) == 0)
         return; /* neither namespaces nor mounts were possible, for the reason just given */
+    judge_user_ns(f, out);
     judge_namespaces(f, out);
     judge_overlayfs(f, out);
     judge_cgroups(f, out);

@@ -32,6 +32,14 @@ struct preflight_program {
     char answer[200]; /* first line that it printed: the version, or what the loader said */
 };
 
+/* All zero unless the node runs in a user namespace. */
+struct preflight_user_ns {
+    bool active;
+    bool memlock_limited;
+    int nesting_error; /* errno of mounting procfs and sysfs for a container */
+    int ids_error;     /* errno of becoming user and group 65534 */
+};
+
 /* Every "error" is an errno, 0 when all is well. Strings are borrowed. */
 struct preflight_facts {
     const struct preflight_options *options;
@@ -50,6 +58,8 @@ struct preflight_facts {
     int cgroup_version;
     const char *cgroup_missing[8]; /* controllers; ends with NULL */
     int veth_error, bridge_error, vxlan_error, tun_error, nft_error, seccomp_error;
+    struct preflight_user_ns user_ns;
+    bool member; /* of a swarm */
     bool manager_user_absent;
     bool port_used[PREFLIGHT_PORTS];
     int64_t now_ns; /* since 1970 */

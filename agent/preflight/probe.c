@@ -32,14 +32,17 @@
 
 #include "agent/preflight/preflight.h"
 #include "agent/preflight/run.h"
+#include "agent/preflight/user_ns.h"
 #include "agent/sandbox/core/cgroup.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/base/user_ns.h"
 #include "common/io/file.h"
 
 #define TRIAL        "preflight.tmp" /* folder in the state directory, gone afterwards */
 #define TRIAL_LIMIT  10              /* seconds, then the child is ended */
+#define TRIAL_DIRS   "lowerdir=l,upperdir=u,workdir=w"
 #define LOCK_POLL_US 10000
 
 static uint64_t capabilities(void)
@@ -213,7 +216,8 @@ static int overlay_error(void)
         if (mkdir(name, 0700) < 0 && errno != EEXIST)
             return errno;
     }
-    if (mount("overlay", "m", "overlay", 0, "lowerdir=l,upperdir=u,workdir=w") < 0)
+    if (mount("overlay", "m", "overlay", 0,
+              sw_in_user_ns() ? TRIAL_DIRS ",userxattr" : TRIAL_DIRS) < 0)
         error = errno;
     else
         (void)umount2("m", MNT_DETACH);
@@ -250,6 +254,8 @@ static void try_all(struct preflight_facts *f)
     f->vxlan_error = link_error("vxlan");
     f->nft_error = nft_error();
     f->tun_error = tun_error();
+    if (f->user_ns.active && f->namespaces[0] == 0)
+        preflight_probe_user_ns(&f->user_ns);
 }
 
 /* Concurrent runs of "swarmd --check" use the same TRIAL folder. A run that keeps the lock for longer
@@ -311,7 +317,8 @@ static void probe_ports(struct preflight_facts *f)
     char path[4096];
 
     (void)snprintf(path, sizeof(path), "%s/identity.pb", f->options->state_dir);
-    if (access(path, F_OK) == 0)
+    f->member = access(path, F_OK) == 0;
+    if (f->member)
         return;
     f->port_used[PORT_MANAGERS] = port_used(SOCK_STREAM, 2377);
     f->port_used[PORT_NODES] = port_used(SOCK_STREAM, 7946);
@@ -343,6 +350,7 @@ void preflight_probe(struct preflight_facts *f, const struct preflight_options *
         .version = version,
         .root = geteuid() == 0,
         .capabilities = capabilities(),
+        .user_ns.active = sw_in_user_ns(),
         .now_ns = sw_now_ns(),
         .programs = { { .name = "swarm-shim" },
                       { .name = "swarm-unpack" },

@@ -16,6 +16,7 @@
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
+#include "common/base/user_ns.h"
 
 /* Create a file system that is never swapped: tmpfs with "noswap" (Linux 6.4), or else ramfs. */
 static int new_fs(void)
@@ -61,8 +62,10 @@ int files_mount(const struct container_spec *spec, int *out, struct sw_err *err)
     for (size_t i = 0; i < spec->files_len; i++) {
         int r = write_one(dir, i, &spec->files[i]);
 
-        if (r < 0)
-            return sw_err_errno(err, -r, "write '%s' to memory", spec->files[i].target);
+        if (r < 0) {
+            (void)sw_err_errno(err, -r, "write '%s' to memory", spec->files[i].target);
+            return sw_user_ns_explain(SW_USER_NS_SET_ID, err);
+        }
     }
     *out = sw_steal_fd(&dir);
     return 0;

@@ -9,7 +9,13 @@
 #include "agent/sandbox/host.h"
 #include "agent/sandbox/spec.h"
 #include "agent/sandbox/subid.h"
+#include "common/base/user_ns.h"
 #include "common/log/log.h"
+
+/* An idmapped mount needs privileges in the user namespace that has mounted the file system. */
+#define NO_IDMAP                                                                                   \
+    "this node runs in a user namespace, where idmapped mounts are not permitted: remove "         \
+    "userns-remap or the label swarm.userns, or use another node"
 
 int host_init_isolation(struct container_host *h, const char *remap, struct sw_err *err)
 {
@@ -17,6 +23,8 @@ int host_init_isolation(struct container_host *h, const char *remap, struct sw_e
 
     if (remap != NULL && remap[0] != '\0' && subid_find(remap, "/etc", &h->remap, err) < 0)
         return sw_err_wrap(err, "userns-remap");
+    if (container_host_remaps(h) && sw_in_user_ns())
+        log_warn("only containers with --userns=host can start; " NO_IDMAP);
     if (!apparmor_is_enabled())
         return 0;
     h->apparmor = apparmor_load_default(&why) == 0;
@@ -47,6 +55,8 @@ int container_ids(const struct container_host *h, const struct container_spec *s
 /* Source: moby daemon/daemon_unix.go, verifyPlatformContainerSettings(). */
 static int check_remapped(const struct container_spec *spec, struct sw_err *err)
 {
+    if (sw_in_user_ns())
+        return sw_err_set(err, SW_E_INVALID, "cannot remap the container's IDs; " NO_IDMAP);
     if (spec->privileged)
         return sw_err_set(err, SW_E_INVALID,
                           "privileged mode is incompatible with user namespaces: add "

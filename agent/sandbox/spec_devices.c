@@ -9,6 +9,7 @@
 
 #include "agent/sandbox/spec_parts.h"
 #include "common/base/alloc.h"
+#include "common/base/user_ns.h"
 
 #define DEPTH_MAX 8 /* directory levels searched below a --device directory */
 
@@ -80,6 +81,13 @@ static int find_nodes(struct nodes *l, const struct container_spec *spec, struct
             continue; /* a privileged container has all host devices anyway */
         if (strspn(permissions, "rwm") != strlen(permissions))
             return sw_err_set(err, SW_E_INVALID, "bad mode specified: %s", permissions);
+        if (sw_in_user_ns() && !spec->privileged &&
+            (strchr(permissions, 'r') == NULL || strchr(permissions, 'w') == NULL))
+            return sw_err_set(err, SW_E_INVALID,
+                              "cannot restrict the device %s to \"%s\"; this node runs in a user "
+                              "namespace, where no device policy can be set: use \"rw\", and "
+                              "restrict the device on the host",
+                              d->source, permissions);
         node.target = target;
         node.permissions = permissions;
         if (e == 0 && S_ISDIR(st.st_mode))

@@ -23,6 +23,7 @@
 #include "agent/sandbox/core/process.h"
 #include "agent/shim/shim.h"
 #include "common/base/alloc.h"
+#include "common/base/user_ns.h"
 
 /* ---- messages ---- */
 
@@ -136,7 +137,7 @@ int child_set_oom_score(const Swarm__V1__ShimSpec *spec, struct sw_err *err)
     if (text[0] != '\0' && pwrite(fd, text, strlen(text), 0) < 0)
         r = sw_err_errno(err, errno, "set oom_score_adj to %s", text);
     (void)close(fd);
-    return r;
+    return r < 0 ? sw_user_ns_explain(SW_USER_NS_OOM_SCORE, err) : 0;
 }
 
 void child_stdio(const int fds[3], int terminal, int *sync)

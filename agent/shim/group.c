@@ -6,6 +6,7 @@
 #include "agent/sandbox/container.h"
 #include "agent/shim/shim.h"
 #include "common/base/alloc.h"
+#include "common/base/user_ns.h"
 
 static void resources_of(const Swarm__V1__ShimResources *p, struct container_resources *r)
 {
@@ -63,5 +64,6 @@ int group_make(struct shim *s, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "prepare device policy");
     for (size_t i = 0; i < spec->n_device_rules; i++)
         rules[i] = spec->device_rules[i];
-    return cgroup_devices(&s->cg, rules, err);
+    /* A device policy needs privileges in the initial user namespace. swarmd has warned of that. */
+    return sw_in_user_ns() ? 0 : cgroup_devices(&s->cg, rules, err);
 }

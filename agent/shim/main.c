@@ -27,6 +27,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/base/user_ns.h"
 #include "common/base/version.h"
 
 #define SHIM_CONTROL_FD 3
@@ -536,6 +537,7 @@ int main(int argc, char **argv)
         (void)fputs(usage, stdout);
         return 0;
     }
+    sw_user_ns_detect();
     if (argc != 2 || argv[1][0] == '-') {
         (void)fputs("swarm-shim: wants a folder, and nothing else\n"
                     "See 'swarm-shim --help'.\n",

@@ -39,7 +39,7 @@ int frame_write(int fd, enum frame_type type, const void *payload, size_t len)
 int frame_head(const uint8_t head[5], enum frame_type *type, size_t *len, struct sw_err *err)
 {
     *len = (size_t)get_le(head + 1, 4);
-    if (memchr("RAFDELOIZX", head[0], 10) == NULL)
+    if (memchr("RAFDELOIUZX", head[0], 11) == NULL)
         return sw_err_set(err, SW_E_PROTOCOL, "archive reader sent an unknown frame");
     if (*len > FRAME_MAX)
         return sw_err_set(err, SW_E_PROTOCOL, "archive reader sent a frame that is too long");

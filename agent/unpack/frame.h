@@ -23,6 +23,7 @@ enum frame_type {
     FRAME_LINK = 'L',  /* path, zero byte, path it stands for */
     FRAME_OPAQUE = 'O',  /* folder of a layer that hides what lies below */
     FRAME_IMPLIED = 'I', /* directory of a layer that has files in the tar, but no entry itself */
+    FRAME_ADAPTED = 'U', /* two uint64_t: device nodes skipped, unmapped owners replaced */
     FRAME_DONE = 'Z',    /* struct frame_totals, to PACK nothing: last frame of a success */
     FRAME_ERROR = 'X',   /* text: last frame of a failure */
 };

@@ -33,6 +33,7 @@
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
+#include "common/base/user_ns.h"
 
 #define PATH_LEN 4096
 
@@ -49,11 +50,24 @@ struct unpack {
     struct folder *folders;
     size_t n_folders, cap_folders;
     struct frame_totals totals;
+    unsigned long skipped_devices, unmapped_owners; /* see adapts_to_user_ns() */
 };
 
 static int fail_entry(const char *path, const char *what)
 {
     return job_fail("%.300s: %s: %s", path, what, strerror(errno));
+}
+
+static int fail_restricted(const char *path, const char *what, enum sw_user_ns_op op)
+{
+    return job_fail("%.300s: %s: %s%s", path, what, strerror(errno), sw_user_ns_hint(op, errno));
+}
+
+/* In a user namespace, a layer is extracted without the device nodes and owners that cannot exist
+ * there, because no container could use them. A copy that the user has asked for fails instead. */
+static bool adapts_to_user_ns(const struct unpack *u)
+{
+    return u->copy == NULL && sw_in_user_ns();
 }
 
 /* ---- what is in the way ---------------------------------------------------------------------- */
@@ -194,7 +208,7 @@ static int make_file(struct unpack *u, struct archive_entry *e, const char *path
     return r;
 }
 
-static int make_hardlink(const char *path, const char *target)
+static int make_hardlink(const struct unpack *u, const char *path, const char *target)
 {
     char to[PATH_LEN];
 
@@ -205,11 +219,15 @@ static int make_hardlink(const char *path, const char *target)
         return 0;
     if (clear_way(path, false) < 0)
         return fail_entry(path, "replace");
-    return linkat(AT_FDCWD, to, AT_FDCWD, path, 0) < 0 ? fail_entry(path, "create hard link") : 0;
+    if (linkat(AT_FDCWD, to, AT_FDCWD, path, 0) == 0 || (errno == ENOENT && u->skipped_devices > 0))
+        return 0;
+    return fail_entry(path, "create hard link");
 }
 
 static bool xattr_is_kept(const char *name)
 {
+    if (sw_in_user_ns() && strncmp(name, "user.overlay.", 13) == 0)
+        return false; /* overlayfs would interpret it */
     return strncmp(name, "user.", 5) == 0 || strcmp(name, "security.capability") == 0 ||
            strcmp(name, "system.posix_acl_access") == 0 ||
            strcmp(name, "system.posix_acl_default") == 0;
@@ -227,7 +245,7 @@ static int set_xattrs(struct archive_entry *e, const char *path)
             continue;
         /* Links and devices take no user attributes, some file systems none at all. */
         if (errno != EPERM && errno != ENOTSUP && errno != EOPNOTSUPP)
-            return fail_entry(path, "set extended attribute");
+            return fail_restricted(path, "set extended attribute", SW_USER_NS_XATTR);
     }
     return 0;
 }
@@ -247,6 +265,26 @@ static int remember_folder(struct unpack *u, const char *path, const struct time
     if (u->folders[u->n_folders].path == NULL)
         return job_fail("out of memory");
     memcpy(u->folders[u->n_folders++].times, times, 2 * sizeof(*times));
+    return 0;
+}
+
+/* Give the file to root in place of an unmapped user or group. The mode in @e is changed so that no
+ * other user gains access by that. Return: 0, or -1 with errno set. */
+static int replace_unmapped_owner(struct archive_entry *e, const char *path)
+{
+    mode_t mode = archive_entry_perm(e);
+
+    if (fchownat(AT_FDCWD, path, (uid_t)archive_entry_uid(e), 0, AT_SYMLINK_NOFOLLOW) < 0) {
+        if (errno != EINVAL || fchownat(AT_FDCWD, path, 0, 0, AT_SYMLINK_NOFOLLOW) < 0)
+            return -1;
+        mode &= ~(mode_t)S_ISUID;
+    }
+    if (fchownat(AT_FDCWD, path, (uid_t)-1, (gid_t)archive_entry_gid(e), AT_SYMLINK_NOFOLLOW) < 0) {
+        if (errno != EINVAL)
+            return -1;
+        mode = (mode & ~(mode_t)(S_ISGID | S_IRWXG)) | (mode & S_IRWXO) << 3;
+    }
+    archive_entry_set_perm(e, mode);
     return 0;
 }
 
@@ -275,8 +313,11 @@ static int set_meta(struct unpack *u, struct archive_entry *e, const char *path)
     struct timespec times[2] = { { archive_entry_mtime(e), archive_entry_mtime_nsec(e) },
                                  { archive_entry_mtime(e), archive_entry_mtime_nsec(e) } };
 
-    if (set_owner(u, e, path) < 0)
-        return fail_entry(path, "set owner");
+    if (set_owner(u, e, path) < 0) {
+        if (errno != EINVAL || !adapts_to_user_ns(u) || replace_unmapped_owner(e, path) < 0)
+            return fail_restricted(path, "set owner", SW_USER_NS_SET_ID);
+        u->unmapped_owners++;
+    }
     if (set_xattrs(e, path) != 0)
         return 1;
     if (type != AE_IFLNK && fchmodat(AT_FDCWD, path, mode_of(u, e), 0) < 0)
@@ -295,7 +336,7 @@ static int make_entry(struct unpack *u, struct archive_entry *e, const char *pat
     int r = 0;
 
     if (archive_entry_hardlink(e) != NULL)
-        return make_hardlink(path, archive_entry_hardlink(e));
+        return make_hardlink(u, path, archive_entry_hardlink(e));
     if (path[0] == '\0') /* the layer's root */
         return type == AE_IFDIR ? set_meta(u, e, ".") : 0;
     if (u->copy != NULL && u->copy->keep_kind && changes_kind(path, type == AE_IFDIR) != 0)
@@ -317,9 +358,12 @@ static int make_entry(struct unpack *u, struct archive_entry *e, const char *pat
     case AE_IFCHR:
     case AE_IFBLK:
     case AE_IFIFO:
-        if (mknodat(AT_FDCWD, path, type, type == AE_IFIFO ? 0 : dev) < 0)
-            r = fail_entry(path, "create device");
-        break;
+        if (mknodat(AT_FDCWD, path, type, type == AE_IFIFO ? 0 : dev) == 0)
+            break;
+        if (errno != EPERM || !adapts_to_user_ns(u))
+            return fail_restricted(path, "create device", SW_USER_NS_MKNOD);
+        u->skipped_devices++;
+        return 0;
     default: /* sockets */
         return 0;
     }
@@ -387,6 +431,13 @@ static int unpack_entries(struct unpack *u)
     return status;
 }
 
+static int report_adaptations(const struct unpack *u)
+{
+    const uint64_t counts[2] = { u->skipped_devices, u->unmapped_owners };
+
+    return counts[0] + counts[1] > 0 ? frame_write(1, FRAME_ADAPTED, counts, sizeof(counts)) : 0;
+}
+
 static int finish(struct unpack *u, bool plain)
 {
     uint8_t packed[48];
@@ -399,6 +450,8 @@ static int finish(struct unpack *u, bool plain)
     for (size_t it = 0; (dir = sw_map_next(&u->implied, &it)) != NULL;)
         if (frame_write(1, FRAME_IMPLIED, dir, strlen(dir)) < 0)
             return 1;
+    if (report_adaptations(u) < 0)
+        return 1;
     frame_pack_totals(&u->totals, packed);
     return frame_write(1, FRAME_DONE, packed, sizeof(packed)) < 0;
 }

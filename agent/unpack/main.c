@@ -21,6 +21,7 @@
 #include "agent/unpack/frame.h"
 #include "agent/unpack/jobs.h"
 #include "agent/unpack/unpack.h"
+#include "common/base/user_ns.h"
 #include "common/base/version.h"
 #include "common/io/unixsock.h"
 
@@ -146,6 +147,7 @@ static int serve(void)
     ssize_t r;
 
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* had swarmd ended before, the socket says so */
+    sw_user_ns_detect();
     load_locale();
     while ((r = sw_unix_recv(0, &order, sizeof(order), fds, &n)) > 0) {
         struct iovec answer;

@@ -26,6 +26,7 @@
 #include "common/base/fd.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
+#include "common/base/user_ns.h"
 
 #define NO_ROOM "the disk is too full for the volume"
 
@@ -138,8 +139,8 @@ static int set_xattrs(const struct reader *x, struct directory *d)
         else if (d != NULL && strcmp(name, XATTR_ACL_DEFAULT) == 0)
             replace(&d->default_acl, value, len);
         else if (xattr_is_portable(name) && lsetxattr(x->path, name, value, len, 0) < 0)
-            return job_fail("%.300s: set the extended attribute %.100s: %s", x->path, name,
-                            strerror(errno));
+            return job_fail("%.300s: set the extended attribute %.100s: %s%s", x->path, name,
+                            strerror(errno), sw_user_ns_hint(SW_USER_NS_XATTR, errno));
     }
     if (read_acl_text(x, ARCHIVE_ENTRY_ACL_TYPE_ACCESS, &acl) != 0 ||
         (d != NULL && read_acl_text(x, ARCHIVE_ENTRY_ACL_TYPE_DEFAULT, &d->default_acl) != 0))
@@ -169,7 +170,8 @@ static int set_attributes(struct reader *x)
     if (uid >= UINT32_MAX || gid >= UINT32_MAX)
         return job_fail("%.300s: the owner is out of range", x->path);
     if (fchownat(AT_FDCWD, x->path, (uid_t)uid, (gid_t)gid, AT_SYMLINK_NOFOLLOW) < 0)
-        return fail_file(x->path, "set the owner");
+        return job_fail("%.300s: set the owner: %s%s", x->path, strerror(errno),
+                        sw_user_ns_hint(SW_USER_NS_SET_ID, errno));
     if (type != S_IFLNK && fchmodat(AT_FDCWD, x->path, archive_entry_perm(x->entry) & 07777, 0) < 0)
         return fail_file(x->path, "set the mode");
     if (type != S_IFDIR)
@@ -290,7 +292,8 @@ static int extract(struct reader *x)
         return extract_hard_link(x, archive_entry_hardlink(x->entry));
     r = create_anyway(x, NULL);
     if (r < 0)
-        return fail_file(x->path, "create");
+        return job_fail("%.300s: create: %s%s", x->path, strerror(errno),
+                        sw_user_ns_hint(SW_USER_NS_MKNOD, errno));
     if (archive_entry_filetype(x->entry) == S_IFREG) {
         SW_CLEANUP(sw_close_ptr) int fd = r;
 

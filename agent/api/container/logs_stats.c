@@ -12,6 +12,7 @@
 #include "agent/net/net.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/base/user_ns.h"
 #include "common/http/logs.h"
 #include "common/io/timer.h"
 
@@ -208,11 +209,9 @@ static json_t *cpu_json(const struct reading_of_cpu *r)
 
 static json_t *memory_json(const struct container_stats *c)
 {
-    struct sysinfo si;
     uint64_t all;
 
-    (void)sysinfo(&si);
-    all = (uint64_t)si.totalram * si.mem_unit;
+    all = sw_node_memory_bytes();
     /* What is cache and can go at once has another name in each version of control groups. */
     return json_pack("{s:I,s:I,s:I,s:{s:I,s:I,s:I,s:I}}", "usage", (json_int_t)c->memory_bytes,
                      "max_usage", (json_int_t)c->memory_peak_bytes, "limit",

@@ -17,6 +17,7 @@
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
+#include "common/base/user_ns.h"
 #include "common/io/file.h"
 
 #define TEXT_MAX    128       /* size of a column other than the command line */
@@ -557,6 +558,6 @@ void ps_world_now(struct ps_world *w)
                             .passwd = "/etc/passwd",
                             .now_s = sw_now_ns() / SW_NS_PER_S,
                             .up_s = (uint64_t)si.uptime,
-                            .memory_kib = (uint64_t)si.totalram * si.mem_unit / 1024,
+                            .memory_kib = sw_node_memory_bytes() / 1024,
                             .ticks = (unsigned)sysconf(_SC_CLK_TCK) };
 }

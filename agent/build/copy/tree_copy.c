@@ -19,6 +19,7 @@
 #include "common/base/fd.h"
 #include "common/base/map.h"
 #include "common/base/strs.h"
+#include "common/base/user_ns.h"
 #include "common/io/remove.h"
 
 #define CAPABILITY "security.capability"
@@ -34,7 +35,10 @@ struct copy_state {
 
 static int fail(const struct tree_walk_entry *e, int r, struct sw_err *err)
 {
-    return r < 0 ? sw_err_errno(err, -r, "copy %.300s", e->path) : 0;
+    if (r >= 0)
+        return 0;
+    (void)sw_err_errno(err, -r, "copy %.300s", e->path);
+    return sw_user_ns_explain(SW_USER_NS_SET_ID, err);
 }
 
 /* Removes an entry that is in the way. No other process writes to the layer, so there is no
@@ -240,7 +244,7 @@ static int make_folder(int dir, const char *name)
         if (fd == 0)
             fd = mkdirat(dir, name, 0700) < 0 ? -errno : open_folder(dir, name);
         if (fd >= 0) /* the replaced entry may have hidden a directory of a lower layer */
-            (void)!fsetxattr(fd, "trusted.overlay.opaque", "y", 1, 0);
+            (void)!fsetxattr(fd, sw_overlay_opaque_xattr(), "y", 1, 0);
     }
     return fd;
 }

@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/base/user_ns.h"
 
 #define OPTIONS_MAX 32
 
@@ -62,7 +63,8 @@ static int mount_error(const struct mounts_opt *opts, int errnum, struct sw_err 
         if (o->value != NULL)
             sw_buf_printf(&text, "=%s", secret ? "********" : o->value);
     }
-    return sw_err_errno(err, errnum, "%s", sw_buf_str(&text));
+    (void)sw_err_errno(err, errnum, "%s", sw_buf_str(&text));
+    return sw_user_ns_explain(SW_USER_NS_MOUNT, err);
 }
 
 static int mount_fs(const Swarm__V1__ShimMount *mt, struct sw_err *err)

@@ -17,9 +17,11 @@
 #include "agent/sandbox/core/mounts.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/user_ns.h"
 
-#define TTY_GROUP 5
-#define SAFE      (MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC | MOUNT_ATTR_NODEV)
+#define TTY_GROUP    5
+#define OVERFLOW_UID 65534 /* shown for an owner that the user namespace does not map */
+#define SAFE         (MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC | MOUNT_ATTR_NODEV)
 
 /* A directory that must be itself: an image that has a link where /proc belongs is refused, the
  * link is not followed (CVE-2026-41579). */
@@ -67,6 +69,44 @@ static int mount_only(int base, const char *path, const char *type, const struct
     return 0;
 }
 
+/* In a user namespace, device nodes cannot be created, so the node's own file @source is mounted at
+ * @name in @dir. It keeps its owner and mode. If root could change those, the mount is read-only,
+ * which does not restrict the use of the device. */
+static int bind_device(const char *source, int dir, const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int tree = -1;
+    SW_CLEANUP(sw_close_ptr) int target = -1;
+    struct stat st;
+    int r;
+
+    tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    if (tree < 0 || fstat(tree, &st) < 0)
+        return sw_err_errno(err, errno, "open device '%s'", source);
+    if (!S_ISCHR(st.st_mode) && !S_ISBLK(st.st_mode))
+        return sw_err_set(err, SW_E_INVALID, "'%s' of this node is not a device", source);
+    if (mknodat(dir, name, S_IFREG, 0) < 0 && errno != EEXIST)
+        return sw_err_errno(err, errno, "make the mountpoint for '%s'", source);
+    r = target = inroot_open_plain(dir, name, O_PATH, false);
+    if (r >= 0)
+        r = mounts_set_attr(tree, false, st.st_uid == OVERFLOW_UID ? 0 : MOUNT_ATTR_RDONLY,
+                            MS_PRIVATE);
+    if (r == 0)
+        r = mounts_attach(tree, target);
+    return r < 0 ? sw_err_errno(err, -r, "mount device '%s'", source) : 0;
+}
+
+static int add_default_device(int dev, const char *name, dev_t number, struct sw_err *err)
+{
+    char path[32];
+
+    (void)snprintf(path, sizeof(path), "/dev/%s", name);
+    if (sw_in_user_ns())
+        return bind_device(path, dev, name, err);
+    return mknodat(dev, name, S_IFCHR | 0666, number) < 0
+               ? sw_err_errno(err, errno, "make %s", path)
+               : 0;
+}
+
 static int fill_dev(int dev, struct sw_err *err)
 {
     static const struct {
@@ -81,9 +121,9 @@ static int fill_dev(int dev, struct sw_err *err)
     };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(nodes); i++)
-        if (mknodat(dev, nodes[i].name, S_IFCHR | 0666, makedev(nodes[i].major, nodes[i].minor)) <
+        if (add_default_device(dev, nodes[i].name, makedev(nodes[i].major, nodes[i].minor), err) <
             0)
-            return sw_err_errno(err, errno, "make /dev/%s", nodes[i].name);
+            return err->code;
     for (size_t i = 0; i < SW_ARRAY_LEN(links); i++)
         if (symlinkat(links[i][0], dev, links[i][1]) < 0)
             return sw_err_errno(err, errno, "make /dev/%s", links[i][1]);
@@ -429,7 +469,7 @@ int mounts_protect(const Swarm__V1__ShimSpec *spec, const struct mounts *m, stru
 
 /* ---- further devices ---- */
 
-static int make_node(const struct mounts *m, const char *target, mode_t mode, dev_t rdev,
+static int make_node(const struct mounts *m, const char *source, const char *target,
                      const struct stat *owner, struct sw_err *err)
 {
     char path[PATH_MAX];
@@ -451,7 +491,9 @@ static int make_node(const struct mounts *m, const char *target, mode_t mode, de
         old.st_ino == owner->st_ino)
         return 0;
     (void)unlinkat(dir, name, 0);
-    if (mknodat(dir, name, mode, rdev) < 0)
+    if (sw_in_user_ns())
+        return bind_device(source, dir, name, err);
+    if (mknodat(dir, name, owner->st_mode, owner->st_rdev) < 0)
         return sw_err_errno(err, errno, "make device '%s'", target);
     if (fchownat(dir, name, userns_uid(&m->users->map, owner->st_uid),
                  userns_gid(&m->users->map, owner->st_gid), AT_SYMLINK_NOFOLLOW) < 0)
@@ -479,6 +521,8 @@ static int copy_host_nodes(const struct mounts *m, int host, const char *prefix,
 
         for (size_t i = 0; i < SW_ARRAY_LEN(skip); i++)
             leave_out |= strcmp(e->d_name, skip[i]) == 0;
+        /* A bind mount of ptmx would not lead to the container's own devpts. */
+        leave_out |= sw_in_user_ns() && strcmp(e->d_name, "ptmx") == 0;
         if (leave_out || fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
             snprintf(path, sizeof(path), "%s/%s", prefix, e->d_name) >= (int)sizeof(path))
             continue;
@@ -488,7 +532,7 @@ static int copy_host_nodes(const struct mounts *m, int host, const char *prefix,
             if (sub >= 0)
                 r = copy_host_nodes(m, sub, path, depth + 1, err);
         } else if (S_ISCHR(st.st_mode) || S_ISBLK(st.st_mode)) {
-            r = make_node(m, path, st.st_mode, st.st_rdev, &st, err);
+            r = make_node(m, path, path, &st, err);
         }
     }
     (void)closedir(d);
@@ -520,7 +564,7 @@ int mounts_devices(const Swarm__V1__ShimSpec *spec, const struct mounts *m, stru
             st.st_uid = dev->uid;
         if (dev->gid_set)
             st.st_gid = dev->gid;
-        r = make_node(m, dev->target, st.st_mode, st.st_rdev, &st, err);
+        r = make_node(m, dev->source, dev->target, &st, err);
     }
     return r;
 }

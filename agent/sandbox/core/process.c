@@ -24,6 +24,7 @@
 #include "agent/sandbox/core/ulimit.h"
 #include "agent/sandbox/core/user.h"
 #include "common/base/alloc.h"
+#include "common/base/user_ns.h"
 
 /* ---- environment ---- */
 
@@ -163,9 +164,10 @@ static int rlimit_error(const Swarm__V1__ShimRlimit *l, struct sw_err *err)
 {
     if (errno == EPERM)
         return sw_err_set(
-            err, -EPERM, "ulimit %s: %llu is more than this node allows (%llu)",
+            err, -EPERM, "ulimit %s: %llu is more than this node allows (%llu)%s",
             ulimit_name(l->resource), (unsigned long long)l->hard,
-            (unsigned long long)largest_rlimit((__rlimit_resource_t)l->resource, l->hard));
+            (unsigned long long)largest_rlimit((__rlimit_resource_t)l->resource, l->hard),
+            sw_user_ns_hint(SW_USER_NS_RLIMIT, EPERM));
     return sw_err_errno(err, errno, "ulimit %s", ulimit_name(l->resource));
 }
 
@@ -262,9 +264,10 @@ static void own_stdio(uid_t uid)
 static int setuid_error(const struct user *u, struct sw_err *err)
 {
     if (errno == EINVAL)
-        return sw_err_set(err, SW_E_INVALID,
-                          "user %u:%u or one of its groups is beyond the ids of the user namespace",
-                          u->uid, u->gid);
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "user %u:%u or one of its groups is beyond the ids of the user namespace%s", u->uid,
+            u->gid, sw_user_ns_hint(SW_USER_NS_SET_ID, EINVAL));
     return sw_err_errno(err, errno, "become user %u:%u", u->uid, u->gid);
 }
 

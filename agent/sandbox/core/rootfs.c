@@ -12,6 +12,7 @@
 #include "agent/sandbox/core/mounts.h"
 #include "agent/sandbox/core/rootfs_features.h"
 #include "common/base/alloc.h"
+#include "common/base/user_ns.h"
 
 #define ROOTFS_OPTIONS_MAX 4096 /* mount(2): one page */
 
@@ -151,19 +152,20 @@ static int mount_overlay(const struct rootfs_dirs *d, bool volatile_upper, bool 
                                 i > 0 ? ":" : "", d->fd[i]);
     (void)snprintf(opts + len, sizeof(opts) - len,
                    ",upperdir=/proc/self/fd/%d,workdir=/proc/self/fd/%d,index=off,metacopy=%s,"
-                   "redirect_dir=%s%s",
+                   "redirect_dir=%s%s%s",
                    d->fd[layers], d->fd[layers + 1], metacopy ? "on" : "off", redirect_dir,
-                   volatile_upper ? ",volatile" : "");
+                   volatile_upper ? ",volatile" : "", sw_in_user_ns() ? ",userxattr" : "");
     return mount("overlay", target, "overlay", 0, opts) < 0 ? -errno : 0;
 }
 
 static int mount_dirs(const struct rootfs_dirs *d, bool volatile_upper, struct rootfs_features f,
                       const char *target, struct sw_err *err)
 {
-    int r = mount_overlay(d, volatile_upper, f.metacopy, f.redirect_dir ? "on" : "off", target);
+    /* On most kernels "off" still follows existing redirects, which conflicts with "userxattr". */
+    const char *off = sw_in_user_ns() ? "nofollow" : "off";
+    int r = mount_overlay(d, volatile_upper, f.metacopy, f.redirect_dir ? "on" : off, target);
 
-    /* On most kernels "off" still follows existing redirects. Recent ones refuse that to a caller
-     * that cannot read trusted attributes, such as a node that runs in a user namespace. */
+    /* Recent kernels also refuse to follow them for a caller that cannot read trusted attributes. */
     if (r == -EPERM && !f.redirect_dir)
         r = mount_overlay(d, volatile_upper, false, "nofollow", target);
     return r < 0 ? sw_err_errno(err, -r, "mount overlay of %zu layers", d->len - 2) : 0;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/user_ns.h"
 
 #define PARAMETERS    "/sys/module/overlay/parameters/"
 #define SCAN_XATTR    "trusted.swarm.references" /* "y" or "n": the cached result for a layer */
@@ -60,7 +61,7 @@ struct rootfs_features rootfs_features_needed(const struct rootfs_options *opts)
 
     /* metacopy implies redirect_dir. */
     defaults.redirect_dir = defaults.metacopy || parameter_is_on(PARAMETERS "redirect_dir");
-    if (!defaults.redirect_dir)
+    if (!defaults.redirect_dir || sw_in_user_ns())
         return none;
     for (size_t i = 0; i < opts->lower_len; i++)
         if (layer_has_reference(opts->lower[i]))

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/user_ns.h"
 #include "proto/pb.h"
 
 void copy_inode_fini(struct copy_inode *i)
@@ -165,8 +166,10 @@ static int replace_xattrs(int fd, const Swarm__V1__CopyEntry *m, struct sw_err *
         const Swarm__V1__CopyXattr *x = m->xattrs[i];
 
         if (!copy_xattr_is_node_specific(x->name) &&
-            setxattr(copy_fd_path(fd, path), x->name, x->value.data, x->value.len, 0) < 0)
-            return sw_err_errno(err, errno, "set the extended attribute %s", x->name);
+            setxattr(copy_fd_path(fd, path), x->name, x->value.data, x->value.len, 0) < 0) {
+            (void)sw_err_errno(err, errno, "set the extended attribute %s", x->name);
+            return sw_user_ns_explain(SW_USER_NS_XATTR, err);
+        }
     }
     return 0;
 }
@@ -215,8 +218,10 @@ int copy_inode_apply(int fd, const Swarm__V1__CopyEntry *m, struct sw_err *err)
     const mode_t permissions = m->mode & 07777;
     char path[COPY_FD_PATH_MAX];
 
-    if (fchownat(fd, "", m->uid, m->gid, AT_EMPTY_PATH) < 0)
-        return sw_err_errno(err, errno, "set the owner");
+    if (fchownat(fd, "", m->uid, m->gid, AT_EMPTY_PATH) < 0) {
+        (void)sw_err_errno(err, errno, "set the owner");
+        return sw_user_ns_explain(SW_USER_NS_SET_ID, err);
+    }
     if (replace_xattrs(fd, m, err) < 0)
         return err->code;
     (void)copy_fd_path(fd, path);

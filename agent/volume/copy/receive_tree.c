@@ -11,6 +11,7 @@
 
 #include "agent/volume/copy/receiver.h"
 #include "common/base/time.h"
+#include "common/base/user_ns.h"
 #include "common/io/remove.h"
 #include "proto/pb.h"
 
@@ -89,8 +90,10 @@ static int receive_special(struct copy_receiver *r, int dir, const Swarm__V1__Co
     if (replace(r, dir, m->name, COPY_KIND_SPECIAL, e, err) < 0)
         return err->code;
     if ((S_ISLNK(m->mode) ? symlinkat(m->target, dir, m->name)
-                          : mknodat(dir, m->name, m->mode & S_IFMT, m->device)) < 0)
-        return sw_err_errno(err, errno, "create");
+                          : mknodat(dir, m->name, m->mode & S_IFMT, m->device)) < 0) {
+        (void)sw_err_errno(err, errno, "create");
+        return sw_user_ns_explain(SW_USER_NS_MKNOD, err);
+    }
     fd = openat(dir, m->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return sw_err_errno(err, errno, "open");

@@ -274,6 +274,41 @@ static void everything_at_once_fits(void **state)
     assert_true(report.fatal);
 }
 
+static void user_namespace_with_a_memlock_limit_is_a_warning(void **state)
+{
+    (void)state;
+    facts.user_ns = (struct preflight_user_ns){ .active = true, .memlock_limited = true };
+    preflight_judge(&facts, &report);
+    assert_false(report.fatal);
+    assert_int_equal(report.n, 1);
+    assert_non_null(strstr(report.items[0].text, "lxc.prlimit.memlock"));
+}
+
+static void user_namespace_without_nesting_or_ids_is_fatal_except_for_a_member(void **state)
+{
+    (void)state;
+    facts.user_ns =
+        (struct preflight_user_ns){ .active = true, .nesting_error = EPERM, .ids_error = EINVAL };
+    preflight_judge(&facts, &report);
+    assert_true(report.items[0].fatal && report.items[1].fatal);
+    assert_non_null(strstr(report.items[0].text, "nesting=1"));
+    assert_non_null(strstr(report.items[1].text, "lxc.idmap"));
+    facts.member = true;
+    preflight_judge(&facts, &report);
+    assert_false(report.fatal);
+    assert_int_equal(report.n, 2);
+}
+
+static void user_namespace_gets_the_tun_device_from_the_host(void **state)
+{
+    (void)state;
+    facts.user_ns.active = true;
+    facts.tun_error = ENOENT;
+    preflight_judge(&facts, &report);
+    assert_true(report.fatal);
+    assert_non_null(strstr(report.items[0].text, "--dev0 /dev/net/tun"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -291,6 +326,10 @@ int main(void)
         cmocka_unit_test_setup(parts_of_the_network_name_their_module, setup),
         cmocka_unit_test_setup(programs_missing_broken_or_old, setup),
         cmocka_unit_test_setup(ports_user_and_clock_are_warnings, setup),
+        cmocka_unit_test_setup(user_namespace_with_a_memlock_limit_is_a_warning, setup),
+        cmocka_unit_test_setup(user_namespace_without_nesting_or_ids_is_fatal_except_for_a_member,
+                               setup),
+        cmocka_unit_test_setup(user_namespace_gets_the_tun_device_from_the_host, setup),
         cmocka_unit_test_setup(everything_at_once_fits, setup),
     };
 
