@@ -39,6 +39,7 @@ DEBIAN_12 = System("debian12", "bookworm", "amd64", PC, "ttyS0", TOOLS, FOR_CASE
 DEBIAN_13 = System("debian13", "trixie", "amd64", PC, "ttyS0", TOOLS, FOR_CASES, "docker-cli")
 DEBIAN_12_LAB = System("lab12", "bookworm", "amd64", PC, "ttyS0", FOR_LAB_TESTS, (), "docker.io")
 DEBIAN_13_LAB = System("lab", "trixie", "amd64", PC, "ttyS0", FOR_LAB_TESTS, (), "docker-cli")
+LXC_HOST = System("lxc", "trixie", "amd64", PC, "ttyS0", ("apparmor", "curl", "lxc", "lxcfs", "uidmap"))
 ARM64 = System("arm64", "trixie", "arm64", ("qemu-system-aarch64", "-machine", "virt", "-cpu", ARM_CPU), "ttyAMA0")
 
 
