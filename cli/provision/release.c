@@ -38,9 +38,10 @@ static void read_defaults(struct release *r)
 static int set_url(struct release *r, const char *url, struct sw_err *err)
 {
     if ((!text_prefix(url, "http://") && !text_prefix(url, "https://")) ||
-        strpbrk(url, " \t\r\n?#") != NULL)
+        strpbrk(url, " \t\r\n?#@") != NULL)
         return sw_err_set(err, SW_E_INVALID,
-                          "--release needs the http:// or https:// URL of a directory");
+                          "--release needs the http:// or https:// URL of a directory, "
+                          "without credentials");
     sw_free(r->url);
     r->url = cli_strndup(url, strlen(url) - (text_suffix(url, "/") ? 1 : 0));
     return 0;

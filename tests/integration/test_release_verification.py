@@ -120,3 +120,15 @@ def test_client_refuses_invalid_release_options(site):
     assert "is not an OpenPGP public key" in refusal("--release-key", site.root / "good.key")
     assert "needs the http:// or https:// URL" in refusal("--release", site.good)
     assert "a package cannot be used with --release" in refusal("--release", site.url, site.good / PACKAGE)
+
+
+def test_url_with_a_password_is_refused_and_not_printed(site, tmp_path):
+    option = ("--release", site.url.replace("//", "//ann:secret@") + "/good")
+    for done in (script(site, "--client", "--bin-dir", tmp_path, *option),
+                 execute(site.good / CLIENT, "node", "upgrade", *option)):
+        assert done.returncode == 1 and "credentials" in done.stderr and "secret" not in done.stderr
+
+
+def test_node_may_have_the_name_of_a_directory(site):
+    done = execute("env", "--chdir", site.good, site.good / CLIENT, "node", "upgrade", "client")
+    assert "/nonexistent" in done.stderr

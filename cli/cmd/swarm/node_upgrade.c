@@ -5,7 +5,6 @@
  * stops the command before the swarm has mixed versions. The second pass upgrades. It chooses each
  * node from a new list, because the leader may change and managers may fail in the meantime. */
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"
@@ -199,10 +198,13 @@ static int prepare(struct upgrade *u, const json_t *node, struct sw_err *err)
 /* A shell pattern may have named several packages. Only the first operand can be a directory. */
 static bool is_package(const struct release *release, const char *operand, bool first)
 {
+    SW_CLEANUP(strv_fini) struct strv files = { 0 };
+    struct sw_err ignored;
+
     if (text_suffix(operand, ".deb"))
         return true;
     return first && (release->url == NULL || strchr(operand, '/') != NULL ||
-                     (!release->named && access(operand, F_OK) == 0));
+                     (!release->named && source_add_named(&files, operand, &ignored) == 0));
 }
 
 /* Sorts the operands into packages and the IDs of nodes. */
