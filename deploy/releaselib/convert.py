@@ -42,11 +42,13 @@ def write_tarball(deb: Deb, directory: Path) -> Path:
 def write_rpm(deb: Deb, linked: list[libraries.Library], directory: Path) -> Path:
     """Writes an unsigned RPM package into `directory` and returns its path."""
     contained = {row["license"] for row in linked if row["linkage"] == "static" and libraries.in_package(row)}
-    terms = [f"({term})" if " OR " in term else term for term in sorted(contained | {"Apache-2.0"})]
+    terms = {"Apache-2.0"}
+    for expression in contained:
+        terms.update([f"({expression})"] if " OR " in expression else expression.split(" AND "))
     with tempfile.TemporaryDirectory() as temporary:
         work = Path(temporary)
         _extract(deb, work / "files")
-        macros = {"_topdir": work, "swarm_version": deb.version, "swarm_license": " AND ".join(terms)}
+        macros = {"_topdir": work, "swarm_version": deb.version, "swarm_license": " AND ".join(sorted(terms))}
         run("rpmbuild", "-bb", "--target", f"{MACHINES[deb.arch]}-linux",
             *(f"--define={name} {value}" for name, value in macros.items()), HERE / "swarmd.spec",
             env={"SOURCE_DATE_EPOCH": str(deb.epoch), "HOME": temporary})  # without the user's ~/.rpmmacros
