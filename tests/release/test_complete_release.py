@@ -77,8 +77,9 @@ def test_all_formats_contain_the_same_programs(release, version, arch, tmp_path)
 def test_dnf_accepts_the_signed_repository(release, version, arch, tmp_path):
     repo = (release / "rpm/swarm.repo").read_text().replace("https://example.com/swarm", release.as_uri())
     (tmp_path / "swarm.repo").write_text(repo)
-    out = run("dnf", "--assumeyes", f"--installroot={tmp_path}/root", f"--setopt=reposdir={tmp_path}", "--releasever=9",
-              f"--forcearch={MACHINES[arch]}", "repoquery", "swarmd")
+    # The PID namespace ends the gpg-agent that dnf starts.
+    out = run("unshare", "--pid", "--fork", "--mount-proc", "dnf", "--assumeyes", f"--installroot={tmp_path}/root",
+              f"--setopt=reposdir={tmp_path}", "--releasever=9", f"--forcearch={MACHINES[arch]}", "repoquery", "swarmd")
     assert f"swarmd-0:{version}-1.{MACHINES[arch]}" in out.split()
 
 
