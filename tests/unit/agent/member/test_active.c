@@ -320,6 +320,11 @@ void renew_stop(struct member *m)
     (void)m;
 }
 
+void member_request_network_received(struct member *m)
+{
+    (void)m;
+}
+
 void member_request_session_up(struct member *m)
 {
     (void)m;
