@@ -24,10 +24,10 @@ def run(*command: str) -> str:
 class Packages:
     """The packages under test. One that was not given is built when a case first needs it."""
 
-    def __init__(self, given: list[str], programs: Optional[str], earlier: Optional[str], folder: str) -> None:
+    def __init__(self, given: list[str], programs: Optional[str], earlier: list[str], folder: str) -> None:
         """given: packages of any architecture. programs: a build directory to make the amd64 package from."""
         self.by_arch = {architecture(deb): os.path.abspath(deb) for deb in given}
-        self.programs, self.earlier_deb, self.folder = programs, earlier, folder
+        self.programs, self.earlier_debs, self.folder = programs, list(earlier), folder
 
     def current(self, arch: str) -> str:
         if arch not in self.by_arch:
@@ -35,12 +35,22 @@ class Packages:
             self.by_arch[arch] = run(f"{TOP}/deploy/package", "--arch", arch, "--out", self.folder, *build).split()[-1]
         return self.by_arch[arch]
 
-    def earlier(self) -> str:
-        """Returns the amd64 package of the commit EARLIER, which installs only on Debian 12."""
-        if self.earlier_deb is None:
-            source = self._build(EARLIER)
-            self.earlier_deb = run(f"{source}/deploy/package", "--build", f"{source}/build").split()[-1]
-        return self.earlier_deb
+    def client(self) -> str:
+        """Builds the static client for amd64."""
+        build = self.programs or f"{TOP}/build/package"
+        if not os.path.exists(f"{build}/build.ninja"):
+            run("cmake", "-S", TOP, "-B", build, "-G", "Ninja", "-DBUILD_TESTING=OFF")
+        run("ninja", "-C", build, "swarm-static")
+        return f"{build}/static/swarm"
+
+    def earlier(self, commit: str = EARLIER) -> str:
+        """Returns the amd64 package of a commit. That of EARLIER installs only on Debian 12."""
+        for deb in self.earlier_debs:
+            if commit in run("dpkg-deb", "-f", deb, "Version"):
+                return deb
+        source = self._build(commit)
+        self.earlier_debs.append(run(f"{source}/deploy/package", "--build", f"{source}/build").split()[-1])
+        return self.earlier_debs[-1]
 
     def first(self) -> str:
         """Builds the amd64 package of the commit FIRST, which installs only on Debian 12."""
