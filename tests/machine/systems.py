@@ -36,7 +36,7 @@ FOR_EARLIER_PACKAGE = ("libcap-ng0", "libfyaml0", "libipsec-mb1", "libraft2", "l
 FOR_LAB_TESTS = ("curl", "gcc", "iptables", "libc6-dev", "libcmocka0", "nftables", "python3-pytest")
 
 DEBIAN_12 = System("debian12", "bookworm", "amd64", PC, "ttyS0", TOOLS, FOR_CASES + FOR_EARLIER_PACKAGE, "docker.io")
-DEBIAN_13 = System("debian13", "trixie", "amd64", PC, "ttyS0", TOOLS, FOR_CASES, "docker-cli")
+DEBIAN_13 = System("debian13", "trixie", "amd64", PC, "ttyS0", TOOLS, (*FOR_CASES, "libfyaml0"), "docker-cli")
 DEBIAN_12_LAB = System("lab12", "bookworm", "amd64", PC, "ttyS0", FOR_LAB_TESTS, (), "docker.io")
 DEBIAN_13_LAB = System("lab", "trixie", "amd64", PC, "ttyS0", FOR_LAB_TESTS, (), "docker-cli")
 LXC_HOST = System("lxc", "trixie", "amd64", PC, "ttyS0", ("apparmor", "curl", "lxc", "lxcfs", "uidmap"))
