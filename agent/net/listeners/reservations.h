@@ -43,6 +43,7 @@ struct bindings {
     size_t n, cap;
 };
 
+/** bindings_add() - append a copy of @b, which may move @list->v. Cannot fail. */
 void bindings_add(struct bindings *list, struct binding b);
 void bindings_fini(struct bindings *list); /* leaves it empty */
 /** bindings_sort() - sort by protocol and port. The functions below take and leave sorted lists. */

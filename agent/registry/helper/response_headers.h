@@ -18,6 +18,7 @@ struct response_headers { /* empty if zeroed */
     bool complete; /* further fields are trailers */
 };
 
+/** response_headers_fini() - free the stored fields; the caller still owns @h. */
 void response_headers_fini(struct response_headers *h);
 /**
  * response_headers_add() - record a line from libcurl's header callback
