@@ -10,6 +10,8 @@
 
 # What tests/run needs from the optimized build. It runs most unit tests from the build with sanitizers.
 add_custom_target(programs_and_simulators)
+add_custom_target(programs)
+add_dependencies(programs_and_simulators programs)
 find_program(SWARM_MOLD mold)
 
 function(swarm_library name)
@@ -44,7 +46,7 @@ function(swarm_program name)
     target_link_libraries(${name} PRIVATE ${A_USES} swarm_version)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin SWARM_PROGRAM ON)
     swarm_link_map(${name})
-    add_dependencies(programs_and_simulators ${name})
+    add_dependencies(programs ${name})
     install(TARGETS ${name} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endfunction()
 
