@@ -19,7 +19,9 @@ enum sw_level {
     SW_LEVEL_OPERATIONS = 7,
     SW_LEVEL_DATA = 8,    /* identities of volumes, "volume use", exclusive tasks; see the manual */
     SW_LEVEL_PLUGINS = 9, /* volume plugins, manual and time-limited job runs; see the manual */
-    SW_LEVEL_OWN = SW_LEVEL_PLUGINS,
+    /* scheduled backups, HTTPS, floating addresses and replicated volumes; see the manual */
+    SW_LEVEL_AVAILABILITY = 10,
+    SW_LEVEL_OWN = SW_LEVEL_AVAILABILITY,
 };
 
 #endif
