@@ -147,6 +147,15 @@ int pb_set_bytes(ProtobufCBinaryData *field, const void *p, size_t n)
     return 0;
 }
 
+void pb_set_packed(ProtobufCBinaryData *field, const void *msg)
+{
+    size_t len = protobuf_c_message_get_packed_size(msg);
+
+    sw_free(field->data);
+    field->data = len > 0 ? sw_malloc(len) : NULL;
+    field->len = len > 0 ? protobuf_c_message_pack(msg, field->data) : 0;
+}
+
 int pb_add(size_t *n, void *array, void *item)
 {
     void **old;

@@ -51,6 +51,8 @@ void *pb_new(const ProtobufCMessageDescriptor *desc) SW_NEVER_NULL;
 int pb_set_string(char **field, const char *s);
 /** pb_set_bytes() - replace a bytes field by a copy. Return: always 0. */
 int pb_set_bytes(ProtobufCBinaryData *field, const void *p, size_t n);
+/** pb_set_packed() - replace a bytes field by the encoding of @msg. */
+void pb_set_packed(ProtobufCBinaryData *field, const void *msg);
 /** pb_add() - append @item (owned) to a repeated message or string field:
  * pb_add(&m->n_tasks, &m->tasks, task). Return: always 0. */
 int pb_add(size_t *n, void *array, void *item);

@@ -417,6 +417,7 @@ void alloc_cache_note(struct allocator *a, const struct view_change *c)
     case VIEW_CONFIG:
     case VIEW_VOLUME:
     case VIEW_IMAGE_NAME:
+    case VIEW_RESOURCE:
     case VIEW_KINDS:
         break;
     }

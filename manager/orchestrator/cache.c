@@ -527,6 +527,7 @@ void cache_note(struct orchestrator *o, const struct view_change *c)
     case VIEW_SECRET:
     case VIEW_CONFIG:
     case VIEW_IMAGE_NAME:
+    case VIEW_RESOURCE:
     case VIEW_KINDS:
         break;
     }

@@ -295,6 +295,7 @@ static void note(void *arg, const struct view_change *c)
     case VIEW_SECRET:
     case VIEW_CONFIG:
     case VIEW_IMAGE_NAME:
+    case VIEW_RESOURCE:
     case VIEW_KINDS:
         break;
     }

@@ -5,9 +5,10 @@
 #include <string.h>
 
 static const char *const tables[VIEW_KINDS] = {
-    [VIEW_CLUSTER] = "clusters", [VIEW_NODE] = "nodes",       [VIEW_SERVICE] = "services",
-    [VIEW_TASK] = "tasks",       [VIEW_NETWORK] = "networks", [VIEW_SECRET] = "secrets",
-    [VIEW_CONFIG] = "configs",   [VIEW_VOLUME] = "volumes",   [VIEW_IMAGE_NAME] = "image_names",
+    [VIEW_CLUSTER] = "clusters",   [VIEW_NODE] = "nodes",       [VIEW_SERVICE] = "services",
+    [VIEW_TASK] = "tasks",         [VIEW_NETWORK] = "networks", [VIEW_SECRET] = "secrets",
+    [VIEW_CONFIG] = "configs",     [VIEW_VOLUME] = "volumes",   [VIEW_IMAGE_NAME] = "image_names",
+    [VIEW_RESOURCE] = "resources",
 };
 
 /* Only snapshots have rows in the table of tasks, and the unique index on their ids. */

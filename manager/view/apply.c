@@ -108,6 +108,8 @@ int view_check(const struct view *v, const Swarm__V1__Transaction *txn, struct s
 
         if (r == 0)
             r = view_check_refs(v, txn, txn->changes[i], err);
+        if (r == 0)
+            r = view_check_resource(v, txn, i, err);
         if (r < 0)
             return r;
     }

@@ -25,6 +25,8 @@ static const struct kind kinds[VIEW_KINDS] = {
     [VIEW_VOLUME] = { "volume", &swarm__v1__volume__descriptor, SWARM__V1__CHANGE__OBJECT_VOLUME },
     [VIEW_IMAGE_NAME] = { "image name", &swarm__v1__image_name__descriptor,
                           SWARM__V1__CHANGE__OBJECT_IMAGE_NAME },
+    [VIEW_RESOURCE] = { "resource", &swarm__v1__resource__descriptor,
+                        SWARM__V1__CHANGE__OBJECT_RESOURCE },
 };
 
 /* Every object's message starts with its meta, so that one cast serves all kinds. */
@@ -45,6 +47,8 @@ static_assert(offsetof(Swarm__V1__Secret, meta) == offsetof(struct any_object, m
 static_assert(offsetof(Swarm__V1__Config, meta) == offsetof(struct any_object, meta), "meta first");
 static_assert(offsetof(Swarm__V1__Volume, meta) == offsetof(struct any_object, meta), "meta first");
 static_assert(offsetof(Swarm__V1__ImageName, meta) == offsetof(struct any_object, meta),
+              "meta first");
+static_assert(offsetof(Swarm__V1__Resource, meta) == offsetof(struct any_object, meta),
               "meta first");
 
 const char *view_kind_name(enum view_kind kind)
@@ -95,6 +99,7 @@ const Swarm__V1__Annotations *view_annotations(enum view_kind kind, const void *
         return ((const Swarm__V1__Volume *)msg)->annotations;
     case VIEW_IMAGE_NAME: /* no annotations: their names ignore case, but image tags do not */
     case VIEW_TASK:
+    case VIEW_RESOURCE:
     case VIEW_KINDS:
         break;
     }

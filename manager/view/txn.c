@@ -93,6 +93,7 @@ static void set_object(Swarm__V1__Change *c, enum view_kind kind, void *msg)
         [VIEW_CONFIG] = SWARM__V1__CHANGE__OBJECT_CONFIG,
         [VIEW_VOLUME] = SWARM__V1__CHANGE__OBJECT_VOLUME,
         [VIEW_IMAGE_NAME] = SWARM__V1__CHANGE__OBJECT_IMAGE_NAME,
+        [VIEW_RESOURCE] = SWARM__V1__CHANGE__OBJECT_RESOURCE,
     };
 
     c->object_case = cases[kind];

@@ -46,6 +46,7 @@ static void *allocation_of(struct view_object *o)
     case VIEW_CONFIG:
     case VIEW_VOLUME:
     case VIEW_IMAGE_NAME:
+    case VIEW_RESOURCE:
     case VIEW_KINDS:
         break;
     }
@@ -65,6 +66,8 @@ void view_free_message(struct view *v, enum view_kind kind, void *msg)
 {
     if (kind == VIEW_TASK && msg != NULL)
         view_release_origin(v, msg);
+    if (kind == VIEW_RESOURCE)
+        pb_free(sw_map_del(&v->payloads, (uintptr_t)msg));
     pb_free(msg);
 }
 
@@ -88,6 +91,9 @@ void view_clear(struct view *v)
     sw_map_fini(&v->uses);
     sw_map_fini(&v->revision_uses);
     sorted_fini(&v->revisions);
+    sorted_fini(&v->resources_by_type);
+    sorted_fini(&v->resources_by_name);
+    sw_map_fini(&v->payloads);
     sw_map_fini(&v->origins);
     view_clear_node_index(v);
     view_cursors_reset(v);
@@ -498,6 +504,8 @@ static void remove_from_indexes(struct view *v, struct view_object *o)
         (void)sw_map_del(&v->by_key, o->key);
     if (revision_owner(o->kind, o->msg) != 0)
         sorted_remove(&v->revisions, revision_owner(o->kind, o->msg), o);
+    if (o->kind == VIEW_RESOURCE)
+        view_unindex_resource(v, o);
     sorted_remove(&v->in_order[o->kind], o->key, o);
     sorted_remove(&v->by_id[o->kind], id_key_of(o->msg), o);
     if (o->name[0] != '\0' && sw_strmap_get(&v->by_name[o->kind], o->name) == o)
@@ -513,6 +521,7 @@ static int add_to_indexes(struct view *v, struct view_object *o)
     sw_list_push_back(next != NULL ? &next->link : &v->objects[o->kind], &o->link);
     if ((o->kind != VIEW_TASK && sw_map_put(&v->by_key, o->key, o) < 0) ||
         (owner != 0 && sorted_add(&v->revisions, owner, o) < 0) ||
+        (o->kind == VIEW_RESOURCE && view_index_resource(v, o) < 0) ||
         sorted_add(&v->in_order[o->kind], o->key, o) < 0 ||
         sorted_add(&v->by_id[o->kind], id_key_of(o->msg), o) < 0)
         return -ENOMEM;

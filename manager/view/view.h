@@ -32,6 +32,7 @@ enum view_kind {
     VIEW_CONFIG,
     VIEW_VOLUME,
     VIEW_IMAGE_NAME,
+    VIEW_RESOURCE,
     VIEW_KINDS
 };
 

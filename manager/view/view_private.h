@@ -37,6 +37,9 @@ struct view {
     struct sw_map node_addresses; /* see node_index.c */
     struct sw_map revision_uses;  /* view_revision_key() -> current and previous specifications */
     struct sorted revisions;      /* key of a secret or config -> its earlier revisions */
+    struct sorted resources_by_type;
+    struct sorted resources_by_name;
+    struct sw_map payloads; /* address of a Resource -> its decoded payload, once it was read */
     struct sw_list observers;
     struct sw_list cursors; /* view_cursor.link */
     uint64_t index;
@@ -92,5 +95,13 @@ int view_index_node(struct view *v, struct view_node *node, const Swarm__V1__Nod
  */
 void view_unindex_node(struct view *v, struct view_node *node);
 void view_clear_node_index(struct view *v);
+
+/* view_index_resource() - resource/resource.c: index @o by its type and name. Return: 0; -ENOMEM. */
+int view_index_resource(struct view *v, struct view_object *o);
+void view_unindex_resource(struct view *v, struct view_object *o);
+/* view_check_resource() - check the type and name if change @at of @txn writes a resource.
+ * Return: 0; SW_E_CONFLICT; SW_E_INVALID. */
+int view_check_resource(const struct view *v, const Swarm__V1__Transaction *txn, size_t at,
+                        struct sw_err *err);
 
 #endif

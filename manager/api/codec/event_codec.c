@@ -168,6 +168,7 @@ static bool update(json_t *a, const struct view_change *c)
     case VIEW_TASK:
     case VIEW_VOLUME:
     case VIEW_IMAGE_NAME:
+    case VIEW_RESOURCE:
     case VIEW_KINDS:
         break;
     }

@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/store/store.h"
+#include "manager/view/resource/resource.h"
 #include "manager/view/txn.h"
 #include "proto/pb.h"
 
@@ -215,6 +216,68 @@ static void image_names_are_restored_and_old_snapshots_get_the_table(void **stat
     assert_int_equal(view_count(f->view, VIEW_IMAGE_NAME), 1);
 }
 
+static int put_resource(struct fixture *f, enum resource_type type, const char *name, int64_t value)
+{
+    Swarm__V1__OptionalInt64 payload = SWARM__V1__OPTIONAL_INT64__INIT;
+
+    payload.value = value;
+    resource_put(begin(f), f->view, type, name, &payload);
+    return commit(f);
+}
+
+static int64_t resource_value(struct fixture *f, enum resource_type type, const char *name)
+{
+    const Swarm__V1__OptionalInt64 *payload =
+        resource_get(f->view, type, name, &swarm__v1__optional_int64__descriptor);
+
+    return payload != NULL ? payload->value : -1;
+}
+
+static void resources_are_indexed_by_type_and_name_after_a_restore(void **state)
+{
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf snap = SW_BUF_INIT;
+    char names[8] = "";
+
+    assert_int_equal(put_resource(f, 1, "b", 10), 0);
+    assert_int_equal(put_resource(f, 2, "b", 20), 0);
+    assert_int_equal(put_resource(f, 1, "B", 0), 0);
+    assert_int_equal(resource_value(f, 1, "b"), 10);
+    assert_int_equal(put_resource(f, 1, "b", 11), 0);
+    assert_int_equal(resource_value(f, 1, "b"), 11);
+    assert_int_equal(store_snapshot(f->store, &snap, &f->err), 0);
+    assert_int_equal(store_restore(f->store, snap.data, snap.len, &f->err), 0);
+    assert_int_equal(resource_value(f, 1, "b"), 11);
+    assert_int_equal(resource_value(f, 1, "B"), 0);
+    resource_each(r, f->view, 1) strcat(names, r->name);
+    assert_string_equal(names, "bB");
+    resource_delete(begin(f), resource_find(f->view, 1, "b"));
+    assert_int_equal(commit(f), 0);
+    assert_int_equal(resource_value(f, 1, "b"), -1);
+    assert_int_equal(resource_value(f, 2, "b"), 20);
+}
+
+static void duplicate_resources_and_stale_writes_are_refused(void **state)
+{
+    const Swarm__V1__OptionalInt64 payload = SWARM__V1__OPTIONAL_INT64__INIT;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Resource *stale = NULL;
+    struct fixture *f = *state;
+
+    (void)resource_create(begin(f), 1, "", &payload);
+    (void)resource_create(f->txn, 1, "", &payload);
+    assert_int_equal(commit(f), SW_E_CONFLICT);
+    assert_int_equal(put_resource(f, 1, "", 1), 0);
+    (void)resource_create(begin(f), 1, "", &payload);
+    assert_int_equal(commit(f), SW_E_CONFLICT);
+    stale = pb_clone(resource_find(f->view, 1, ""));
+    assert_int_equal(put_resource(f, 1, "", 2), 0);
+    resource_update(begin(f), stale, &payload);
+    assert_int_equal(commit(f), SW_E_SEQUENCE);
+    resource_delete(begin(f), stale);
+    assert_int_equal(commit(f), SW_E_SEQUENCE);
+    assert_int_equal(resource_value(f, 1, ""), 2);
+}
+
 static void bytes_that_are_no_snapshot_are_refused(void **state)
 {
     struct fixture *f = *state;
@@ -289,6 +352,8 @@ int main(void)
         T(a_refused_transaction_leaves_nothing_of_itself),
         T(a_snapshot_restores_objects_links_and_position),
         T(image_names_are_restored_and_old_snapshots_get_the_table),
+        T(resources_are_indexed_by_type_and_name_after_a_restore),
+        T(duplicate_resources_and_stale_writes_are_refused),
         T(bytes_that_are_no_snapshot_are_refused),
         T(a_malformed_entry_is_refused_and_the_log_goes_on),
         T(tasks_outlive_their_service),
