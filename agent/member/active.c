@@ -137,6 +137,7 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
     for (size_t i = 0; i < down->n_networks_gone; i++)
         net_remove_network(m->with.net, down->networks_gone[i]);
     net_announced(m->with.net, down->announced, down->n_announced);
+    member_deliver_topics(m, down);
     worker_drain(m->with.worker, down);
     if (down->assignments != NULL)
         worker_assign(m->with.worker, down->assignments);

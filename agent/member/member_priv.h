@@ -24,6 +24,7 @@
 #include "agent/member/join.h"
 #include "agent/member/manager_process.h"
 #include "agent/member/member.h"
+#include "agent/member/topic.h"
 #include "agent/member/volume_moves.h"
 #include "agent/net/net.h"
 #include "agent/session/session.h"
@@ -94,8 +95,9 @@ struct member {
     struct sw_rpc_server *peers; /* server on the peer port, 7946 by default */
     struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 3];
     struct member_volume_moves volume_moves; /* zero if the node has none */
-    struct sw_map node_list;                 /* NodeListEntry by the hash of its id; see peers.c */
-    struct sw_map node_list_copy;            /* likewise, while a complete copy is arriving */
+    struct member_topic topics[SW_TOPICS];
+    struct sw_map node_list;      /* NodeListEntry by the hash of its id; see peers.c */
+    struct sw_map node_list_copy; /* likewise, while a complete copy is arriving */
     bool node_list_copying;
     bool no_node_list;      /* the leader is an earlier version that sends no node list */
     struct sw_timer resume; /* retries member_active_resume() */
@@ -126,6 +128,13 @@ static inline bool member_is_duplicate(const struct member *m)
 /** moved_watch() - follow changes of the address until moved_unwatch(). Return: 0 or -errno. */
 int moved_watch(struct member *m, struct sw_err *err);
 void moved_unwatch(struct member *m); /* legal without a watch */
+
+/* ---- topic.c ---- */
+
+/** member_deliver_topics() - pass the desired states in @down to their features. */
+void member_deliver_topics(struct member *m, const Swarm__V1__SessionDown *down);
+/** member_end_topics() - notify the features that this node belongs to no swarm. */
+void member_end_topics(struct member *m);
 
 /* ---- volume_moves.c ---- */
 

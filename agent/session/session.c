@@ -156,6 +156,15 @@ void session_report_move(struct session *s, Swarm__V1__VolumeMoveReport *report)
     send_up(s, &up);
 }
 
+void session_report_topic(struct session *s, Swarm__V1__TopicMessage *message)
+{
+    Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
+
+    up.what_case = SWARM__V1__NODE_UP__WHAT_TOPIC;
+    up.topic = message;
+    send_up(s, &up);
+}
+
 bool session_cluster_is_large(const struct session *s)
 {
     /* If the user has raised the heartbeat period, the interval says nothing about the size. */

@@ -104,6 +104,8 @@ void session_report_usage(struct session *s, Swarm__V1__TaskUsageReport *report)
 /** session_report_move() - send NodeUp.volume_move with @report, which is borrowed. Does nothing if
  * the session is down. */
 void session_report_move(struct session *s, Swarm__V1__VolumeMoveReport *report);
+/** session_report_topic() - likewise for NodeUp.topic. */
+void session_report_topic(struct session *s, Swarm__V1__TopicMessage *message);
 /** session_tell_names() - while this node is a manager, send the image names from @names() with
  * each node description. The session releases the result, which may be NULL, with pb_free(). */
 void session_tell_names(struct session *s, Swarm__V1__ImageNames *(*names)(void *arg), void *arg);

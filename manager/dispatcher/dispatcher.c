@@ -132,6 +132,8 @@ static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_VOLUME_MOVE && up->volume_move != NULL &&
                s->d->o.on_volume_move != NULL) {
         s->d->o.on_volume_move(s->d->o.arg, s->node, up->volume_move);
+    } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_TOPIC && up->topic != NULL) {
+        session_on_topic(s, up->topic);
     }
 }
 

@@ -254,6 +254,7 @@ static int fill(struct message *m)
     if (out->volume_moves)
         m->head->volume_moves = volume_move_orders(m->s->d->view, m->s->node);
     out->volume_moves = false;
+    session_fill_topics(m->s, m->node->n, m->head);
     drain_fill_tasks(m->s, m->head);
     task_usage_fill(&m->s->usage, m->head);
     if (!m->s->d->push.catalog->ready)
@@ -269,7 +270,7 @@ static bool is_empty(const struct message *m)
 {
     return m->body->len == 0 && m->head->info == NULL && m->head->assignments == NULL &&
            m->head->volume_moves == NULL && m->head->n_networks_gone == 0 && !m->head->synced &&
-           !m->head->acknowledge &&
+           !m->head->acknowledge && m->head->n_topics == 0 &&
            m->head->n_draining + m->head->n_drained + m->head->n_announced + m->head->n_sample == 0;
 }
 

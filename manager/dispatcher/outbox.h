@@ -9,6 +9,7 @@
 
 #include "manager/dispatcher/table/subscription.h"
 #include "manager/dispatcher/task_stream.h"
+#include "proto/topic.h"
 
 #define OUTBOX_PIECE_BYTES ((size_t)64 * 1024) /* a message ends with the entry that passes this */
 
@@ -27,6 +28,10 @@ struct outbox {                /* part of a session */
     bool has_images;    /* at some time during this session */
     bool synced;        /* SessionDown.synced has been sent */
     unsigned overtaken; /* messages in a row that had only tables */
+    struct {
+        bool current;       /* not marked since it was last built */
+        uint64_t sent_hash; /* of the desired state that the node has; 0: none */
+    } topics[SW_TOPICS];
     struct subscriptions tables;
     struct task_stream tasks;
     Swarm__V1__SessionRequest *resume; /* its `tables`, until the catalog is ready */

@@ -21,6 +21,7 @@
 #include "manager/dispatcher/push.h"
 #include "manager/dispatcher/status.h"
 #include "manager/dispatcher/task_usage.h"
+#include "manager/dispatcher/topic.h"
 #include "manager/dispatcher/write_limit.h"
 
 struct session {
@@ -68,6 +69,7 @@ struct dispatcher {
     struct leases leases;
     struct push push;
     struct drains drains;
+    struct dispatcher_topic topics[SW_TOPICS];
     bool leading;
 };
 
@@ -77,6 +79,11 @@ void session_free(struct session *s);
 void session_detach(struct session *s);
 /* session_close() - end the stream with an error, keep the lease. */
 void session_close(struct session *s, const struct sw_err *err);
+
+/* session_fill_topics() - topic.c: add the desired states that have changed for the node @n. */
+void session_fill_topics(struct session *s, const Swarm__V1__Node *n, Swarm__V1__SessionDown *down);
+/* session_on_topic() - topic.c: pass a report to its feature. A malformed one closes the session. */
+void session_on_topic(struct session *s, const Swarm__V1__TopicMessage *m);
 
 /* register.c: what a session writes about its node. */
 void register_node(struct session *s); /* READY, address, description, keys */

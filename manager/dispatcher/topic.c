@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/topic.h"
+
+#include "common/base/level.h"
+#include "manager/dispatcher/session.h"
+#include "proto/pb.h"
+
+void dispatcher_set_topic(struct dispatcher *d, enum sw_topic topic,
+                          const struct dispatcher_topic *handler)
+{
+    d->topics[topic] = *handler;
+}
+
+static void mark(struct session *s, enum sw_topic topic)
+{
+    s->out.topics[topic].current = false;
+    outbox_wake(s);
+}
+
+void dispatcher_mark_topic(struct dispatcher *d, enum sw_topic topic, uint64_t node)
+{
+    struct session *s = sw_map_get(&d->by_node, node);
+
+    if (s != NULL)
+        mark(s, topic);
+}
+
+void dispatcher_mark_topic_all(struct dispatcher *d, enum sw_topic topic)
+{
+    sw_list_each(l, &d->sessions) mark(sw_list_entry(l, struct session, link), topic);
+}
+
+static void fill_topic(struct session *s, enum sw_topic topic, Swarm__V1__SessionDown *down)
+{
+    const struct dispatcher_topic *handler = &s->d->topics[topic];
+    SW_CLEANUP(pb_free_ptr) void *desired = handler->desired(handler->arg, s->node);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__TopicMessage *m = pb_new(&swarm__v1__topic_message__descriptor);
+    uint64_t hash = 0;
+
+    m->topic = topic;
+    m->absent = desired == NULL;
+    if (desired != NULL) {
+        pb_set_packed(&m->payload, desired);
+        hash = sw_hash_bytes(m->payload.data, m->payload.len) | 1;
+    }
+    if (hash != s->out.topics[topic].sent_hash)
+        pb_add(&down->n_topics, &down->topics, sw_steal(m));
+    s->out.topics[topic].sent_hash = hash;
+}
+
+void session_fill_topics(struct session *s, const Swarm__V1__Node *n, Swarm__V1__SessionDown *down)
+{
+    const Swarm__V1__NodeDescription *description = dispatcher_description(s->d, n);
+
+    if (description == NULL || description->feature_level < SW_LEVEL_AVAILABILITY)
+        return;
+    for (enum sw_topic topic = 0; topic < SW_TOPICS; topic++) {
+        if (s->out.topics[topic].current || s->d->topics[topic].desired == NULL)
+            continue;
+        s->out.topics[topic].current = true;
+        fill_topic(s, topic, down);
+    }
+}
+
+void session_on_topic(struct session *s, const Swarm__V1__TopicMessage *m)
+{
+    const struct dispatcher_topic *handler = m->topic < SW_TOPICS ? &s->d->topics[m->topic] : NULL;
+    SW_CLEANUP(pb_free_ptr) void *report = NULL;
+    struct sw_err err;
+
+    if (handler == NULL || handler->on_report == NULL)
+        return;
+    if (pb_unpack(handler->report_type, m->payload.data, m->payload.len, &report, &err) < 0)
+        session_close(s, &err);
+    else
+        handler->on_report(handler->arg, s->node, report);
+}
