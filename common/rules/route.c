@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "common/rules/route.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/base/parse.h"
+#include "common/base/text.h"
+
+#define DIGITS        "0123456789"
+#define HOST_CHARS    "abcdefghijklmnopqrstuvwxyz-" DIGITS
+#define SECRET_CHARS  HOST_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZ._"
+#define PATH_CHARS    SECRET_CHARS "~"
+#define DNS_LABEL_MAX 63
+
+enum option { PORT, STRIP, REDIRECT, HSTS, STICKY, ALLOW, AUTH, PROTOCOL, HTTP, OPTIONS };
+
+static const struct {
+    const char *name;
+    const char *expects;
+} options[OPTIONS] = {
+    [PORT] = { "port", "a number from 1 to 65535" },
+    [STRIP] = { "strip", "true or false" },
+    [REDIRECT] = { "redirect", "HOST or HOST/PATH, without a scheme" },
+    [HSTS] = { "hsts", "true or false" },
+    [STICKY] = { "sticky", "true or false" },
+    [ALLOW] = { "allow", "an address, or a subnet without host bits such as 10.0.0.0/8" },
+    [AUTH] = { "auth", "the name of a secret" },
+    [PROTOCOL] = { "protocol", "http, h2c or https" },
+    [HTTP] = { "http", "redirect, allow or only" },
+};
+
+bool sw_route_is_label(const char *key)
+{
+    size_t n = strlen(SW_LABEL_ROUTE);
+
+    return strncmp(key, SW_LABEL_ROUTE, n) == 0 &&
+           (key[n] == '\0' || (key[n] == '.' && key[n + 1] != '\0'));
+}
+
+bool sw_route_is_host(const char *host)
+{
+    if (strlen(host) > SW_ROUTE_HOST_MAX)
+        return false;
+    if (strncmp(host, "*.", 2) == 0)
+        host += 2;
+    for (;;) {
+        size_t n = strspn(host, HOST_CHARS);
+
+        if (n == 0 || n > DNS_LABEL_MAX || host[0] == '-' || host[n - 1] == '-')
+            return false;
+        if (host[n] != '.')
+            return host[n] == '\0' && strspn(host, DIGITS) < n;
+        host += n + 1;
+    }
+}
+
+/* Return: the length of the leading segments of @path that are valid. */
+static size_t valid_path_len(const char *path)
+{
+    size_t len = 0;
+
+    while (path[len] == '/') {
+        const char *segment = path + len + 1;
+        size_t n = strspn(segment, PATH_CHARS);
+
+        if ((segment[n] != '/' && segment[n] != '\0') || (n <= 2 && strspn(segment, ".") == n) ||
+            len + 1 + n > SW_ROUTE_PATH_MAX)
+            break;
+        len += 1 + n;
+    }
+    return len;
+}
+
+bool sw_route_is_path(const char *path)
+{
+    return path[valid_path_len(path)] == '\0';
+}
+
+static const char *host_advice(const char *host)
+{
+    struct sw_ip ip;
+
+    if (sw_ip_parse(host, &ip))
+        return "a route needs a DNS name, not an address";
+    if (strchr(host, ':') != NULL)
+        return "give the port of the tasks as an option, as in example.com,port=8000";
+    for (const char *c = host; *c != '\0'; c++) {
+        if (!isascii((unsigned char)*c))
+            return "write an international name in its ASCII form, which begins with xn--";
+    }
+    return "a route begins with a DNS name such as shop.example.com or *.example.com";
+}
+
+/* Parses HOST[/PATH]. If the host is valid, @name and @host_len are set even on failure. */
+static int parse_name(const char *text, char name[SW_ROUTE_NAME_MAX + 1], size_t *host_len,
+                      struct sw_err *err)
+{
+    const char *scheme_end = strstr(text, "://");
+    const char *start = scheme_end != NULL ? scheme_end + 3 : text;
+    size_t n = strcspn(start, "/");
+    SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(start, n);
+    const char *path = start + n;
+    size_t path_len = valid_path_len(path);
+
+    for (char *c = host; *c != '\0'; c++)
+        *c = (char)tolower((unsigned char)*c);
+    if (n > 1 && host[n - 1] == '.')
+        host[--n] = '\0';
+    if (!sw_route_is_host(host))
+        return sw_err_set(err, SW_E_INVALID, "invalid host \"%.80s\": %s", host, host_advice(host));
+    memcpy(name, host, n);
+    memcpy(name + n, path, path_len);
+    name[n + path_len] = '\0';
+    *host_len = n;
+    if (scheme_end != NULL)
+        return sw_err_set(err, SW_E_INVALID, "a route has no scheme: write %.200s", name);
+    if (path[path_len] != '\0' && strcmp(path + path_len, "/") != 0)
+        return sw_err_set(err, SW_E_INVALID,
+                          "invalid path \"%.80s\": a path is a prefix such as /api/v1, of at most "
+                          "%d letters, digits and the characters -._~",
+                          path, SW_ROUTE_PATH_MAX);
+    return 0;
+}
+
+/* Return: the index of @value in @words, or 3. */
+static unsigned choice(const char *value, const char *const words[3])
+{
+    unsigned i = 0;
+
+    while (i < 3 && strcmp(value, words[i]) != 0)
+        i++;
+    return i;
+}
+
+static bool set_option(struct sw_route *r, enum option option, const char *value)
+{
+    static const char *const protocols[] = { "http", "h2c", "https" };
+    static const char *const http_modes[] = { "redirect", "allow", "only" };
+    size_t len = strlen(value);
+    struct sw_err ignored;
+    int64_t port;
+
+    switch (option) {
+    case PORT:
+        if (sw_int_parse(value, 1, UINT16_MAX, &port) < 0)
+            return false;
+        r->port = (uint16_t)port;
+        return true;
+    case STRIP:
+        return sw_bool_parse(value, SW_BOOL_ANY, &r->strip) == 0;
+    case HSTS:
+        return sw_bool_parse(value, SW_BOOL_ANY, &r->hsts) == 0;
+    case STICKY:
+        return sw_bool_parse(value, SW_BOOL_ANY, &r->sticky) == 0;
+    case REDIRECT:
+        return value[0] != '*' && parse_name(value, r->redirect, &len, &ignored) == 0;
+    case ALLOW:
+        return sw_prefix_or_ip_parse(value, &r->allow[r->n_allow]) &&
+               sw_prefix_is_subnet(r->allow[r->n_allow++]);
+    case AUTH:
+        if (len == 0 || len > SW_ROUTE_AUTH_MAX || strspn(value, SECRET_CHARS) != len)
+            return false;
+        memcpy(r->auth, value, len + 1);
+        return true;
+    case PROTOCOL:
+        r->protocol = (enum sw_route_protocol)choice(value, protocols);
+        return r->protocol <= SW_ROUTE_HTTPS;
+    case HTTP:
+        r->http = (enum sw_route_http)choice(value, http_modes);
+        return r->http <= SW_ROUTE_HTTP_ONLY;
+    case OPTIONS:
+        break;
+    }
+    return false;
+}
+
+/* No message repeats a value, because a user may have put a password into "auth". */
+static int parse_option(char *text, struct sw_route *r, bool seen[OPTIONS], struct sw_err *err)
+{
+    const char *name = sw_text_trim(strsep(&text, "="));
+    enum option o = PORT;
+    const char *implied;
+
+    while (o < OPTIONS && strcmp(name, options[o].name) != 0)
+        o++;
+    if (o == OPTIONS)
+        return sw_err_set(err, SW_E_INVALID,
+                          "unknown option \"%.*s\": the options are port, strip, redirect, hsts, "
+                          "sticky, allow, auth, protocol and http",
+                          (int)SW_MIN(strcspn(name, ":"), (size_t)60), name);
+    if (seen[o] && o != ALLOW)
+        return sw_err_set(err, SW_E_INVALID, "the option %s is given twice", name);
+    if (o == ALLOW && r->n_allow == SW_ROUTE_ALLOW_MAX)
+        return sw_err_set(err, SW_E_INVALID, "the option allow may be given at most %d times",
+                          SW_ROUTE_ALLOW_MAX);
+    seen[o] = true;
+    implied = o == STRIP || o == HSTS || o == STICKY ? "true" : "";
+    if (!set_option(r, o, text != NULL ? sw_text_trim(text) : implied))
+        return sw_err_set(err, SW_E_INVALID, "the option %s takes %s", name, options[o].expects);
+    return 0;
+}
+
+static int check_combination(const struct sw_route *r, const bool seen[OPTIONS], struct sw_err *err)
+{
+    if (seen[REDIRECT] && (seen[PORT] || seen[PROTOCOL] || r->sticky))
+        return sw_err_set(err, SW_E_INVALID,
+                          "a redirect reaches no task, so it takes no port, protocol or sticky");
+    if (strcmp(r->redirect, r->name) == 0)
+        return sw_err_set(err, SW_E_INVALID, "the route redirects to itself");
+    if (r->hsts && r->http == SW_ROUTE_HTTP_ONLY)
+        return sw_err_set(err, SW_E_INVALID, "hsts needs HTTPS, which http=only turns off");
+    return 0;
+}
+
+int sw_route_parse(const char *text, struct sw_route *out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(text);
+    bool seen[OPTIONS] = { false };
+    char *rest = copy;
+    int r;
+
+    /* A YAML block scalar leaves line breaks in the value. */
+    for (char *c = copy; *c != '\0'; c++) {
+        if (iscntrl((unsigned char)*c))
+            *c = isspace((unsigned char)*c) ? ' ' : '?';
+    }
+    *out = (struct sw_route){ .port = 80 };
+    r = parse_name(sw_text_trim(strsep(&rest, ",")), out->name, &out->host_len, err);
+    while (r == 0 && rest != NULL) {
+        char *option = sw_text_trim(strsep(&rest, ","));
+
+        if (option[0] != '\0')
+            r = parse_option(option, out, seen, err);
+    }
+    if (r == 0)
+        r = check_combination(out, seen, err);
+    if (r < 0)
+        sw_text_repair(err->msg);
+    return r;
+}
