@@ -10,7 +10,7 @@ add_executable(swarm-manual manual.c)
 target_include_directories(swarm-manual PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(swarm-manual PRIVATE cli_cmd)
 foreach(page swarm swarm-alert swarm-builder swarm-compose swarm-config swarm-container swarm-context swarm-image
-             swarm-network swarm-node swarm-plugin swarm-secret swarm-service swarm-stack swarm-system swarm-volume)
+             swarm-network swarm-node swarm-plugin swarm-secret swarm-service swarm-snapshot swarm-stack swarm-system swarm-volume)
     swarm_printed(${page}.1 man/man1 swarm-manual ${page})
 endforeach()
 swarm_printed(swarm bash-completion/completions swarm completion bash)

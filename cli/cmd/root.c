@@ -9,6 +9,7 @@
 #include "cli/cmd/complete.h"
 #include "cli/cmd/image/image.h"
 #include "cli/cmd/image/login.h"
+#include "cli/cmd/snapshot/snapshot.h"
 #include "cli/cmd/swarm/alert.h"
 #include "cli/cmd/system/adopt.h"
 #include "cli/cmd/system/doctor.h"
@@ -39,6 +40,7 @@ const struct command root_groups[] = {
     GROUP(plugin, "Manage volume plugins"),
     GROUP(secret, "Manage Swarm secrets"),
     GROUP(service, "Manage Swarm services"),
+    GROUP(snapshot, "Manage scheduled backups"),
     GROUP(stack, "Manage Swarm stacks"),
     GROUP(swarm, "Manage Swarm"),
     GROUP(system, "Manage the daemon"),

@@ -26,6 +26,7 @@ LAYERS = {
     "common/template": ["common/base", "proto"],
     "common/metrics": ["common/base"],
     "common/yaml": ["common/base"],
+    "common/snapshot": ["common/base"],
     "common/log": ["common/base"],
     "common/conf": ["common/base"],
     "common/confine": ["common/base"],
@@ -54,7 +55,7 @@ AGENT_LAYERS = [
      "agent/logger", "agent/tls", "agent/socket", "agent/dockerd", "agent/cdi", "agent/plugin"],
     ["agent/sandbox", "agent/problem"],
 ]
-PURE = ["manager/autoscaler", "manager/volume", "common/metrics", "manager/problems",
+PURE = ["common/snapshot", "manager/autoscaler", "manager/volume", "common/metrics", "manager/problems",
         "manager/orchestrator", "manager/scheduler", "manager/allocator", "manager/view",
         "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/stackfile", "cli/composefile",
         "agent/netd/path", "cli/base", "cli/yaml", "cli/schema", "cli/spec", "agent/net/model", "agent/container/spec",

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/snapshot/call.h"
+
+#include <limits.h>
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/common.h"
+#include "cli/yaml/dotenv.h"
+#include "common/rules/shown_text.h"
+#include "common/snapshot/key.h"
+
+#define ENV_FILE_MAX_BYTES (4 * SNAPSHOT_KEY_VALUE_MAX)
+
+struct response {
+    struct progress *progress;
+    struct sw_buf pending; /* an incomplete line */
+    json_t *result;
+};
+
+static void response_fini(struct response *r)
+{
+    sw_buf_fini(&r->pending);
+    json_decref(r->result);
+}
+
+/* Parts of these texts come from workers and from the repository's server. */
+static int on_line(struct response *r, const json_t *line, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *error = sw_shown_copy(js_str(line, "error"));
+    SW_CLEANUP(sw_free_ptr) char *status = sw_shown_copy(js_str(line, "status"));
+    SW_CLEANUP(sw_free_ptr) char *id = sw_shown_copy(js_str(line, "id"));
+    int64_t code = js_int(line, "code");
+
+    if (*error != '\0')
+        return sw_err_set(err, code < 0 && code > INT_MIN ? (int)code : SW_E_INTERNAL, "%s", error);
+    if (r->result == NULL)
+        r->result = json_incref(json_object_get(line, "aux"));
+    if (*status != '\0' && r->progress != NULL)
+        progress_put(r->progress, id, status, js_int(line, "progressDetail.current"),
+                     js_int(line, "progressDetail.total"));
+    return 0;
+}
+
+static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
+{
+    struct response *r = arg;
+    const char *end;
+
+    while ((end = memchr(data, '\n', n)) != NULL) {
+        size_t len = (size_t)(end - data) + 1;
+        json_auto_t *line = NULL;
+
+        sw_buf_add(&r->pending, data, len);
+        line = json_loads(sw_buf_str(&r->pending), 0, NULL);
+        sw_buf_clear(&r->pending);
+        if (line == NULL)
+            return sw_err_set(err, SW_E_PROTOCOL, "the daemon's response is not JSON");
+        if (on_line(r, line, err) < 0)
+            return err->code;
+        data += len;
+        n -= len;
+    }
+    sw_buf_add(&r->pending, data, n);
+    return 0;
+}
+
+int snapshot_call(struct client *c, const char *operation, const json_t *body,
+                  struct progress *progress, json_t **result, struct sw_err *err)
+{
+    SW_CLEANUP(response_fini) struct response r = { .progress = progress };
+    SW_CLEANUP(sw_free_ptr)
+    char *path =
+        cli_printf("/snapshots/%s%s", js_get(body, "Key") != NULL ? "local/" : "", operation);
+    const struct client_stream s = {
+        .method = "POST", .path = path, .upload_fd = -1, .json = body, .on_data = on_data, .arg = &r
+    };
+
+    if (client_stream(c, &s, err) < 0)
+        return err->code;
+    if (r.result == NULL)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "the operation was interrupted");
+    if (result != NULL)
+        *result = sw_steal(r.result);
+    return 0;
+}
+
+int snapshot_env_read(const char *path, json_t *key, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(strv_fini) struct strv pairs = { 0 };
+
+    if (cmd_read(path, ENV_FILE_MAX_BYTES, &text, err) < 0 ||
+        dotenv_parse(&text, path, cmd_getenv, NULL, &pairs, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < pairs.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *name = NULL;
+        const char *value = text_cut(pairs.v[i], '=', &name);
+
+        /* Most AWS tools read AWS_REGION, but restic does not. */
+        js_put(key, strcmp(name, "AWS_REGION") == 0 ? "AWS_DEFAULT_REGION" : name, value);
+    }
+    return 0;
+}
+
+int snapshot_key_read(const char *path, json_t **out, struct sw_err *err)
+{
+    json_auto_t *key = json_object();
+
+    if (snapshot_env_read(path, key, err) < 0)
+        return err->code;
+    if (*snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY) == '\0')
+        return sw_err_set(err, SW_E_INVALID,
+                          "%s is not a recovery key: it has no " SNAPSHOT_KEY_REPOSITORY, path);
+    if (snapshot_key_check(key, err) < 0)
+        return sw_err_wrap(err, "%s", path);
+    *out = json_incref(key);
+    return 0;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * call.h - run an operation on a backup repository, and read the files that hold its credentials. */
+#ifndef SWARM_CLI_CMD_SNAPSHOT_CALL_H
+#define SWARM_CLI_CMD_SNAPSHOT_CALL_H
+
+#include "cli/client/client.h"
+#include "cli/render/progress.h"
+
+/**
+ * snapshot_call() - run one operation and wait for its result
+ * @operation: "create", "list", "manifest", "verify", "restore", ...
+ * @body:      borrowed. If it has "Key", the daemon opens that repository itself and need not be in a
+ *             swarm. Otherwise the leader uses the repository of the schedule.
+ * @progress:  shows the progress messages; may be NULL
+ * @result:    returned, release with json_decref(); may be NULL
+ *
+ * Return: 0; the operation's error, such as SW_E_NOT_FOUND for an unknown backup; SW_E_UNAVAILABLE if
+ * the response ended early; the errors of client_stream().
+ */
+int snapshot_call(struct client *c, const char *operation, const json_t *body,
+                  struct progress *progress, json_t **result, struct sw_err *err);
+
+/** snapshot_env_read() - add the variables of the env file @path ("-": standard input) to @key.
+ * Return: 0; SW_E_INVALID with file and line; -errno. */
+int snapshot_env_read(const char *path, json_t *key, struct sw_err *err);
+/** snapshot_key_read() - read and check a recovery key (common/snapshot/key.h).
+ * @out: returned, release with json_decref(). Return: as snapshot_env_read(). */
+int snapshot_key_read(const char *path, json_t **out, struct sw_err *err);
+
+#endif

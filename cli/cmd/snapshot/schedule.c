@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/snapshot/schedule.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "cli/cmd/common.h"
+#include "cli/cmd/snapshot/call.h"
+#include "common/base/base64.h"
+#include "common/base/text.h"
+#include "common/rules/shown_text.h"
+#include "common/snapshot/key.h"
+
+#define FILE_MAX_BYTES (SNAPSHOT_KEY_VALUE_MAX / 2)
+
+const struct option snapshot_schedule_options[] = {
+    { "cacert", 0, OPT_STRING, "file", "CA certificate of the S3 or REST server", NULL, NULL,
+      false },
+    { "cron", 0, OPT_STRING, NULL, "When to make a backup, in crontab syntax and UTC", "@daily",
+      NULL, false },
+    { "env-file", 0, OPT_STRING, "file",
+      "Read credentials or a recovery key from a file (\"-\" for STDIN)", NULL, NULL, false },
+    { "keep", 0, OPT_INT, NULL, "Number of backups to keep", "14", NULL, false },
+    { "off", 0, OPT_BOOL, NULL, "Suspend scheduled backups", NULL, NULL, false },
+    { "on", 0, OPT_BOOL, NULL, "Resume scheduled backups", NULL, NULL, false },
+    { "rm", 0, OPT_BOOL, NULL, "Remove the schedule and the credentials, but not the backups", NULL,
+      NULL, false },
+    { "ssh-key", 0, OPT_STRING, "file", "Private key for SFTP, without a passphrase", NULL, NULL,
+      false },
+    { "ssh-known-hosts", 0, OPT_STRING, "file",
+      "Host key of the SFTP server, in the format of known_hosts", NULL, NULL, false },
+    OPTION_END,
+};
+
+static void print_field(FILE *to, const char *label, const char *value)
+{
+    SW_CLEANUP(sw_free_ptr) char *shown = sw_shown_copy(value);
+
+    if (*value != '\0')
+        fprintf(to, "%-14s%s\n", label, shown);
+}
+
+static void print_status(FILE *to, const json_t *s)
+{
+    SW_CLEANUP(sw_free_ptr) char *ago = cmd_ago(cmd_time(s, "LastBackup.CreatedAt"));
+    const json_t *each;
+    size_t i;
+
+    print_field(to, "Repository:", js_str(s, "Repository"));
+    print_field(to, "On node:", js_str(s, "Hostname"));
+    fprintf(to, "Schedule:     %s (UTC)\nKeep:         %lld\n", js_str(s, "Cron"),
+            (long long)js_int(s, "Keep"));
+    print_field(to, "State:", js_str(s, "State"));
+    print_field(to, "Next backup:", js_str(s, "NextRunAt"));
+    if (js_get(s, "LastBackup") != NULL)
+        fprintf(to, "Last backup:  %s, %s, %s\n", js_str(s, "LastBackup.ID"),
+                js_str(s, "LastBackup.State"), ago);
+    print_field(to, "Problem:", js_str(s, "Problem"));
+    json_array_foreach(js_get(s, "Volumes"), i, each)
+    {
+        SW_CLEANUP(sw_free_ptr)
+        char *text = cli_printf("%s/%s: %s%s", js_str(each, "Hostname"), js_str(each, "Name"),
+                                js_str(each, "Excluded"), js_str(each, "Error"));
+
+        if (*js_str(each, "Excluded") != '\0')
+            print_field(to, "Excluded:", text);
+        else if (*js_str(each, "Error") != '\0')
+            print_field(to, "Failed:", text);
+    }
+}
+
+static int get_status(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
+{
+    return inspect_path(cli, "/snapshots/", name, "", raw, err);
+}
+
+int snapshot_run_status(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv names = { 0 };
+    json_auto_t *status = NULL;
+
+    strv_add(&names, "schedule");
+    if (args_set(args, "format"))
+        return cmd_inspect_names(cli, &names, args_str(args, "format"), get_status, NULL, err);
+    if (cli_get(cli, "/snapshots/schedule", &status, err) < 0)
+        return err->code;
+    print_status(stdout, status);
+    return 0;
+}
+
+int snapshot_run_key(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *key = NULL;
+
+    (void)args;
+    if (cli_get(cli, "/snapshots/key", &key, err) < 0 || snapshot_key_check(key, err) < 0)
+        return err->code;
+    snapshot_key_format(key, &text);
+    if (fputs(sw_buf_str(&text), stdout) < 0 || fflush(stdout) != 0)
+        return sw_err_errno(err, errno, "print the recovery key");
+    return 0;
+}
+
+/* OpenSSH refuses a key with CR LF line endings or without a final newline. */
+static int add_file(json_t *variables, const char *name, const struct args *args,
+                    const char *option, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *encoded = NULL;
+
+    if (!args_set(args, option))
+        return 0;
+    if (cmd_read(args_str(args, option), FILE_MAX_BYTES, &text, err) < 0 ||
+        sw_text_clean(&text, err) < 0)
+        return sw_err_wrap(err, "--%s", option);
+    if (text.len == 0)
+        return sw_err_set(err, SW_E_INVALID, "--%s: the file is empty", option);
+    if (text.data[text.len - 1] != '\n')
+        sw_buf_putc(&text, '\n');
+    encoded = sw_base64_encode(text.data, text.len);
+    js_put(variables, name, encoded);
+    return 0;
+}
+
+static int build_request(const struct args *args, json_t *body, struct sw_err *err)
+{
+    json_auto_t *variables = json_object();
+
+    if (args_bool(args, "on") && args_bool(args, "off"))
+        return sw_err_set(err, SW_E_INVALID, "--on and --off cannot be combined");
+    if (args_set(args, "env-file") &&
+        snapshot_env_read(args_str(args, "env-file"), variables, err) < 0)
+        return err->code;
+    if (args_set(args, "env-file") && json_object_size(variables) == 0)
+        return sw_err_set(err, SW_E_INVALID, "%s has no variables", args_str(args, "env-file"));
+    if (add_file(variables, SNAPSHOT_KEY_CA_CERT, args, "cacert", err) < 0 ||
+        add_file(variables, SNAPSHOT_KEY_SSH_KEY, args, "ssh-key", err) < 0 ||
+        add_file(variables, SNAPSHOT_KEY_KNOWN_HOSTS, args, "ssh-known-hosts", err) < 0)
+        return err->code;
+    if (args->pos.n > 0)
+        js_put(variables, SNAPSHOT_KEY_REPOSITORY, args->pos.v[0]);
+    if (json_object_size(variables) > 0)
+        js_set(body, "Variables", json_incref(variables));
+    if (args_set(args, "cron"))
+        js_set_str(body, "Cron", args_str(args, "cron"));
+    if (args_set(args, "keep"))
+        js_set_int(body, "Keep", args_int(args, "keep"));
+    if (args_bool(args, "on") || args_bool(args, "off"))
+        js_set_bool(body, "Suspended", args_bool(args, "off"));
+    return 0;
+}
+
+/* Only the key goes to standard output, so that it can be redirected to a file. */
+static int update(struct cli *cli, struct client *c, json_t *body, struct sw_err *err)
+{
+    json_auto_t *info = NULL;
+    json_auto_t *status = NULL;
+    const json_t *warning;
+    size_t i;
+
+    if (cli_get(cli, "/info", &info, err) < 0)
+        return err->code;
+    js_set_str(body, "NodeID", js_str(info, "Swarm.NodeID"));
+    if (snapshot_call(c, "schedule", body, NULL, &status, err) < 0)
+        return err->code;
+    print_status(stderr, status);
+    json_array_foreach(js_get(status, "Warnings"), i, warning)
+    {
+        print_field(stderr, "Warning:", js_text(warning));
+    }
+    if (js_get(body, "Variables") == NULL)
+        return 0;
+    fprintf(
+        stderr,
+        "\nStore the recovery key outside the cluster. The backups cannot be read without it.\n");
+    return snapshot_run_key(cli, NULL, err);
+}
+
+int snapshot_run_schedule(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *body = json_object();
+    struct client *c = NULL;
+
+    if (build_request(args, body, err) < 0 || cli_client(cli, &c, err) < 0)
+        return err->code;
+    if (!args_bool(args, "rm"))
+        return json_object_size(body) > 0 ? update(cli, c, body, err)
+                                          : snapshot_run_status(cli, args, err);
+    if (json_object_size(body) > 0)
+        return sw_err_set(err, SW_E_INVALID, "--rm cannot be combined with other arguments");
+    if (client_call(c, "DELETE", "/snapshots/schedule", NULL, NULL, err) < 0)
+        return err->code;
+    printf(
+        "The schedule was removed. The backups remain, and can be read with the recovery key.\n");
+    return 0;
+}

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/snapshot/snapshot.h"
+
+#include <string.h>
+
+#include "cli/cmd/common.h"
+#include "cli/cmd/snapshot/call.h"
+#include "cli/cmd/snapshot/schedule.h"
+#include "cli/render/human.h"
+#include "common/base/macro.h"
+#include "common/rules/shown_text.h"
+
+static const struct table_column columns[] = {
+    { "ID", "ID" },
+    { "CreatedSince", "CREATED" },
+    { "CreatedAt", "CREATED AT" },
+    { "State", "STATE" },
+    { "Volumes", "VOLUMES" },
+    { "Images", "IMAGES" },
+    { "Size", "SIZE" },
+    { "Note", "NOTE" },
+};
+static const struct table table = {
+    columns,
+    SW_ARRAY_LEN(columns),
+    "{{.ID}}\t{{.CreatedSince}}\t{{.State}}\t{{.Volumes}}\t{{.Images}}\t{{.Size}}\t{{.Note}}",
+    "ID",
+};
+
+/* @id: of a backup, or NULL. */
+static int call(struct cli *cli, const struct args *args, const char *operation, const char *id,
+                json_t **result, struct sw_err *err)
+{
+    SW_CLEANUP(progress_fini) struct progress progress = { 0 };
+    json_auto_t *body = json_object();
+    struct client *c = NULL;
+    json_t *key = NULL;
+
+    if (cli_client(cli, &c, err) < 0 ||
+        (args_set(args, "key-file") &&
+         snapshot_key_read(args_str(args, "key-file"), &key, err) < 0))
+        return err->code;
+    if (key != NULL)
+        js_set(body, "Key", key);
+    if (id != NULL)
+        js_set_str(body, "ID", id);
+    if (args_bool(args, "force"))
+        js_set_bool(body, "Force", true);
+    progress_init(&progress, stderr, args_bool(args, "quiet"));
+    progress.once = true;
+    return snapshot_call(c, operation, body, &progress, result, err);
+}
+
+static const char *optional_id(const struct args *args)
+{
+    return args->pos.n > 0 ? args->pos.v[0] : NULL;
+}
+
+static int snapshot_create(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *problem = NULL;
+    json_auto_t *result = NULL;
+
+    if (call(cli, args, "create", NULL, &result, err) < 0)
+        return err->code;
+    printf("%s\n", js_str(result, "ID"));
+    problem = sw_shown_copy(js_str(result, "Problem"));
+    return *problem != '\0' ? sw_err_set(err, SW_E_INTERNAL, "%s", problem) : 0;
+}
+
+static json_t *row_of(const json_t *backup)
+{
+    SW_CLEANUP(sw_free_ptr) char *ago = cmd_ago(cmd_time(backup, "CreatedAt"));
+    SW_CLEANUP(sw_free_ptr) char *note = sw_shown_copy(js_str(backup, "Note"));
+    SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
+    json_t *row = json_deep_copy(backup);
+
+    human_size(&size, (double)js_int(backup, "Size"), 4);
+    js_set_str(row, "CreatedSince", ago);
+    js_set_str(row, "Size", sw_buf_str(&size));
+    js_set_str(row, "Note", note);
+    return row;
+}
+
+static int snapshot_ls(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *backups = NULL;
+    json_auto_t *rows = json_array();
+
+    if (call(cli, args, "list", NULL, &backups, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(backups); i++)
+        json_array_append_new(rows, row_of(json_array_get(backups, i)));
+    return cmd_table(&table, rows, args, err);
+}
+
+static int snapshot_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *manifest = NULL;
+
+    if (call(cli, args, "manifest", optional_id(args), &manifest, err) < 0)
+        return err->code;
+    (void)json_dumpf(manifest, stdout, JSON_INDENT(4) | JSON_ENSURE_ASCII);
+    putchar('\n');
+    return 0;
+}
+
+static int snapshot_verify(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
+    json_auto_t *result = NULL;
+
+    if (call(cli, args, "verify", optional_id(args), &result, err) < 0)
+        return err->code;
+    human_size(&size, (double)js_int(result, "Size"), 4);
+    printf("Backup %s is complete and intact (%s read).\n", js_str(result, "ID"),
+           sw_buf_str(&size));
+    return 0;
+}
+
+static int remove_one(struct cli *cli, const struct args *args, const char *id, struct sw_err *err)
+{
+    if (call(cli, args, "remove", id, NULL, err) < 0)
+        return err->code;
+    printf("%s\n", id);
+    return 0;
+}
+
+static int snapshot_rm(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    (void)err;
+    return cmd_each(cli, args, remove_one);
+}
+
+#define OPTION_KEY_FILE                                                                            \
+    {                                                                                              \
+        "key-file", 0, OPT_STRING, "file",                                                         \
+            "Use the repository of this recovery key (\"-\" for STDIN)", NULL, NULL, false         \
+    }
+#define OPTION_NO_PROGRESS                                                                         \
+    {                                                                                              \
+        "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false                \
+    }
+
+static const struct option create_options[] = { OPTION_NO_PROGRESS, OPTION_END };
+static const struct option inspect_options[] = { OPTION_KEY_FILE, OPTION_END };
+static const struct option ls_options[] = { OPTION_FORMAT, OPTION_KEY_FILE, OPTION_QUIET_IDS,
+                                            OPTION_END };
+static const struct option rm_options[] = {
+    { "force", 'f', OPT_BOOL, NULL, "Remove a backup even if it has the last copy of a volume",
+      NULL, NULL, false },
+    OPTION_END,
+};
+static const struct option status_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
+static const struct option verify_options[] = { OPTION_KEY_FILE, OPTION_NO_PROGRESS, OPTION_END };
+
+const struct command cmd_snapshot[] = {
+    { .name = "create",
+      .usage = "[OPTIONS]",
+      .summary = "Make a backup now",
+      .options = create_options,
+      .run = snapshot_create },
+    { .name = "inspect",
+      .usage = "[OPTIONS] [BACKUP]",
+      .summary = "Display the manifest of a backup, by default the newest",
+      .options = inspect_options,
+      .max = 1,
+      .run = snapshot_inspect },
+    { .name = "key", .usage = "", .summary = "Print the recovery key", .run = snapshot_run_key },
+    { .name = "ls",
+      .aliases = "list",
+      .usage = "[OPTIONS]",
+      .summary = "List backups",
+      .options = ls_options,
+      .run = snapshot_ls },
+    { .name = "rm",
+      .aliases = "remove",
+      .usage = "[OPTIONS] BACKUP [BACKUP...]",
+      .summary = "Remove one or more backups",
+      .options = rm_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = snapshot_rm },
+    { .name = "schedule",
+      .usage = "[OPTIONS] [REPOSITORY]",
+      .summary = "Set up or change scheduled backups",
+      .options = snapshot_schedule_options,
+      .max = 1,
+      .run = snapshot_run_schedule,
+      .more = "REPOSITORY is s3:https://HOST/BUCKET, sftp:USER@HOST:PATH, rest:https://HOST/PATH,\n"
+              "or a directory on this manager. The recovery key is printed to STDOUT.\n"
+              "Settings that are not given keep their values." },
+    { .name = "status",
+      .usage = "[OPTIONS]",
+      .summary = "Show the schedule and the outcome of the last backup",
+      .options = status_options,
+      .run = snapshot_run_status },
+    { .name = "verify",
+      .usage = "[OPTIONS] [BACKUP]",
+      .summary = "Read and check a backup, by default the newest",
+      .options = verify_options,
+      .max = 1,
+      .run = snapshot_verify },
+    { .name = NULL },
+};

@@ -1,0 +1,1 @@
+swarm_library(swarm_snapshot USES swarm_base PkgConfig::JANSSON)
