@@ -103,7 +103,8 @@ static int parse_name(const char *text, char name[SW_ROUTE_NAME_MAX + 1], size_t
     size_t n = strcspn(start, "/");
     SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(start, n);
     const char *path = start + n;
-    size_t path_len = valid_path_len(path);
+    SW_CLEANUP(sw_free_ptr) char *prefix = NULL;
+    size_t path_len;
 
     for (char *c = host; *c != '\0'; c++)
         *c = (char)tolower((unsigned char)*c);
@@ -111,6 +112,9 @@ static int parse_name(const char *text, char name[SW_ROUTE_NAME_MAX + 1], size_t
         host[--n] = '\0';
     if (!sw_route_is_host(host))
         return sw_err_set(err, SW_E_INVALID, "invalid host \"%.80s\": %s", host, host_advice(host));
+    /* Somebody who writes "/admin*" means "/admin", which must not be left to a shorter route. */
+    prefix = sw_strndup(path, strspn(path, PATH_CHARS "/"));
+    path_len = valid_path_len(prefix);
     memcpy(name, host, n);
     memcpy(name + n, path, path_len);
     name[n + path_len] = '\0';

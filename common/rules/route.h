@@ -18,10 +18,9 @@
 
 #define SW_PROXY_SERVICE "swarm-proxy"
 #define SW_PROXY_RUNTIME "proxy" /* TaskSpec.runtime, which the API accepts from no user */
-/* Variables in the proxy's ContainerSpec.env: how many backends it must have. A backend serves one
+/* A variable in the proxy's ContainerSpec.env: how many backends it must have. A backend serves one
  * combination of service, port and protocol. */
-#define SW_PROXY_ENV_BACKENDS        "BACKENDS"
-#define SW_PROXY_ENV_STICKY_BACKENDS "STICKY_BACKENDS"
+#define SW_PROXY_ENV_BACKENDS "BACKENDS"
 
 #define SW_ROUTE_HOST_MAX  253
 #define SW_ROUTE_PATH_MAX  255

@@ -17,7 +17,7 @@ bool alloc_publishes(const Swarm__V1__EndpointSpec *e)
         if (e->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS)
             return true;
     }
-    return false;
+    return e != NULL && e->routed;
 }
 
 static bool is_ingress(const Swarm__V1__PortConfig *p)

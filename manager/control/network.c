@@ -147,7 +147,7 @@ bool control_needs_ingress(const Swarm__V1__ServiceSpec *s)
     for (size_t i = 0; s->endpoint != NULL && i < s->endpoint->n_ports; i++)
         if (s->endpoint->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS)
             return true;
-    return false;
+    return s->endpoint != NULL && s->endpoint->routed;
 }
 
 static int check_unpublished(struct control *c, struct sw_err *err)

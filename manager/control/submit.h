@@ -57,7 +57,7 @@ int control_autolock(struct control *c, const struct control_cluster_update *u, 
 
 /** control_ingress() - the ingress network, or NULL if there is none. */
 const struct view_object *control_ingress(const struct view *v);
-/** control_needs_ingress() - true if the service publishes a port in ingress mode. */
+/** control_needs_ingress() - true if the service has a route or a port in ingress mode. */
 bool control_needs_ingress(const Swarm__V1__ServiceSpec *s);
 
 #endif

@@ -28,7 +28,7 @@ bool global_is_prevented(const struct orch_step *x, const struct svc *s, uint64_
     const struct view_node *vn = view_node(x->view, node);
     const struct view_service *vs = view_service(x->view, s->key);
     const Swarm__V1__ServiceSpec *spec = vs != NULL ? vs->s->spec : NULL;
-    bool ingress = false;
+    bool ingress = spec != NULL && spec->endpoint != NULL && spec->endpoint->routed;
 
     if (vn == NULL || spec == NULL)
         return false;

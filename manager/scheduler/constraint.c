@@ -9,6 +9,7 @@
 #include "common/base/ip.h"
 #include "common/base/macro.h"
 #include "common/rules/constraint.h"
+#include "manager/view/https/settings.h"
 
 enum constraint_key {
     KEY_UNKNOWN,
@@ -18,6 +19,7 @@ enum constraint_key {
     KEY_ROLE,
     KEY_OS,
     KEY_ARCH,
+    KEY_HTTPS,
     KEY_NODE_LABEL,
     KEY_ENGINE_LABEL,
 };
@@ -36,6 +38,7 @@ static const struct {
     { "node.id", KEY_ID },          { "node.hostname", KEY_HOSTNAME },
     { "node.ip", KEY_IP },          { "node.role", KEY_ROLE },
     { "node.platform.os", KEY_OS }, { "node.platform.arch", KEY_ARCH },
+    { "node.https", KEY_HTTPS },
 };
 
 static const char node_prefix[] = "node.labels.";
@@ -166,6 +169,8 @@ static const char *value_of(const struct constraint *c, const Swarm__V1__Node *n
         return d->os;
     case KEY_ARCH:
         return d->arch;
+    case KEY_HTTPS:
+        return https_node_qualifies(n) ? "true" : "false";
     case KEY_NODE_LABEL:
         if (n->spec == NULL || n->spec->annotations == NULL)
             break;

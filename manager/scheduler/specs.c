@@ -29,6 +29,7 @@ static void spec_free(struct spec *p)
 
 static int take_host_ports(struct spec *p, const Swarm__V1__EndpointSpec *e)
 {
+    p->ingress = e != NULL && e->routed;
     if (e == NULL || e->n_ports == 0)
         return 0;
     p->host_ports = sw_calloc(e->n_ports, sizeof(*p->host_ports));

@@ -3,6 +3,7 @@
 
 #include "common/base/time.h"
 #include "common/rules/host_ip.h"
+#include "common/rules/route.h"
 #include "common/rules/service/autoscale.h"
 #include "common/rules/service/cron.h"
 #include "common/rules/service/depends_on.h"
@@ -25,6 +26,9 @@
 #define HOST_IP                                                                                    \
     SERVICE(NETWORK), WORKERS, .level_rule = SW_LEVEL_RULE_DERIVED, .check = check_host_ip,        \
                                .if_invalid = SW_HOST_IP_IF_INVALID
+#define ROUTE                                                                                      \
+    SERVICE(AVAILABILITY), .level_rule = SW_LEVEL_RULE_DERIVED, .check = check_route,              \
+                           .if_invalid = "the route is not served"
 
 #define LABEL(name, kind, value, text, ...)                                                        \
     { .key = (name),                                                                               \
@@ -41,6 +45,17 @@ static int check_host_ip(const struct sw_labels *l, struct sw_label label, struc
 
     (void)l;
     return sw_host_ip_check(label.value, false, &why) < 0
+               ? sw_label_fail(e, label.key, "%s", why.msg)
+               : 0;
+}
+
+static int check_route(const struct sw_labels *l, struct sw_label label, struct sw_label_err *e)
+{
+    struct sw_route route;
+    struct sw_err why;
+
+    (void)l;
+    return sw_route_parse(label.value, &route, &why) < 0
                ? sw_label_fail(e, label.key, "%s", why.msg)
                : 0;
 }

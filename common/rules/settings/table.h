@@ -122,6 +122,11 @@
           "Address of one published port, whose number ends the key", HOST_IP)                     \
     LABEL("swarm.prefer-local", BOOL, NULL,                                                        \
           "Send new connections to tasks on the same node if it has any", SERVICE(FIRST))          \
+    /* HTTPS */                                                                                    \
+    LABEL("swarm.route", TEXT, NULL, "Serve the service at HOST[/PATH][,OPTION...]", ROUTE)        \
+    LABEL("swarm.route.*", TEXT, NULL, "A further route; any name may end the key", ROUTE)         \
+    LABEL("swarm.https", BOOL, NULL,                                                               \
+          "Let this worker run the HTTPS proxy and hold its private keys", .places = SW_ON_NODE)   \
     /* containers and nodes */                                                                     \
     LABEL("swarm.userns", CHOICE, NULL,                                                            \
           "Run with or without a user namespace, whatever the node's default is",                  \
