@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <time.h>
@@ -46,6 +47,9 @@ int netd_sandbox_enter(const char *user, struct sw_err *err)
     }
     sw_fd_allow(FILES);
     lock_memory();
+    /* The writeback of a replicated volume needs this process, so its allocations must not wait for
+     * writeback. Threads inherit the flag. It is refused in a user namespace, which has no DRBD. */
+    (void)prctl(PR_SET_IO_FLUSHER, 1, 0, 0, 0);
     return sw_confine_privileges(&p, err);
 }
 

@@ -140,16 +140,17 @@ static int firewall_list(const char *program, struct sw_buf *out)
 
 /* Add or remove swarmd's iptables rules. Return: whether FORWARD now accepts swarmd's
  * interfaces. */
-static bool firewall_iptables(const char *program, bool add)
+static bool firewall_iptables(const char *program, bool add, bool replication)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf now = SW_BUF_INIT;
-    struct firewall_step steps[FIREWALL_STEPS_MAX];
+    struct firewall_step steps[2 * FIREWALL_STEPS_MAX];
     size_t n;
     int r;
 
     if (firewall_list(program, &now) != 0 || sw_buf_failed(&now))
         return false; /* iptables is not in use, or cannot parse a filter table written with nft */
     n = firewall_plan(sw_buf_str(&now), add, steps);
+    n += firewall_plan_replication(sw_buf_str(&now), add && replication, steps + n);
     if (n == 0)
         return add;
     r = firewall_change(program, steps, n);
@@ -294,7 +295,9 @@ void kern_firewall(struct kern *k, bool add)
     for (size_t family = 0; family < RULES_FAMILIES; family++) {
         const char *program = firewall_program(family);
 
-        passes[family] = program != NULL && firewall_iptables(program, add);
+        passes[family] =
+            program != NULL &&
+            firewall_iptables(program, add, family == RULES_IP4 && k->replication.n > 0);
     }
     firewall_links(k, add);
     if (add) {

@@ -36,6 +36,10 @@ size_t firewall_plan(const char *listing, bool add, struct firewall_step *out);
 size_t firewall_plan_link(const char *listing, const char *link, bool add,
                           struct firewall_step *out);
 
+/** firewall_plan_replication() - like firewall_plan(), for the rule in INPUT that accepts the
+ * connections of replicated volumes. */
+size_t firewall_plan_replication(const char *listing, bool add, struct firewall_step *out);
+
 /** firewall_drops() - whether an nftables chain, as printed by "nft list chain", drops packets by
  * its policy or by an unconditional rule. */
 bool firewall_drops(const char *chain);

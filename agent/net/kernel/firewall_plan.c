@@ -113,6 +113,15 @@ size_t firewall_plan_link(const char *listing, const char *link, bool add,
     return n;
 }
 
+size_t firewall_plan_replication(const char *listing, bool add, struct firewall_step *out)
+{
+    if (add == (strstr(listing, "-A INPUT -d " KERN_REPLICATION_LISTENERS " -j ACCEPT\n") != NULL))
+        return 0;
+    *out = (struct firewall_step){ { add ? "-I" : "-D", "INPUT", "-d", KERN_REPLICATION_LISTENERS,
+                                     "-j", "ACCEPT" } };
+    return 1;
+}
+
 size_t firewall_plan(const char *listing, bool add, struct firewall_step *out)
 {
     struct plan p = { 0 };

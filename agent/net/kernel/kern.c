@@ -130,6 +130,7 @@ void kern_free(struct kern *k)
     sw_map_fini(&k->silent);
     sw_map_fini(&k->silent_plain);
     sw_free(k->foreign);
+    sw_free(k->replication.links);
     sw_free(k);
 }
 

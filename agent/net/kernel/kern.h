@@ -21,6 +21,7 @@
 #include "agent/net/net.h"
 #include "agent/net/netlink/link.h"
 #include "agent/net/netlink/nlk.h"
+#include "agent/net/replication/rules.h"
 #include "agent/netd/netd_client.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
@@ -187,6 +188,7 @@ struct kern {
     struct kern_vips vips;
     struct kern_mesh_rules mesh_rules;
     struct listeners listeners;
+    struct kern_replication replication;
     struct kern_mesh_traffic mesh_idle; /* when conntrack was last found to have no DNAT entry */
     struct kern_antispoof antispoof;
     struct kern_failclosed failclosed;

@@ -38,6 +38,7 @@ static int leg_routes(struct kern *k, const struct table *t, struct sw_err *err)
     if (!(l.flags & IFF_UP))
         link_up(&k->node, l.index);
     ingress_route_add(&k->node, l.index, t, overlay_ingress_mtu4(k, t));
+    kern_replication_route(k, l.index, t);
     r = nlk_commit(&k->node, err);
     if (r == 0)
         r = ingress_rules_update(&k->node, KERN_LEG_NAME, true, err);
@@ -206,6 +207,8 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
                                .default_bridge = egress_default_bridge_range(k),
                                .drop_link_local = k->drop_link_local,
                                .drop_iscsi = k->defaults.iscsi == NET_ISCSI_DROP,
+                               .leg_input =
+                                   k->replication.n > 0 ? KERN_REPLICATION_LISTENERS : NULL,
                                .forward_drop = forwarding_is_restricted(k, FORWARDING_IP4) };
     struct kern_cont *c;
     const struct kern_net *n;
@@ -247,6 +250,7 @@ int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
     else
         rules_mesh(&b, &k->mesh_rules.balancers, old, new);
     listeners_rules(k, anew, &b);
+    kern_replication_rules(k, anew, &b);
     if (b.len > 0 || sw_buf_failed(&b))
         r = kern_nft(k, k->nft, &b, err);
     if (r == 0 && anew)

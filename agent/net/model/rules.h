@@ -107,6 +107,7 @@ struct rules_node {
     bool drop_iscsi;                 /* to link-local addresses */
     uint32_t leg_snat;               /* SNAT to this address on @leg; 0: masquerade */
     bool forward_drop;               /* forward container traffic only */
+    const char *leg_input; /* a prefix that accepts connections from @leg after DNAT, or NULL */
 };
 /** rules_forward_drop() - the last rules of chain "forward" in @table ("ip swarm"): drop what
  * earlier rules did not accept, except frames that a bridge of the host passes between its own

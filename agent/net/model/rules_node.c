@@ -148,6 +148,8 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
                   "add rule " T "forward iifname @inner_legs drop\n",
                   n->egress, sw_prefix_text(n->default_bridge).s,
                   sw_prefix_text(n->default_bridge).s, n->egress, n->leg, n->leg);
+    if (n->leg_input != NULL)
+        sw_buf_printf(b, "add rule " T "input ip daddr %s ct status dnat accept\n", n->leg_input);
     sw_buf_printf(b,
                   "add rule " T "input ct state established,related accept\n"
                   "add rule " T "input iifname \"%s\" drop\n",

@@ -211,6 +211,19 @@ static void user_namespace(struct fixture *f)
     check(f, kern_nft(k, k->nft, &b, &f->err));
 }
 
+static void replicated_volumes(struct fixture *f)
+{
+    const struct net_replication_link links[] = { { 7000, IP(10, 0, 0, 3) }, { 7001, 0 } };
+    struct kern *k = lab_in(&f->lab, 0);
+    const bool encrypted = k->mesh->t->encrypted;
+
+    check(f, kern_replication_set(k, links, 1, &f->err));
+    k->mesh->t->encrypted = true;
+    check(f, kern_replication_set(k, links, 2, &f->err));
+    k->mesh->t->encrypted = encrypted;
+    check(f, kern_replication_set(k, NULL, 0, &f->err));
+}
+
 static void generate_all_rules(void **state)
 {
     struct fixture *f = *state;
@@ -227,6 +240,7 @@ static void generate_all_rules(void **state)
     f->lab.nodes[0].k->drop_link_local = f->lab.nodes[0].k->node_dirty = true;
     check(f, kern_repair(lab_in(&f->lab, 0), &f->err));
     host_listeners(f);
+    replicated_volumes(f);
     unsupported = "add chain netdev swarm_refuse";
     overlay(f, NET, IP(10, 0, 1, 0));
     publish(f, "standalone", standalone, 0);
