@@ -109,6 +109,8 @@ struct member_backup { /* all borrowed for the call */
     const char *advertise_addr; /* these three are as for init; NULL if not given */
     const char *listen_addr;
     const char *data_path_addr;
+    const char
+        *backup_id; /* not NULL: create a new cluster from the state of this scheduled backup */
 };
 /** member_restore() - become the only manager of the swarm that is saved in @b. Blocks while the
  * backup is decrypted and copied. */
