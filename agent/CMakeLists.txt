@@ -1,6 +1,6 @@
 set(quick netd unpack)
 # In dependency order.
-foreach(dir problem event tls socket task dockerd dockerfile sandbox cdi logger unpack image registry plugin volume move net netd shim session container build
+foreach(dir problem hook event tls socket task dockerd dockerfile sandbox cdi logger unpack image registry plugin volume move net netd shim session container build
             buildkit worker plugin/managed diagnose audit member metrics api preflight)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)

@@ -38,6 +38,12 @@ static const struct sw_opt rows[] = {
       .def = "/etc/swarm/policy.conf",
       .help = "File that limits the bind mounts, capabilities and other privileges of tasks on "
               "this node; if it does not exist, there are no limits" },
+    { .name = "hook-dir",
+      .type = SW_OPT_STRING,
+      .at = offsetof(struct options, a.hook_dir),
+      .arg = "DIR",
+      .def = "/etc/swarm/hooks",
+      .help = "Directory with the programs that move floating addresses and set DNS records" },
     { .name = "socket",
       .type = SW_OPT_STRING,
       .at = offsetof(struct options, a.socket),

@@ -53,7 +53,7 @@ AGENT_LAYERS = [
     ["agent/image", "agent/volume", "agent/net"],
     ["agent/event", "agent/session", "agent/task", "agent/dockerfile", "agent/shim", "agent/netd", "agent/unpack",
      "agent/logger", "agent/tls", "agent/socket", "agent/dockerd", "agent/cdi", "agent/plugin"],
-    ["agent/sandbox", "agent/problem"],
+    ["agent/sandbox", "agent/problem", "agent/hook"],
 ]
 PURE = ["common/snapshot", "manager/autoscaler", "manager/volume", "common/metrics", "manager/problems",
         "manager/orchestrator", "manager/scheduler", "manager/allocator", "manager/view",

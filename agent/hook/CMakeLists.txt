@@ -1,0 +1,1 @@
+swarm_library(agent_hook USES swarm_rules swarm_io swarm_base PkgConfig::UV)
