@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * decision.c - one function for each state and role. The numbered rules are those of
+ * manager/volume/replicated/README.md. */
+#include "agent/replication/decision/decision.h"
+
+#define STATE(x)  SWARM__V1__REPLICA_CONFIG__STATE__##x
+#define STATUS(x) SWARM__V1__REPLICA_REPORT__STATUS__##x
+
+static struct replica_decision run(enum replica_step step)
+{
+    return (struct replica_decision){ .step = step };
+}
+
+static struct replica_decision report(Swarm__V1__ReplicaReport__Status status)
+{
+    return (struct replica_decision){ .status = status };
+}
+
+static bool is_primary(const Swarm__V1__ReplicaOrder *o)
+{
+    return o->node == o->config->primary;
+}
+
+static bool is_diskless(const struct replica_facts *f)
+{
+    return f->up && f->disk == REPLICA_DISK_NONE;
+}
+
+static bool is_synchronized(const struct replica_facts *f)
+{
+    return f->link == REPLICA_CONNECTED && f->disk == REPLICA_DISK_UP_TO_DATE &&
+           f->peer_disk == REPLICA_DISK_UP_TO_DATE;
+}
+
+/* Rule 3: the disk has stayed attached since the two copies were paired. */
+static bool is_intact(const Swarm__V1__ReplicaOrder *o, const struct replica_facts *f)
+{
+    return f->up && !is_diskless(f) && f->connection == o->config->pairing;
+}
+
+/* ---- sequences that several states share ----------------------------------------------------- */
+
+static struct replica_decision take_down(const struct replica_facts *f)
+{
+    if (!f->up)
+        return run(REPLICA_WAIT);
+    if (f->primary && (f->in_use || f->suspended || is_diskless(f)))
+        return run(REPLICA_ABANDON);
+    if (f->primary)
+        return run(f->mounted ? REPLICA_UNMOUNT : REPLICA_DEMOTE);
+    /* Rule 6: an orderly "down" would let the peer continue alone. */
+    return run(f->link != REPLICA_STANDALONE ? REPLICA_DISCONNECT : REPLICA_DOWN);
+}
+
+static struct replica_decision delete_copy(const struct replica_facts *f)
+{
+    if (f->up)
+        return take_down(f);
+    return run(f->accepted != 0 || f->image_bytes != 0 ? REPLICA_DELETE : REPLICA_WAIT);
+}
+
+static struct replica_decision give_up(const struct replica_facts *f)
+{
+    return (struct replica_decision){ .step = take_down(f).step, .status = STATUS(DETACHED) };
+}
+
+/* Rule 4: only after the disconnect is it certain that the peer gets no write that this copy lacks. */
+static struct replica_decision ask_to_continue_alone(const struct replica_facts *f)
+{
+    if (f->link != REPLICA_STANDALONE)
+        return run(REPLICA_DISCONNECT);
+    return f->disk == REPLICA_DISK_UP_TO_DATE ? report(STATUS(CURRENT)) : give_up(f);
+}
+
+static struct replica_decision pair(const Swarm__V1__ReplicaOrder *o, bool discard)
+{
+    return (struct replica_decision){ .step = REPLICA_CONNECT,
+                                      .discard = discard,
+                                      .paired = o->config->pairing,
+                                      .connection = o->config->pairing };
+}
+
+/* Rule 5: the report rests on an observation that was made after the seal. */
+static struct replica_decision seal(const struct replica_facts *f)
+{
+    if (!is_synchronized(f))
+        return run(REPLICA_WAIT);
+    return f->sealed ? report(STATUS(READY)) : run(REPLICA_SEAL);
+}
+
+/* Before the seal, DRBD may still connect, or reconnect and continue a resynchronization. */
+static bool pairing_has_failed(const struct replica_facts *f)
+{
+    return f->suspended || f->link == REPLICA_STANDALONE || (f->sealed && !is_synchronized(f)) ||
+           (f->link == REPLICA_CONNECTED && f->peer_disk == REPLICA_DISK_NONE);
+}
+
+static struct replica_decision promote(bool force)
+{
+    return (struct replica_decision){ .step = REPLICA_PROMOTE, .force = force };
+}
+
+static struct replica_decision serve(const Swarm__V1__ReplicaOrder *o,
+                                     const struct replica_facts *f)
+{
+    if (!f->mounted)
+        return run(REPLICA_MOUNT);
+    if (o->to_local != 0 && f->copied_out != o->to_local && !f->in_use)
+        return run(REPLICA_COPY_OUT);
+    return report(STATUS(READY));
+}
+
+/* Provides an attached copy whose contents do not matter. Return: READY once there is one. */
+static struct replica_decision prepare_copy(const Swarm__V1__ReplicaOrder *o,
+                                            const struct replica_facts *f)
+{
+    if (f->image_bytes != 0 && f->created < o->config->recreate)
+        return delete_copy(f);
+    if (is_diskless(f) || (f->up && f->image_bytes == 0))
+        return take_down(f);
+    if (f->image_bytes == 0)
+        return run(REPLICA_CREATE);
+    return f->up ? report(STATUS(READY)) : run(REPLICA_UP);
+}
+
+/* ---- the states ------------------------------------------------------------------------------ */
+
+static struct replica_decision creating(const Swarm__V1__ReplicaOrder *o,
+                                        const struct replica_facts *f)
+{
+    bool alone = o->config->standby == 0;
+
+    if (f->paired != o->config->pairing) {
+        struct replica_decision d = prepare_copy(o, f);
+
+        if (d.status != STATUS(READY))
+            return d;
+        if (!alone)
+            return pair(o, false);
+    } else if (!is_intact(o, f) || pairing_has_failed(f)) {
+        return give_up(f);
+    }
+    if (!is_primary(o) || (!alone && f->link != REPLICA_CONNECTED))
+        return run(REPLICA_WAIT);
+    if (!alone && f->disk == REPLICA_DISK_INCONSISTENT)
+        return run(REPLICA_SKIP_SYNC);
+    if (!f->primary)
+        return promote(alone);
+    if (!f->formatted)
+        return run(f->in_use ? REPLICA_WAIT : REPLICA_FORMAT);
+    return alone ? report(STATUS(READY)) : seal(f);
+}
+
+static struct replica_decision single_primary(const Swarm__V1__ReplicaOrder *o,
+                                              const struct replica_facts *f)
+{
+    enum replica_disk needed =
+        o->config->accept_outdated ? REPLICA_DISK_OUTDATED : REPLICA_DISK_CONSISTENT;
+
+    if (is_diskless(f))
+        return take_down(f);
+    if (!f->up)
+        return f->image_bytes != 0 ? run(REPLICA_UP) : report(STATUS(UNUSABLE));
+    if (f->link != REPLICA_STANDALONE)
+        return run(REPLICA_DISCONNECT);
+    if (f->disk < needed) /* --force would promote even a partly synchronized copy */
+        return report(STATUS(UNUSABLE));
+    if (f->suspended) /* rule 2: this is the only place that resumes or forces a used copy */
+        return run(REPLICA_RESUME);
+    return f->primary ? serve(o, f) : promote(true);
+}
+
+static struct replica_decision single_standby(const Swarm__V1__ReplicaOrder *o,
+                                              const struct replica_facts *f)
+{
+    return f->primary || f->link != REPLICA_STANDALONE ? take_down(f) : prepare_copy(o, f);
+}
+
+static struct replica_decision syncing_primary(const Swarm__V1__ReplicaOrder *o,
+                                               const struct replica_facts *f)
+{
+    if (f->paired != o->config->pairing) {
+        if (f->image_bytes == 0)
+            return give_up(f);
+        /* Nothing here leads back to pair(), so the report stays true for this epoch. */
+        if (!f->primary || !f->mounted || is_diskless(f) || o->config->disconnect)
+            return report(STATUS(CURRENT));
+        return pair(o, false);
+    }
+    if (!is_intact(o, f))
+        return give_up(f);
+    if (o->config->disconnect || !f->mounted || pairing_has_failed(f))
+        return ask_to_continue_alone(f);
+    return seal(f);
+}
+
+static struct replica_decision syncing_standby(const Swarm__V1__ReplicaOrder *o,
+                                               const struct replica_facts *f)
+{
+    /* Rule 7: once paired, it may hold the only copy of a write, so it is not outdated again. */
+    if (f->paired == o->config->pairing)
+        return is_intact(o, f) && f->link != REPLICA_STANDALONE ? run(REPLICA_WAIT) : give_up(f);
+    if (!f->up || is_diskless(f))
+        return give_up(f);
+    return f->disk > REPLICA_DISK_OUTDATED ? run(REPLICA_OUTDATE) : pair(o, true);
+}
+
+static struct replica_decision protected_copy(const Swarm__V1__ReplicaOrder *o,
+                                              const struct replica_facts *f)
+{
+    struct replica_decision d = report(STATUS(READY));
+
+    if (!is_intact(o, f))
+        return give_up(f);
+    if (o->config->disconnect || f->link != REPLICA_CONNECTED || f->suspended ||
+        (is_primary(o) && !is_synchronized(f)))
+        return ask_to_continue_alone(f);
+    if (o->config->state == STATE(SWITCHING)) {
+        if (f->mounted)
+            return run(f->in_use ? REPLICA_WAIT : REPLICA_UNMOUNT);
+        return f->primary ? run(REPLICA_DEMOTE) : d;
+    }
+    /* Without --force, DRBD refuses the promotion if the connection has broken since. */
+    if (is_primary(o))
+        d = f->primary ? serve(o, f) : promote(false);
+    if (d.step == REPLICA_WAIT && f->image_bytes < o->size_bytes)
+        d.step = REPLICA_GROW_IMAGE;
+    else if (d.step == REPLICA_WAIT && f->mounted && f->file_system_bytes < o->usable_bytes)
+        d.step = REPLICA_RESIZE;
+    return d;
+}
+
+/* Rule 8: both connect as secondaries and discard nothing. DRBD's generation identifiers show
+ * whether one of them has continued without the other's disk. */
+static struct replica_decision recovering(const Swarm__V1__ReplicaOrder *o,
+                                          const struct replica_facts *f)
+{
+    if (f->primary || is_diskless(f))
+        return take_down(f);
+    if (!f->up)
+        return f->image_bytes != 0 ? run(REPLICA_UP) : report(STATUS(UNUSABLE));
+    if (f->link != REPLICA_STANDALONE && f->connection != o->config->epoch)
+        return run(REPLICA_DISCONNECT);
+    if (!is_primary(o) && (f->paired != o->config->pairing || f->disk <= REPLICA_DISK_OUTDATED))
+        return report(STATUS(STALE));
+    if (f->connection != o->config->epoch)
+        return (struct replica_decision){ .step = REPLICA_CONNECT,
+                                          .paired = f->paired,
+                                          .connection = o->config->epoch };
+    if (f->link != REPLICA_CONNECTED || f->disk != REPLICA_DISK_UP_TO_DATE ||
+        f->peer_disk == REPLICA_DISK_NONE)
+        return run(REPLICA_WAIT);
+    /* Of two equal copies, the primary's is used. */
+    return is_primary(o) || !is_synchronized(f) ? report(STATUS(CURRENT)) : run(REPLICA_WAIT);
+}
+
+static struct replica_decision follow_order(const Swarm__V1__ReplicaOrder *o,
+                                            const struct replica_facts *f)
+{
+    Swarm__V1__ReplicaConfig__State state = o->config->state;
+
+    if (o->hold || o->config->epoch < f->accepted) /* rules 9 and 1 */
+        return run(REPLICA_WAIT);
+    if (state == STATE(REMOVING))
+        return delete_copy(f);
+    if (o->config->epoch != f->accepted)
+        return run(REPLICA_ACCEPT);
+    if (state == STATE(CREATING))
+        return creating(o, f);
+    if (state == STATE(SINGLE))
+        return is_primary(o) ? single_primary(o, f) : single_standby(o, f);
+    if (state == STATE(SYNCING))
+        return is_primary(o) ? syncing_primary(o, f) : syncing_standby(o, f);
+    if (state == STATE(PROTECTED) || state == STATE(SWITCHING))
+        return protected_copy(o, f);
+    return state == STATE(RECOVERING) ? recovering(o, f) : run(REPLICA_WAIT);
+}
+
+static bool is_usable(const Swarm__V1__ReplicaOrder *o, const struct replica_facts *f)
+{
+    Swarm__V1__ReplicaConfig__State state = o->config->state;
+
+    return (state == STATE(SINGLE) || state == STATE(SYNCING) || state == STATE(PROTECTED)) &&
+           is_primary(o) && o->config->epoch == f->accepted && o->to_local == 0 && f->mounted &&
+           !f->busy && !f->suspended && f->disk == REPLICA_DISK_UP_TO_DATE;
+}
+
+static bool needs_idle_device(enum replica_step step)
+{
+    return step >= REPLICA_FORMAT || step == REPLICA_DEMOTE || step == REPLICA_DOWN ||
+           step == REPLICA_UP || step == REPLICA_CREATE || step == REPLICA_DELETE;
+}
+
+struct replica_decision replica_decide(const Swarm__V1__ReplicaOrder *order,
+                                       const struct replica_facts *f)
+{
+    struct replica_decision d = order != NULL ? follow_order(order, f) : take_down(f);
+
+    if (f->busy && needs_idle_device(d.step))
+        d.step = REPLICA_WAIT;
+    if (order == NULL)
+        return d;
+    if (d.step == REPLICA_CONNECT && order->peer_addr == 0)
+        d.step = REPLICA_WAIT;
+    d.usable = d.status != STATUS(DETACHED) && is_usable(order, f);
+    return d;
+}
