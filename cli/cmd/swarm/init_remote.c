@@ -109,6 +109,8 @@ static int set_up(struct cli *cli, const struct args *args, const struct strv *f
     membership = facts_may_init(&facts, err);
     if (membership < 0)
         return membership;
+    if (setup_install_replication(m, args, err) < 0)
+        return err->code;
     if (membership == FACTS_MEMBER)
         machine_say(m,
                     "the machine is already a manager; its version and settings are not changed");

@@ -160,7 +160,7 @@ static int add_machine(struct add *a, const char *destination, struct sw_err *er
     int r;
 
     if (setup_connect(&a->setup, destination, &m, &facts, err) < 0 ||
-        make_member(a, m, &facts, err) < 0 ||
+        setup_install_replication(m, a->args, err) < 0 || make_member(a, m, &facts, err) < 0 ||
         setup_label_node(a->cli, facts.node, destination, args_list(a->args, "label"), a->manager,
                          err) < 0)
         return err->code;

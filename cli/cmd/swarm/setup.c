@@ -146,6 +146,13 @@ static int install_release(struct setup *s, struct machine *m, const struct setu
                       version, plan->version, later ? "upgrade the swarm first or " : "");
 }
 
+int setup_install_replication(struct machine *m, const struct args *args, struct sw_err *err)
+{
+    if (!args_bool(args, "replication"))
+        return 0;
+    return machine_step(m, MACHINE_WORDS("install-replication"), NULL, NULL, err);
+}
+
 int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
                   const struct setup_plan *plan, struct sw_err *err)
 {

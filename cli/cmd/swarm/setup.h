@@ -18,7 +18,8 @@
     { "sudo-password-file", 0, OPT_STRING, "file", "Read the password for sudo from a file (\"-\" for STDIN)", NULL, NULL, false }, \
     { "timeout", 0, OPT_DURATION, NULL, "How long to wait for a node to become Ready (ns|us|ms|s|m|h)", "2m0s", NULL, false }
 #define SETUP_OPTION_PACKAGE \
-    { "package", 0, OPT_LIST, "path", "Package to install, or a directory with one for each architecture", NULL, NULL, false }
+    { "package", 0, OPT_LIST, "path", "Package to install, or a directory with one for each architecture", NULL, NULL, false }, \
+    { "replication", 0, OPT_BOOL, NULL, "Also install DRBD, which replicated volumes need", NULL, NULL, false }
 /* clang-format on */
 
 struct setup { /* initialize with {0} */
@@ -54,6 +55,10 @@ struct setup_plan {
  * start it. Return: as release_check(), source_find() and machine_step(). */
 int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
                   const struct setup_plan *plan, struct sw_err *err);
+
+/** setup_install_replication() - with --replication, install DRBD's tools and kernel module.
+ * Return: as machine_step(). */
+int setup_install_replication(struct machine *m, const struct args *args, struct sw_err *err);
 
 /** setup_label_node() - record @destination on the node @id, and set @labels ("key=value").
  * @promote: also make it a manager
