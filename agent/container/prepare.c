@@ -222,6 +222,8 @@ static char *image_wanted(const struct ctr *ctr)
 {
     const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
 
+    if (ctr_spec(ctr)->https_proxy)
+        return sw_strdup(IMAGE_EMPTY_ID);
     if (ctr->reused)
         return sw_strdup(ctr->record->image);
     return c->image_digest[0] != '\0' ? sw_asprintf("%s@%s", c->image, c->image_digest)

@@ -215,11 +215,12 @@ int image_resolve(const struct image_store *s, const char *what, struct image_co
                   struct sw_err *err)
 {
     SW_CLEANUP(image_config_free_ptr) struct image_config *c = NULL;
-    const struct image *img = NULL;
+    static const struct image empty = { .id = IMAGE_EMPTY_ID };
+    const struct image *img = &empty;
     json_t *root = NULL;
-    int r = image_find(s, what, &img, err);
+    int r = strcmp(what, empty.id) == 0 ? 0 : image_find(s, what, &img, err);
 
-    if (r == 0)
+    if (r == 0 && img != &empty)
         r = image_config_load(s, img, &root, err);
     if (r < 0)
         return r;

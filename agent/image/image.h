@@ -168,6 +168,9 @@ struct image_config {
     char *no_layers; /* if @n_lower is 0: an empty directory to use instead */
 };
 
+/* An image without files or settings. It is in no store, and only image_resolve() knows it. */
+#define IMAGE_EMPTY_ID "sha256:85819349c463598ec39054f754b610931aec26883963d5bafa79bd4b9d8b5020"
+
 /**
  * image_resolve() - find an image and read its config
  * @out: returned, image_config_free(); a copy, independent of the store

@@ -317,10 +317,11 @@ struct net_attach {
     const struct net_attachment *attachments;
     size_t n_attachments;
     enum net_egress egress;
-    bool router;     /* it may use other source addresses (anti-spoofing) */
-    bool single_use; /* its namespace is destroyed on detach, which deletes the egress link */
-    bool bridge;     /* it is on the default bridge network, which is then eth0 */
-    uint8_t mac[6];  /* of the egress link; all zero: derived from the address */
+    bool router;      /* it may use other source addresses (anti-spoofing) */
+    bool single_use;  /* its namespace is destroyed on detach, which deletes the egress link */
+    bool https_proxy; /* its egress link leads only into the ingress network */
+    bool bridge;      /* it is on the default bridge network, which is then eth0 */
+    uint8_t mac[6];   /* of the egress link; all zero: derived from the address */
     struct net_endpoint egress_endpoint; /* as in struct net_attachment, for the egress link */
     const char *egress_sysctls;
     const char *link_sysctls; /* "net.ipv4.conf.eth0.rp_filter=2,..."; NULL: none */

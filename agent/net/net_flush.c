@@ -127,7 +127,11 @@ static void flush_done(struct net_job *j)
             continue;
         t->mtu = f->tables[i].mtu;
         net_netd_table(net, t);
+        net_https_flushed(net, t, &f->tables[i].diff);
     }
+    for (size_t i = 0; net->ingress_watch != NULL && i < f->n_nodes; i++)
+        net->ingress_watch->on_silent(net->ingress_watch->arg, f->nodes[i],
+                                      f->reach[i] != KERN_REACHABLE);
     flush_free(f);
     net_problem_limits(net, false);
     net_flush_soon(net); /* for changes that arrived meanwhile */

@@ -22,6 +22,7 @@
  *   net_problem.c     reporting what does not work
  *   net_paths.c       "swarm node ping", and reporting broken paths to other nodes
  *   net_ports.c       reporting conflicts of published ports
+ *   net_https.c       the ingress table and the filter for the HTTPS proxy
  *   net_job.c         one job at a time on a worker thread */
 #ifndef SWARM_AGENT_NET_NET_PRIV_H
 #define SWARM_AGENT_NET_NET_PRIV_H
@@ -33,6 +34,7 @@
 #include "agent/net/local.h"
 #include "agent/net/model/replica.h"
 #include "agent/net/net.h"
+#include "agent/net/net_https.h"
 #include "agent/net/net_watchdog.h"
 #include "agent/netd/netd_client.h"
 #include "common/base/list.h"
@@ -224,6 +226,8 @@ struct net {
     struct net_applied applied;
     struct net_reset reset;
     struct net_listeners listeners;
+    const struct net_ingress_watch *ingress_watch; /* NULL: none */
+    bool synced; /* the kernel has had the complete tables of a leader */
     uint64_t netd_starts;
     uint64_t announcements;
     uint64_t failures;
@@ -260,6 +264,11 @@ void net_flush_fire(void *arg);        /* the flush timer */
 void net_flush_again(struct net *net); /* send the kernel a complete copy of every table */
 /** net_node_silent() - exclude a node's endpoints from load balancing, or include them again. */
 void net_node_silent(struct net *net, uint64_t node, enum kern_reach reach);
+
+/* net_https.c */
+/** net_https_flushed() - the kernel has been given @encoded, a NetworkTableDiff of @t. */
+void net_https_flushed(const struct net *net, const struct net_table *t,
+                       const struct sw_buf *encoded);
 
 /* net_applied.c */
 void net_applied_check(struct net *net); /* call when netd has answered a piece or is gone */

@@ -86,6 +86,7 @@ static int cont_new(struct kern *k, const struct kern_spec *s, struct kern_cont 
     c->bridge = a->bridge;
     c->router = a->router;
     c->single_use = a->single_use;
+    c->https_proxy = a->https_proxy;
     c->egress_endpoint = a->egress_endpoint;
     memcpy(c->mac, a->mac, sizeof(c->mac));
     c->id = sw_strdup(a->container_id);
@@ -347,6 +348,8 @@ int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, str
         r = port_modes_choose(c, s->a, err);
     if (r == 0)
         r = egress_ports_choose(k, c, s->adopt, err);
+    if (r == 0 && c->https_proxy) /* its rules are written only with all others */
+        k->node_dirty = true;
     if (r == 0 && !s->adopt)
         r = cont_node_rules(k, err);
     if (r == 0)

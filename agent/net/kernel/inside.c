@@ -24,7 +24,8 @@
 
 #define INSIDE_LO          1
 #define INSIDE_RULE_MTU4   998
-#define INSIDE_RULE_RETURN 999   /* earlier versions used 1000 and 1001 */
+#define INSIDE_RULE_RETURN 999 /* earlier versions used 1000 and 1001 */
+#define INSIDE_RULE_HTTPS  1002
 #define INSIDE_RULE_UDP6   32767 /* after the main table */
 
 /* -------------------------------------------------------------------------------- preparation */
@@ -186,6 +187,19 @@ static int inside_port(struct kern *k, struct nlk *nl, struct kern_port *p, stru
                            sysctls, err);
 }
 
+/* Everything but the replies of the mesh takes the egress link, even to the container's own ingress
+ * subnet. See rules_https.c. */
+static void inside_https_route(struct nlk *nl, const struct link_route *egress)
+{
+    const struct sw_ip gateway = sw_ip4(egress->gateway);
+    const struct policy_rule rule = { .family = AF_INET,
+                                      .pref = INSIDE_RULE_HTTPS,
+                                      .table = INSIDE_RULE_HTTPS };
+
+    policy_route_add(nl, &rule, egress->oif, &gateway);
+    policy_rule_add(nl, &rule);
+}
+
 static int inside_egress(struct kern *k, struct nlk *nl, struct kern_cont *c,
                          struct sysctls sysctls, struct sw_err *err)
 {
@@ -204,6 +218,8 @@ static int inside_egress(struct kern *k, struct nlk *nl, struct kern_cont *c,
     route.oif = l.index;
     if (kern_gateway_port(c) == NULL)
         link_route_add(nl, &route);
+    if (c->https_proxy)
+        inside_https_route(nl, &route);
     if (c->bridge) { /* the default bridge has no ports: route to its other containers */
         route.dst = sw_ip4_number(range.ip);
         route.dst_len = range.bits;

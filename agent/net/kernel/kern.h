@@ -108,6 +108,7 @@ struct kern_cont {
     uint8_t mac[6];          /* of the egress link; all zero: derived from the address */
     bool bridge;             /* net_attach.bridge */
     bool single_use;         /* net_attach.single_use */
+    bool https_proxy;        /* net_attach.https_proxy */
     bool router;             /* net_attach.router, or set by kern_let_route() */
     struct net_result result;
     bool dirty;       /* rules to be built from nothing */

@@ -196,6 +196,27 @@ void mesh_leg_delete(struct kern *k, struct kern_net *n)
     n->has_leg = false;
 }
 
+static bool has_https_proxy(const struct kern *k)
+{
+    const struct kern_cont *c;
+
+    for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;)
+        if (c->https_proxy)
+            return true;
+    return false;
+}
+
+static void container_rules(struct sw_buf *b, const struct kern_cont *c)
+{
+    char link[NET_IFNAME_MAX];
+
+    egress_ports_text(b, c, true);
+    if (!c->https_proxy)
+        return;
+    name_of_port(link, c->id, 0);
+    rules_https_link(b, link, KERN_LEG_NAME);
+}
+
 static void mesh_everything(struct kern *k, struct sw_buf *b)
 {
     SW_CLEANUP(table_free_ptr) struct table *mesh = NULL;
@@ -209,6 +230,7 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
                                .drop_iscsi = k->defaults.iscsi == NET_ISCSI_DROP,
                                .leg_input =
                                    k->replication.n > 0 ? KERN_REPLICATION_LISTENERS : NULL,
+                               .https_proxy = has_https_proxy(k),
                                .forward_drop = forwarding_is_restricted(k, FORWARDING_IP4) };
     struct kern_cont *c;
     const struct kern_net *n;
@@ -220,7 +242,7 @@ static void mesh_everything(struct kern *k, struct sw_buf *b)
     rules_mesh_base(b, &k->mesh_rules.balancers, KERN_LEG_NAME, mesh_has_ip6(k),
                     (uint32_t)k->node_key);
     while ((c = sw_map_next(&k->conts, &it)) != NULL)
-        egress_ports_text(b, c, true);
+        container_rules(b, c);
     if (k->mesh != NULL && (mesh = table_index_view(k->mesh->index, TABLE_SERVICES)) == NULL)
         b->failed = true;
     rules_mesh(b, &k->mesh_rules.balancers, NULL, mesh);

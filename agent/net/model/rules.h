@@ -107,6 +107,7 @@ struct rules_node {
     bool drop_iscsi;                 /* to link-local addresses */
     uint32_t leg_snat;               /* SNAT to this address on @leg; 0: masquerade */
     bool forward_drop;               /* forward container traffic only */
+    bool https_proxy;                /* rules_https_link() follows */
     const char *leg_input; /* a prefix that accepts connections from @leg after DNAT, or NULL */
 };
 /** rules_forward_drop() - the last rules of chain "forward" in @table ("ip swarm"): drop what
@@ -117,6 +118,14 @@ void rules_forward_drop(struct sw_buf *b, const char *table);
  * the existing table is deleted first. The caller adds mesh and host ports in the same
  * transaction. */
 void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh);
+
+/** rules_https_link() - let the HTTPS proxy behind the egress link @link reach only @leg. */
+void rules_https_link(struct sw_buf *b, const char *link, const char *leg);
+/** rules_https_filter() - in the proxy's namespace: declare the set of its destinations. With
+ * @replace, also empty the set and write the rules. */
+void rules_https_filter(struct sw_buf *b, bool replace);
+/** rules_https_destination() - add or delete an element such as "10.0.0.5 . 80". */
+void rules_https_destination(struct sw_buf *b, const char *destination, bool add);
 
 /* The bit of the packet mark that routes an IPv4 packet into the ingress network. Tailscale
  * (0xff0000), wg-quick (0xca6c) and kube-proxy (0xc000) do not use it. */

@@ -134,6 +134,9 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
                   n->egress);
     sw_buf_puts(b, "add rule " T "forward ct state established,related accept\n"
                    "add rule " T "forward ct status dnat accept\n");
+    if (n->https_proxy)
+        sw_buf_puts(b, "add chain " T "https\n"
+                       "add rule " T "forward jump https\n");
     if (n->drop_link_local)
         node_link_local(b, n);
     if (n->drop_iscsi)

@@ -224,6 +224,20 @@ static void replicated_volumes(struct fixture *f)
     check(f, kern_replication_set(k, NULL, 0, &f->err));
 }
 
+static void https_proxy(struct fixture *f, const char *container)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct kern *k = lab_in(&f->lab, 0);
+
+    kern_cont_find(k, container)->https_proxy = k->node_dirty = true;
+    check(f, kern_repair(k, &f->err));
+    rules_https_filter(&b, true);
+    rules_https_destination(&b, "10.0.0.5 . 80", true);
+    rules_https_destination(&b, "10.0.0.6 . 8080", true);
+    rules_https_destination(&b, "10.0.0.5 . 80", false);
+    check(f, kern_nft(k, k->nft, &b, &f->err));
+}
+
 static void generate_all_rules(void **state)
 {
     struct fixture *f = *state;
@@ -246,6 +260,7 @@ static void generate_all_rules(void **state)
     publish(f, "standalone", standalone, 0);
     for (unsigned i = 0; i < SW_ARRAY_LEN(locals); i++)
         local_network(f, &locals[i], 100 + i);
+    https_proxy(f, "standalone");
     kern_detach(lab_in(&f->lab, 0), (const char *[]){ "c0", "standalone", "routed" }, 3);
     check(f, kern_remove(lab_in(&f->lab, 0), NET, &f->err));
     check(f, kern_remove(lab_in(&f->lab, 0), 102, &f->err));

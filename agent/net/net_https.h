@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * net_https.h - what the controller of the HTTPS proxy needs from the network: the endpoints of the
+ * ingress network, and the filter for the proxy's outgoing connections. */
+#ifndef SWARM_AGENT_NET_NET_HTTPS_H
+#define SWARM_AGENT_NET_NET_HTTPS_H
+
+#include <stdbool.h>
+
+#include "common/base/err.h"
+#include "common/base/strs.h"
+#include "swarm/v1/network.pb-c.h"
+
+struct net;
+
+/* The callbacks run on the loop after the kernel has the change, so a new endpoint is reachable, and
+ * before the callback of net_when_applied(). */
+struct net_ingress_watch {
+    /** on_table() - a difference, or a complete copy in one piece. @diff is borrowed. */
+    void (*on_table)(void *arg, const Swarm__V1__NetworkTableDiff *diff);
+    /** on_silent() - the data plane of @node has stopped answering, or answers again. */
+    void (*on_silent)(void *arg, uint64_t node, bool silent);
+    /** on_synced() - the table now comes from a leader, and no longer only from the disk. */
+    void (*on_synced)(void *arg);
+    void *arg;
+};
+
+/** net_watch_ingress() - report the present state inside this call, and then each change. @watch is
+ * borrowed until it is replaced; NULL ends the watch. */
+void net_watch_ingress(struct net *net, const struct net_ingress_watch *watch);
+
+enum net_filter_change { NET_FILTER_REPLACE, NET_FILTER_ADD, NET_FILTER_DELETE };
+
+/**
+ * net_https_filter() - change the only destinations to which the proxy may open connections
+ * @netns_fd:     borrowed; the proxy's network namespace
+ * @destinations: borrowed; each has the form "10.0.0.5 . 80"
+ *
+ * The first change must be NET_FILTER_REPLACE. Blocks; any thread.
+ * Return: 0 or a negative error. syscalls: setns
+ */
+int net_https_filter(int netns_fd, enum net_filter_change change,
+                     const struct sw_strs *destinations, struct sw_err *err);
+
+#endif
