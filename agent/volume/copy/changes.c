@@ -53,22 +53,39 @@ enum copy_writers copy_find_writers(int fd)
     return COPY_WRITERS_NONE;
 }
 
-void copy_set_stamp(struct copy_entry *file, const struct stat *st, const struct timespec *before)
+bool copy_ctime_is_past(const struct stat *st, const struct timespec *before)
 {
     const struct timespec *ctime = &st->st_ctim;
     /* ext4 with small inodes stores whole seconds. */
     const int64_t tick_ns = ctime->tv_nsec == 0 ? 2 * SW_NS_PER_S : COPY_TICK_MS * SW_NS_PER_MS;
 
-    file->stamp =
-        (struct copy_stamp){ st->st_dev, st->st_ino, st->st_size, ctime->tv_sec, ctime->tv_nsec };
-    file->stamped =
-        ctime->tv_sec < before->tv_sec - 2 ||
-        (ctime->tv_sec <= before->tv_sec &&
-         (before->tv_sec - ctime->tv_sec) * SW_NS_PER_S + before->tv_nsec - ctime->tv_nsec >
-             tick_ns);
+    return ctime->tv_sec < before->tv_sec - 2 ||
+           (ctime->tv_sec <= before->tv_sec &&
+            (before->tv_sec - ctime->tv_sec) * SW_NS_PER_S + before->tv_nsec - ctime->tv_nsec >
+                tick_ns);
+}
+
+void copy_set_stamp(struct copy_entry *file, const struct stat *st, const struct timespec *before)
+{
+    file->stamp = (struct copy_stamp){ st->st_dev, st->st_ino, st->st_size, st->st_ctim.tv_sec,
+                                       st->st_ctim.tv_nsec };
+    file->stamped = copy_ctime_is_past(st, before);
 }
 
 /* ---- blocks ---------------------------------------------------------------------------------- */
+
+void copy_run_parallel(void *(*run)(void *arg), void *arg)
+{
+    const long wanted = sysconf(_SC_NPROCESSORS_ONLN);
+    pthread_t threads[THREADS_MAX - 1];
+    long n = 0;
+
+    while (n + 1 < SW_MIN(wanted, THREADS_MAX) && pthread_create(&threads[n], NULL, run, arg) == 0)
+        n++;
+    (void)run(arg);
+    while (n > 0)
+        (void)pthread_join(threads[--n], NULL);
+}
 
 struct search {
     const struct copy_context *c;
@@ -119,9 +136,6 @@ uint16_t *copy_find_changes(const struct copy_context *c, const struct copy_inod
 {
     const uint64_t size = (uint64_t)i->st.st_size;
     struct search s = { .c = c, .inode = i, .file = file };
-    pthread_t threads[THREADS_MAX - 1];
-    long wanted;
-    long n = 0;
 
     /* A file that is mostly holes or mostly new is read faster in one go. */
     if (size < PARALLEL_MIN_BYTES || (uint64_t)file->n_blocks * c->block_bytes < size / 4)
@@ -130,12 +144,6 @@ uint16_t *copy_find_changes(const struct copy_context *c, const struct copy_inod
     s.masks = sw_try_calloc(s.n_chunks, sizeof(*s.masks));
     if (s.masks == NULL)
         return NULL;
-    wanted = sysconf(_SC_NPROCESSORS_ONLN);
-    while (n + 1 < SW_MIN(wanted, THREADS_MAX) &&
-           pthread_create(&threads[n], NULL, compare_chunks, &s) == 0)
-        n++;
-    (void)compare_chunks(&s);
-    while (n > 0)
-        (void)pthread_join(threads[--n], NULL);
+    copy_run_parallel(compare_chunks, &s);
     return s.masks;
 }

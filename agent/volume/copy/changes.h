@@ -31,9 +31,15 @@ enum copy_writers { COPY_WRITERS_NONE, COPY_WRITERS_SOME, COPY_WRITERS_UNKNOWN }
 /** copy_find_writers() - rule 2 for the regular file @fd, which is open for reading. */
 enum copy_writers copy_find_writers(int fd);
 
-/** copy_set_stamp() - give @file the stamp of @st, subject to rule 1. @before is the time by
- * CLOCK_REALTIME_COARSE from before @st was read. */
+/** copy_ctime_is_past() - rule 1. @before is the time by CLOCK_REALTIME_COARSE from before @st was read. */
+bool copy_ctime_is_past(const struct stat *st, const struct timespec *before);
+
+/** copy_set_stamp() - give @file the stamp of @st, subject to rule 1. */
 void copy_set_stamp(struct copy_entry *file, const struct stat *st, const struct timespec *before);
+
+/** copy_run_parallel() - call @run on this thread and on one more for each further processor, up to a
+ * limit, and wait for all of them. */
+void copy_run_parallel(void *(*run)(void *arg), void *arg);
 
 /**
  * copy_find_changes() - compare a large file with its entry in the index, on several threads

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * local.h - copy a group of volumes into a directory of this node, all as of one instant.
+ *
+ *   prepare --> (the caller pauses the writers) --> final pass --> (it resumes them) --> finish
+ *
+ * These three steps block, and run on one thread at a time. All state about files is on the disk, so
+ * the memory does not depend on the volumes. README.md describes the passes and the fingerprints. */
+#ifndef SWARM_AGENT_VOLUME_COPY_LOCAL_H
+#define SWARM_AGENT_VOLUME_COPY_LOCAL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/err.h"
+
+#define LOCAL_COPY_FINGERPRINT_CHARS 64
+/* A file that is open for writing counts as unchanged only if its ctime is this old. The kernel sets the
+ * ctime when direct I/O is submitted, and offers no way to wait for another process's direct I/O. */
+#define LOCAL_COPY_QUIET_S 60
+
+struct local_copy; /* opaque */
+
+struct local_copy_source { /* the strings are copied */
+    const char *name;      /* for messages */
+    const char *path;      /* the directory with the files */
+    const char *previous;  /* the fingerprint of an earlier copy, or "" */
+    uint64_t generation;   /* must change whenever the file system may have lost unsynced changes */
+    bool live;             /* it only gets a fingerprint, and is not copied */
+};
+
+struct local_copy_result {
+    const char *path; /* of the copy, or of a live source; NULL if it equals the earlier copy */
+    char fingerprint[LOCAL_COPY_FINGERPRINT_CHARS + 1]; /* "": a change could go unnoticed */
+    uint64_t bytes;                                     /* disk space of the source's files */
+    bool changed_in_pause; /* a process that was not paused has written during the final pass */
+};
+
+/** local_copy_new() - an empty group. @dir (copied) must not exist, and is created when it is needed.
+ * @quiet_s: LOCAL_COPY_QUIET_S. Return: one reference. */
+struct local_copy *local_copy_new(const char *dir, unsigned quiet_s);
+/** local_copy_add() - add a volume, before the first step. */
+void local_copy_add(struct local_copy *c, const struct local_copy_source *source);
+
+/** local_copy_ref(), local_copy_unref() - any thread. After the last reference, the directory is removed in
+ * the background. */
+struct local_copy *local_copy_ref(struct local_copy *c);
+void local_copy_unref(struct local_copy *c);
+/** local_copy_cancel() - make the current and all later steps fail with SW_E_CANCELED. Any thread. */
+void local_copy_cancel(struct local_copy *c);
+
+/** local_copy_prepare() - copy the changed volumes until another pass would not shorten the final one.
+ * Return: 0; -ENOSPC before the disk is full; SW_E_UNSUPPORTED for a tree that is too deep; SW_E_CONFLICT
+ * if a volume was replaced; SW_E_CANCELED; -errno. */
+int local_copy_prepare(struct local_copy *c, struct sw_err *err);
+/** local_copy_needs_pause() - false if nothing has changed meanwhile, so that no final pass is needed. */
+bool local_copy_needs_pause(const struct local_copy *c);
+/** local_copy_final_pass() - copy the rest. Return: as local_copy_prepare(). */
+int local_copy_final_pass(struct local_copy *c, struct sw_err *err);
+/** local_copy_finish() - build the trees. Return: as local_copy_prepare(); -EAGAIN if a volume that
+ * seemed unchanged has changed, in which case the steps can be repeated. */
+int local_copy_finish(struct local_copy *c, struct sw_err *err);
+
+/** local_copy_result() - of volume number @i, after local_copy_finish(). Borrowed. */
+const struct local_copy_result *local_copy_result(const struct local_copy *c, size_t i);
+/** local_copy_instant_ns() - the time at which the volumes were as in the results. */
+int64_t local_copy_instant_ns(const struct local_copy *c);
+
+struct local_copy_room {
+    uint64_t available_bytes; /* 0 also if the inodes are running out */
+    uint64_t reserve_bytes;   /* to be left to others: a twentieth of the disk, and at most 4 GiB */
+};
+/** local_copy_room() - the space on the file system of @path; none if that fails. */
+struct local_copy_room local_copy_room(const char *path);
+
+#endif
