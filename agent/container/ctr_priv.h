@@ -59,6 +59,7 @@ struct ctr {
 
     struct container *container; /* the sandbox, or NULL */
     bool holds_files;            /* ops->ask_files() has succeeded and ops->drop_files() is due */
+    bool awaits_volume;          /* see volume_hold.h */
     bool reused;                 /* after ctr_reset(): keeps its image, writable layer and ports */
     int64_t grace_ms;            /* of the last ctr_stop() */
     struct sw_timer stop_delay;  /* sends the stop request after draining, or retries it */
@@ -92,7 +93,8 @@ struct ctr_table {
     struct sw_strs unerased; /* the ids of removed containers that still have a record */
     bool incomplete; /* some records are unreadable, so unknown sandboxes must not be removed */
     struct sw_list list;
-    struct sw_map by_id; /* the containers that have an id */
+    struct sw_map by_id;         /* the containers that have an id */
+    struct sw_strs held_volumes; /* see volume_hold.h */
     struct ctr_probe_counts probe_counts;
     struct adoption *adoption; /* set while ctr_table_start() is in progress */
 };

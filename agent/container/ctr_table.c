@@ -80,6 +80,7 @@ void ctr_table_free(struct ctr_table *table)
     sw_list_each_safe(l, &table->list) ctr_free(sw_list_entry(l, struct ctr, link));
     sw_map_fini(&table->by_id);
     sw_strs_fini(&table->unerased);
+    sw_strs_fini(&table->held_volumes);
     records_close(&table->records);
     wal_free(table->wal);
     node_db_close(table->file);

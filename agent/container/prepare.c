@@ -7,6 +7,7 @@
 #include "agent/container/ctr_priv.h"
 #include "agent/container/log/log_options.h"
 #include "agent/container/spec/spec.h"
+#include "agent/container/volume_hold.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
@@ -177,6 +178,40 @@ static int ask_files(struct ctr *ctr, struct sw_err *err)
     return r;
 }
 
+/* ---- held volumes ---------------------------------------------------------------------------- */
+
+static bool has_held_volume(const struct ctr *ctr)
+{
+    const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (sw_strs_has(&ctr->table->held_volumes, c->mounts[i]->source))
+            return true;
+    }
+    return false;
+}
+
+void ctr_table_hold_volume(struct ctr_table *table, const char *name)
+{
+    sw_strs_add(&table->held_volumes, name);
+}
+
+void ctr_table_release_volume(struct ctr_table *table, const char *name)
+{
+    static const struct sw_err no_error = { 0 };
+
+    sw_strs_remove(&table->held_volumes, sw_strs_index(&table->held_volumes, name));
+    sw_list_each_safe(l, &table->list)
+    {
+        struct ctr *ctr = sw_list_entry(l, struct ctr, link);
+
+        if (!ctr->awaits_volume || has_held_volume(ctr))
+            continue;
+        ctr->awaits_volume = false;
+        ctr_resume_prepare(ctr, &no_error);
+    }
+}
+
 /* ---- image ----------------------------------------------------------------------------------- */
 
 struct ctr_fetch {
@@ -256,7 +291,8 @@ static void with_image(struct ctr *ctr, bool may_fetch)
         image_touch(ctr->table->o.images, config->id);
         r = ctr_plugins_prepare(ctr, config, &err);
     }
-    if (r == CTR_PLUGINS_PENDING)
+    ctr->awaits_volume = r == 0 && has_held_volume(ctr);
+    if (r == CTR_PLUGINS_PENDING || ctr->awaits_volume)
         ctr_go(ctr, CTR_RESOLVING);
     else if (r == 0)
         r = with_volumes(ctr, config, &err);
@@ -297,6 +333,7 @@ bool ctr_cancel_inputs(struct ctr *ctr)
         ctr->stage != CTR_AWAITING_FILES)
         return false;
     volume_servers_free(sw_steal(ctr->servers));
+    ctr->awaits_volume = false;
     ctr_plugins_cancel(ctr);
     ctr_drop_fetch(ctr);
     ctr_drop_files(ctr);

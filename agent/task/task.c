@@ -11,6 +11,8 @@
  *                                                               |
  *                                                        task_forget(): REMOVING --> GONE
  *
+ * task_restart() leads from PREPARED or STARTED through STOPPING back to IDLE.
+ *
  * A verdict is the terminal state that will be reported once the container is stopped: the first
  * one stays. A stop is ordered even where no container runs, so that what prepare() half made is
  * given up; prepare() and start() still answer before the stop does. */
@@ -48,7 +50,7 @@ static const struct sw_state phases[] = {
     [PREPARED] = { "prepared", SW_BIT(STARTING) | SW_BIT(STOPPING) },
     [STARTING] = { "starting", SW_BIT(STARTED) | SW_BIT(PREPARED) | SW_BIT(STOPPING) },
     [STARTED] = { "started", SW_BIT(STOPPING) },
-    [STOPPING] = { "stopping", SW_BIT(STOPPED) },
+    [STOPPING] = { "stopping", SW_BIT(STOPPED) | SW_BIT(IDLE) },
     [STOPPED] = { "stopped", SW_BIT(REMOVING) },
     [REMOVING] = { "removing", SW_BIT(GONE) },
     [GONE] = { "gone", 0 },
@@ -72,6 +74,7 @@ struct task {
     bool paused;          /* see task_on_prepare_paused() */
     bool held;            /* interrupted, and waiting for the managers to assign it again */
     bool restart_waits;   /* interrupted, and assigned again with AssignedTask.restart_wait */
+    bool restart;         /* from task_restart() until the container has stopped */
     bool again;           /* interrupted, and the new process has not been reported yet */
     int64_t held_till_ns; /* end of that wait; 0 until the first task_step() */
     int64_t retry_ns;     /* no order before; 0: at once */
@@ -281,6 +284,19 @@ void task_forget(struct task *t)
     t->forgotten = true;
 }
 
+bool task_restart(struct task *t)
+{
+    if (task_is_ending(t) || (t->phase != PREPARED && t->phase != STARTED))
+        return false;
+    t->restart = true;
+    return true;
+}
+
+bool task_stops_for_restart(const struct task *t)
+{
+    return t->restart && t->phase == STOPPING && !task_is_ending(t);
+}
+
 bool task_is_gone(const struct task *t)
 {
     return t->phase == GONE;
@@ -428,6 +444,8 @@ void task_on_warning(struct task *t, const char *what)
 
 void task_on_exited(struct task *t, int exit_code, const char *why)
 {
+    if (task_stops_for_restart(t))
+        return;
     t->status->exit_code = exit_code;
     t->status->has_exit_code = true;
     t->status->interrupted = false;
@@ -473,7 +491,8 @@ void task_on_stopped(struct task *t, int result, const struct sw_err *err)
         return;
     }
     (void)err; /* whatever it was: there is nothing more to try */
-    go(t, STOPPED);
+    go(t, task_stops_for_restart(t) ? IDLE : STOPPED);
+    t->restart = false;
 }
 
 void task_on_removed(struct task *t, int result, const struct sw_err *err)
@@ -581,6 +600,12 @@ static void run(struct task *t)
 /* On the way up. Return: true when something changed, so look again. */
 static bool climb(struct task *t)
 {
+    if (t->restart && !t->unhealthy && (t->phase == PREPARED || t->phase == STARTED)) {
+        if (t->status->state == STATE(RUNNING))
+            begin_restart(t);
+        stop(t);
+        return true;
+    }
     switch (t->phase) {
     case IDLE:
         if (t->assigned->desired <= STATE(ACCEPTED) || t->held || t->restart_waits)
@@ -699,7 +724,7 @@ int64_t task_step(struct task *t, int64_t now_ns)
             break;
         if (t->retry_ns != 0) {
             t->retry_ns = 0;
-            if (down)
+            if (down || t->restart)
                 order_again(t);
         }
         again = down ? descend(t) : climb(t);

@@ -91,6 +91,12 @@ int task_update(struct task *t, const Swarm__V1__AssignedTask *assigned);
 bool task_on_session_lost(struct task *t);
 /** task_forget() - its object is gone: stop if need be, remove. Call task_step() next. */
 void task_forget(struct task *t);
+/** task_restart() - stop the container, and prepare and start it again, without ending the task. It is
+ * reported as after an interruption. Return: true if task_step() is due; false, without effect, if the task is
+ * ending, has no container yet, or has an operation in progress. */
+bool task_restart(struct task *t);
+/** task_stops_for_restart() - a prepare() will follow the stop() that is in progress. */
+bool task_stops_for_restart(const struct task *t);
 /** task_is_gone() - forgotten and removed: the owner may free it. */
 bool task_is_gone(const struct task *t);
 /** task_is_restarting() - it was interrupted, and has neither ended nor become healthy again. */

@@ -109,6 +109,10 @@ static void on_stopped(struct unit *u, int result, const struct sw_err *err)
     if (u->start_canceled) /* the container does not know of that start */
         task_on_started(u->task, SW_E_CANCELED, NULL, 0, false, NULL);
     u->start_canceled = false;
+    if (task_stops_for_restart(u->task)) {
+        task_lease_remove(u); /* the next shim needs a lease of its own */
+        ctr_reset(u->ctr);
+    }
     if (result == 0 && u->log_tail == NULL && task_is_failing(u->task))
         u->log_tail = log_tail_read(u->w->o.loop, u->ctr, on_log_tail, u);
     if (u->log_tail == NULL)

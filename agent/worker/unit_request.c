@@ -6,6 +6,7 @@
  * task itself stays until the managers delete it. */
 #include <signal.h>
 
+#include "agent/worker/restart.h"
 #include "agent/worker/unit.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -101,6 +102,14 @@ bool worker_task_has_ended(const struct worker *w, const char *container_id)
     const struct unit *u = find_unit(w, container_id);
 
     return u != NULL && !task_holds_resources(u->task);
+}
+
+void worker_restart_container(struct worker *w, const char *container_id)
+{
+    struct unit *u = find_unit(w, container_id);
+
+    if (u != NULL && sw_list_empty(&u->requests) && task_restart(u->task))
+        sw_timer_start(&u->step, 0);
 }
 
 static int check(const struct unit *u, const struct ctr_info *i, const struct worker_request *r,
