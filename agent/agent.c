@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/api/api.h"
+#include "agent/api/backup/backup.h"
 #include "agent/api/create/build_step.h"
 #include "agent/api/engine_id.h"
 #include "agent/audit/audit.h"
@@ -93,6 +94,7 @@ struct agent {
     struct health *health;
     struct audit *audit;
     struct agent_api api;
+    struct node_backup *backup;
     struct http_server *http;
     struct http_server *read_only_http;
     struct listeners *listeners;
@@ -259,6 +261,7 @@ static void on_worker_started(void *arg)
 
     socket_mounts_repair(&a->socket_repair, a->loop, a->ctr_table, a->sockets);
     standalone_table_ready(a->standalone_table);
+    node_backup_start(a->backup);
     member_start(a->member);
     release_api(a);
     sw_timer_start(&a->tidy, TIDY_MS);
@@ -693,6 +696,8 @@ static int build_api(struct agent *a, struct sw_err *err)
                                  .member = a->member };
     r = agent_api_init(&a->api, err);
     if (r == 0)
+        r = node_backup_new(&a->backup, &a->api, err);
+    if (r == 0)
         r = http_server_new(&a->http, a->loop, a->api.router, &server, err);
     if (r == 0)
         r = agent_api_listen(a->http, a->sockets, a->socket, a->o.socket_group, err);
@@ -820,6 +825,7 @@ static void on_end(void *arg)
     image_gc_stop(a->image_gc);
     managed_free(sw_steal(a->managed_plugins));
     member_stop(a->member);
+    node_backup_stop(a->backup);
     volume_mover_fini(&a->mover);
     event_swarm_free(a->swarm_events);
     a->swarm_events = NULL;
@@ -870,6 +876,7 @@ void agent_free(struct agent *a)
     if (a == NULL)
         return;
     agent_api_fini(&a->api);
+    node_backup_free(a->backup);
     member_free(a->member);
     image_gc_free(a->image_gc);
     image_names_free(a->swarm.names);

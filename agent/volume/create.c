@@ -59,11 +59,11 @@ static void pack_record(const struct volume_wish *w, bool imported, struct sw_bu
 
 /* ---- the directory --------------------------------------------------------------------------- */
 
-static int write_record(const char *path, const struct sw_buf *record, struct sw_err *err)
+int volume_write_file(const char *path, const struct sw_buf *bytes, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr)
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-    int r = fd < 0 ? -errno : sw_write_all(fd, record->data, record->len);
+    int r = fd < 0 ? -errno : sw_write_all(fd, bytes->data, bytes->len);
 
     if (r == 0)
         return 0;
@@ -88,7 +88,7 @@ static int fill(const char *dir, const struct sw_buf *record, struct sw_err *err
 
     if (mkdir(dir, 0755) < 0 || mkdir(data, 0755) < 0)
         return sw_err_errno(err, errno, "make '%s'", data);
-    return write_record(path, record, err);
+    return volume_write_file(path, record, err);
 }
 
 int volume_make_directory(const char *dir, const char *name, struct sw_err *err)
@@ -207,7 +207,7 @@ int volume_take(struct volumes *all, const char *name, const char *dir, struct s
 
     pack_record(&(struct volume_wish){ 0 }, false, &record);
     /* If the disk is full, the volume only lacks its label. */
-    (void)write_record(path, &record, &nonfatal);
+    (void)volume_write_file(path, &record, &nonfatal);
     if (renameat2(AT_FDCWD, dir, AT_FDCWD, target, RENAME_NOREPLACE) < 0)
         return sw_err_errno(err, errno, "move it to '%s'", all->dir);
     sync_volume(all, target);

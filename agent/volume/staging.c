@@ -9,21 +9,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/volume/volume_priv.h"
+#include "agent/volume/staging_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/io/syncer.h"
 #include "common/log/log.h"
 
-struct volume_staging {
-    struct volumes *all;
-    char *name;
-    bool replace;
-    char *dir, *data;               /* the staging directory and its "_data" */
-    char *target_dir, *target_data; /* the same of the volume */
-};
-
-static bool has_entries(const char *path)
+bool volume_dir_has_entries(const char *path)
 {
     DIR *d = opendir(path);
     unsigned n = 0;
@@ -36,7 +28,7 @@ static bool has_entries(const char *path)
     return n == 3;
 }
 
-static int check_target(const struct volume_staging *s, struct sw_err *err)
+int volume_staging_check(const struct volume_staging *s, struct sw_err *err)
 {
     struct statx x = { 0 };
 
@@ -49,7 +41,7 @@ static int check_target(const struct volume_staging *s, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "'%s' is a symbolic link or a mount point, and cannot be replaced",
                           s->target_data);
-    if (!s->replace && has_entries(s->target_data))
+    if (!s->replace && volume_dir_has_entries(s->target_data))
         return sw_err_set(err, SW_E_CONFLICT,
                           "volume %s is not empty; use --replace to discard its files", s->name);
     return 0;
@@ -66,16 +58,21 @@ static int copy_owner_and_mode(const struct volume_staging *s, struct sw_err *er
     return 0;
 }
 
-static void set_paths(struct volume_staging *s, const char *name)
+char *volumes_temporary_path(const struct volumes *all)
 {
     uint8_t random[8];
     char suffix[2 * sizeof(random) + 1];
 
     sw_random(random, sizeof(random));
     sw_hex(random, sizeof(random), suffix);
+    return sw_asprintf("%s/" VOLUME_NEW ".%s", all->dir, suffix);
+}
+
+static void set_paths(struct volume_staging *s, const char *name)
+{
     s->name = sw_strdup(name);
-    s->dir = sw_asprintf("%s/" VOLUME_NEW ".%s", s->all->dir, suffix);
-    s->data = sw_asprintf("%s/" VOLUME_NEW ".%s/" VOLUME_DATA, s->all->dir, suffix);
+    s->dir = volumes_temporary_path(s->all);
+    s->data = sw_asprintf("%s/" VOLUME_DATA, s->dir);
     s->target_dir = sw_asprintf("%s/%s", s->all->dir, name);
     s->target_data = sw_asprintf("%s/%s/" VOLUME_DATA, s->all->dir, name);
 }
@@ -91,7 +88,7 @@ int volume_staging_new(struct volume_staging **out, struct volumes *all, const c
     s->all = all;
     s->replace = replace;
     set_paths(s, name);
-    if (check_target(s, err) < 0 || volume_make_directory(s->dir, name, err) < 0 ||
+    if (volume_staging_check(s, err) < 0 || volume_make_directory(s->dir, name, err) < 0 ||
         copy_owner_and_mode(s, err) < 0) {
         volume_staging_free(s);
         return err->code;
@@ -109,7 +106,8 @@ const char *volume_staging_path(const struct volume_staging *s)
  * created after the check. */
 static int exchange_files(const struct volume_staging *s, struct sw_err *err)
 {
-    const unsigned flags = s->replace && has_entries(s->target_data) ? RENAME_EXCHANGE : 0;
+    const unsigned flags =
+        s->replace && volume_dir_has_entries(s->target_data) ? RENAME_EXCHANGE : 0;
 
     if (renameat2(AT_FDCWD, s->data, AT_FDCWD, s->target_data, flags) < 0)
         return sw_err_errno(err, errno, "replace '%s'", s->target_data);
@@ -122,7 +120,7 @@ int volume_staging_commit(struct volume_staging *s, struct sw_err *err)
 {
     struct volumes *all = s->all;
 
-    if (check_target(s, err) < 0)
+    if (volume_staging_check(s, err) < 0)
         return err->code;
     if (volume_refresh(all, s->name) != NULL)
         return exchange_files(s, err);

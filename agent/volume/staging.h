@@ -35,4 +35,23 @@ int volume_staging_commit(struct volume_staging *s, struct sw_err *err);
  * the old ones. */
 void volume_staging_free(struct volume_staging *s);
 
+/** volumes_temporary_path() - an unused path next to the volumes, which the next start of swarmd removes.
+ * Return: release with sw_free(). */
+char *volumes_temporary_path(const struct volumes *all);
+
+struct volume_restore {             /* borrowed */
+    struct volume_staging *staging; /* with @replace; it can only be freed afterwards */
+    /* The labels for a volume that does not exist. An identity replaces the volume's own. */
+    const Swarm__V1__VolumeRecord *record;
+};
+
+/** volumes_restore() - like volume_staging_commit() for @n volumes, but the files that each has are kept as a
+ * new volume "NAME.replaced-TIME". Return: as volume_staging_new(). */
+int volumes_restore(const struct volume_restore *list, size_t n, const char *id,
+                    struct sw_err *err);
+
+/** volume_restored_by() - Return: NULL unless the last volumes_restore() of the volume @name had this @id.
+ * Otherwise the name of the volume with the former files, or ""; release with sw_free(). */
+char *volume_restored_by(const struct volumes *all, const char *name, const char *id);
+
 #endif

@@ -4,6 +4,7 @@
 #define SWARM_AGENT_VOLUME_VOLUME_PRIV_H
 
 #include "agent/volume/volume.h"
+#include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/base/strs.h"
 #include "proto/pb_limits.h"
@@ -64,6 +65,8 @@ void volume_set_labels(size_t *n, Swarm__V1__Label ***list, Swarm__V1__Label *co
                        size_t n_from);
 /** volume_wish_of() - the volume that @m asks for; it borrows from @m. */
 struct volume_wish volume_wish_of(const Swarm__V1__Mount *m);
+/** volume_write_file() - create or overwrite @path, without a sync. Return: 0; -errno. */
+int volume_write_file(const char *path, const struct sw_buf *bytes, struct sw_err *err);
 /** volume_make_directory() - create @dir with an empty "_data" and the record of an imported volume
  * @name, without labels and options. Nothing is synced. Return: 0; -errno. */
 int volume_make_directory(const char *dir, const char *name, struct sw_err *err);
@@ -91,6 +94,9 @@ int volume_identity_revoke(struct volumes *all, struct volume *v, struct sw_err 
 void volume_identity_end_revocation(struct volumes *all, struct volume *v);
 /** volume_identity_renew() - give @v a new identity, because its files are lost. */
 void volume_identity_renew(struct volumes *all, struct volume *v, bool requested);
+/** volume_identity_replace() - give @v the @identity, which is owned. */
+void volume_identity_replace(struct volumes *all, struct volume *v,
+                             Swarm__V1__VolumeIdentity *identity);
 /** volume_identity_note_import() - record that an import has replaced the files of @v. */
 void volume_identity_note_import(struct volumes *all, struct volume *v);
 

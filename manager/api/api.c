@@ -16,6 +16,7 @@
 #include "manager/api/object_name.h"
 #include "manager/api/read_only/read_only.h"
 #include "manager/api/service/zones.h"
+#include "manager/api/volume/backup_routes.h"
 #include "manager/api/volume/move_routes.h"
 #include "manager/api/volume/volume_routes.h"
 #include "manager/why/why.h"
@@ -109,6 +110,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_secret_routes, api_secret_routes_n },
         { api_task_access_routes, api_task_access_routes_n },
         { api_volume_routes, api_volume_routes_n },
+        { api_volume_backup_routes, api_volume_backup_routes_n },
     };
     int r = 0;
 

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/rules/service/backup.h"
 #include "manager/ca/cert_status.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/image/copies.h"
@@ -56,6 +58,28 @@ static void node_changed(struct dispatcher *d, uint64_t key, const Swarm__V1__No
         dispatcher_managers_changed(d);
 }
 
+/* Nodes read these labels at each backup, so a change must reach the existing tasks. */
+static void push_backup_labels(struct dispatcher *d, const struct view_change *c)
+{
+    static const char *const keys[] = { SW_LABEL_BACKUP, SW_LABEL_BACKUP_BEFORE,
+                                        SW_LABEL_BACKUP_AFTER, SW_LABEL_BACKUP_TIMEOUT,
+                                        SW_LABEL_BACKUP_MAX_PAUSE };
+    bool changed = false;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
+        const char *was = view_label(view_annotations(VIEW_SERVICE, c->before), keys[i]);
+        const char *now = view_label(view_annotations(VIEW_SERVICE, c->after), keys[i]);
+
+        changed |= was != NULL && now != NULL ? strcmp(was, now) != 0 : was != now;
+    }
+    if (!changed)
+        return;
+    sw_list_each(l, &view_service(d->view, c->key)->tasks)
+    {
+        push_task(d, sw_list_entry(l, struct view_task, of_service)->t);
+    }
+}
+
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
     struct dispatcher *d = arg;
@@ -69,6 +93,8 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
         push_task(d, c->after != NULL ? c->after : c->before);
     else if (c->kind == VIEW_NODE)
         node_changed(d, c->key, c->before, c->after);
+    else if (c->kind == VIEW_SERVICE && c->before != NULL && c->after != NULL)
+        push_backup_labels(d, c);
     push_on_change(d, c);
     drains_on_change(d, c);
 }

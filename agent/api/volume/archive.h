@@ -15,6 +15,33 @@ http_handler volume_on_export;
  * use. */
 http_handler volume_on_import;
 
+/** Decides whether a transfer may go on. Return: 0; < 0 fails it. */
+typedef int volume_transfer_check(const struct http_request *req, void *arg, struct sw_err *err);
+
+struct volume_export_source {
+    const char *path;             /* a directory; copied */
+    volume_transfer_check *check; /* called every second and before the archive is completed */
+    void *arg;
+};
+/** volume_export_from() - like volume_on_export(), but from @source (copied) and without a pause. */
+void volume_export_from(struct http_request *req, const struct agent_api *a,
+                        const struct volume_export_source *source);
+
+struct volume_staging;
+struct volume_stage_events {
+    volume_transfer_check *check; /* called for each part of the archive */
+    /** staged() - the files are on the disk, and @req is about to be answered. @staging: owned. */
+    void (*staged)(const struct http_request *req, void *arg, struct volume_staging *staging);
+    void *arg;
+};
+/** volume_stage() - like volume_on_import(), but leave the commit to the caller. @events: copied. */
+void volume_stage(struct http_request *req, const struct agent_api *a,
+                  const struct volume_stage_events *events);
+
+/** volume_reply_when_synced() - finish @req when all changes of volumes are on the disk. @body: owned; NULL for
+ * status 204. */
+void volume_reply_when_synced(struct http_request *req, const struct agent_api *a, json_t *body);
+
 /** volume_archive_add_routes() - add those handlers to @a->router, and for the leader to
  * @a->task_router, where they obey the node's policy. Return: 0; -ENOMEM. */
 int volume_archive_add_routes(struct agent_api *a, struct sw_err *err);

@@ -25,9 +25,11 @@ struct export_job {
     const struct agent_api *a;
     const char *name; /* borrowed from @req */
     char *path;
+    volume_transfer_check *check; /* or NULL */
+    void *check_arg;
     int dir;                    /* keeps the inode number of @path from being reused */
     struct volume_pause *pause; /* NULL unless it was asked for */
-    struct sw_timer watch;      /* runs while the users are paused */
+    struct sw_timer watch;      /* runs with @pause or @check */
     unsigned stalled_ms;        /* since the client last accepted data */
     struct copy *copy;          /* NULL unless swarm-unpack runs */
     bool responding;
@@ -73,6 +75,8 @@ static int verify(const struct export_job *x, struct sw_err *err)
     if (fstat(x->dir, &opened) < 0 || stat(x->path, &now) < 0 || now.st_ino != opened.st_ino ||
         now.st_dev != opened.st_dev)
         return sw_err_set(err, SW_E_CONFLICT, "the volume was removed or replaced meanwhile");
+    if (x->check != NULL)
+        return x->check(x->req, x->check_arg, err);
     return x->pause != NULL ? volume_pause_check(x->pause, err) : 0;
 }
 
@@ -83,7 +87,7 @@ static void on_watch(void *arg)
     struct sw_err err;
     int r = verify(x, &err);
 
-    x->stalled_ms = x->blocked ? x->stalled_ms + WATCH_MS : 0;
+    x->stalled_ms = x->blocked && x->pause != NULL ? x->stalled_ms + WATCH_MS : 0;
     if (r == 0 && x->stalled_ms > HTTP_STALL_S * 1000)
         r = sw_err_set(&err, SW_E_DEADLINE, "the client has read nothing for %d s", HTTP_STALL_S);
     if (r < 0)
@@ -153,28 +157,42 @@ static void on_paused(void *arg, const struct sw_err *failed)
 
 static int start(struct export_job *x, struct sw_err *err)
 {
-    if (volume_find_files(x->a, x->name, &x->path, err) < 0)
+    if (x->path == NULL && volume_find_files(x->a, x->name, &x->path, err) < 0)
         return err->code;
     x->dir = open(x->path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (x->dir < 0)
         return sw_err_errno(err, errno, "open '%s'", x->path);
-    if (!http_query_bool(x->req, "pause", false))
-        return start_copy(x, err);
     sw_timer_init(&x->watch, x->a->loop, on_watch, x);
+    if (x->check != NULL)
+        sw_timer_start(&x->watch, WATCH_MS);
+    if (x->check != NULL || !http_query_bool(x->req, "pause", false))
+        return start_copy(x, err);
     x->pause = volume_pause_start(x->a, x->name, on_paused, x);
     return 0;
 }
 
-void volume_on_export(struct http_request *req, void *arg)
+void volume_export_from(struct http_request *req, const struct agent_api *a,
+                        const struct volume_export_source *source)
 {
     struct export_job *x = sw_calloc(1, sizeof(*x));
     struct sw_err err;
 
-    *x = (struct export_job){ .req = req, .a = arg, .name = http_arg(req, "name"), .dir = -1 };
+    *x = (struct export_job){ .req = req,
+                              .a = a,
+                              .path = source->path != NULL ? sw_strdup(source->path) : NULL,
+                              .check = source->check,
+                              .check_arg = source->arg,
+                              .name = http_arg(req, "name"),
+                              .dir = -1 };
     if (start(x, &err) < 0) {
         export_end(x, &err);
         return;
     }
     http_on_close(req, on_client_gone, x);
     http_on_drain(req, on_drain, x);
+}
+
+void volume_on_export(struct http_request *req, void *arg)
+{
+    volume_export_from(req, arg, &(struct volume_export_source){ 0 });
 }

@@ -26,7 +26,8 @@ struct import_job {
     struct http_request *req;
     const struct agent_api *a;
     const char *name; /* borrowed from @req */
-    bool force;
+    bool force, replace;
+    struct volume_stage_events events; /* all NULL for an import */
     struct volume_staging *staging;
     int dir; /* opened before the first write, so that syncfs(2) reports all write errors */
     struct copy *copy;    /* while extracting */
@@ -117,39 +118,43 @@ static int check_volume(const struct import_job *x, struct sw_err *err)
 
 /* ---- the commit ------------------------------------------------------------------------------ */
 
-static void on_rename_synced(void *arg, const struct sw_err *failed)
-{
-    if (failed != NULL)
-        http_reply_error(arg, 500, "the files were imported, but may not be on the disk: %s",
-                         failed->msg);
-    else
-        http_reply_empty(arg, 204);
-}
-
 struct committed {
     struct http_request *req;
     struct sw_syncer *syncer;
+    json_t *body; /* or NULL */
 };
+
+static void on_rename_synced(void *arg, const struct sw_err *failed)
+{
+    SW_CLEANUP(sw_free_ptr) struct committed *c = arg;
+    json_auto_t *body = c->body;
+
+    if (failed != NULL)
+        http_reply_error(c->req, 500, "the files were imported, but may not be on the disk: %s",
+                         failed->msg);
+    else if (body != NULL)
+        http_reply_json(c->req, 200, json_incref(body));
+    else
+        http_reply_empty(c->req, 204);
+}
 
 static void on_identity_saved(void *arg)
 {
-    SW_CLEANUP(sw_free_ptr) struct committed *c = arg;
-    struct http_request *req = c->req;
-    struct sw_syncer *syncer = c->syncer;
+    struct committed *c = arg;
     struct sw_err err;
-    const int r = syncer != NULL
-                      ? sw_syncer_wait(syncer, http_begun_ns(req), on_rename_synced, req, &err)
+    const int r = c->syncer != NULL
+                      ? sw_syncer_wait(c->syncer, http_begun_ns(c->req), on_rename_synced, c, &err)
                       : SW_SYNCER_CLEAN;
 
     if (r != 0)
-        on_rename_synced(req, r < 0 ? &err : NULL);
+        on_rename_synced(c, r < 0 ? &err : NULL);
 }
 
-static void reply_when_synced(struct http_request *req, const struct agent_api *a)
+void volume_reply_when_synced(struct http_request *req, const struct agent_api *a, json_t *body)
 {
     struct committed *c = sw_malloc(sizeof(*c));
 
-    *c = (struct committed){ req, a->syncer };
+    *c = (struct committed){ req, a->syncer, body };
     http_on_close(req, NULL, NULL);
     volumes_wait_saved(a->volumes, on_identity_saved, c);
 }
@@ -161,6 +166,12 @@ static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
 
     (void)data;
     x->sync = NULL;
+    if (failed == NULL && x->events.staged != NULL) {
+        x->events.staged(x->req, x->events.arg, sw_steal(x->staging));
+        http_reply_empty(x->req, 204);
+        import_free(x);
+        return;
+    }
     if (failed != NULL || check_volume(x, &err) < 0 ||
         volume_staging_commit(x->staging, &err) < 0) {
         import_fail(x, failed != NULL ? failed : &err);
@@ -168,7 +179,7 @@ static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
     }
     if (x->force)
         (void)volume_each_user(x->a, x->name, kill_user, NULL, &err);
-    reply_when_synced(x->req, x->a);
+    volume_reply_when_synced(x->req, x->a, NULL);
     import_free(x);
 }
 
@@ -224,9 +235,12 @@ static void on_drained(void *arg)
 static void on_body(struct http_request *req, const void *data, size_t len, void *arg)
 {
     struct import_job *x = arg;
+    struct sw_err err;
 
     if (len == 0)
         copy_write_end(x->copy);
+    else if (x->events.check != NULL && x->events.check(req, x->events.arg, &err) < 0)
+        import_fail(x, &err);
     else if (copy_write(x->copy, data, len) > INPUT_HIGH_BYTES)
         http_body_pause(req);
 }
@@ -243,8 +257,7 @@ static int start(struct import_job *x, struct sw_err *err)
     if (http_body_length(x->req) == 0)
         return sw_err_set(err, SW_E_INVALID, "the request has no archive");
     if (check_volume(x, err) < 0 ||
-        volume_staging_new(&x->staging, x->a->volumes, x->name,
-                           http_query_bool(x->req, "replace", false), err) < 0)
+        volume_staging_new(&x->staging, x->a->volumes, x->name, x->replace, err) < 0)
         return err->code;
     o.volume = volume_staging_path(x->staging);
     x->dir = open(o.volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -253,15 +266,20 @@ static int start(struct import_job *x, struct sw_err *err)
     return copy_start(&x->copy, &o, &events, err);
 }
 
-void volume_on_import(struct http_request *req, void *arg)
+void volume_stage(struct http_request *req, const struct agent_api *a,
+                  const struct volume_stage_events *events)
 {
     struct import_job *x = sw_calloc(1, sizeof(*x));
     struct sw_err err;
 
     *x = (struct import_job){ .req = req,
-                              .a = arg,
+                              .a = a,
                               .name = http_arg(req, "name"),
-                              .force = http_query_bool(req, "force", false),
+                              .force =
+                                  events->staged != NULL || http_query_bool(req, "force", false),
+                              .replace =
+                                  events->staged != NULL || http_query_bool(req, "replace", false),
+                              .events = *events,
                               .dir = -1 };
     if (start(x, &err) < 0) {
         import_fail(x, &err);
@@ -269,4 +287,9 @@ void volume_on_import(struct http_request *req, void *arg)
     }
     http_on_close(req, on_client_gone, x);
     http_on_body(req, on_body, x);
+}
+
+void volume_on_import(struct http_request *req, void *arg)
+{
+    volume_stage(req, arg, &(struct volume_stage_events){ 0 });
 }

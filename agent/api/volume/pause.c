@@ -21,7 +21,8 @@ struct held {
 
 struct volume_pause {
     const struct agent_api *a;
-    const char *name;
+    struct sw_strs names;
+    bool writers_only;
     struct sw_list held;
     struct sw_timer poll;
     int64_t deadline_ns; /* monotonic */
@@ -74,13 +75,33 @@ static bool may_run(const struct ctr_info *info)
     return info->stage == CTR_RUNNING || info->stage == CTR_STARTING || info->stage == CTR_ADOPTING;
 }
 
+static bool must_be_paused(const struct volume_pause *p, const struct ctr_info *info)
+{
+    const Swarm__V1__ContainerSpec *c = info->spec->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (!c->mounts[i]->read_only && sw_strs_has(&p->names, c->mounts[i]->source))
+            return true;
+    }
+    return !p->writers_only;
+}
+
+static int each_user(struct volume_pause *p, volume_user_visit *visit, struct sw_err *err)
+{
+    for (size_t i = 0; i < p->names.n; i++) {
+        if (volume_each_user(p->a, p->names.v[i], visit, p, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
 static void hold_user(void *arg, const struct ctr *ctr, const struct ctr_info *info)
 {
     struct volume_pause *p = arg;
     struct held *h;
     bool was_paused;
 
-    if (!may_run(info) || is_held(p, info->id))
+    if (!may_run(info) || is_held(p, info->id) || !must_be_paused(p, info))
         return;
     if (info->stage != CTR_RUNNING) {
         (void)sw_err_set(&p->cause, SW_E_DEADLINE, "container %.12s is starting", info->id);
@@ -105,7 +126,7 @@ static void on_poll(void *arg)
     struct sw_err err;
 
     p->cause.code = 0;
-    if (volume_each_user(p->a, p->name, hold_user, p, &err) < 0) {
+    if (each_user(p, hold_user, &err) < 0) {
         p->ready(p->arg, &err);
         return;
     }
@@ -126,7 +147,7 @@ static void on_poll(void *arg)
         sw_timer_start(&p->poll, POLL_MS);
     } else {
         err = p->cause;
-        (void)sw_err_wrap(&err, "pause the users of volume %s", p->name);
+        (void)sw_err_wrap(&err, "pause the users of volume %s", p->names.v[0]);
         p->ready(p->arg, &err);
     }
 }
@@ -138,11 +159,24 @@ struct volume_pause *volume_pause_start(const struct agent_api *a, const char *n
     struct volume_pause *p = sw_calloc(1, sizeof(*p));
 
     *p = (struct volume_pause){
-        .a = a, .name = name, .deadline_ns = sw_mono_ns() + DEADLINE_NS, .ready = ready, .arg = arg
+        .a = a, .deadline_ns = sw_mono_ns() + DEADLINE_NS, .ready = ready, .arg = arg
     };
+    sw_strs_add(&p->names, name);
     sw_list_init(&p->held);
     sw_timer_init(&p->poll, a->loop, on_poll, p);
     sw_timer_start(&p->poll, 0);
+    return p;
+}
+
+struct volume_pause *volume_pause_writers(const struct agent_api *a, const struct sw_strs *names,
+                                          void (*ready)(void *arg, const struct sw_err *err),
+                                          void *arg)
+{
+    struct volume_pause *p = volume_pause_start(a, names->v[0], ready, arg);
+
+    for (size_t i = 1; i < names->n; i++)
+        sw_strs_add(&p->names, names->v[i]);
+    p->writers_only = true;
     return p;
 }
 
@@ -151,7 +185,8 @@ static void check_user(void *arg, const struct ctr *ctr, const struct ctr_info *
     struct volume_pause *p = arg;
 
     (void)ctr;
-    if ((may_run(info) || info->started_ns > p->frozen_ns) && !is_held(p, info->id))
+    if ((may_run(info) || info->started_ns > p->frozen_ns) && !is_held(p, info->id) &&
+        must_be_paused(p, info))
         (void)sw_err_set(&p->cause, SW_E_CONFLICT, "container %.12s was started with the volume",
                          info->id);
 }
@@ -165,7 +200,7 @@ int volume_pause_check(struct volume_pause *p, struct sw_err *err)
         if (state_of(p, h) != PAUSE_HOLD_FROZEN)
             return sw_err_set(err, SW_E_CONFLICT, "container %.12s was unpaused or stopped", h->id);
     }
-    if (volume_each_user(p->a, p->name, check_user, p, err) < 0)
+    if (each_user(p, check_user, err) < 0)
         return err->code;
     if (p->cause.code != 0)
         *err = p->cause;
@@ -177,6 +212,7 @@ void volume_pause_free(struct volume_pause *p)
     if (p == NULL)
         return;
     sw_list_each_safe(l, &p->held) release(p, sw_list_entry(l, struct held, link));
+    sw_strs_fini(&p->names);
     sw_timer_fini(&p->poll);
     sw_free(p);
 }

@@ -8,12 +8,13 @@
 #define SWARM_AGENT_API_VOLUME_PAUSE_H
 
 #include "agent/api/api_priv.h"
+#include "common/base/strs.h"
 
 struct volume_pause; /* opaque */
 
 /**
  * volume_pause_start() - begin to pause the users of the volume @name
- * @name:  borrowed until volume_pause_free()
+ * @name:  copied
  * @ready: called once, on the loop, never inside this call; may free the result. @err is NULL if
  *         all users are frozen; SW_E_DEADLINE, or another error, if one could not be.
  *
@@ -22,6 +23,12 @@ struct volume_pause; /* opaque */
 struct volume_pause *volume_pause_start(const struct agent_api *a, const char *name,
                                         void (*ready)(void *arg, const struct sw_err *err),
                                         void *arg);
+
+/** volume_pause_writers() - the same for the containers that mount any of the named volumes @names (copied; not
+ * empty) read-write. */
+struct volume_pause *volume_pause_writers(const struct agent_api *a, const struct sw_strs *names,
+                                          void (*ready)(void *arg, const struct sw_err *err),
+                                          void *arg);
 
 /** volume_pause_check() - after ready(). Return: 0; SW_E_CONFLICT if a user has run since. */
 int volume_pause_check(struct volume_pause *p, struct sw_err *err);

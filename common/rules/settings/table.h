@@ -116,6 +116,21 @@
     LABEL("swarm.drain-volume", CHOICE, "leave",                                                   \
           "What a drain does with the local volumes of the tasks",                                 \
           SERVICE(OPERATIONS), CHOICES("leave", "move"), .check = sw_drain_volume_check)           \
+    /* backups */                                                                                  \
+    LABEL("swarm.backup", CHOICE, "on",                                                            \
+          "Back up a volume with a pause (\"on\"), without one (\"live\"), or not (\"off\")",      \
+          .places = SW_ON_VOLUME | SW_ON_SERVICE | SW_ON_CONTAINER, ANY_CASE,                      \
+          CHOICES("on", "live", "off", "true", "false"), .if_invalid = "the volumes are backed up") \
+    LABEL("swarm.backup.before", TEXT, NULL,                                                       \
+          "Command to run in the container before its volumes are copied for a backup",            \
+          .places = SW_ON_SERVICE | SW_ON_CONTAINER)                                               \
+    LABEL("swarm.backup.after", TEXT, NULL, "Command to run after that copy, also if it failed",   \
+          .places = SW_ON_SERVICE | SW_ON_CONTAINER)                                               \
+    LABEL("swarm.backup.timeout", DURATION, "10m", "Time limit for each of these two commands",    \
+          .places = SW_ON_SERVICE | SW_ON_CONTAINER, SECONDS(1, DAY))                              \
+    LABEL("swarm.backup.max-pause", DURATION, "1m",                                                \
+          "Resume the container and fail the backup after a pause of this length",                 \
+          .places = SW_ON_SERVICE | SW_ON_CONTAINER, RANGE(SW_NS_PER_MS, DAY * SW_NS_PER_S))       \
     /* networking */                                                                               \
     LABEL("swarm.host-ip", TEXT, "*", "Address on which all ports are published", HOST_IP)         \
     LABEL("swarm.host-ip.*", TEXT, NULL,                                                           \

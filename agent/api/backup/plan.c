@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * plan.c - GET /nodes/{id}/captures/plan: the volumes to back up, in groups, and those that are left out.
+ *
+ * Two volumes are in one group if a container writes to both. Read-only mounts do not count, or a volume
+ * with certificates would make all its users pause together. */
+#include "agent/api/backup/priv.h"
+#include "agent/api/backup/writers.h"
+#include "agent/api/volume/users.h"
+#include "agent/volume/plugin/plugin_volume.h"
+#include "agent/worker/policy.h"
+#include "common/base/alloc.h"
+#include "common/base/text.h"
+
+struct plan {
+    const struct agent_api *a;
+    struct writers writers;
+    struct sw_err policy; /* its code is 0 if transfers are allowed */
+    json_t *included;     /* an object with the names that have no group yet */
+    json_t *excluded;
+};
+
+static void exclude(struct plan *p, const char *name, const char *cause, const char *reason)
+{
+    (void)json_array_append_new(
+        p->excluded, json_pack("{s:s,s:s,s:s}", "Name", name, "Cause", cause, "Reason", reason));
+}
+
+static void exclude_plugin_volume(void *arg, const struct plugin_volume *v)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *reason = sw_asprintf("it belongs to the plugin %s", v->record->driver);
+
+    exclude(arg, v->record->name, "plugin", reason);
+}
+
+static void classify(struct plan *p, const char *name, const Swarm__V1__VolumeRecord *record,
+                     bool missing)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    struct sw_err ignored;
+
+    if (volume_find_files(p->a, name, &path, &ignored) == SW_E_PRECONDITION)
+        exclude(p, name, "options",
+                "it has driver options, so its files are not stored on the node");
+    else if (writers_mode(&p->writers, name, record) == SW_BACKUP_OFF)
+        exclude(p, name, "label", "the label " SW_LABEL_BACKUP " is \"off\"");
+    else if (p->policy.code != 0)
+        exclude(p, name, "policy", p->policy.msg);
+    else if (missing)
+        exclude(p, name, "missing", "its directory has vanished");
+    else
+        (void)json_object_set_new(p->included, name, json_true());
+}
+
+static void add_volumes_of(struct plan *p, const struct writer *w, struct sw_strs *group)
+{
+    for (size_t i = 0; i < w->spec->n_mounts; i++) {
+        const char *name = writer_volume(w->spec->mounts[i]);
+
+        if (name != NULL && json_object_del(p->included, name) == 0)
+            sw_strs_insert(group, name);
+    }
+}
+
+static json_t *take_group(struct plan *p)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs group = { 0 };
+    json_t *names = json_array();
+
+    sw_strs_add(&group, json_object_iter_key(json_object_iter(p->included)));
+    (void)json_object_del(p->included, group.v[0]);
+    for (size_t before = 0; before < group.n;) {
+        before = group.n;
+        for (size_t i = 0; i < p->writers.n; i++) {
+            if (writer_has_any(&p->writers.v[i], &group))
+                add_volumes_of(p, &p->writers.v[i], &group);
+        }
+    }
+    for (size_t i = 0; i < group.n; i++)
+        (void)json_array_append_new(names, json_string(group.v[i]));
+    return names;
+}
+
+void backup_on_plan(struct http_request *req, void *arg)
+{
+    const struct node_backup *b = arg;
+    struct plan p = { .a = b->a, .included = json_object(), .excluded = json_array() };
+    json_t *groups = json_array();
+
+    writers_find(p.a, &p.writers);
+    p.policy.code = policy_check_volume_transfer(p.a->policy, &p.policy);
+    sw_text_repair(p.policy.msg);
+    for (size_t i = 0; i < volumes_count(p.a->volumes); i++) {
+        const struct volume *v = volumes_at(p.a->volumes, i);
+
+        if (!volume_is_anonymous(v))
+            classify(&p, v->name, v->record, v->missing);
+    }
+    plugin_volumes_each(p.a->volumes, exclude_plugin_volume, &p);
+    while (json_object_size(p.included) > 0)
+        (void)json_array_append_new(groups, take_group(&p));
+    http_reply_json(req, 200, json_pack("{s:o,s:o}", "Groups", groups, "Excluded", p.excluded));
+    json_decref(p.included);
+    writers_fini(&p.writers);
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * priv.h - declarations shared by the files of agent/api/backup. The argument of each handler is the
+ * struct node_backup. */
+#ifndef SWARM_AGENT_API_BACKUP_PRIV_H
+#define SWARM_AGENT_API_BACKUP_PRIV_H
+
+#include "agent/api/api_priv.h"
+#include "agent/api/backup/backup.h"
+
+#define BACKUP_IDLE_S 600 /* until a capture or staged files that nobody uses are removed */
+
+struct node_backup {
+    const struct agent_api *a;
+    char *volumes_dir;
+    struct capture *capture; /* or NULL */
+    struct hooks *hooks;     /* NULL unless commands are running or due */
+    struct sw_list restores;
+};
+
+/** backup_check_policy() - Return: false if the node's policy refuses @req, which is then answered. */
+bool backup_check_policy(const struct node_backup *b, struct http_request *req);
+
+/* plan.c */
+http_handler backup_on_plan;
+
+/* capture.c */
+http_handler backup_on_capture, backup_on_capture_export, backup_on_capture_delete;
+/** backup_drop_capture() - end the capture, if there is one, for the reason @why. */
+void backup_drop_capture(struct node_backup *b, const char *why);
+
+/* restore.c */
+http_handler backup_on_stage, backup_on_restore_inspect, backup_on_restore_commit,
+    backup_on_restore_delete;
+void backup_drop_restores(struct node_backup *b);
+
+#endif

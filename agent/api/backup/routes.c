@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/api/backup/hooks.h"
+#include "agent/api/backup/priv.h"
+#include "agent/worker/policy.h"
+#include "common/base/alloc.h"
+
+static const struct http_route routes[] = {
+    { "GET", "/nodes/{id}/captures/plan", backup_on_plan, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/captures", backup_on_capture, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/captures/{capture}/volumes/{name}/export", backup_on_capture_export,
+      HTTP_BODY_WHOLE, 0 },
+    { "DELETE", "/nodes/{id}/captures/{capture}", backup_on_capture_delete, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/volumes/{name}/stage", backup_on_stage, HTTP_BODY_STREAM, 0 },
+    { "GET", "/nodes/{id}/restores/{restore}", backup_on_restore_inspect, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/{id}/restores/{restore}/commit", backup_on_restore_commit, HTTP_BODY_WHOLE,
+      0 },
+    { "DELETE", "/nodes/{id}/restores/{restore}", backup_on_restore_delete, HTTP_BODY_WHOLE, 0 },
+};
+
+bool backup_check_policy(const struct node_backup *b, struct http_request *req)
+{
+    struct sw_err err;
+
+    if (policy_check_volume_transfer(b->a->policy, &err) == 0)
+        return true;
+    http_reply_error(req, 403, "node %s: %s", b->a->hostname, err.msg);
+    return false;
+}
+
+int node_backup_new(struct node_backup **out, const struct agent_api *a, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) struct node_backup *b = sw_calloc(1, sizeof(*b));
+
+    if (http_router_add(a->task_router, routes, SW_ARRAY_LEN(routes), b, err) < 0)
+        return err->code;
+    b->a = a;
+    b->volumes_dir = sw_asprintf("%s/volumes", a->state_dir);
+    sw_list_init(&b->restores);
+    *out = sw_steal(b);
+    return 0;
+}
+
+void node_backup_start(struct node_backup *b)
+{
+    hooks_recover(b);
+}
+
+void node_backup_stop(struct node_backup *b)
+{
+    backup_drop_capture(b, "swarmd is stopping");
+    hooks_stop(b);
+    backup_drop_restores(b);
+}
+
+void node_backup_free(struct node_backup *b)
+{
+    if (b != NULL)
+        sw_free(b->volumes_dir);
+    sw_free(b);
+}

@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/api/backup/writers.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+
+const char *writer_volume(const Swarm__V1__Mount *m)
+{
+    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' && !m->read_only
+               ? m->source
+               : NULL;
+}
+
+static const Swarm__V1__Mount *find_mount(const struct writer *w, const char *name)
+{
+    for (size_t i = 0; i < w->spec->n_mounts; i++) {
+        const char *mounted = writer_volume(w->spec->mounts[i]);
+
+        if (mounted != NULL && (name == NULL || strcmp(mounted, name) == 0))
+            return w->spec->mounts[i];
+    }
+    return NULL;
+}
+
+bool writer_has_any(const struct writer *w, const struct sw_strs *names)
+{
+    for (size_t i = 0; i < names->n; i++) {
+        if (find_mount(w, names->v[i]) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* ---- the list -------------------------------------------------------------------------------- */
+
+struct search {
+    const struct ctr_table *table;
+    struct writers *all;
+};
+
+static bool is_replaced_by(const struct writer *w, const struct writer *other)
+{
+    return !w->running && w->task != NULL && other->task != NULL &&
+           w->task->service == other->task->service && w->task->slot == other->task->slot &&
+           w->task->key < other->task->key;
+}
+
+static void add(struct writers *all, const struct ctr *ctr, const Swarm__V1__AssignedTask *task)
+{
+    struct ctr_info info;
+    struct writer w;
+
+    ctr_get_info(ctr, &info);
+    w = (struct writer){ info.id, info.spec->name, info.spec->container, task,
+                         info.stage == CTR_RUNNING };
+    if (find_mount(&w, NULL) == NULL)
+        return;
+    for (size_t i = all->n; i-- > 0;) {
+        if (is_replaced_by(&w, &all->v[i]))
+            return;
+        if (is_replaced_by(&all->v[i], &w))
+            all->v[i] = all->v[--all->n];
+    }
+    all->v = sw_realloc(all->v, (all->n + 1) * sizeof(w));
+    all->v[all->n++] = w;
+}
+
+static void add_task(void *arg, const struct worker_task *t)
+{
+    const struct search *s = arg;
+    const struct ctr *ctr = ctr_table_find(s->table, t->container_id);
+
+    if (ctr != NULL)
+        add(s->all, ctr, t->assigned);
+}
+
+static void add_standalone(void *arg, struct ctr *ctr)
+{
+    add(arg, ctr, NULL);
+}
+
+void writers_find(const struct agent_api *a, struct writers *out)
+{
+    worker_each(a->worker, add_task, &(struct search){ a->ctr_table, out });
+    ctr_table_each(a->ctr_table, "", add_standalone, out);
+}
+
+void writers_fini(struct writers *all)
+{
+    sw_free(all->v);
+}
+
+/* ---- labels ---------------------------------------------------------------------------------- */
+
+static const char *find_label(Swarm__V1__Label *const *labels, size_t n, const char *key)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(labels[i]->key, key) == 0)
+            return labels[i]->value;
+    }
+    return NULL;
+}
+
+const char *writer_label(const struct writer *w, const char *key)
+{
+    const char *value = find_label(w->spec->labels, w->spec->n_labels, key);
+
+    if (value == NULL && w->task != NULL)
+        value = find_label(w->task->service_labels, w->task->n_service_labels, key);
+    return value;
+}
+
+/* The labels of an existing volume never change, so an edit of a stack file shows only in the mounts. */
+enum sw_backup_mode writers_mode(const struct writers *all, const char *name,
+                                 const Swarm__V1__VolumeRecord *record)
+{
+    const char *own = find_label(record->labels, record->n_labels, SW_LABEL_BACKUP);
+    enum sw_backup_mode safest = SW_BACKUP_OFF;
+    bool has_writer = false;
+
+    for (size_t i = 0; i < all->n; i++) {
+        const Swarm__V1__Mount *m = find_mount(&all->v[i], name);
+        const char *value;
+
+        if (m == NULL)
+            continue;
+        value = find_label(m->volume_labels, m->n_volume_labels, SW_LABEL_BACKUP);
+        if (value == NULL)
+            value = own != NULL ? own : writer_label(&all->v[i], SW_LABEL_BACKUP);
+        safest = SW_MIN(safest, sw_backup_mode(value));
+        has_writer = true;
+    }
+    return has_writer ? safest : sw_backup_mode(own);
+}

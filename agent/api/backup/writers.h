@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * writers.h - the containers that mount named volumes read-write, and the backup settings in their labels.
+ * All pointers are borrowed until the next iteration of the loop. */
+#ifndef SWARM_AGENT_API_BACKUP_WRITERS_H
+#define SWARM_AGENT_API_BACKUP_WRITERS_H
+
+#include "agent/api/api_priv.h"
+#include "common/base/strs.h"
+#include "common/rules/service/backup.h"
+
+struct writer {
+    const char *id, *name;
+    const Swarm__V1__ContainerSpec *spec;
+    const Swarm__V1__AssignedTask *task; /* NULL for a standalone container */
+    bool running;
+};
+
+struct writers {
+    struct writer *v;
+    size_t n;
+};
+
+/** writers_find() - list them, without the ended tasks that have a successor on this node. Release @out
+ * with writers_fini(). */
+void writers_find(const struct agent_api *a, struct writers *out);
+void writers_fini(struct writers *all);
+
+/** writer_volume() - the name of the volume that @m mounts read-write, or NULL. */
+const char *writer_volume(const Swarm__V1__Mount *m);
+/** writer_has_any() - whether @w writes to one of the volumes @names. */
+bool writer_has_any(const struct writer *w, const struct sw_strs *names);
+/** writer_label() - the label @key of the container, or else of its service; or NULL. */
+const char *writer_label(const struct writer *w, const char *key);
+
+/** writers_mode() - how the volume @name with @record is backed up. If the writers disagree, the safest
+ * mode applies. */
+enum sw_backup_mode writers_mode(const struct writers *all, const char *name,
+                                 const Swarm__V1__VolumeRecord *record);
+
+#endif

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "common/rules/service/backup.h"
+
+#include "common/rules/settings/settings.h"
+
+/* The last two choices exist because parsers of YAML 1.1 turn "on" and "off" into booleans. */
+enum sw_backup_mode sw_backup_mode(const char *value)
+{
+    static const enum sw_backup_mode choices[] = { SW_BACKUP_ON, SW_BACKUP_LIVE, SW_BACKUP_OFF,
+                                                   SW_BACKUP_ON, SW_BACKUP_OFF };
+
+    return choices[sw_setting_value(SW_LABEL_BACKUP, value)];
+}

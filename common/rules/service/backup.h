@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * backup.h - the labels that control the backup of a volume. Nodes read them at each backup. Pure. */
+#ifndef SWARM_COMMON_RULES_SERVICE_BACKUP_H
+#define SWARM_COMMON_RULES_SERVICE_BACKUP_H
+
+#define SW_LABEL_BACKUP           "swarm.backup"
+#define SW_LABEL_BACKUP_BEFORE    "swarm.backup.before"
+#define SW_LABEL_BACKUP_AFTER     "swarm.backup.after"
+#define SW_LABEL_BACKUP_TIMEOUT   "swarm.backup.timeout"
+#define SW_LABEL_BACKUP_MAX_PAUSE "swarm.backup.max-pause"
+
+enum sw_backup_mode { SW_BACKUP_ON, SW_BACKUP_LIVE, SW_BACKUP_OFF }; /* the safest one first */
+
+/** sw_backup_mode() - convert the @value of SW_LABEL_BACKUP. NULL and invalid values mean "on". */
+enum sw_backup_mode sw_backup_mode(const char *value);
+
+#endif
