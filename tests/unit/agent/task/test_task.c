@@ -139,6 +139,44 @@ static void exit_that_was_lost_with_the_node_is_not_shown_as_255(void **state)
     assert_true(task_status(f->t)->interrupted);
 }
 
+static void restart_running_task(struct fixture *f)
+{
+    begin(f, STATE(RUNNING), NULL);
+    assert_false(task_restart(f->t));
+    prepared(f);
+    started(f, true);
+    assert_true(task_restart(f->t));
+    (void)step(f);
+    assert_true(task_status(f->t)->restarting && task_status(f->t)->stopping);
+    task_on_exited(f->t, 143, NULL);
+    (void)step(f);
+}
+
+static void restart_keeps_the_task_running(void **state)
+{
+    struct fixture *f = *state;
+
+    restart_running_task(f);
+    stopped(f);
+    prepared(f);
+    started(f, true);
+    assert_string_equal(f->orders, "pskps");
+    assert_int_equal(task_status(f->t)->state, STATE(RUNNING));
+    assert_false(task_status(f->t)->stopping || task_status(f->t)->restarting);
+    assert_false(task_status(f->t)->has_exit_code);
+}
+
+static void shutdown_during_a_restart_ends_the_task(void **state)
+{
+    struct fixture *f = *state;
+
+    restart_running_task(f);
+    desire(f, STATE(SHUTDOWN));
+    stopped(f);
+    assert_string_equal(f->orders, "psk");
+    assert_int_equal(task_status(f->t)->state, STATE(SHUTDOWN));
+}
+
 static void a_non_zero_exit_is_a_failure(void **state)
 {
     struct fixture *f = *state;
@@ -578,6 +616,8 @@ int main(void)
         T(failed_task_reports_its_last_probe),
         T(failing_probes_of_a_live_task_are_reported_rarely),
         T(exit_that_was_lost_with_the_node_is_not_shown_as_255),
+        T(restart_keeps_the_task_running),
+        T(shutdown_during_a_restart_ends_the_task),
         T(a_non_zero_exit_is_a_failure),
         T(a_fatal_error_in_preparing_rejects),
         T(a_fatal_error_in_starting_fails),
