@@ -159,6 +159,8 @@ static const struct http_route routes[] = {
     { "GET", "/tasks/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/alerts", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/alerts/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "GET", "/certificates", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "*", "/certificates/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/secrets", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/secrets/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/configs", api_proxy, HTTP_BODY_STREAM, 0 },

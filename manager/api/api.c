@@ -107,6 +107,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_network_routes, api_network_routes_n },
         { api_swarm_routes, api_swarm_routes_n },
         { api_alert_routes, api_alert_routes_n },
+        { api_certificate_routes, api_certificate_routes_n },
         { api_secret_routes, api_secret_routes_n },
         { api_task_access_routes, api_task_access_routes_n },
         { api_volume_routes, api_volume_routes_n },
@@ -216,6 +217,7 @@ struct api_write {
     struct sw_timer deadline;
     void (*ok)(struct http_request *req, const char *id);
     json_t *warnings; /* may be NULL */
+    json_t *created;  /* may be NULL */
 };
 
 static void on_deadline(void *arg)
@@ -252,6 +254,11 @@ void api_write_warn(struct api_write *w, json_t *warnings)
     w->warnings = warnings;
 }
 
+void api_write_created(struct api_write *w, json_t *body)
+{
+    w->created = body;
+}
+
 json_t *api_warnings_json(const struct sw_strs *texts)
 {
     json_t *list = json_array();
@@ -266,7 +273,9 @@ json_t *api_warnings_json(const struct sw_strs *texts)
 
 static void reply_committed(const struct api_write *w, const char *id)
 {
-    if (json_array_size(w->warnings) == 0)
+    if (w->created != NULL)
+        http_reply_json(w->req, 201, json_incref(w->created));
+    else if (json_array_size(w->warnings) == 0)
         w->ok(w->req, id);
     else if (w->ok == api_ok_network)
         http_reply_json(
@@ -292,6 +301,7 @@ void api_done(void *arg, const char *id, const struct sw_err *err)
     }
     sw_timer_fini(&w->deadline);
     json_decref(w->warnings);
+    json_decref(w->created);
     sw_free(w);
 }
 

@@ -53,6 +53,8 @@ struct api_write *api_write_new(struct api *a, struct http_request *req,
 /** api_write_warn() - add the array @warnings (owned) to the response of api_ok_created() or
  * api_ok_warnings(), unless it is empty. That of api_ok_network() gets the first one. */
 void api_write_warn(struct api_write *w, json_t *warnings);
+/** api_write_created() - respond with status 201 and @body (owned), instead of calling ok(). */
+void api_write_created(struct api_write *w, json_t *body);
 /** api_warnings_json() - @texts as an array for api_write_warn(), without control characters. Returned. */
 json_t *api_warnings_json(const struct sw_strs *texts);
 control_done api_done; /* control's callback; its arg is the api_write */
@@ -145,6 +147,8 @@ http_handler api_on_node_ping; /* POST /nodes/{id}/ping; its arg is the struct a
 
 extern const struct http_route api_alert_routes[];
 extern const size_t api_alert_routes_n;
+extern const struct http_route api_certificate_routes[];
+extern const size_t api_certificate_routes_n;
 
 extern const struct http_route api_service_routes[], api_task_routes[], api_node_routes[],
     api_network_routes[], api_swarm_routes[], api_secret_routes[];

@@ -6,6 +6,7 @@
 #include "common/base/time.h"
 #include "common/rules/name.h"
 #include "manager/ca/cert_status.h"
+#include "manager/certs/exposure.h"
 #include "manager/control/submit.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
@@ -168,6 +169,16 @@ static int remove_any(struct control *c, void *op, const struct view_object *o, 
     return r < 0 ? r : drop(c, op, o, x, err);
 }
 
+static int remove_by_force(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                           struct sw_err *err)
+{
+    int r = remove_any(c, op, o, x, err);
+
+    if (r == 0)
+        cert_node_removed_by_force(c->view, o->msg, sw_now_ns() / SW_NS_PER_MS, x);
+    return r;
+}
+
 static int remove_down(struct control *c, void *op, const struct view_object *o, struct txn *x,
                        struct sw_err *err)
 {
@@ -188,7 +199,7 @@ static int remove_down(struct control *c, void *op, const struct view_object *o,
 int control_node_remove(struct control *c, const char *what, bool force, control_done *done,
                         void *arg, struct sw_err *err)
 {
-    static const struct control_change forced = { VIEW_NODE, remove_any, NULL };
+    static const struct control_change forced = { VIEW_NODE, remove_by_force, NULL };
     static const struct control_change careful = { VIEW_NODE, remove_down, NULL };
 
     return control_change(c, force ? &forced : &careful, what, NULL, done, arg, err);

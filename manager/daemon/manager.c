@@ -245,6 +245,7 @@ static int build_core(struct manager *m, struct sw_err *err)
         return err->code;
     m->leader_announce = leader_announce_new(&y);
     manager_alerts_new(m);
+    manager_certs_new(m);
     driver_set_sessions(m->driver, &(struct orchestrator_sessions){ is_connected, m });
     driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });
     return 0;
@@ -385,6 +386,7 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->keys.timer);
     discovery_free(sw_steal(m->discovery));
     alerts_stop(m->alerts);
+    certs_stop(m->certs);
     roles_stop(m->roles);
     leader_announce_free(m->leader_announce);
     m->leader_announce = NULL;
@@ -457,6 +459,7 @@ void manager_free(struct manager *m)
     ca_free(m->ca);
     proposer_free(m->proposer);
     alerts_free(m->alerts);
+    certs_free(m->certs);
     store_free(m->store);
     control_fini(&m->control);
     view_free(m->view);

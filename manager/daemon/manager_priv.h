@@ -7,6 +7,7 @@
 #include "common/http/server.h"
 #include "common/io/timer.h"
 #include "common/rpc/rpc.h"
+#include "manager/acme/certs.h"
 #include "manager/alerts/alerts.h"
 #include "manager/api/api.h"
 #include "manager/ca/ca.h"
@@ -78,6 +79,7 @@ struct manager {
     struct leader_announce *leader_announce;
     struct ca *ca;
     struct alerts *alerts;
+    struct certs *certs;
     struct leader_link *link;
     struct api *api;
     struct metrics *metrics;
@@ -135,6 +137,10 @@ uint64_t manager_lost_numbers(const struct manager *m);
 void manager_alerts_new(struct manager *m);
 /* manager_webhook_conn() - agent_conn() of struct alerts_options; @arg is the manager. */
 struct sw_rpc_conn *manager_webhook_conn(void *arg, uint32_t attempts);
+
+/* manager_certs.c */
+/* manager_certs_new() - create m->certs. */
+void manager_certs_new(struct manager *m);
 
 /* manager_backup.c */
 http_handler manager_on_backup;

@@ -88,6 +88,7 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
              (unsigned long long)term);
     m->leading = is_leader;
     alerts_changed(m->alerts);
+    certs_changed(m->certs);
     if (is_leader) {
         manager_keys_update(m);
         start_dispatcher(m);

@@ -155,6 +155,7 @@ static void on_view_change(void *arg, const struct view *v, const struct view_ch
         manager_raft_configure(arg);
         manager_keys_cluster_changed(arg);
         alerts_changed(((struct manager *)arg)->alerts);
+        certs_changed(((struct manager *)arg)->certs);
     }
 }
 

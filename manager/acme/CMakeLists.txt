@@ -1,0 +1,1 @@
+swarm_library(manager_acme USES swarm_base swarm_log swarm_io swarm_rpc swarm_proto manager_view manager_certs manager_leader)

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * manager_certs.c - connect manager/acme to Raft and the node agents. */
+#include "manager/daemon/manager_priv.h"
+
+static bool is_leader(void *arg)
+{
+    return ((struct manager *)arg)->leading;
+}
+
+void manager_certs_new(struct manager *m)
+{
+    const struct certs_options o = { .loop = m->loop,
+                                     .view = m->view,
+                                     .proposer = m->proposer,
+                                     .is_leader = is_leader,
+                                     .agent_conn = manager_webhook_conn,
+                                     .arg = m };
+
+    m->certs = certs_new(&o);
+}
