@@ -66,6 +66,7 @@ static const struct kind {
     { "SERVICE", "/services", "", "Spec.Name" },
     { "STACK", "/services", "", "Spec.Labels" },
     { "VOLUME", "/volumes", "Volumes", "Name" },
+    { "CERTIFICATE", "/certificates", "", "Name" },
     { "WEBHOOK", "/alerts", "", "Name" },
 };
 

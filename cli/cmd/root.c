@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/cmd/builder/build.h"
+#include "cli/cmd/cert/cert.h"
 #include "cli/cmd/complete.h"
 #include "cli/cmd/image/image.h"
 #include "cli/cmd/image/login.h"
@@ -27,6 +28,7 @@ const struct command root_groups[] = {
       .aliases = "buildx",
       .summary = "Manage builds (alias: buildx)",
       .subs = cmd_builder },
+    GROUP(cert, "Manage TLS certificates for HTTPS"),
     { .name = "compose",
       .summary = "Run multi-container applications on this node",
       .options = compose_options,

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/cert/cert.h"
+
+#include <poll.h>
+
+#include "cli/cmd/cert/files.h"
+#include "cli/cmd/common.h"
+#include "cli/cmd/natural.h"
+#include "common/base/macro.h"
+
+#define CA_POLL_MS 100
+#define CA_POLLS   300
+
+static const struct table_column columns[] = {
+    { "Name", "NAME" },
+    { "Source", "SOURCE" },
+    { "Issuer", "ISSUER" },
+    { "State", "STATE" },
+    { "NotAfter", "EXPIRES" },
+    { "Problem", "PROBLEM" },
+    { "RenewAt", "RENEWAL" },
+    { "NextAttemptAt", "NEXT ATTEMPT" },
+    { "LastError", "LAST ERROR" },
+    { "Fingerprint", "FINGERPRINT" },
+};
+static const struct table table = {
+    columns,
+    SW_ARRAY_LEN(columns),
+    "{{.Name}}\t{{.Source}}\t{{.Issuer}}\t{{.State}}\t{{.NotAfter}}\t{{.Problem}}",
+    "Name",
+};
+
+static int cert_ls(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *certificates = NULL;
+    json_auto_t *rows = json_array();
+
+    if (cli_get(cli, "/certificates", &certificates, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(certificates); i++) {
+        json_t *row = json_object();
+
+        for (size_t k = 0; k < SW_ARRAY_LEN(columns); k++)
+            js_put(row, columns[k].field,
+                   js_str(json_array_get(certificates, i), columns[k].field));
+        json_array_append_new(rows, row);
+    }
+    natural_sort(rows, "Name");
+    return cmd_table(&table, rows, args, err);
+}
+
+static int cert_add(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf pem = SW_BUF_INIT;
+    json_auto_t *body = json_object();
+    json_auto_t *added = NULL;
+    struct client *c = NULL;
+
+    for (size_t i = 0; i < args->pos.n; i++) {
+        if (cert_file_read_pem(args->pos.v[i], &pem, err) < 0)
+            return err->code;
+    }
+    js_put(body, "PEM", sw_buf_str(&pem));
+    if (cli_client(cli, &c, err) < 0 ||
+        client_call(c, "POST", "/certificates/create", body, &added, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < js_len(added, "Names"); i++)
+        printf("%s\n", js_text(json_array_get(js_get(added, "Names"), i)));
+    return 0;
+}
+
+static int call_one(struct cli *cli, const char *method, const char *name, const char *after,
+                    struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    struct client *c = NULL;
+
+    url_path(&url, "/certificates/", name, after);
+    if (cli_client(cli, &c, err) < 0 ||
+        client_call(c, method, sw_buf_str(&url), NULL, NULL, err) < 0)
+        return err->code;
+    printf("%s\n", name);
+    return 0;
+}
+
+static int remove_one(struct cli *cli, const struct args *args, const char *name,
+                      struct sw_err *err)
+{
+    (void)args;
+    return call_one(cli, "DELETE", name, "", err);
+}
+
+static int renew_one(struct cli *cli, const struct args *args, const char *name, struct sw_err *err)
+{
+    (void)args;
+    return call_one(cli, "POST", name, "/renew", err);
+}
+
+static int cert_rm(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    (void)err;
+    return cmd_each(cli, args, remove_one);
+}
+
+static int cert_renew(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    (void)err;
+    return cmd_each(cli, args, renew_one);
+}
+
+static int cert_ca(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    if (args_bool(args, "rotate") && cmd_post(cli, "/certificates/ca/rotate", NULL, err) < 0)
+        return err->code;
+    for (int i = 0; i < CA_POLLS; i++) {
+        json_auto_t *ca = NULL;
+
+        if (cli_get(cli, "/certificates/ca", &ca, err) < 0)
+            return err->code;
+        if (js_str(ca, "Certificate")[0] != '\0') {
+            printf("%s", js_str(ca, "Certificate"));
+            return 0;
+        }
+        (void)poll(NULL, 0, CA_POLL_MS);
+    }
+    return sw_err_set(err, SW_E_DEADLINE, "the leader has not created the CA yet");
+}
+
+static const struct option ca_options[] = {
+    { "rotate", 0, OPT_BOOL, NULL, "Replace the CA and its certificates first", NULL, NULL, false },
+    OPTION_END,
+};
+static const struct option ls_options[] = {
+    OPTION_FORMAT,
+    { "quiet", 'q', OPT_BOOL, NULL, "Only display names", NULL, NULL, false },
+    OPTION_END,
+};
+
+const struct command cmd_cert[] = {
+    { .name = "add",
+      .usage = "FILE|- [FILE...]",
+      .summary = "Add a certificate, its chain and its private key from PEM files",
+      .min = 1,
+      .max = CMD_ANY,
+      .run = cert_add },
+    { .name = "ca",
+      .usage = "[OPTIONS]",
+      .summary = "Print the root certificate of the cluster's CA for HTTPS",
+      .options = ca_options,
+      .run = cert_ca },
+    { .name = "ls",
+      .aliases = "list",
+      .usage = "[OPTIONS]",
+      .summary = "List certificates",
+      .options = ls_options,
+      .run = cert_ls },
+    { .name = "renew",
+      .usage = "CERTIFICATE [CERTIFICATE...]",
+      .summary = "Start to renew certificates now, or retry after a failure",
+      .min = 1,
+      .max = CMD_ANY,
+      .run = cert_renew },
+    { .name = "rm",
+      .aliases = "remove",
+      .usage = "CERTIFICATE [CERTIFICATE...]",
+      .summary = "Remove added or unused certificates",
+      .min = 1,
+      .max = CMD_ANY,
+      .run = cert_rm },
+    { .name = NULL },
+};
