@@ -21,6 +21,7 @@
 #include "manager/problems/failed_drain.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/redact.h"
+#include "manager/problems/routes.h"
 #include "manager/problems/runs.h"
 #include "manager/problems/text.h"
 #include "manager/problems/waits.h"
@@ -431,6 +432,16 @@ static void add_skipped(struct problems *p, json_t *list, const struct view_serv
                  sw_buf_str(&why), PROBLEMS_ERROR_MAX);
 }
 
+static void add_routes(json_t *list, const struct view_service *v)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    int64_t since_ms = routes_failing_since_ms(v->s, &why);
+
+    if (since_ms != 0)
+        text_put(add(list, "route", v->o->key, state_service_name(v->s), since_ms), "error",
+                 sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+}
+
 static void add_service(struct problems *p, json_t *list, const struct view_service *v)
 {
     add_diverged(p, list, v);
@@ -443,6 +454,7 @@ static void add_service(struct problems *p, json_t *list, const struct view_serv
     else
         add_group(list, "failed", v, &p->scan.failed);
     add_skipped(p, list, v);
+    add_routes(list, v);
     add_group(list, "waiting", v, &p->scan.waiting);
 }
 
@@ -717,7 +729,8 @@ static bool stops_or_starts(const Swarm__V1__Service *before, const Swarm__V1__S
 
 static bool needs_search(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
 {
-    return is_paused(after) || after->cron != NULL || stops_or_starts(before, after);
+    return is_paused(after) || after->cron != NULL || after->n_routes > 0 ||
+           stops_or_starts(before, after);
 }
 
 /* Every service with a waiting task has a finding. */

@@ -11,6 +11,7 @@
  *   warning  a node has only problems that prevent none
  *   drain    the drain of a node cannot move a volume (failed_drain.h)
  *   paused   a service's update or rollback is paused, other than for a promotion
+ *   route    an HTTPS route of a service does not work (routes.h)
  *   skipped  firings of a schedule do not start runs (runs.h)
  *   loop     replicas in a crash loop (failures.h). failures: their total; last: the latest, in ms;
  *            completed: 1 if the latest was an exit with 0

@@ -9,6 +9,7 @@
 #include "manager/problems/text.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/status.h"
+#include "manager/visualizer/routes.h"
 #include "proto/pb.h"
 
 /* ---- words ----------------------------------------------------------------------------------- */
@@ -176,6 +177,7 @@ json_t *state_service(const Swarm__V1__Service *s)
     if (spec->task != NULL && spec->task->container != NULL)
         text_put(j, "image", spec->task->container->image, STATE_IMAGE_MAX);
     (void)json_object_set_new(j, "ports", ports_json(s->endpoint));
+    routes_put(j, s);
     if (s->job_status != NULL)
         state_put_int(j, "iteration", (int64_t)s->job_status->iteration);
     if (s->cron != NULL) {

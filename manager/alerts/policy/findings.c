@@ -112,14 +112,19 @@ static bool has_recovered(const struct alert_findings *f, const struct view_serv
     return true;
 }
 
-/* A diverged volume is independent of the state of the tasks, and may last for days. */
+/* A diverged volume and a wrong route are independent of the state of the tasks, and may last for days. */
+static bool is_about_tasks(const char *kind)
+{
+    return strcmp(kind, "volume") != 0 && strcmp(kind, "route") != 0;
+}
+
 static int64_t hold_service(const struct alert_findings *f, const struct view_service *s,
                             const Swarm__V1__AlertProblem *p)
 {
     const Swarm__V1__JobStatus *job = s->s->job_status;
 
     for (size_t i = 0; i < f->n_found; i++) {
-        if (f->found[i]->key == p->key && strcmp(f->found[i]->kind, "volume") != 0)
+        if (f->found[i]->key == p->key && is_about_tasks(f->found[i]->kind))
             return ALERT_NEVER;
     }
     if (s->s->cron == NULL && !has_recovered(f, s))
@@ -144,7 +149,7 @@ static int64_t hold_until(const void *arg, const Swarm__V1__AlertProblem *p)
         return 0;
     if (f->n_found == PROBLEMS_MAX)
         return ALERT_NEVER;
-    return s->s->stopped_ns == 0 && strcmp(p->kind, "volume") != 0 ? hold_service(f, s, p) : 0;
+    return s->s->stopped_ns == 0 && is_about_tasks(p->kind) ? hold_service(f, s, p) : 0;
 }
 
 /* ---- the search ------------------------------------------------------------------------------ */

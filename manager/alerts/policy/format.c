@@ -40,6 +40,7 @@ static const struct kind {
     { "paused", "update-paused", "Service", "has a paused update" },
     { "loop", "crash-loop", "Service", "is in a crash loop" },
     { "failed", "replicas-failed", "Service", "has failed replicas" },
+    { "route", "route-failing", "Service", "has a route that does not work" },
     { "skipped", "runs-skipped", "Job", "has skipped runs" },
     { "waiting", "replicas-waiting", "Service", "has replicas that cannot start" },
     { "volume", "volume-diverged", "Service", "has left data behind" },

@@ -4,6 +4,7 @@ import { cuttable, glyph, h } from './dom.js';
 import { colour, serviceName, taskName } from './model.js';
 import { idOf, predicate, toneIn } from './problems.js';
 import { groups, isBad, isLive, phaseOf, stateOf, tally } from './scene.js';
+import * as routes from './routes.js';
 import * as volumes from './volumes.js';
 import * as why from './why.js';
 import { cause, cpus, dotted, duration, plain, quoted, size, time } from './words.js';
@@ -132,7 +133,7 @@ function service(scene, key) {
     s.schedule && command(`swarm service runs ${quoted(serviceName(key))}`),
     s.update === 'paused' && command(`swarm service rollback ${quoted(serviceName(key))}`),
     s.stopped && command(`swarm service start ${quoted(serviceName(key))}`),
-    volumes.ofService(model, s), output(scene, tasks, key), reasons(scene, tasks, key),
+    routes.ofService(model, s), volumes.ofService(model, s), output(scene, tasks, key), reasons(scene, tasks, key),
     h('h3', '', tally(cards) || 'No tasks'), cardList(cards, c => model.nodeName(c.node)),
   ] };
 }

@@ -7,6 +7,7 @@
  *   usedCpus?: number, usedMemory?: number}} Node
  * @typedef {{key: number, id: string, name?: string, mode: string, replicas?: number, image?: string,
  *   ports?: string[], update?: string, updateMessage?: string, specs?: number[], stopped?: number,
+ *   routes?: import('./routes.js').Route[], routeCount?: number,
  *   volumes?: Volume[], canary?: number, iteration?: number, schedule?: string, succeeded?: number}} Service
  * @typedef {{name: string, node?: number, hostname?: string, lost?: number}} Volume
  * @typedef {{key: number, id: string, service: number, slot?: number, node?: number, state: string,

@@ -15,6 +15,7 @@ export const KINDS = {
   volume: { is: 'has left data behind', over: 'no longer has a diverged volume', glyph: 'failed' },
   loop: { is: 'restarting', over: 'is no longer restarting', glyph: 'restarting' },
   failed: { is: 'failed', over: 'is no longer failed', glyph: 'failed' },
+  route: { is: 'has a failing route', over: 'no longer has a failing route', glyph: 'failed' },
   skipped: { is: 'skips runs', over: 'no longer skips runs', glyph: 'paused' },
   drain: { is: 'cannot be drained', over: 'no longer has a blocked drain', glyph: 'paused', mild: true },
   paused: { is: 'update paused', over: 'is no longer paused', glyph: 'paused', mild: true },
@@ -56,6 +57,7 @@ export function predicate(model, p) {
     case 'impaired':
       return dotted(`${is} ${lasts}`, p.error);
     case 'warning':
+    case 'route':
     case 'drain':
     case 'volume':
       return dotted(is, p.error);

@@ -4,6 +4,7 @@ import { cuttable, fill, h, onClick } from './dom.js';
 import { colour, serviceName } from './model.js';
 import * as panel from './panel.js';
 import { lastSuccess } from './problems.js';
+import * as routes from './routes.js';
 import { count, isBad, isJob, tally } from './scene.js';
 import { holderName } from './volumes.js';
 import { dotted, plural, shortImage } from './words.js';
@@ -36,7 +37,7 @@ function chip(scene, s) {
   const progress = scene.progress(s);
   const n = dotted(countText(scene, s), bad);
   const data = dataText(scene, s);
-  const ports = (s.ports || []).map(p => p.replace('/tcp', '')).join(' ');
+  const ports = dotted(routes.summary(s), (s.ports || []).map(p => p.replace('/tcp', '')).join(' '));
   const update = progress && dotted(s.canary ? 'awaits promotion' : s.update, progress, shortImage(s.image));
   return h('button', {
     key: s.key, class: `chip ${colour(s.key)}${failed ? ' failed' : ''}${s.stopped ? ' stopped' : ''}`, 'data-service': `service ${s.key}`,
