@@ -85,8 +85,6 @@ static const char *host_advice(const char *host)
 
     if (sw_ip_parse(host, &ip))
         return "a route needs a DNS name, not an address";
-    if (strchr(host, ':') != NULL)
-        return "give the port of the tasks as an option, as in example.com,port=8000";
     for (const char *c = host; *c != '\0'; c++) {
         if (!isascii((unsigned char)*c))
             return "write an international name in its ASCII form, which begins with xn--";
@@ -100,9 +98,10 @@ static int parse_name(const char *text, char name[SW_ROUTE_NAME_MAX + 1], size_t
 {
     const char *scheme_end = strstr(text, "://");
     const char *start = scheme_end != NULL ? scheme_end + 3 : text;
-    size_t n = strcspn(start, "/");
+    size_t n = strcspn(start, ":/");
     SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(start, n);
-    const char *path = start + n;
+    const char *path = strchrnul(start, '/');
+    bool has_port = start[n] == ':';
     SW_CLEANUP(sw_free_ptr) char *prefix = NULL;
     size_t path_len;
 
@@ -119,6 +118,9 @@ static int parse_name(const char *text, char name[SW_ROUTE_NAME_MAX + 1], size_t
     memcpy(name + n, path, path_len);
     name[n + path_len] = '\0';
     *host_len = n;
+    if (has_port)
+        return sw_err_set(err, SW_E_INVALID,
+                          "give the port of the tasks as an option, as in example.com,port=8000");
     if (scheme_end != NULL)
         return sw_err_set(err, SW_E_INVALID, "a route has no scheme: write %.200s", name);
     if (path[path_len] != '\0' && strcmp(path + path_len, "/") != 0)

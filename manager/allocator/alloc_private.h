@@ -133,7 +133,7 @@ uint32_t alloc_addr(struct alloc_step *s, uint64_t network, uint64_t owner, stru
 bool alloc_has_room(struct alloc_step *s, uint64_t network, uint64_t owner, struct sw_buf *why);
 /** alloc_is_addressed() - overlay networks have addresses, the predefined shadows have none. */
 bool alloc_is_addressed(const Swarm__V1__Network *n);
-bool alloc_publishes(const Swarm__V1__EndpointSpec *e); /* any ingress port */
+bool alloc_publishes(const Swarm__V1__EndpointSpec *e); /* any ingress port or route */
 
 /* One object each; they leave it alone when nothing is missing. */
 void alloc_network(struct alloc_step *s, const struct view_object *o);

@@ -106,6 +106,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_node_routes, api_node_routes_n },
         { api_network_routes, api_network_routes_n },
         { api_swarm_routes, api_swarm_routes_n },
+        { api_https_routes, api_https_routes_n },
         { api_alert_routes, api_alert_routes_n },
         { api_certificate_routes, api_certificate_routes_n },
         { api_secret_routes, api_secret_routes_n },

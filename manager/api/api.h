@@ -54,6 +54,8 @@ struct api_options {
     bool (*images_only_on)(void *arg, uint64_t node, struct sw_strs *out);
     /** image_is_missing() - image_copies_is_missing() of the dispatcher. May be NULL. */
     bool (*image_is_missing)(void *arg, const char *digest);
+    /** proxy_is_current() - true if @node has acknowledged all HTTPS routes and certificates. */
+    bool (*proxy_is_current)(void *arg, uint64_t node);
     /** webhook_conn() - a connection to a swarmd that can post an alert; NULL if there is none.
      * @attempts: how often the message has failed so far */
     struct sw_rpc_conn *(*webhook_conn)(void *arg, uint32_t attempts);

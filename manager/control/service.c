@@ -22,6 +22,8 @@
 #include "manager/control/templates.h"
 #include "manager/control/unusable_fields.h"
 #include "manager/exclusive/labels.h"
+#include "manager/https/policy/labels.h"
+#include "manager/https/policy/proxy_service.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/level.h"
 #include "manager/view/rollout.h"
@@ -195,8 +197,8 @@ static int check_own_ports(const struct control *c, const Swarm__V1__EndpointSpe
     return 0;
 }
 
-static int check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, uint64_t self,
-                       struct sw_err *err)
+int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, uint64_t self,
+                        struct sw_err *err)
 {
     if (want == NULL || want->n_ports == 0)
         return 0;
@@ -236,6 +238,7 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
     host_options_resolve(spec);
     exclusive_resolve(c->view, spec);
     r = resolve_networks(c, spec->task, err);
+    route_labels_resolve(c->view, spec, was);
     if (r == 0)
         r = check_exclusive_network(c, spec, err);
     if (r == 0 && control_needs_ingress(spec) && control_ingress(c->view) == NULL)
@@ -243,7 +246,7 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
                        "rpc error: code = FailedPrecondition desc = service needs ingress network, "
                        "but no ingress network is present");
     if (r == 0)
-        r = check_ports(c, spec->endpoint, self, err);
+        r = control_check_ports(c, spec->endpoint, self, err);
     if (r == 0)
         r = resolve_secrets(c, spec->task->container, err);
     return r;
@@ -517,6 +520,8 @@ static int requested_spec(const struct update *u, const struct view_object *o,
     const Swarm__V1__Service *s = o->msg;
     int r;
 
+    if (proxy_service_protect(s, err) < 0)
+        return err->code;
     if (u->to != 0)
         return spec_history_find(s, u->to, out, err);
     r = control_spec_version(o, u->version, s->spec_base, err);
@@ -663,7 +668,8 @@ static int remove_make(struct control *c, void *op, const struct view_object *o,
 {
     (void)c;
     (void)op;
-    (void)err;
+    if (proxy_service_protect(o->msg, err) < 0)
+        return err->code;
     txn_delete(x, VIEW_SERVICE, o->msg);
     return 0;
 }

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "manager/control/submit.h"
+#include "manager/https/policy/proxy_service.h"
 #include "manager/view/job/manual_run.h"
 #include "manager/view/level.h"
 #include "manager/view/rollout.h"
@@ -30,7 +31,8 @@ static int stop_make(struct control *c, void *op, const struct view_object *o, s
     Swarm__V1__Service *edit;
 
     (void)op;
-    if (refuse_job(o->msg, err) < 0 || level_use(c->view, &feature, x, err) < 0)
+    if (refuse_job(o->msg, err) < 0 || proxy_service_protect(o->msg, err) < 0 ||
+        level_use(c->view, &feature, x, err) < 0)
         return err->code;
     edit = txn_edit(x, o);
     if (edit->stopped_ns == 0)

@@ -55,6 +55,10 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
 int control_autolock(struct control *c, const struct control_cluster_update *u, struct txn *x,
                      struct sw_err *err);
 
+/** control_check_ports() - check that no service other than @self publishes a port of @want, which
+ * may be NULL. Return: 0; SW_E_INVALID. */
+int control_check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, uint64_t self,
+                        struct sw_err *err);
 /** control_ingress() - the ingress network, or NULL if there is none. */
 const struct view_object *control_ingress(const struct view *v);
 /** control_needs_ingress() - true if the service has a route or a port in ingress mode. */

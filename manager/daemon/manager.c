@@ -244,6 +244,7 @@ static int build_core(struct manager *m, struct sw_err *err)
         leader_link_new(&m->link, &l, err) < 0)
         return err->code;
     m->leader_announce = leader_announce_new(&y);
+    manager_https_new(m);
     manager_alerts_new(m);
     manager_certs_new(m);
     driver_set_sessions(m->driver, &(struct orchestrator_sessions){ is_connected, m });
@@ -284,6 +285,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .visualizer_addr = visualizer_addr,
                              .lock = manager_autolock_state,
                              .unlock_key = manager_autolock_fetch,
+                             .proxy_is_current = manager_proxy_is_current,
                              .webhook_conn = manager_webhook_conn,
                              .arg = m };
     char path[512];
@@ -385,6 +387,7 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->restored_timer);
     sw_timer_fini(&m->keys.timer);
     discovery_free(sw_steal(m->discovery));
+    https_stop(m->https);
     alerts_stop(m->alerts);
     certs_stop(m->certs);
     roles_stop(m->roles);
@@ -458,6 +461,7 @@ void manager_free(struct manager *m)
     api_free(m->api);
     ca_free(m->ca);
     proposer_free(m->proposer);
+    https_free(m->https);
     alerts_free(m->alerts);
     certs_free(m->certs);
     store_free(m->store);

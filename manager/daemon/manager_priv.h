@@ -17,6 +17,7 @@
 #include "manager/daemon/manager.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/image/pull_queue.h"
+#include "manager/https/https.h"
 #include "manager/keys/sealer.h"
 #include "manager/keys/vault.h"
 #include "manager/leader/announce.h"
@@ -78,6 +79,7 @@ struct manager {
     struct roles *roles;
     struct leader_announce *leader_announce;
     struct ca *ca;
+    struct https *https;
     struct alerts *alerts;
     struct certs *certs;
     struct leader_link *link;
@@ -131,6 +133,12 @@ bool manager_is_clearing(const struct manager *m);
  * can have used since the store's last write, assuming 1000 per second. Workers may know those
  * numbers, so they are skipped. */
 uint64_t manager_lost_numbers(const struct manager *m);
+
+/* manager_https.c */
+/* manager_https_new() - create m->https. */
+void manager_https_new(struct manager *m);
+/* manager_proxy_is_current() - proxy_is_current() of struct api_options; @arg is the manager. */
+bool manager_proxy_is_current(void *arg, uint64_t node);
 
 /* manager_alerts.c */
 /* manager_alerts_new() - create m->alerts. */

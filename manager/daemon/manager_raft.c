@@ -87,6 +87,7 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
     log_info("raft leadership %s term=%llu", is_leader ? "gained" : "lost",
              (unsigned long long)term);
     m->leading = is_leader;
+    https_set_leader(m->https, is_leader);
     alerts_changed(m->alerts);
     certs_changed(m->certs);
     if (is_leader) {

@@ -319,6 +319,13 @@ def net_hosts() -> Seeds:
 
 
 @generator
+def https_route() -> Seeds:
+    yield b"*.a.test/api/v1,port=9000,strip,hsts,sticky,allow=fd00::/8,auth=users,protocol=h2c,http=allow"
+    yield b"www.a.test,redirect=a.test/b"
+    yield "# staff\r\n'ann:one'\r\nbob:$apr1$x".encode("utf-16")
+
+
+@generator
 def rules_depends_on() -> Seeds:
     yield b"db:healthy, migrate:service_completed_successfully:optional,cache"
 

@@ -14,6 +14,7 @@
 #include "manager/control/host_ip.h"
 #include "manager/control/host_options.h"
 #include "manager/control/label_settings.h"
+#include "manager/https/policy/proxy_service.h"
 #include "manager/problems/diverged.h"
 #include "manager/problems/runs.h"
 #include "manager/scheduler/inspect.h"
@@ -403,6 +404,8 @@ static void update(struct http_request *req, void *arg)
     r = api_version_of(req, "service", &u.version, &err);
     if (r == 0)
         r = view_find(a->view, VIEW_SERVICE, u.what, &o, &err);
+    if (r == 0)
+        r = proxy_service_protect(o->msg, &err);
     if (r == 0 && !u.rollback)
         r = read_spec(req, view_as_service(o)->s->spec, &u.spec, &warnings, &err);
     if (r < 0) {

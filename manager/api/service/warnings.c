@@ -17,6 +17,7 @@
 #include "manager/control/unusable_fields.h"
 #include "manager/control/volume_warnings.h"
 #include "manager/exclusive/labels.h"
+#include "manager/https/policy/labels.h"
 #include "manager/scheduler/preference.h"
 #include "manager/view/problems.h"
 #include "manager/view/rollout.h"
@@ -124,6 +125,7 @@ static void warn_of_labels(const struct view *v, const Swarm__V1__ServiceSpec *s
     sw_labels_warn(&labels, SW_ON_SERVICE, collect, out);
     sw_labels_warn(&container, SW_ON_CONTAINER, collect, out);
     label_settings_warn_of_level(v, &labels, out);
+    route_labels_warn(v, spec, was, out);
     if (sw_cron_parse(&labels, &cron, &ignored) == 0 && cron.zone_name[0] != '\0' &&
         spec->time_zone == NULL)
         sw_strs_take(out,

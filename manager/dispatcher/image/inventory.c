@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/level.h"
 #include "common/rules/image_ref.h"
+#include "common/rules/route.h"
 #include "manager/view/description.h"
 #include "manager/view/problems.h"
 #include "manager/view/update/attempt.h"
@@ -177,7 +178,7 @@ static void count_task_spec(const struct need *need, const Swarm__V1__TaskSpec *
 {
     const Swarm__V1__ContainerSpec *c = task != NULL ? task->container : NULL;
 
-    if (c == NULL)
+    if (c == NULL || strcmp(task->runtime, SW_PROXY_RUNTIME) == 0) /* the proxy has no image */
         return;
     count_reference(need, c->image, c->image_digest);
     for (size_t i = 0; i < c->n_mounts; i++)

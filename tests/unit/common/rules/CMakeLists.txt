@@ -6,6 +6,7 @@ swarm_test(test_image_ref SOURCES test_image_ref.c USES swarm_rules)
 swarm_test(test_shown_text SOURCES test_shown_text.c USES swarm_rules)
 swarm_test(test_endpoint_options SOURCES test_endpoint_options.c USES swarm_rules)
 swarm_test(test_service_labels SOURCES test_service_labels.c USES swarm_rules)
+swarm_test(test_route SOURCES test_route.c USES swarm_rules)
 swarm_test(test_schedule SOURCES test_schedule.c USES swarm_rules)
 swarm_test(test_placement_labels SOURCES test_placement_labels.c USES swarm_rules)
 

@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * https_routes.c - /https, an extension: the settings of HTTPS and the state of the proxies. */
+#include <string.h>
+
+#include "common/json/member.h"
+#include "common/rules/host_ip.h"
+#include "manager/api/api_priv.h"
+#include "manager/certs/settings.h"
+#include "manager/control/https/settings.h"
+#include "manager/https/policy/proxy_service.h"
+#include "manager/problems/text.h"
+#include "manager/view/https/settings.h"
+#include "proto/pb.h"
+
+#define ADDRESSES_MAX 128
+#define TEXT_MAX      1024 /* bytes */
+
+/* They are kept while HTTPS is disabled. */
+static const Swarm__V1__HttpsSettings *stored_settings(const struct view *v)
+{
+    static const Swarm__V1__HttpsSettings none = SWARM__V1__HTTPS_SETTINGS__INIT;
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    return c != NULL && c->https != NULL ? c->https : &none;
+}
+
+static int decode_acme(const Swarm__V1__HttpsSettings *s, Swarm__V1__AcmeSettings **out,
+                       struct sw_err *err)
+{
+    return pb_unpack(&swarm__v1__acme_settings__descriptor, s->acme.data, s->acme.len, out, err);
+}
+
+/* ---- reading --------------------------------------------------------------------------------- */
+
+static const char *state_of(const struct api *a, const Swarm__V1__Node *n,
+                            const struct proxy_condition *proxy)
+{
+    if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
+        return "down";
+    if (proxy->serving > 0)
+        return a->o.proxy_is_current(a->o.arg, n->meta->key) ? "serving" : "updating";
+    if (n->spec->availability != SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE)
+        return "inactive";
+    return proxy->error[0] != '\0' ? "failed" : "starting";
+}
+
+static json_t *proxies_json(const struct api *a)
+{
+    json_t *all = json_array();
+
+    sw_list_each(l, view_list(a->view, VIEW_NODE))
+    {
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+        struct proxy_condition proxy;
+        json_t *j;
+
+        if (https_settings(a->view) == NULL || !https_node_qualifies(n->n))
+            continue;
+        proxy = proxy_service_condition(a->view, n->o->key);
+        j = json_pack("{s:s,s:s}", "NodeID", n->o->id, "State", state_of(a, n->n, &proxy));
+        text_put(j, "Hostname", api_node_host(n), TEXT_MAX);
+        text_put(j, "Error", proxy.serving == 0 ? proxy.error : NULL, TEXT_MAX);
+        (void)json_array_append_new(all, j);
+    }
+    return all;
+}
+
+static json_t *strings_json(char *const *strings, size_t n)
+{
+    json_t *j = json_array();
+
+    for (size_t i = 0; i < n; i++)
+        (void)json_array_append_new(j, json_string(strings[i]));
+    return j;
+}
+
+static void inspect(struct http_request *req, void *arg)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__AcmeSettings *acme = NULL;
+    const Swarm__V1__HttpsSettings *s;
+    struct api *a = arg;
+    struct sw_err err;
+
+    if (!api_enter(a, req))
+        return;
+    s = stored_settings(a->view);
+    if (decode_acme(s, &acme, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    if (s->enabled)
+        proxy_service_warn(a->view, &warnings);
+    http_reply_json(
+        req, 200,
+        json_pack("{s:b,s:o,s:s,s:o,s:o,s:b,s:o,s:o}", "Enabled", s->enabled, "ACME",
+                  cert_settings_json(acme), "Directory", cert_directory(acme), "TrustedProxies",
+                  strings_json(s->trusted_proxies, s->n_trusted_proxies), "HostIPs",
+                  strings_json(s->host_ips, s->n_host_ips), "AccessLog", s->access_log, "Proxies",
+                  proxies_json(a), "Warnings", api_warnings_json(&warnings)));
+}
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+typedef int add_address(Swarm__V1__HttpsSettings *s, const char *text, struct sw_err *err);
+
+static int add_trusted_proxy(Swarm__V1__HttpsSettings *s, const char *text, struct sw_err *err)
+{
+    struct sw_prefix p;
+
+    if (!sw_prefix_or_ip_parse(text, &p) || !sw_prefix_is_subnet(p))
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "invalid trusted proxy \"%.60s\": expected an address, or a subnet without host bits",
+            text);
+    return pb_add(&s->n_trusted_proxies, &s->trusted_proxies, sw_strdup(sw_prefix_text(p).s));
+}
+
+static int add_host_ip(Swarm__V1__HttpsSettings *s, const char *text, struct sw_err *err)
+{
+    if (sw_host_ip_check(text, true, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < s->n_host_ips; i++) {
+        if (sw_host_ip_text_overlap(s->host_ips[i], text))
+            return sw_err_set(err, SW_E_INVALID,
+                              "the host address \"%.60s\" overlaps an earlier one", text);
+    }
+    return pb_add(&s->n_host_ips, &s->host_ips, sw_strdup(sw_ip_text(sw_host_ip_of(text)).s));
+}
+
+static void clear_strings(char **strings, size_t *n)
+{
+    while (*n > 0)
+        sw_free(strings[--*n]);
+}
+
+static int read_addresses(const char *name, const json_t *list, add_address *add,
+                          Swarm__V1__HttpsSettings *s, struct sw_err *err)
+{
+    bool valid = json_is_array(list) && json_array_size(list) <= ADDRESSES_MAX;
+
+    for (size_t i = 0; valid && i < json_array_size(list); i++) {
+        const char *text = json_string_value(json_array_get(list, i));
+
+        valid = text != NULL;
+        if (valid && add(s, text, err) < 0)
+            return err->code;
+    }
+    return valid ? 0
+                 : sw_err_set(err, SW_E_INVALID, "%s must be a list of at most %d addresses", name,
+                              ADDRESSES_MAX);
+}
+
+static int read_acme(const struct view *v, const json_t *value, Swarm__V1__HttpsSettings *s,
+                     struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__AcmeSettings *acme = NULL;
+
+    if (decode_acme(s, &acme, err) < 0 || cert_settings_read(v, value, acme, err) < 0)
+        return err->code;
+    pb_set_packed(&s->acme, acme);
+    return 0;
+}
+
+static int read_member(const struct view *v, const char *name, const json_t *value,
+                       Swarm__V1__HttpsSettings *s, struct sw_err *err)
+{
+    if (strcmp(name, "ACME") == 0 && json_is_object(value))
+        return read_acme(v, value, s, err);
+    if (strcmp(name, "TrustedProxies") == 0) {
+        clear_strings(s->trusted_proxies, &s->n_trusted_proxies);
+        return read_addresses(name, value, add_trusted_proxy, s, err);
+    }
+    if (strcmp(name, "HostIPs") == 0) {
+        clear_strings(s->host_ips, &s->n_host_ips);
+        return read_addresses(name, value, add_host_ip, s, err);
+    }
+    if (strcmp(name, "AccessLog") != 0 || !json_is_boolean(value))
+        return sw_err_set(err, SW_E_INVALID, "the field \"%.60s\" is unknown or has the wrong type",
+                          name);
+    s->access_log = json_is_true(value);
+    return 0;
+}
+
+/* @next is owned. */
+static void store(struct api *a, struct http_request *req, Swarm__V1__HttpsSettings *next)
+{
+    struct api_write *w = api_write_new(a, req, api_ok_no_content);
+    struct sw_err err;
+
+    if (w == NULL)
+        pb_free(next);
+    else if (control_https_set(a->control, next, api_done, w, &err) < 0)
+        api_refuse(w, &err);
+}
+
+static void enable(struct http_request *req, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__HttpsSettings *next = NULL;
+    json_auto_t *body = NULL;
+    struct api *a = arg;
+    struct sw_err err;
+    const char *name;
+    json_t *value;
+
+    if (!api_enter(a, req))
+        return;
+    if (http_body_json(req, true, &body, &err) < 0) { /* its message may quote the EAB key */
+        http_reply_error(req, 400, "the body must be a JSON object of type application/json");
+        return;
+    }
+    next = pb_clone(stored_settings(a->view));
+    next->enabled = true;
+    json_object_foreach(body, name, value)
+    {
+        if (!json_is_null(value) && read_member(a->view, name, value, next, &err) < 0) {
+            http_reply_err(req, &err);
+            return;
+        }
+    }
+    store(a, req, sw_steal(next));
+}
+
+static void disable(struct http_request *req, void *arg)
+{
+    Swarm__V1__HttpsSettings *next;
+    struct api *a = arg;
+
+    if (!api_enter(a, req))
+        return;
+    if (https_settings(a->view) == NULL) {
+        http_reply_empty(req, 204);
+        return;
+    }
+    next = pb_clone(https_settings(a->view));
+    next->enabled = false;
+    store(a, req, next);
+}
+
+const struct http_route api_https_routes[] = {
+    { "GET", "/https", inspect, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/https/enable", enable, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/https/disable", disable, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/routes", api_list_https_routes, HTTP_BODY_WHOLE, 0 },
+};
+const size_t api_https_routes_n = SW_ARRAY_LEN(api_https_routes);

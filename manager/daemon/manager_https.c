@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * manager_https.c - connect manager/https to the nodes' sessions and to the certificates. */
+#include "manager/daemon/manager_priv.h"
+#include "manager/dispatcher/topic.h"
+
+static struct sw_rpc_conn *node_conn(void *arg, uint64_t node)
+{
+    return dispatcher_conn(((struct manager *)arg)->dispatcher, node);
+}
+
+/* The dispatcher asks at the start of each session. The proxy's state is too large to be sent whole
+ * with every change, so it has a stream of its own. */
+static void *on_session(void *arg, uint64_t node)
+{
+    https_on_session(((struct manager *)arg)->https, node);
+    return NULL;
+}
+
+static void want_certificate(void *arg, const char *host, bool wanted)
+{
+    certs_want(((struct manager *)arg)->certs, host, wanted);
+}
+
+bool manager_proxy_is_current(void *arg, uint64_t node)
+{
+    return https_node_is_current(((struct manager *)arg)->https, node);
+}
+
+void manager_https_new(struct manager *m)
+{
+    const struct https_options o = { .loop = m->loop,
+                                     .turns = m->turns,
+                                     .view = m->view,
+                                     .proposer = m->proposer,
+                                     .node_conn = node_conn,
+                                     .want_certificate = want_certificate,
+                                     .arg = m };
+
+    m->https = https_new(&o);
+    dispatcher_set_topic(m->dispatcher, SW_TOPIC_PROXY,
+                         &(struct dispatcher_topic){ .desired = on_session, .arg = m });
+}

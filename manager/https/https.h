@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * https.h - the leader's loop for HTTPS routes: it supplies the proxies and stores each route's status.
+ *
+ * Every manager has one struct https. It has no timer and does not observe the view unless this
+ * manager leads a cluster in which HTTPS has been enabled at some time. Loop thread only. */
+#ifndef SWARM_MANAGER_HTTPS_HTTPS_H
+#define SWARM_MANAGER_HTTPS_HTTPS_H
+
+#include "common/rpc/rpc.h"
+#include "manager/leader/proposer.h"
+#include "manager/view/view.h"
+
+struct sw_turn_queue;
+struct https; /* opaque */
+
+struct https_options { /* all borrowed */
+    struct uv_loop_s *loop;
+    struct sw_turn_queue *turns; /* may be NULL */
+    struct view *view;
+    struct proposer *proposer;
+    /** node_conn() - the connection of the session of @node, or NULL. */
+    struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
+    /** want_certificate() - @host has got its first, or lost its last route that uses HTTPS. After an
+     * election, it is called for all hosts. */
+    void (*want_certificate)(void *arg, const char *host, bool wanted);
+    void *arg;
+};
+
+/** https_new() - @o is copied. Release the result with https_free(). */
+struct https *https_new(const struct https_options *o);
+/** https_stop() - cancel all work, and start none from now on. */
+void https_stop(struct https *h);
+/** https_free() - call it after https_stop(), when the proposer has nothing pending. */
+void https_free(struct https *h);
+
+/** https_set_leader() - this manager has gained or lost the leadership. */
+void https_set_leader(struct https *h, bool leading);
+/** https_cluster_changed() - the cluster object has changed. An observer of the view may call it. */
+void https_cluster_changed(struct https *h);
+/** https_on_session() - @node has opened a session. */
+void https_on_session(struct https *h, uint64_t node);
+/** https_node_is_current() - true if @node has acknowledged all routes and certificates. */
+bool https_node_is_current(const struct https *h, uint64_t node);
+
+#endif

@@ -1,0 +1,1 @@
+swarm_library(manager_https_policy USES swarm_base swarm_rules swarm_crypto swarm_proto manager_view manager_certs)

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * auth.h - turn the secret of a route's option "auth" into digests, so that no node gets a password.
+ * Pure. */
+#ifndef SWARM_MANAGER_HTTPS_POLICY_AUTH_H
+#define SWARM_MANAGER_HTTPS_POLICY_AUTH_H
+
+#include "manager/view/view.h"
+#include "swarm/v1/https.pb-c.h"
+
+#define ROUTE_AUTH_USERS_MAX 1000
+
+/**
+ * route_auth_parse() - add the digest of each line "user:password" in @data to @route
+ * @route: its auth_salt is set; NULL only checks the lines
+ *
+ * Return: 0; SW_E_INVALID, with the number but never the text of a line. @route may then have some
+ * of the digests.
+ */
+int route_auth_parse(const uint8_t *data, size_t len, Swarm__V1__HttpsRoute *route,
+                     struct sw_err *err);
+
+/** route_auth_read() - likewise for the newest content of the secret @name, and set auth_salt. If
+ * @spec belongs to a stack, that stack's secret takes precedence.
+ * Return: 0; SW_E_NOT_FOUND; SW_E_INVALID. */
+int route_auth_read(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *name,
+                    Swarm__V1__HttpsRoute *route, struct sw_err *err);
+
+#endif

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/https/policy/labels.h"
+
+#include <string.h>
+
+#include "common/rules/predefined.h"
+#include "common/rules/settings/warnings.h"
+#include "manager/https/policy/auth.h"
+#include "manager/view/https/settings.h"
+#include "proto/pb.h"
+
+static size_t count_service_labels(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec->annotations != NULL ? spec->annotations->n_labels : 0;
+}
+
+static const Swarm__V1__Label *next_label(const Swarm__V1__ServiceSpec *spec, size_t *next)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task != NULL ? spec->task->container : NULL;
+    size_t n = count_service_labels(spec);
+
+    while (c != NULL && *next < n + c->n_labels) {
+        size_t i = (*next)++;
+        const Swarm__V1__Label *l = i < n ? spec->annotations->labels[i] : c->labels[i - n];
+
+        /* Some stack files give both the same labels. */
+        if (sw_route_is_label(l->key) && (i < n || view_label(spec->annotations, l->key) == NULL))
+            return l;
+    }
+    return NULL;
+}
+
+/* Return: why no task of @spec can join the ingress network, or NULL. */
+static const char *why_unreachable(const struct view *v, const Swarm__V1__ServiceSpec *spec)
+{
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
+        spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB)
+        return "a job cannot have a route: use a replicated or global service";
+    for (size_t i = 0; i < spec->task->n_networks; i++) {
+        const char *target = spec->task->networks[i]->target;
+        const struct view_object *o = view_by_id(v, VIEW_NETWORK, target);
+        const struct sw_predefined *own = sw_predefined_find(o != NULL ? o->name : target);
+
+        if (own != NULL && (strcmp(own->name, "host") == 0 || strcmp(own->name, "none") == 0))
+            return "the proxy cannot reach tasks on the network \"host\" or \"none\": remove the "
+                   "service from that network";
+    }
+    return NULL;
+}
+
+bool route_label_next(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                      struct route_label *l)
+{
+    const Swarm__V1__Label *label = next_label(spec, &l->next);
+    const char *why;
+
+    if (label == NULL)
+        return false;
+    l->key = label->key;
+    l->invalid.code = 0;
+    if (sw_route_parse(label->value, &l->route, &l->invalid) < 0)
+        return true;
+    why = l->route.redirect[0] == '\0' ? why_unreachable(v, spec) : NULL;
+    if (l->next > count_service_labels(spec))
+        (void)sw_err_set(&l->invalid, SW_E_INVALID,
+                         "the label is on the container: move it to the service (deploy.labels in "
+                         "a stack file)");
+    else if (why != NULL)
+        (void)sw_err_set(&l->invalid, SW_E_UNSUPPORTED, "%s", why);
+    return true;
+}
+
+bool route_labels_exist(const Swarm__V1__ServiceSpec *spec)
+{
+    size_t next = 0;
+
+    return spec != NULL && next_label(spec, &next) != NULL;
+}
+
+const Swarm__V1__RouteStatus *route_label_status(const Swarm__V1__Service *s, size_t i,
+                                                 const struct route_label *l)
+{
+    for (size_t k = 0; k < s->n_routes; k++) {
+        const Swarm__V1__RouteStatus *status = s->routes[(i + k) % s->n_routes];
+
+        if (strcmp(status->label, l->key) == 0)
+            return strcmp(status->name, l->route.name) == 0 ? status : NULL;
+    }
+    return NULL;
+}
+
+/* An invalid label counts, so that neither a typing error nor its correction replaces the tasks. */
+bool route_labels_need_ingress(const struct view *v, const Swarm__V1__ServiceSpec *spec)
+{
+    struct route_label l = { 0 };
+
+    while (route_label_next(v, spec, &l) && l.next <= count_service_labels(spec)) {
+        if (l.route.redirect[0] == '\0')
+            return why_unreachable(v, spec) == NULL;
+    }
+    return false;
+}
+
+bool route_labels_are_attached(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec != NULL && spec->endpoint != NULL && spec->endpoint->routed;
+}
+
+void route_labels_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec,
+                          const Swarm__V1__ServiceSpec *was)
+{
+    bool routed = (https_settings(v) != NULL || route_labels_are_attached(was)) &&
+                  route_labels_need_ingress(v, spec);
+
+    if (routed && spec->endpoint == NULL)
+        spec->endpoint = pb_new(&swarm__v1__endpoint_spec__descriptor);
+    if (spec->endpoint != NULL)
+        spec->endpoint->routed = routed;
+}
+
+/* ---- warnings -------------------------------------------------------------------------------- */
+
+static void warn(struct sw_strs *out, const char *route, const char *why)
+{
+    if (out->n < SW_LABEL_WARNINGS_MAX)
+        sw_strs_take(out, sw_asprintf("The route %s is not served: %s.", route, why));
+}
+
+/* @names is a set of route names. */
+static void warn_of_owners(const struct view *v, const char *service, const struct sw_map *names,
+                           struct sw_strs *out)
+{
+    const struct view_object *self = view_by_name(v, VIEW_SERVICE, service);
+
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+        const Swarm__V1__Service *s = o->msg;
+
+        for (size_t i = 0; o != self && i < s->n_routes; i++) {
+            SW_CLEANUP(sw_free_ptr) char *why = NULL;
+
+            if (!s->routes[i]->owner || sw_strmap_get(names, s->routes[i]->name) == NULL)
+                continue;
+            why = sw_asprintf("the service %s already has it", s->spec->annotations->name);
+            warn(out, s->routes[i]->name, why);
+        }
+    }
+}
+
+/* With a mount, start-first may be harmful, so it is not suggested. */
+static bool has_avoidable_downtime(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+           spec->replicated->replicas == 1 && spec->task->container->n_mounts == 0 &&
+           (spec->update == NULL ||
+            spec->update->order == SWARM__V1__UPDATE_CONFIG__ORDER__STOP_FIRST);
+}
+
+void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                       const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
+    struct route_label l = { 0 };
+    struct sw_err why;
+
+    if (!route_labels_exist(spec) || spec->annotations == NULL)
+        return;
+    if (https_settings(v) == NULL) {
+        sw_strs_add(out, "Routes have no effect until you run \"swarm https enable\".");
+        return;
+    }
+    while (route_label_next(v, spec, &l)) {
+        if (l.invalid.code == SW_E_UNSUPPORTED)
+            warn(out, l.route.name, l.invalid.msg);
+        if (l.invalid.code != 0)
+            continue;
+        if (sw_strmap_get(&seen, l.route.name) != NULL)
+            warn(out, l.key, "another label of the service has the same host and path");
+        else if (l.route.auth[0] != '\0' && route_auth_read(v, spec, l.route.auth, NULL, &why) < 0)
+            warn(out, l.route.name, why.msg);
+        sw_strs_add(&names, l.route.name);
+        sw_strmap_set(&seen, names.v[names.n - 1], &names);
+    }
+    warn_of_owners(v, spec->annotations->name, &seen, out);
+    if (!route_labels_exist(was) && has_avoidable_downtime(spec) &&
+        route_labels_need_ingress(v, spec))
+        sw_strs_add(out, "With one replica, the route answers 503 during an update. Use two "
+                         "replicas or the update order start-first.");
+}

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/https/policy/proxy_service.h"
+
+#include <string.h>
+
+#include "common/base/parse.h"
+#include "common/base/time.h"
+#include "common/rules/label.h"
+#include "common/rules/route.h"
+#include "manager/view/https/settings.h"
+#include "manager/view/status.h"
+#include "proto/pb.h"
+
+#define BACKENDS_MIN 256
+#define STOP_GRACE_S 30
+
+static uint64_t backends_of(const Swarm__V1__ServiceSpec *spec)
+{
+    return sw_uint_or(spec->task->container->env[0] + strlen(SW_PROXY_ENV_BACKENDS "="),
+                      BACKENDS_MIN);
+}
+
+/* Half are spare: the old task serves new routes until it is replaced, and a backend that was in
+ * use cannot be reused at once. */
+bool proxy_service_has_room(const Swarm__V1__ServiceSpec *spec, size_t n_backends)
+{
+    return 2 * n_backends <= backends_of(spec);
+}
+
+static Swarm__V1__TaskSpec *task_spec(const Swarm__V1__ServiceSpec *was, size_t n_backends)
+{
+    Swarm__V1__TaskSpec *t = pb_new(&swarm__v1__task_spec__descriptor);
+    Swarm__V1__ContainerSpec *c = pb_new(&swarm__v1__container_spec__descriptor);
+    size_t backends = was != NULL ? backends_of(was) : BACKENDS_MIN;
+
+    while (backends < 2 * n_backends)
+        backends *= 2;
+    pb_set_string(&c->image, "haproxy");
+    pb_add(&c->n_env, &c->env, sw_asprintf(SW_PROXY_ENV_BACKENDS "=%zu", backends));
+    c->stop_grace_ns = pb_new(&swarm__v1__optional_int64__descriptor);
+    c->stop_grace_ns->value = STOP_GRACE_S * SW_NS_PER_S;
+    t->container = c;
+    t->force_update = was != NULL ? was->task->force_update : 0;
+    t->placement = pb_new(&swarm__v1__placement__descriptor);
+    pb_add(&t->placement->n_constraints, &t->placement->constraints, sw_strdup("node.https==true"));
+    pb_set_string(&t->runtime, SW_PROXY_RUNTIME);
+    return t;
+}
+
+static void publish(Swarm__V1__EndpointSpec *e, const char *host_ip)
+{
+    static const uint32_t ports[] = { 80, 443 };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(ports); i++) {
+        Swarm__V1__PortConfig *p = pb_new(&swarm__v1__port_config__descriptor);
+
+        p->target = p->published = ports[i];
+        pb_set_string(&p->host_ip, host_ip);
+        pb_add(&e->n_ports, &e->ports, p);
+    }
+}
+
+static void add_label(Swarm__V1__Annotations *a, const char *key, const char *value)
+{
+    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
+
+    pb_set_string(&l->key, key);
+    pb_set_string(&l->value, value);
+    pb_add(&a->n_labels, &a->labels, l);
+}
+
+Swarm__V1__ServiceSpec *proxy_service_spec(const Swarm__V1__HttpsSettings *settings,
+                                           const Swarm__V1__ServiceSpec *was, size_t n_backends)
+{
+    Swarm__V1__ServiceSpec *s = pb_new(&swarm__v1__service_spec__descriptor);
+
+    s->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    pb_set_string(&s->annotations->name, SW_PROXY_SERVICE);
+    add_label(s->annotations, SW_LABEL_PREFER_LOCAL, "true");
+    add_label(s->annotations, "swarm.restart.max-delay", "30s");
+    s->task = task_spec(was, n_backends);
+    s->mode_case = SWARM__V1__SERVICE_SPEC__MODE_GLOBAL;
+    s->global = pb_new(&swarm__v1__global_mode__descriptor);
+    /* All nodes at once, since each keeps its old task until the new one serves. A node without
+     * HAProxy must not pause the update of the others. */
+    s->update = pb_new(&swarm__v1__update_config__descriptor);
+    s->update->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    s->update->failure_action = SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__CONTINUE;
+    pb_set_string(&s->update->order_sent, "start-first");
+    pb_set_string(&s->update->failure_action_sent, "continue");
+    s->endpoint = pb_new(&swarm__v1__endpoint_spec__descriptor);
+    for (size_t i = 0; i < settings->n_host_ips; i++)
+        publish(s->endpoint, settings->host_ips[i]);
+    if (settings->n_host_ips == 0)
+        publish(s->endpoint, "");
+    return s;
+}
+
+int proxy_service_protect(const Swarm__V1__Service *s, struct sw_err *err)
+{
+    if (!https_is_proxy(s->spec))
+        return 0;
+    return sw_err_set(
+        err, SW_E_INVALID,
+        SW_PROXY_SERVICE
+        " is a built-in service: change it with \"swarm https enable\", replace its tasks with "
+        "\"swarm service restart\", or remove it with \"swarm https disable\"");
+}
+
+bool proxy_task_serves(const struct view_task *t)
+{
+    return status_wanted(t->t) && status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           !t->t->status->stopping && !view_task_is_away(t);
+}
+
+struct proxy_condition proxy_service_condition(const struct view *v, uint64_t node)
+{
+    const struct view_service *s = https_proxy_service(v);
+    struct proxy_condition c = { .error = "" };
+
+    if (s == NULL)
+        return c;
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        if (node != 0 && t->t->node != node)
+            continue;
+        c.live += !status_ended(t->t);
+        c.serving += proxy_task_serves(t);
+        if (t->t->status != NULL && t->t->status->err[0] != '\0')
+            c.error = t->t->status->err;
+    }
+    return c;
+}
+
+void proxy_service_warn(const struct view *v, struct sw_strs *out)
+{
+    size_t n = 0;
+
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *node = sw_list_entry(l, struct view_object, link)->msg;
+
+        n += https_node_qualifies(node) &&
+             node->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
+             node->status != NULL && node->status->state != SWARM__V1__NODE_STATE__NODE_DOWN;
+    }
+    if (n < SW_MIN(view_count(v, VIEW_NODE), (size_t)2))
+        sw_strs_take(
+            out, sw_asprintf(
+                     "%s Let a worker run it with \"swarm node update --label-add " SW_LABEL_HTTPS
+                     "=true NODE\".",
+                     n == 0 ? "No active node can run the proxy."
+                            : "Only one active node can run the proxy, so all routes fail with "
+                              "that node."));
+}

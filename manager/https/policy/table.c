@@ -1,0 +1,446 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * How it works. A service has claims, a claim belongs to the entry of its host and path, and an entry
+ * belongs to a host. A changed service gets new claims before it loses its old ones, so that entries
+ * and hosts that stay are never removed in between. The proxy state drops what has not changed. */
+#include "manager/https/policy/table.h"
+
+#include <string.h>
+
+#include "manager/https/policy/auth.h"
+#include "manager/https/policy/certificates.h"
+#include "manager/https/policy/labels.h"
+#include "manager/view/https/settings.h"
+#include "manager/view/key_queue.h"
+#include "proto/pb.h"
+
+#define SLICE_STEPS 256 /* services, claims and hosts in one route_table_work() */
+
+struct host {
+    char *name;
+    struct sw_list entries;
+    size_t n_wanting;     /* entries that want a certificate */
+    struct sw_list dirty; /* in route_table.dirty_hosts if its certificate may have changed */
+};
+
+struct route_entry {
+    char *name;
+    struct host *host;
+    struct sw_list of_host;
+    struct sw_list claims;
+    const struct route_claim *owner;
+    uint64_t owner_service; /* outlives @owner while that service's claims are replaced */
+    bool wants_certificate;
+};
+
+struct service {
+    struct route_claim **claims;
+    size_t n_claims;
+    size_t n_backends;
+};
+
+struct route_table {
+    struct route_table_options o;
+    struct sw_map services;  /* by key */
+    struct sw_map with_auth; /* those that depend on a secret */
+    struct sw_map entries;   /* by name */
+    struct sw_map hosts;
+    struct keys dirty_services;
+    struct sw_list dirty_hosts;
+    size_t n_backends;
+    bool loading;
+    uint64_t loaded_service; /* the last keys that were read */
+    uint64_t loaded_certificate;
+};
+
+/* ---- claims ---------------------------------------------------------------------------------- */
+
+static Swarm__V1__HttpsRoute *blocked_route(const struct view_service *s,
+                                            const struct sw_route *from)
+{
+    Swarm__V1__HttpsRoute *r = pb_new(&swarm__v1__https_route__descriptor);
+
+    r->host = sw_strndup(from->name, from->host_len);
+    pb_set_string(&r->path, from->name + from->host_len);
+    pb_set_string(&r->service_name, s->s->spec->annotations->name);
+    r->service = s->o->key;
+    r->http = SWARM__V1__HTTPS_ROUTE__HTTP__ALLOW;
+    r->blocked = true;
+    return r;
+}
+
+static void set_options(Swarm__V1__HttpsRoute *r, const struct sw_route *from)
+{
+    r->blocked = false;
+    r->port = from->port;
+    r->protocol = (Swarm__V1__HttpsRoute__Protocol)from->protocol;
+    r->http = (Swarm__V1__HttpsRoute__Http)from->http;
+    r->strip = from->strip;
+    r->hsts = from->hsts;
+    r->sticky = from->sticky;
+    pb_set_string(&r->redirect, from->redirect);
+    for (size_t i = 0; i < from->n_allow; i++)
+        pb_add(&r->n_allow, &r->allow, sw_strdup(sw_prefix_text(from->allow[i]).s));
+}
+
+static struct route_claim *claim_new(const struct view *v, const struct view_service *s,
+                                     const struct route_label *l)
+{
+    struct route_claim *c = sw_calloc(1, sizeof(*c));
+    struct sw_err err;
+
+    sw_list_init(&c->of_entry);
+    c->label = sw_strdup(l->key);
+    c->route = blocked_route(s, &l->route);
+    if (l->invalid.code != 0) {
+        c->cause = "label";
+        c->error = sw_asprintf("label %.80s: %s", l->key, l->invalid.msg);
+    } else if (l->route.auth[0] != '\0' &&
+               route_auth_read(v, s->s->spec, l->route.auth, c->route, &err) < 0) {
+        c->cause = "auth";
+        c->error = sw_strdup(err.msg);
+    } else {
+        set_options(c->route, &l->route);
+    }
+    return c;
+}
+
+static void service_free(struct service *s)
+{
+    for (size_t i = 0; i < s->n_claims; i++) {
+        pb_free(s->claims[i]->route);
+        sw_free(s->claims[i]->label);
+        sw_free(s->claims[i]->error);
+        sw_free(s->claims[i]);
+    }
+    sw_free(s->claims);
+    sw_free(s);
+}
+
+/* ---- hosts and entries ----------------------------------------------------------------------- */
+
+static void mark_host(struct route_table *t, struct host *h)
+{
+    if (h != NULL && sw_list_empty(&h->dirty))
+        sw_list_push_back(&t->dirty_hosts, &h->dirty);
+}
+
+static struct host *host_of(struct route_table *t, const char *name)
+{
+    struct host *h = sw_strmap_get(&t->hosts, name);
+
+    if (h != NULL)
+        return h;
+    h = sw_calloc(1, sizeof(*h));
+    h->name = sw_strdup(name);
+    sw_list_init(&h->entries);
+    sw_list_init(&h->dirty);
+    sw_strmap_set(&t->hosts, h->name, h);
+    mark_host(t, h);
+    return h;
+}
+
+static void host_free(struct host *h)
+{
+    sw_free(h->name);
+    sw_free(h);
+}
+
+static void update_host(struct route_table *t, struct host *h)
+{
+    bool unused = sw_list_empty(&h->entries);
+
+    proxy_state_set(t->o.out, PROXY_CERTIFICATE, h->name,
+                    unused ? NULL : route_certificate(t->o.view, h->name));
+    sw_list_each(l, &h->entries)
+        t->o.status_changed(t->o.arg, sw_list_entry(l, struct route_entry, of_host)->owner_service);
+    if (unused)
+        host_free(sw_strmap_del(&t->hosts, h->name));
+}
+
+static void add_claim(struct route_table *t, struct route_claim *c, const char *name)
+{
+    struct route_entry *e = sw_strmap_get(&t->entries, name);
+
+    if (e == NULL) {
+        e = sw_calloc(1, sizeof(*e));
+        e->name = sw_strdup(name);
+        e->host = host_of(t, c->route->host);
+        sw_list_init(&e->claims);
+        sw_list_push_back(&e->host->entries, &e->of_host);
+        sw_strmap_set(&t->entries, e->name, e);
+    }
+    c->entry = e;
+    sw_list_push_back(&e->claims, &c->of_entry);
+}
+
+static void entry_free(struct route_entry *e)
+{
+    sw_free(e->name);
+    sw_free(e);
+}
+
+/* A service keeps its route even with an invalid label, so that a typing error does not send its
+ * clients to another service. A new leader learns the owners from the stored status. */
+static unsigned rank_of(const struct route_table *t, const struct route_claim *c)
+{
+    bool has_it = t->loading ? c->stored_owner : c->route->service == c->entry->owner_service;
+
+    return 2U * has_it + (c->error == NULL || strcmp(c->cause, "label") != 0);
+}
+
+static bool is_preferred(const struct route_table *t, const struct route_claim *a,
+                         const struct route_claim *b)
+{
+    if (rank_of(t, a) != rank_of(t, b))
+        return rank_of(t, a) > rank_of(t, b);
+    if (a->route->service != b->route->service)
+        return a->route->service < b->route->service;
+    return strcmp(a->label, b->label) <= 0;
+}
+
+static void set_wanting(struct route_table *t, struct route_entry *e, bool wants)
+{
+    if (wants == e->wants_certificate)
+        return;
+    e->wants_certificate = wants;
+    if (wants ? ++e->host->n_wanting == 1 : --e->host->n_wanting == 0)
+        t->o.want_certificate(t->o.arg, e->host->name, wants);
+}
+
+/* Chooses the owner of @e and publishes its route. An entry without claims is freed. */
+static void update_entry(struct route_table *t, struct route_entry *e)
+{
+    const struct route_claim *owner = NULL;
+
+    sw_list_each(l, &e->claims)
+    {
+        const struct route_claim *c = sw_list_entry(l, struct route_claim, of_entry);
+
+        if (owner == NULL || is_preferred(t, c, owner))
+            owner = c;
+        t->o.status_changed(t->o.arg, c->route->service);
+    }
+    proxy_state_set(t->o.out, PROXY_ROUTE, e->name, owner != NULL ? pb_clone(owner->route) : NULL);
+    set_wanting(t, e,
+                owner != NULL && owner->error == NULL &&
+                    owner->route->http != SWARM__V1__HTTPS_ROUTE__HTTP__ONLY);
+    if (owner != NULL) {
+        e->owner = owner;
+        e->owner_service = owner->route->service;
+        return;
+    }
+    sw_list_del(&e->of_host);
+    if (sw_list_empty(&e->host->entries))
+        mark_host(t, e->host);
+    entry_free(sw_strmap_del(&t->entries, e->name));
+}
+
+/* ---- services -------------------------------------------------------------------------------- */
+
+static struct service *add_service(struct route_table *t, const struct view_service *vs)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map backends = { 0 };
+    struct service *s = sw_calloc(1, sizeof(*s));
+    struct route_label l = { 0 };
+
+    while (route_label_next(t->o.view, vs->s->spec, &l)) {
+        const Swarm__V1__RouteStatus *stored =
+            t->loading ? route_label_status(vs->s, s->n_claims, &l) : NULL;
+        struct route_claim *c = claim_new(t->o.view, vs, &l);
+
+        c->stored_owner = stored != NULL && stored->owner;
+        pb_add(&s->n_claims, &s->claims, c);
+        if (l.route.name[0] != '\0')
+            add_claim(t, c, l.route.name);
+        if (l.invalid.code == 0 && l.route.auth[0] != '\0')
+            sw_map_set(&t->with_auth, vs->o->key, s);
+        if (c->error == NULL && l.route.redirect[0] == '\0')
+            sw_map_set(&backends, (uint64_t)l.route.protocol << 16 | l.route.port, s);
+    }
+    s->n_backends = backends.len;
+    t->n_backends += s->n_backends;
+    sw_map_set(&t->services, vs->o->key, s);
+    return s;
+}
+
+static void update_entries(struct route_table *t, const struct service *s, bool remove)
+{
+    for (size_t i = 0; i < s->n_claims; i++) {
+        if (remove)
+            sw_list_del(&s->claims[i]->of_entry);
+        if (s->claims[i]->entry != NULL)
+            update_entry(t, s->claims[i]->entry);
+    }
+}
+
+/* Return: the steps that it took. */
+static size_t update_service(struct route_table *t, uint64_t key)
+{
+    const struct view_service *vs = view_service(t->o.view, key);
+    struct service *old = sw_map_del(&t->services, key);
+    const struct service *s = NULL;
+
+    (void)sw_map_del(&t->with_auth, key);
+    if (vs != NULL && https_settings(t->o.view) != NULL && route_labels_exist(vs->s->spec)) {
+        s = add_service(t, vs);
+        update_entries(t, s, false);
+    }
+    if (vs != NULL && (s != NULL || old != NULL || vs->s->n_routes > 0))
+        t->o.status_changed(t->o.arg, key);
+    if (old != NULL) {
+        update_entries(t, old, true);
+        t->n_backends -= old->n_backends;
+        service_free(old);
+    }
+    return 1 + (s != NULL ? s->n_claims : 0);
+}
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+static void update_options(struct route_table *t)
+{
+    const Swarm__V1__HttpsSettings *s = https_settings(t->o.view);
+    Swarm__V1__HttpsProxyOptions *o = pb_new(&swarm__v1__https_proxy_options__descriptor);
+
+    o->access_log = s != NULL && s->access_log;
+    for (size_t i = 0; s != NULL && i < s->n_trusted_proxies; i++)
+        pb_add(&o->n_trusted_proxies, &o->trusted_proxies, sw_strdup(s->trusted_proxies[i]));
+    proxy_state_set(t->o.out, PROXY_OPTIONS, "", o);
+}
+
+/* @pattern is a host, or "*" followed by the end of the hosts that it covers. */
+static void mark_hosts(struct route_table *t, const char *pattern)
+{
+    struct host *h;
+
+    mark_host(t, sw_strmap_get(&t->hosts, pattern));
+    for (size_t it = 0; pattern[0] == '*' && (h = sw_map_next(&t->hosts, &it)) != NULL;) {
+        if (pattern[1] == '\0' || strcmp(strchrnul(h->name, '.'), pattern + 1) == 0)
+            mark_host(t, h);
+    }
+}
+
+static bool note_cluster(struct route_table *t, const Swarm__V1__Cluster *before,
+                         const Swarm__V1__Cluster *after)
+{
+    if (before == NULL || after == NULL || pb_equal(before->https, after->https))
+        return false;
+    update_options(t);
+    mark_hosts(t, "*");
+    t->loaded_service = 0;
+    t->loading = true;
+    return true;
+}
+
+static bool note_service(struct route_table *t, uint64_t key, const Swarm__V1__Service *before,
+                         const Swarm__V1__Service *after)
+{
+    if (sw_map_get(&t->services, key) == NULL &&
+        (after == NULL || !route_labels_exist(after->spec)))
+        return false;
+    if (before != NULL && after != NULL && before->spec_version == after->spec_version &&
+        before->promoted_version == after->promoted_version)
+        return false;
+    keys_push(&t->dirty_services, key);
+    return true;
+}
+
+bool route_table_note(struct route_table *t, const struct view_change *c)
+{
+    const char *pattern;
+    uint64_t key;
+
+    if (c->kind == VIEW_SERVICE)
+        return note_service(t, c->key, c->before, c->after);
+    if (c->kind == VIEW_CLUSTER)
+        return note_cluster(t, c->before, c->after);
+    if (c->kind == VIEW_SECRET) {
+        for (size_t it = 0; sw_map_next_key(&t->with_auth, &it, &key) != NULL;)
+            keys_push(&t->dirty_services, key);
+        return t->with_auth.len > 0;
+    }
+    pattern = route_certificates_note(t->o.view, c, t->o.out);
+    if (pattern != NULL)
+        mark_hosts(t, pattern);
+    return pattern != NULL;
+}
+
+static size_t load_next(struct route_table *t)
+{
+    const struct view_object *o = view_after(t->o.view, VIEW_SERVICE, t->loaded_service);
+
+    if (o == NULL) {
+        t->loading = route_challenges_load(t->o.view, &t->loaded_certificate, t->o.out);
+        return 1;
+    }
+    t->loaded_service = o->key;
+    return update_service(t, o->key);
+}
+
+bool route_table_work(struct route_table *t)
+{
+    for (size_t steps = 0; steps < SLICE_STEPS; steps++) {
+        uint64_t key;
+
+        if (t->loading)
+            steps += load_next(t);
+        else if (keys_pop(&t->dirty_services, &key))
+            steps += update_service(t, key);
+        else if (!sw_list_empty(&t->dirty_hosts))
+            update_host(t, sw_list_entry(sw_list_pop_front(&t->dirty_hosts), struct host, dirty));
+        else
+            return false;
+    }
+    return true;
+}
+
+size_t route_table_claims(const struct route_table *t, uint64_t service,
+                          struct route_claim *const **out)
+{
+    const struct service *s = sw_map_get(&t->services, service);
+
+    *out = s != NULL ? s->claims : NULL;
+    return s != NULL ? s->n_claims : 0;
+}
+
+const struct route_claim *route_claim_owner(const struct route_claim *c)
+{
+    return c->entry != NULL ? c->entry->owner : NULL;
+}
+
+size_t route_table_backends(const struct route_table *t)
+{
+    return t->n_backends;
+}
+
+struct route_table *route_table_new(const struct route_table_options *o)
+{
+    struct route_table *t = sw_calloc(1, sizeof(*t));
+
+    t->o = *o;
+    t->loading = true;
+    sw_list_init(&t->dirty_hosts);
+    update_options(t);
+    return t;
+}
+
+void route_table_free(struct route_table *t)
+{
+    void *item;
+
+    if (t == NULL)
+        return;
+    for (size_t it = 0; (item = sw_map_next(&t->services, &it)) != NULL;)
+        service_free(item);
+    for (size_t it = 0; (item = sw_map_next(&t->entries, &it)) != NULL;)
+        entry_free(item);
+    for (size_t it = 0; (item = sw_map_next(&t->hosts, &it)) != NULL;)
+        host_free(item);
+    sw_map_fini(&t->services);
+    sw_map_fini(&t->with_auth);
+    sw_map_fini(&t->entries);
+    sw_map_fini(&t->hosts);
+    keys_fini(&t->dirty_services);
+    sw_free(t);
+}

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/buf.h"
+#include "common/base/macro.h"
+#include "common/rules/route.h"
+
+static struct sw_route route;
+static struct sw_err err;
+
+static void all_options_are_read(void **state)
+{
+    (void)state;
+    assert_int_equal(
+        sw_route_parse("*.a.test/api/v1,port=9000,strip,hsts=true,sticky=false,allow=10.0.0.0/"
+                       "8,allow=fd00::1,auth=users,protocol=h2c,http=allow",
+                       &route, &err),
+        0);
+    assert_string_equal(route.name + route.host_len, "/api/v1");
+    assert_int_equal(route.port, 9000);
+    assert_true(route.strip && route.hsts && !route.sticky);
+    assert_int_equal(route.n_allow, 2);
+    assert_string_equal(sw_prefix_text(route.allow[1]).s, "fd00::1/128");
+    assert_string_equal(route.auth, "users");
+    assert_int_equal(route.protocol, SW_ROUTE_H2C);
+    assert_int_equal(route.http, SW_ROUTE_HTTP_ALLOW);
+}
+
+static void spellings_of_one_route_have_one_name(void **state)
+{
+    static const char *const texts[] = { "a.test/Api", "A.Test./Api/",
+                                         " a.test/Api , port = 80,\r\n", "a.test/Api,\n  hsts" };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(texts); i++) {
+        assert_int_equal(sw_route_parse(texts[i], &route, &err), 0);
+        assert_string_equal(route.name, "a.test/Api");
+        assert_int_equal(route.port, 80);
+    }
+}
+
+static void errors_give_advice_and_the_name_to_block(void **state)
+{
+    static const char *const cases[][3] = {
+        { "", "", "begins with a DNS name" },
+        { "a.*.test", "", "invalid host" },
+        { "a.test;show map", "", "invalid host" },
+        { "192.0.2.1", "", "not an address" },
+        { "a.test:8000/admin", "a.test/admin", "as an option" },
+        { "b\xc3\xbc.test", "", "xn--" },
+        { "https://a.test/x", "a.test/x", "no scheme" },
+        { "a.test/admin*", "a.test/admin", "invalid path" },
+        { "a.test/admin auth=users", "a.test/admin", "invalid path" },
+        { "a.test/x/../y", "a.test/x", "invalid path" },
+        { "a.test/%61", "a.test", "invalid path" },
+        { "a.test,port=65536", "a.test", "from 1 to 65535" },
+        { "a.test,port=1,port=2", "a.test", "twice" },
+        { "a.test,allow=", "a.test", "allow takes" },
+        { "a.test,allow=10.1.2.3/8", "a.test", "host bits" },
+        { "a.test,auth", "a.test", "name of a secret" },
+        { "a.test,auth=ann:hunter2", "a.test", "name of a secret" },
+        { "a.test,b.test", "a.test", "unknown option" },
+        { "a.test,redirect=A.test/", "a.test", "to itself" },
+        { "a.test,redirect=b.test,port=1", "a.test", "reaches no task" },
+        { "a.test,hsts,http=only", "a.test", "needs HTTPS" },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        assert_int_equal(sw_route_parse(cases[i][0], &route, &err), SW_E_INVALID);
+        assert_string_equal(route.name, cases[i][1]);
+        if (strstr(err.msg, cases[i][2]) == NULL || strstr(err.msg, "hunter2") != NULL)
+            fail_msg("%s: %s", cases[i][0], err.msg);
+    }
+}
+
+static void check_limit(const char *start, const char *piece, int most)
+{
+    struct sw_buf text = SW_BUF_INIT;
+
+    sw_buf_puts(&text, start);
+    for (int n = 1; n <= most + 1; n++) {
+        sw_buf_puts(&text, piece);
+        assert_int_equal(sw_route_parse(sw_buf_str(&text), &route, &err),
+                         n <= most ? 0 : SW_E_INVALID);
+    }
+    sw_buf_fini(&text);
+}
+
+static void limits_are_exact(void **state)
+{
+    (void)state;
+    check_limit("", "a", 63);
+    check_limit("a", ".a", 126);
+    check_limit("a/", "a", 254);
+    check_limit("a,auth=", "a", 64);
+    check_limit("a", ",allow=::1", 32);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(all_options_are_read),
+        cmocka_unit_test(spellings_of_one_route_have_one_name),
+        cmocka_unit_test(errors_give_advice_and_the_name_to_block),
+        cmocka_unit_test(limits_are_exact),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * From labels to the updates that a node gets, and to the stored status. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/level.h"
+#include "common/crypto/secret.h"
+#include "manager/certs/records.h"
+#include "manager/control/https/settings.h"
+#include "manager/https/policy/auth.h"
+#include "manager/https/policy/labels.h"
+#include "manager/https/policy/proxy_service.h"
+#include "manager/https/policy/status.h"
+#include "manager/view/https/settings.h"
+#include "manager/view/update/attempt.h"
+#include "proto/pb.h"
+#include "tests/sim/model.h"
+
+static struct model m;
+static struct proxy_state proxies;
+static struct proxy_reader reader;
+static struct route_table *table;
+static struct backend_failures failures;
+static Swarm__V1__HttpsUpdate *update;
+static unsigned n_marked;
+
+static void watch(void *arg, struct model *model, const struct view_change *c)
+{
+    (void)arg;
+    (void)model;
+    (void)route_table_note(table, c);
+}
+
+static void want(void *arg, const char *host, bool wanted)
+{
+    (void)arg;
+    (void)host;
+    (void)wanted;
+}
+
+static void mark(void *arg, uint64_t service)
+{
+    (void)arg;
+    (void)service;
+    n_marked++;
+}
+
+static void start_leader(void)
+{
+    proxy_state_init(&proxies);
+    table = route_table_new(&(struct route_table_options){ m.view, &proxies, want, mark, NULL });
+    proxy_reader_open(&reader, &proxies);
+}
+
+static void stop_leader(void)
+{
+    proxy_reader_close(&reader);
+    route_table_free(table);
+    proxy_state_fini(&proxies);
+}
+
+static Swarm__V1__HttpsUpdate *receive(void)
+{
+    while (route_table_work(table))
+        continue;
+    pb_free(update);
+    return update = proxy_reader_next(&reader, 8192);
+}
+
+static int setup(void **state)
+{
+    Swarm__V1__Cluster *c;
+    struct txn *x;
+
+    (void)state;
+    model_init(&m, 1);
+    x = model_begin(&m);
+    c = txn_edit(x, view_after(m.view, VIEW_CLUSTER, 0));
+    c->https = pb_new(&swarm__v1__https_settings__descriptor);
+    c->https->enabled = true;
+    model_commit(&m, x);
+    failures.changed = mark;
+    start_leader();
+    m.watch = watch;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    pb_free(sw_steal(update));
+    stop_leader();
+    model_fini(&m);
+    return 0;
+}
+
+static uint64_t create(const char *name, const char *route)
+{
+    Swarm__V1__Service *s = build_service(name, 1);
+
+    build_label(s, "swarm.route", route);
+    return model_create(&m, VIEW_SERVICE, s);
+}
+
+static void set_label(uint64_t service, const char *key, const char *value)
+{
+    Swarm__V1__Service *s = model_edit(&m, service);
+
+    build_label(s, key, value);
+    model_update(&m, s);
+}
+
+static const Swarm__V1__RouteStatus *store_status(uint64_t service, bool awaits_reports)
+{
+    int64_t due_ms = INT64_MAX;
+    const struct route_status_input in = {
+        m.view, table, &failures, awaits_reports, 1000, &due_ms
+    };
+    struct txn *x = model_begin(&m);
+
+    route_status_update(&in, view_service(m.view, service), x);
+    model_commit(&m, x);
+    return view_service(m.view, service)->s->routes[0];
+}
+
+static void a_change_among_many_routes_sends_one(void **state)
+{
+    uint64_t last = 0;
+    size_t n = 0;
+    char name[16];
+
+    (void)state;
+    for (int i = 0; i < 1000; i++) {
+        (void)snprintf(name, sizeof(name), "s%d", i);
+        last = create(name, name);
+    }
+    do {
+        assert_int_equal(receive()->complete, n == 0);
+        n += update->n_routes;
+    } while (update->more);
+    assert_int_equal(n, 1000);
+    assert_true(update->sequence > 1);
+    assert_int_equal(route_table_backends(table), 1000);
+    n_marked = 0;
+    set_label(last, "swarm.route", "other.test");
+    assert_int_equal(receive()->n_routes, 1);
+    assert_string_equal(update->removed_routes[0], "s999");
+    assert_true(n_marked < 10);
+    model_scale(&m, last, 5);
+    assert_null(receive());
+}
+
+static void the_first_service_keeps_a_route_across_errors_and_elections(void **state)
+{
+    uint64_t older = create("older", NULL);
+    uint64_t owner = create("owner", "a.test");
+
+    (void)state;
+    receive();
+    set_label(older, "swarm.route", "A.test/");
+    assert_null(receive());
+    assert_string_equal(store_status(older, false)->cause, "conflict");
+    set_label(owner, "swarm.route", "a.test,alow=::1");
+    assert_true(receive()->routes[0]->blocked);
+    assert_true(store_status(owner, false)->owner);
+    stop_leader();
+    start_leader();
+    assert_int_equal(receive()->routes[0]->service, owner);
+    model_delete(&m, owner);
+    assert_int_equal(receive()->routes[0]->service, older);
+    assert_string_equal(store_status(older, false)->problem, "");
+}
+
+static void put_record(const Swarm__V1__TlsName *record)
+{
+    struct txn *x = model_begin(&m);
+
+    cert_record_put(m.view, x, record);
+    model_commit(&m, x);
+}
+
+static void a_key_is_sent_only_while_a_route_needs_it(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsName *record = pb_new(&swarm__v1__tls_name__descriptor);
+    uint64_t covered = create("covered", "x.a.test");
+
+    (void)state;
+    (void)create("deeper", "y.x.a.test");
+    receive();
+    pb_set_string(&record->name, "*.a.test");
+    record->added = pb_new(&swarm__v1__tls_key_pair__descriptor);
+    put_record(record);
+    assert_int_equal(receive()->n_certificates, 1);
+    assert_string_equal(update->certificates[0]->hosts[0], "x.a.test");
+    model_delete(&m, covered);
+    assert_string_equal(receive()->removed_certificates[0], "x.a.test");
+}
+
+static void a_new_leader_serves_the_pending_challenge(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsName *record = pb_new(&swarm__v1__tls_name__descriptor);
+
+    (void)state;
+    pb_set_string(&record->name, "a.test");
+    record->order = pb_new(&swarm__v1__acme_order__descriptor);
+    pb_set_string(&record->order->token, "token");
+    pb_set_string(&record->order->key_authorization, "token.thumbprint");
+    put_record(record);
+    stop_leader();
+    start_leader();
+    assert_string_equal(receive()->challenges[0]->key_authorization, "token.thumbprint");
+    pb_free(sw_steal(record->order));
+    put_record(record);
+    assert_string_equal(receive()->removed_challenges[0], "token");
+}
+
+static void a_closed_port_is_a_problem_after_the_grace_period(void **state)
+{
+    uint64_t s = create("s", "a.test,http=only");
+    Swarm__V1__HttpsBackendFailure *failure =
+        &(Swarm__V1__HttpsBackendFailure){ .service = s, .port = 80 };
+    const Swarm__V1__HttpsReport report = { .n_failures = 1, .failures = &failure };
+
+    (void)state;
+    receive();
+    backend_failures_replace(&failures, NULL, &report, 0);
+    backend_failures_replace(&failures, &report, &report, 2000);
+    assert_true(backend_failures_confirm(&failures, 2999));
+    assert_string_equal(store_status(s, false)->cause, "");
+    assert_false(backend_failures_confirm(&failures, 3000));
+    assert_string_equal(store_status(s, false)->cause, "port");
+    backend_failures_replace(&failures, &report, NULL, 4000);
+    assert_string_equal(store_status(s, true)->cause, "port");
+    assert_string_equal(store_status(s, false)->cause, "");
+}
+
+static uint64_t add_node(const char *name, uint32_t level, const char *label)
+{
+    uint64_t node = model_node(&m, name, 0, 0);
+    struct txn *x = model_begin(&m);
+
+    txn_edit_node(x, view_node(m.view, node))->description->feature_level = level;
+    model_commit(&m, x);
+    model_node_label(&m, node, "swarm.https", label);
+    return node;
+}
+
+static void the_proxy_runs_only_on_upgraded_workers_with_the_label(void **state)
+{
+    Swarm__V1__Service *s = build_global("unused");
+    uint64_t node = add_node("labelled", SW_LEVEL_AVAILABILITY, "true");
+
+    (void)state;
+    (void)add_node("old", SW_LEVEL_PLUGINS, "true");
+    (void)add_node("invalid", SW_LEVEL_AVAILABILITY, "maybe");
+    pb_free(s->spec);
+    s->spec = proxy_service_spec(https_settings(m.view), NULL, 0);
+    (void)model_create(&m, VIEW_SERVICE, s);
+    model_run(&m);
+    assert_int_equal(proxy_service_condition(m.view, 0).live, 1);
+    assert_int_equal(proxy_service_condition(m.view, node).serving, 1);
+    model_node_label(&m, node, "swarm.https", "false");
+    model_run(&m);
+    assert_int_equal(proxy_service_condition(m.view, 0).live, 0);
+}
+
+static void no_rollback_undoes_the_attachment(void **state)
+{
+    const struct view_service *s = view_service(m.view, create("s", "a.test"));
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    control_https_attach(m.view, s, x);
+    model_commit(&m, x);
+    assert_true(route_labels_are_attached(s->s->spec));
+    assert_true(route_labels_are_attached(update_attempt_target(s->s)));
+}
+
+/* The credentials are those of RFC 7617, section 2. */
+static void a_password_file_may_be_saved_in_any_usual_way(void **state)
+{
+    static const char *const files[] = { "Aladdin:open sesame",
+                                         "\xef\xbb\xbf# staff\r\n\r\nAladdin:open sesame\r\n",
+                                         "\"Aladdin:open sesame\" \r\n" };
+    static const char salted[] = "saltQWxhZGRpbjpvcGVuIHNlc2FtZQ==";
+    uint8_t digest[SW_SHA256_BYTES];
+    struct sw_err err;
+
+    (void)state;
+    sw_sha256(salted, strlen(salted), digest);
+    for (size_t i = 0; i < SW_ARRAY_LEN(files); i++) {
+        SW_CLEANUP(pb_free_ptr)
+        Swarm__V1__HttpsRoute *r = pb_new(&swarm__v1__https_route__descriptor);
+
+        pb_set_string(&r->auth_salt, "salt");
+        assert_int_equal(route_auth_parse((const uint8_t *)files[i], strlen(files[i]), r, &err), 0);
+        assert_int_equal(r->n_auth_digests, 1);
+        assert_memory_equal(r->auth_digests[0].data, digest, sizeof(digest));
+    }
+}
+
+static void a_bad_password_file_is_refused_without_quoting_it(void **state)
+{
+    static const char *const cases[][2] = {
+        { "\n", "it has no line user:password" },
+        { "a:b\nhunter2", "line 2: expected user:password" },
+        { "a:", "line 1: expected user:password" },
+        { "a:$$apr1$$x$$y", "line 1: it has a password hash, but must have the password itself" },
+    };
+    struct sw_err err;
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        assert_int_equal(
+            route_auth_parse((const uint8_t *)cases[i][0], strlen(cases[i][0]), NULL, &err),
+            SW_E_INVALID);
+        assert_string_equal(err.msg, cases[i][1]);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_change_among_many_routes_sends_one),
+        TEST(the_first_service_keeps_a_route_across_errors_and_elections),
+        TEST(a_key_is_sent_only_while_a_route_needs_it),
+        TEST(a_new_leader_serves_the_pending_challenge),
+        TEST(a_closed_port_is_a_problem_after_the_grace_period),
+        TEST(the_proxy_runs_only_on_upgraded_workers_with_the_label),
+        TEST(no_rollback_undoes_the_attachment),
+        TEST(a_password_file_may_be_saved_in_any_usual_way),
+        TEST(a_bad_password_file_is_refused_without_quoting_it),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
