@@ -8,6 +8,8 @@
 #include "cli/cmd/builder/build.h"
 #include "cli/cmd/cert/cert.h"
 #include "cli/cmd/complete.h"
+#include "cli/cmd/https/https.h"
+#include "cli/cmd/https/route.h"
 #include "cli/cmd/image/image.h"
 #include "cli/cmd/image/login.h"
 #include "cli/cmd/snapshot/snapshot.h"
@@ -36,10 +38,12 @@ const struct command root_groups[] = {
     GROUP(config, "Manage Swarm configs"),
     GROUP(container, "Manage containers"),
     GROUP(context, "Manage contexts"),
+    GROUP(https, "Manage the HTTPS proxy"),
     GROUP(image, "Manage images"),
     GROUP(network, "Manage networks"),
     GROUP(node, "Manage Swarm nodes"),
     GROUP(plugin, "Manage volume plugins"),
+    GROUP(route, "List HTTPS routes"),
     GROUP(secret, "Manage Swarm secrets"),
     GROUP(service, "Manage Swarm services"),
     GROUP(snapshot, "Manage scheduled backups"),

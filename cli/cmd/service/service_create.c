@@ -2,6 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/cmd/https/route.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/wait.h"
 #include "cli/spec/imageref.h"
@@ -41,6 +42,8 @@ const struct option service_create_options[] = {
     { "placement-pref", 0, OPT_LIST, "pref", "Add a placement preference", NULL, pref_check,
       false },
     { "publish", 'p', OPT_LIST, "port", "Publish a port as a node port", NULL, ports_check, false },
+    { "route", 0, OPT_LIST, "route", "Serve the service over HTTPS at HOST[/PATH][,OPTION...]",
+      NULL, route_check, false },
     { "secret", 0, OPT_LIST, "secret", "Specify secrets to expose to the service", NULL,
       secret_check, false },
     { "sysctl", 0, OPT_LIST, NULL, "Sysctl options", NULL, NULL, false },
@@ -282,7 +285,8 @@ static int build(struct cli *cli, const struct args *args, json_t *spec, struct 
         set_parsed(spec, args, "generic-resource", TASK "Resources.Reservations.GenericResources",
                    generic_parse, err) < 0 ||
         service_flags(spec, args, err) < 0 || set_mode(spec, args, err) < 0 ||
-        set_ports(spec, args, err) < 0 || service_label_check(spec, args, err) < 0)
+        set_ports(spec, args, err) < 0 || service_label_check(spec, args, err) < 0 ||
+        route_flags(cli, spec, args, err) < 0)
         return err->code;
     if (set_networks(cli, spec, args, err) < 0 || set_refs(cli, spec, args, "Secret", err) < 0 ||
         set_refs(cli, spec, args, "Config", err) < 0)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/cmd/https/route.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/service_edit.h"
 #include "cli/cmd/service/wait.h"
@@ -68,6 +69,10 @@ const struct option service_update_options[] = {
     { "publish-rm", 0, OPT_LIST, "port", "Remove a published port by its target port", NULL,
       ports_check, false },
     { "rollback", 0, OPT_BOOL, NULL, "Rollback to previous specification", NULL, NULL, false },
+    { "route-add", 0, OPT_LIST, "route", "Add or update an HTTPS route (HOST[/PATH][,OPTION...])",
+      NULL, route_check, false },
+    { "route-rm", 0, OPT_LIST, "route", "Remove an HTTPS route by its host and path", NULL,
+      route_check, false },
     { "secret-add", 0, OPT_LIST, "secret", "Add or update a secret on a service", NULL,
       secret_check, false },
     LISTED("secret-rm", "Remove a secret"),
@@ -160,7 +165,7 @@ static int update_once(struct cli *cli, const struct args *args, char **unresolv
     spec = js_obj(service, "Spec");
     if (new_command(spec, args, err) < 0 || service_flags(spec, args, err) < 0 ||
         new_mode(spec, args, err) < 0 || service_edit(cli, spec, args, err) < 0 ||
-        service_label_check(spec, args, err) < 0)
+        service_label_check(spec, args, err) < 0 || route_flags(cli, spec, args, err) < 0)
         return err->code;
     if (args_bool(args, "with-registry-auth"))
         auth = service_auth(spec);

@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/https/https.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cmd/cert/acme_options.h"
+#include "cli/cmd/common.h"
+#include "cli/cmd/natural.h"
+#include "common/base/macro.h"
+#include "common/base/text.h"
+#include "common/base/time.h"
+
+#define START_TIMEOUT_S 60
+#define POLL_US         100000
+
+static const struct table_column columns[] = {
+    { "Hostname", "NODE" },
+    { "State", "PROXY" },
+    { "Error", "ERROR" },
+};
+static const struct table table = {
+    columns,
+    SW_ARRAY_LEN(columns),
+    "{{.Hostname}}\t{{.State}}\t{{.Error}}",
+    "Hostname",
+};
+
+static int explain(int r, struct sw_err *err)
+{
+    return r == SW_E_NOT_FOUND ? sw_err_set(err, SW_E_UNSUPPORTED,
+                                            "the managers do not support HTTPS; upgrade them first")
+                               : r;
+}
+
+static void print_field(const char *name, const char *value)
+{
+    if (value[0] != '\0')
+        printf("%-17s%s\n", name, value);
+}
+
+static void print_list(const char *name, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        print_field(i == 0 ? name : "", js_text(json_array_get(list, i)));
+}
+
+static int print_status(const json_t *s, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *rows = json_deep_copy(js_get(s, "Proxies"));
+
+    print_field("HTTPS:", js_bool(s, "Enabled") ? "enabled" : "disabled");
+    if (!js_bool(s, "Enabled"))
+        return 0;
+    print_field("Certificates:",
+                js_str(s, "Directory")[0] != '\0'
+                    ? js_str(s, "Directory")
+                    : "the cluster's CA (\"https enable --email\" adds Let's Encrypt)");
+    print_field("Email:", js_str(s, "ACME.Email"));
+    print_field("EAB key ID:", js_str(s, "ACME.EABKeyID"));
+    print_field("Profile:", js_str(s, "ACME.Profile"));
+    print_field("DNS provider:", js_str(s, "ACME.DNS"));
+    print_list("Addresses:", js_get(s, "HostIPs"));
+    print_list("Trusted proxies:", js_get(s, "TrustedProxies"));
+    print_field("Access log:",
+                js_bool(s, "AccessLog") ? "on (swarm service logs swarm-proxy)" : "off");
+    printf("\n");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        if (js_get(json_array_get(rows, i), "Error") == NULL)
+            js_set_str(json_array_get(rows, i), "Error", "");
+    }
+    natural_sort(rows, "Hostname");
+    if (cmd_table(&table, rows, args, err) < 0)
+        return err->code;
+    (void)fflush(stdout);
+    cmd_warnings(s);
+    return 0;
+}
+
+static int get_raw(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
+{
+    return explain(inspect_path(cli, "/", name, "", raw, err), err);
+}
+
+static int https_status(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv names = { 0 };
+    json_auto_t *s = NULL;
+
+    strv_add(&names, "https");
+    if (args_set(args, "format"))
+        return cmd_inspect_names(cli, &names, args_str(args, "format"), get_raw, NULL, err);
+    return explain(cli_get(cli, "/https", &s, err), err) < 0 ? err->code
+                                                             : print_status(s, args, err);
+}
+
+static size_t count_proxies(const json_t *s, const char *state)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < js_len(s, "Proxies"); i++)
+        n += strcmp(js_str(json_array_get(js_get(s, "Proxies"), i), "State"), state) == 0;
+    return n;
+}
+
+static int wait_for_proxies(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    int64_t deadline_ns = sw_mono_ns() + START_TIMEOUT_S * SW_NS_PER_S;
+    json_auto_t *s = NULL;
+
+    do {
+        json_decref(sw_steal(s));
+        (void)usleep(POLL_US);
+        if (cli_get(cli, "/https", &s, err) < 0)
+            return err->code;
+    } while (count_proxies(s, "starting") + count_proxies(s, "updating") > 0 &&
+             sw_mono_ns() < deadline_ns);
+    if (print_status(s, args, err) < 0)
+        return err->code;
+    if (count_proxies(s, "serving") + count_proxies(s, "updating") == 0)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "HTTPS is enabled, but no proxy is running yet");
+    return 0;
+}
+
+/* Providers publish their ranges as lines or with commas, so one value may have several. */
+static void set_addresses(json_t *body, const char *member, const struct strv *values)
+{
+    for (size_t i = 0; i < values->n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *copy = cli_strdup(values->v[i]);
+        json_t *list = js_arr(body, member);
+
+        for (char *rest = copy; rest != NULL;) {
+            const char *address = sw_text_trim(strsep(&rest, ", \r\n"));
+
+            if (address[0] != '\0')
+                js_append_str(list, address);
+        }
+    }
+}
+
+static int https_enable(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *body = json_object();
+
+    set_addresses(body, "TrustedProxies", args_list(args, "trusted-proxy"));
+    set_addresses(body, "HostIPs", args_list(args, "host-ip"));
+    if (args_set(args, "access-log"))
+        js_set_bool(body, "AccessLog", args_bool(args, "access-log"));
+    if (acme_options_read(args, js_obj(body, "ACME"), err) < 0 ||
+        explain(cmd_post(cli, "/https/enable", body, err), err) < 0)
+        return err->code;
+    return args_bool(args, "detach") ? 0 : wait_for_proxies(cli, args, err);
+}
+
+static int https_disable(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *routes = NULL;
+
+    if (explain(cli_get(cli, "/routes", &routes, err), err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(routes) && !args_bool(args, "force"); i++) {
+        const json_t *route = json_array_get(routes, i);
+
+        if (strcmp(js_str(route, "Cause"), "disabled") != 0 &&
+            strcmp(js_str(route, "Cause"), "label") != 0)
+            return sw_err_set(
+                err, SW_E_PRECONDITION,
+                "routes such as %s would stop working; use --force to disable HTTPS anyway",
+                js_str(route, "Name"));
+    }
+    if (cmd_post(cli, "/https/disable", NULL, err) < 0)
+        return err->code;
+    printf("HTTPS is disabled. The settings and certificates are kept.\n");
+    return 0;
+}
+
+static const struct option enable_options[] = {
+    ACME_OPTIONS,
+    { "access-log", 0, OPT_BOOL, NULL, "Write each request to the log of swarm-proxy", NULL, NULL,
+      false },
+    { "detach", 'd', OPT_BOOL, NULL, "Do not wait for the proxies", NULL, NULL, false },
+    { "host-ip", 0, OPT_LIST, "address", "Use ports 80 and 443 of this address only", NULL, NULL,
+      false },
+    { "trusted-proxy", 0, OPT_LIST, "cidr", "Accept X-Forwarded-For from this address or subnet",
+      NULL, NULL, false },
+    OPTION_END,
+};
+static const struct option disable_options[] = {
+    { "force", 'f', OPT_BOOL, NULL, "Disable HTTPS even if services have routes", NULL, NULL,
+      false },
+    OPTION_END,
+};
+static const struct option status_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
+
+const struct command cmd_https[] = {
+    { .name = "disable",
+      .usage = "[OPTIONS]",
+      .summary = "Stop the proxy and release ports 80 and 443",
+      .options = disable_options,
+      .run = https_disable },
+    { .name = "enable",
+      .usage = "[OPTIONS]",
+      .summary = "Serve routes on ports 80 and 443 of every node, or change the settings",
+      .options = enable_options,
+      .run = https_enable },
+    { .name = "status",
+      .usage = "[OPTIONS]",
+      .summary = "Show the settings and the state of each proxy",
+      .options = status_options,
+      .run = https_status },
+    { .name = NULL },
+};

@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: Apache-2.0
+"""HTTPS in a lab: the commands, and requests from the lab's client host. No name is looked up in DNS."""
+import collections
+import contextlib
+import http.client
+import json
+import os
+import socket
+import ssl
+import subprocess
+import threading
+
+from conftest import wait_for
+from inside import Netns
+from own_names import TOP
+
+SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
+Response = collections.namedtuple("Response", "status headers text")
+
+
+class Https:
+    def __init__(self, lab, manager=1):
+        self.lab, self.manager, self.tls = lab, manager, None
+
+    def swarm(self, *args, ok=True, stdin=""):
+        """Returns stdout followed by stderr."""
+        r = subprocess.run([SWARM, "-H", "unix://" + self.lab.sock(self.manager), *map(str, args)], input=stdin,
+                           text=True, capture_output=True, timeout=90)
+        assert (r.returncode == 0) == ok, r.stdout + r.stderr
+        return r.stdout + r.stderr
+
+    def enable(self, *options):
+        """Without options, the cluster's CA issues all certificates."""
+        return self.swarm("https", "enable", *options)
+
+    def trust(self, root=None):
+        """Verifies servers against the PEM text root, by default that of the cluster's CA."""
+        root = root or wait_for("the CA", lambda: self.lab.api("GET", "/certificates/ca", node=self.manager))["Certificate"]
+        self.tls = ssl.create_default_context(cadata=root)
+
+    def create(self, name, *options, ok=True):
+        """Creates a service that answers "/" and "/admin/" on port 80 with its name."""
+        script = f"mkdir -p /w/admin; echo {name} | tee /w/index.html >/w/admin/index.html; exec httpd -f -h /w"
+        return self.swarm("service", "create", "--detach", "--no-resolve-image", "--name", name, "--init",
+                          "--update-monitor", "100ms", *options, "busybox:1", "sh", "-c", script, ok=ok)
+
+    def routes(self, *options):
+        """The rows of "route ls"."""
+        return [json.loads(line) for line in self.swarm("route", "ls", "--format", "json", *options).splitlines()]
+
+    def proxies(self):
+        return {p["Hostname"]: p["State"] for p in self.lab.api("GET", "/https", node=self.manager)["Proxies"]}
+
+    def connect(self, host, node=1, tls=True, timeout=5):
+        """Returns an HTTPConnection for host that is connected to a node."""
+        if tls and not self.tls:
+            self.trust()
+        c = http.client.HTTPConnection(host)
+        c.auto_open = False
+        with Netns(name=f"swl-{self.lab.name}-client"):
+            c.sock = socket.create_connection((self.lab.ip(node), 443 if tls else 80), timeout)
+        if tls:
+            c.sock = self.tls.wrap_socket(c.sock, server_hostname=host)
+        return c
+
+    def get(self, url, node=1, headers=None):
+        """url is HOST/PATH, or http://HOST/PATH for port 80."""
+        host, _, path = url.removeprefix("http://").partition("/")
+        with contextlib.closing(self.connect(host, node, not url.startswith("http://"))) as c:
+            c.request("GET", "/" + path, headers=headers or {})
+            r = c.getresponse()
+            return Response(r.status, r.headers, r.read().decode(errors="replace").strip())
+
+    def expect(self, url, answer, timeout=20, **options):
+        """Waits until url answers with that status or text."""
+        def check():
+            r = self.get(url, **options)
+            if answer not in (r.status, r.text):
+                raise http.client.HTTPException(r.status, r.text)
+            return r
+        return wait_for(f"{answer!r} from {url}", check, timeout)
+
+    @contextlib.contextmanager
+    def no_lost_request(self, url, node=1):
+        """Requests url on new connections while the block runs. Each must get status 200."""
+        results, stop = collections.Counter(), threading.Event()
+
+        def run():
+            while not stop.wait(0.02):
+                try:
+                    results[self.get(url, node).status] += 1
+                except (OSError, http.client.HTTPException) as e:
+                    results[repr(e)] += 1
+
+        thread = threading.Thread(target=run, daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            stop.set()
+            thread.join()
+        assert list(results) == [200], results
