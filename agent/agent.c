@@ -20,6 +20,7 @@
 #include "agent/event/event.h"
 #include "agent/event/swarm.h"
 #include "agent/health.h"
+#include "agent/https_proxy.h"
 #include "agent/image/gc/gc.h"
 #include "agent/image/image.h"
 #include "agent/image/peer/locate.h"
@@ -88,6 +89,7 @@ struct agent {
     struct standalone_table *standalone_table;
     struct builds *builds;
     struct buildkit *buildkit;
+    struct proxy *proxy;
     struct worker *worker;
     struct member *member;
     struct managed_plugins *managed_plugins;
@@ -340,6 +342,7 @@ static int open_member(struct agent *a, struct sw_err *err)
         .worker = a->worker,
         .volumes = a->volumes,
         .plugins = a->plugins,
+        .proxy = https_proxy_hooks(a->proxy),
         .task_api_method = { .method = SWARM__V1__METHOD__METHOD_TASK_API,
                              .name = "node.task-api",
                              .allow = SW_RPC_MANAGER,
@@ -556,6 +559,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
         return r;
     a->standalone_table = standalone_table_new(a->loop, a->ctr_table);
     w.ctr_table = a->ctr_table;
+    w.proxy = a->proxy = https_proxy_new(a->loop, a->net, a->member);
     return worker_new(&a->worker, &w, err);
 }
 
@@ -721,6 +725,7 @@ static int build_metrics(struct agent *a, struct sw_err *err)
                                              .ctr_table = a->ctr_table,
                                              .events = a->events,
                                              .net = a->net,
+                                             .proxy = a->proxy,
                                              .tls = listeners_tls(a->listeners) };
 
     if (a->o.metrics_addr == NULL || a->o.metrics_addr[0] == '\0')
@@ -831,6 +836,7 @@ static void on_end(void *arg)
     a->swarm_events = NULL;
     worker_free(a->worker);
     a->worker = NULL;
+    proxy_free(sw_steal(a->proxy));
     buildkit_free(a->buildkit);
     a->buildkit = NULL;
     builds_free(a->builds);

@@ -158,9 +158,19 @@ static void on_tables_applied(void *arg)
         session_acknowledge(m->session);
 }
 
+static void on_net_applied(void *arg)
+{
+    const struct member *m = arg;
+
+    if (m->session != NULL && m->with.proxy.proxy != NULL)
+        m->with.proxy.when_applied(m->with.proxy.proxy, on_tables_applied, arg);
+    else
+        on_tables_applied(arg);
+}
+
 static void on_acknowledge(void *arg)
 {
-    net_when_applied(((struct member *)arg)->with.net, on_tables_applied, arg);
+    net_when_applied(((struct member *)arg)->with.net, on_net_applied, arg);
 }
 
 static void on_state(void *arg, bool up, const struct sw_err *err)
@@ -268,6 +278,7 @@ int member_active_new_session(struct member *m, struct sw_err *err)
     image_peer_methods(m->with.images, m->session_methods + 4); /* for requests that it relays */
     for (size_t i = 0; i < MEMBER_DISK_METHODS; i++)
         m->session_methods[4 + IMAGE_PEER_METHODS + i] = m->with.disk_methods[i];
+    m->session_methods[4 + IMAGE_PEER_METHODS + MEMBER_DISK_METHODS] = m->with.proxy.method;
     m->session_methods[SW_ARRAY_LEN(m->session_methods) - 2] = duplicate_method(m);
     m->session_methods[SW_ARRAY_LEN(m->session_methods) - 1] = m->o.webhook_method;
     return session_new(&m->session, &o, err);

@@ -60,11 +60,18 @@ struct member_options { /* all borrowed */
 };
 
 /* The modules that a member uses; borrowed until member_stop(). */
+struct member_proxy {            /* the controller of the HTTPS proxy; see agent/proxy/proxy.h */
+    struct proxy *proxy;         /* may be NULL */
+    struct sw_rpc_method method; /* served over the session */
+    void (*when_applied)(struct proxy *proxy, void (*done)(void *arg), void *arg);
+};
+
 struct member_modules {
     struct image_store *images;
     struct net *net;
     struct worker *worker;
     struct volumes *volumes;
+    struct member_proxy proxy;
     struct plugins *plugins;                                /* may be NULL */
     struct sw_rpc_method disk_methods[MEMBER_DISK_METHODS]; /* served over the session */
     struct sw_rpc_method task_api_method;                   /* likewise */

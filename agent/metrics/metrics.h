@@ -11,6 +11,7 @@ struct ctr_table;
 struct event_log;
 struct member;
 struct net;
+struct proxy;
 struct tls_supervisor;
 struct uv_loop_s;
 struct metrics_server; /* opaque */
@@ -22,6 +23,7 @@ struct metrics_sources { /* all borrowed until metrics_server_close() */
     const struct ctr_table *ctr_table;
     const struct event_log *events;
     struct net *net;
+    const struct proxy *proxy;        /* may be NULL */
     const struct tls_supervisor *tls; /* NULL if the API is not served with TLS */
 };
 

@@ -18,6 +18,7 @@
 #include "agent/metrics/node.h"
 #include "agent/metrics/overlay.h"
 #include "agent/net/net_paths.h"
+#include "agent/proxy/proxy.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/http/client.h"
@@ -211,6 +212,7 @@ static void on_drain(struct http_request *req, void *arg)
 /* What the thread works on. */
 struct reading {
     struct metrics_containers *containers;
+    struct proxy_scrape *routes;
     struct sw_buf text;
 };
 
@@ -220,6 +222,7 @@ static int reading_work(void *data, struct sw_err *err)
 
     metrics_containers_read(r->containers);
     metrics_containers_write(r->containers, &r->text);
+    proxy_scrape_write(r->routes, &r->text);
     return sw_buf_failed(&r->text) ? sw_err_set(err, -ENOMEM, "write the metrics") : 0;
 }
 
@@ -228,6 +231,7 @@ static void reading_free(void *data)
     struct reading *r = data;
 
     metrics_containers_free(r->containers);
+    proxy_scrape_free(r->routes);
     sw_buf_fini(&r->text);
     sw_free(r);
 }
@@ -270,6 +274,7 @@ static void read_cgroups(void *arg, const Swarm__V1__NetdStats *stats)
     sw_timer_stop(&s->netd_timeout);
     metrics_write_node(&r->text, from);
     metrics_write_overlay(&r->text, stats, from->net);
+    r->routes = proxy_scrape_new(from->proxy);
     if (metrics_containers_new(&r->containers, from->ctr_table, &err) < 0 ||
         sw_work_start(&s->job, from->loop, &job, &err) < 0) {
         reading_free(r);

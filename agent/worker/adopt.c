@@ -3,6 +3,7 @@
  * state machine is created only when adoption has found the container's stage. */
 
 #include "agent/worker/unit.h"
+#include "agent/worker/unit_proxy.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -88,7 +89,7 @@ static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_a
         out->found = TASK_FOUND_PREPARED;
     } else if (i->stage == CTR_RUNNING) {
         out->found = TASK_FOUND_STARTED;
-        out->healthy = i->health == NULL;
+        out->healthy = i->health == NULL && !i->spec->https_proxy;
     } else if (i->stage == CTR_DEAD && i->exit->interrupted && !has_ended(u)) {
         out->found = TASK_FOUND_INTERRUPTED;
         ctr_reset(u->ctr);
@@ -113,6 +114,8 @@ static void restore_task(struct unit *u)
     if (u->task != NULL &&
         adopt.found == TASK_FOUND_STARTED) /* swarmd may have ended during the start */
         unit_store_writers(u);
+    if (u->task != NULL && adopt.found == TASK_FOUND_STARTED)
+        unit_proxy_started(u);
     pb_free(u->old_task);
     pb_free(u->old_status);
     u->old_task = NULL;

@@ -2,6 +2,7 @@
  * unit.c - one task: its machine, its timers, its end. */
 #include "agent/worker/unit.h"
 
+#include "agent/worker/unit_proxy.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "proto/pb.h"
@@ -91,6 +92,7 @@ void unit_free(struct unit *u)
     if (u->ctr != NULL)
         ctr_claim(u->ctr, NULL, NULL);
     unit_cancel_requests(u);
+    unit_proxy_free(u);
     (void)unit_cancel_start(u);
     volume_wait_remove(u);
     resource_wait_remove(u);

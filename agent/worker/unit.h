@@ -45,6 +45,7 @@ struct unit {
     struct delayed_start *delayed_start; /* see unit_volumes.c; or NULL */
     bool start_canceled;                 /* a stop has canceled @delayed_start */
     struct task_lease lease;
+    struct unit_proxy *proxy; /* see unit_proxy.h; NULL for other tasks */
     /* Loaded from the database, and kept until @task is created. */
     Swarm__V1__AssignedTask *old_task;
     Swarm__V1__TaskStatus *old_status;

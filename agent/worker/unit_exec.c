@@ -2,8 +2,10 @@
  * unit_exec.c - the executor of a task (agent/task/exec.h). It passes the state machine's
  * operations to the container, and the container's callbacks back to the state machine. */
 
+#include "agent/proxy/container.h"
 #include "agent/worker/policy.h"
 #include "agent/worker/unit.h"
+#include "agent/worker/unit_proxy.h"
 #include "common/base/time.h"
 #include "proto/pb.h"
 
@@ -21,7 +23,8 @@ static int make_ctr(struct unit *u, struct sw_err *err)
     if (devices_add_scheduled(spec->container, task_assigned(u->task), &devices, err) < 0 ||
         policy_check(u->w->o.policy, spec, err) < 0 ||
         devices_check_requested(task_assigned(u->task), &devices, err) < 0 ||
-        unit_check_volumes(u, err) < 0) {
+        unit_check_volumes(u, err) < 0 ||
+        (unit_is_proxy(u) && proxy_container_configure(spec, err) < 0)) {
         pb_free(spec);
         return err->code;
     }
@@ -52,6 +55,7 @@ static void stop(void *arg, struct task *t, int64_t grace_ns)
     struct unit *u = arg;
 
     (void)t;
+    unit_proxy_stopping(u);
     u->start_canceled |= unit_cancel_start(u);
     if (u->ctr != NULL)
         ctr_stop(u->ctr, grace_ns / SW_NS_PER_MS);
@@ -90,7 +94,9 @@ static void on_started(struct unit *u, int result, const struct sw_err *err)
     ctr_get_info(u->ctr, &i);
     if (result == 0)
         unit_store_writers(u);
-    task_on_started(u->task, result, i.id, i.pid, i.health == NULL, err);
+    if (result == 0)
+        unit_proxy_started(u);
+    task_on_started(u->task, result, i.id, i.pid, i.health == NULL && !i.spec->https_proxy, err);
 }
 
 static void on_log_tail(void *arg, const char *text)
@@ -106,6 +112,7 @@ static void on_log_tail(void *arg, const char *text)
 
 static void on_stopped(struct unit *u, int result, const struct sw_err *err)
 {
+    unit_proxy_free(u);
     if (u->start_canceled) /* the container does not know of that start */
         task_on_started(u->task, SW_E_CANCELED, NULL, 0, false, NULL);
     u->start_canceled = false;
@@ -147,7 +154,7 @@ static void on_ended(void *arg, const struct container_exit *exit)
 {
     struct unit *u = arg;
 
-    if (exit->started)
+    if (exit->started && !unit_proxy_exited(u))
         task_on_exited(u->task, exit->code, ctr_exit_reason(exit));
     unit_run(u);
 }
@@ -225,6 +232,8 @@ static int ask_files(void *arg, struct sw_err *err)
 {
     struct unit *u = arg;
 
+    if (unit_is_proxy(u))
+        return unit_proxy_ask_files(u);
     if (!contents_wanted(task_assigned(u->task)))
         return CTR_NO_FILES;
     unit_reloaded(u); /* a new sandbox gets the latest contents anyway */
@@ -233,6 +242,8 @@ static int ask_files(void *arg, struct sw_err *err)
 
 static const struct container_file *files(void *arg, size_t *n)
 {
+    if (unit_is_proxy(arg))
+        return unit_proxy_files(arg, n);
     return contents_files(((struct unit *)arg)->contents, n);
 }
 
@@ -240,6 +251,7 @@ static void drop_files(void *arg)
 {
     struct unit *u = arg;
 
+    unit_proxy_drop_files(u);
     contents_free(u->contents);
     u->contents = NULL;
 }

@@ -13,12 +13,14 @@
 #include "common/rpc/rpc.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
+struct proxy;
 struct uv_loop_s;
 struct worker; /* opaque */
 
 struct worker_options {
     struct uv_loop_s *loop;      /* all borrowed */
     struct ctr_table *ctr_table; /* must outlive the worker */
+    struct proxy *proxy;         /* likewise; the controller of the HTTPS proxy. May be NULL. */
     const char *hostname;        /* of the node, for templates; copied */
     const char *policy;          /* path of the node's policy (policy.h), borrowed; or NULL */
     /* the generic resources that the node offers, as for resources_parse(); copied */

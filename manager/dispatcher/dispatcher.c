@@ -12,6 +12,7 @@
 #include "manager/dispatcher/image/copies.h"
 #include "manager/dispatcher/session.h"
 #include "proto/pb.h"
+#include "swarm/v1/proxy.pb-c.h"
 
 /* ---- changes of the view --------------------------------------------------------------------- */
 
@@ -299,6 +300,10 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     sw_list_init(&d->sessions);
     sw_map_init(&d->by_node);
     drains_init(&d->drains);
+    d->topics[SW_TOPIC_PROXY] =
+        (struct dispatcher_topic){ .on_report = drain_on_busy,
+                                   .report_type = &swarm__v1__proxy_busy_tasks__descriptor,
+                                   .arg = d };
     d->observer.on_change = on_change;
     d->observer.on_reset = on_reset;
     d->observer.arg = d;

@@ -7,8 +7,10 @@
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"
 #include "manager/view/description.h"
+#include "swarm/v1/proxy.pb-c.h"
 
 #define ANNOUNCING_MAX         4096 /* of one node */
+#define BUSY_MAX               4096 /* likewise */
 #define ANNOUNCED_NETWORKS_MAX 64
 /* Nodes choose when to announce, so such rounds are spaced by this much for each member. */
 #define ANNOUNCE_PAUSE_NS (200 * SW_NS_PER_US)
@@ -18,6 +20,11 @@ struct drain_task {
     uint64_t node;
     size_t refs; /* one for each network whose round has not ended */
     bool announcement;
+};
+
+struct busy_task {
+    size_t refs;   /* one for each entry in a drain_session.busy */
+    uint64_t node; /* of the task, once its rounds have ended; else 0 */
 };
 
 struct drain_network {
@@ -42,10 +49,17 @@ static void tell_node(struct session *s, struct sw_buf *list, uint64_t task)
 /* @d: NULL if the node is not to be told. */
 static void task_unref(struct dispatcher *d, struct drain_task *t)
 {
+    struct busy_task *busy;
     struct session *s;
 
     if (--t->refs > 0)
         return;
+    busy = d != NULL && !t->announcement ? sw_map_get(&d->drains.busy, t->key) : NULL;
+    if (busy != NULL) {
+        busy->node = t->node;
+        sw_free(t);
+        return;
+    }
     s = d != NULL ? sw_map_get(&d->by_node, t->node) : NULL;
     if (s != NULL && t->announcement && s->drain.announcing > 0)
         s->drain.announcing--;
@@ -143,6 +157,51 @@ void drains_on_change(struct dispatcher *d, const struct view_change *change)
         drain_forget(s);
 }
 
+/* ---- tasks with requests of a proxy ---------------------------------------------------------- */
+
+static void release_busy(struct dispatcher *d, struct sw_buf *list)
+{
+    const uint64_t *tasks = (const void *)list->data;
+
+    for (size_t i = 0; i < list->len / sizeof(*tasks); i++) {
+        struct busy_task *busy = sw_map_get(&d->drains.busy, tasks[i]);
+        struct session *s;
+
+        if (busy == NULL || --busy->refs > 0) /* NULL: after drains_clear() */
+            continue;
+        s = sw_map_get(&d->by_node, busy->node);
+        if (s != NULL)
+            tell_node(s, &s->drain.drained, tasks[i]);
+        sw_free(sw_map_del(&d->drains.busy, tasks[i]));
+    }
+    sw_buf_fini(list);
+}
+
+void drain_on_busy(void *dispatcher, uint64_t node, const void *report)
+{
+    const Swarm__V1__ProxyBusyTasks *listed = report;
+    struct dispatcher *d = dispatcher;
+    struct session *s = sw_map_get(&d->by_node, node);
+    struct sw_buf list = SW_BUF_INIT;
+
+    if (s == NULL)
+        return;
+    for (size_t i = 0; i < listed->n_tasks && i < BUSY_MAX; i++) {
+        struct busy_task *busy = sw_map_get(&d->drains.busy, listed->tasks[i]);
+
+        sw_buf_add(&list, &listed->tasks[i], sizeof(listed->tasks[i]));
+        if (sw_buf_failed(&list))
+            break;
+        if (busy == NULL) {
+            busy = sw_calloc(1, sizeof(*busy));
+            sw_map_set(&d->drains.busy, listed->tasks[i], busy);
+        }
+        busy->refs++;
+    }
+    release_busy(d, &s->drain.busy);
+    s->drain.busy = list;
+}
+
 /* ---- sessions -------------------------------------------------------------------------------- */
 
 static size_t count_rounds(const struct drain_session *ds)
@@ -170,6 +229,7 @@ static void leave_rounds(struct session *s, size_t count)
 void drain_forget(struct session *s)
 {
     leave_rounds(s, count_rounds(&s->drain));
+    release_busy(s->d, &s->drain.busy);
     sw_buf_fini(&s->drain.draining);
     sw_buf_fini(&s->drain.drained);
     sw_buf_fini(&s->drain.announced);
@@ -379,10 +439,16 @@ void drains_init(struct drains *all)
     sw_list_init(&all->networks);
     sw_map_init(&all->by_network);
     sw_map_init(&all->by_round);
+    sw_map_init(&all->busy);
 }
 
 void drains_clear(struct drains *all)
 {
+    struct busy_task *busy;
+
+    for (size_t it = 0; (busy = sw_map_next(&all->busy, &it)) != NULL;)
+        sw_free(busy);
+    sw_map_fini(&all->busy);
     sw_list_each_safe(l, &all->networks)
     {
         network_free(all, sw_list_entry(l, struct drain_network, link));

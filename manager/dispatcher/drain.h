@@ -10,6 +10,9 @@
  * are visited once per round and not once per task. A round does not wait for nodes that are down,
  * that run an earlier version, or that have missed a deadline and have not answered since.
  *
+ * A node's HTTPS proxy may still have requests for a task when it acknowledges. It lists such tasks as
+ * busy (proxy.proto), and only those wait on, so one long request does not delay the round.
+ *
  * The same rounds tell a node when the others know its new container (NodeUp.announcement).
  *
  * Nothing is stored. If the leader changes or memory runs out, the task's node continues after a
@@ -35,6 +38,7 @@ struct drains {               /* part of the dispatcher */
     struct sw_map by_network; /* the same by key */
     struct sw_map by_round;   /* and by the number of their round */
     uint64_t rounds;          /* rounds so far */
+    struct sw_map busy;       /* by task: those that a session lists as busy */
 };
 
 /* Part of a session. It outlives the stream, because a node routes while its swarmd restarts. The
@@ -48,6 +52,7 @@ struct drain_session {
     size_t n_covered;       /* how many of them the answer to @asked completes */
     struct sw_buf draining; /* tasks for the next message */
     struct sw_buf drained;
+    struct sw_buf busy;      /* the node's last ProxyBusyTasks */
     size_t announcing;       /* announcements that wait for a round */
     struct sw_buf announced; /* their numbers, for the next message */
 };
@@ -68,6 +73,8 @@ void drain_on_applied(struct session *s, uint64_t sequence);
 /** drain_on_announcement() - handle NodeUp.announcement, which is borrowed. It is ignored if the
  * node has too many outstanding. */
 void drain_on_announcement(struct session *s, const Swarm__V1__Announcement *a);
+/** drain_on_busy() - dispatcher_topic.on_report() of SW_TOPIC_PROXY. */
+void drain_on_busy(void *dispatcher, uint64_t node, const void *report);
 /** drain_forget() - stop waiting for the node, and free the session's buffers. */
 void drain_forget(struct session *s);
 /** drain_fill_tasks() - move the session's lists of tasks into @down. */

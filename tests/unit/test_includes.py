@@ -49,7 +49,7 @@ AGENT_LAYERS = [
     ["agent/build", "agent/member", "agent/plugin/managed"],
     ["agent/worker", "agent/diagnose", "agent/audit"],
     ["agent/container"],
-    ["agent/registry", "agent/move"],
+    ["agent/registry", "agent/move", "agent/proxy"],
     ["agent/image", "agent/volume", "agent/net"],
     ["agent/event", "agent/session", "agent/task", "agent/dockerfile", "agent/shim", "agent/netd", "agent/unpack",
      "agent/logger", "agent/tls", "agent/socket", "agent/dockerd", "agent/cdi", "agent/plugin"],
@@ -60,7 +60,7 @@ PURE = ["common/snapshot", "manager/autoscaler", "manager/volume", "common/metri
         "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/stackfile", "cli/composefile",
         "agent/netd/path", "cli/base", "cli/yaml", "cli/schema", "cli/spec", "agent/net/model", "agent/container/spec",
         "common/rules", "common/template", "common/json", "common/yaml", "agent/dockerd", "cli/doctor",
-        "manager/exclusive", "manager/alerts/policy", "agent/net/nft"]
+        "manager/exclusive", "manager/alerts/policy", "agent/net/nft", "agent/proxy/model"]
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"
                       r"fcntl\.h|sys/stat\.h")
