@@ -27,6 +27,7 @@ enum constraint_key {
 struct constraint {
     enum constraint_key key;
     bool equal;
+    char *name;  /* the key as an alias spells it; NULL if it is unknown */
     char *label; /* of the two label keys, else NULL */
     char *value;
 };
@@ -49,8 +50,10 @@ static int set_key(struct constraint *c, const char *key, size_t len)
     const char *label = NULL;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
-        if (strlen(keys[i].text) == len && strncasecmp(key, keys[i].text, len) == 0)
+        if (strlen(keys[i].text) == len && strncasecmp(key, keys[i].text, len) == 0) {
             c->key = keys[i].key;
+            c->name = sw_strdup(keys[i].text);
+        }
     }
     if (len >= sizeof(node_prefix) && strncasecmp(key, node_prefix, sizeof(node_prefix) - 1) == 0) {
         c->key = KEY_NODE_LABEL;
@@ -63,6 +66,7 @@ static int set_key(struct constraint *c, const char *key, size_t len)
     if (label == NULL)
         return 0;
     c->label = sw_strndup(label, len - (size_t)(label - key));
+    c->name = sw_asprintf("%s%s", c->key == KEY_NODE_LABEL ? node_prefix : engine_prefix, c->label);
     return c->label != NULL ? 0 : -ENOMEM;
 }
 
@@ -102,6 +106,7 @@ int constraint_parse(char *const *exprs, size_t n, struct constraint_set *out, s
 void constraint_fini(struct constraint_set *s)
 {
     for (size_t i = 0; i < s->n; i++) {
+        sw_free(s->v[i].name);
         sw_free(s->v[i].label);
         sw_free(s->v[i].value);
     }
@@ -184,11 +189,8 @@ static const char *value_of(const struct constraint *c, const Swarm__V1__Node *n
     return "";
 }
 
-static bool match_one(const struct constraint *c, const Swarm__V1__Node *n)
+static bool match_value(const struct constraint *c, const char *value)
 {
-    char id_text[SW_ID_CHARS + 1];
-    const char *value = value_of(c, n, id_text);
-
     if (c->key == KEY_IP) {
         int r = ip_within(value, c->value);
 
@@ -199,26 +201,95 @@ static bool match_one(const struct constraint *c, const Swarm__V1__Node *n)
     return c->key != KEY_UNKNOWN && (strcasecmp(value, c->value) == 0) == c->equal;
 }
 
-bool constraint_match(const struct constraint_set *s, const Swarm__V1__Node *node)
+static bool match_one(const struct constraint *c, const Swarm__V1__Node *n)
 {
-    for (size_t i = 0; i < s->n; i++) {
-        if (!match_one(&s->v[i], node))
+    char id_text[SW_ID_CHARS + 1];
+
+    return match_value(c, value_of(c, n, id_text));
+}
+
+/* Return: the next alias of @n from label number *@i on, borrowed; NULL after the last. */
+static const char *next_alias(const Swarm__V1__Node *n, size_t *i)
+{
+    const Swarm__V1__Annotations *a = n->spec != NULL ? n->spec->annotations : NULL;
+
+    while (a != NULL && *i < a->n_labels) {
+        const Swarm__V1__Label *label = a->labels[(*i)++];
+
+        if (strncmp(label->key, CONSTRAINT_ALIAS_PREFIX, strlen(CONSTRAINT_ALIAS_PREFIX)) == 0)
+            return label->value;
+    }
+    return NULL;
+}
+
+/* Return: what @alias has for the key of @c, to release with sw_free(); NULL if nothing. */
+static char *alias_value(const char *alias, const struct constraint *c)
+{
+    const size_t len = c->name != NULL ? strlen(c->name) : 0;
+
+    for (const char *at = alias; len > 0 && *at != '\0'; at += strcspn(at, ",")) {
+        at += *at == ',';
+        if (strncmp(at, c->name, len) == 0 && at[len] == '=')
+            return sw_strndup(at + len + 1, strcspn(at + len + 1, ","));
+    }
+    return NULL;
+}
+
+/* True if the "!=" constraint @c names this very machine, and not one that it has replaced. */
+static bool excludes_machine(const struct constraint *c, const Swarm__V1__Node *n)
+{
+    const char *alias;
+
+    if ((c->key != KEY_ID && c->key != KEY_HOSTNAME && c->key != KEY_IP) || match_one(c, n))
+        return false;
+    for (size_t i = 0; (alias = next_alias(n, &i)) != NULL;) {
+        SW_CLEANUP(sw_free_ptr) char *value = alias_value(alias, c);
+
+        if (value != NULL && !match_value(c, value))
             return false;
     }
     return true;
+}
+
+static bool match_one_as(const struct constraint *c, const Swarm__V1__Node *n, const char *alias)
+{
+    SW_CLEANUP(sw_free_ptr) char *value = alias != NULL ? alias_value(alias, c) : NULL;
+
+    if (value == NULL)
+        return match_one(c, n);
+    if (c->equal)
+        return match_value(c, value) || match_one(c, n);
+    return match_value(c, value) && !excludes_machine(c, n);
+}
+
+bool constraint_match(const struct constraint_set *s, const Swarm__V1__Node *node)
+{
+    size_t label = 0;
+    const char *alias = s->n > 0 ? next_alias(node, &label) : NULL;
+
+    do {
+        size_t i = 0;
+
+        while (i < s->n && match_one_as(&s->v[i], node, alias))
+            i++;
+        if (i == s->n)
+            return true;
+    } while ((alias = next_alias(node, &label)) != NULL);
+    return false;
 }
 
 void constraint_describe(const struct constraint_set *s, char *const *exprs,
                          const Swarm__V1__Node *node, bool redact, struct sw_buf *out)
 {
     const char *separator = "";
+    const char *alias = next_alias(node, &(size_t){ 0 });
 
     for (size_t i = 0; i < s->n; i++) {
         const struct constraint *c = &s->v[i];
         char id_text[SW_ID_CHARS + 1];
         const char *value = value_of(c, node, id_text);
 
-        if (match_one(c, node))
+        if (match_one_as(c, node, alias))
             continue;
         sw_buf_puts(out, separator);
         separator = "; ";
@@ -228,6 +299,8 @@ void constraint_describe(const struct constraint_set *s, char *const *exprs,
                           c->label != NULL ? "a label" : "an unknown key");
         else if (c->key == KEY_UNKNOWN)
             sw_buf_printf(out, "needs %s, but that key is unknown", exprs[i]);
+        else if (match_one(c, node))
+            sw_buf_printf(out, "needs %s, but replaces a node that did not meet that", exprs[i]);
         else if (value[0] == '\0')
             sw_buf_printf(out, "needs %s, has no value", exprs[i]);
         else

@@ -15,6 +15,11 @@
 #include "common/base/err.h"
 #include "swarm/v1/objects.pb-c.h"
 
+/* A node label with this prefix is an alias: it describes a node that this one has replaced, as in
+ * "node.hostname=db1,node.labels.zone=a". The node then meets a set of constraints if it does so with
+ * the values of one alias. Where the alias has a value, "==" also accepts the node's own. */
+#define CONSTRAINT_ALIAS_PREFIX "swarm.replaces."
+
 struct constraint; /* opaque */
 
 struct constraint_set {
