@@ -84,51 +84,80 @@ static int select_context(const char *destination, const char *url, char **out, 
     return sw_err_set(err, SW_E_CONFLICT, "found no free context name that begins with %s", base);
 }
 
-/* Points @cli at @url, so that the remaining steps also test the new context. */
-static int use_endpoint(struct cli *cli, const char *url, struct sw_err *err)
+/* Points @cli at @destination, so that the remaining steps also test the new context. */
+static int use_endpoint(struct cli *cli, const char *destination, struct sw_err *err)
 {
     client_free(sw_steal(cli->client));
     endpoint_fini(cli);
     cli->context = cli_strdup(CONTEXT_DEFAULT);
-    cli->host = cli_strdup(url);
+    cli->host = cli_printf("ssh://%s" SSH_SWARM_SOCKET, destination);
     return setup_limit_requests(cli, err);
 }
 
-static int set_up(struct cli *cli, const struct args *args, const struct strv *forwarded,
-                  struct setup *s, const char *destination, struct sw_err *err)
+/* @forwarded: the options for creating a swarm; NULL to leave the machine outside of any. */
+static int prepare(const struct args *args, struct setup *s, struct machine *m,
+                   const struct facts *facts, const struct strv *forwarded, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *url = cli_printf("ssh://%s" SSH_SWARM_SOCKET, destination);
-    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
-    SW_CLEANUP(sw_free_ptr) char *context = NULL;
-    struct facts facts;
-    struct node_wait wait = { .id = facts.node, .timeout_ns = s->timeout_ns };
-    int membership;
+    int membership = facts_may_init(facts, err);
 
-    if (setup_connect(s, destination, &m, &facts, err) < 0)
-        return err->code;
-    membership = facts_may_init(&facts, err);
-    if (membership < 0)
-        return membership;
-    if (setup_install_replication(m, args, err) < 0)
+    if (membership < 0 || setup_install_replication(m, args, err) < 0)
         return err->code;
     if (membership == FACTS_MEMBER)
         machine_say(m,
                     "the machine is already a manager; its version and settings are not changed");
-    else if (install(s, m, &facts, args, err) < 0 || create_swarm(m, forwarded, err) < 0 ||
-             machine_facts(m, &facts, err) < 0)
+    else if (install(s, m, facts, args, err) < 0 ||
+             (forwarded != NULL && create_swarm(m, forwarded, err) < 0))
         return err->code;
-    if (*machine_user(m) != '\0' &&
-        machine_step(m, MACHINE_WORDS("allow-user", machine_user(m)), NULL, NULL, err) < 0)
+    if (*machine_user(m) == '\0')
+        return 0;
+    return machine_step(m, MACHINE_WORDS("allow-user", machine_user(m)), NULL, NULL, err);
+}
+
+int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *s,
+                        const char *destination, struct machine **out, struct sw_err *err)
+{
+    struct facts facts;
+
+    if (setup_connect(s, destination, out, &facts, err) < 0 ||
+        prepare(args, s, *out, &facts, NULL, err) < 0)
         return err->code;
-    wait.machine = m;
-    if (use_endpoint(cli, url, err) < 0 ||
+    return use_endpoint(cli, destination, err);
+}
+
+int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,
+                       struct machine *m, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *context = NULL;
+    const char *variable = endpoint_host_variable();
+    struct facts facts;
+    const struct node_wait wait = { .machine = m, .id = facts.node, .timeout_ns = s->timeout_ns };
+
+    if (machine_facts(m, &facts, err) < 0 ||
         setup_label_node(cli, facts.node, destination, &(struct strv){ 0 }, false, err) < 0 ||
-        node_wait(cli, &wait, err) < 0 || select_context(destination, url, &context, err) < 0)
+        node_wait(cli, &wait, err) < 0 || select_context(destination, cli->host, &context, err) < 0)
         return err->code;
     setup_show_manager_ports(cli, facts.node);
     printf("Swarm initialized: %s (%s) is a manager.\n"
            "The current context is now \"%s\". Add machines with '%s node add USER@HOST'.\n",
            destination, facts.node, context, cli->program);
+    if (variable == NULL && cmd_getenv(NULL, "DOCKER_CONTEXT") != NULL)
+        variable = "DOCKER_CONTEXT";
+    if (variable != NULL)
+        fprintf(stderr, "WARNING: %s is set and overrides the context\n", variable);
+    return 0;
+}
+
+static int set_up(struct cli *cli, const struct args *args, const struct strv *forwarded,
+                  struct setup *s, const char *destination, struct sw_err *err)
+{
+    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+    struct facts facts;
+
+    if (setup_connect(s, destination, &m, &facts, err) < 0 ||
+        prepare(args, s, m, &facts, forwarded, err) < 0 ||
+        use_endpoint(cli, destination, err) < 0 ||
+        init_remote_finish(cli, s, destination, m, err) < 0)
+        return err->code;
     /* The request may use the login of @m. */
     return args_bool(args, "autolock") ? swarm_say_unlock_key(cli, err) : 0;
 }
@@ -138,7 +167,6 @@ int init_remote_run(struct cli *cli, const struct args *args, const struct strv 
 {
     SW_CLEANUP(sw_free_ptr) char *destination = NULL;
     SW_CLEANUP(setup_fini) struct setup s = { 0 };
-    const char *variable = endpoint_host_variable();
 
     if (args_bool(args, "force-new-cluster"))
         return sw_err_set(err, SW_E_INVALID,
@@ -147,9 +175,5 @@ int init_remote_run(struct cli *cli, const struct args *args, const struct strv 
         return err->code;
     if (set_up(cli, args, forwarded, &s, destination, err) < 0)
         return sw_err_wrap(err, "%s", destination);
-    if (variable == NULL && cmd_getenv(NULL, "DOCKER_CONTEXT") != NULL)
-        variable = "DOCKER_CONTEXT";
-    if (variable != NULL)
-        fprintf(stderr, "WARNING: %s is set and overrides the context\n", variable);
     return 0;
 }

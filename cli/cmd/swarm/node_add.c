@@ -48,7 +48,7 @@ const char node_add_more[] =
 struct add {
     struct cli *cli;
     const struct args *args;
-    struct setup setup;
+    struct setup *setup;
     bool manager;
     json_t *info; /* of the manager that the client uses */
     int64_t info_mono_ns;
@@ -56,7 +56,6 @@ struct add {
 
 static void add_fini(struct add *a)
 {
-    setup_fini(&a->setup);
     json_decref(a->info);
 }
 
@@ -101,7 +100,7 @@ static int install(struct add *a, struct machine *m, const struct facts *facts,
         strv_take(&ports, cli_printf("%lld/udp", (long long)data_port));
     if (setup_check(m, facts, &ports, err) < 0 || check_connection(a, m, leader, err) < 0)
         return err->code;
-    return setup_install(&a->setup, m, facts, &plan, err);
+    return setup_install(a->setup, m, facts, &plan, err);
 }
 
 static int join(struct add *a, struct machine *m, const char *address, struct sw_err *err)
@@ -132,7 +131,7 @@ static int make_member(struct add *a, struct machine *m, struct facts *facts, st
     const char *address;
     int r;
 
-    if (node_wait_list(a->cli, a->setup.timeout_ns, &nodes, err) < 0)
+    if (node_wait_list(a->cli, a->setup->timeout_ns, &nodes, err) < 0)
         return err->code;
     r = facts_may_join(facts, rollout_find(nodes, facts->node) != NULL, err);
     if (r == FACTS_MEMBER)
@@ -156,10 +155,10 @@ static int add_machine(struct add *a, const char *destination, struct sw_err *er
     struct facts facts;
     struct node_wait wait = { .id = facts.node,
                               .all_paths = true,
-                              .timeout_ns = a->setup.timeout_ns };
+                              .timeout_ns = a->setup->timeout_ns };
     int r;
 
-    if (setup_connect(&a->setup, destination, &m, &facts, err) < 0 ||
+    if (setup_connect(a->setup, destination, &m, &facts, err) < 0 ||
         setup_install_replication(m, a->args, err) < 0 || make_member(a, m, &facts, err) < 0 ||
         setup_label_node(a->cli, facts.node, destination, args_list(a->args, "label"), a->manager,
                          err) < 0)
@@ -175,12 +174,30 @@ static int add_machine(struct add *a, const char *destination, struct sw_err *er
     return 0;
 }
 
-int node_add_run(struct cli *cli, const struct args *args, struct sw_err *err)
+int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
+                      const struct strv *destinations, struct sw_err *err)
 {
     SW_CLEANUP(add_fini)
-    struct add a = { .cli = cli, .args = args, .manager = args_bool(args, "manager") };
-    SW_CLEANUP(strv_fini) struct strv destinations = { 0 };
+    struct add a = { .cli = cli, .args = args, .setup = s, .manager = args_bool(args, "manager") };
     json_auto_t *cluster = NULL;
+
+    /* GET /swarm fails, with the reason, unless the daemon is a manager that has a leader. */
+    if (setup_limit_requests(cli, err) < 0 || swarm_inspect(cli, &cluster, err) < 0 ||
+        cli_get(cli, "/info", &a.info, err) < 0)
+        return err->code;
+    a.info_mono_ns = sw_mono_ns();
+    if (strcmp(js_str(a.info, "DefaultRuntime"), "swarm-shim") != 0)
+        return sw_err_set(err, SW_E_UNSUPPORTED, "the daemon at %s is not swarmd", cli->host);
+    for (size_t i = 0; i < destinations->n; i++)
+        if (add_machine(&a, destinations->v[i], err) < 0)
+            return sw_err_wrap(err, "%s", destinations->v[i]);
+    return 0;
+}
+
+int node_add_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(setup_fini) struct setup s = { 0 };
+    SW_CLEANUP(strv_fini) struct strv destinations = { 0 };
 
     for (size_t i = 0; i < args->pos.n; i++) {
         char *destination = NULL;
@@ -189,16 +206,7 @@ int node_add_run(struct cli *cli, const struct args *args, struct sw_err *err)
             return err->code;
         strv_take(&destinations, destination);
     }
-    /* GET /swarm fails, with the reason, unless the daemon is a manager that has a leader. */
-    if (swarm_check_availability(args, err) < 0 || setup_init(&a.setup, args, err) < 0 ||
-        setup_limit_requests(cli, err) < 0 || swarm_inspect(cli, &cluster, err) < 0 ||
-        cli_get(cli, "/info", &a.info, err) < 0)
+    if (swarm_check_availability(args, err) < 0 || setup_init(&s, args, err) < 0)
         return err->code;
-    a.info_mono_ns = sw_mono_ns();
-    if (strcmp(js_str(a.info, "DefaultRuntime"), "swarm-shim") != 0)
-        return sw_err_set(err, SW_E_UNSUPPORTED, "the daemon at %s is not swarmd", cli->host);
-    for (size_t i = 0; i < destinations.n; i++)
-        if (add_machine(&a, destinations.v[i], err) < 0)
-            return sw_err_wrap(err, "%s", destinations.v[i]);
-    return 0;
+    return node_add_machines(cli, args, &s, &destinations, err);
 }

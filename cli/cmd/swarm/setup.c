@@ -193,7 +193,8 @@ static int label_once(struct cli *cli, const char *id, const char *destination,
     if (cmd_get(cli, "/nodes/", id, &node, err) < 0)
         return err->code;
     spec = json_deep_copy(js_obj(node, "Spec"));
-    js_put(js_obj(spec, "Labels"), DESTINATION_LABEL, destination);
+    if (destination != NULL)
+        js_put(js_obj(spec, "Labels"), DESTINATION_LABEL, destination);
     for (size_t i = 0; i < labels->n; i++)
         js_map_set(js_obj(spec, "Labels"), labels->v[i]);
     if (promote)

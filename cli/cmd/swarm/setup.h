@@ -60,7 +60,7 @@ int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
  * Return: as machine_step(). */
 int setup_install_replication(struct machine *m, const struct args *args, struct sw_err *err);
 
-/** setup_label_node() - record @destination on the node @id, and set @labels ("key=value").
+/** setup_label_node() - record @destination (may be NULL) on the node @id, and set @labels ("key=value").
  * @promote: also make it a manager
  * Return: 0; the API's error. */
 int setup_label_node(struct cli *cli, const char *id, const char *destination,
@@ -101,6 +101,19 @@ int node_wait_paths(struct cli *cli, const char *id, int64_t timeout_ns, struct 
 /** node_wait_list() - GET /nodes. @out: returned, release with json_decref().
  * Return: 0; the API's last error. */
 int node_wait_list(struct cli *cli, int64_t timeout_ns, json_t **out, struct sw_err *err);
+
+/* Parts of the commands, for "snapshot restore". Return: 0; the error of the step that failed. */
+
+/** init_remote_prepare() - install swarmd unless the machine is a manager, and point @cli at it.
+ * @out: returned, also after an error; release with machine_free() after the last request */
+int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *s,
+                        const char *destination, struct machine **out, struct sw_err *err);
+/** init_remote_finish() - the machine has become a manager: wait for it, and select a context for it. */
+int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,
+                       struct machine *m, struct sw_err *err);
+/** node_add_machines() - "node add" for the parsed @destinations. */
+int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
+                      const struct strv *destinations, struct sw_err *err);
 
 /* The commands; see struct command. */
 
