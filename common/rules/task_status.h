@@ -15,6 +15,7 @@
 #define SW_TASK_WAIT_RESTORE      "the swarm has just been restored"
 #define SW_TASK_WAIT_EXCLUSIVE    "exclusive: waiting for "
 #define SW_TASK_WAIT_MOVE         "moving volume "
+#define SW_TASK_WAIT_HOLD         "held until "
 
 /* Likewise for a task that was rejected because its node lacks a volume. They follow the volume's name. */
 #define SW_TASK_VOLUME_MISSING " is missing on this node"

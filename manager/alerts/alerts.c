@@ -18,6 +18,7 @@
 #include "manager/alerts/policy/quorum.h"
 #include "manager/alerts/post.h"
 #include "manager/problems/problems.h"
+#include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 
 #define SEARCH_PAUSE_MS 250   /* between two searches for problems */
@@ -62,12 +63,12 @@ static int64_t wall_ms(void)
     return sw_now_ns() / SW_NS_PER_MS;
 }
 
-/* Return: NULL if there is no webhook. */
+/* Return: NULL if there is no webhook, or alerts are held. */
 static const Swarm__V1__Alerts *cluster_state(const struct alerts *a)
 {
     const Swarm__V1__Cluster *c = view_cluster(a->o.view);
 
-    return c != NULL ? c->alerts : NULL;
+    return c != NULL && !holds_is_held(a->o.view, HOLD_ALERTS) ? c->alerts : NULL;
 }
 
 static void init_timer(struct alerts *a)

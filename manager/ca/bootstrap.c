@@ -170,6 +170,55 @@ static int add_node(struct txn *x, const Swarm__V1__Bootstrap *b, const struct s
     return txn_create(x, VIEW_NODE, n) != 0 ? 0 : -ENOMEM;
 }
 
+/* What was announced or queued concerns the former cluster. */
+static void clear_alerts(Swarm__V1__Alerts *a)
+{
+    while (a->n_problems > 0)
+        pb_free(a->problems[--a->n_problems]);
+    while (a->n_outbox > 0)
+        pb_free(a->outbox[--a->n_outbox]);
+    for (size_t i = 0; i < a->n_webhooks; i++) {
+        a->webhooks[i]->finished = a->sequence;
+        a->webhooks[i]->attempts = 0;
+        a->webhooks[i]->retry_ms = 0;
+    }
+}
+
+static void clear_history(Swarm__V1__Cluster *c)
+{
+    while (c->n_epochs > 0)
+        pb_free(c->epochs[--c->n_epochs]);
+    while (c->n_removed_nodes > 0)
+        pb_free(c->removed_nodes[--c->n_removed_nodes]);
+    while (c->n_volume_moves > 0)
+        pb_free(c->volume_moves[--c->n_volume_moves]);
+    while (c->n_lost_managers > 0)
+        sw_free(c->lost_managers[--c->n_lost_managers]);
+    c->restored_ns = c->leases_known_since_ns = 0;
+    if (c->alerts != NULL)
+        clear_alerts(c->alerts);
+}
+
+int bootstrap_successor(struct txn *x, const Swarm__V1__Cluster *former,
+                        const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
+                        const Swarm__V1__ManagerFile *manager, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Cluster *c = pb_clone(former);
+
+    clear_history(c);
+    pb_free(c->meta);
+    c->meta = meta_with_id(&self->cert.cluster_id);
+    pb_free(c->root_ca);
+    c->root_ca = pb_new(&swarm__v1__root_ca__descriptor);
+    c->root_ca->force_rotate = c->spec->force_rotate;
+    c->feature_level = SW_MAX(c->feature_level, (uint32_t)SW_LEVEL_AVAILABILITY);
+    if (fill_root(c->root_ca, b) < 0 || add_epoch(c, sw_now_ns()) < 0 ||
+        txn_create(x, VIEW_CLUSTER, sw_steal(c)) == 0 ||
+        add_node(x, b, self, manager->raft_id, manager->advertise_addr) < 0)
+        return sw_err_set(err, -ENOMEM, "make the first objects of the cluster");
+    return 0;
+}
+
 int bootstrap_fill(struct txn *x, const Swarm__V1__Bootstrap *b, const struct sw_identity *self,
                    uint64_t raft_id, const char *advertise_addr, int64_t now_ns, struct sw_err *err)
 {

@@ -17,6 +17,7 @@
 #include "manager/control/control.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 
 #define JOIN_ROUNDS   5 /* times all known managers are asked */
@@ -151,6 +152,8 @@ static void on_view_change(void *arg, const struct view *v, const struct view_ch
     }
     if (c->kind == VIEW_NODE)
         manager_watch_node(arg, before, after);
+    if (holds_changed(c))
+        alerts_changed(((struct manager *)arg)->alerts);
     if (c->kind == VIEW_CLUSTER) {
         manager_raft_configure(arg);
         manager_keys_cluster_changed(arg);

@@ -22,6 +22,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "manager/view/resource/holds.h"
 #include "proto/pb.h"
 
 /* The driver sleeps on the monotonic clock, and so would not notice that the wall clock was set. */
@@ -240,7 +241,8 @@ void cron_step(struct orch_step *x, struct svc *s)
     /* A run gets its tasks before the next one may start, however late it is. */
     if (k.edited == NULL && current != NULL && current->state == CRON_RUN(RUNNING))
         job_step(x, s);
-    if (k.edited == NULL && txn_len(x->txn) == changes && !k.job->suspended)
+    if (k.edited == NULL && txn_len(x->txn) == changes && !k.job->suspended &&
+        !holds_covers(x->view, HOLD_JOBS, s->key))
         follow_schedule(&k);
     if (k.edited == NULL)
         return;

@@ -23,6 +23,7 @@ static const struct {
     { "*" SW_TASK_WAIT_RESTORE, WAITS_PLANNED_MS },
     { SW_TASK_WAIT_EXCLUSIVE "*", WAITS_PLANNED_MS },
     { SW_TASK_WAIT_MOVE "*", WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_HOLD "*", WAITS_PLANNED_MS },
 };
 
 bool waits_has_reason(const Swarm__V1__Task *t)

@@ -5,6 +5,7 @@
 #include "manager/view/level.h"
 #include "manager/view/service_labels.h"
 #include "manager/volume/record.h"
+#include "manager/volume/restored.h"
 #include "proto/pb.h"
 
 /* Setting a default raises the level. Before that, these labels of the cluster have no meaning. */
@@ -37,6 +38,8 @@ int64_t volume_policy_wait_ns(const struct view *v, const Swarm__V1__ServiceSpec
     const char *label = view_label(spec->annotations, SW_LABEL_LOST_VOLUME);
     int64_t wait_ns;
 
+    if (volume_restored_is_unused(v, copy))
+        return SW_LOST_VOLUME_WAIT;
     if (label != NULL)
         return sw_lost_volume_ns(label);
     wait_ns = sw_lost_volume_ns(cluster_default(v, SW_LABEL_LOST_VOLUME));
