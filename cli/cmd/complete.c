@@ -67,6 +67,7 @@ static const struct kind {
     { "STACK", "/services", "", "Spec.Labels" },
     { "VOLUME", "/volumes", "Volumes", "Name" },
     { "CERTIFICATE", "/certificates", "", "Name" },
+    { "ADDRESS", "/addresses", "", "Address" },
     { "WEBHOOK", "/alerts", "", "Name" },
 };
 

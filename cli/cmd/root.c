@@ -13,6 +13,7 @@
 #include "cli/cmd/image/image.h"
 #include "cli/cmd/image/login.h"
 #include "cli/cmd/snapshot/snapshot.h"
+#include "cli/cmd/swarm/address.h"
 #include "cli/cmd/swarm/alert.h"
 #include "cli/cmd/system/adopt.h"
 #include "cli/cmd/system/doctor.h"
@@ -25,6 +26,7 @@
     }
 
 const struct command root_groups[] = {
+    GROUP(address, "Manage floating addresses"),
     GROUP(alert, "Manage webhooks for alerts"),
     { .name = "builder",
       .aliases = "buildx",

@@ -5,6 +5,7 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
+#include "cli/cmd/snapshot/restore.h"
 #include "cli/cmd/snapshot/schedule.h"
 #include "cli/render/human.h"
 #include "common/base/macro.h"
@@ -173,6 +174,19 @@ const struct command cmd_snapshot[] = {
       .summary = "List backups",
       .options = ls_options,
       .run = snapshot_ls },
+    { .name = "release",
+      .usage = "[HOLD...]",
+      .summary = "Let a restored cluster take over from the former one",
+      .max = CMD_ANY,
+      .run = snapshot_run_release,
+      .more = snapshot_release_more },
+    { .name = "restore",
+      .usage = "[OPTIONS] [[USER@]HOST...]",
+      .summary = "Restore a cluster on empty machines",
+      .options = snapshot_restore_options,
+      .max = CMD_ANY,
+      .run = snapshot_run_restore,
+      .more = snapshot_restore_more },
     { .name = "rm",
       .aliases = "remove",
       .usage = "[OPTIONS] BACKUP [BACKUP...]",

@@ -1,0 +1,404 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/snapshot/restore.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cmd/snapshot/call.h"
+#include "cli/cmd/snapshot/restore_data.h"
+#include "cli/cmd/swarm/setup.h"
+#include "cli/cmd/swarm/swarm.h"
+#include "cli/provision/destination.h"
+#include "common/base/time.h"
+#include "common/io/hostport.h"
+
+#define POLL_US      100000
+#define JOIN_WAIT_NS (3600 * SW_NS_PER_S) /* for machines that the user joins by hand */
+
+static int check_mapping(const char *value, struct sw_err *err)
+{
+    const char *equals = strchr(value, '=');
+
+    if (equals == NULL || equals == value || equals[1] == '\0')
+        return sw_err_set(err, SW_E_INVALID, "the format is FORMER-NODE=NEW-NODE");
+    return 0;
+}
+
+const struct option snapshot_restore_options[] = {
+    { "advertise-addr", 0, OPT_STRING, NULL,
+      "Advertised address (format: \"<ip|interface>[:port]\")", NULL, NULL, false },
+    { "at", 0, OPT_STRING, "backup", "ID of the backup, instead of the newest", NULL, NULL, false },
+    { "data-path-addr", 0, OPT_STRING, NULL,
+      "Address or interface to use for data path traffic (format: \"<ip|interface>\")", NULL, NULL,
+      false },
+    { "key-file", 0, OPT_STRING, "file", "Read the recovery key from a file (\"-\" for STDIN)",
+      NULL, NULL, false },
+    { "listen-addr", 0, OPT_STRING, "node-addr",
+      "Listen address (format: \"<ip|interface>[:port]\")", "0.0.0.0:2377", NULL, false },
+    { "map", 0, OPT_LIST, NULL, "Choose the machine that replaces a node (\"former=new\")", NULL,
+      check_mapping, false },
+    { "nodes", 0, OPT_UINT, NULL, "Wait until this many machines have joined", NULL, NULL, false },
+    { "skip", 0, OPT_LIST, NULL, "Leave out a volume or image", NULL, NULL, false },
+    { "take-over", 0, OPT_BOOL, NULL, "The former cluster is gone: release what a restore holds",
+      NULL, NULL, false },
+    SETUP_OPTIONS,
+    SETUP_OPTION_PACKAGE,
+    OPTION_END,
+};
+
+const char snapshot_restore_more[] =
+    "With hosts, it installs swarmd on them over SSH and selects a context for the new\n"
+    "cluster. Without, it restores onto the current daemon, which must be in no swarm.\n"
+    "After a failure, the command can be repeated.\n"
+    "\n"
+    "The former nodes are never contacted. Alerts, jobs, backups, services on outside\n"
+    "storage, floating addresses and certificate orders wait for \"snapshot release\".";
+
+const char snapshot_release_more[] =
+    "HOLD is alerts, jobs, backups, storage, addresses, certificates or missing-data.\n"
+    "The default is all but missing-data, which lets tasks start although their volumes\n"
+    "were not restored. Shut the former cluster down first.";
+
+struct restore {
+    struct cli *cli;
+    const struct args *args;
+    struct restore_source source;
+    struct setup setup;
+    char *first_host; /* NULL: the current daemon */
+    struct strv other_hosts;
+    struct machine *machine; /* of @first_host */
+    json_t *status;          /* GET /restore; NULL until the cluster exists */
+};
+
+static void restore_fini(struct restore *r)
+{
+    json_decref(r->source.key);
+    json_decref(r->source.manifest);
+    json_decref(r->status);
+    machine_free(r->machine);
+    setup_fini(&r->setup);
+    strv_fini(&r->other_hosts);
+    sw_free(r->first_host);
+}
+
+static int read_status(struct restore *r, struct sw_err *err)
+{
+    json_t *status = NULL;
+
+    if (cli_get(r->cli, "/restore", &status, err) < 0)
+        return err->code;
+    json_decref(r->status);
+    r->status = status;
+    return 0;
+}
+
+static bool is_one_address(const char *text)
+{
+    struct sw_hostport parts;
+    struct sw_err ignored;
+    struct sw_ip ip;
+
+    return sw_ip_parse(text, &ip) ||
+           (sw_hostport_parse(text, 1, &parts, &ignored) == 0 && sw_ip_parse(parts.host, &ip));
+}
+
+static int read_arguments(struct restore *r, struct sw_err *err)
+{
+    const struct args *args = r->args;
+
+    if (!args_set(args, "key-file"))
+        return sw_err_set(err, SW_E_INVALID, "--key-file is required");
+    if (strcmp(args_str(args, "key-file"), "-") == 0 &&
+        strcmp(args_str(args, "sudo-password-file"), "-") == 0)
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "only one of --key-file and --sudo-password-file can read standard input");
+    if (args->pos.n > 1 && (is_one_address(args_str(args, "advertise-addr")) ||
+                            is_one_address(args_str(args, "data-path-addr"))))
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "with several hosts, --advertise-addr and --data-path-addr must name an interface");
+    for (size_t i = 0; i < args->pos.n; i++) {
+        char *host = NULL;
+
+        if (destination_parse(args->pos.v[i], i == 0 ? &r->first_host : &host, err) < 0)
+            return err->code;
+        if (i > 0)
+            strv_take(&r->other_hosts, host);
+    }
+    if (snapshot_key_read(args_str(args, "key-file"), &r->source.key, err) < 0)
+        return err->code;
+    return setup_init(&r->setup, args, err);
+}
+
+/* ---- the first manager ---- */
+
+/* A repetition continues with the same backup, even if the former cluster has made a newer one since. */
+static int find_earlier_attempt(struct restore *r, struct sw_err *err)
+{
+    const char *wanted = args_str(r->args, "at");
+    json_auto_t *info = NULL;
+    const char *id;
+
+    if (cli_get(r->cli, "/info", &info, err) < 0)
+        return err->code;
+    if (strcmp(js_str(info, "Swarm.LocalNodeState"), "inactive") == 0)
+        return 0;
+    if (read_status(r, err) < 0) {
+        if (err->code != SW_E_NOT_FOUND)
+            return sw_err_wrap(err, "%s is already part of a swarm", js_str(info, "Name"));
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "%s is already part of a swarm: a restore needs empty machines",
+                          js_str(info, "Name"));
+    }
+    id = js_str(r->status, "BackupID");
+    if (strncmp(id, wanted, strlen(wanted)) != 0 && strncmp(id, wanted, strlen(id)) != 0)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "this swarm comes from backup %s: for another one, run \"swarm leave "
+                          "--force\" on its machines first",
+                          id);
+    return 0;
+}
+
+static int send_state(struct restore *r, const char *advertise_addr, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+    sw_buf_puts(&url, "/swarm/restore");
+    url_query(&url, "backupID", js_str(r->source.manifest, "ID"));
+    url_query(&url, "advertiseAddr", advertise_addr);
+    url_query(&url, "dataPathAddr", args_str(r->args, "data-path-addr"));
+    url_query(&url, "listenAddr", args_str(r->args, "listen-addr"));
+    return restore_send_item(&r->source, js_get(r->source.manifest, "State"), sw_buf_str(&url),
+                             err);
+}
+
+static int create_cluster(struct restore *r, struct sw_err *err)
+{
+    int rc = send_state(r, args_str(r->args, "advertise-addr"), err);
+
+    /* As "init HOST" does on a machine with several addresses. */
+    if (rc < 0 && r->machine != NULL && !args_set(r->args, "advertise-addr") &&
+        strstr(err->msg, "could not choose an IP address") != NULL)
+        rc = send_state(r, machine_address(r->machine), err);
+    if (rc < 0)
+        return swarm_hint_address(err);
+    restore_say(stdout,
+                "Services, networks, secrets and configs are restored. Tasks wait for the data.");
+    return read_status(r, err);
+}
+
+/* The unlock key is shown at once, because a manager that restarts during the restore needs it. The
+ * recovery key may have newer credentials, or another location, than the backup's own schedule. */
+static int update_keys(struct restore *r, struct sw_err *err)
+{
+    json_auto_t *info = NULL;
+    json_auto_t *body = NULL;
+
+    if (cli_get(r->cli, "/info", &info, err) < 0)
+        return err->code;
+    if (js_bool(info, "Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers") &&
+        swarm_say_unlock_key(r->cli, err) < 0)
+        return err->code;
+    body =
+        json_pack("{s:O,s:s}", "Variables", r->source.key, "NodeID", js_str(info, "Swarm.NodeID"));
+    return snapshot_call(r->cli->client, "schedule", body, NULL, NULL, err);
+}
+
+static int restore_state(struct restore *r, struct sw_err *err)
+{
+    const json_t *manifest;
+
+    if (r->machine != NULL &&
+        machine_step(r->machine, MACHINE_WORDS("install-restic"), NULL, NULL, err) < 0)
+        return sw_err_wrap(err, "%s", r->first_host);
+    if (restore_read_manifest(
+            &r->source, r->status != NULL ? js_str(r->status, "BackupID") : args_str(r->args, "at"),
+            err) < 0)
+        return err->code;
+    manifest = r->source.manifest;
+    restore_say(stdout, "%s backup %s of %.19sZ%s.",
+                r->status != NULL ? "Continuing with" : "Restoring", js_str(manifest, "ID"),
+                js_str(manifest, "CreatedAt"),
+                js_bool(manifest, "Complete") ? "" : ", which is partial");
+    if (r->status == NULL && create_cluster(r, err) < 0)
+        return err->code;
+    return update_keys(r, err);
+}
+
+/* ---- the other machines ---- */
+
+static bool is_ready(const json_t *node)
+{
+    return strcmp(js_str(node, "Status.State"), "ready") == 0 &&
+           (strcmp(js_str(node, "Spec.Role"), "manager") != 0 ||
+            strcmp(js_str(node, "ManagerStatus.Reachability"), "reachable") == 0);
+}
+
+/* Waits until there are at least @count nodes, and all are ready in their roles. */
+static int wait_for_nodes(struct restore *r, size_t count, int64_t timeout_ns, struct sw_err *err)
+{
+    const int64_t deadline_ns = sw_mono_ns() + timeout_ns;
+
+    do {
+        json_auto_t *nodes = NULL;
+        size_t ready = 0;
+
+        if (node_wait_list(r->cli, r->setup.timeout_ns, &nodes, err) < 0)
+            return err->code;
+        while (ready < json_array_size(nodes) && is_ready(json_array_get(nodes, ready)))
+            ready++;
+        if (ready < json_array_size(nodes))
+            (void)sw_err_set(err, SW_E_DEADLINE, "node %s is not ready",
+                             js_str(json_array_get(nodes, ready), "Description.Hostname"));
+        else if (ready < count)
+            (void)sw_err_set(err, SW_E_DEADLINE, "only %zu of %zu machines have joined", ready,
+                             count);
+        else
+            return 0;
+        (void)usleep(POLL_US);
+    } while (sw_mono_ns() < deadline_ns);
+    return err->code;
+}
+
+static int add_machines(struct restore *r, struct sw_err *err)
+{
+    const size_t count = args_uint(r->args, "nodes");
+    json_auto_t *info = NULL;
+
+    if (r->machine != NULL &&
+        (init_remote_finish(r->cli, &r->setup, r->first_host, r->machine, err) < 0 ||
+         node_add_machines(r->cli, r->args, &r->setup, &r->other_hosts, err) < 0))
+        return err->code;
+    if (cli_get(r->cli, "/info", &info, err) < 0)
+        return err->code;
+    if ((size_t)js_int(info, "Swarm.Nodes") >= count)
+        return wait_for_nodes(r, count, r->setup.timeout_ns, err);
+    if (swarm_say_join(r->cli, js_str(info, "Swarm.NodeID"), true, false, err) < 0)
+        return err->code;
+    restore_say(stdout, "Waiting until the swarm has %zu nodes.", count);
+    return wait_for_nodes(r, count,
+                          args_set(r->args, "timeout") ? r->setup.timeout_ns : JOIN_WAIT_NS, err);
+}
+
+static int make_plan(struct restore *r, struct sw_err *err)
+{
+    const struct strv *map = args_list(r->args, "map");
+    json_auto_t *body = json_pack("{s:o}", "Volumes", restore_list_volumes(&r->source));
+    const json_t *node;
+    size_t i;
+
+    for (i = 0; i < map->n; i++)
+        js_map_set(js_obj(body, "Map"), map->v[i]);
+    if (cmd_post(r->cli, "/restore/plan", body, err) < 0 || read_status(r, err) < 0)
+        return err->code;
+    json_array_foreach(js_get(r->status, "Nodes"), i, node)
+    {
+        restore_say(stdout, "%s replaces the %s %s.", js_str(node, "Target.Hostname"),
+                    js_bool(node, "Manager") ? "manager" : "worker", js_str(node, "Hostname"));
+    }
+    return 0;
+}
+
+/* Any manager may become the leader, which makes the backups. */
+static int promote(struct restore *r, const char *id, struct sw_err *err)
+{
+    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+    json_auto_t *node = NULL;
+    struct facts facts;
+    const char *host;
+
+    if (cmd_get(r->cli, "/nodes/", id, &node, err) < 0)
+        return err->code;
+    if (strcmp(js_str(node, "Spec.Role"), "manager") == 0)
+        return 0;
+    restore_say(stdout, "Promoting %s.", js_str(node, "Description.Hostname"));
+    host = js_text(json_object_get(js_get(node, "Spec.Labels"), DESTINATION_LABEL));
+    if (strv_has(&r->other_hosts, host) &&
+        (setup_connect(&r->setup, host, &m, &facts, err) < 0 ||
+         machine_step(m, MACHINE_WORDS("install-restic"), NULL, NULL, err) < 0))
+        return sw_err_wrap(err, "%s", host);
+    return setup_label_node(r->cli, id, NULL, &(struct strv){ 0 }, true, err);
+}
+
+/* Managers are added last, so that the loss of a machine during the transfer cannot cost the quorum. */
+static int finish(struct restore *r, struct sw_err *err)
+{
+    json_auto_t *body =
+        json_pack("{s:I}", "Generation", (json_int_t)js_int(r->status, "Generation"));
+    const json_t *node;
+    size_t i;
+
+    json_array_foreach(js_get(r->status, "Nodes"), i, node)
+    {
+        if (js_bool(node, "Manager") && promote(r, js_str(node, "Target.NodeID"), err) < 0)
+            return err->code;
+    }
+    if (wait_for_nodes(r, 0, r->setup.timeout_ns, err) < 0)
+        return err->code;
+    return cmd_post(r->cli, "/restore/finish", body, err);
+}
+
+/* ---- the commands ---- */
+
+static int show_holds(struct cli *cli, struct sw_err *err)
+{
+    json_auto_t *status = NULL;
+    const json_t *volume;
+    size_t i;
+
+    if (cli_get(cli, "/restore", &status, err) < 0)
+        return err->code;
+    json_array_foreach(js_get(status, "Missing"), i, volume)
+    {
+        restore_say(stderr, "WARNING: volume %s of %s %s", js_str(volume, "Name"),
+                    js_str(volume, "Hostname"), js_str(volume, "Reason"));
+    }
+    if (js_len(status, "Held") > 0)
+        restore_say(stdout, "Note: %s.", js_str(status, "Problem"));
+    else
+        restore_say(stdout, "Nothing is held.");
+    return 0;
+}
+
+static int release(struct cli *cli, const struct strv *names, struct sw_err *err)
+{
+    json_auto_t *body = json_pack("{s:o}", "Holds", js_strings(names));
+
+    return cmd_post(cli, "/restore/release", body, err) < 0 ? err->code : show_holds(cli, err);
+}
+
+int snapshot_run_release(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return release(cli, &args->pos, err);
+}
+
+int snapshot_run_restore(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(restore_fini)
+    struct restore r = { .cli = cli,
+                         .args = args,
+                         .source = { .cli = cli, .skipped = args_list(args, "skip") } };
+
+    if (read_arguments(&r, err) < 0)
+        return err->code;
+    if (r.first_host != NULL &&
+        init_remote_prepare(cli, args, &r.setup, r.first_host, &r.machine, err) < 0)
+        return sw_err_wrap(err, "%s", r.first_host);
+    if (find_earlier_attempt(&r, err) < 0)
+        return err->code;
+    if (js_bool(r.status, "Finished")) {
+        restore_say(stdout, "Backup %s was already restored here. No data was changed.",
+                    js_str(r.status, "BackupID"));
+    } else if (restore_state(&r, err) < 0 || add_machines(&r, err) < 0 || make_plan(&r, err) < 0 ||
+               restore_send_data(&r.source, r.status, err) < 0 || finish(&r, err) < 0) {
+        if (r.status != NULL)
+            restore_say(stderr, "The restore has not finished. Repeat the command to continue it.");
+        return err->code;
+    } else {
+        restore_say(stdout, "Backup %s is restored, and the services are starting.",
+                    js_str(r.status, "BackupID"));
+    }
+    return args_bool(args, "take-over") ? release(cli, &(struct strv){ 0 }, err)
+                                        : show_holds(cli, err);
+}

@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/snapshot/restore_data.h"
+
+#include <string.h>
+
+#include "cli/cmd/common.h"
+#include "cli/cmd/snapshot/call.h"
+#include "cli/render/human.h"
+#include "common/rules/image_ref.h"
+#include "common/rules/shown_text.h"
+#include "common/snapshot/manifest.h"
+
+void restore_say(FILE *to, const char *fmt, ...)
+{
+    char line[1024];
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)vsnprintf(line, sizeof(line), fmt, ap);
+    va_end(ap);
+    sw_shown_text(line, sizeof(line));
+    fprintf(to, "%s\n", line);
+    (void)fflush(to);
+}
+
+/* @name is that of a volume, or what the messages show after "volume " or "image ". */
+static bool is_named(const json_t *entry, const char *name)
+{
+    SW_CLEANUP(sw_free_ptr) char *shown = manifest_entry_name(entry);
+    const char *rest = shown + strcspn(shown, " ") + 1;
+
+    return *name != '\0' &&
+           (strcmp(name, js_str(entry, "Name")) == 0 ||
+            strcmp(sw_image_name_familiar(name), sw_image_name_familiar(rest)) == 0);
+}
+
+static bool is_skipped(const struct restore_source *s, const json_t *entry)
+{
+    for (size_t i = 0; i < s->skipped->n; i++) {
+        if (is_named(entry, s->skipped->v[i]))
+            return true;
+    }
+    return false;
+}
+
+/* A transfer has no time limit here: the daemon ends one that makes no progress. */
+static int call(const struct restore_source *s, const char *operation, json_t *body,
+                json_t **result, struct sw_err *err)
+{
+    SW_CLEANUP(progress_fini) struct progress progress = { 0 };
+    struct client *c = NULL;
+
+    if (cli_client(s->cli, &c, err) < 0)
+        return err->code;
+    client_set_timeout(c, 0);
+    progress_init(&progress, stdout, false);
+    js_set(body, "Key", json_incref(s->key));
+    return snapshot_call(c, operation, body, progress.terminal ? &progress : NULL, result, err);
+}
+
+int restore_read_manifest(struct restore_source *s, const char *id, struct sw_err *err)
+{
+    json_auto_t *body = json_object();
+    json_auto_t *entries = NULL;
+
+    js_set_str(body, "ID", id);
+    if (call(s, "manifest", body, &s->manifest, err) < 0)
+        return err->code;
+    entries = manifest_entries(s->manifest);
+    for (size_t i = 0; i < s->skipped->n; i++) {
+        size_t k = 1; /* after the state */
+
+        while (k < json_array_size(entries) &&
+               !is_named(json_array_get(entries, k), s->skipped->v[i]))
+            k++;
+        if (k >= json_array_size(entries))
+            return sw_err_set(err, SW_E_INVALID, "--skip: the backup has no volume or image %s",
+                              s->skipped->v[i]);
+    }
+    return 0;
+}
+
+int restore_send_item(const struct restore_source *s, const json_t *item, const char *path,
+                      struct sw_err *err)
+{
+    json_auto_t *body = json_pack("{s:O,s:s}", "Item", item, "Path", path);
+
+    return call(s, "restore", body, NULL, err);
+}
+
+static json_t *describe(const json_t *entry, const char *state, const char *reason)
+{
+    return json_pack("{s:s,s:s,s:s,s:I,s:b,s:s,s:s}", "Name", js_str(entry, "Name"), "NodeID",
+                     js_str(entry, "NodeID"), "Hostname", js_str(entry, "Hostname"), "Size",
+                     (json_int_t)js_int(entry, "Size"), "Current",
+                     strcmp(js_str(entry, "CopyState"), "current") == 0, "State", state, "Reason",
+                     reason);
+}
+
+static const char *state_of_excluded(const char *cause)
+{
+    if (strcmp(cause, "label") == 0)
+        return "disposable";
+    return strcmp(cause, "options") == 0 || strcmp(cause, "plugin") == 0 ? "external" : "missing";
+}
+
+json_t *restore_list_volumes(const struct restore_source *s)
+{
+    json_t *list = json_array();
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(js_get(s->manifest, "Excluded"), i, entry)
+    {
+        json_array_append_new(list, describe(entry, state_of_excluded(js_str(entry, "Cause")),
+                                             js_str(entry, "Reason")));
+    }
+    json_array_foreach(js_get(s->manifest, "Volumes"), i, entry)
+    {
+        if (is_skipped(s, entry))
+            json_array_append_new(list, describe(entry, "missing", "left out with --skip"));
+        else
+            json_array_append_new(list,
+                                  describe(entry, manifest_has_item(entry) ? "saved" : "missing",
+                                           js_str(entry, "Error")));
+    }
+    return list;
+}
+
+struct transfer {
+    const struct restore_source *source;
+    size_t number;
+    size_t total;
+};
+
+static void say_item(struct transfer *t, const json_t *entry, const char *what)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
+
+    human_size(&size, (double)js_int(entry, "Size"), 4);
+    restore_say(stdout, "[%zu/%zu] %s (%s): %s", ++t->number, t->total, name, sw_buf_str(&size),
+                what);
+    if (*js_str(entry, "Error") != '\0' && manifest_has_item(entry))
+        restore_say(stderr, "WARNING: %s is from an earlier backup (%s): %s", name,
+                    js_str(entry, "CapturedAt"), js_str(entry, "Error"));
+}
+
+static int fail_item(const json_t *entry, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
+
+    return sw_err_wrap(err, "%s", name);
+}
+
+/* The tags are set last. */
+static bool has_image(struct cli *cli, const json_t *entry)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *image = NULL;
+    struct sw_err absent;
+
+    url_path(&url, "/images/", js_str(entry, "ImageID"), "/json");
+    return cli_get(cli, sw_buf_str(&url), &image, &absent) == 0 &&
+           js_len(image, "RepoTags") >= js_len(entry, "Names");
+}
+
+static int send_image(struct transfer *t, const json_t *entry, struct sw_err *err)
+{
+    if (!manifest_has_item(entry) || is_skipped(t->source, entry)) {
+        say_item(t, entry, manifest_has_item(entry) ? "skipped" : "not in the backup");
+        return 0;
+    }
+    if (has_image(t->source->cli, entry)) {
+        say_item(t, entry, "already restored");
+        return 0;
+    }
+    say_item(t, entry, "loading");
+    return restore_send_item(t->source, entry, "/images/load", err);
+}
+
+static const json_t *find(const json_t *list, const char *name, const char *node_id)
+{
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(list, i, entry)
+    {
+        if (strcmp(js_str(entry, "Name"), name) == 0 &&
+            (node_id == NULL || strcmp(js_str(entry, "NodeID"), node_id) == 0))
+            return entry;
+    }
+    return NULL;
+}
+
+static int stage_and_commit(const struct restore_source *s, const json_t *entry,
+                            const json_t *planned, const char *id, struct sw_err *err)
+{
+    const char *node = js_str(planned, "Target.NodeID");
+    const char *name = js_str(planned, "TargetName");
+    SW_CLEANUP(sw_free_ptr) char *commit = cli_printf("/nodes/%s/restores/%s/commit", node, id);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf stage = SW_BUF_INIT;
+    json_auto_t *body =
+        json_pack("{s:[{s:s,s:s}]}", "Volumes", "Name", name, "Record", js_str(entry, "Record"));
+
+    sw_buf_printf(&stage, "/nodes/%s", node);
+    url_path(&stage, "/volumes/", name, "/stage");
+    url_query(&stage, "restore", id);
+    if (restore_send_item(s, entry, sw_buf_str(&stage), err) < 0)
+        return err->code;
+    return cmd_post(s->cli, commit, body, err);
+}
+
+/* A node remembers which restore has written a volume. The ID differs for another cluster on the same
+ * machine, and for a plan that puts other data under the name. */
+static int send_volume(struct transfer *t, const json_t *entry, const json_t *planned,
+                       struct sw_err *err)
+{
+    const char *node = js_str(planned, "Target.NodeID");
+    SW_CLEANUP(sw_free_ptr)
+    char *id = cli_printf("%s%lld", node, (long long)js_int(planned, "Generation"));
+    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/nodes/%s/restores/%s", node, id);
+    SW_CLEANUP(sw_free_ptr)
+    char *what = cli_printf("restoring to %s/%s", js_str(planned, "Target.Hostname"),
+                            js_str(planned, "TargetName"));
+    json_auto_t *status = NULL;
+    bool done;
+
+    if (cli_get(t->source->cli, path, &status, err) < 0)
+        return err->code;
+    done = find(js_get(status, "Committed"), js_str(planned, "TargetName"), NULL) != NULL;
+    say_item(t, entry, done ? "already restored" : what);
+    return done ? 0 : stage_and_commit(t->source, entry, planned, id, err);
+}
+
+int restore_send_data(const struct restore_source *s, const json_t *plan, struct sw_err *err)
+{
+    struct transfer t = { .source = s,
+                          .total = js_len(s->manifest, "Images") + js_len(plan, "Volumes") };
+    const json_t *planned;
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(js_get(s->manifest, "Images"), i, entry)
+    {
+        if (send_image(&t, entry, err) < 0)
+            return fail_item(entry, err);
+    }
+    json_array_foreach(js_get(plan, "Volumes"), i, planned)
+    {
+        entry = find(js_get(s->manifest, "Volumes"), js_str(planned, "Name"),
+                     js_str(planned, "NodeID"));
+        if (entry == NULL)
+            return sw_err_set(err, SW_E_PROTOCOL, "the plan has a volume that the backup lacks");
+        if (send_volume(&t, entry, planned, err) < 0)
+            return fail_item(entry, err);
+    }
+    return 0;
+}

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/swarm/address.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cmd/common.h"
+#include "cli/cmd/natural.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "common/rules/floating_address.h"
+#include "common/rules/shown_text.h"
+
+#define POLL_US 100000
+#define WAIT_NS (300 * SW_NS_PER_S)
+
+static const struct table_column columns[] = {
+    { "Address", "ADDRESS" },     { "State", "STATE" },
+    { "Node", "NODE" },           { "Standbys", "STANDBYS" },
+    { "Hook", "HOOK" },           { "Problem", "PROBLEM" },
+    { "Interface", "INTERFACE" }, { "Constraints", "CONSTRAINTS" },
+};
+static const struct table table = {
+    columns,
+    SW_ARRAY_LEN(columns),
+    "{{.Address}}\t{{.State}}\t{{.Node}}\t{{.Standbys}}\t{{.Hook}}\t{{.Problem}}",
+    "Address",
+};
+
+static void set_shown(json_t *row, const char *name, const char *text)
+{
+    SW_CLEANUP(sw_free_ptr) char *shown = sw_shown_copy(text);
+
+    js_set_str(row, name, shown);
+}
+
+/* The items are strings or nodes. */
+static void set_list(json_t *row, const json_t *address, const char *name)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach(js_get(address, name), i, item)
+    {
+        sw_buf_printf(&text, "%s%s%s", i > 0 ? "," : "", js_text(item), js_str(item, "Hostname"));
+    }
+    set_shown(row, name, sw_buf_str(&text));
+}
+
+static json_t *row_of(const json_t *address)
+{
+    static const char *const texts[] = { "Address", "State", "Hook", "Problem", "Interface" };
+    json_t *row = json_object();
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(texts); i++)
+        set_shown(row, texts[i], js_str(address, texts[i]));
+    set_shown(row, "Node", js_str(address, "Holder.Hostname"));
+    set_list(row, address, "Standbys");
+    set_list(row, address, "Constraints");
+    return row;
+}
+
+static int address_ls(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *addresses = NULL;
+    json_auto_t *rows = json_array();
+
+    if (cli_get(cli, "/addresses", &addresses, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(addresses); i++)
+        json_array_append_new(rows, row_of(json_array_get(addresses, i)));
+    natural_sort(rows, "Address");
+    return cmd_table(&table, rows, args, err);
+}
+
+static int get_address(struct cli *cli, const char *name, struct sw_buf *raw, struct sw_err *err)
+{
+    return inspect_path(cli, "/addresses/", name, "", raw, err);
+}
+
+static int address_inspect(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return cmd_inspect(cli, args, get_address, NULL, err);
+}
+
+static int show_outcome(const json_t *address, const char *node_id, struct sw_err *err)
+{
+    json_auto_t *row = row_of(address);
+    const json_t *failure;
+    size_t i;
+
+    if (strcmp(js_str(row, "State"), "active") != 0)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "%s is configured, but not active: %s",
+                          js_str(row, "Address"), js_str(row, "Problem"));
+    json_array_foreach(js_get(address, "Failures"), i, failure)
+    {
+        SW_CLEANUP(sw_free_ptr)
+        char *text = cli_printf("%s cannot hold it: %s", js_str(failure, "Hostname"),
+                                js_str(failure, "Error"));
+        SW_CLEANUP(sw_free_ptr) char *shown = sw_shown_copy(text);
+
+        fprintf(stderr, "WARNING: %s\n", shown);
+    }
+    if (node_id != NULL && strcmp(js_str(address, "Holder.NodeID"), node_id) != 0)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "%s is on %s instead", js_str(row, "Address"),
+                          js_str(row, "Node"));
+    printf("%s is on %s.\n", js_str(row, "Address"), js_str(row, "Node"));
+    return 0;
+}
+
+/* @node_id: the expected holder; NULL for any. */
+static int wait_until_active(struct cli *cli, const struct args *args, const char *node_id,
+                             struct sw_err *err)
+{
+    const int64_t deadline_ns = sw_mono_ns() + WAIT_NS;
+
+    while (!args_bool(args, "detach")) {
+        json_auto_t *address = NULL;
+
+        if (cmd_get(cli, "/addresses/", args->pos.v[0], &address, err) < 0)
+            return err->code;
+        if (strcmp(js_str(address, "State"), "pending") != 0 ||
+            *js_str(address, "Problem") != '\0' || sw_mono_ns() > deadline_ns)
+            return show_outcome(address, node_id, err);
+        (void)usleep(POLL_US);
+    }
+    printf("%s\n", args->pos.v[0]);
+    return 0;
+}
+
+static int address_add(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *body = json_object();
+
+    js_set_str(body, "Address", args->pos.v[0]);
+    js_set_str(body, "Hook", args_str(args, "hook"));
+    js_set_str(body, "Interface", args_str(args, "interface"));
+    js_set(body, "Constraints", js_strings(args_list(args, "constraint")));
+    if (cmd_post(cli, "/addresses/create", body, err) < 0)
+        return err->code;
+    return wait_until_active(cli, args, NULL, err);
+}
+
+static int path_of(const char *address, const char *after, struct sw_buf *out, struct sw_err *err)
+{
+    struct sw_ip ip;
+
+    url_path(out, "/addresses/", address, after);
+    return sw_floating_address_parse(address, &ip, err);
+}
+
+static int address_move(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *body = json_object();
+    json_auto_t *node = NULL;
+
+    if (path_of(args->pos.v[0], "/move", &url, err) < 0 ||
+        cmd_get(cli, "/nodes/", args->pos.v[1], &node, err) < 0)
+        return err->code;
+    js_set_str(body, "Node", js_str(node, "ID"));
+    if (cmd_post(cli, sw_buf_str(&url), body, err) < 0)
+        return err->code;
+    return wait_until_active(cli, args, js_str(node, "ID"), err);
+}
+
+static int remove_one(struct cli *cli, const struct args *args, const char *address,
+                      struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    struct client *c = NULL;
+
+    (void)args;
+    if (path_of(address, "", &url, err) < 0 || cli_client(cli, &c, err) < 0 ||
+        client_call(c, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0)
+        return err->code;
+    printf("%s\n", address);
+    return 0;
+}
+
+static int address_rm(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    (void)err;
+    return cmd_each(cli, args, remove_one);
+}
+
+#define OPTION_DETACH                                                                              \
+    {                                                                                              \
+        "detach", 'd', OPT_BOOL, NULL, "Do not wait until a node has the address", NULL, NULL,     \
+            false                                                                                  \
+    }
+
+static const struct option add_options[] = {
+    { "constraint", 0, OPT_LIST, NULL, "Constraint on the nodes that may hold the address", NULL,
+      NULL, false },
+    OPTION_DETACH,
+    { "hook", 0, OPT_STRING, "name",
+      "Program in the nodes' hook directory that makes the provider move the address", NULL, NULL,
+      false },
+    { "interface", 0, OPT_STRING, "name",
+      "Interface to use, instead of the one whose subnet contains the address", NULL, NULL, false },
+    OPTION_END,
+};
+static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
+static const struct option ls_options[] = {
+    OPTION_FORMAT,
+    { "quiet", 'q', OPT_BOOL, NULL, "Only display addresses", NULL, NULL, false },
+    OPTION_END,
+};
+static const struct option move_options[] = { OPTION_DETACH, OPTION_END };
+
+const struct command cmd_address[] = {
+    { .name = "add",
+      .usage = "[OPTIONS] ADDRESS",
+      .summary = "Add an IP address that moves to another node when its node fails",
+      .options = add_options,
+      .min = 1,
+      .max = 1,
+      .run = address_add },
+    { .name = "inspect",
+      .usage = "[OPTIONS] ADDRESS [ADDRESS...]",
+      .summary = "Display detailed information on one or more floating addresses",
+      .options = inspect_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = address_inspect },
+    { .name = "ls",
+      .aliases = "list",
+      .usage = "[OPTIONS]",
+      .summary = "List floating addresses",
+      .options = ls_options,
+      .run = address_ls },
+    { .name = "move",
+      .usage = "[OPTIONS] ADDRESS NODE",
+      .summary = "Move a floating address to a node",
+      .options = move_options,
+      .min = 2,
+      .max = 2,
+      .run = address_move },
+    { .name = "rm",
+      .aliases = "remove",
+      .usage = "ADDRESS [ADDRESS...]",
+      .summary = "Remove one or more floating addresses",
+      .min = 1,
+      .max = CMD_ANY,
+      .run = address_rm },
+    { .name = NULL },
+};
