@@ -208,6 +208,10 @@ static void on_refused(void *arg, const struct sw_err *err)
     if (!sw_cert_is_current(&m->identity->cert, sw_now_ns()))
         return; /* renew.c reports the progress of the renewal */
     log_warn("refused by the cluster: %s", err->msg);
+    for (enum sw_topic topic = 0; topic < SW_TOPICS; topic++) {
+        if (m->topics[topic].on_refused != NULL)
+            m->topics[topic].on_refused(m->topics[topic].arg);
+    }
     m->trouble = *err;
 }
 

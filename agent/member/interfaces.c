@@ -10,6 +10,7 @@
 #include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "common/io/hostport.h"
+#include "common/rules/floating_address.h"
 
 bool interfaces_is_own_bridge(const char *link)
 {
@@ -53,7 +54,7 @@ static bool is_stable6(struct sw_ip ip)
 
 static bool is_candidate(const struct ifaddrs *i, const char *name, struct sw_ip ip)
 {
-    if (!(i->ifa_flags & IFF_UP))
+    if (!(i->ifa_flags & IFF_UP) || strstr(i->ifa_name, SW_FLOATING_LABEL_SUFFIX) != NULL)
         return false;
     if (name != NULL ? strcmp(i->ifa_name, name) != 0
                      : (i->ifa_flags & IFF_LOOPBACK) || is_for_containers(i->ifa_name))

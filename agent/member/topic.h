@@ -23,6 +23,8 @@ struct member_topic {
     void (*on_desired)(void *arg, const void *desired, bool new_session);
     /** on_left() - the node has left its swarm, or starts without one. May be NULL. */
     void (*on_left)(void *arg);
+    /** on_refused() - the managers say that the node was removed. May be NULL. */
+    void (*on_refused)(void *arg);
     const ProtobufCMessageDescriptor *desired_type;
     void *arg;
 };
