@@ -1,6 +1,6 @@
 set(quick netd unpack)
 # In dependency order.
-foreach(dir problem hook event tls socket task dockerd dockerfile sandbox cdi logger unpack image registry plugin volume move net netd shim session proxy container build
+foreach(dir problem hook event tls socket task dockerd dockerfile sandbox cdi logger unpack image registry acme plugin volume move net netd shim session proxy container build
             buildkit worker plugin/managed diagnose audit member metrics api preflight)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
@@ -14,14 +14,14 @@ swarm_program(swarmd
             disk_requests.c volume_mover.c webhook_requests.c
     USES agent_preflight agent_api agent_audit agent_buildkit agent_build agent_member agent_worker agent_container agent_session agent_registry
          agent_image agent_move agent_net agent_dockerd agent_metrics agent_proxy agent_plugin_managed
-         agent_volume agent_plugin agent_netd_client agent_event agent_problem agent_tls agent_socket agent_sandbox
+         agent_volume agent_plugin agent_netd_client agent_event agent_problem agent_tls agent_acme agent_socket agent_sandbox
          agent_task swarm_conf swarm_rules swarm_json swarm_http swarm_rpc swarm_crypto swarm_io swarm_log swarm_proto swarm_base
          PkgConfig::JANSSON PkgConfig::UV)
 add_dependencies(swarmd swarm-socket)
 swarm_printed(swarmd.8 man/man8 swarmd --help=man)
 swarm_printed(swarmd.conf.5 man/man5 swarmd --help=conf)
 # The helpers' man pages are aliases of swarmd(8), which describes them.
-foreach(page swarm-shim.8 swarm-unpack.8 swarm-logger.8 swarm-registry.8 swarm-tls.8 swarm-socket.8)
+foreach(page swarm-shim.8 swarm-unpack.8 swarm-logger.8 swarm-registry.8 swarm-tls.8 swarm-acme.8 swarm-socket.8)
     file(WRITE ${CMAKE_BINARY_DIR}/printed/${page} ".so man8/swarmd.8\n")
     install(FILES ${CMAKE_BINARY_DIR}/printed/${page} DESTINATION share/man/man8)
 endforeach()

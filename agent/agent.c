@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/acme/acme.h"
 #include "agent/api/api.h"
 #include "agent/api/backup/backup.h"
 #include "agent/api/create/build_step.h"
@@ -81,6 +82,7 @@ struct agent {
     struct image_gc *image_gc;
     struct disk_requests disk_requests;
     struct webhook_requests webhook_requests;
+    struct acme_runner acme;
     struct net *net;
     struct plugins *plugins;
     struct volumes *volumes;
@@ -320,6 +322,7 @@ static int build_member(struct agent *a, struct sw_err *err)
                                       .labels = a->o.labels.items,
                                       .n_labels = a->o.labels.n,
                                       .events = a->swarm_events,
+                                      .acme_method = acme_method(&a->acme),
                                       .webhook_method =
                                           webhook_request_method(&a->webhook_requests),
                                       .on_manager_started = on_program_started,
@@ -330,6 +333,7 @@ static int build_member(struct agent *a, struct sw_err *err)
                                      .is_telling = is_telling,
                                      .fetcher = fetcher,
                                      .arg = a };
+    a->acme = (struct acme_runner){ a->loop, a->o.libexec_dir, a->o.hook_dir };
     a->webhook_requests = (struct webhook_requests){ a->loop, &a->registry };
     return member_new(&a->member, &o, err);
 }

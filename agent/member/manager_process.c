@@ -552,6 +552,7 @@ int manager_process_new(struct manager_process **out, const struct manager_proce
     manager_unlock_init(p);
     p->methods[0] = p->unlock.news;
     p->methods[1] = o->webhook_method;
+    p->methods[2] = o->acme_method;
     if (visualizer_setup_new(&p->visualizer, &o->visualizer, err) < 0) {
         manager_process_free(p);
         return err->code;

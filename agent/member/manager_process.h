@@ -34,6 +34,7 @@ struct manager_process_options { /* all borrowed */
     struct visualizer_options visualizer;
     struct event_swarm *events; /* notified when the manager is started or ended; may be NULL */
     struct sw_rpc_method webhook_method; /* served to the manager */
+    struct sw_rpc_method acme_method;    /* likewise */
     /** setup_again() - build the setup with which a restarted process opens its existing state. The
      * caller owns @out. */
     int (*setup_again)(void *arg, Swarm__V1__ManagerSetup **out, struct sw_err *err);

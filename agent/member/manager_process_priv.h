@@ -26,7 +26,7 @@ struct manager_process {
     bool ending;             /* it was killed, and its state is removed when it has exited */
     uint64_t leaving_since_ms; /* loop time */
     struct sw_rpc_conn *conn;
-    struct sw_rpc_method methods[2]; /* what the manager may call on @conn */
+    struct sw_rpc_method methods[3]; /* what the manager may call on @conn */
     struct sw_restart retry;
     unsigned tries;
     bool running;          /* the setup has completed */

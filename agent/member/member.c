@@ -55,6 +55,7 @@ static int new_manager(struct member *m, struct sw_err *err)
                                                .visualizer_addr = m->o.visualizer_addr,
                                                .visualizer = m->o.visualizer,
                                                .events = m->o.events,
+                                               .acme_method = m->o.acme_method,
                                                .webhook_method = m->o.webhook_method,
                                                .setup_again = setup_again,
                                                .identity = identity,
