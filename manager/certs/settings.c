@@ -10,6 +10,7 @@
 #include "common/rules/name.h"
 #include "common/rules/tls/acme.h"
 #include "common/rules/tls/pem.h"
+#include "manager/view/https/settings.h"
 #include "proto/pb.h"
 
 #define TEXT_MAX     1024
@@ -65,6 +66,17 @@ Swarm__V1__AcmeSettings *cert_settings_load(const struct view *v)
 const char *cert_dns_secret(const Swarm__V1__AcmeSettings *s)
 {
     return s != NULL ? sw_acme_cloudflare_secret(s->dns) : NULL;
+}
+
+int cert_check_secret_removal(const struct view *v, const struct view_object *o, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__AcmeSettings *s = cert_settings_load(v);
+    const char *name = cert_dns_secret(s);
+
+    if (https_settings(v) == NULL || name == NULL || view_by_name(v, VIEW_SECRET, name) != o)
+        return 0;
+    return sw_err_set(err, SW_E_PRECONDITION, "secret '%s' is in use by 'swarm https enable --dns'",
+                      name);
 }
 
 /* Accepts the bare token, and the one assignment of an environment file or of certbot's

@@ -33,6 +33,9 @@ bool cert_uses_acme(const Swarm__V1__AcmeSettings *s, const char *name);
 /** cert_dns_secret() - the name of the secret with the DNS provider's token, borrowed; NULL if none is
  * needed. @s may be NULL. */
 const char *cert_dns_secret(const Swarm__V1__AcmeSettings *s);
+/** cert_check_secret_removal() - Return: 0; SW_E_PRECONDITION if @o is that secret and HTTPS is on. */
+int cert_check_secret_removal(const struct view *v, const struct view_object *o,
+                              struct sw_err *err);
 /** cert_dns_token() - set @out to that token, or to "" if none is needed; release it with sw_free().
  * Return: 0; SW_E_INVALID if the secret is missing or holds no token. */
 int cert_dns_token(const struct view *v, const Swarm__V1__AcmeSettings *s, char **out,

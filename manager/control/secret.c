@@ -8,6 +8,7 @@
 #include "common/crypto/secret.h"
 #include "common/rules/limit.h"
 #include "common/rules/name.h"
+#include "manager/certs/settings.h"
 #include "manager/control/rollback.h"
 #include "manager/control/rotate.h"
 #include "manager/control/submit.h"
@@ -145,6 +146,8 @@ static int remove_make(struct control *c, void *op, const struct view_object *o,
     (void)op;
     if (r == 0)
         r = rollback_check_removal(c->view, o, err);
+    if (r == 0)
+        r = cert_check_secret_removal(c->view, o, err);
     if (r == 0)
         txn_delete(x, o->kind, o->msg);
     return r;

@@ -9,10 +9,12 @@
 #include "common/base/macro.h"
 #include "common/metrics/text.h"
 #include "common/rules/label.h"
+#include "manager/certs/status.h"
 #include "manager/problems/failed_drain.h"
 #include "manager/view/description.h"
 #include "manager/view/job/cron_history.h"
 #include "manager/view/problems.h"
+#include "manager/view/resource/resource.h"
 #include "manager/volume/moving_volume.h"
 
 #define LABELS_MAX 5
@@ -183,6 +185,41 @@ static void job_next_run(struct sample *s)
         put(s, (uint64_t)cron_job_next(&job, service->cron, service->cron->cursor_s));
 }
 
+/* ---- certificates ---------------------------------------------------------------------------- */
+
+/* Return: false if the object is not the record of a certificate that is added or in use. */
+static bool find_certificate(struct sample *s, struct cert_status *out)
+{
+    const Swarm__V1__Resource *resource = s->o->msg;
+    const Swarm__V1__TlsName *r = resource->type == RESOURCE_CERTIFICATE
+                                      ? cert_record(s->report->view, resource->name)
+                                      : NULL;
+
+    if (r == NULL || (!r->in_use && r->added == NULL))
+        return false;
+    cert_status_of_record(s->report->view, r, s->report->now_ns / SW_NS_PER_MS, out);
+    s->labels[0] = (struct sw_metric_label){ "name", r->name };
+    return true;
+}
+
+static void certificate_expiry(struct sample *s)
+{
+    struct cert_status status;
+
+    if (!find_certificate(s, &status) || status.pair == NULL)
+        return;
+    s->labels[1] = (struct sw_metric_label){ "source", status.source };
+    put(s, (uint64_t)status.pair->not_after_ms / 1000);
+}
+
+static void certificate_problem(struct sample *s)
+{
+    struct cert_status status;
+
+    if (find_certificate(s, &status))
+        put(s, status.problem[0] != '\0');
+}
+
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
 static const char *const node_states[CLUSTER_NODE_STATES] = {
@@ -319,6 +356,13 @@ static const struct family {
     { VIEW_SERVICE,
       job_next_run,
       { "swarm_job_next_run_timestamp_seconds", SW_METRIC_GAUGE, "When the next run is due." } },
+    { VIEW_RESOURCE,
+      certificate_expiry,
+      { "swarm_certificate_expiry_timestamp_seconds", SW_METRIC_GAUGE,
+        "When a TLS certificate expires." } },
+    { VIEW_RESOURCE,
+      certificate_problem,
+      { "swarm_certificate_problem", SW_METRIC_GAUGE, "1 if a TLS certificate needs attention." } },
     { VIEW_NODE,
       node_info,
       { "swarm_cluster_node_info", SW_METRIC_GAUGE,
@@ -354,7 +398,7 @@ static void write_object(struct cluster_report *r, const struct family *f,
 
         s.labels[0] = (struct sw_metric_label){ "service", a->name };
         s.labels[1] = (struct sw_metric_label){ "stack", view_label(a, SW_LABEL_STACK) };
-    } else {
+    } else if (o->kind == VIEW_NODE) {
         const Swarm__V1__Node *n = o->msg;
 
         s.labels[0] = (struct sw_metric_label){ "node", description_hostname(n->description) };

@@ -7,6 +7,7 @@
  *
  *   NODES     find the nodes that are down, and the replicas that were on them
  *   MOVES     find the newest task of each such replica, in the tasks of its service
+ *   RESOURCES see resources.h
  *   VOLUMES   only after a reset: find the records that have a diverged copy
  *   SERVICES  for each dirty service, find the newest task of each replica that has failed, and
  *             then group the tasks by problem
@@ -21,6 +22,7 @@
 #include "manager/problems/failed_drain.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/redact.h"
+#include "manager/problems/resources.h"
 #include "manager/problems/routes.h"
 #include "manager/problems/runs.h"
 #include "manager/problems/text.h"
@@ -36,7 +38,7 @@
 #define REPLICAS_IN_ALL  10000 /* after a round has listed this many replicas, */
 #define REPLICAS_AT_LAST 10    /* each further problem lists only this many */
 
-enum phase { PHASE_IDLE, PHASE_NODES, PHASE_MOVES, PHASE_VOLUMES, PHASE_SERVICES };
+enum phase { PHASE_IDLE, PHASE_NODES, PHASE_MOVES, PHASE_RESOURCES, PHASE_VOLUMES, PHASE_SERVICES };
 
 /* What has become of a replica that was on a node that is down. */
 enum move { MOVE_NONE, MOVE_PENDING, MOVE_STARTING, MOVE_RUNNING, MOVES };
@@ -89,6 +91,7 @@ struct problems {
     uint64_t unseen_key;    /* all services from this key on are dirty */
     struct sw_map findings; /* service key -> struct finding, owned */
     struct diverged_index diverged;
+    struct resource_problems *resources;
 
     json_t *of_nodes;
     bool watches_drain; /* failed_drain_is_possible() for some node */
@@ -148,7 +151,7 @@ static void add_to_result(struct problems *p, const json_t *list)
 static void enter_services(struct problems *p)
 {
     add_to_result(p, p->of_nodes);
-    p->phase = PHASE_VOLUMES;
+    p->phase = PHASE_RESOURCES;
     view_cursor_open(&p->owners, p->view, VIEW_SERVICE);
 }
 
@@ -596,6 +599,18 @@ static void step_services(struct problems *p)
 
 /* ---- rounds ---------------------------------------------------------------------------------- */
 
+static void step_resources(struct problems *p)
+{
+    int64_t due_ms = 0;
+    json_auto_t *list = resource_problems_step(p->resources, p->now_ms, &due_ms);
+
+    if (list == NULL)
+        return;
+    add_to_result(p, list);
+    note_due(&p->due_ms, due_ms);
+    p->phase = PHASE_VOLUMES;
+}
+
 static void begin_round(struct problems *p)
 {
     p->found = json_array();
@@ -632,6 +647,8 @@ int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **o
             step_nodes(p);
         else if (p->phase == PHASE_MOVES)
             step_moves(p);
+        else if (p->phase == PHASE_RESOURCES)
+            step_resources(p);
         else if (p->phase == PHASE_SERVICES)
             step_services(p);
         else if (diverged_index_load(&p->diverged, p->view))
@@ -644,6 +661,11 @@ int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **o
 bool problems_is_dirty(const struct problems *p)
 {
     return p->dirty;
+}
+
+bool problems_may_omit(const struct problems *p, const Swarm__V1__Resource *r)
+{
+    return resource_problems_are_truncated(p->resources, r);
 }
 
 int64_t problems_due_ms(const struct problems *p)
@@ -744,6 +766,7 @@ static void mark_findings(struct problems *p)
 
 void problems_note(struct problems *p, const struct view_change *c)
 {
+    p->dirty |= resource_problems_note(p->resources, c);
     if ((p->watches_drain && c->kind != VIEW_TASK) ||
         (c->kind == VIEW_CLUSTER && moving_volume_changed(c->before, c->after)))
         mark_nodes(p);
@@ -778,6 +801,8 @@ void problems_reset(struct problems *p)
     sw_map_fini(&p->findings);
     sw_map_init(&p->findings);
     diverged_index_fini(&p->diverged);
+    resource_problems_free(p->resources);
+    p->resources = resource_problems_new(p->view);
     forget_nodes(p);
     scan_clear(&p->scan);
     view_cursor_close(&p->owners);
@@ -803,5 +828,6 @@ void problems_free(struct problems *p)
     if (p == NULL)
         return;
     problems_reset(p);
+    resource_problems_free(p->resources);
     sw_free(p);
 }

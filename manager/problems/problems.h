@@ -21,7 +21,7 @@
  *   volume   replicas that have left data in another copy of a volume (diverged.h)
  *
  * The last four also have "count" and "replicas", which lists slots, or node keys for a global
- * service. */
+ * service. Stored resources, such as certificates, have further kinds (resources.h). */
 #ifndef SWARM_MANAGER_PROBLEMS_PROBLEMS_H
 #define SWARM_MANAGER_PROBLEMS_PROBLEMS_H
 
@@ -58,6 +58,8 @@ void problems_reset(struct problems *p);
 int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **out);
 /** problems_is_dirty() - true if a change since the start of the last round needs another one. */
 bool problems_is_dirty(const struct problems *p);
+/** problems_may_omit() - true if the result may lack a problem of @r, because its type has many. */
+bool problems_may_omit(const struct problems *p, const Swarm__V1__Resource *r);
 /** problems_due_ms() - after a round: the time from which another one is needed even if the state
  * does not change any more; 0 for never. */
 int64_t problems_due_ms(const struct problems *p);

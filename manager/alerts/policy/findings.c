@@ -139,7 +139,11 @@ static int64_t hold_until(const void *arg, const Swarm__V1__AlertProblem *p)
     const struct alert_findings *f = arg;
     const struct view_node *n = view_node(f->view, p->key);
     const struct view_service *s = view_service(f->view, p->key);
+    const struct view_object *o = view_object(f->view, p->key);
 
+    if (o != NULL && o->kind == VIEW_RESOURCE)
+        return f->n_found == PROBLEMS_MAX || problems_may_omit(f->problems, o->msg) ? ALERT_NEVER
+                                                                                    : 0;
     if (n != NULL && f->n_found == PROBLEMS_MAX && failed_drain_find(f->view, n, NULL) != NULL &&
         strcmp(p->kind, "drain") == 0)
         return ALERT_NEVER;

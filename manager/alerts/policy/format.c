@@ -44,6 +44,7 @@ static const struct kind {
     { "skipped", "runs-skipped", "Job", "has skipped runs" },
     { "waiting", "replicas-waiting", "Service", "has replicas that cannot start" },
     { "volume", "volume-diverged", "Service", "has left data behind" },
+    { "certificate", "certificate-failing", "Host", "has a certificate problem" },
     { "", "other", "Object", "has a problem" }, /* stored by a later version */
 };
 

@@ -2,7 +2,7 @@
 import { meters, nodeState } from './board.js';
 import { cuttable, glyph, h } from './dom.js';
 import { colour, serviceName, taskName } from './model.js';
-import { idOf, predicate, toneIn } from './problems.js';
+import { idOf, predicate, subject, toneIn } from './problems.js';
 import { groups, isBad, isLive, phaseOf, stateOf, tally } from './scene.js';
 import * as routes from './routes.js';
 import * as volumes from './volumes.js';
@@ -138,8 +138,17 @@ function service(scene, key) {
   ] };
 }
 
+/** The page knows a resource, such as a certificate, only by its problems.
+ * @param {Scene} scene @param {number} key @returns {Details} */
+function resource(scene, key) {
+  const list = scene.model.problems.filter(p => p.key === key);
+  const body = list.length ? problems(scene, list) : h('p', 'hint', 'It has no problem.');
+  return { name: list.length ? subject(list[0]) : '', colour: 'c-none', body: [body] };
+}
+
 /** @param {Scene} scene @param {string} what "replica 7/1", "node 3", "service 7" */
 export function details(scene, what) {
   const [kind, id] = what.split(' ');
+  if (kind === 'resource') return resource(scene, Number(id));
   return kind === 'replica' ? replica(scene, id) : (kind === 'node' ? node : service)(scene, Number(id));
 }

@@ -7,7 +7,7 @@ import { cause, dotted, duration, plural, time } from './words.js';
 /** @typedef {import('./scene.js').Scene} Scene */
 /** @typedef {{kind: string, key: number, name?: string}} Named a problem, or its span */
 
-/** @type {Record<string, {is: string, over: string, glyph: string, mild?: boolean}>} most severe first */
+/** @type {Record<string, {is: string, over: string, glyph: string, mild?: boolean, resource?: boolean}>} most severe first */
 export const KINDS = {
   cut: { is: 'sees no leader', over: 'sees a leader again', glyph: 'unknown' },
   down: { is: 'down', over: 'is no longer down', glyph: 'failed' },
@@ -16,6 +16,7 @@ export const KINDS = {
   loop: { is: 'restarting', over: 'is no longer restarting', glyph: 'restarting' },
   failed: { is: 'failed', over: 'is no longer failed', glyph: 'failed' },
   route: { is: 'has a failing route', over: 'no longer has a failing route', glyph: 'failed' },
+  certificate: { is: 'has a certificate problem', over: 'no longer has a certificate problem', glyph: 'failed', resource: true },
   skipped: { is: 'skips runs', over: 'no longer skips runs', glyph: 'paused' },
   drain: { is: 'cannot be drained', over: 'no longer has a blocked drain', glyph: 'paused', mild: true },
   paused: { is: 'update paused', over: 'is no longer paused', glyph: 'paused', mild: true },
@@ -47,6 +48,7 @@ export function lastSuccess(model, key) {
 export function predicate(model, p) {
   const { is } = KINDS[p.kind], tasks = plural(p.count || 0, 'task');
   const since = (p.kind === 'cut' && model.cut) || p.since, lasts = duration(model.clock() - since);
+  if (KINDS[p.kind].resource) return dotted(is, p.error);
   switch (p.kind) {
     case 'cut':
       return dotted(is, `no updates since ${time(since)}, ${lasts} ago`);
@@ -85,6 +87,7 @@ export const spanText = s =>
  * @param {Model} model @param {Problem} p */
 function target(model, p) {
   if (p.kind === 'cut') return `node ${[...model.nodes.values()].find(n => n.raft === model.self)?.key}`;
+  if (KINDS[p.kind].resource) return `resource ${p.key}`;
   if (isOfNode(p)) return `node ${p.key}`;
   return p.kind !== 'volume' && p.replicas?.length === 1 ? `replica ${p.key}/${p.replicas[0]}` : `service ${p.key}`;
 }
