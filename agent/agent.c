@@ -28,11 +28,13 @@
 #include "agent/image_source.h"
 #include "agent/listeners.h"
 #include "agent/member/member.h"
+#include "agent/member/topic.h"
 #include "agent/metrics/metrics.h"
 #include "agent/net/net.h"
 #include "agent/plugin/managed/managed.h"
 #include "agent/plugin/plugin.h"
 #include "agent/registry/registry.h"
+#include "agent/replication/replication.h"
 #include "agent/sandbox/container.h"
 #include "agent/session/content.h"
 #include "agent/session/session.h"
@@ -42,6 +44,7 @@
 #include "agent/volume/volume.h"
 #include "agent/volume_mover.h"
 #include "agent/webhook_requests.h"
+#include "agent/worker/policy.h"
 #include "agent/worker/worker.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -87,6 +90,7 @@ struct agent {
     struct plugins *plugins;
     struct volumes *volumes;
     struct volume_mover mover;
+    struct replication *replication;
     struct ctr_table *ctr_table;
     struct standalone_table *standalone_table;
     struct builds *builds;
@@ -338,6 +342,51 @@ static int build_member(struct agent *a, struct sw_err *err)
     return member_new(&a->member, &o, err);
 }
 
+static int check_volume_transfer(void *arg, struct sw_err *err)
+{
+    return policy_check_volume_transfer(((const struct agent *)arg)->o.policy, err);
+}
+
+static void report_replicas(void *arg, const Swarm__V1__ReplicaReports *reports)
+{
+    member_report_topic(((const struct agent *)arg)->member, SW_TOPIC_REPLICATED_VOLUMES, reports);
+}
+
+static void assign_replicas(void *arg, const void *orders, bool new_session)
+{
+    const struct agent *a = arg;
+
+    (void)new_session;
+    if (a->replication != NULL)
+        replication_assign(a->replication, orders);
+}
+
+static void end_replicas(void *arg)
+{
+    assign_replicas(arg, NULL, false);
+}
+
+static void build_replication(struct agent *a)
+{
+    const struct replication_options o = { .loop = a->loop,
+                                           .state_dir = a->o.state_dir,
+                                           .run_dir = a->o.run_dir,
+                                           .cgroup_parent = a->o.cgroup_parent,
+                                           .net = a->net,
+                                           .volumes = a->volumes,
+                                           .ctr_table = a->ctr_table,
+                                           .check_policy = check_volume_transfer,
+                                           .report = report_replicas,
+                                           .arg = a };
+    const struct member_topic topic = { .on_desired = assign_replicas,
+                                        .on_left = end_replicas,
+                                        .desired_type = &swarm__v1__replica_orders__descriptor,
+                                        .arg = a };
+
+    a->replication = replication_new(&o);
+    member_set_topic(a->member, SW_TOPIC_REPLICATED_VOLUMES, &topic);
+}
+
 static int open_member(struct agent *a, struct sw_err *err)
 {
     struct member_modules with = {
@@ -364,6 +413,7 @@ static int open_member(struct agent *a, struct sw_err *err)
     a->mover =
         (struct volume_mover){ a->loop, a->volumes, a->ctr_table, &a->puller, a->o.policy, NULL };
     volume_mover_init(&a->mover);
+    build_replication(a);
     return 0;
 }
 
@@ -836,6 +886,7 @@ static void on_end(void *arg)
     member_stop(a->member);
     node_backup_stop(a->backup);
     volume_mover_fini(&a->mover);
+    replication_free(sw_steal(a->replication));
     event_swarm_free(a->swarm_events);
     a->swarm_events = NULL;
     worker_free(a->worker);

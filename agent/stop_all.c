@@ -11,6 +11,7 @@
 #include "agent/netd/netd_pipe.h"
 #include "agent/plugin/managed/managed.h"
 #include "agent/plugin/plugin.h"
+#include "agent/replication/shutdown.h"
 #include "agent/sandbox/stop_all.h"
 #include "agent/socket/holder.h"
 #include "agent/volume/plugin/plugin_volume.h"
@@ -116,12 +117,15 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr)
     char *manager = sw_asprintf("%s/manager/manager-control.sock", o->run_dir);
     SW_CLEANUP(sw_free_ptr) char *netd = sw_asprintf("%s/netd.sock", o->run_dir);
+    struct replication_shutdown *replicas;
     struct sw_err later;
     int r;
 
     socket_holder_stop(o->run_dir); /* first, so that no container waits for the API */
     announce_stopping(netd);
+    replicas = replication_shutdown_begin(o->state_dir, o->run_dir, o->cgroup_parent);
     r = container_stop_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
+    replication_shutdown_end(replicas);
     /* after the containers, which write to the plugins' volumes until they exit */
     if (r >= 0 && unmount_plugin_volumes(o, &later) < 0)
         log_warn("cannot unmount the volumes of plugins: %s", later.msg);

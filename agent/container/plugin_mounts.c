@@ -120,6 +120,18 @@ void ctr_mount_volumes(struct ctr *ctr)
         ctr->table->o.volumes, spec_of(ctr), ctr_reserve_id(ctr), !ctr->reused, on_step_done, ctr);
 }
 
+/* --volumes-from can copy such a mount from a task. The leader could not stop this container for a move. */
+static int refuse_replicated(const Swarm__V1__ContainerSpec *c, struct sw_err *err)
+{
+    for (size_t i = 0; i < c->n_mounts; i++) {
+        if (c->mounts[i]->replicated)
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "%s is a replicated volume, which only services and jobs can mount",
+                              c->mounts[i]->source);
+    }
+    return 0;
+}
+
 int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struct sw_err *err)
 {
     struct volumes *volumes = ctr->table->o.volumes;
@@ -137,6 +149,8 @@ int ctr_plugins_prepare(struct ctr *ctr, const struct image_config *image, struc
     plugin_volumes_settle(volumes, spec_of(ctr));
     if (!has_plugin_volumes(ctr))
         return 0;
+    if (is_standalone(ctr) && refuse_replicated(spec_of(ctr), err) < 0)
+        return err->code;
     ctr->plugins.unmounted =
         is_standalone(ctr) && !ctr->reused && !has_files_to_copy(spec_of(ctr), image);
     if (ctr->plugins.unmounted)

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <swarm/v1/shim.pb-c.h>
 #include <sys/socket.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "agent/sandbox/container.h"
@@ -18,6 +19,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
+#include "common/io/file.h"
 #include "common/log/log.h"
 
 #define KILL_MS 10000 /* how long to wait for a killed container */
@@ -167,4 +169,75 @@ int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t l
     if (r == 0)
         r = each_bundle(bundles, visit_kill_rest, (void *)(uintptr_t)cgroup_parent, err);
     return r < 0 ? r : (int)h.ran;
+}
+
+/* ---- the users of one file system ---- */
+
+#define MOUNTINFO_MAX_BYTES ((size_t)16 << 20)
+
+struct user_search {
+    const char *parent;
+    char field[32]; /* how mountinfo continues after the mount's parent: " MAJOR:MINOR /" */
+    struct sw_err *err;
+    int result;
+};
+
+/* A mount of the whole file system does not count: monitoring agents see every mount of the host.
+ * Source: proc_pid_mountinfo(5). */
+static bool mounts_subdirectory(struct user_search *s, pid_t pid)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/proc/%d/mountinfo", (int)pid);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err err;
+    const int r = sw_file_read(path, MOUNTINFO_MAX_BYTES, &text, &err);
+
+    if (r < 0 && r != -EINVAL && r != -ESRCH) /* those mean that it has exited */
+        s->result = sw_err_set(s->err, r, "%s", err.msg);
+    for (const char *at = sw_buf_str(&text); (at = strstr(at, s->field)) != NULL; at++) {
+        if (at[strlen(s->field)] != ' ')
+            return true;
+    }
+    return false;
+}
+
+static void kill_if_user(struct user_search *s, const char *parent, const char *id)
+{
+    SW_CLEANUP(sw_free_ptr) pid_t *pids = NULL;
+    struct sw_err ignored;
+    struct cgroup cg;
+    size_t n = 0, i = 0;
+    int r = cgroup_init(&cg, CGROUP_ROOT, parent, id, &ignored);
+
+    if (r == 0)
+        r = cgroup_pids(&cg, &pids, &n, &ignored);
+    while (i < n && !mounts_subdirectory(s, pids[i]))
+        i++;
+    if (i < n)
+        r = cgroup_kill(&cg);
+    if (r < 0 && r != -ENOENT && r != -ENODEV)
+        s->result = sw_err_errno(s->err, -r, "kill container %s", id);
+}
+
+static void visit_kill_user(void *arg, int dir, const char *id)
+{
+    struct user_search *s = arg;
+    char own[128] = "";
+
+    kill_if_user(s, s->parent, id);
+    if (readlinkat(dir, WIRE_CGROUP, own, sizeof(own) - 1) > 0)
+        kill_if_user(s, own, id);
+}
+
+/* The bundles may be on the disk that has failed, so the node's cgroup is listed too. */
+int container_kill_users(const char *bundles, const char *cgroup_parent, dev_t device,
+                         struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *cgroups = sw_asprintf(CGROUP_ROOT "/%s", cgroup_parent);
+    struct user_search s = { .parent = cgroup_parent, .err = err };
+
+    (void)snprintf(s.field, sizeof(s.field), " %u:%u /", major(device), minor(device));
+    if (each_bundle(cgroups, visit_kill_user, &s, err) < 0 ||
+        each_bundle(bundles, visit_kill_user, &s, err) < 0)
+        return err->code;
+    return s.result;
 }

@@ -5,6 +5,7 @@
 #define SWARM_AGENT_SANDBOX_STOP_ALL_H
 
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "common/base/err.h"
 
@@ -21,5 +22,17 @@
  */
 int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t limit_ms,
                        struct sw_err *err);
+
+/**
+ * container_kill_users() - send SIGKILL to all processes of the containers that mount a subdirectory of
+ * the file system on @device
+ *
+ * It needs neither swarmd's state nor the shims, does not touch the file system, and does not wait for the
+ * processes to exit. Any thread.
+ *
+ * Return: 0; -errno if a container may have been missed.
+ */
+int container_kill_users(const char *bundles, const char *cgroup_parent, dev_t device,
+                         struct sw_err *err);
 
 #endif

@@ -91,12 +91,17 @@ static int fill(const char *dir, const struct sw_buf *record, struct sw_err *err
     return volume_write_file(path, record, err);
 }
 
-int volume_make_directory(const char *dir, const char *name, struct sw_err *err)
+int volume_make_directory_for(const char *dir, const struct volume_wish *w, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
 
-    pack_record(&(struct volume_wish){ .name = name }, true, &record);
+    pack_record(w, true, &record);
     return fill(dir, &record, err);
+}
+
+int volume_make_directory(const char *dir, const char *name, struct sw_err *err)
+{
+    return volume_make_directory_for(dir, &(struct volume_wish){ .name = name }, err);
 }
 
 /* If a directory of that name already exists, for example one restored from a backup, it becomes
@@ -160,6 +165,8 @@ static int create(struct volumes *all, const struct volume_wish *w, const char *
         r = volume_check_not_reserved(all, name, err);
     if (r == 0)
         r = volume_check_not_of_plugin(all, name, err);
+    if (r == 0)
+        r = volume_check_not_replicated(all, name, err);
     if (r == 0)
         r = volume_options_check(w->options, w->n_options, err);
     if (r < 0)

@@ -134,6 +134,8 @@ static int refuse(const Swarm__V1__VolumeMoveState *s, const char *name, struct 
 
 int volume_check_not_reserved(const struct volumes *all, const char *name, struct sw_err *err)
 {
+    if (volume_check_not_converting(all, name, err) < 0)
+        return err->code;
     return refuse(find_name(all, name, false), name, err);
 }
 
@@ -141,6 +143,8 @@ int volume_check_not_reserved(const struct volumes *all, const char *name, struc
  * own copy meanwhile. */
 int volume_check_not_moving(const struct volumes *all, const char *name, struct sw_err *err)
 {
+    if (volume_check_not_converting(all, name, err) < 0)
+        return err->code;
     return refuse(find_name(all, name, true), name, err);
 }
 

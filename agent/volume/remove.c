@@ -2,6 +2,7 @@
  * remove.c - remove a volume. Its directory is renamed atomically and emptied in the background. */
 #include <string.h>
 
+#include "agent/volume/replicated.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
@@ -50,22 +51,39 @@ int volume_check_unused(const struct volumes *all, const char *name, const char 
     return 0;
 }
 
-int volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err)
+static int remove_unchecked(struct volumes *all, const struct volume *v, struct sw_err *err)
 {
-    const struct volume *v = volume_find(all, name);
-    uint64_t id;
+    SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(v->name);
+    const uint64_t id = v->identity != NULL ? v->identity->id : 0;
 
-    if (v == NULL)
-        return force ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "get %s: no such volume", name);
-    if (volume_check_not_moving(all, name, err) < 0)
+    if (volume_discard(all, name, err) < 0)
         return sw_err_wrap(err, "remove %s", name);
-    if (volume_check_unused(all, name, "", err) < 0 || volume_discard(all, name, err) < 0)
-        return sw_err_wrap(err, "remove %s", name);
-    id = v->identity != NULL ? v->identity->id : 0;
     volume_emit(all, "destroy", name, "driver", "local");
     volume_forget(all, name);
     if (id != 0)
         volume_removed_add(all, id);
     volumes_notify(all);
     return 0;
+}
+
+int volume_remove(struct volumes *all, const char *name, bool force, struct sw_err *err)
+{
+    const struct volume *v = volume_find(all, name);
+
+    if (v == NULL && volume_replica_find(all, name) != NULL)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "remove %s: it is a replicated volume; run the command on a manager",
+                          name);
+    if (v == NULL)
+        return force ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "get %s: no such volume", name);
+    if (volume_check_not_moving(all, name, err) < 0 || volume_check_unused(all, name, "", err) < 0)
+        return sw_err_wrap(err, "remove %s", name);
+    return remove_unchecked(all, v, err);
+}
+
+int volume_remove_converted(struct volumes *all, const char *name, struct sw_err *err)
+{
+    const struct volume *v = volume_find(all, name);
+
+    return v != NULL ? remove_unchecked(all, v, err) : 0;
 }

@@ -32,6 +32,11 @@ int volume_staging_check(const struct volume_staging *s, struct sw_err *err)
 {
     struct statx x = { 0 };
 
+    if (s->converted)
+        return access(s->target_dir, F_OK) < 0
+                   ? 0
+                   : sw_err_set(err, SW_E_CONFLICT, "the node already has a local volume %s",
+                                s->name);
     if (volume_check_not_moving(s->all, s->name, err) < 0 ||
         volume_check_not_of_plugin(s->all, s->name, err) < 0)
         return err->code;
@@ -97,6 +102,25 @@ int volume_staging_new(struct volume_staging **out, struct volumes *all, const c
     return 0;
 }
 
+int volume_staging_new_converted(struct volume_staging **out, struct volumes *all,
+                                 const struct volume_wish *w, struct sw_err *err)
+{
+    struct volume_staging *s;
+
+    if (volume_name_check(w->name, err) < 0)
+        return err->code;
+    s = sw_calloc(1, sizeof(*s));
+    s->all = all;
+    s->converted = true;
+    set_paths(s, w->name);
+    if (volume_staging_check(s, err) < 0 || volume_make_directory_for(s->dir, w, err) < 0) {
+        volume_staging_free(s);
+        return err->code;
+    }
+    *out = s;
+    return 0;
+}
+
 const char *volume_staging_path(const struct volume_staging *s)
 {
     return s->data;
@@ -124,6 +148,8 @@ int volume_staging_commit(struct volume_staging *s, struct sw_err *err)
         return err->code;
     if (volume_refresh(all, s->name) != NULL)
         return exchange_files(s, err);
+    if (!s->converted && volume_check_not_replicated(all, s->name, err) < 0)
+        return err->code;
     volumes_mark_unsynced(all);
     if (renameat2(AT_FDCWD, s->dir, AT_FDCWD, s->target_dir, RENAME_NOREPLACE) < 0)
         return sw_err_errno(err, errno, "create '%s'", s->target_dir);

@@ -23,6 +23,11 @@ struct volume_staging; /* opaque */
 int volume_staging_new(struct volume_staging **out, struct volumes *all, const char *name,
                        bool replace, struct sw_err *err);
 
+/** volume_staging_new_converted() - the same for the new local volume @w (borrowed), which is to replace the
+ * replicated one of that name. Return: 0; SW_E_INVALID; SW_E_CONFLICT if it exists; -errno. */
+int volume_staging_new_converted(struct volume_staging **out, struct volumes *all,
+                                 const struct volume_wish *w, struct sw_err *err);
+
 /** volume_staging_path() - the directory to write the files to. Borrowed. */
 const char *volume_staging_path(const struct volume_staging *s);
 

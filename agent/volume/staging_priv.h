@@ -10,6 +10,7 @@ struct volume_staging {
     struct volumes *all;
     char *name;
     bool replace;
+    bool converted;                 /* see volume_staging_new_converted() */
     char *dir, *data;               /* the staging directory and its "_data" */
     char *target_dir, *target_data; /* the same of the volume */
     char

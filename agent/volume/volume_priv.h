@@ -29,6 +29,7 @@ struct volumes {
     struct sw_list jobs;    /* measure.c */
     struct sw_list moves;   /* move_state.c */
     struct plugin_volumes *of_plugins;
+    struct sw_list replicas, replica_users; /* replicated.c */
     bool pruning;
     bool loading; /* inside volumes_new() */
 
@@ -70,6 +71,8 @@ int volume_write_file(const char *path, const struct sw_buf *bytes, struct sw_er
 /** volume_make_directory() - create @dir with an empty "_data" and the record of an imported volume
  * @name, without labels and options. Nothing is synced. Return: 0; -errno. */
 int volume_make_directory(const char *dir, const char *name, struct sw_err *err);
+/** volume_make_directory_for() - the same, with the labels of @w. */
+int volume_make_directory_for(const char *dir, const struct volume_wish *w, struct sw_err *err);
 
 /* remove.c */
 /** volume_check_unused() - check that no container but @except, which may be "", prevents the removal of
@@ -155,6 +158,12 @@ void plugin_volumes_fini(struct volumes *all);
 int volume_check_not_of_plugin(const struct volumes *all, const char *name, struct sw_err *err);
 /** volume_refuse_other_driver() - Return: SW_E_CONFLICT, because @driver has the volume @name. */
 int volume_refuse_other_driver(const char *name, const char *driver, struct sw_err *err);
+
+/* replicated.c. Both return 0 or SW_E_CONFLICT. */
+/** volume_check_not_replicated() - may a new local volume get @name? */
+int volume_check_not_replicated(const struct volumes *all, const char *name, struct sw_err *err);
+/** volume_check_not_converting() - may the local volume @name be used or changed? */
+int volume_check_not_converting(const struct volumes *all, const char *name, struct sw_err *err);
 
 /* local.c: validation for the "local" driver. Pure. */
 int volume_name_check(const char *name, struct sw_err *err);

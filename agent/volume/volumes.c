@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/event/event.h"
+#include "agent/volume/replicated.h"
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -214,6 +215,8 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
     all->o = *o;
     sw_list_init(&all->jobs);
     sw_list_init(&all->moves);
+    sw_list_init(&all->replicas);
+    sw_list_init(&all->replica_users);
     all->dir = sw_strdup(o->dir);
     all->loading = true;
     volume_saves_init(all);
@@ -239,6 +242,7 @@ void volumes_free(struct volumes *all)
 {
     if (all == NULL)
         return;
+    volume_replicas_release(all, NULL);
     plugin_volumes_fini(all);
     sw_trash_unref(all->trash);
     volume_jobs_forget(all);

@@ -148,6 +148,8 @@ static int check_volume(const struct policy *p, const Swarm__V1__Mount *m, struc
     bool binds = false;
     int r = 0;
 
+    if (m->replicated) /* the node has a copy only if it allows volume-transfer */
+        return 0;
     if (sw_driver_is_plugin(m->volume_driver))
         return check_volume_driver(p, m->volume_driver, err);
     for (size_t i = 0; i < m->n_volume_driver_opts; i++) {
@@ -321,7 +323,8 @@ int policy_check_volume_drivers(const char *path, const Swarm__V1__ContainerSpec
     int r = load(&p, &text, err);
 
     for (size_t i = 0; r == 0 && i < c->n_mounts; i++)
-        r = check_volume_driver(&p, c->mounts[i]->volume_driver, err);
+        r = c->mounts[i]->replicated ? 0
+                                     : check_volume_driver(&p, c->mounts[i]->volume_driver, err);
     return r == SW_FILE_ABSENT ? 0 : r;
 }
 

@@ -18,7 +18,7 @@ struct delayed_start {
 static bool is_local_volume(const Swarm__V1__Mount *m)
 {
     return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-           m->n_volume_driver_opts == 0 && !sw_driver_is_plugin(m->volume_driver);
+           m->n_volume_driver_opts == 0 && !m->replicated && !sw_driver_is_plugin(m->volume_driver);
 }
 
 bool unit_ran_with_volumes(const Swarm__V1__AssignedTask *t)

@@ -47,7 +47,7 @@ AGENT_LAYERS = [
     ["agent/api", "agent/metrics"],
     ["agent/buildkit"],
     ["agent/build", "agent/member", "agent/plugin/managed"],
-    ["agent/worker", "agent/diagnose", "agent/audit"],
+    ["agent/worker", "agent/diagnose", "agent/replication", "agent/audit"],
     ["agent/container"],
     ["agent/registry", "agent/move", "agent/address", "agent/proxy"],
     ["agent/image", "agent/volume", "agent/net"],

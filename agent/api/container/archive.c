@@ -279,6 +279,7 @@ static bool mount_plugin_volumes(struct transfer *t, const struct ctr *b)
     t->mounted = pb_clone(i.spec->container);
     /* The volume of a task that has ended may have been removed. It is left out, like a local one. */
     for (size_t k = 0; i.spec->owner[0] != '\0' && k < t->mounted->n_mounts; k++) {
+        t->mounted->mounts[k]->replicated = false; /* it is mounted already, or on another node */
         if (plugin_volume_find(t->node->volumes, t->mounted->mounts[k]->source) == NULL)
             pb_set_string(&t->mounted->mounts[k]->volume_driver, "");
     }

@@ -14,6 +14,7 @@
 #include "agent/api/volume/archive.h"
 #include "agent/api/volume/users.h"
 #include "agent/container/copy.h"
+#include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/io/syncer.h"
@@ -108,7 +109,8 @@ static int check_volume(const struct import_job *x, struct sw_err *err)
 
     if (r < 0)
         return r == SW_E_NOT_FOUND ? 0 : r;
-    if (volume_find(x->a->volumes, x->name) == NULL)
+    if (volume_find(x->a->volumes, x->name) == NULL &&
+        volume_replica_find(x->a->volumes, x->name) == NULL)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s is an anonymous volume of a container; import into a named "
                           "volume",
@@ -159,6 +161,36 @@ void volume_reply_when_synced(struct http_request *req, const struct agent_api *
     volumes_wait_saved(a->volumes, on_identity_saved, c);
 }
 
+static void on_replica_replaced(void *arg, const struct sw_err *failed)
+{
+    struct import_job *x = arg;
+
+    if (failed != NULL)
+        http_reply_err(x->req, failed);
+    else
+        http_reply_empty(x->req, 204);
+    import_free(x);
+}
+
+/* The files are copied into the volume's own file system, which the loop must not touch. */
+static void commit_to_replica(struct import_job *x, struct volume_replica *v)
+{
+    const struct volume_replacement r = { .from = volume_staging_path(x->staging),
+                                          .discard = http_query_bool(x->req, "replace", false),
+                                          .done = on_replica_replaced,
+                                          .arg = x };
+    struct sw_err err;
+
+    x->force = x->force && r.discard; /* otherwise the users might be killed for nothing */
+    if (check_volume(x, &err) < 0 || v->replace_files(v, &r, &err) < 0) {
+        import_fail(x, &err);
+        return;
+    }
+    http_on_close(x->req, NULL, NULL);
+    if (x->force)
+        (void)volume_each_user(x->a, x->name, kill_user, NULL, &err);
+}
+
 static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
 {
     struct import_job *x = arg;
@@ -166,6 +198,10 @@ static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
 
     (void)data;
     x->sync = NULL;
+    if (failed == NULL && volume_replica_in_effect(x->a->volumes, x->name) != NULL) {
+        commit_to_replica(x, volume_replica_find(x->a->volumes, x->name));
+        return;
+    }
     if (failed == NULL && x->events.staged != NULL) {
         x->events.staged(x->req, x->events.arg, sw_steal(x->staging));
         http_reply_empty(x->req, 204);

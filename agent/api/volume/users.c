@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/volume/plugin/plugin_volume.h"
+#include "agent/volume/replicated.h"
 #include "common/base/alloc.h"
 #include "common/json/member.h"
 
@@ -53,7 +54,7 @@ int volume_each_user(const struct agent_api *a, const char *name, volume_user_vi
 {
     struct walk w = { a, visit, arg };
 
-    if (volume_find(a->volumes, name) == NULL)
+    if (volume_find(a->volumes, name) == NULL && volume_replica_find(a->volumes, name) == NULL)
         return each_anonymous_user(&w, name, err);
     if (!ctr_table_volume_users(a->ctr_table, name, visit_id, &w))
         return sw_err_set(err, SW_E_CONFLICT,
@@ -95,9 +96,16 @@ int volume_find_files(const struct agent_api *a, const char *name, char **path, 
 {
     const struct volume *v = volume_find(a->volumes, name);
     const struct plugin_volume *other = v == NULL ? plugin_volume_find(a->volumes, name) : NULL;
+    const struct volume_replica *replica = volume_replica_in_effect(a->volumes, name);
     struct search s = { .name = name };
     struct sw_err ignored;
 
+    if (replica != NULL) {
+        if (volume_replica_check_usable(replica, err) < 0)
+            return err->code;
+        *path = sw_strdup(replica->path);
+        return 0;
+    }
     if (other != NULL)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "volume %s belongs to the plugin %s, so its files are not stored on the "

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  * mounts.c - the plugin volumes of a container. */
 #include "agent/volume/plugin/priv.h"
+#include "agent/volume/replicated.h"
 #include "common/rules/plugin_name.h"
 #include "proto/pb.h"
 
 bool mount_has_plugin(const Swarm__V1__Mount *m)
 {
     return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_of[0] == '\0' &&
-           sw_driver_is_plugin(m->volume_driver);
+           (m->replicated || sw_driver_is_plugin(m->volume_driver));
 }
 
 bool mounts_have_plugin(const Swarm__V1__ContainerSpec *c)
@@ -22,7 +23,7 @@ bool mounts_have_plugin(const Swarm__V1__ContainerSpec *c)
 static bool needs_driver(const struct volumes *all, const Swarm__V1__Mount *m)
 {
     return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-           m->volume_of[0] == '\0' && m->volume_driver[0] == '\0' &&
+           m->volume_of[0] == '\0' && m->volume_driver[0] == '\0' && !m->replicated &&
            volume_find(all, m->source) == NULL;
 }
 
@@ -80,7 +81,9 @@ struct volume_request *plugin_volumes_mount(struct volumes *all, const Swarm__V1
         const Swarm__V1__Mount *m = c->mounts[i];
         const struct volume_wish w = volume_wish_of(m);
 
-        if (mount_has_plugin(m) && create)
+        if (m->replicated)
+            volume_replica_acquire(all, m->source, owner, r);
+        else if (mount_has_plugin(m) && create)
             volume_entry_queue_create(all, &w, m->generated_source, o);
         else if (mount_has_plugin(m))
             volume_entry_queue(all, m->source, &o);
@@ -100,6 +103,7 @@ struct volume_request *plugin_volumes_unmount(struct volumes *all,
 {
     struct volume_request *r = volume_request_new(all, wait_ms, true, done, arg);
 
+    volume_replicas_release(all, owner);
     for (size_t i = 0; i < c->n_mounts; i++) {
         struct volume_entry *e = entry_of(all, c->mounts[i]);
         struct volume_op_options o = { .kind = VOLUME_OP_CLEAN_UP, .owner = owner };

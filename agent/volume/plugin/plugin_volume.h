@@ -65,7 +65,8 @@ struct volume_request *plugin_volume_remove(struct volumes *all, const char *nam
 
 /* ---- the volumes of a container ---- */
 
-/** mount_has_plugin() - whether @m is a volume that names a plugin as its driver. */
+/** mount_has_plugin() - whether @m is a volume that names a plugin as its driver, or a replicated
+ * volume. The functions below mount both kinds. */
 bool mount_has_plugin(const Swarm__V1__Mount *m);
 bool mounts_have_plugin(const Swarm__V1__ContainerSpec *c);
 /** plugin_volumes_may_have() - whether @c names a volume without a driver that is neither local nor stored,

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * files.h - the record and the note of a copy. These functions block, and may run on any thread. */
+#ifndef SWARM_AGENT_REPLICATION_FILES_H
+#define SWARM_AGENT_REPLICATION_FILES_H
+
+#include "agent/replication/drbd/device.h"
+#include "common/base/strs.h"
+#include "swarm/v1/replica_files.pb-c.h"
+
+#define REPLICA_DIR      "replicated" /* below both the state directory and the run directory */
+#define REPLICA_ID_CHARS 16
+
+bool replica_id_is_valid(const char *id);
+/** replica_ids() - add the ids of the copies below @root to the sorted list @ids. */
+void replica_ids(const char *root, struct sw_strs *ids);
+/** replica_device_init() - set the name and the directories of the copy @id, and nothing else. */
+void replica_device_init(struct drbd_device *d, const char *state_dir, const char *run_dir,
+                         const char *id);
+
+/** replica_record_load() - Return: the record, which is empty if there is no valid one; release with
+ * pb_free(). If it has an order, that has a config. */
+Swarm__V1__ReplicaRecord *replica_record_load(const struct drbd_device *d);
+/** replica_record_store() - advance the sequence number and store @record atomically and durably. Only the
+ * first call needs free space. Return: 0; -errno, after which either version may be on the disk. */
+int replica_record_store(const struct drbd_device *d, Swarm__V1__ReplicaRecord *record,
+                         struct sw_err *err);
+
+/** replica_note_load() - read the note, and set the minor and the port of @d from it. Return: the note,
+ * which is empty if there is none. It needs no release. */
+Swarm__V1__ReplicaNote replica_note_load(struct drbd_device *d);
+/** replica_note_store() - the run directory is in memory, so the event loop may call it. Return: 0;
+ * -errno. */
+int replica_note_store(const struct drbd_device *d, const Swarm__V1__ReplicaNote *note,
+                       struct sw_err *err);
+
+/** replica_image_size() - set @bytes to the size of the image, or to 0 if a file is missing. It is left as
+ * it is if the disk fails. */
+void replica_image_size(const struct drbd_device *d, uint64_t *bytes);
+
+#endif
