@@ -62,6 +62,10 @@ class Machine:
 
     # Power
 
+    def command(self, args: list[str]) -> list[str]:
+        """Returns QEMU's command line. A subclass can add hardware to it."""
+        return args
+
     def start(self) -> None:
         """Starts the VM without waiting for it to boot."""
         path = f"{self.folder}/{self.name}.shell"
@@ -92,8 +96,8 @@ class Machine:
             args += ["-netdev", "dgram,id=lan,local.type=unix,remote.type=unix,"
                      f"local.path={ends[0]},remote.path={ends[1]}",
                      "-device", f"virtio-net-pci,netdev=lan,mac=52:54:00:00:01:0{self.lan}"]
-        self.qemu = subprocess.Popen(args, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
-                                     env=dict(os.environ, TMPDIR=self.folder))
+        self.qemu = subprocess.Popen(self.command(args), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                                     stderr=subprocess.PIPE, env=dict(os.environ, TMPDIR=self.folder))
         self.shell = socket.socket(socket.AF_UNIX)
         deadline = time.monotonic() + 20
         while True:
@@ -111,6 +115,9 @@ class Machine:
     def boot(self, seconds: float = BOOT_SECONDS) -> None:
         """Starts the VM and waits for its shell."""
         self.start()
+        self.wait_up(seconds)
+
+    def wait_up(self, seconds: float = BOOT_SECONDS) -> None:
         try:
             self._line(b"@up", time.monotonic() + seconds)
         except Failed as e:

@@ -4,7 +4,7 @@ import contextlib
 import os
 import shutil
 import subprocess
-from typing import Iterator, Optional
+from typing import Iterator, Optional, TypeVar
 
 import files
 import systems
@@ -12,6 +12,7 @@ from machine import Failed, Machine, Template
 from systems import System
 
 ADDRESS = "10.0.2.15"
+M = TypeVar("M", bound=Machine)
 
 
 class Machines:
@@ -32,14 +33,19 @@ class Machines:
     def new(self, below: Optional[str] = None, lan: Optional[int] = None,
             template: Optional[Template] = None) -> Machine:
         """Boots a VM from the base disk, or from the disk "below" if given."""
+        machine = self.create(Machine, below, lan, template)
+        machine.boot()
+        return machine
+
+    def create(self, cls: type[M], below: Optional[str], lan: Optional[int], template: Optional[Template]) -> M:
+        """Like new(), but leaves the VM switched off."""
         template = template or self.default
         name = f"machine{len(self.all) + 1}"
         disk = f"{self.folder}/{name}.disk"
         under, kind = (below, "qcow2") if below else (f"{template.base}/disk", "raw")
         subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", "-b", under, "-F", kind, disk], check=True)
-        machine = Machine(name, template, disk, self.folder, lan)
+        machine = cls(name, template, disk, self.folder, lan)
         self.all.append(machine)
-        machine.boot()
         return machine
 
     def with_package(self, lan: Optional[int] = None) -> Machine:

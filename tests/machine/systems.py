@@ -30,7 +30,7 @@ PC = ("qemu-system-x86_64", "-machine", "q35", "-cpu", "Westmere,+rdrand")
 ARM_CPU = "cortex-a72"
 # Unit tests and earlier packages need these as shared libraries.
 STATIC_IN_PACKAGE = ("libdeflate0", "libjansson4", "libprotobuf-c1", "libsodium23", "libsqlite3-0")
-TOOLS = ("curl", "openssh-server", "ufw")
+TOOLS = ("curl", "drbd-utils", "e2fsprogs", "openssh-server", "ufw")
 FOR_CASES = ("nfs-kernel-server", "socat", "swarm")
 FOR_EARLIER_PACKAGE = ("libcap-ng0", "libfyaml0", "libipsec-mb1", "libraft2", "libuv1")
 FOR_LAB_TESTS = ("curl", "gcc", "iptables", "libc6-dev", "libcmocka0", "nftables", "python3-pytest")
