@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/replicated/record.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "common/base/units.h"
+#include "manager/volume/local_volume.h"
+#include "proto/pb.h"
+
+#define MIB            ((uint64_t)1 << 20)
+#define NAME_CHARS_MAX 200 /* as for a local volume */
+#define ALPHANUMERIC   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
+const Swarm__V1__ReplicatedVolume *replicated_volume_of(const struct view *v,
+                                                        const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__ReplicatedVolume *record =
+        resource_payload(v, r, &swarm__v1__replicated_volume__descriptor);
+
+    assert(r == NULL || (record != NULL && record->config != NULL));
+    return record;
+}
+
+const Swarm__V1__ReplicatedVolume *replicated_volume_find(const struct view *v, const char *name)
+{
+    if (name[0] == '/')
+        return NULL;
+    return replicated_volume_of(v, resource_find(v, RESOURCE_REPLICATED_VOLUME, name));
+}
+
+bool replicated_volumes_exist(const struct view *v)
+{
+    return resource_after(v, RESOURCE_REPLICATED_VOLUME, 0) != NULL;
+}
+
+size_t replicated_volumes_count(const struct view *v)
+{
+    size_t n = 0;
+
+    replicated_volume_each(r, v) n++;
+    return n;
+}
+
+bool replicated_volumes_on(const struct view *v, uint64_t node)
+{
+    replicated_volume_each(r, v)
+    {
+        if (replicated_volume_is_member(replicated_volume_of(v, r), node))
+            return true;
+    }
+    return false;
+}
+
+uint64_t replicated_volume_primary_in(const Swarm__V1__Resource *r)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *record = NULL;
+    struct sw_err err;
+
+    if (r == NULL || pb_unpack(&swarm__v1__replicated_volume__descriptor, r->payload.data,
+                               r->payload.len, &record, &err) < 0)
+        return 0;
+    return record->config->primary;
+}
+
+bool replicated_volume_is_member(const Swarm__V1__ReplicatedVolume *record, uint64_t node)
+{
+    return node != 0 && (record->config->primary == node || record->config->standby == node);
+}
+
+bool replicated_volume_is_confirmed(const struct view *v, const Swarm__V1__ReplicatedVolume *record)
+{
+    return record->restored_ns == view_cluster(v)->restored_ns;
+}
+
+bool replicated_volume_is_paired(const Swarm__V1__ReplicatedVolume *record)
+{
+    const Swarm__V1__ReplicaConfig *c = record->config;
+
+    return (c->state == REPLICA_STATE(PROTECTED) || c->state == REPLICA_STATE(SWITCHING)) &&
+           !c->disconnect;
+}
+
+const char *replicated_volume_state(const struct view *v, const Swarm__V1__ReplicatedVolume *record)
+{
+    static const char *const names[] = { "pending",   "creating",  "single",     "syncing",
+                                         "protected", "switching", "recovering", "removing" };
+    Swarm__V1__ReplicaConfig__State state = record->config->state;
+
+    if (state != REPLICA_STATE(REMOVING) && !replicated_volume_is_confirmed(v, record))
+        return "verifying";
+    if (state == REPLICA_STATE(PROTECTED) && record->degraded_ns != 0)
+        return "degraded";
+    return (size_t)state < SW_ARRAY_LEN(names) ? names[state] : "unknown";
+}
+
+int replicated_volume_check_name(const char *name, struct sw_err *err)
+{
+    size_t len = strspn(name, ALPHANUMERIC "_.-");
+
+    if (name[len] == '\0' && len >= 2 && len <= NAME_CHARS_MAX && strspn(name, ALPHANUMERIC) > 0)
+        return 0;
+    return sw_err_set(err, SW_E_INVALID,
+                      "a replicated volume needs a name of 2 to %d characters that matches "
+                      "[a-zA-Z0-9][a-zA-Z0-9_.-]+",
+                      NAME_CHARS_MAX);
+}
+
+int replicated_volume_parse_size(const char *text, uint64_t *bytes, struct sw_err *err)
+{
+    int64_t n;
+
+    if (sw_size_parse(text, &n) < 0 || n < (int64_t)REPLICATED_MIN_BYTES ||
+        n > (int64_t)REPLICATED_MAX_BYTES)
+        return sw_err_set(err, SW_E_INVALID,
+                          "invalid size \"%.40s\": a replicated volume has from 16M to 15T", text);
+    *bytes = ((uint64_t)n + MIB - 1) / MIB * MIB;
+    return 0;
+}
+
+int replicated_volume_parse_options(Swarm__V1__Label *const *options, size_t n, uint64_t *bytes,
+                                    struct sw_err *err)
+{
+    uint64_t size = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(options[i]->key, "size") != 0)
+            return sw_err_set(err, SW_E_INVALID,
+                              "invalid option \"%.40s\": a replicated volume has only \"size\"",
+                              options[i]->key);
+        if (replicated_volume_parse_size(options[i]->value, &size, err) < 0)
+            return err->code;
+    }
+    *bytes = size;
+    return 0;
+}
+
+const struct view_node *replicated_volume_namesake(const struct view *v, const char *name,
+                                                   uint64_t except)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (node->o->key != except && local_volume_on(node, name) != NULL)
+            return node;
+    }
+    return NULL;
+}
+
+int replicated_volume_check_network(const struct view *v, struct sw_err *err)
+{
+    sw_list_each(l, view_list(v, VIEW_NETWORK))
+    {
+        const Swarm__V1__Network *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (n->spec->ingress && n->spec->encrypted)
+            return 0;
+    }
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "replication needs an encrypted ingress network, and this swarm has none");
+}
+
+void replicated_volumes_reset(const struct view *v, struct txn *x)
+{
+    replicated_volume_each(r, v)
+    {
+        const Swarm__V1__ReplicatedVolume *old = replicated_volume_of(v, r);
+        Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+        Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+
+        record.config = &config;
+        record.labels = old->labels;
+        record.n_labels = old->n_labels;
+        record.size_bytes = old->size_bytes;
+        record.from_local = old->from_local || old->config->state > REPLICA_STATE(CREATING);
+        if (old->config->state == REPLICA_STATE(REMOVING) || old->to_local != 0)
+            resource_delete(x, r);
+        else
+            resource_update(x, r, &record);
+        txn_mark(x);
+    }
+}
