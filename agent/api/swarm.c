@@ -165,6 +165,8 @@ static const struct http_route routes[] = {
     { "*", "/alerts/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/certificates", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/certificates/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "GET", "/replicated-volumes", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "*", "/replicated-volumes/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/secrets", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/secrets/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/configs", api_proxy, HTTP_BODY_STREAM, 0 },

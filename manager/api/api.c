@@ -18,6 +18,7 @@
 #include "manager/api/service/zones.h"
 #include "manager/api/volume/backup_routes.h"
 #include "manager/api/volume/move_routes.h"
+#include "manager/api/volume/replicated_routes.h"
 #include "manager/api/volume/volume_routes.h"
 #include "manager/why/why.h"
 
@@ -103,6 +104,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_history_routes, api_history_routes_n },
         { api_task_routes, api_task_routes_n },
         { api_volume_move_routes, api_volume_move_routes_n },
+        { api_replicated_routes, api_replicated_routes_n },
         { api_node_routes, api_node_routes_n },
         { api_network_routes, api_network_routes_n },
         { api_swarm_routes, api_swarm_routes_n },

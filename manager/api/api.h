@@ -16,6 +16,7 @@
 #include "manager/control/control.h"
 #include "manager/view/view.h"
 
+struct replicator;
 struct sw_strs;
 struct sw_turn_queue;
 struct volume_moves;
@@ -32,6 +33,7 @@ struct api_options {
     struct control *control;           /* borrowed; its view is read */
     struct sw_turn_queue *turns;       /* borrowed for the call, may be NULL; see turn_queue.h */
     struct volume_moves *volume_moves; /* borrowed: the control loop of this manager */
+    struct replicator *replicator;     /* likewise */
     bool (*is_leader)(void *arg);
     /** has_leader() - does anybody lead, as far as is known here? */
     bool (*has_leader)(void *arg);

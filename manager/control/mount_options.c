@@ -4,6 +4,9 @@
 
 #include <string.h>
 
+#include "manager/volume/replicated/tasks.h"
+#include "manager/volume/replicator/request.h"
+
 static Swarm__V1__ContainerSpec *container_spec(const Swarm__V1__ServiceSpec *spec)
 {
     return spec->task != NULL ? spec->task->container : NULL;
@@ -47,6 +50,8 @@ int mount_options_use(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                                                   SW_LEVEL_OPTIONS, false };
     static const struct level_feature plugin = { "a volume plugin", SW_LEVEL_PLUGINS, false };
 
+    if (replicated_mounts_any(spec->task))
+        return level_use(v, &replicated_volume_feature, x, err);
     /* The first release stored any driver, and such a service can still be updated. */
     if (has_plugin(spec) && !has_plugin(was))
         return level_use(v, &plugin, x, err);

@@ -15,6 +15,7 @@
 #include "manager/control/submit.h"
 #include "manager/view/level.h"
 #include "manager/view/subnets.h"
+#include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
@@ -152,6 +153,10 @@ bool control_needs_ingress(const Swarm__V1__ServiceSpec *s)
 
 static int check_unpublished(struct control *c, struct sw_err *err)
 {
+    if (replicated_volumes_exist(c->view))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "rpc error: code = FailedPrecondition desc = ingress network cannot be "
+                          "removed because replicated volumes depend on it");
     sw_list_each(l, view_list(c->view, VIEW_SERVICE))
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);

@@ -16,6 +16,7 @@
 #include "manager/control/names.h"
 #include "manager/control/network_settings.h"
 #include "manager/control/port_index.h"
+#include "manager/control/replicated/mounts.h"
 #include "manager/control/rollback.h"
 #include "manager/control/rotate.h"
 #include "manager/control/submit.h"
@@ -236,6 +237,7 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
         return r;
     label_settings_drop_cycles(c->view, spec, was, NULL);
     host_options_resolve(spec);
+    replicated_mounts_resolve(c->view, spec, was, NULL);
     exclusive_resolve(c->view, spec);
     r = resolve_networks(c, spec->task, err);
     route_labels_resolve(c->view, spec, was);

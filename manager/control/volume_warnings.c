@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/limit.h"
 #include "common/rules/plugin_name.h"
+#include "manager/control/replicated/mounts.h"
 #include "manager/view/description.h"
 #include "manager/view/level.h"
 #include "manager/volume/policy.h"
@@ -107,6 +108,8 @@ void volume_warn_options(const struct view *v, const Swarm__V1__ServiceSpec *spe
         const Swarm__V1__Mount *m = c->mounts[i];
         const Swarm__V1__Mount *old;
 
+        if (m->replicated)
+            continue;
         if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && sw_driver_is_plugin(m->volume_driver)) {
             check_plugin(v, m->volume_driver, out);
             checked++;
@@ -217,6 +220,7 @@ void volume_warn_node_removal(const struct view *v, const struct view_node *node
     SW_CLEANUP(removal_fini) struct removal r = { .view = v, .node = node, .out = out };
     const Swarm__V1__NodeDescription *own = node->n->description;
 
+    replicated_mounts_warn_removal(v, node->o->key, out);
     if (own == NULL || own->n_volumes == 0)
         return;
     sw_list_each(l, view_list(v, VIEW_NODE))

@@ -246,6 +246,7 @@ static int build_core(struct manager *m, struct sw_err *err)
     m->leader_announce = leader_announce_new(&y);
     manager_https_new(m);
     manager_alerts_new(m);
+    manager_replicas_init(m);
     manager_certs_new(m);
     driver_set_sessions(m->driver, &(struct orchestrator_sessions){ is_connected, m });
     driver_set_usage_source(m->driver, &(struct autoscaler_source){ request_usage, m });
@@ -271,6 +272,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .turns = m->turns,
                              .control = &m->control,
                              .volume_moves = driver_volume_moves(m->driver),
+                             .replicator = driver_replicator(m->driver),
                              .is_leader = is_leader,
                              .has_leader = has_leader,
                              .leader_conn = leader_conn,

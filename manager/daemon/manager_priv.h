@@ -260,4 +260,7 @@ void manager_cast_out(struct manager *m, const uint8_t *node_id);
 void manager_judge_again(struct manager *m);
 int manager_serve(struct manager *m, struct sw_err *err); /* listen for nodes and browsers */
 
+/** manager_replicas_init() - pass orders and reports of replicated volumes through the dispatcher. */
+void manager_replicas_init(struct manager *m);
+
 #endif

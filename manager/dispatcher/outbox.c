@@ -9,6 +9,7 @@
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
 #include "manager/volume/move/orders.h"
+#include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 
 /* Tasks and epochs wait for at most this many messages behind tables that are large or keep changing. */
@@ -169,6 +170,8 @@ static void review_tables(struct message *m)
     needs.all_members = !d->push.large || !out->differences;
     needs.all_nodes =
         needs.all_members || out->has_images || m->node->n->role == SWARM__V1__NODE_ROLE__MANAGER;
+    /* The two copies of a replicated volume are connected over the ingress network. */
+    needs.all_members = needs.all_members || replicated_volumes_on(d->view, m->s->node);
     subscriptions_update(&out->tables, d->push.catalog, &needs, m->head);
     for (size_t i = 0; out->resume != NULL && i < out->resume->n_tables; i++)
         subscriptions_resume(&out->tables, out->resume->tables[i]);

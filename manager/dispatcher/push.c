@@ -11,6 +11,7 @@
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"
 #include "manager/volume/move/orders.h"
+#include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 
 #define BURST_MS 1 /* changes of one burst travel together */
@@ -199,6 +200,11 @@ void push_on_change(struct dispatcher *d, const struct view_change *change)
     if (c == NULL)
         return;
     catalog_on_change(c, change);
+    if (p->large && change->after != NULL &&
+        resource_changed(change, RESOURCE_REPLICATED_VOLUME) != NULL) {
+        on_node(d, replicated_volume_of(d->view, change->after)->config->primary);
+        on_node(d, replicated_volume_of(d->view, change->after)->config->standby);
+    }
     if (change->kind == VIEW_CLUSTER)
         refresh_cluster(d);
     if (change->kind == VIEW_NODE && p->large != is_large(d)) {

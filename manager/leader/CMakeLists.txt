@@ -1,2 +1,2 @@
 swarm_library(manager_leader USES swarm_base swarm_rules swarm_metrics swarm_log swarm_proto swarm_crypto swarm_io swarm_rpc manager_view manager_autoscaler manager_store
-    manager_consensus manager_exclusive manager_orchestrator manager_scheduler manager_allocator manager_volume_move PkgConfig::UV)
+    manager_consensus manager_exclusive manager_orchestrator manager_scheduler manager_allocator manager_volume_move manager_volume_replicator PkgConfig::UV)

@@ -18,6 +18,7 @@
 #include "manager/orchestrator/orchestrator.h"
 #include "manager/scheduler/scheduler.h"
 #include "manager/view/revision.h"
+#include "manager/volume/replicator/replicator.h"
 #include "proto/pb.h"
 
 #define RETRY_MS      50 /* after a proposal that was refused at once: leadership is in doubt */
@@ -42,6 +43,7 @@ struct driver {
     struct autoscaler *autoscaler;
     struct exclusive *exclusive; /* NULL unless it leads */
     struct volume_moves *volume_moves;
+    struct replicator *replicator;
     struct autoscaler_source usage_source;
     bool leading;
     bool sweep;     /* an earlier revision of a secret or config may have become unused */
@@ -76,6 +78,7 @@ static void release(struct driver *d)
     if (!d->freed || d->pending > 0)
         return;
     volume_moves_free(d->volume_moves);
+    replicator_free(d->replicator);
     allocator_free(d->allocator);
     scheduler_free(d->scheduler);
     orchestrator_free(d->orchestrator);
@@ -203,6 +206,7 @@ static void run(void *arg)
     next = earlier(next, allocator_step(d->allocator, d->view, now, x));
     next = earlier(next, scheduler_step(d->scheduler, d->view, now, x));
     next = earlier(next, volume_moves_step(d->volume_moves, d->view, now, x));
+    next = earlier(next, replicator_step(d->replicator, now, x));
     next = earlier(next, autoscaler_step(d->autoscaler, d->view, now, &d->usage_source, x));
     next = earlier(next, step_leases(d, x));
     next = earlier(next, epoch_step(d->view, now, proposer_random(), x));
@@ -285,6 +289,17 @@ static void log_volume_moves(const struct view_change *c)
     }
 }
 
+static void log_replicated_volume(const struct view *v, const struct view_change *c)
+{
+    const Swarm__V1__ReplicatedVolume *was = replicated_volume_of(v, c->before);
+    const Swarm__V1__ReplicatedVolume *is = replicated_volume_of(v, c->after);
+
+    if (was != NULL && is != NULL && was->config->epoch != is->config->epoch)
+        log_info("replicated volume changed volume=%s state=%s epoch=%llu primary=%s standby=%s",
+                 ((const Swarm__V1__Resource *)c->after)->name, replicated_volume_state(v, is),
+                 (unsigned long long)is->config->epoch, is->primary_hostname, is->standby_hostname);
+}
+
 static void log_autoscaling(const struct view_change *c)
 {
     const Swarm__V1__Service *was = c->before;
@@ -311,6 +326,8 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
         log_left_volume(v, c);
     if (c->kind == VIEW_SERVICE)
         log_autoscaling(c);
+    if (resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL)
+        log_replicated_volume(v, c);
     d->sweep |= c->kind == VIEW_SERVICE || c->kind == VIEW_SECRET || c->kind == VIEW_CONFIG;
     orchestrator_note(d->orchestrator, c);
     allocator_note(d->allocator, c);
@@ -318,6 +335,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     autoscaler_note(d->autoscaler, c);
     exclusive_note(d->exclusive, c);
     volume_moves_note(d->volume_moves, c);
+    replicator_note(d->replicator, c);
 }
 
 static void on_commit(void *arg, const struct view *v)
@@ -341,6 +359,7 @@ int driver_new(struct driver **out, struct uv_loop_s *loop, struct sw_turn_queue
     d->orchestrator = orchestrator_new();
     d->autoscaler = autoscaler_new();
     d->volume_moves = volume_moves_new(d->scheduler);
+    d->replicator = replicator_new(view, proposer_random());
     sw_turn_init(&d->round, loop, run, d);
     sw_turn_share(&d->round, turns);
     (void)uv_timer_init(loop, &d->timer);
@@ -393,6 +412,16 @@ struct volume_moves *driver_volume_moves(const struct driver *d)
     return d->volume_moves;
 }
 
+struct replicator *driver_replicator(const struct driver *d)
+{
+    return d->replicator;
+}
+
+void driver_wake(struct driver *d)
+{
+    wake(d, 0);
+}
+
 void driver_start(struct driver *d)
 {
     d->leading = true;
@@ -403,6 +432,7 @@ void driver_start(struct driver *d)
     orchestrator_reset(d->orchestrator, d->view);
     allocator_reset(d->allocator, d->view);
     scheduler_reset(d->scheduler, d->view);
+    replicator_start(d->replicator, d->scheduler);
     wake(d, 0);
 }
 
@@ -411,6 +441,7 @@ void driver_stop(struct driver *d)
     d->leading = false;
     exclusive_free(sw_steal(d->exclusive));
     autoscaler_reset(d->autoscaler);
+    replicator_stop(d->replicator);
     (void)uv_timer_stop(&d->timer);
 }
 

@@ -52,6 +52,10 @@ void driver_report_volume_move(struct driver *d, uint64_t node,
                                const Swarm__V1__VolumeMoveReport *report);
 /** driver_volume_moves() - that loop, borrowed until driver_free(). */
 struct volume_moves *driver_volume_moves(const struct driver *d);
+/** driver_replicator() - the loop for replicated volumes, borrowed until driver_free(). */
+struct replicator *driver_replicator(const struct driver *d);
+/** driver_wake() - run a round soon, because a loop has input that is not in the view. */
+void driver_wake(struct driver *d);
 void driver_start(struct driver *d); /* this manager leads */
 void driver_stop(struct driver *d);
 

@@ -12,6 +12,7 @@
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/replicated/record.h"
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
 
@@ -505,8 +506,21 @@ static void note_volume(struct orchestrator *o, const Swarm__V1__Volume *before,
     }
 }
 
+/* They also stop when a replicated volume leaves their node or is converted. */
+static void note_primary(struct orchestrator *o, const Swarm__V1__Resource *volume)
+{
+    uint64_t node = replicated_volume_primary_in(volume);
+
+    if (node != 0)
+        cache_mark_node(o, (struct node_mark){ node, true, false });
+}
+
 void cache_note(struct orchestrator *o, const struct view_change *c)
 {
+    if (resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL) {
+        note_primary(o, c->before);
+        note_primary(o, c->after);
+    }
     switch (c->kind) {
     case VIEW_TASK:
         note_task(o, c->before, c->after);

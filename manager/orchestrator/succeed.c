@@ -12,6 +12,7 @@
 #include "manager/orchestrator/dependency.h"
 #include "manager/orchestrator/step.h"
 #include "manager/volume/local_volume.h"
+#include "manager/volume/replicated/tasks.h"
 
 static bool is_prepared(const Swarm__V1__Task *t)
 {
@@ -55,7 +56,8 @@ bool succeed_may_return(const struct orch_step *x, const struct svc *s, const st
 {
     return slot_node_dead(x, old->t) && status_wanted(old->t) && is_placed(old->t) &&
            !status_ended(old->t) && !update_start_first(s) &&
-           (!old->clean || local_volume_any(view_task_spec(old->vt, NULL)));
+           (!old->clean || local_volume_any(view_task_spec(old->vt, NULL)) ||
+            replicated_mounts_any(view_task_spec(old->vt, NULL)));
 }
 
 /* Return: the time until which a replacement waits for @old, which has been told to stop. A node

@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "manager/orchestrator/step.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/replicated/tasks.h"
 #include "manager/volume/usage.h"
 #include "proto/pb.h"
 
@@ -44,6 +45,8 @@ static bool stop_if_needed(struct slot_eval *v, struct entry *e)
         note =
             sw_asprintf("stopped because another copy of volume %s is now current", record->name);
     else
+        note = replicated_task_stop_reason(v->x->view, e->vt);
+    if (note == NULL)
         return false;
     t = txn_edit_task(v->x->txn, e->vt);
     if (t->volume == NULL)
@@ -64,7 +67,8 @@ bool volume_move_evaluate(struct slot_eval *v)
     const struct entry *stopped = NULL;
     bool replaced = false;
 
-    if (moving_volume_at(v->x->view, 0) == NULL && view_count(v->x->view, VIEW_VOLUME) == 0)
+    if (moving_volume_at(v->x->view, 0) == NULL && view_count(v->x->view, VIEW_VOLUME) == 0 &&
+        !replicated_volumes_exist(v->x->view))
         return false;
     for (uint32_t i = 0; i < v->n; i++) {
         struct entry *e = &v->e[i];
@@ -79,7 +83,9 @@ bool volume_move_evaluate(struct slot_eval *v)
     if (stopped == NULL || replaced)
         return false;
     plan.replaces = stopped->vt->o->key;
-    plan.spec_version = update_restart_version(v, stopped);
+    plan.spec_version = replicated_task_is_converted(v->x->view, stopped->vt)
+                            ? v->msg->spec_version
+                            : update_restart_version(v, stopped);
     task_create(v->x, v->svc, &plan);
     v->created = true;
     v->slot->class = SLOT_LIVE;

@@ -11,6 +11,8 @@
 #include "manager/scheduler/volume_affinity.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
 /* In a larger group of pending tasks, a status is not rewritten just because another amount of a
@@ -237,8 +239,49 @@ static void retry_volumes_at(struct scheduler *s, int64_t at_ns)
         s->volume_retry_ns = at_ns;
 }
 
+/* Return: true if the task has to wait. Otherwise @primary is the node of its replicated volumes, or 0. */
+static bool waits_for_replica(struct attempt *a, const struct view_task *vt, uint64_t *primary)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+
+    *primary = 0;
+    if ((!replicated_mounts_any(a->spec->task) && !local_volume_any(a->spec->task)) ||
+        replicated_task_node(a->f.view, vt, primary, &why))
+        return false;
+    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
+    keep_waiting(a, vt, 0);
+    return true;
+}
+
+/* No other node can run the task, so a primary takes it even while it is drained. */
+static void try_primary(struct attempt *a, const struct view_task *vt, uint64_t primary,
+                        const struct volume_answer *answer)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    const struct view_node *n = view_node(a->f.view, primary);
+    const struct view_task *old = predecessor(a, vt);
+    uint32_t node = nodes_find(&a->s->nodes, primary);
+    enum filter k = FILTER_READY;
+
+    if (moving_volume_is_drained(n) && n->n->status->state == SWARM__V1__NODE_STATE__NODE_READY)
+        k++;
+    while (k < FILTERS && filter_types[k].passes(&a->f, node))
+        k++;
+    if (k == FILTERS) {
+        assign_with(a, vt, node, false, answer);
+        return;
+    }
+    if (old != NULL && old->t->node == primary && try_in_place(a, vt))
+        return;
+    sw_buf_printf(&why, "its replicated volume is on %s, which %s", volume_node_name(n),
+                  filter_types[k].phrase);
+    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
+    keep_waiting(a, vt, 0);
+}
+
 /* Return: false if no volume ties the task to a node, so that it is placed normally. */
-static bool try_volume_node(struct attempt *a, const struct view_task *vt, size_t *cost)
+static bool try_volume_node(struct attempt *a, const struct view_task *vt, uint64_t primary,
+                            size_t *cost)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     SW_CLEANUP(volume_answer_fini) struct volume_answer answer = { 0 };
@@ -251,6 +294,10 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, size_
     }
     volume_affinity_find(&a->s->volumes, &a->f, vt, a->now_ns, &answer);
     *cost += answer.n_copies / COPIES_PER_TASK;
+    if (answer.verdict <= VOLUME_GO && primary != 0) {
+        try_primary(a, vt, primary, &answer);
+        return true;
+    }
     if (answer.verdict <= VOLUME_GO) {
         if (answer.node != 0)
             assign_with(a, vt, nodes_find(&a->s->nodes, answer.node), false, &answer);
@@ -437,15 +484,18 @@ size_t attempt_run(struct attempt *a, size_t budget)
     for (; looked < budget && next_task(p, &key); looked++) {
         const struct view_task *vt = find_task(a, key);
         const Swarm__V1__Task *t = vt != NULL ? current(a, vt) : NULL;
+        uint64_t primary;
 
         if (t == NULL || txn_is_deleted(a->txn, key) || !is_ready_to_place(t))
             continue; /* a note brings it back when it becomes PENDING */
         if (sw_map_get(&seen, key) != NULL)
             continue;
         sw_map_set(&seen, key, p);
+        if (waits_for_replica(a, vt, &primary))
+            continue;
         if (t->node != 0)
             try_preassigned(a, vt);
-        else if (!waits_for_writer(a, vt) && !try_volume_node(a, vt, &looked) &&
+        else if (!waits_for_writer(a, vt) && !try_volume_node(a, vt, primary, &looked) &&
                  !try_followed_node(a, vt))
             todo[n++] = vt;
     }

@@ -104,8 +104,8 @@ static bool built_in_network(const char *driver)
 /* True if @m only names a volume, and some node has it from a plugin. */
 static bool implies_plugin(const struct filter_run *f, const Swarm__V1__Mount *m)
 {
-    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_driver[0] == '\0' &&
-           m->n_volume_driver_opts == 0 &&
+    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && !m->replicated &&
+           m->volume_driver[0] == '\0' && m->n_volume_driver_opts == 0 &&
            plugin_volume_index_has(&f->nodes->plugin_volumes, m->source);
 }
 
@@ -128,8 +128,8 @@ static struct plugin missing_plugin(const struct filter_run *f, const Swarm__V1_
             implies_plugin(f, m) ? reported_volume(n, m->source) : NULL;
         const char *driver = v != NULL ? v->driver : m->volume_driver;
 
-        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && sw_driver_is_plugin(driver) &&
-            !description_has_volume_plugin(n->description, driver))
+        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && !m->replicated &&
+            sw_driver_is_plugin(driver) && !description_has_volume_plugin(n->description, driver))
             return (struct plugin){ "volume", driver };
     }
     for (size_t i = 0; i < t->n_networks; i++) {

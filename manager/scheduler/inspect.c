@@ -8,6 +8,7 @@
 #include "manager/scheduler/volume_affinity.h"
 #include "manager/view/description.h"
 #include "manager/view/status.h"
+#include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
 bool inspect_load(struct scheduler *s, const struct view *v)
@@ -84,6 +85,15 @@ uint32_t inspect_count(const struct scheduler *s, uint64_t service, uint64_t nod
     uint32_t i = nodes_find(&s->nodes, node);
 
     return svc != NULL && i != NODES_NONE ? specs_count(svc, i) : 0;
+}
+
+bool inspect_allows(const struct scheduler *s, const struct view *v, uint64_t service,
+                    uint64_t node)
+{
+    struct filter_run f = run_of(s, v, service, view_service(v, service)->s->spec_version);
+    uint32_t i = nodes_find(&s->nodes, node);
+
+    return i != NODES_NONE && (f.spec == NULL || filter_allows(&f, i));
 }
 
 void inspect_node(const struct scheduler *s, const struct inspect_query *q, uint64_t node)

@@ -42,6 +42,9 @@ struct inspect_volume inspect_volume(const struct scheduler *s, const struct vie
                                      const struct view_task *t, int64_t now_ns);
 /** inspect_count() - the number of the service's tasks that are assigned to @node and wanted. */
 uint32_t inspect_count(const struct scheduler *s, uint64_t service, uint64_t node);
+/** inspect_allows() - true if the constraints and platforms of @service allow the node with the key @node. */
+bool inspect_allows(const struct scheduler *s, const struct view *v, uint64_t service,
+                    uint64_t node);
 /** inspect_node() - run all filters on the node with the key @node. */
 void inspect_node(const struct scheduler *s, const struct inspect_query *q, uint64_t node);
 

@@ -16,6 +16,7 @@
 #include "manager/volume/local_volume.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
+#include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
 struct scheduler *scheduler_new(void)
@@ -266,6 +267,7 @@ static void note(void *arg, const struct view_change *c)
 {
     struct scheduler *s = arg;
 
+    s->event |= resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL;
     volume_tracker_note(&s->volumes, c);
     switch (c->kind) {
     case VIEW_NODE:
@@ -409,7 +411,8 @@ static void enqueue_drafts(struct scheduler *s, const struct txn *txn)
 
     for (size_t i = 0; (draft = txn_draft_at(txn, i)) != NULL; i++) {
         if (status_state(draft->t) == SWARM__V1__TASK_STATE__TASK_PENDING &&
-            !local_volume_any(view_task_spec(draft, NULL)))
+            !local_volume_any(view_task_spec(draft, NULL)) &&
+            !replicated_mounts_any(view_task_spec(draft, NULL)))
             enqueue(s, draft->t);
     }
 }

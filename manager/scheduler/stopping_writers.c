@@ -112,6 +112,8 @@ void stopping_writers_fini(struct stopping_writers *w)
  * template is not expanded, so it may be any volume of the node. */
 static bool may_be_remote(const Swarm__V1__Mount *m, const Swarm__V1__NodeDescription *node)
 {
+    if (m->replicated) /* only its primary can write to it */
+        return false;
     if (is_bind(m) || m->n_volume_driver_opts > 0 ||
         (m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0))
         return true;

@@ -3,6 +3,7 @@
 
 #include "manager/scheduler/scheduler.h"
 #include "manager/view/status.h"
+#include "manager/volume/replicated/tasks.h"
 
 /* Return: true if other slots of the service have used up its limit on that node, so that waiting
  * would never end. */
@@ -17,6 +18,15 @@ static bool is_displaced(const struct filter_run *f, const struct view_task *t, 
     return most != 0 && all >= own && all - own >= most;
 }
 
+/* The replicated volumes of a task decide its node, so its local ones may have to be left. */
+static bool is_tied_elsewhere(const struct volume_question *q, uint64_t node)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf ignored = SW_BUF_INIT;
+    uint64_t primary;
+
+    return replicated_task_node(q->view, q->task, &primary, &ignored) && primary != node;
+}
+
 static void fit(const void *arg, const struct volume_question *q, uint64_t node,
                 struct volume_fit *out)
 {
@@ -29,6 +39,11 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
             specs_failures(f->svc, f->spec->version, i, q->now_ns - SCHED_FAILURE_WINDOW_NS) > 0,
         .n_tasks = f->nodes->active[i],
     };
+    if (replicated_mounts_any(f->spec->task) && is_tied_elsewhere(q, node)) {
+        out->excluded = out->refusal = out->refusal_if_active =
+            "is not the primary of its replicated volume";
+        return;
+    }
     if (refusal == FILTERS)
         return;
     out->refusal = filter_types[refusal].phrase;

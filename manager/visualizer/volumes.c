@@ -12,7 +12,7 @@
 
 static bool is_local_volume(const Swarm__V1__Mount *m)
 {
-    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
+    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' && !m->replicated &&
            m->n_volume_driver_opts == 0 && !sw_driver_is_plugin(m->volume_driver);
 }
 

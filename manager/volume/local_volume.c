@@ -14,7 +14,7 @@
 
 static bool is_local(const Swarm__V1__Mount *m)
 {
-    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
+    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' && !m->replicated &&
            m->n_volume_driver_opts == 0 &&
            (m->volume_driver[0] == '\0' || strcmp(m->volume_driver, "local") == 0);
 }

@@ -9,6 +9,7 @@
 #include "manager/view/status.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/tasks.h"
 
 /* Longer than it takes to declare a node down, also across a change of leader. */
 #define DETECTION_NS (60 * SW_NS_PER_S)
@@ -186,6 +187,8 @@ bool moving_volume_keeps_task(const struct view *v, const struct view_task *t)
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     const Swarm__V1__VolumeMove *move;
 
+    if (moving_volume_is_drained(t->node) && replicated_task_is_at_primary(v, t))
+        return true;
     if (!moving_volume_is_drained(t->node) || !local_volume_any(view_task_spec(t, NULL)))
         return false;
     move = moving_volume_of_task(v, t);

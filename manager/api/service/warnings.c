@@ -13,6 +13,7 @@
 #include "manager/autoscaler/policy.h"
 #include "manager/control/host_ip.h"
 #include "manager/control/label_settings.h"
+#include "manager/control/replicated/mounts.h"
 #include "manager/control/templates.h"
 #include "manager/control/unusable_fields.h"
 #include "manager/control/volume_warnings.h"
@@ -175,6 +176,7 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     label_settings_drop_cycles(a->view, spec, was, &found);
     warn_of_labels(a->view, spec, was, &found);
     templates_warn(a->view, spec, &found);
+    replicated_mounts_resolve(a->view, spec, was, &found);
     volume_warn_of_level(a->view, spec->task->container, &found);
     volume_warn_options(a->view, spec, was, &found);
     volume_preview_warn(

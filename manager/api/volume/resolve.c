@@ -9,6 +9,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/view/problems.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/record.h"
 
 #define NAMED_MAX 4 /* nodes that a message names */
 
@@ -65,7 +66,14 @@ static int find_holder(const struct view *v, const char *name, const struct view
 {
     struct node_set holders = { 0 };
     struct node_set unknown = { 0 };
+    const Swarm__V1__ReplicatedVolume *replicated = replicated_volume_find(v, name);
 
+    if (replicated != NULL && !replicated->from_local) {
+        *out = view_node(v, replicated->config->primary);
+        return *out != NULL ? 0
+                            : sw_err_set(err, SW_E_UNAVAILABLE, "volume %s is not available: %s",
+                                         name, replicated->unavailable);
+    }
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));

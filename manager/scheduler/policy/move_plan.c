@@ -51,7 +51,7 @@ static bool is_portable(const Swarm__V1__Mount *m)
         if (strcmp(type, types[i]) == 0)
             return true;
     }
-    return m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0;
+    return !m->replicated && m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0;
 }
 
 /* True if a volume of @vt, named or anonymous, may keep its data on the task's node. */

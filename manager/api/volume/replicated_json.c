@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/volume/replicated_json.h"
+
+#include "common/base/time.h"
+#include "manager/api/api_priv.h"
+#include "manager/volume/record.h"
+#include "manager/why/text.h"
+
+static json_t *node_json(const struct view_node *node, const char *hostname)
+{
+    return json_pack("{s:s,s:o}", "NodeID", node != NULL ? node->o->id : "", "Hostname",
+                     why_text(node != NULL ? volume_node_name(node) : hostname));
+}
+
+static void set_text(json_t *o, const char *key, const char *text)
+{
+    if (text[0] != '\0')
+        (void)json_object_set_new(o, key, why_text(text));
+}
+
+static void set_number(json_t *o, const char *key, uint64_t n)
+{
+    (void)json_object_set_new(o, key, json_integer((json_int_t)n));
+}
+
+static void add_copy(json_t *o, const char *role, json_t *node,
+                     const Swarm__V1__ReplicaReport *copy)
+{
+    if (copy != NULL)
+        set_text(node, "Error", copy->error);
+    (void)json_object_set_new(o, role, node);
+}
+
+static void add_copies(json_t *o, const struct view *v, const struct replicator *r,
+                       const Swarm__V1__ReplicatedVolume *record)
+{
+    const Swarm__V1__ReplicaConfig *c = record->config;
+    const Swarm__V1__ReplicaReport *primary = replicator_copy(r, c->primary, record->id);
+
+    if (c->primary != 0)
+        add_copy(o, "Primary", node_json(view_node(v, c->primary), record->primary_hostname),
+                 primary);
+    if (c->standby != 0)
+        add_copy(o, "Standby", node_json(view_node(v, c->standby), record->standby_hostname),
+                 replicator_copy(r, c->standby, record->id));
+    if (primary != NULL && primary->total_bytes != 0) {
+        set_number(o, "Used", primary->used_bytes);
+        set_number(o, "Capacity", primary->total_bytes);
+    }
+    if (primary != NULL && primary->connected && c->state == REPLICA_STATE(SYNCING))
+        set_number(o, "SyncedPercent", primary->synced_percent);
+}
+
+json_t *replicated_status_json(const struct view *v, struct replicator *r,
+                               const Swarm__V1__Resource *stored)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, stored);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs services = { 0 };
+    json_t *o = json_pack("{s:s,s:s,s:s,s:b,s:b,s:[]}", "Name", stored->name, "ID", record->id,
+                          "State", replicated_volume_state(v, record), "Frozen",
+                          (int)record->frozen, "NearlyFull", (int)record->nearly_full, "Services");
+
+    set_number(o, "Size", record->size_bytes);
+    set_number(o, "Epoch", record->config->epoch);
+    add_copies(o, v, r, record);
+    set_text(o, "Unavailable", record->unavailable);
+    set_text(o, "Degraded", record->degraded);
+    set_text(o, "MoveError", record->request_error);
+    set_text(o, "ConvertingTo",
+             record->from_local      ? REPLICATED_DRIVER
+             : record->to_local != 0 ? "local"
+                                     : "");
+    if (record->move_to != 0)
+        (void)json_object_set_new(o, "MovingTo", node_json(view_node(v, record->move_to), ""));
+    replicator_services(r, stored->name, &services);
+    for (size_t i = 0; i < services.n; i++)
+        (void)json_array_append_new(json_object_get(o, "Services"), why_text(services.v[i]));
+    return o;
+}
+
+json_t *replicated_docker_json(const struct view *v, const Swarm__V1__Resource *stored)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, stored);
+    json_t *labels = record->n_labels > 0 ? json_object() : json_null();
+    json_t *o = json_pack("{s:s,s:o,s:s,s:s,s:{s:o},s:s}", "Driver", REPLICATED_DRIVER, "Labels",
+                          labels, "Mountpoint", "", "Name", stored->name, "Options", "size",
+                          json_sprintf("%lluM", (unsigned long long)(record->size_bytes >> 20)),
+                          "Scope", "global");
+
+    for (size_t i = 0; i < record->n_labels; i++)
+        (void)json_object_set_new(labels, record->labels[i]->key,
+                                  json_string(record->labels[i]->value));
+    api_set_time(o, "CreatedAt", stored->meta->created_ns / SW_NS_PER_S * SW_NS_PER_S);
+    return o;
+}
+
+json_t *replicated_orphan_json(const struct view_node *node, const Swarm__V1__ReplicaReport *copy)
+{
+    return json_pack("{s:s,s:s,s:s,s:I,s:o}", "Name", copy->name, "ID", copy->id, "State",
+                     "orphaned", "Size", (json_int_t)copy->image_bytes,
+                     copy->node == copy->accepted->primary ? "Primary" : "Standby",
+                     node_json(node, ""));
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * loop.h - what the files of the control loop share. Private to this folder. */
+#ifndef SWARM_MANAGER_VOLUME_REPLICATOR_LOOP_H
+#define SWARM_MANAGER_VOLUME_REPLICATOR_LOOP_H
+
+#include "common/base/buf.h"
+#include "common/base/time.h"
+#include "manager/volume/replicator/replicator.h"
+#include "manager/volume/unreported.h"
+
+struct key_set { /* {0} is empty */
+    uint64_t *v;
+    size_t n;
+};
+
+/* The leader's memory of one name. A new leader starts without it, which only restarts timeouts. */
+struct tracked_volume {
+    struct sw_list queue_link; /* in replicator.dirty or replicator.waiting, or in neither */
+    struct key_set tasks;      /* that mount it; see users_refresh() */
+    struct key_set services;
+    int64_t stalled_ns;      /* since when the nodes have made no progress; 0: they do */
+    int64_t standby_lost_ns; /* since when the standby is down or failing; 0: it is not */
+    int64_t pending_ns;      /* since when it is PENDING; 0: it is not */
+    int64_t pair_after_ns;
+    int64_t paired_ns;      /* when CREATING or SYNCING last began */
+    unsigned pair_attempts; /* in quick succession */
+    int64_t move_after_ns;  /* the end of the delay after a failed move */
+    int64_t describe_after_ns;
+    uint64_t failed_node; /* the last choice for a copy */
+    char name[];
+};
+
+struct replicator {
+    const struct view *view;
+    const struct txn_random *random;
+    struct scheduler *scheduler; /* NULL unless it is started */
+    void (*orders_changed)(void *arg, uint64_t node);
+    void *arg;
+    struct sw_map volumes; /* name of the resource -> struct tracked_volume */
+    struct sw_map reports; /* node key -> ReplicaReports */
+    struct sw_list dirty;
+    struct sw_list waiting; /* examined again at @tick_ns */
+    int64_t tick_ns;
+    int64_t now_ns;
+    bool
+        placed; /* this step has created a record or chosen a node, which the view does not show yet */
+    struct volume_unreported unreported;
+};
+
+/* Volumes that must have the same primary, because tasks mount them together. */
+struct volume_group {
+    struct sw_strs names; /* sorted */
+    struct key_set services;
+    bool has_pending_task;
+    bool has_placed_task;
+    bool has_running_job;
+};
+
+/* The examination of one volume in one step. */
+struct review {
+    struct replicator *r;
+    struct tracked_volume *volume;
+    Swarm__V1__ReplicatedVolume *record; /* a copy, which is stored if it differs afterwards */
+    struct volume_group group;
+    struct sw_buf why; /* why no node was chosen, or what is awaited */
+    bool unsettled;    /* examine it again even if nothing changes */
+};
+
+/* ---- replicator.c ---- */
+
+/** replicator_track() - the entry for @name, which is created if needed, and queued for the next step. */
+struct tracked_volume *replicator_track(struct replicator *r, const char *name);
+
+/* ---- users.c ---- */
+
+/** key_set_add() - add @key to the array @v of @n keys, unless it is there already. */
+void key_set_add(uint64_t **v, size_t *n, uint64_t key);
+/** users_add_task(), users_add_service() - enter a user under each replicated volume that it mounts. */
+void users_add_task(struct replicator *r, const struct view_task *t);
+void users_add_service(struct replicator *r, const struct view_service *s);
+/** users_refresh() - drop the tasks that have ended, and the services that no longer mount @volume. */
+void users_refresh(struct replicator *r, struct tracked_volume *volume);
+/** users_group() - fill the zeroed @out with the group of @name. Release with volume_group_fini(). */
+void users_group(struct replicator *r, const char *name, struct volume_group *out);
+void volume_group_fini(struct volume_group *g);
+
+/* ---- choose.c ---- */
+
+/** choose_is_ready() - true if @node exists and has a session. */
+bool choose_is_ready(const struct view *v, uint64_t node);
+/** choose_allows() - true if the constraints of all services in the group allow @node. */
+bool choose_allows(const struct review *w, uint64_t node);
+/** choose_check() - Return: 0 if @node can take a copy and run its tasks; SW_E_PRECONDITION, with a text
+ * that starts with the hostname. */
+int choose_check(const struct review *w, uint64_t node, struct sw_err *err);
+/** choose_check_room() - Return: 0 if the scheduler would place the group's tasks on @node; SW_E_PRECONDITION. */
+int choose_check_room(const struct review *w, uint64_t node, struct sw_err *err);
+/** choose_node() - the best node for a further copy, beside the one on @other (0: none).
+ * Return: its key; 0 if there is none, with the reasons in @w->why. */
+uint64_t choose_node(struct review *w, uint64_t other);
+
+/* ---- plan.c ---- */
+
+/** plan_fill() - set the inputs that depend on time and policy, and start or end a move in the record. */
+void plan_fill(struct review *w, struct replica_input *in);
+/** plan_note_transition() - the record has just left the configuration @before. */
+void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *before);
+/** plan_all_reported() - true if no machine may have a copy that the leader has not heard of since a
+ * restore. Otherwise the reason is added to @w->why. */
+bool plan_all_reported(struct review *w);
+
+/* ---- review.c ---- */
+
+/** review_volume() - add what is due for @volume to @x. Return: true if it needs another look soon. */
+bool review_volume(struct replicator *r, struct tracked_volume *volume, struct txn *x);
+void review_fini(struct review *w);
+/** review_new_record() - a PENDING record, for pb_free(). @size_bytes: 0 for the default. */
+Swarm__V1__ReplicatedVolume *review_new_record(const struct view *v, uint64_t size_bytes,
+                                               Swarm__V1__Label *const *labels, size_t n_labels);
+/** review_retire() - add a REMOVING record to @x, which makes the nodes delete the copies of @record. */
+void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume *record,
+                   struct txn *x);
+/** review_find_orphan() - the newest copy named @name that belongs to no record, or NULL. */
+const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, const char *name);
+
+/* ---- describe.c ---- */
+
+/** describe_hostnames() - update the hostnames in @record, which was @before. */
+void describe_hostnames(const struct view *v, Swarm__V1__ReplicatedVolume *record,
+                        const Swarm__V1__ReplicatedVolume *before);
+/** describe_volume() - update the fields of the record that tasks and problems show. */
+void describe_volume(struct review *w);
+
+#endif

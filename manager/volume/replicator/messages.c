@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * messages.c - the orders that nodes get, and the reports that they send. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/rules/shown_text.h"
+#include "manager/volume/replicator/loop.h"
+#include "proto/pb.h"
+
+#define ID_CHARS   16
+#define TEXT_BYTES 300
+
+/* ---- orders ---------------------------------------------------------------------------------- */
+
+static Swarm__V1__ReplicaOrder *add_order(Swarm__V1__ReplicaOrders *orders,
+                                          const Swarm__V1__ReplicatedVolume *record, uint64_t node)
+{
+    Swarm__V1__ReplicaOrder *o = pb_new(&swarm__v1__replica_order__descriptor);
+
+    pb_set_string(&o->id, record->id);
+    o->config = pb_clone(record->config);
+    o->node = node;
+    pb_add(&orders->n_orders, &orders->orders, o);
+    return o;
+}
+
+static void fill_member(const struct view *v, Swarm__V1__ReplicaOrder *o,
+                        const Swarm__V1__ReplicatedVolume *record)
+{
+    bool primary = o->node == o->config->primary;
+    const struct view_node *peer = view_node(v, primary ? o->config->standby : o->config->primary);
+    struct sw_err err;
+
+    for (size_t i = 0; i < record->n_labels; i++)
+        pb_add(&o->n_labels, &o->labels, pb_clone(record->labels[i]));
+    o->size_bytes = record->size_bytes;
+    o->usable_bytes = record->usable_bytes;
+    o->port = record->port;
+    pb_set_string(&o->secret, record->secret);
+    pb_set_string(&o->peer_hostname, primary ? record->standby_hostname : record->primary_hostname);
+    if (peer != NULL && replicated_volume_check_network(v, &err) == 0)
+        o->peer_addr = peer->n->ingress_addr;
+    o->from_local = primary && record->from_local;
+    o->to_local = record->to_local;
+}
+
+/* Rule 10: an old copy is kept until there are two current ones again. */
+static bool may_delete_former(const Swarm__V1__ReplicatedVolume *record, bool hold)
+{
+    return record->config->state == REPLICA_STATE(REMOVING) ||
+           (!hold && replicated_volume_is_paired(record) && record->degraded_ns == 0);
+}
+
+static bool is_former(const Swarm__V1__ReplicatedVolume *record, uint64_t node)
+{
+    for (size_t i = 0; i < record->n_former; i++) {
+        if (record->former[i] == node)
+            return true;
+    }
+    return false;
+}
+
+Swarm__V1__ReplicaOrders *replicator_orders(const struct replicator *r, uint64_t node)
+{
+    Swarm__V1__ReplicaOrders *orders;
+
+    if (!replicated_volumes_exist(r->view))
+        return NULL;
+    orders = pb_new(&swarm__v1__replica_orders__descriptor);
+    replicated_volume_each(stored, r->view)
+    {
+        const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(r->view, stored);
+        bool hold = r->scheduler == NULL || !replicated_volume_is_confirmed(r->view, record);
+
+        if (replicated_volume_is_member(record, node)) {
+            Swarm__V1__ReplicaOrder *o = add_order(orders, record, node);
+
+            pb_set_string(&o->name, stored->name);
+            o->hold = hold;
+            fill_member(r->view, o, record);
+        } else if (is_former(record, node) && may_delete_former(record, hold)) {
+            add_order(orders, record, node)->config->state = REPLICA_STATE(REMOVING);
+        }
+    }
+    return orders;
+}
+
+/* ---- reports --------------------------------------------------------------------------------- */
+
+static bool is_valid(const Swarm__V1__ReplicaReport *copy)
+{
+    const Swarm__V1__ReplicaConfig *c = copy->accepted;
+    struct sw_err err;
+
+    return strlen(copy->id) == ID_CHARS && strspn(copy->id, "0123456789abcdef") == ID_CHARS &&
+           replicated_volume_check_name(copy->name, &err) == 0 &&
+           copy->image_bytes <= REPLICATED_MAX_BYTES && copy->total_bytes <= REPLICATED_MAX_BYTES &&
+           copy->used_bytes <= REPLICATED_MAX_BYTES && c != NULL && c->epoch < INT64_MAX &&
+           c->state > REPLICA_STATE(PENDING) && c->state < REPLICA_STATE(REMOVING) &&
+           c->primary != 0 && c->primary != c->standby;
+}
+
+static void set_text(char **field, const char *untrusted)
+{
+    char text[TEXT_BYTES];
+
+    (void)snprintf(text, sizeof(text), "%s", untrusted);
+    sw_shown_text(text, sizeof(text));
+    pb_set_string(field, text);
+}
+
+void replicator_report(struct replicator *r, uint64_t node,
+                       const Swarm__V1__ReplicaReports *reports)
+{
+    Swarm__V1__ReplicaReports *kept = pb_new(&swarm__v1__replica_reports__descriptor);
+
+    set_text(&kept->unsupported, reports->unsupported);
+    kept->free_bytes = SW_MIN(reports->free_bytes, (uint64_t)INT64_MAX);
+    for (size_t i = 0; i < reports->n_copies && i < (size_t)2 * REPLICATED_VOLUMES_MAX; i++) {
+        Swarm__V1__ReplicaReport *copy;
+
+        if (!is_valid(reports->copies[i]))
+            continue;
+        copy = pb_clone(reports->copies[i]);
+        set_text(&copy->error, reports->copies[i]->error);
+        copy->synced_percent = SW_MIN(copy->synced_percent, 100u);
+        pb_add(&kept->n_copies, &kept->copies, copy);
+        if (replicated_volume_find(r->view, copy->name) != NULL &&
+            !pb_equal(copy, replicator_copy(r, node, copy->id)))
+            (void)replicator_track(r, copy->name);
+    }
+    if (replicator_reports(r, node) == NULL)
+        r->tick_ns = 0; /* a pending volume may be waiting for this node */
+    pb_free(sw_map_get(&r->reports, node));
+    sw_map_set(&r->reports, node, kept);
+}
+
+const Swarm__V1__ReplicaReports *replicator_reports(const struct replicator *r, uint64_t node)
+{
+    return sw_map_get(&r->reports, node);
+}
+
+const Swarm__V1__ReplicaReport *replicator_copy(const struct replicator *r, uint64_t node,
+                                                const char *id)
+{
+    const Swarm__V1__ReplicaReports *reports = replicator_reports(r, node);
+
+    for (size_t i = 0; reports != NULL && i < reports->n_copies; i++) {
+        if (strcmp(reports->copies[i]->id, id) == 0)
+            return reports->copies[i];
+    }
+    return NULL;
+}
+
+bool replicator_is_orphan(const struct replicator *r, const Swarm__V1__ReplicaReport *copy)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(r->view, copy->name);
+    char removed[ID_CHARS + 2];
+
+    (void)snprintf(removed, sizeof(removed), "/%s", copy->id);
+    return copy->image_bytes != 0 && (record == NULL || strcmp(record->id, copy->id) != 0) &&
+           resource_find(r->view, RESOURCE_REPLICATED_VOLUME, removed) == NULL;
+}

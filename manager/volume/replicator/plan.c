@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * plan.c - the policy: timeouts, where a volume is created, when its standby is replaced, and when the
+ * roles are swapped. Nothing here affects which copy counts. */
+#include <string.h>
+
+#include "manager/view/level.h"
+#include "manager/view/resource/holds.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/record.h"
+#include "manager/volume/replicator/loop.h"
+#include "proto/pb.h"
+
+#define REPORTS_NS      (10 * SW_NS_PER_S) /* for all nodes to say whether they can hold a copy */
+#define FROZEN_NS       (15 * SW_NS_PER_S) /* for a primary to notice a broken connection */
+#define STALLED_NS      (60 * SW_NS_PER_S)
+#define REPLACE_NS      (600 * SW_NS_PER_S) /* a reboot is shorter, and needs no full copy */
+#define MOVE_DELAY_NS   (600 * SW_NS_PER_S) /* each attempt may stop the tasks */
+#define LOST_MANAGER_NS (600 * SW_NS_PER_S)
+#define STABLE_NS       (300 * SW_NS_PER_S) /* a pairing that lasts this long resets the count */
+#define PAIR_DELAY_MAX  6                   /* 2 to this power, in seconds */
+#define CREATE_ATTEMPTS 2                   /* then the volume is created without a standby */
+#define PAIR_ATTEMPTS   6                   /* then the standby or its files are replaced */
+
+/* Return: for how long @condition has held without interruption; -1 if it does not hold. */
+static int64_t duration_of(struct review *w, int64_t *since_ns, bool condition)
+{
+    if (!condition) {
+        *since_ns = 0;
+        return -1;
+    }
+    if (*since_ns == 0)
+        *since_ns = w->r->now_ns;
+    w->unsettled = true;
+    return w->r->now_ns - *since_ns;
+}
+
+static bool is_failing(const Swarm__V1__ReplicaReport *copy)
+{
+    return copy != NULL && copy->error[0] != '\0';
+}
+
+/* Return: the record of volume number @i in the group, if it has nodes; otherwise NULL. */
+static const Swarm__V1__ReplicatedVolume *placed_member(const struct review *w, size_t i)
+{
+    const Swarm__V1__ReplicatedVolume *record =
+        replicated_volume_find(w->r->view, w->group.names.v[i]);
+
+    return record != NULL && record->config->primary != 0 ? record : NULL;
+}
+
+/* The node where the group is to come together: the target of a move, or else the primary of a volume
+ * that can't swap its roles, or else that of the first volume. Return: 0 if none is placed. */
+static uint64_t group_primary(const struct review *w)
+{
+    uint64_t best = 0;
+    int best_rank = -1;
+
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
+        int rank;
+
+        if (m == NULL)
+            continue;
+        if (m->move_to != 0)
+            return m->move_to;
+        rank = 4 * choose_is_ready(w->r->view, m->config->primary) +
+               2 * !replicated_volume_is_paired(m) + (m->request_error[0] != '\0');
+        if (rank > best_rank) {
+            best = m->config->primary;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+/* ---- creation -------------------------------------------------------------------------------- */
+
+static const struct view_node *silent_node(const struct replicator *r)
+{
+    sw_list_each(l, view_list(r->view, VIEW_NODE))
+    {
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (choose_is_ready(r->view, n->o->key) && level_of_node(n->n) >= SW_LEVEL_AVAILABILITY &&
+            replicator_reports(r, n->o->key) == NULL)
+            return n;
+    }
+    return NULL;
+}
+
+bool plan_all_reported(struct review *w)
+{
+    struct replicator *r = w->r;
+    int64_t restored_ns = (int64_t)view_cluster(r->view)->restored_ns;
+    const struct view_node *n;
+    const char *hostname = NULL;
+
+    if (restored_ns == 0)
+        return true;
+    volume_unreported_update(&r->unreported, r->view);
+    n = r->unreported.node != 0 ? view_node(r->view, r->unreported.node) : silent_node(r);
+    if (n != NULL)
+        hostname = volume_node_name(n);
+    else if (r->now_ns < restored_ns + LOST_MANAGER_NS)
+        hostname = volume_unreported_manager(&r->unreported, r->view);
+    if (hostname != NULL)
+        sw_buf_printf(&w->why,
+                      "%s may have a copy, and has not reported since the swarm was restored",
+                      hostname);
+    return hostname == NULL;
+}
+
+static uint64_t first_primary(struct review *w)
+{
+    const char *name = w->volume->name;
+    const struct view_node *holder = replicated_volume_namesake(w->r->view, name, 0);
+    uint64_t node = group_primary(w);
+    struct sw_err err;
+
+    if (!w->record->from_local && holder != NULL) {
+        sw_buf_printf(&w->why, "%s has a volume of that name that is not replicated",
+                      volume_node_name(holder));
+        return 0;
+    }
+    if (w->record->from_local) {
+        if (holder == NULL ||
+            replicated_volume_namesake(w->r->view, name, holder->o->key) != NULL) {
+            sw_buf_printf(&w->why, "it is to get the files of the local volume %s, which %s", name,
+                          holder == NULL ? "no node has" : "several nodes have");
+            return 0;
+        }
+        node = holder->o->key;
+    }
+    if (node == 0)
+        return choose_node(w, 0);
+    if (choose_check(w, node, &err) < 0) {
+        sw_buf_puts(&w->why, err.msg);
+        return 0;
+    }
+    return node;
+}
+
+static void plan_creation(struct review *w, struct replica_input *in)
+{
+    struct sw_err err;
+
+    if (replicated_volume_check_network(w->r->view, &err) < 0) {
+        sw_buf_puts(&w->why, err.msg);
+        return;
+    }
+    if ((duration_of(w, &w->volume->pending_ns, true) < REPORTS_NS && silent_node(w->r) != NULL) ||
+        !in->may_pair || holds_is_held(w->r->view, HOLD_TASKS) ||
+        (!w->record->from_local && !plan_all_reported(w)))
+        return;
+    in->wanted_primary = first_primary(w);
+    if (in->wanted_primary != 0 && w->volume->pair_attempts < CREATE_ATTEMPTS)
+        in->wanted_standby = choose_node(w, in->wanted_primary);
+}
+
+/* ---- moves ----------------------------------------------------------------------------------- */
+
+/* Return: the node that the primary should hand the volume to without a user's request, or 0. */
+static uint64_t automatic_target(struct review *w)
+{
+    const Swarm__V1__ReplicaConfig *c = w->record->config;
+    uint64_t node = group_primary(w);
+    struct sw_err err;
+
+    if (node == c->primary) {
+        if (!moving_volume_is_drained(view_node(w->r->view, node)) && choose_allows(w, node))
+            return 0;
+        node = choose_check(w, c->standby, &err) == 0 ? c->standby : choose_node(w, c->primary);
+    }
+    w->unsettled = true;
+    return w->r->now_ns >= w->volume->move_after_ns && choose_check(w, node, &err) == 0 ? node : 0;
+}
+
+static int check_move(struct review *w, const struct replica_input *in, struct sw_err *err)
+{
+    const Swarm__V1__ReplicatedVolume *record = w->record;
+
+    if (record->config->state == REPLICA_STATE(SWITCHING) && in->timed_out)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "%s could not unmount it; a standalone container may be using it",
+                          record->primary_hostname);
+    if (record->config->standby == record->move_to && in->recreate_standby)
+        return sw_err_set(err, SW_E_PRECONDITION, "%s could not be synchronized",
+                          record->standby_hostname);
+    if (record->config->standby == record->move_to && is_failing(in->standby) &&
+        w->volume->standby_lost_ns != 0 && w->r->now_ns > w->volume->standby_lost_ns + STALLED_NS)
+        return sw_err_set(err, SW_E_PRECONDITION, "%s: %s", record->standby_hostname,
+                          in->standby->error);
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const struct tracked_volume *other = sw_strmap_get(&w->r->volumes, w->group.names.v[i]);
+        const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
+
+        if (m != NULL && other != NULL && other->move_after_ns > w->r->now_ns &&
+            m->config->primary != record->move_to)
+            return sw_err_set(err, SW_E_PRECONDITION, "volume %s can't be moved", other->name);
+    }
+    /* After an election, the nodes need a moment to return. */
+    if (replicator_reports(w->r, record->move_to) == NULL &&
+        !volume_node_is_down(view_node(w->r->view, record->move_to)))
+        return 0;
+    return choose_check(w, record->move_to, err);
+}
+
+/* The tasks stop only when all of their volumes can follow at once, and never during a job's run. */
+static bool group_can_switch(const struct review *w, uint64_t target)
+{
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
+
+        if (m != NULL && m->config->primary != target &&
+            (m->config->standby != target || !replicated_volume_is_paired(m)))
+            return false;
+    }
+    return !w->group.has_running_job;
+}
+
+static void plan_move(struct review *w, struct replica_input *in)
+{
+    Swarm__V1__ReplicatedVolume *record = w->record;
+    struct sw_err err;
+
+    if (record->move_to != 0)
+        record->move_to = group_primary(w);
+    else if (!in->primary_down && record->to_local == 0)
+        record->move_to = automatic_target(w);
+    if (record->move_to == record->config->primary)
+        record->move_to = 0;
+    if (record->move_to == 0)
+        return;
+    w->unsettled = true;
+    if (check_move(w, in, &err) < 0) {
+        pb_set_string(&record->request_error, err.msg);
+        record->move_to = 0;
+        w->volume->move_after_ns = w->r->now_ns + MOVE_DELAY_NS;
+        return;
+    }
+    pb_set_string(&record->request_error, "");
+    in->wanted_standby = record->move_to;
+    in->wants_switch = group_can_switch(w, record->move_to);
+}
+
+/* ---- the standby ----------------------------------------------------------------------------- */
+
+/* The volumes of a group follow the first one, so that they all fail over to the same node. */
+static uint64_t group_standby(const struct review *w)
+{
+    const Swarm__V1__ReplicatedVolume *first = placed_member(w, 0);
+    struct sw_err err;
+
+    if (first == NULL || !replicated_volume_is_paired(first) ||
+        first->config->primary != w->record->config->primary ||
+        first->config->standby == w->volume->failed_node ||
+        choose_check(w, first->config->standby, &err) < 0)
+        return 0;
+    return first->config->standby;
+}
+
+static uint64_t wanted_standby(struct review *w, const struct replica_input *in)
+{
+    const Swarm__V1__ReplicaConfig *c = w->record->config;
+    bool exists = view_node(w->r->view, c->standby) != NULL;
+    bool single = c->state == REPLICA_STATE(SINGLE);
+    bool lost =
+        duration_of(w, &w->volume->standby_lost_ns,
+                    in->standby_down || (single && is_failing(in->standby))) >= REPLACE_NS ||
+        (single && in->recreate_standby);
+    uint64_t node;
+
+    if (lost && !in->standby_down)
+        w->volume->failed_node = c->standby;
+    node = group_standby(w);
+    if (node == 0 && (!exists || lost || !choose_allows(w, c->standby)))
+        node = choose_node(w, c->primary);
+    return node != 0 || !exists ? node : c->standby;
+}
+
+/* ---- all inputs ------------------------------------------------------------------------------ */
+
+static bool has_timed_out(struct review *w, const struct replica_input *in)
+{
+    const Swarm__V1__ReplicaConfig *c = w->record->config;
+    bool unconnected = c->standby != 0 && (in->primary == NULL || !in->primary->connected);
+    int64_t *since_ns = &w->volume->stalled_ns;
+
+    if (c->state == REPLICA_STATE(CREATING))
+        return duration_of(w, since_ns, unconnected || is_failing(in->primary)) >= STALLED_NS;
+    if (c->state == REPLICA_STATE(SYNCING) || c->state == REPLICA_STATE(RECOVERING))
+        return duration_of(w, since_ns, unconnected) >= STALLED_NS;
+    if (replica_status(c, in->standby) == REPLICA_STATUS(CURRENT))
+        return duration_of(w, since_ns, true) >= FROZEN_NS;
+    return duration_of(w, since_ns,
+                       c->state == REPLICA_STATE(SWITCHING) && !w->group.has_placed_task) >=
+           STALLED_NS;
+}
+
+/* A disconnected node keeps its tasks and so its role, unless its volume is frozen or a task needs it. */
+static bool primary_is_down(const struct review *w, const struct replica_input *in)
+{
+    const Swarm__V1__ReplicaConfig *c = w->record->config;
+    const struct view_node *n = view_node(w->r->view, c->primary);
+
+    return volume_node_is_down(n) ||
+           (n->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED &&
+            (w->group.has_pending_task ||
+             replica_status(c, in->standby) == REPLICA_STATUS(CURRENT)));
+}
+
+void plan_fill(struct review *w, struct replica_input *in)
+{
+    const Swarm__V1__ReplicaConfig *c = w->record->config;
+
+    if (w->r->now_ns > w->volume->paired_ns + STABLE_NS)
+        w->volume->pair_attempts = 0;
+    in->may_pair = w->r->now_ns >= w->volume->pair_after_ns;
+    if (c->state == REPLICA_STATE(PENDING)) {
+        plan_creation(w, in);
+        return;
+    }
+    in->primary_down = primary_is_down(w, in);
+    in->standby_down = c->standby != 0 && volume_node_is_down(view_node(w->r->view, c->standby));
+    in->timed_out = has_timed_out(w, in);
+    if (c->state == REPLICA_STATE(CREATING)) {
+        if (in->timed_out)
+            w->volume->failed_node = is_failing(in->primary) ? c->primary : c->standby;
+        return;
+    }
+    in->recreate_standby = w->volume->pair_attempts >= PAIR_ATTEMPTS;
+    in->wanted_standby = wanted_standby(w, in);
+    plan_move(w, in);
+}
+
+void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *before)
+{
+    const Swarm__V1__ReplicaConfig *c = w->record->config;
+    struct tracked_volume *volume = w->volume;
+
+    volume->stalled_ns = volume->pending_ns = 0;
+    if (c->standby != before->standby)
+        volume->standby_lost_ns = 0;
+    if (c->state == REPLICA_STATE(PROTECTED) ||
+        (c->state == REPLICA_STATE(SINGLE) && (c->standby != before->standby || c->recreate != 0)))
+        volume->pair_attempts = 0;
+    if (c->pairing != before->pairing) {
+        volume->paired_ns = w->r->now_ns;
+        volume->pair_attempts++;
+        volume->pair_after_ns =
+            w->r->now_ns + (SW_NS_PER_S << SW_MIN(volume->pair_attempts, (unsigned)PAIR_DELAY_MAX));
+    }
+    if (w->record->move_to == c->primary)
+        w->record->move_to = 0;
+}

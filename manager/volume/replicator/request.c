@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/replicator/request.h"
+
+#include <string.h>
+
+#include "manager/scheduler/inspect.h"
+#include "manager/volume/moving_volume.h"
+#include "manager/volume/record.h"
+#include "manager/volume/replicated/tasks.h"
+#include "manager/volume/replicator/loop.h"
+#include "proto/pb.h"
+
+#define GIB ((uint64_t)1 << 30)
+
+const struct level_feature replicated_volume_feature = { "a replicated volume",
+                                                         SW_LEVEL_AVAILABILITY, false };
+
+struct operation {
+    struct review w; /* its record is NULL if there is none, and is stored otherwise */
+    const struct replicator_request *q;
+    const struct view *view;
+    const char *name;
+    struct txn *x;
+};
+
+static unsigned long long mib(uint64_t bytes)
+{
+    return bytes >> 20;
+}
+
+static int check_unique(const struct operation *op, uint64_t except, struct sw_err *err)
+{
+    const struct view_node *n = replicated_volume_namesake(op->view, op->name, except);
+
+    if (n == NULL)
+        return 0;
+    return sw_err_set(err, SW_E_CONFLICT,
+                      "%s has another volume named %s, which is not replicated: remove that first",
+                      volume_node_name(n), op->name);
+}
+
+static int check_space(const struct operation *op, uint64_t node, uint64_t bytes,
+                       struct sw_err *err)
+{
+    const Swarm__V1__ReplicaReports *reports = replicator_reports(op->w.r, node);
+
+    if (reports == NULL || reports->free_bytes >= bytes)
+        return 0;
+    return sw_err_set(
+        err, SW_E_PRECONDITION, "%s has %llu MiB of free disk space, and needs %llu MiB",
+        volume_node_name(view_node(op->view, node)), mib(reports->free_bytes), mib(bytes));
+}
+
+static int check_available(const struct operation *op, struct sw_err *err)
+{
+    if (op->w.record->unavailable[0] == '\0' &&
+        replicated_volume_is_confirmed(op->view, op->w.record))
+        return 0;
+    return sw_err_set(err, SW_E_PRECONDITION, "volume %s is not available: %s", op->name,
+                      op->w.record->unavailable);
+}
+
+static int add_record(struct operation *op, uint64_t size_bytes, struct sw_err *err)
+{
+    if (replicated_volumes_count(op->view) >= REPLICATED_VOLUMES_MAX)
+        return sw_err_set(err, SW_E_PRECONDITION, "a swarm can have at most %d replicated volumes",
+                          REPLICATED_VOLUMES_MAX);
+    if (replicated_volume_check_network(op->view, err) < 0 ||
+        level_use(op->view, &replicated_volume_feature, op->x, err) < 0)
+        return err->code;
+    op->w.record =
+        review_new_record(op->view, size_bytes, op->q->volume->labels, op->q->volume->n_labels);
+    return 0;
+}
+
+static void delete_record(struct operation *op)
+{
+    resource_delete(op->x, resource_find(op->view, RESOURCE_REPLICATED_VOLUME, op->name));
+    review_retire(op->w.r, op->w.record, op->x);
+    pb_free(sw_steal(op->w.record));
+}
+
+static int create(struct operation *op, struct sw_err *err)
+{
+    if (op->w.record != NULL)
+        return 0;
+    return check_unique(op, 0, err) < 0 ? err->code : add_record(op, op->q->size_bytes, err);
+}
+
+static int remove_volume(struct operation *op, struct sw_err *err)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs services = { 0 };
+
+    replicator_services(op->w.r, op->name, &services);
+    if (services.n > 0)
+        return sw_err_set(err, SW_E_CONFLICT, "remove %s: volume is in use by service %s", op->name,
+                          services.v[0]);
+    delete_record(op);
+    return 0;
+}
+
+static int resize(struct operation *op, struct sw_err *err)
+{
+    Swarm__V1__ReplicatedVolume *record = op->w.record;
+    const Swarm__V1__ReplicaConfig *c = record->config;
+    uint64_t size = op->q->size_bytes;
+
+    if (c->state != REPLICA_STATE(PENDING)) {
+        if (size < record->size_bytes)
+            return sw_err_set(err, SW_E_INVALID, "volume %s has %llu MiB, and can't shrink",
+                              op->name, mib(record->size_bytes));
+        if (check_available(op, err) < 0)
+            return err->code;
+        if (record->degraded[0] != '\0')
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "volume %s can be resized only while it has two current copies: %s",
+                              op->name, record->degraded);
+        if (check_space(op, c->primary, size - record->size_bytes, err) < 0 ||
+            check_space(op, c->standby, size - record->size_bytes, err) < 0)
+            return err->code;
+    }
+    record->size_bytes = size;
+    return 0;
+}
+
+/* The whole group gets the request, because each volume follows the moves of the others. */
+static int move(struct operation *op, struct sw_err *err)
+{
+    uint64_t target = op->q->node;
+
+    if (target == 0 && op->w.record->move_to == 0)
+        return sw_err_set(err, SW_E_NOT_FOUND, "no move of %s is in progress", op->name);
+    if (target != 0 && target == op->w.record->config->primary)
+        return sw_err_set(err, SW_E_CONFLICT, "volume %s is already on %s", op->name,
+                          op->w.record->primary_hostname);
+    if (target != 0 && (check_available(op, err) < 0 || choose_check(&op->w, target, err) < 0 ||
+                        choose_check_room(&op->w, target, err) < 0))
+        return err->code;
+    for (size_t i = 0; i < op->w.group.names.n; i++) {
+        const char *name = op->w.group.names.v[i];
+        const Swarm__V1__ReplicatedVolume *stored = replicated_volume_find(op->view, name);
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *record = NULL;
+
+        if (stored == NULL)
+            continue;
+        record = pb_clone(stored);
+        record->move_to = target;
+        pb_set_string(&record->request_error, target == 0 ? "a user canceled the move" : "");
+        replicator_track(op->w.r, name)->move_after_ns = 0;
+        resource_put(op->x, op->view, RESOURCE_REPLICATED_VOLUME, name, record);
+    }
+    pb_free(sw_steal(op->w.record));
+    return 0;
+}
+
+static bool primary_works(const struct operation *op)
+{
+    const Swarm__V1__ReplicatedVolume *record = op->w.record;
+
+    return replicated_volume_is_confirmed(op->view, record) &&
+           (record->unavailable[0] == '\0' ||
+            ((record->config->state == REPLICA_STATE(SWITCHING) || record->to_local != 0) &&
+             choose_is_ready(op->view, record->config->primary)));
+}
+
+static int promote(struct operation *op, struct sw_err *err)
+{
+    Swarm__V1__ReplicatedVolume *record = op->w.record;
+    const Swarm__V1__ReplicaReport *copy = replicator_copy(op->w.r, op->q->node, record->id);
+    const char *hostname;
+
+    if (!choose_is_ready(op->view, op->q->node))
+        return sw_err_set(err, SW_E_PRECONDITION, "the node of the copy to promote is down");
+    hostname = volume_node_name(view_node(op->view, op->q->node));
+    if (primary_works(op))
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "the current copy of volume %s is available on %s: use \"volume move\"",
+                          op->name, record->primary_hostname);
+    if (copy == NULL || copy->image_bytes == 0 || record->config->state <= REPLICA_STATE(CREATING))
+        return sw_err_set(err, SW_E_NOT_FOUND, "%s has no copy of volume %s", hostname, op->name);
+    if (copy->inconsistent)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the copy on %s is only partly synchronized, and has no usable file "
+                          "system: restore a backup instead",
+                          hostname);
+    record->config->epoch = SW_MAX(record->config->epoch, copy->accepted->epoch);
+    replica_force(record->config, op->q->node);
+    record->restored_ns = view_cluster(op->view)->restored_ns;
+    record->move_to = 0;
+    describe_hostnames(op->view, record, replicated_volume_find(op->view, op->name));
+    return 0;
+}
+
+/* The request's size, or that in the mount of a waiting task, or one with room for the files. */
+static uint64_t size_for_conversion(const struct operation *op)
+{
+    uint64_t size = op->q->size_bytes;
+    struct sw_err ignored;
+
+    for (size_t i = 0; size == 0 && i < op->w.volume->tasks.n; i++) {
+        const Swarm__V1__Mount *m =
+            replicated_task_mount(view_task(op->view, op->w.volume->tasks.v[i]), op->name);
+
+        if (m != NULL)
+            (void)replicated_volume_parse_options(m->volume_driver_opts, m->n_volume_driver_opts,
+                                                  &size, &ignored);
+    }
+    if (size != 0)
+        return size;
+    size = (SW_MIN(op->q->data_bytes, REPLICATED_MAX_BYTES / 2) * 2 + GIB - 1) / GIB * GIB;
+    return SW_MAX(size, REPLICATED_DEFAULT_BYTES);
+}
+
+static int from_local(struct operation *op, struct sw_err *err)
+{
+    const struct view_node *holder = replicated_volume_namesake(op->view, op->name, 0);
+    const Swarm__V1__NodeVolume *local = local_volume_on(holder, op->name);
+    uint64_t size = size_for_conversion(op);
+
+    if (op->w.record != NULL) {
+        op->w.record->to_local = 0;
+        op->w.record->from_local |=
+            local != NULL && op->w.record->config->state == REPLICA_STATE(PENDING);
+        return 0;
+    }
+    if (local == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "no node has a volume named %s", op->name);
+    if (local->mounted || local->driver[0] != '\0')
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "volume %s has driver options or belongs to a plugin, and can't be converted",
+            op->name);
+    if (moving_volume_find(op->view, op->name, 0) != NULL)
+        return sw_err_set(err, SW_E_CONFLICT, "volume %s is being moved", op->name);
+    if (op->q->data_bytes > size - size / 10)
+        return sw_err_set(err, SW_E_INVALID, "the %llu MiB of volume %s do not fit into %llu MiB",
+                          mib(op->q->data_bytes), op->name, mib(size));
+    if (check_unique(op, holder->o->key, err) < 0 || add_record(op, size, err) < 0)
+        return err->code;
+    op->w.record->from_local = true;
+    /* Nodes report only once there is a volume. The tasks are not stopped before this one has. */
+    if (replicator_reports(op->w.r, holder->o->key) == NULL &&
+        choose_is_ready(op->view, holder->o->key))
+        return 0;
+    return choose_check(&op->w, holder->o->key, err);
+}
+
+static int to_local(struct operation *op, struct sw_err *err)
+{
+    Swarm__V1__ReplicatedVolume *record = op->w.record;
+    const Swarm__V1__ReplicaReport *copy =
+        replicator_copy(op->w.r, record->config->primary, record->id);
+
+    if (record->from_local && replicated_volume_is_confirmed(op->view, record) &&
+        replicated_volume_namesake(op->view, op->name, 0) != NULL) {
+        delete_record(op);
+        return 0;
+    }
+    if (record->to_local != 0)
+        return 0;
+    if (check_available(op, err) < 0 || check_unique(op, 0, err) < 0 ||
+        check_space(op, record->config->primary, copy != NULL ? copy->used_bytes : 0, err) < 0)
+        return err->code;
+    op->w.r->random->fill(op->w.r->random->arg, &record->to_local, sizeof(record->to_local));
+    record->to_local |= 1;
+    record->move_to = 0;
+    return 0;
+}
+
+/* Return: true if there is such a volume without a record. */
+static bool remove_orphan(const struct operation *op)
+{
+    const Swarm__V1__ReplicaReport *orphan = review_find_orphan(op->w.r, op->name);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ReplicatedVolume *record = review_new_record(op->view, 0, NULL, 0);
+    struct sw_err ignored;
+
+    if (orphan == NULL || level_use(op->view, &replicated_volume_feature, op->x, &ignored) < 0)
+        return false;
+    pb_set_string(&record->id, orphan->id);
+    review_retire(op->w.r, record, op->x);
+    return true;
+}
+
+int replicator_request(struct replicator *r, const struct replicator_request *q, struct txn *x,
+                       struct sw_err *err)
+{
+    static int (*const actions[])(struct operation *, struct sw_err *) = {
+        [REPLICATOR_CREATE] = create,     [REPLICATOR_REMOVE] = remove_volume,
+        [REPLICATOR_RESIZE] = resize,     [REPLICATOR_MOVE] = move,
+        [REPLICATOR_PROMOTE] = promote,   [REPLICATOR_FROM_LOCAL] = from_local,
+        [REPLICATOR_TO_LOCAL] = to_local,
+    };
+    struct operation op = { .w.r = r, .q = q, .view = r->view, .name = q->volume->name, .x = x };
+    const Swarm__V1__ReplicatedVolume *stored = replicated_volume_find(r->view, op.name);
+    int rc;
+
+    if (r->scheduler == NULL || !inspect_load(r->scheduler, r->view))
+        return sw_err_set(err, SW_E_UNAVAILABLE, "the leader is not ready yet: try again");
+    if (stored == NULL && q->action == REPLICATOR_REMOVE && remove_orphan(&op))
+        return 0;
+    if (stored == NULL && q->action != REPLICATOR_CREATE && q->action != REPLICATOR_FROM_LOCAL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "no replicated volume is named %.200s", op.name);
+    if (replicated_volume_check_name(op.name, err) < 0)
+        return err->code;
+    op.w.volume = replicator_track(r, op.name);
+    op.w.record = stored != NULL ? pb_clone(stored) : NULL;
+    users_group(r, op.name, &op.w.group);
+    rc = actions[q->action](&op, err);
+    if (rc == 0 && op.w.record != NULL)
+        resource_put(x, r->view, RESOURCE_REPLICATED_VOLUME, op.name, op.w.record);
+    review_fini(&op.w);
+    return rc;
+}
