@@ -1,4 +1,4 @@
-set(quick netd unpack)
+set(quick net addressd unpack)
 # In dependency order.
 foreach(dir problem hook event tls socket task dockerd dockerfile sandbox cdi logger unpack image registry acme plugin volume move net netd shim session proxy container replication build
             buildkit worker plugin/managed diagnose audit member metrics api preflight)
@@ -11,9 +11,9 @@ endforeach()
 
 swarm_program(swarmd
     SOURCES main.c agent.c health.c https_proxy.c stop_all.c listeners.c socket_mounts.c daemon_json.c options.c image_source.c
-            disk_requests.c volume_mover.c webhook_requests.c
+            disk_requests.c floating_addresses.c volume_mover.c webhook_requests.c
     USES agent_preflight agent_api agent_audit agent_buildkit agent_build agent_member agent_worker agent_container agent_session agent_registry
-         agent_image agent_move agent_replication agent_net agent_dockerd agent_metrics agent_proxy agent_plugin_managed
+         agent_image agent_move agent_address agent_replication agent_net agent_dockerd agent_metrics agent_proxy agent_plugin_managed
          agent_volume agent_plugin agent_netd_client agent_event agent_problem agent_tls agent_acme agent_socket agent_sandbox
          agent_task swarm_conf swarm_rules swarm_json swarm_http swarm_rpc swarm_crypto swarm_io swarm_log swarm_proto swarm_base
          PkgConfig::JANSSON PkgConfig::UV)

@@ -20,6 +20,7 @@
 #include "agent/disk_requests.h"
 #include "agent/event/event.h"
 #include "agent/event/swarm.h"
+#include "agent/floating_addresses.h"
 #include "agent/health.h"
 #include "agent/https_proxy.h"
 #include "agent/image/gc/gc.h"
@@ -100,6 +101,7 @@ struct agent {
     struct member *member;
     struct managed_plugins *managed_plugins;
     struct health *health;
+    struct addresses *addresses;
     struct audit *audit;
     struct agent_api api;
     struct node_backup *backup;
@@ -270,6 +272,7 @@ static void on_worker_started(void *arg)
     socket_mounts_repair(&a->socket_repair, a->loop, a->ctr_table, a->sockets);
     standalone_table_ready(a->standalone_table);
     node_backup_start(a->backup);
+    a->addresses = floating_addresses_start(a->loop, &a->o, a->member);
     member_start(a->member);
     release_api(a);
     sw_timer_start(&a->tidy, TIDY_MS);
@@ -884,6 +887,7 @@ static void on_end(void *arg)
     image_gc_stop(a->image_gc);
     managed_free(sw_steal(a->managed_plugins));
     member_stop(a->member);
+    addresses_free(sw_steal(a->addresses));
     node_backup_stop(a->backup);
     volume_mover_fini(&a->mover);
     replication_free(sw_steal(a->replication));

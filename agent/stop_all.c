@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "agent/address/address.h"
 #include "agent/net/kernel/kern.h"
 #include "agent/netd/netd_pipe.h"
 #include "agent/plugin/managed/managed.h"
@@ -123,6 +124,7 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
 
     socket_holder_stop(o->run_dir); /* first, so that no container waits for the API */
     announce_stopping(netd);
+    addresses_remove_all(o->state_dir); /* a standby takes over while the containers stop */
     replicas = replication_shutdown_begin(o->state_dir, o->run_dir, o->cgroup_parent);
     r = container_stop_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
     replication_shutdown_end(replicas);

@@ -24,7 +24,7 @@ struct policy {
     struct sw_opt_list volume_drivers;
     struct sw_opt_list binds, read_only_binds, volume_types, capabilities, log_drivers, devices;
     bool host_network, host_pid, host_ipc, privileged, unconfined, exec, volume_transfer;
-    struct sw_opt_list trusted_plugins;
+    struct sw_opt_list trusted_plugins, floating_addresses;
     uint64_t caps; /* the listed capabilities and the default ones */
 };
 
@@ -44,6 +44,7 @@ static const struct sw_opt rows[] = {
     ROW("log-driver", SW_OPT_LIST, log_drivers),
     ROW("device", SW_OPT_LIST, devices),
     ROW("trusted-plugin", SW_OPT_LIST, trusted_plugins),
+    ROW("floating-address", SW_OPT_LIST, floating_addresses),
     ROW("host-network", SW_OPT_FLAG, host_network),
     ROW("host-pid", SW_OPT_FLAG, host_pid),
     ROW("host-ipc", SW_OPT_FLAG, host_ipc),
@@ -350,6 +351,22 @@ int policy_check_volume_transfer(const char *path, struct sw_err *err)
     if (r != 0)
         return r == SW_FILE_ABSENT ? 0 : r;
     return p.volume_transfer ? 0 : refuse(&p, "volume-transfer", "true", err);
+}
+
+int policy_check_floating_address(const char *path, struct sw_ip ip, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct policy p = { .path = path };
+    const int r = load(&p, &text, err);
+    struct sw_prefix allowed;
+
+    if (r != 0)
+        return r == SW_FILE_ABSENT ? 0 : r;
+    for (size_t i = 0; i < p.floating_addresses.n; i++)
+        if (sw_prefix_or_ip_parse(p.floating_addresses.items[i], &allowed) &&
+            sw_prefix_has(allowed, ip))
+            return 0;
+    return refuse(&p, "floating-address", sw_ip_text(ip).s, err);
 }
 
 /* ---- checking a managed plugin --------------------------------------------------------------- */

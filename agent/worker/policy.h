@@ -9,6 +9,7 @@
 #include <stdbool.h>
 
 #include "common/base/err.h"
+#include "common/base/ip.h"
 #include "swarm/v1/container.pb-c.h"
 
 /**
@@ -30,6 +31,9 @@ int policy_check_exec(const char *path, bool privileged, struct sw_err *err);
 /** policy_check_volume_transfer() - may a manager export, import or move this node's volumes? @path
  * and the result: see policy_check(). */
 int policy_check_volume_transfer(const char *path, struct sw_err *err);
+/** policy_check_floating_address() - may a manager give this node the address @ip? @path and the result:
+ * see policy_check(). */
+int policy_check_floating_address(const char *path, struct sw_ip ip, struct sw_err *err);
 
 struct container_spec;
 /** policy_check_plugin() - may a managed plugin run with @spec, which is borrowed? @remote is the full

@@ -230,6 +230,12 @@ def netd_fragment() -> Seeds:
 
 
 @generator
+def address_packet() -> Seeds:
+    yield bytes.fromhex("0001 0800 06 04 0002 020000000001 c000020a 020000000002 00000000")
+    yield bytes.fromhex("88 00 0000 60000000 20010db8000000000000000000000010 0e01 010203040506 0201 020000000001")
+
+
+@generator
 def netd_path() -> Seeds:
     def message(steps: int, kind: int, way: int, size: int, nonce: int) -> bytes:
         return (bytes([steps, 9, kind, way, 3, 4]) + struct.pack(">HH", 4789, size)
