@@ -98,6 +98,7 @@ static void on_restore(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     struct member_backup b = { .key = http_header(req, SW_BACKUP_KEY_HEADER),
+                               .backup_id = http_query(req, "backupID"),
                                .advertise_addr = http_query(req, "advertiseAddr"),
                                .listen_addr = http_query(req, "listenAddr"),
                                .data_path_addr = http_query(req, "dataPathAddr") };
@@ -167,6 +168,10 @@ static const struct http_route routes[] = {
     { "*", "/certificates/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/replicated-volumes", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/replicated-volumes/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "GET", "/addresses", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "*", "/addresses/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "GET", "/restore", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "POST", "/restore/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/secrets", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/secrets/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/configs", api_proxy, HTTP_BODY_STREAM, 0 },

@@ -14,7 +14,9 @@
 #include "common/crypto/backup.h"
 #include "common/crypto/secret.h"
 #include "common/io/file.h"
+#include "common/json/member.h"
 #include "common/log/log.h"
+#include "common/rules/name.h"
 #include "proto/pb.h"
 
 struct restore { /* in secret memory */
@@ -54,14 +56,39 @@ static void on_done(void *arg, const char *node_id, const struct sw_err *err)
     answer(answer_arg, node_id, err);
 }
 
+/* With a root of its own, the cluster and the one that made the backup refuse each other's nodes. */
+static int set_up_new_cluster(struct member *m, const json_t *body, Swarm__V1__ManagerSetup **setup,
+                              struct sw_err *err)
+{
+    struct sw_root_key root;
+    int r = bootstrap_cluster(m, body, &root, err);
+
+    if (r == 0)
+        r = promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__RESTORE, setup, err);
+    if (r == 0) {
+        pb_set_string(&(*setup)->backup_id, docker_json_str(body, "BackupID"));
+        (*setup)->bootstrap = pb_new(&swarm__v1__bootstrap__descriptor);
+        r = bootstrap_fill(m, body, &root, (*setup)->bootstrap, err);
+    }
+    sw_wipe(&root, sizeof(root));
+    return r;
+}
+
+static int set_up(struct member *m, const json_t *body, Swarm__V1__ManagerSetup **setup,
+                  struct sw_err *err)
+{
+    if (docker_json_str(body, "BackupID") != NULL)
+        return set_up_new_cluster(m, body, setup, err);
+    renew_set_identity(m, sw_steal(m->restore->identity));
+    return promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__RESTORE, setup, err);
+}
+
 static int begin(struct member *m, const json_t *body, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ManagerSetup *setup = NULL;
     char path[512];
 
-    renew_set_identity(m, sw_steal(m->restore->identity));
-    if (enter_as_first(m, body, err) < 0 ||
-        promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__RESTORE, &setup, err) < 0)
+    if (enter_as_first(m, body, err) < 0 || set_up(m, body, &setup, err) < 0)
         return err->code;
     path_of_copy(m, path);
     pb_set_string(&setup->backup_path, path);
@@ -91,6 +118,10 @@ static int open_backup(struct restore *r, const struct member_backup *given, jso
             head->feature_level, SW_LEVEL_OWN);
     if (json_object_set_new(body, "DataPathPort", json_integer(head->data_path_port)) < 0)
         return sw_err_set(err, SW_E_INVALID, "an address is not valid text");
+    if (given->backup_id != NULL &&
+        (!sw_name_is_data(given->backup_id) ||
+         json_object_set_new(body, "BackupID", json_string(given->backup_id)) < 0))
+        return sw_err_set(err, SW_E_INVALID, "invalid backupID");
     return sw_identity_decode(&r->identity, head->identity.data, head->identity.len, err);
 }
 

@@ -202,6 +202,7 @@ json_t *doctor_judge(const json_t *facts)
     judge_overlay(&j);
     judge_volumes(&j);
     judge_jobs(&j);
+    judge_recovery(&j);
     json_array_foreach(j.nodes, i, node) judge_node(&j, node);
     return report_finish(&j);
 }

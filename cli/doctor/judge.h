@@ -74,9 +74,10 @@ void judge_problems(struct judge *j, const json_t *node); /* node problems */
 void judge_ports(struct judge *j);                        /* TCP ports; fills j->inbound */
 void judge_overlay(struct judge *j);                      /* the UDP port and the MTU */
 void judge_vxlan(struct judge *j, const json_t *node);    /* the port of unencrypted networks */
-void judge_cluster(struct judge *j); /* quorum, nodes that are down, clocks, versions */
-void judge_volumes(struct judge *j); /* the volumes of services, and drains */
-void judge_jobs(struct judge *j);    /* the runs of scheduled jobs */
+void judge_cluster(struct judge *j);  /* quorum, nodes that are down, clocks, versions */
+void judge_volumes(struct judge *j);  /* the volumes of services, and drains */
+void judge_jobs(struct judge *j);     /* the runs of scheduled jobs */
+void judge_recovery(struct judge *j); /* floating addresses and the holds after a restore */
 
 /** ports_report_closed() - report that @port of @node is closed in @directions (INBOUND, OUTBOUND), with
  * the commands for its firewall. @detail may contain any text. */

@@ -15,6 +15,7 @@
 #include "manager/api/forward.h"
 #include "manager/api/object_name.h"
 #include "manager/api/read_only/read_only.h"
+#include "manager/api/recovery/routes.h"
 #include "manager/api/service/zones.h"
 #include "manager/api/volume/backup_routes.h"
 #include "manager/api/volume/move_routes.h"
@@ -110,6 +111,8 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_swarm_routes, api_swarm_routes_n },
         { api_https_routes, api_https_routes_n },
         { api_alert_routes, api_alert_routes_n },
+        { api_address_routes, api_address_routes_n },
+        { api_restore_routes, api_restore_routes_n },
         { api_certificate_routes, api_certificate_routes_n },
         { api_secret_routes, api_secret_routes_n },
         { api_task_access_routes, api_task_access_routes_n },

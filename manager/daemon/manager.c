@@ -11,6 +11,7 @@
 #include "common/io/turn_queue.h"
 #include "common/log/log.h"
 #include "manager/ca/cert_status.h"
+#include "manager/daemon/address_loop.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/metrics/metrics.h"
@@ -246,6 +247,7 @@ static int build_core(struct manager *m, struct sw_err *err)
     m->leader_announce = leader_announce_new(&y);
     manager_https_new(m);
     manager_alerts_new(m);
+    m->addresses = address_loop_new(m);
     manager_replicas_init(m);
     manager_certs_new(m);
     driver_set_sessions(m->driver, &(struct orchestrator_sessions){ is_connected, m });
@@ -391,6 +393,7 @@ void manager_stop(struct manager *m)
     discovery_free(sw_steal(m->discovery));
     https_stop(m->https);
     alerts_stop(m->alerts);
+    address_loop_stop(m->addresses);
     certs_stop(m->certs);
     roles_stop(m->roles);
     leader_announce_free(m->leader_announce);
@@ -465,6 +468,7 @@ void manager_free(struct manager *m)
     proposer_free(m->proposer);
     https_free(m->https);
     alerts_free(m->alerts);
+    address_loop_free(m->addresses);
     certs_free(m->certs);
     store_free(m->store);
     control_fini(&m->control);

@@ -81,6 +81,7 @@ struct manager {
     struct ca *ca;
     struct https *https;
     struct alerts *alerts;
+    struct address_loop *addresses;
     struct certs *certs;
     struct leader_link *link;
     struct api *api;

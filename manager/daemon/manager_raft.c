@@ -10,6 +10,7 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/ca/cert_status.h"
+#include "manager/daemon/address_loop.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/view/node_index.h"
@@ -97,6 +98,7 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
             driver_start(m->driver);
         roles_start(m->roles, m->consensus);
         leader_announce_start(m->leader_announce);
+        address_loop_wake(m->addresses);
         manager_drop_others(m);
         api_leader_found(m->api);
     } else {

@@ -3,7 +3,9 @@
  *
  * This node takes the identity of the manager that wrote the backup. It gets a new log with new
  * keys that starts with the backup's state, and then continues as after --force-new-cluster
- * (manager_force_new_cluster.c). */
+ * (manager_force_new_cluster.c).
+ *
+ * For "snapshot restore" it becomes the first node of a new cluster instead (manager/restore). */
 #include <errno.h>
 #include <stdio.h>
 
@@ -11,8 +13,39 @@
 #include "common/crypto/backup.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
+#include "manager/ca/bootstrap.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/restore/restore.h"
 #include "proto/pb.h"
+
+static struct txn *offline_txn(const struct manager *m)
+{
+    return txn_new(view_next_key(m->view), sw_now_ns(), proposer_random());
+}
+
+/* Applies @x, which is owned, to a store that has no log yet. */
+static int apply_offline(struct manager *m, struct txn *x, struct sw_err *err)
+{
+    struct sw_err refusal = { 0 };
+    int r = 0;
+
+    while (r == 0 && refusal.code == 0) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__Transaction *t = NULL;
+        SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+
+        if (txn_take(x, &t) > 0)
+            break;
+        if (t == NULL || pb_pack(t, &bytes) < 0)
+            r = sw_err_set(err, -ENOMEM, "restore the backup");
+        else
+            r = store_apply(m->store, view_index(m->view) + 1, bytes.data, bytes.len, &refusal,
+                            err);
+    }
+    txn_free(x);
+    if (r == 0)
+        *err = refusal;
+    return err->code;
+}
 
 /* The lost manager may have renewed its key or been demoted after the backup. Workers would then
  * require a certificate with a higher serial, so the serial is raised; swarmd requests a new
@@ -20,19 +53,31 @@
 static int raise_serial(struct manager *m, const struct view_node *self, uint64_t gap,
                         struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Transaction *t = NULL;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
-    struct txn *x = txn_new(view_next_key(m->view), sw_now_ns(), proposer_random());
-    Swarm__V1__Node *copy = txn_edit_node(x, self);
-    struct sw_err refusal;
+    struct txn *x = offline_txn(m);
 
-    copy->certificate->serial += gap;
-    (void)txn_take(x, &t);
+    txn_edit_node(x, self)->certificate->serial += gap;
+    return apply_offline(m, x, err);
+}
+
+static int become_new_cluster(struct manager *m, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Cluster *former = NULL;
+    struct txn *x;
+
+    if (view_cluster(m->view) == NULL)
+        return sw_err_set(err, SW_E_INVALID, "the backup has no cluster");
+    former = pb_clone(view_cluster(m->view));
+    x = offline_txn(m);
+    restore_convert(m->view, m->setup->backup_id, sw_now_ns(), x);
+    txn_delete(x, VIEW_CLUSTER, view_cluster(m->view));
+    if (apply_offline(m, x, err) < 0)
+        return err->code;
+    while (m->file->raft_id == 0)
+        sw_random(&m->file->raft_id, sizeof(m->file->raft_id));
+    x = offline_txn(m);
+    if (bootstrap_successor(x, former, m->setup->bootstrap, m->identity, m->file, err) == 0)
+        return apply_offline(m, x, err);
     txn_free(x);
-    if (t == NULL || pb_pack(t, &bytes) < 0)
-        return sw_err_set(err, -ENOMEM, "restore the backup");
-    if (store_apply(m->store, view_index(m->view) + 1, bytes.data, bytes.len, &refusal, err) == 0)
-        *err = refusal;
     return err->code;
 }
 
@@ -63,7 +108,9 @@ static int load(struct manager *m, struct sw_err *err)
     sw_buf_fini(&file);
     if (r == 0)
         r = store_restore(m->store, b.state.data, b.state.len, err);
-    return r < 0 ? r : adopt_identity(m, err);
+    if (r < 0)
+        return r;
+    return s->bootstrap != NULL ? become_new_cluster(m, err) : adopt_identity(m, err);
 }
 
 static int seed(struct manager *m, struct sw_err *err)

@@ -9,6 +9,7 @@
 #include "manager/orchestrator/cron.h"
 #include "manager/orchestrator/dependency.h"
 #include "manager/orchestrator/removal_order.h"
+#include "manager/view/resource/holds.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
@@ -517,6 +518,7 @@ static void note_primary(struct orchestrator *o, const Swarm__V1__Resource *volu
 
 void cache_note(struct orchestrator *o, const struct view_change *c)
 {
+    o->stale |= holds_changed(c); /* schedules resume */
     if (resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL) {
         note_primary(o, c->before);
         note_primary(o, c->after);

@@ -4,10 +4,12 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/address/address.h"
 #include "manager/certs/status.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/problems.h"
 #include "manager/problems/text.h"
+#include "manager/restore/restore.h"
 
 /* An added certificate is in the record of each of its names, but is one problem. */
 static bool repeats_added_certificate(const struct view *v, const Swarm__V1__TlsName *r)
@@ -32,11 +34,31 @@ static void examine_certificate(struct resource_search *s, const Swarm__V1__Reso
         resource_problem_add(s, "certificate", r->name, status.since_ms, status.problem);
 }
 
+static void examine_address(struct resource_search *s, const Swarm__V1__Resource *r)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int64_t since_ms = state_ms((uint64_t)address_problem(s->view, r, &text));
+
+    if (since_ms != 0 && resource_problem_is_due(s, since_ms + PROBLEMS_GRACE_MS))
+        resource_problem_add(s, "address", r->name, since_ms, sw_buf_str(&text));
+}
+
+static void examine_holds(struct resource_search *s, const Swarm__V1__Resource *r)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int64_t since_ms = state_ms((uint64_t)restore_problem(s->view, &text));
+
+    (void)r;
+    resource_problem_add(s, "held", "cluster", since_ms, sw_buf_str(&text));
+}
+
 static const struct source {
     enum resource_type type;
     void (*examine)(struct resource_search *s, const Swarm__V1__Resource *r);
     bool (*depends_on)(const struct view_change *c); /* besides its own resources; may be NULL */
 } sources[] = {
+    { RESOURCE_HOLD, examine_holds, NULL },
+    { RESOURCE_FLOATING_ADDRESS, examine_address, holds_changed },
     { RESOURCE_CERTIFICATE, examine_certificate, cert_issuers_changed },
 };
 

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/scheduler/policy/affinity.h"
+#include "manager/scheduler/policy/restore_hold.h"
 #include "manager/scheduler/rejections.h"
 #include "manager/scheduler/scheduler_priv.h"
 #include "manager/scheduler/shortage.h"
@@ -227,6 +228,17 @@ static bool waits_for_writer(struct attempt *a, const struct view_task *vt)
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
 
     if (stopping_writers_check(&a->s->writers, &a->f, vt, a->now_ns, &why) != STOPPING_WRITERS_WAIT)
+        return false;
+    explain(a, vt, sw_buf_str(&why), SIZE_MAX);
+    keep_waiting(a, vt, 0);
+    return true;
+}
+
+static bool waits_for_restore(struct attempt *a, const struct view_task *vt)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+
+    if (!restore_hold_applies(a->f.view, vt, &why))
         return false;
     explain(a, vt, sw_buf_str(&why), SIZE_MAX);
     keep_waiting(a, vt, 0);
@@ -491,6 +503,8 @@ size_t attempt_run(struct attempt *a, size_t budget)
         if (sw_map_get(&seen, key) != NULL)
             continue;
         sw_map_set(&seen, key, p);
+        if (waits_for_restore(a, vt))
+            continue;
         if (waits_for_replica(a, vt, &primary))
             continue;
         if (t->node != 0)

@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "manager/scheduler/policy/affinity.h"
 #include "manager/scheduler/scheduler_priv.h"
+#include "manager/view/resource/holds.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/moving_volume.h"
@@ -269,6 +270,7 @@ static void note(void *arg, const struct view_change *c)
 
     s->event |= resource_changed(c, RESOURCE_REPLICATED_VOLUME) != NULL;
     volume_tracker_note(&s->volumes, c);
+    s->event |= holds_changed(c);
     switch (c->kind) {
     case VIEW_NODE:
         s->event = true;

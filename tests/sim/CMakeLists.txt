@@ -21,5 +21,6 @@ add_test(NAME sim_cluster COMMAND sim_cluster --seed 1 --seeds ${sim_seeds} --st
 set_tests_properties(sim_cluster PROPERTIES TIMEOUT 600 LABELS sim COST 30) # CTest starts the tests with a COST first
 
 add_subdirectory(history)
+add_subdirectory(recovery)
 add_subdirectory(system)
 add_dependencies(programs_and_simulators sim_cluster sim_system check_history)

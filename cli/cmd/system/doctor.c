@@ -234,6 +234,18 @@ static void collect_services(struct client *c, json_t *facts)
         js_set_str(facts, "ServicesError", err.msg);
 }
 
+/* An earlier leader has neither route, and a cluster that was not restored lacks the second. */
+static void collect_recovery(struct client *c, json_t *facts)
+{
+    json_t *answer = NULL;
+    struct sw_err err;
+
+    if (client_call(c, "GET", "/addresses", NULL, &answer, &err) == 0)
+        js_set(facts, "Addresses", answer);
+    if (client_call(c, "GET", "/restore", NULL, &answer, &err) == 0)
+        js_set(facts, "Restore", answer);
+}
+
 /* A manager's /info has an error of its own only while it knows no leader. Other errors, which come
  * from its node, do not keep the leader from answering. */
 static bool has_no_leader(const json_t *swarm)
@@ -291,6 +303,8 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
             return err->code;
         if (args->pos.n == 0)
             collect_services(c, facts);
+        if (args->pos.n == 0)
+            collect_recovery(c, facts);
         if (!details)
             collect_node_failure(c, facts, args->pos.n == 1);
         return 0;

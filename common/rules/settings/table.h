@@ -149,6 +149,8 @@
           .safe_value = "remap", .if_invalid = "a user namespace is used")                         \
     LABEL("swarm.read-only-api", CHOICE, "false",                                                  \
           "Let this worker serve the read-only API", .places = SW_ON_NODE, CHOICES("false", "true")) \
+    LABEL("swarm.replaces.*", TEXT, NULL,                                                          \
+          "A node whose constraints this one meets since a restore", .places = SW_ON_NODE)         \
     LABEL("swarm.ssh", TEXT, NULL,                                                                 \
           "SSH destination for \"node upgrade\", as [USER@]HOST[:PORT]", .places = SW_ON_NODE)     \
     /* internal */                                                                                 \

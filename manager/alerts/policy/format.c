@@ -44,6 +44,8 @@ static const struct kind {
     { "skipped", "runs-skipped", "Job", "has skipped runs" },
     { "waiting", "replicas-waiting", "Service", "has replicas that cannot start" },
     { "volume", "volume-diverged", "Service", "has left data behind" },
+    { "address", "address-failing", "Address", "has a problem" },
+    { "held", "restore-held", "The", "is not fully in service after a restore" },
     { "certificate", "certificate-failing", "Host", "has a certificate problem" },
     { "", "other", "Object", "has a problem" }, /* stored by a later version */
 };

@@ -24,15 +24,6 @@ bool restore_hold_uses_storage(const Swarm__V1__TaskSpec *spec)
     return false;
 }
 
-static bool mounts_replicated(const Swarm__V1__ContainerSpec *c, const char *name)
-{
-    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (c->mounts[i]->replicated && strcmp(c->mounts[i]->source, name) == 0)
-            return true;
-    }
-    return false;
-}
-
 bool restore_hold_lacks(const Swarm__V1__MissingVolume *m, const struct view_service *s,
                         uint64_t slot, uint64_t node)
 {
@@ -43,8 +34,7 @@ bool restore_hold_lacks(const Swarm__V1__MissingVolume *m, const struct view_ser
                                                         (struct volume_slot){ s->o->name, slot })))
         return false;
     local_volumes_of_slot(s->s->spec, s->o->id, slot, &mounted);
-    return local_volumes_has(&mounted, m->name) ||
-           mounts_replicated(s->s->spec->task->container, m->name);
+    return local_volumes_has(&mounted, m->name);
 }
 
 static bool held_until_release(enum hold what, struct sw_buf *why)

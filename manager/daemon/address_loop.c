@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/daemon/address_loop.h"
+
+#include "common/base/time.h"
+#include "manager/address/address.h"
+#include "manager/daemon/manager_priv.h"
+#include "manager/dispatcher/topic.h"
+#include "proto/pb.h"
+
+/* Runs are rate limited, so that a worker's reports cannot flood the log. */
+#define RUN_INTERVAL_NS  (200 * SW_NS_PER_MS)
+#define RUN_BURST        20
+#define REPORT_BYTES_MAX 1024
+
+struct report { /* a node's latest one for an address, until it is stored */
+    struct sw_list link;
+    uint64_t address;
+    uint64_t node;
+    Swarm__V1__AddressReport *msg;
+    bool proposed;
+};
+
+struct address_loop {
+    struct manager *m;
+    struct view_observer observer;
+    struct sw_timer timer;
+    int64_t refilled_ns; /* monotonic; when a whole burst is allowed again */
+    struct sw_list reports;
+    bool proposing;
+};
+
+static void report_free(struct report *r)
+{
+    sw_list_del(&r->link);
+    pb_free(r->msg);
+    sw_free(r);
+}
+
+static void drop_reports(struct address_loop *l, bool all)
+{
+    sw_list_each_safe(link, &l->reports)
+    {
+        struct report *r = sw_list_entry(link, struct report, link);
+
+        if (all || r->proposed)
+            report_free(r);
+    }
+}
+
+void address_loop_wake(struct address_loop *l)
+{
+    int64_t delay_ns;
+
+    if (!l->m->leading || l->m->stopping || l->proposing || sw_timer_is_running(&l->timer) ||
+        resource_after(l->m->view, RESOURCE_FLOATING_ADDRESS, 0) == NULL)
+        return;
+    delay_ns = l->refilled_ns - RUN_BURST * RUN_INTERVAL_NS - sw_mono_ns();
+    sw_timer_start(&l->timer, delay_ns > 0 ? (uint64_t)(delay_ns / SW_NS_PER_MS) : 0);
+}
+
+static void on_decided(void *arg, uint64_t index, const struct sw_err *err)
+{
+    struct address_loop *l = arg;
+
+    (void)index;
+    l->proposing = false;
+    if (err->code == 0 || !l->m->leading)
+        drop_reports(l, !l->m->leading);
+    address_loop_wake(l);
+}
+
+static void update(struct address_loop *l, const Swarm__V1__Resource *r, struct txn *x)
+{
+    const Swarm__V1__FloatingAddress *stored = address_record(l->m->view, r);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__FloatingAddress *a = pb_clone(stored);
+
+    sw_list_each(link, &l->reports)
+    {
+        struct report *report = sw_list_entry(link, struct report, link);
+
+        report->proposed = true;
+        if (report->address == r->meta->key)
+            address_apply_report(a, report->node, report->msg, sw_now_ns());
+    }
+    address_plan(l->m->view, r->meta->key, a, sw_now_ns());
+    if (!pb_equal(a, stored))
+        resource_update(x, r, a);
+    txn_mark(x);
+}
+
+static void run(void *arg)
+{
+    struct address_loop *l = arg;
+    struct txn *x = txn_new(proposer_keys(l->m->proposer), sw_now_ns(), proposer_random());
+    const int64_t mono_ns = sw_mono_ns();
+    struct sw_err err;
+
+    l->refilled_ns = SW_MAX(l->refilled_ns, mono_ns) + RUN_INTERVAL_NS;
+    resource_each(r, l->m->view, RESOURCE_FLOATING_ADDRESS) update(l, r, x);
+    if (txn_len(x) == 0 || !l->m->leading) {
+        txn_free(x);
+        drop_reports(l, true);
+        return;
+    }
+    l->proposing = true;
+    if (proposer_propose_all(l->m->proposer, x, on_decided, l, &err) < 0)
+        on_decided(l, 0, &err);
+}
+
+static void on_report(void *arg, uint64_t node, const void *message)
+{
+    const Swarm__V1__AddressReport *msg = message;
+    struct address_loop *l = arg;
+    const Swarm__V1__Resource *r =
+        resource_find(l->m->view, RESOURCE_FLOATING_ADDRESS, msg->address);
+    struct report *report;
+
+    if (r == NULL || !address_involves(address_record(l->m->view, r), node) ||
+        protobuf_c_message_get_packed_size(message) > REPORT_BYTES_MAX)
+        return;
+    sw_list_each_safe(link, &l->reports)
+    {
+        report = sw_list_entry(link, struct report, link);
+        if (report->address == r->meta->key && report->node == node)
+            report_free(report);
+    }
+    report = sw_malloc(sizeof(*report));
+    *report = (struct report){ .address = r->meta->key, .node = node, .msg = pb_clone(msg) };
+    sw_list_push_back(&l->reports, &report->link);
+    address_loop_wake(l);
+}
+
+static void *orders(void *arg, uint64_t node)
+{
+    return address_orders(((struct address_loop *)arg)->m->view, node);
+}
+
+static void mark_nodes(struct dispatcher *d, const Swarm__V1__FloatingAddress *a)
+{
+    dispatcher_mark_topic(d, SW_TOPIC_FLOATING_ADDRESSES, a->holder);
+    for (size_t i = 0; i < a->n_standbys; i++)
+        dispatcher_mark_topic(d, SW_TOPIC_FLOATING_ADDRESSES, a->standbys[i]);
+    for (size_t i = 0; i < a->n_failures; i++)
+        dispatcher_mark_topic(d, SW_TOPIC_FLOATING_ADDRESSES, a->failures[i]->node);
+}
+
+static void on_change(void *arg, const struct view *v, const struct view_change *c)
+{
+    struct address_loop *l = arg;
+
+    if (resource_changed(c, RESOURCE_FLOATING_ADDRESS) != NULL) {
+        mark_nodes(l->m->dispatcher, address_record(v, c->after));
+        mark_nodes(l->m->dispatcher, address_record(v, c->before));
+    }
+    if (address_is_affected(c))
+        address_loop_wake(l);
+}
+
+struct address_loop *address_loop_new(struct manager *m)
+{
+    struct address_loop *l = sw_calloc(1, sizeof(*l));
+    const struct dispatcher_topic topic = { .desired = orders,
+                                            .on_report = on_report,
+                                            .report_type = &swarm__v1__address_report__descriptor,
+                                            .arg = l };
+
+    l->m = m;
+    l->observer = (struct view_observer){ .on_change = on_change, .arg = l };
+    sw_list_init(&l->reports);
+    sw_timer_init(&l->timer, m->loop, run, l);
+    view_observe(m->view, &l->observer);
+    dispatcher_set_topic(m->dispatcher, SW_TOPIC_FLOATING_ADDRESSES, &topic);
+    return l;
+}
+
+void address_loop_stop(struct address_loop *l)
+{
+    view_unobserve(&l->observer);
+    sw_timer_fini(&l->timer);
+}
+
+void address_loop_free(struct address_loop *l)
+{
+    drop_reports(l, true);
+    sw_free(l);
+}

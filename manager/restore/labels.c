@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/restore/labels.h"
+
+#include <string.h>
+
+#include "manager/scheduler/constraint.h"
+#include "proto/pb.h"
+
+#define SSH_LABEL "swarm.ssh" /* it would make "node upgrade" log in to the former machine */
+
+static void add_label(Swarm__V1__Annotations *a, const char *key, const char *value)
+{
+    Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
+
+    pb_set_string(&label->key, key);
+    pb_set_string(&label->value, value);
+    pb_add(&a->n_labels, &a->labels, label);
+}
+
+/* No constraint can contain "," or "=", so such a value needs only to match none. */
+static void add_value(struct sw_buf *alias, const char *prefix, const char *key, const char *value)
+{
+    if (strpbrk(key, ",=") == NULL)
+        sw_buf_printf(alias, "%s%s%s=%s", alias->len > 0 ? "," : "", prefix, key,
+                      strpbrk(value, ",=") == NULL ? value : "");
+}
+
+static void add_alias(Swarm__V1__Node *n, const Swarm__V1__FormerNode *former)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf(CONSTRAINT_ALIAS_PREFIX "%s", former->hostname);
+    SW_CLEANUP(sw_free_ptr) char *key_by_id = sw_asprintf(CONSTRAINT_ALIAS_PREFIX "%s", former->id);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf alias = SW_BUF_INIT;
+    const Swarm__V1__Annotations *had = former->spec->annotations;
+    Swarm__V1__Annotations *a = n->spec->annotations;
+
+    add_value(&alias, "node.", "hostname", former->hostname);
+    add_value(&alias, "node.", "id", former->id);
+    add_value(&alias, "node.", "ip", former->addr);
+    /* A worker never passes for a manager, because such tasks need a manager's API. */
+    if (former->spec->desired_role == SWARM__V1__NODE_ROLE__WORKER &&
+        n->spec->desired_role != SWARM__V1__NODE_ROLE__WORKER)
+        add_value(&alias, "node.", "role", "worker");
+    for (size_t i = 0; i < a->n_labels; i++) {
+        const char *name = a->labels[i]->key;
+        const char *value = constraint_label(had->labels, had->n_labels, name);
+
+        if (strncmp(name, "swarm.", strlen("swarm.")) != 0 &&
+            strcmp(value, a->labels[i]->value) != 0)
+            add_value(&alias, "node.labels.", name, value);
+    }
+    for (size_t i = 0; i < former->n_engine_labels; i++)
+        add_value(&alias, "engine.labels.", former->engine_labels[i]->key,
+                  former->engine_labels[i]->value);
+    add_label(a, view_label(a, key) == NULL ? key : key_by_id, sw_buf_str(&alias));
+}
+
+void restore_label_node(const struct view *v, const Swarm__V1__Restore *r,
+                        const struct view_node *node, struct txn *x)
+{
+    Swarm__V1__Node *n = txn_edit_node(x, node);
+    const Swarm__V1__FormerNode *last = NULL;
+    size_t n_replaced = 0;
+
+    n->spec_base = node->n->meta->version;
+    if (n->spec->annotations == NULL)
+        n->spec->annotations = pb_new(&swarm__v1__annotations__descriptor);
+    for (size_t i = 0; i < r->n_nodes; i++) {
+        const Swarm__V1__Annotations *had = r->nodes[i]->spec->annotations;
+
+        for (size_t k = 0; r->nodes[i]->replacement == node->o->key && k < had->n_labels; k++) {
+            if (view_label(n->spec->annotations, had->labels[k]->key) == NULL &&
+                strcmp(had->labels[k]->key, SSH_LABEL) != 0)
+                add_label(n->spec->annotations, had->labels[k]->key, had->labels[k]->value);
+        }
+    }
+    for (size_t i = 0; i < r->n_nodes; i++) {
+        if (r->nodes[i]->replacement == node->o->key) {
+            last = r->nodes[i];
+            n_replaced++;
+            add_alias(n, last);
+        }
+    }
+    /* With fewer machines, all of them are needed for tasks. */
+    if (n_replaced == 1 && view_count(v, VIEW_NODE) >= r->n_nodes)
+        n->spec->availability = last->spec->availability;
+}

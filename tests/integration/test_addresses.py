@@ -1,0 +1,246 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Floating addresses, as a client on the lab's network sees them. Node 1 is the only manager."""
+import contextlib
+import os
+import socket
+import subprocess
+import threading
+import time
+
+import pytest
+
+from conftest import ApiError, Lab, wait_for
+from earlier import TODAYS
+from inside import Netns
+from test_alerts import HOST, serve
+
+V4, V6 = BOTH = "192.168.150.100", "fd00:150::100"
+ROUTED = "192.0.2.10"
+NODES = 1, 2, 3
+PORT = 8000
+
+
+@contextlib.contextmanager
+def address_lab(folder):
+    """Node N reads its policy and hooks from folder/N."""
+    lab = Lab("addresses")
+    lab.folder = folder
+    lab.env.update(SWARMD_POLICY=f"{folder}/own/policy.conf", SWARMD_HOOK_DIR=f"{folder}/own")
+    try:
+        lab.up(3, managers=1)
+        for i in NODES:
+            lab.run("exec", i, "--", "sh", "-ec", f"""mkdir -p {folder}/own {folder}/{i}
+                mount --bind {folder}/{i} {folder}/own; ip addr add fd00:150::{i}/64 dev eth0 nodad""")
+        lab.client("ip", "addr", "add", "fd00:150::250/64", "dev", "eth0", "nodad")
+        lab.images("busybox")
+        lab.create("web", command=("httpd", "-f"), ports=[(PORT, 80)],
+                   Placement={"Constraints": ["node.role==manager"]})
+        for i in NODES:
+            wait_for("the published port", lambda: answers(lab, lab.ip(i)) and answers(lab, f"fd00:150::{i}"))
+        yield lab
+    finally:
+        lab.down()
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with address_lab(tmp_path_factory.mktemp("nodes")) as lab:
+        yield lab
+
+
+@pytest.fixture
+def lab(cluster):
+    yield cluster
+    wait_ready(cluster)
+    for address in swarm(cluster, "address", "ls", "-q").split():
+        swarm(cluster, "address", "rm", address)
+    wait_for("the removal", lambda: not holders(cluster, V4) + holders(cluster, V6))
+
+
+def swarm(lab, *args, ok=True):
+    r = subprocess.run([f"{TODAYS}/swarm", "-H", "unix://" + lab.sock(1), *args], capture_output=True, text=True,
+                       timeout=60)
+    assert (r.returncode == 0) == ok, r.stdout + r.stderr
+    return r.stdout + r.stderr
+
+
+def wait_ready(lab):
+    wait_for("all nodes", lambda: all(n["Status"]["State"] == "ready" for n in lab.nodes()), 60)
+
+
+def answers(lab, address, timeout=0.2):
+    with Netns(name=f"swl-{lab.name}-client"):
+        s = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET)
+    with s:
+        s.settimeout(timeout)
+        return s.connect_ex((address, PORT)) == 0
+
+
+def ip(lab, namespace, *args):
+    return subprocess.check_output(["ip", "-n", f"swl-{lab.name}-{namespace}", *args], text=True, timeout=30)
+
+
+def holders(lab, address):
+    return [i for i in NODES if f" {address}/" in ip(lab, i, "-o", "addr")]
+
+
+def inspect(lab, address):
+    return lab.api("GET", f"/addresses/{address}")
+
+
+def wait_held(lab, node, recorded=True):
+    for address in BOTH:
+        wait_for(f"{address} on node {node}", lambda: holders(lab, address) == [node] and answers(lab, address))
+        wait_for("the record", lambda: not recorded or
+                 (a := inspect(lab, address))["State"] == "active" and a["Holder"]["Hostname"] == f"node{node}")
+
+
+def add_on_node2(lab):
+    for address in BOTH:
+        swarm(lab, "address", "add", "--detach", "--constraint", "node.role==worker", address)
+    swarm(lab, "address", "move", V6, "node2")
+    wait_held(lab, 2)
+
+
+@contextlib.contextmanager
+def unplugged(lab, node):
+    """The link keeps its carrier, so the node notices nothing."""
+    ip(lab, "sw", "link", "set", f"p{node}", "nomaster")
+    try:
+        yield
+    finally:
+        ip(lab, "sw", "link", "set", f"p{node}", "master", "br0")
+
+
+@contextlib.contextmanager
+def always_answers(lab):
+    done, results = threading.Event(), []
+
+    def connect():
+        while not done.wait(0.02):
+            results.extend(answers(lab, address, timeout=0.9) for address in BOTH)
+    thread = threading.Thread(target=connect)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+    assert results and all(results)
+
+
+def stop_swarmd(lab, node):
+    lab.run("kill", node, "swarmd", "TERM")
+    wait_for("swarmd to exit", lambda: lab.pid("swarmd", node) is None)
+
+
+def test_address_follows_a_failure_and_a_drain(lab):
+    add_on_node2(lab)
+    assert swarm(lab, "address", "ls").splitlines()[1].split() == [V4, "active", "node2", "node3"]
+    with unplugged(lab, 2):
+        wait_for("the standby", lambda: all(answers(lab, address) for address in BOTH))
+    wait_held(lab, 3)  # the node that returns does not take it back
+    wait_ready(lab)
+    swarm(lab, "node", "update", "--availability", "drain", "node3")
+    wait_held(lab, 2)
+    assert "node3 is drained" in swarm(lab, "address", "move", V4, "node3", ok=False)
+    swarm(lab, "node", "update", "--availability", "active", "node3")
+    assert "src fd00:150::2 " in ip(lab, 2, "route", "get", "fd00:150::101")
+    assert V4 in swarm(lab, "audit")
+
+
+@pytest.mark.parametrize("body, message", [
+    ({"Address": V4 + "/24"}, "without a prefix length"), ({"Address": "::ffff:192.0.2.1"}, "reserved range"),
+    ({"Address": "192.168.150.2"}, "address of node node2"), ({"Address": V4, "Hook": "a/b"}, "without a path"),
+    ({"Address": V4, "Constraints": ["zone"]}, "operator"), ({"Address": V4, "Priority": 1}, "Priority")])
+def test_invalid_request_is_refused(cluster, body, message):
+    with pytest.raises(ApiError, match=message):
+        cluster.api("POST", "/addresses/create", body)
+
+
+@pytest.mark.slow
+def test_planned_move_and_restart_of_swarmd_lose_no_connect(lab):
+    add_on_node2(lab)
+    with always_answers(lab):
+        stop_swarmd(lab, 2)
+        time.sleep(2)  # longer than a standby waits
+        lab.run("start", 2)
+        wait_ready(lab)
+        wait_held(lab, 2)
+        swarm(lab, "node", "update", "--availability", "drain", "node2")
+        wait_held(lab, 3)
+    swarm(lab, "node", "update", "--availability", "active", "node2")
+
+
+@pytest.mark.slow
+def test_failover_needs_no_manager_even_after_a_restart(lab):
+    add_on_node2(lab)
+    stop_swarmd(lab, 1)
+    lab.run("kill", 1, "swarm-manager")
+    try:
+        stop_swarmd(lab, 3)
+        lab.run("start", 3)
+        with unplugged(lab, 2):
+            wait_for("the standby", lambda: all(answers(lab, address) for address in BOTH))
+        wait_held(lab, 3, recorded=False)
+    finally:
+        lab.run("start", 1)
+    wait_held(lab, 3)
+
+
+@pytest.mark.slow
+def test_shutdown_releases_the_address(lab):
+    add_on_node2(lab)
+    stop_swarmd(lab, 2)
+    lab.run("exec", 2, "--", f"{TODAYS}/swarmd", "--stop-all", "--state-dir", f"/var/lib/swarm-lab/{lab.name}/2",
+            "--run-dir", os.path.dirname(lab.sock(2)), "--cgroup-parent", f"swarm-lab-{lab.name}-2")
+    assert 2 not in holders(lab, V4) + holders(lab, V6)
+    wait_held(lab, 3)
+    lab.run("kill", 2, "all")
+    lab.run("start", 2)
+    wait_for("a standby", lambda: inspect(lab, V4)["Standbys"])
+    wait_held(lab, 3)
+
+
+@pytest.mark.slow
+def test_address_of_another_machine_is_not_taken_and_raises_an_alert(lab):
+    with serve(lab, 9000) as server:
+        swarm(lab, "alert", "add", "mock", f"http://{HOST}:9000/")
+        assert "MAC address" in swarm(lab, "address", "add", HOST, ok=False)
+        assert holders(lab, HOST) == []
+        wait_for("the alert", lambda: any("MAC address" in r.body for r in server.requests), 60)
+        assert "MAC address" in swarm(lab, "doctor", ok=False)
+        swarm(lab, "alert", "rm", "mock")
+    assert "no interface is in the address's subnet" in swarm(lab, "address", "add", "198.51.100.1", ok=False)
+
+
+@pytest.mark.slow
+def test_node_policy_must_allow_the_address(lab):
+    policy = lab.folder / "2/policy.conf"
+    policy.write_text("exec = true\n")
+    assert f'has no "floating-address = {V4}"' in \
+        swarm(lab, "address", "add", "--constraint", "node.hostname==node2", V4, ok=False)
+    assert holders(lab, V4) == []
+    policy.write_text("floating-address = 192.168.150.96/28\n")
+    wait_for("the address", lambda: answers(lab, V4))
+    policy.unlink()
+
+
+@pytest.mark.slow
+def test_hook_is_retried_and_runs_on_another_node_when_the_holder_is_down(lab):
+    """The client's routing table stands for the provider. The hook of node 1 always fails."""
+    calls = lab.folder / "calls"
+    for i in NODES:
+        hook = lab.folder / f"{i}/provider"
+        hook.write_text(f'#!/bin/sh\necho "{i} $*" >>{calls}\n[ {i} != 1 ] || {{ echo invalid token; exit 1; }}\n'
+                        f'nsenter --net=/run/netns/swl-{lab.name}-client ip route replace "$2" via {lab.ip(i)}\n')
+        hook.chmod(0o700)
+    output = swarm(lab, "address", "add", "--hook", "provider", ROUTED)
+    assert "is on node2" in output and "status 1: invalid token" in output
+    assert answers(lab, ROUTED, timeout=5)
+    stop_swarmd(lab, 2)
+    lab.run("start", 2)
+    wait_ready(lab)
+    with unplugged(lab, 2):
+        wait_for("the new route", lambda: answers(lab, ROUTED), 60)
+    assert calls.read_text().splitlines() == [f"{i} take {ROUTED}" for i in (1, 1, 1, 2, 3)]
