@@ -1,6 +1,6 @@
 set(quick net addressd unpack)
 # In dependency order.
-foreach(dir problem hook event tls socket task dockerd dockerfile sandbox cdi logger unpack image registry acme plugin volume move net netd shim session proxy container replication build
+foreach(dir problem hook event tls snapshot socket task dockerd dockerfile sandbox cdi logger unpack image registry acme plugin volume move net netd shim session proxy container replication build
             buildkit worker plugin/managed diagnose audit member metrics api preflight)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
@@ -21,7 +21,8 @@ add_dependencies(swarmd swarm-socket)
 swarm_printed(swarmd.8 man/man8 swarmd --help=man)
 swarm_printed(swarmd.conf.5 man/man5 swarmd --help=conf)
 # The helpers' man pages are aliases of swarmd(8), which describes them.
-foreach(page swarm-shim.8 swarm-unpack.8 swarm-logger.8 swarm-registry.8 swarm-tls.8 swarm-acme.8 swarm-socket.8)
+foreach(page swarm-shim.8 swarm-unpack.8 swarm-logger.8 swarm-registry.8 swarm-tls.8 swarm-acme.8 swarm-socket.8
+             swarm-snapshot.8)
     file(WRITE ${CMAKE_BINARY_DIR}/printed/${page} ".so man8/swarmd.8\n")
     install(FILES ${CMAKE_BINARY_DIR}/printed/${page} DESTINATION share/man/man8)
 endforeach()

@@ -11,6 +11,7 @@
 #include "agent/api/backup/backup.h"
 #include "agent/api/create/build_step.h"
 #include "agent/api/engine_id.h"
+#include "agent/api/snapshots.h"
 #include "agent/audit/audit.h"
 #include "agent/build/build.h"
 #include "agent/buildkit/buildkit.h"
@@ -399,6 +400,7 @@ static int open_member(struct agent *a, struct sw_err *err)
         .volumes = a->volumes,
         .plugins = a->plugins,
         .proxy = https_proxy_hooks(a->proxy),
+        .snapshot_method = api_snapshot_method(&a->api),
         .task_api_method = { .method = SWARM__V1__METHOD__METHOD_TASK_API,
                              .name = "node.task-api",
                              .allow = SW_RPC_MANAGER,
@@ -735,6 +737,8 @@ static int build_api(struct agent *a, struct sw_err *err)
                                  .policy = a->o.policy,
                                  .labels = a->o.labels.items,
                                  .n_labels = a->o.labels.n,
+                                 .libexec_dir = a->o.libexec_dir,
+                                 .socket = a->socket,
                                  .cdi_dirs = a->o.containers.cdi_dirs,
                                  .warnings = a->o.warnings,
                                  .n_warnings = a->o.n_warnings,

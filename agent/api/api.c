@@ -8,6 +8,7 @@
 #include "agent/api/audit.h"
 #include "agent/api/engine_id.h"
 #include "agent/api/read_only/read_only.h"
+#include "agent/api/snapshots.h"
 #include "agent/api/task/access.h"
 #include "agent/api/volume/archive.h"
 #include "agent/container/ctr.h"
@@ -21,7 +22,7 @@ static const struct api_table *const tables[] = {
     &api_container_prune, &api_commit,        &api_logs_stats,  &api_attach,     &api_archive,
     &api_top_resize,      &api_execs,         &api_services,    &api_swarm,      &api_networks,
     &api_network_connect, &api_network_prune, &api_volumes,     &api_system_df,  &api_events,
-    &api_audit,           &api_plugins,       &api_absent,
+    &api_audit,           &api_plugins,       &api_snapshots,   &api_absent,
 };
 
 const struct http_route *api_table_find(const struct api_table *table, const char *method,

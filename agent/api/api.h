@@ -37,7 +37,9 @@ struct agent_api {
     struct uv_loop_s *loop;
     const char *version; /* "0.1.0" */
     const char *hostname;
-    const char *state_dir;     /* reported as DockerRootDir */
+    const char *state_dir; /* reported as DockerRootDir */
+    const char *libexec_dir;
+    const char *socket;        /* path of the API socket */
     const char *policy;        /* path of the node's policy file, or NULL */
     const char *const *labels; /* engine labels, "name=value" */
     size_t n_labels;

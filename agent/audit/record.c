@@ -18,7 +18,7 @@ static const char *const unlogged_posts[] = {
     "/containers/*/wait", "/containers/*/resize", "/exec/*/resize",
     "/session",           "/configs/*/compare",   "/nodes/df",
     "/nodes/volumes",     "/nodes/diagnose",      "/nodes/*/ping",
-    "/services/preview",
+    "/services/preview",  "/snapshots/list",      "/snapshots/local/list",
 };
 
 /* GET routes that return data or keys. Here '*' matches any text. */
@@ -27,6 +27,7 @@ static const char *const logged_gets[] = {
     "/containers/*/logs",    "/services/*/logs",     "/tasks/*/logs",
     "/images/get",           "/images/*/get",        "/swarm", /* the join tokens */
     "/swarm/unlockkey",      "/swarm/backup",        "/plugins/*/logs",
+    "/snapshots/key",
 };
 
 /* Query parameters that name an object or choose an action. All others may hold secrets: buildargs,

@@ -89,7 +89,7 @@ struct member {
     struct sw_timer rejoin; /* retries a failed start of the manager */
 
     struct session *session;
-    struct sw_rpc_method session_methods[IMAGE_PEER_METHODS + MEMBER_DISK_METHODS + 8];
+    struct sw_rpc_method session_methods[IMAGE_PEER_METHODS + MEMBER_DISK_METHODS + 9];
     bool networks_complete; /* the next complete session message lists every network */
     struct image_fetcher *fetcher;
     struct sw_rpc_server *peers; /* server on the peer port, 7946 by default */

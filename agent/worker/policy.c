@@ -342,6 +342,17 @@ int policy_check_exec(const char *path, bool privileged, struct sw_err *err)
     return privileged && p.caps != UINT64_MAX ? refuse(&p, "capability", "ALL", err) : 0;
 }
 
+int policy_check_directory(const char *path, const char *directory, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct policy p = { .path = path };
+    const int r = load(&p, &text, err);
+
+    if (r != 0)
+        return r == SW_FILE_ABSENT ? 0 : r;
+    return check_bind(&p, directory, false, err);
+}
+
 int policy_check_volume_transfer(const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;

@@ -34,6 +34,9 @@ int policy_check_volume_transfer(const char *path, struct sw_err *err);
 /** policy_check_floating_address() - may a manager give this node the address @ip? @path and the result:
  * see policy_check(). */
 int policy_check_floating_address(const char *path, struct sw_ip ip, struct sw_err *err);
+/** policy_check_directory() - may a manager write to @directory, as through a bind mount? @path and
+ * the result: see policy_check(). */
+int policy_check_directory(const char *path, const char *directory, struct sw_err *err);
 
 struct container_spec;
 /** policy_check_plugin() - may a managed plugin run with @spec, which is borrowed? @remote is the full

@@ -29,6 +29,8 @@ const struct option snapshot_schedule_options[] = {
       false },
     { "ssh-known-hosts", 0, OPT_STRING, "file",
       "Host key of the SFTP server, in the format of known_hosts", NULL, NULL, false },
+    { "timeout", 0, OPT_DURATION, NULL, "Fail if the repository makes no progress for this long",
+      "5m", NULL, false },
     OPTION_END,
 };
 
@@ -55,6 +57,8 @@ static void print_status(FILE *to, const json_t *s)
     if (js_get(s, "LastBackup") != NULL)
         fprintf(to, "Last backup:  %s, %s, %s\n", js_str(s, "LastBackup.ID"),
                 js_str(s, "LastBackup.State"), ago);
+    else
+        print_field(to, "Last backup:", "none; \"swarm snapshot create\" makes one now");
     print_field(to, "Problem:", js_str(s, "Problem"));
     json_array_foreach(js_get(s, "Volumes"), i, each)
     {
@@ -144,6 +148,8 @@ static int build_request(const struct args *args, json_t *body, struct sw_err *e
         js_set(body, "Variables", json_incref(variables));
     if (args_set(args, "cron"))
         js_set_str(body, "Cron", args_str(args, "cron"));
+    if (args_set(args, "timeout"))
+        js_set_int(body, "Timeout", args_ns(args, "timeout"));
     if (args_set(args, "keep"))
         js_set_int(body, "Keep", args_int(args, "keep"));
     if (args_bool(args, "on") || args_bool(args, "off"))

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * snapshots.h - operations on a backup repository, for clients that have its key and for the leader. */
+#ifndef SWARM_AGENT_API_SNAPSHOTS_H
+#define SWARM_AGENT_API_SNAPSHOTS_H
+
+#include "common/rpc/rpc.h"
+
+struct agent_api;
+struct api_table;
+
+/** The routes below /snapshots. Those that this node does not serve itself go to its manager. */
+extern const struct api_table api_snapshots;
+
+/** api_snapshot_method() - the row of SNAPSHOT_METHOD_RUN for the session. @a is borrowed. */
+struct sw_rpc_method api_snapshot_method(struct agent_api *a);
+
+#endif
