@@ -17,6 +17,7 @@
 #include "manager/api/read_only/read_only.h"
 #include "manager/api/recovery/routes.h"
 #include "manager/api/service/zones.h"
+#include "manager/api/snapshot/routes.h"
 #include "manager/api/volume/backup_routes.h"
 #include "manager/api/volume/move_routes.h"
 #include "manager/api/volume/replicated_routes.h"
@@ -116,6 +117,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_certificate_routes, api_certificate_routes_n },
         { api_secret_routes, api_secret_routes_n },
         { api_task_access_routes, api_task_access_routes_n },
+        { api_snapshot_routes, api_snapshot_routes_n },
         { api_volume_routes, api_volume_routes_n },
         { api_volume_backup_routes, api_volume_backup_routes_n },
     };

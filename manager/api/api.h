@@ -17,6 +17,8 @@
 #include "manager/view/view.h"
 
 struct replicator;
+struct json_t;
+struct snapshots;
 struct sw_strs;
 struct sw_turn_queue;
 struct volume_moves;
@@ -58,6 +60,9 @@ struct api_options {
     bool (*image_is_missing)(void *arg, const char *digest);
     /** proxy_is_current() - true if @node has acknowledged all HTTPS routes and certificates. */
     bool (*proxy_is_current)(void *arg, uint64_t node);
+    /** unpublished_images() - image_copies_unpublished() of the dispatcher. */
+    struct json_t *(*unpublished_images)(void *arg);
+    struct snapshots *snapshots; /* borrowed */
     /** webhook_conn() - a connection to a swarmd that can post an alert; NULL if there is none.
      * @attempts: how often the message has failed so far */
     struct sw_rpc_conn *(*webhook_conn)(void *arg, uint32_t attempts);

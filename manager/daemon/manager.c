@@ -244,6 +244,8 @@ static int build_core(struct manager *m, struct sw_err *err)
         roles_new(&m->roles, &r, err) < 0 || ca_new(&m->ca, &c, err) < 0 ||
         leader_link_new(&m->link, &l, err) < 0)
         return err->code;
+    m->snapshots = snapshots_new(m->loop, m->view, m->proposer,
+                                 &(struct snapshot_sessions){ m->view, self, node_conn, m });
     m->leader_announce = leader_announce_new(&y);
     manager_https_new(m);
     manager_alerts_new(m);
@@ -258,6 +260,11 @@ static int build_core(struct manager *m, struct sw_err *err)
 static bool images_only_on(void *arg, uint64_t node, struct sw_strs *out)
 {
     return image_copies_only_on(((struct manager *)arg)->dispatcher, node, out);
+}
+
+static json_t *unpublished_images(void *arg)
+{
+    return image_copies_unpublished(((struct manager *)arg)->dispatcher);
 }
 
 static bool image_is_missing(void *arg, const char *digest)
@@ -286,6 +293,8 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .node_conn = node_conn,
                              .images_only_on = images_only_on,
                              .image_is_missing = image_is_missing,
+                             .unpublished_images = unpublished_images,
+                             .snapshots = m->snapshots,
                              .visualizer_addr = visualizer_addr,
                              .lock = manager_autolock_state,
                              .unlock_key = manager_autolock_fetch,
@@ -392,6 +401,7 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->keys.timer);
     discovery_free(sw_steal(m->discovery));
     https_stop(m->https);
+    snapshots_stop(m->snapshots);
     alerts_stop(m->alerts);
     address_loop_stop(m->addresses);
     certs_stop(m->certs);
@@ -467,6 +477,7 @@ void manager_free(struct manager *m)
     ca_free(m->ca);
     proposer_free(m->proposer);
     https_free(m->https);
+    snapshots_free(m->snapshots);
     alerts_free(m->alerts);
     address_loop_free(m->addresses);
     certs_free(m->certs);

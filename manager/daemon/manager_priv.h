@@ -25,6 +25,7 @@
 #include "manager/leader/link.h"
 #include "manager/leader/proposer.h"
 #include "manager/leader/roles.h"
+#include "manager/snapshot/snapshot.h"
 #include "manager/store/store.h"
 #include "manager/visualizer/visualizer.h"
 #include "swarm/v1/local.pb-c.h"
@@ -80,6 +81,7 @@ struct manager {
     struct leader_announce *leader_announce;
     struct ca *ca;
     struct https *https;
+    struct snapshots *snapshots;
     struct alerts *alerts;
     struct address_loop *addresses;
     struct certs *certs;

@@ -89,6 +89,7 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
              (unsigned long long)term);
     m->leading = is_leader;
     https_set_leader(m->https, is_leader);
+    snapshots_set_leading(m->snapshots, is_leader);
     alerts_changed(m->alerts);
     certs_changed(m->certs);
     if (is_leader) {

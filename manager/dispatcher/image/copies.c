@@ -6,6 +6,7 @@
 #include "common/rules/image_ref.h"
 #include "manager/dispatcher/image/copy_queue.h"
 #include "manager/dispatcher/image/keep.h"
+#include "manager/dispatcher/image/unpublished.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/loader.h"
 
@@ -153,6 +154,14 @@ bool image_copies_is_reachable(struct dispatcher *d, const char *digest, bool wi
     const struct inventory_image *image = sw_strmap_get(&loaded_inventory(d)->images, digest);
 
     return image != NULL && (image->n_tags > 0 || (with_history && image->n_versions > 0));
+}
+
+json_t *image_copies_unpublished(struct dispatcher *d)
+{
+    image_copies_start(d);
+    while (d->copies->queue == NULL && !load_some(d->copies))
+        continue;
+    return unpublished_images(d->copies->inv);
 }
 
 bool image_copies_is_missing(const struct dispatcher *d, const char *digest)

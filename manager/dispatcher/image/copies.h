@@ -15,6 +15,7 @@
 #include "common/base/strs.h"
 #include "manager/dispatcher/dispatcher.h"
 
+struct json_t;
 struct image_copies; /* opaque */
 
 /** image_copies_start() - set @d->copies and begin to load, unless it is set already. */
@@ -37,5 +38,7 @@ bool image_copies_is_missing(const struct dispatcher *d, const char *digest);
  * another ready node nor, as far as is known, a registry.
  * Return: false if the inventory is not loaded. */
 bool image_copies_only_on(const struct dispatcher *d, uint64_t node, struct sw_strs *out);
+/** image_copies_unpublished() - unpublished_images(). It finishes loading the inventory first. */
+struct json_t *image_copies_unpublished(struct dispatcher *d);
 
 #endif

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * status_json.h - the responses that describe backups. They contain no credentials. Release each result with
+ * json_decref(). */
+#ifndef SWARM_MANAGER_API_SNAPSHOT_STATUS_JSON_H
+#define SWARM_MANAGER_API_SNAPSHOT_STATUS_JSON_H
+
+#include "manager/api/api_priv.h"
+
+/** api_snapshot_status_json() - the schedule, the last run and each volume; NULL without a schedule. */
+json_t *api_snapshot_status_json(const struct api *a);
+/** api_snapshot_node_json() - the local volumes that @node has reported, by name, each with CopyState
+ * and CopyID for its entry in a manifest. */
+json_t *api_snapshot_node_json(const struct view *v, const struct view_node *node);
+
+#endif

@@ -1,0 +1,1 @@
+swarm_library(manager_snapshot_policy USES swarm_base swarm_rules swarm_proto swarm_snapshot manager_view PkgConfig::JANSSON)
