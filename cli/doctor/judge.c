@@ -2,6 +2,7 @@
  * judge.c - runs all checks, and has those of the daemon, its membership and its certificate. */
 #include "cli/doctor/judge.h"
 
+#include "cli/doctor/backups.h"
 #include "cli/doctor/doctor.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -202,6 +203,7 @@ json_t *doctor_judge(const json_t *facts)
     judge_overlay(&j);
     judge_volumes(&j);
     judge_jobs(&j);
+    judge_backups(&j);
     judge_recovery(&j);
     json_array_foreach(j.nodes, i, node) judge_node(&j, node);
     return report_finish(&j);

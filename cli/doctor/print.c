@@ -2,6 +2,7 @@
  * print.c - the report as text. Its length does not depend on how many nodes share a finding. */
 #include <string.h>
 
+#include "cli/doctor/backups.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/judge.h"
 #include "cli/doctor/node_failure.h"
@@ -90,6 +91,7 @@ void doctor_print(struct sw_buf *out, const json_t *report)
 
     json_array_foreach(js_get(report, "Findings"), i, f) print_finding(out, f);
     json_array_foreach(js_get(report, "Unchecked"), i, f) print_finding(out, f);
+    doctor_print_backups(out, report);
     doctor_print_node_failure(out, report);
     sw_buf_printf(out, "Checked %zu node%s: ", nodes, plural(nodes));
     if (findings > 0)

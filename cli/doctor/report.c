@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/doctor/backups.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/judge.h"
 #include "cli/doctor/node_failure.h"
@@ -170,6 +171,7 @@ json_t *report_finish(const struct judge *j)
     }
     js_set_int(report, "NodesChecked", checked);
     js_set_str(report, "Status", statuses[doctor_status(report)]);
+    doctor_add_backups(report, j->facts);
     doctor_add_node_failure(report, j->facts);
     return report;
 }

@@ -10,6 +10,7 @@
 #include "common/metrics/text.h"
 #include "common/rules/label.h"
 #include "manager/certs/status.h"
+#include "manager/metrics/backups.h"
 #include "manager/problems/failed_drain.h"
 #include "manager/view/description.h"
 #include "manager/view/job/cron_history.h"
@@ -286,6 +287,11 @@ static void node_drain_blocked(struct sample *s)
         put(s, failed_drain_find(s->report->view, view_as_node(s->o), NULL) != NULL);
 }
 
+static void node_backups(struct sample *s)
+{
+    backup_metrics_write_volumes(s->report->view, view_as_node(s->o), s->metric, s->out);
+}
+
 static void node_certificate(struct sample *s)
 {
     const Swarm__V1__NodeCertificate *c = ((const Swarm__V1__Node *)s->o->msg)->certificate;
@@ -378,6 +384,10 @@ static const struct family {
       node_drain_blocked,
       { "swarm_cluster_node_drain_blocked", SW_METRIC_GAUGE,
         "1 if the drain of the node cannot move a volume." } },
+    { VIEW_NODE,
+      node_backups,
+      { "swarm_backup_volume_timestamp_seconds", SW_METRIC_GAUGE,
+        "When the volume was last backed up; 0 if never." } },
     { VIEW_NODE,
       node_certificate,
       { "swarm_cluster_node_certificate_remaining_seconds", SW_METRIC_GAUGE,
@@ -472,6 +482,7 @@ int cluster_report_step(struct cluster_report *r, struct sw_buf *out)
     view_cursor_close(&r->cursor);
     if (++r->family < SW_ARRAY_LEN(families))
         return CLUSTER_REPORT_MORE;
+    backup_metrics_write(r->view, r->now_ns, out);
     write_totals(r, out);
     return CLUSTER_REPORT_END;
 }

@@ -6,10 +6,12 @@
 #include "common/base/alloc.h"
 #include "manager/address/address.h"
 #include "manager/certs/status.h"
+#include "manager/problems/backups.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/problems.h"
 #include "manager/problems/text.h"
 #include "manager/restore/restore.h"
+#include "manager/snapshot/policy/status.h"
 
 /* An added certificate is in the record of each of its names, but is one problem. */
 static bool repeats_added_certificate(const struct view *v, const Swarm__V1__TlsName *r)
@@ -59,6 +61,7 @@ static const struct source {
 } sources[] = {
     { RESOURCE_HOLD, examine_holds, NULL },
     { RESOURCE_FLOATING_ADDRESS, examine_address, holds_changed },
+    { RESOURCE_BACKUP_SCHEDULE, backups_examine, snapshot_changed },
     { RESOURCE_CERTIFICATE, examine_certificate, cert_issuers_changed },
 };
 

@@ -7,5 +7,5 @@ add_custom_command(
     DEPENDS ${files} embed.cmake
     VERBATIM)
 swarm_library(manager_visualizer USES swarm_base swarm_rules swarm_log swarm_io swarm_http swarm_proto
-    swarm_crypto swarm_json manager_view manager_problems manager_volume manager_why PkgConfig::JANSSON)
+    swarm_crypto swarm_json manager_view manager_problems manager_snapshot_policy manager_volume manager_why PkgConfig::JANSSON)
 target_sources(manager_visualizer PRIVATE ${page})

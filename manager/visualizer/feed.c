@@ -10,6 +10,7 @@
 #include "common/http/docker.h"
 #include "manager/problems/problems.h"
 #include "manager/view/status.h"
+#include "manager/visualizer/backups.h"
 #include "manager/visualizer/history.h"
 #include "manager/visualizer/state.h"
 #include "manager/visualizer/volumes.h"
@@ -63,8 +64,12 @@ static json_t *object_json(const struct feed *f, enum view_kind kind, const void
 {
     json_t *j;
 
-    if (kind == VIEW_NODE)
-        return state_node(msg, present ? sw_map_get(&f->usage, view_meta(msg)->key) : NULL);
+    if (kind == VIEW_NODE) {
+        j = state_node(msg, present ? sw_map_get(&f->usage, view_meta(msg)->key) : NULL);
+        if (present)
+            backups_put(j, f->o.view, view_meta(msg)->key);
+        return j;
+    }
     if (kind == VIEW_SERVICE) {
         j = state_service(msg);
         if (present)
@@ -284,6 +289,11 @@ static void dirty_service(void *arg, const char *name)
         dirty(f, service->key);
 }
 
+static void dirty_node(void *arg, uint64_t key)
+{
+    dirty(arg, key);
+}
+
 void feed_forget(struct feed *f)
 {
     sw_map_fini(&f->is_dirty);
@@ -308,6 +318,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
         volumes_visit_services(c->before, dirty_service, f);
         volumes_visit_services(c->after, dirty_service, f);
     }
+    backups_visit_nodes(v, c, dirty_node, f);
     if (fields[c->kind] == NULL) {
         problems_note(f->problems, c);
         return;

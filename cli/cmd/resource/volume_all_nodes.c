@@ -5,6 +5,7 @@
 #include "cli/cmd/natural.h"
 #include "cli/cmd/resource/volume_cluster.h"
 #include "cli/cmd/resource/volume_copy.h"
+#include "cli/cmd/snapshot/ages.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/render/gojson.h"
 #include "cli/render/human.h"
@@ -16,13 +17,14 @@ static const struct table_column columns[] = {
     { "Node", "NODE" },           { "NodeID", "NODE ID" }, { "Name", "VOLUME NAME" },
     { "Reference", "REFERENCE" }, { "Size", "SIZE" },      { "Links", "LINKS" },
     { "UsedBy", "USED BY" },      { "State", "STATE" },    { "LastUsed", "LAST USED" },
+    { "Backup", "BACKUP" },
 };
-static const struct table table = {
-    columns,
-    SW_ARRAY_LEN(columns),
-    "{{.Node}}\t{{.Name}}\t{{.Size}}\t{{.UsedBy}}\t{{.State}}\t{{.LastUsed}}",
-    "Reference",
-};
+#define DEFAULT_FORMAT "{{.Node}}\t{{.Name}}\t{{.Size}}\t{{.UsedBy}}\t{{.State}}\t{{.LastUsed}}"
+/* Without a backup schedule, there is no last column. */
+static const struct table table = { columns, SW_ARRAY_LEN(columns) - 1, DEFAULT_FORMAT,
+                                    "Reference" };
+static const struct table with_backups = { columns, SW_ARRAY_LEN(columns),
+                                           DEFAULT_FORMAT "\t{{.Backup}}", "Reference" };
 
 /* A worker chooses these texts, so they must not reach the terminal as control characters. */
 static void set_shown(json_t *row, const char *key, const char *text)
@@ -200,7 +202,7 @@ static bool shows_state(const struct args *args)
     if (*format == '\0' || strcmp(format, "table") == 0)
         return !args_bool(args, "quiet");
     return strstr(format, "json") != NULL || strstr(format, ".State") != NULL ||
-           strstr(format, ".LastUsed") != NULL;
+           strstr(format, ".LastUsed") != NULL || strstr(format, ".Backup") != NULL;
 }
 
 int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -211,6 +213,7 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
     json_auto_t *filters = NULL;
     json_auto_t *nodes = NULL;
     json_auto_t *copies = NULL;
+    const struct table *t = &table;
 
     if (cmd_filters(args, &filters, err) < 0)
         return err->code;
@@ -224,5 +227,7 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
     add_rows(rows, nodes, copies, args);
     if (copies != NULL)
         warn_of_rejoins(cli, nodes);
-    return cmd_table(&table, rows, args, err) < 0 ? err->code : all_nodes_report(nodes);
+    if (copies != NULL && snapshot_add_ages(cli, rows))
+        t = &with_backups;
+    return cmd_table(t, rows, args, err) < 0 ? err->code : all_nodes_report(nodes);
 }

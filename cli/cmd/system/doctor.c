@@ -246,6 +246,17 @@ static void collect_recovery(struct client *c, json_t *facts)
         js_set(facts, "Restore", answer);
 }
 
+static void collect_backups(struct client *c, json_t *facts)
+{
+    json_t *status = NULL;
+    struct sw_err err;
+
+    if (client_call(c, "GET", "/snapshots/schedule", NULL, &status, &err) == 0)
+        js_set(facts, "Backups", status);
+    else if (err.code != SW_E_NOT_FOUND)
+        js_set_str(facts, "BackupsError", err.msg);
+}
+
 /* A manager's /info has an error of its own only while it knows no leader. Other errors, which come
  * from its node, do not keep the leader from answering. */
 static bool has_no_leader(const json_t *swarm)
@@ -301,8 +312,10 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
         js_set(facts, "Nodes", nodes);
         if (collect_nodes(cli, &args->pos, details, nodes, err) < 0)
             return err->code;
-        if (args->pos.n == 0)
+        if (args->pos.n == 0) {
             collect_services(c, facts);
+            collect_backups(c, facts);
+        }
         if (args->pos.n == 0)
             collect_recovery(c, facts);
         if (!details)

@@ -4,6 +4,7 @@ import { cuttable, glyph, h } from './dom.js';
 import { colour, serviceName, taskName } from './model.js';
 import { idOf, predicate, subject, toneIn } from './problems.js';
 import { groups, isBad, isLive, phaseOf, stateOf, tally } from './scene.js';
+import * as backups from './backups.js';
 import * as routes from './routes.js';
 import * as volumes from './volumes.js';
 import * as why from './why.js';
@@ -108,7 +109,7 @@ function node(scene, key) {
       Role: dotted(n.role, n.raft && n.raft === model.leader && 'leader', n.raft && n.raft === model.self && 'serves this page'),
       Availability: n.availability, Address: n.addr, 'Node ID': n.id,
     }),
-    meters(scene, n), command(`swarm node ps ${quoted(n.id)}`), volumes.ofNode(model, key),
+    meters(scene, n), command(`swarm node ps ${quoted(n.id)}`), volumes.ofNode(model, key), backups.ofNode(model, n),
     h('h3', '', tally(cards) || 'No tasks'), cardList(cards, movedTo),
   ] };
 }
@@ -133,7 +134,8 @@ function service(scene, key) {
     s.schedule && command(`swarm service runs ${quoted(serviceName(key))}`),
     s.update === 'paused' && command(`swarm service rollback ${quoted(serviceName(key))}`),
     s.stopped && command(`swarm service start ${quoted(serviceName(key))}`),
-    routes.ofService(model, s), volumes.ofService(model, s), output(scene, tasks, key), reasons(scene, tasks, key),
+    routes.ofService(model, s), volumes.ofService(model, s), backups.ofService(model, s),
+    output(scene, tasks, key), reasons(scene, tasks, key),
     h('h3', '', tally(cards) || 'No tasks'), cardList(cards, c => model.nodeName(c.node)),
   ] };
 }

@@ -1,0 +1,23 @@
+// The age of each volume's backup, in the panels of a service and of a node. The fields are explained in backups.h.
+import { cuttable, h } from './dom.js';
+import { dotted, duration } from './words.js';
+
+/** @typedef {{name: string, saved?: number, failed?: number, excluded?: number}} Backup */
+/** @typedef {import('./model.js').Model} Model */
+
+/** @param {Model} model @param {Backup} b @param {string} name */
+function row(model, b, name) {
+  const age = b.excluded ? 'excluded' : b.saved ? `${duration(model.clock() - b.saved)} ago` : 'never';
+  return h('li', '', h('span', '', cuttable(name)), h('span', b.failed ? 'bad' : '', dotted(age, b.failed && 'failing')));
+}
+
+/** @param {import('./dom.js').Child[]} rows */
+const section = rows => rows.length > 0 && h('div', 'backups', h('h3', '', 'Last backup'), h('ul', 'volumes', ...rows));
+
+/** @param {Model} model @param {import('./model.js').Node} n */
+export const ofNode = (model, n) => section((n.backups || []).map(b => row(model, b, b.name)));
+
+/** @param {Model} model @param {import('./model.js').Service} s */
+export const ofService = (model, s) => section((s.volumes || []).flatMap(v =>
+  (model.nodes.get(v.node || 0)?.backups || []).filter(b => b.name === v.name)
+    .map(b => row(model, b, `${model.nodeName(v.node)}/${b.name}`))));
