@@ -25,11 +25,11 @@ void rules_https_filter(struct sw_buf *b, bool replace)
                    "add set " F "tasks { type ipv4_addr . inet_service ; }\n");
     if (!replace)
         return;
-    /* The kernel's reset for an unknown connection is "invalid". */
+    /* The kernel's reset for an unknown connection is "invalid", and neighbor discovery is "untracked". */
     sw_buf_puts(b, "flush set " F "tasks\n"
                    "add chain " F "out { type filter hook output priority 0 ; }\n"
                    "flush chain " F "out\n"
-                   "add rule " F "out ct state invalid,established,related accept\n"
+                   "add rule " F "out ct state invalid,established,related,untracked accept\n"
                    "add rule " F "out ip daddr . tcp dport @tasks accept\n"
                    "add rule " F "out meta l4proto tcp reject with tcp reset\n"
                    "add rule " F "out drop\n");
