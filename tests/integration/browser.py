@@ -7,13 +7,13 @@ from conftest import wait_for
 from own_names import own_folder
 
 
-def start(webdriver):
+def start(webdriver, *flags):
     options = webdriver.ChromeOptions()
     profile = own_folder("chromium")
     for flag in ("--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
                  "--disable-background-networking", "--disable-component-update", "--disable-sync",
                  "--disable-backgrounding-occluded-windows", "--user-data-dir=" + profile,
-                 "--window-size=1280,800"):
+                 "--window-size=1280,800", *flags):
         options.add_argument(flag)
     options.binary_location = "/usr/bin/chromium"
     options.set_capability("goog:loggingPrefs", {"browser": "ALL"})

@@ -1,0 +1,413 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The HTTPS proxy's configuration and commands, with this system's HAProxy and with that of Debian 13."""
+import base64
+import concurrent.futures
+import http.client
+import json
+import posixpath
+import random
+import re
+import signal
+import ssl
+import subprocess
+import time
+import urllib.parse
+
+import pytest
+
+import debian13
+from conftest import wait_for
+from haproxy_rig import PORT, Rig, certificate, private_network, route, task
+from proxy_app import App, WebSocket
+
+H2C, HTTPS = HTTP_ALLOW, HTTP_ONLY = 1, 2
+CURL = ["curl", "-sSk", "--noproxy", "*", "--max-time", "120", "--resolve", "a.test:443:127.0.0.1"]
+
+
+@pytest.fixture(scope="module", params=["system", pytest.param("debian13", marks=pytest.mark.slow)])
+def program(request):
+    return debian13.program("haproxy") if request.param == "debian13" else "/usr/sbin/haproxy"
+
+
+@pytest.fixture(scope="module")
+def apps(program):
+    with private_network():
+        apps = {n: App(n, (f"127.0.0.{n}", PORT)) for n in (11, 12, 21)}
+        yield apps
+        for app in apps.values():
+            app.shutdown()
+            app.server_close()
+
+
+@pytest.fixture(scope="module")
+def cert(tmp_path_factory):
+    return certificate(tmp_path_factory.mktemp("cert"), "first", "a.test", "*.w.test")
+
+
+@pytest.fixture
+def rig(program, apps, cert, tmp_path):
+    with Rig(program, tmp_path) as rig:
+        rig.table(task(11), task(21, service=2))
+        rig.update(complete=True, routes=[route("a.test")], certificates=[cert])
+        yield rig
+
+
+def basic(user):
+    return "Authorization: Basic " + base64.b64encode(user.encode()).decode()
+
+
+def names(rig, *headers):
+    return {rig.get("/", *headers).seen["name"] for _ in range(4)}
+
+
+# ---- routes and their options ----
+
+def test_exact_host_and_then_the_longest_path_wins(rig):
+    rig.update(routes=[route("a.test/api", 2), route("a.test/api/v1"), route("*.w.test", 2), route("*.w.test/a/b", 2),
+                       route("x.w.test/a")])
+    for url, name in {"a.test/": 11, "a.test/api": 21, "a.test/api?x": 21, "a.test/apix": 11, "a.test/api/v1/x": 11,
+                      "a.test/api/v2": 21, "A.Test.:443/api/": 21, "a.test//api": 21, "a.test/%61pi": 21,
+                      "a.test/x/../api": 21, "y.w.test/a": 21, "x.w.test/a/b": 11, "x.w.test/b": 21}.items():
+        host, path = url.split("/", 1)
+        assert rig.get("/" + path, host=host).seen["name"] == name, url
+    for host in "b.test", "w.test", "x.y.w.test", "a.test.org", "127.0.0.1", "[::1]":
+        assert rig.get(host=host).status == 404, host
+    for target in "/a%2Fb/C.d;x=%2F?q=100%&r=%7E//../", "/caf%C3%A9/100%25/a..b/.git":
+        assert rig.get(target).seen["path"] == target
+
+
+def test_port_80_redirects_strip_and_hsts(rig):
+    rig.update(routes=[route("both.test", http=HTTP_ALLOW, hsts=True), route("a.test/plain", http=HTTP_ONLY),
+                       route("a.test/v1.0/api", strip=True), route("www.test", redirect="a.test"),
+                       route("a.test/old", redirect="b.test/new", strip=True)])
+    r = rig.get("/x?y", sni=None)
+    assert (r.status, r.headers["Location"]) == (308, "https://a.test/x?y")
+    r = rig.get(host="both.test", sni=None)
+    assert r.seen["x-forwarded-proto"] == "http" and "Strict-Transport-Security" not in r.headers
+    assert rig.get(host="both.test").headers["Strict-Transport-Security"] == "max-age=31536000"
+    assert not {"strict-transport-security", "set-cookie"} & set(rig.get().headers)
+    assert (rig.get("/plain", sni=None).status, rig.get("/plain").status) == (200, 404)
+    for rest, path in {"": "/", "/": "/", "?q": "/?q", "/a:b/v1.0/api?q": "/a:b/v1.0/api?q"}.items():
+        seen = rig.get("/v1.0/api" + rest).seen
+        assert (seen["path"], seen["x-forwarded-prefix"]) == (path, "/v1.0/api")
+    assert rig.get("/x?y", host="www.test").headers["Location"] == "https://a.test/x?y"
+    assert rig.get("/old/x?y").headers["Location"] == "https://b.test/new/x?y"
+
+
+def test_client_address_cannot_be_forged(rig):
+    forged = [f"{name}: 192.0.2.9" for name in ("X-Forwarded-For", "X_Forwarded_For", "X-Real-IP", "Forwarded",
+                                                "X-Forwarded-Host", "X-Forwarded-Proto", "X-Original-URL")]
+    for source in "127.0.0.7", "::1":
+        r = rig.get("/", *forged, source=source)
+        assert r.seen["x-forwarded-for"] == r.seen["x-real-ip"] == source and b"192.0.2.9" not in r.body
+    rig.update(options={"trusted_proxies": ["127.0.1.0/24"]}, routes=[route("a.test", allow=["2001:db8::/33"])])
+    chain = ("X-Forwarded-For: 192.0.2.9, 2001:db8::5, 127.0.1.2", "X-Forwarded-Proto: https")
+    seen = rig.get("/", *chain, source="127.0.1.1", sni=None).seen
+    assert (seen["x-forwarded-for"], seen["x-forwarded-proto"]) == ("2001:db8::5", "https")
+    assert rig.get("/", *chain).status == 403
+    for last in "192.0.2.9", "2001:db8:8000::", "32.1.13.184", "unknown":
+        assert rig.get("/", f"X-Forwarded-For: 2001:db8::5, {last}", source="127.0.1.1").status == 403, last
+
+
+def test_allow_and_auth(rig):
+    rig.update(routes=[route("a.test/net", allow=["127.0.0.8/29", "127.0.1.1/32"]), route("a.test/six", allow=["::/0"]),
+                       route("a.test/ann", users=["ann:a b;c"]), route("a.test/bob", users=["bob:b"]),
+                       route("a.test/nobody", users=[]), route("a.test/blocked", blocked=True)])
+    for source, status in {"127.0.0.7": 403, "127.0.0.8": 200, "127.0.0.15": 200, "127.0.0.16": 403, "127.0.1.1": 200,
+                           "::1": 403}.items():
+        assert rig.get("/net", source=source).status == status, source
+    assert (rig.get("/six", source="::1").status, rig.get("/six").status) == (200, 403)
+    assert rig.get("/ann", basic("ann:a b;c")).status == 200
+    for header in basic("ann:a"), basic("bob:b"), basic(""), "Authorization: x", "X: y":
+        assert rig.get("/ann", header).status == rig.get("/nobody", header).status == 401
+    assert rig.get("/ann", sni=None).status == 308  # no password is asked for without TLS
+    assert rig.get("/blocked").status == 503
+    rig.update(routes=[route("a.test/ann", users=["ann:new"])])
+    assert [rig.get("/ann", basic(user)).status for user in ("ann:a b;c", "ann:new")] == [401, 200]
+
+
+def readings(target):
+    """The paths that various web frameworks take a request target for."""
+    steps = (urllib.parse.unquote, str.lower, lambda p: p.replace("\\", "/"), lambda p: re.sub(";[^/]*", "", p),
+             lambda p: re.split("[\0?#]", p)[0], lambda p: posixpath.normpath(re.sub("/+", "/", p)),
+             lambda p: "/".join(s.strip() for s in p.split("/")), lambda p: re.sub(r"(?<=\w)[. ]+(?=/|$)", "", p))
+    found = new = {target.partition("?")[0]}
+    while new := {step(p) for p in new for step in steps} - found:
+        found = found | new
+    return found
+
+
+@pytest.mark.parametrize("count", [600, pytest.param(40000, marks=pytest.mark.slow)])
+def test_no_spelling_of_a_path_gets_past_auth_or_allow(rig, count):
+    rig.update(routes=[route("a.test/admin", users=["ann:a"]), route("a.test/x/secret", allow=["192.0.2.0/24"]),
+                       route("a.test/admin/public"), route("*.w.test"), route("*.w.test/admin", users=[]),
+                       route("x.w.test/x/secret", blocked=True), route("*.w.test/admin/public")])
+    words = "admin admin Admin %61dmin %2561dmin x x secret secret SECRET public .. . %2e%2E .%252e".split() + [""]
+    separators = r"/ / / / / / / // %2f %252F \ %5c ;a/ ;/ %3b/ ./ %20/ /%09 %00/ %3f/ %23 # ; %".split()
+    rng, passed, wrong = random.Random(1), 0, []
+    c = http.client.HTTPConnection("127.0.0.1")
+    for _ in range(count):
+        parts = [rng.choice(of) for _ in range(rng.randint(1, 4)) for of in (words, separators)]
+        c.sock = c.sock or rig.connect()
+        c.request("GET", "/" + "".join(parts[:rng.choice([-1, None])]), headers={"Host": rng.choice(["a.test", "x.w.test"])})
+        r = c.getresponse()
+        body = r.read()
+        if r.status == 200:
+            passed += 1
+            path = json.loads(body)["path"]
+            wrong += [(path, p) for p in readings(path) if re.match("/admin/(?!public/)|/x/secret/", p + "/")]
+    c.close()
+    assert not wrong, sorted(wrong, key=lambda pair: len(pair[0]))[:20]
+    assert passed > count / 4
+
+
+def test_no_spelling_of_a_host_or_request_gets_past_auth(rig):
+    rig.update(routes=[route("*.w.test"), route("x.w.test", users=[]), route("x.w.test/public"),
+                       route("a.test/Admin", users=[])])
+    for host in ("x.w.test/public", "X.W.TEST", "x.w.test.", "x.w.test..:1", "x.w.test:1@y.w.test", "y@x.w.test",
+                 "%78.w.test", "x.w.test,y.w.test", "y.w.test x.w.test", "*.w.test", "y.w.test:x.w.test", "[x].w.test",
+                 "y.w.test\r\nHost: x.w.test", ""):
+        assert rig.get(host=host).status in (400, 401), host
+    assert rig.get("https://x.w.test/", host="y.w.test").status == 400
+    for target in "/admin", "/Admin", "Admin", "https://a.test/Admin", "*", "/" + "A" * 20000 + "/..;/Admin":
+        assert rig.get(target).status in (400, 401, 414), target[:20]
+    assert rig.get("a.test:443", method="CONNECT").status == 400
+    for upgrade in "h2c", "websocket, H2C", "h2c\r\nUpgrade: other":
+        assert "h2c" not in rig.get("/", "Connection: Upgrade", f"Upgrade: {upgrade}").seen.get("upgrade", "").lower()
+    for path in "//Admin", "/x/../%41dmin", "/ADMIN":
+        assert subprocess.check_output([*CURL, "--http2", "--path-as-is", "-o/dev/null", "-w%{http_version} %{http_code}",
+                                        "https://a.test" + path]) in (b"2 400", b"2 401")
+
+
+def test_sticky_client_keeps_its_task_also_one_that_was_added_later(rig):
+    rig.update(routes=[route("a.test", sticky=True)])
+    rig.table(task(12))
+    cookies = {r.seen["name"]: r.headers["Set-Cookie"] for r in (rig.get() for _ in range(4))}
+    assert cookies[12].endswith("; Path=/; HttpOnly; SameSite=Lax; Secure")
+    for name in 11, 12:
+        cookie = f"Cookie: a=b; {cookies[name].split(';')[0]}; swarm_task=of-a-shorter-path"
+        assert names(rig, cookie) == {name} and "Set-Cookie" not in rig.get("/", cookie).headers
+    rig.table(task(12, serving=False))
+    assert rig.get("/", cookie).headers["Set-Cookie"] == cookies[11]
+    for value in "", "#1", "x" * 5000:
+        assert rig.get("/", f"Cookie: swarm_task={value}").headers["Set-Cookie"] == cookies[11]
+
+
+def test_challenge_is_answered_before_auth_and_redirects(rig):
+    path = "/.well-known/acme-challenge/To-k_en"
+    rig.update(challenges=[{"token": "To-k_en", "key_authorization": "To-k_en.print"}], routes=[route("a.test", users=[])])
+    assert rig.get(path, sni=None).body == rig.get(path, sni=None, host="other.test").body == b"To-k_en.print"
+    rig.update(removed_challenges=["To-k_en"])
+    assert rig.get(path, sni=None).status == 308
+
+
+# ---- protocols ----
+
+@pytest.mark.parametrize("version", ["--http1.1", "--http2"])
+def test_events_are_not_buffered(rig, apps, version):
+    with subprocess.Popen([*CURL, version, "-N", "https://a.test/events"], stdout=subprocess.PIPE) as curl:
+        delays = []
+        for i in range(9):
+            began = time.monotonic()
+            assert curl.stdout.read(9) == b"data: %d\n\n" % i
+            delays.append(time.monotonic() - began)
+            apps[11].proceed.release()
+    assert min(delays[1:]) < 0.15  # MSG_MORE would hold each one for 0.2 s
+
+
+@pytest.mark.parametrize("size", [20 << 20, pytest.param(4100 << 20, marks=pytest.mark.slow)])
+def test_upload(rig, size):
+    with open(rig.folder / "sparse", "w") as f:
+        f.truncate(size)
+    for version in "--http1.1", "--http2":
+        seen = json.loads(subprocess.check_output([*CURL, version, "-T", f.name, "https://a.test/./up", "--path-as-is"]))
+        assert (seen["size"], seen["path"]) == (size, "/up")
+
+
+def test_grpc_streams_in_both_directions_and_returns_its_status(rig, cert):
+    import grpc
+
+    def double(requests, context):
+        yield from (2 * r for r in requests)
+        context.abort(grpc.StatusCode.NOT_FOUND, "the end")
+
+    def requests():
+        yield b"a"
+        yield answered.result(10)
+
+    answered = concurrent.futures.Future()
+    server = grpc.server(concurrent.futures.ThreadPoolExecutor(1), [
+        grpc.method_handlers_generic_handler("a.Test", {"Double": grpc.stream_stream_rpc_method_handler(double)})])
+    server.add_insecure_port("127.0.0.11:9000")
+    server.start()
+    rig.update(routes=[route("a.test", port=9000, protocol=H2C)])
+    with grpc.secure_channel("ipv4:127.0.0.1:443", grpc.ssl_channel_credentials(cert["chain"].encode()), [
+            ("grpc.ssl_target_name_override", "a.test"), ("grpc.enable_http_proxy", 0)]) as channel:
+        call = channel.stream_stream("/a.Test/Double")(requests(), timeout=10)
+        answered.set_result(next(call))
+        assert next(call) == b"aaaa"
+        assert (call.code(), call.details()) == (grpc.StatusCode.NOT_FOUND, "the end")
+    server.stop(0).wait(10)
+
+
+def test_task_with_tls(rig):
+    certificate(rig.folder, "task", "task")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(rig.folder / "task.crt", rig.folder / "task.key")
+    rig.update(routes=[route("a.test", port=9443, protocol=HTTPS)])
+    with App("tls", ("127.0.0.11", 9443), tls) as app, WebSocket(rig.connect(), "a.test") as ws:
+        assert rig.get().seen["name"] == "tls" and ws.echoes()
+        app.shutdown()
+
+
+# ---- tasks ----
+
+def test_connections_to_tasks_are_reused_by_new_clients(rig):
+    assert len({rig.get().seen["peer"][1] for _ in range(30)}) < 15
+
+
+def test_only_failed_connects_are_retried(rig, apps):
+    rig.table(task(13))  # nothing listens there
+    assert names(rig) == {11}
+    assert rig.get("/crash", "Content-Length: 0", method="POST").status == 502
+    assert apps[11].paths.count("/crash") == 1
+
+
+def test_disabled_task_is_busy_until_its_requests_end(rig):
+    with WebSocket(rig.connect(), "a.test") as ws:
+        rig.table(task(12))
+        lines = rig.table(task(11, serving=False), task(12, serving=False))
+        assert "busy 11" in lines and "busy 12" not in lines
+        assert rig.get().status == 503 and ws.echoes()
+        rig.new_controller()
+        assert rig.tell("advance", 0) == ["busy 11"]
+    wait_for("the end of the request", lambda: not rig.tell("advance", 20), 5)
+
+
+def test_silent_node_is_avoided_and_its_sessions_end_when_it_is_down(rig):
+    with WebSocket(rig.connect(), "a.test") as ws:
+        rig.table(task(12))
+        rig.tell("silent", 11)
+        assert names(rig) == {12} and ws.echoes()
+        rig.table(nodes=[{"key": 11, "down": True}])
+        assert ws.sock.recv(1) == b""
+    rig.tell("answers", 11)
+    assert names(rig) == {11, 12}
+
+
+def test_request_that_waits_to_retry_does_not_reach_the_next_service(rig):
+    rig.table(task(13, service=3))
+    rig.update(routes=[route("old.test", 3)])
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(rig.get, host="old.test")
+        wait_for("the request", lambda: "be=b1" in rig.command("show sess"), every=0.01)
+        rig.update(removed_routes=["old.test"])
+        assert f"add map backends 2-{PORT}-0 b2" in rig.update(routes=[route("new.test", 2)])
+        assert waiting.result().status == 503
+    assert f"del map backends 3-{PORT}-0" in rig.tell("advance", 60000)
+    assert "127.0.0.13" not in rig.command("show servers state")
+
+
+# ---- certificates and other text ----
+
+def test_certificates_are_replaced_and_removed_while_connections_stay(rig, cert):
+    renewed = certificate(rig.folder, "first", "a.test")
+    assert rig.served_certificate("x.w.test") == cert["chain"]
+    with WebSocket(rig.connect(), "a.test") as ws:
+        rig.update(certificates=[renewed])
+        assert rig.served_certificate("a.test") == renewed["chain"]
+        pytest.raises(ssl.SSLError, rig.connect, "x.w.test")
+        rig.update(removed_certificates=["first"])
+        pytest.raises(ssl.SSLError, rig.connect)
+        assert ws.echoes() and not rig.command("show ssl cert").removeprefix("# filename").strip()
+
+
+def test_text_never_becomes_a_command(rig, cert):
+    command = "add map values marker 1"
+    for extra in (f"; {command}", f"\n\n{command}\n", " <<", "\\", ":x"):
+        lines = rig.update(
+            options={"trusted_proxies": ["::/0" + extra]},
+            routes=[route("b.test" + extra), route("b.test/a" + extra), route("c.test", redirect="a.test" + extra),
+                    route("a.test/d", allow=["::/0" + extra]), route("a.test/e", auth_salt="00" + extra),
+                    route("f.test", service_name="f" + extra)],
+            challenges=[{"token": "a" + extra, "key_authorization": "a"}, {"token": "b", "key_authorization": "b" + extra}],
+            certificates=[{**cert, "name": "g", "hosts": ["g.test" + extra]},
+                          {"name": "h" + extra, "hosts": ["h.test"], "key": cert["key"] + extra,
+                           "chain": "\ufeff" + cert["chain"].replace("\n", "\r\n\n") + extra}])
+        assert lines.count("invalid") == 9 and "marker" not in rig.command("show map values")
+        assert rig.get("/d").status == rig.get("/e").status == 503
+        assert rig.get(host="f.test", sni="h.test").status == 200
+
+
+def test_bad_certificate_does_not_block_the_next(rig, cert):
+    good = certificate(rig.folder, "good", "good.test")
+    for change, result in (({"key": good["key"]}, "rejected"), ({"chain": cert["chain"] * 60}, "invalid"),
+                           ({"chain": cert["chain"].replace("MII", "\n\nclear map routes\n", 1)}, "rejected")):
+        assert result in rig.update(certificates=[{**cert, "name": "bad", "hosts": ["bad.test"], **change}])
+        pytest.raises(ssl.SSLError, rig.connect, "bad.test")
+    rig.update(certificates=[{**good, "chain": good["chain"] + cert["chain"] * 38}])  # near the limit
+    assert rig.get(sni="good.test").status == 200
+
+
+# ---- starting, adopting and stopping ----
+
+def test_clients_are_refused_until_it_is_filled(program, apps, tmp_path):
+    with Rig(program, tmp_path) as rig:
+        rig.table(task(11))
+        pytest.raises(ConnectionError, rig.get, sni=None)
+        rig.update(complete=True)
+        assert rig.get(sni=None).status == 404
+
+
+def test_adoption_changes_only_what_differs(rig, cert):
+    state = {"complete": True, "options": {"trusted_proxies": ["fd00::/8"], "access_log": True}, "certificates": [cert],
+             "routes": [route("a.test"), route("*.w.test/~a", users=["a:b"], allow=["::/0"])]}
+    rig.table(task(12))
+    rig.update(**state)
+    rig.new_controller()
+    assert rig.table(task(11), task(12)) == []
+    rig.tell("silent", 11)  # there is no leader yet
+    assert names(rig) == {12}
+    rig.tell("answers", 11)
+    assert rig.update(**state) == []
+
+    rig.command("add map routes stale.test/ x; new ssl cert unfinished")
+    rig.command(f"set ssl cert unfinished <<\n{cert['chain']}")
+    rig.new_controller()
+    rig.table(task(12))
+    state["certificates"].append(certificate(rig.folder, "new", "new.test"))
+    assert "del map routes stale.test/" in rig.update(**state)
+    assert rig.get(sni="new.test").status == 200 and names(rig) == {12}
+    assert "unfinished" not in rig.command("show ssl cert")
+
+
+def test_stopping_process_still_disables_servers_and_sends_its_clients_away(rig):
+    rig.process.send_signal(signal.SIGUSR1)
+    wait_for("the header", lambda: rig.get().headers["Connection"] == "close", 2, every=0.01)
+    rig.table(task(11, serving=False), task(12))
+    assert names(rig) == {12}
+
+
+# ---- statistics ----
+
+def test_metrics_and_access_log(rig):
+    rig.update(routes=[route("a.test/none", 9), route("a.test/auth", users=[])])
+    for target in "/", "/", "/sleep/0.03", "/none", "/auth":
+        rig.get(target)
+    rig.get(sni=None)
+    pytest.raises(ssl.SSLError, rig.connect, "unknown.test")
+    lines = rig.tell("metrics")
+    subprocess.run(["promtool", "check", "metrics"], input="\n".join(lines) + "\n", text=True, check=True, timeout=30)
+    series = {k.removeprefix("swarm_route_"): float(v) for k, v in (s.split() for s in lines if s[0] != "#")}
+    main = 'route="a.test",service="s1"'
+    assert {k[15:-1]: v for k, v in series.items() if k.startswith("requests_total") and v} == {
+        main + ',code="2xx"': 3, main + ',code="3xx"': 1, 'route="a.test/none",service="s9",code="5xx"': 1,
+        'route="a.test/auth",service="s1",code="4xx"': 1}
+    assert series['response_seconds_bucket{%s,le="0.025"}' % main] < series["response_seconds_count{%s}" % main] == 3
+    assert series["response_seconds_sum{%s}" % main] >= 0.029
+
+    rig.update(options={"access_log": True})
+    rig.get('/a"b?token=secret')
+    entry = json.loads(wait_for("the log", (rig.folder / "access.log").read_text, 5))
+    assert entry.items() >= {"client": "127.0.0.1", "method": "GET", "host": "a.test", "path": '/a"b', "status": 200,
+                             "service": "s1", "task": f"127.0.0.11:{PORT}"}.items()
