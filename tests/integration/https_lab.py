@@ -42,7 +42,7 @@ class Https:
         """Creates a service that answers "/" and "/admin/" on port 80 with its name."""
         script = f"mkdir -p /w/admin; echo {name} | tee /w/index.html >/w/admin/index.html; exec httpd -f -h /w"
         return self.swarm("service", "create", "--detach", "--no-resolve-image", "--name", name, "--init",
-                          "--update-monitor", "100ms", *options, "busybox:1", "sh", "-c", script, ok=ok)
+                          *options, "busybox:1", "sh", "-c", script, ok=ok)
 
     def routes(self, *options):
         """The rows of "route ls"."""

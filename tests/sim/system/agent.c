@@ -16,6 +16,7 @@
 #include "proto/pb.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/data_plane.h"
+#include "tests/sim/system/https.h"
 #include "tests/sim/system/volume/copies.h"
 #include "tests/sim/system/volume/moves.h"
 #include "tests/sim/system/wrap.h"
@@ -282,6 +283,7 @@ static const char *own_address(void *arg)
 
 static void open_session(void *arg)
 {
+    static struct sw_rpc_method methods[2];
     struct node *n = arg;
     const struct session_options options = { .loop = &sim.current->loop,
                                              .identity = identity,
@@ -294,12 +296,15 @@ static void open_session(void *arg)
                                              .on_state = on_state,
                                              .on_refused = on_refused,
                                              .self = own_address,
-                                             .methods = &data_plane_ping,
-                                             .n_methods = 1,
+                                             .methods = methods,
+                                             .n_methods = SW_ARRAY_LEN(methods),
                                              .arg = n };
     struct sw_err err;
 
     check_session_lost(n);
+    methods[0] = data_plane_ping;
+    methods[1] = https_method;
+    https_agent_started(n);
     memset(n->key_epochs, 0, sizeof(n->key_epochs));
     if (session_new(&n->session, &options, &err) < 0 || listen_for_leader(n, &err) < 0 ||
         session_start(n->session, (const char *const *)n->managers.v, n->managers.n, &err) < 0)

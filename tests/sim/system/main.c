@@ -22,7 +22,8 @@
 
 static const char usage[] =
     "usage: sim_system [--seed N] [--seeds COUNT] [--replay] [--keep-going] [--summary] [-v]\n"
-    "                  [--replaced-leader] [--cron] [--exclusive] [--volumes] [--combinations]\n"
+    "                  [--replaced-leader] [--cron] [--https] [--exclusive] [--volumes] "
+    "[--combinations]\n"
     "  --seed N        the first seed (default 1)\n"
     "  --seeds COUNT   how many consecutive seeds to run (default 1)\n"
     "  --replay        run each seed twice and compare the hashes of the traces\n"
@@ -30,6 +31,7 @@ static const char usage[] =
     "  --summary       print a line for each seed that passes\n"
     "  -v              print all faults, requests, changes and log lines\n"
     "  --replaced-leader  run a fixed scenario instead of random faults\n"
+    "  --https         run only services with routes, and check what the proxies get\n"
     "  --exclusive     run only exclusive services, with many partitions\n"
     "  --volumes       run services with local volumes, and check their data\n"
     "  --combinations  run services with random combinations of settings, and check progress\n"
@@ -42,6 +44,7 @@ static const struct scenario {
     { "", scenario_run },
     { "replaced-leader", scenario_replaced_leader },
     { "cron", scenario_cron },
+    { "https", scenario_https },
     { "exclusive", scenario_exclusive },
     { "volumes", scenario_volumes },
     { "combinations", scenario_combinations },
@@ -150,17 +153,12 @@ static const struct scenario *find_scenario(const char *option)
 static bool parse_options(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        { "seed", required_argument, NULL, 's' },
-        { "seeds", required_argument, NULL, 'n' },
-        { "replay", no_argument, NULL, 'r' },
-        { "keep-going", no_argument, NULL, 'k' },
-        { "summary", no_argument, NULL, 'm' },
-        { "replaced-leader", no_argument, NULL, 'c' },
-        { "cron", no_argument, NULL, 'c' },
-        { "exclusive", no_argument, NULL, 'c' },
-        { "volumes", no_argument, NULL, 'c' },
-        { "combinations", no_argument, NULL, 'c' },
-        { NULL, 0, NULL, 0 },
+        { "seed", required_argument, NULL, 's' },   { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },       { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },      { "replaced-leader", no_argument, NULL, 'c' },
+        { "cron", no_argument, NULL, 'c' },         { "https", no_argument, NULL, 'c' },
+        { "exclusive", no_argument, NULL, 'c' },    { "volumes", no_argument, NULL, 'c' },
+        { "combinations", no_argument, NULL, 'c' }, { NULL, 0, NULL, 0 },
     };
     int index = 0;
     int c;

@@ -10,6 +10,8 @@ void scenario_run(void);
 void scenario_replaced_leader(void);
 /** scenario_cron() - the same for the scheduled jobs of cron.c. */
 void scenario_cron(void);
+/** scenario_https() - the same for the routes of https.c. */
+void scenario_https(void);
 /** scenario_exclusive() - the same for the exclusive services of exclusive_slots.c. */
 void scenario_exclusive(void);
 /** scenario_volumes() - the same for the services with local volumes of volume/. */

@@ -1,0 +1,260 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Routes as users set them up and get them wrong, on a manager and two workers."""
+import base64
+import contextlib
+import json
+import pathlib
+import subprocess
+
+import pytest
+
+from conftest import ApiError, make_lab, wait_for
+from https_lab import Https
+from test_alerts import HOST, serve
+
+STACK = """
+services:
+  site:
+    image: busybox:1
+    init: true
+    command: [sh, -c, "mkdir -p /w; echo stack >/w/index.html; exec httpd -f -p 8000 -h /w"]
+    deploy:
+      labels:
+        swarm.route: stack.test,port=8000,auth=staff
+        swarm.route.www: www.stack.test,redirect=stack.test
+secrets:
+  staff: {file: staff.txt}
+"""
+
+
+@pytest.fixture(scope="module")
+def https():
+    """The service "shop" has its route before HTTPS is enabled."""
+    lab = make_lab("routes", 3, managers=1)
+    try:
+        https = Https(lab)
+        assert 'until you run "swarm https enable"' in https.create("shop", "--route", "shop.test")
+        assert [r["Cause"] for r in https.routes()] == ["disabled"]
+        assert not lab.wait_running("shop", 1)[0].get("NetworksAttachments")
+        https.create("traefik", "--publish", "443:80", "--replicas", "0")
+        assert "in use by service 'traefik'" in https.swarm("https", "enable", ok=False)
+        https.swarm("service", "rm", "traefik")
+        assert "Only one active node can run the proxy" in https.enable()
+        https.expect("shop.test", "shop")
+        yield https
+    finally:
+        lab.down()
+
+
+@pytest.fixture(autouse=True)
+def remove_services(https):
+    yield
+    for s in https.lab.api("GET", "/services"):
+        if s["Spec"]["Name"] not in ("shop", "swarm-proxy"):
+            https.lab.api("DELETE", "/services/" + s["ID"])
+
+
+def problem(https, service, cause):
+    rows = wait_for(cause, lambda: [r for r in https.routes("-f", "service=" + service) if r["Cause"] == cause], 20)
+    return rows[0]["Problem"]
+
+
+def update(https, *args, ok=True):
+    return https.swarm("service", "update", "--detach", *args, ok=ok)
+
+
+def login(text):
+    return {"Authorization": "Basic " + base64.b64encode(text.encode()).decode()}
+
+
+def task_ids(https, service):
+    return {t["ID"] for t in https.lab.tasks(service, desired_state="running")}
+
+
+def test_every_node_serves_the_route(https):
+    for node in 1, 2, 3:
+        https.expect("shop.test", "shop", node=node)
+    assert https.get("http://shop.test/a?b", 3).headers["Location"] == "https://shop.test/a?b"
+    wait_for("the row", lambda: https.swarm("route", "ls").split()[6:10] == ["shop.test", "shop", "1/1", "cluster"])
+    assert https.proxies() == {"node1": "serving"}
+
+
+def test_further_routes_and_their_rollback_replace_no_task(https):
+    tasks = task_ids(https, "shop")
+    update(https, "--route-add", "Second.Test/,hsts", "shop")
+    assert "Strict-Transport-Security" in https.expect("second.test", "shop").headers
+    update(https, "--route-add", "second.test,allow=10.9.0.0/16", "shop")
+    https.expect("second.test", 403)
+    https.swarm("service", "rollback", "--detach", "shop")
+    https.expect("second.test", "shop")
+    update(https, "--route-rm", "second.test", "shop")
+    https.expect("http://second.test", 404)
+    assert "has no route second.test" in update(https, "--route-rm", "second.test", "shop", ok=False)
+    assert https.lab.service("shop")["Spec"]["Labels"] == {"swarm.route": "shop.test"}
+    assert task_ids(https, "shop") == tasks
+
+
+def test_options_refuse_what_labels_only_warn_about(https):
+    assert 'unknown option "prot"' in https.create("b", "--route", "b.test,prot=80", ok=False)
+    assert "shop already has the route" in https.create("b", "--route", "shop.test", ok=False)
+    for name, options, warning, cause, advice in [
+        ("taken", ["-l", "swarm.route=shop.test"], "shop already has it", "conflict", "remove it from one"),
+        ("typo", ["-l", "swarm.route=b.test,prot=80"], "is not served", "label", "the options are port"),
+        ("misplaced", ["--container-label", "swarm.route=c.test"], "must be a service label", "label", "deploy.labels"),
+        ("host", ["-l", "swarm.route=d.test", "--network", "host"], "cannot reach", "label", "from that network"),
+        ("job", ["-l", "swarm.route=e.test", "--mode", "replicated-job"], "a job cannot", "label", "a job cannot"),
+        ("empty", ["--route", "f.test"], "", "tasks", "swarm service why empty"),
+    ]:
+        assert warning in https.create(name, "--constraint", "node.hostname==none", *options)
+        assert advice in problem(https, name, cause)
+    https.expect("f.test", 503)
+    assert https.get("shop.test").text == "shop"
+
+
+def test_a_protected_path_never_falls_to_a_shorter_route(https):
+    https.create("admin", "-l", "swarm.route=shop.test/admin,auht=users", "--endpoint-mode", "dnsrr")
+    https.expect("shop.test/admin/", 503)
+    assert "secret users does not exist" in update(https, "--route-add", "shop.test/admin,auth=users", "admin")
+    assert "user:password" in problem(https, "admin", "auth")
+    assert https.get("shop.test/admin/").status == 503
+    https.swarm("secret", "create", "users", "-", stdin="\ufeffann:one\r\n")
+    https.expect("shop.test/admin/", "admin", headers=login("ann:one"))
+    assert https.get("shop.test/admin/").status == 401
+    https.swarm("secret", "update", "users", "-", stdin="ann:two\n")
+    https.expect("shop.test/admin/", 401, headers=login("ann:one"))
+    https.expect("shop.test/admin/", "admin", headers=login("ann:two"))
+    https.swarm("secret", "rm", "users")
+    https.expect("shop.test/admin/", 503, headers=login("ann:two"))
+
+
+def test_a_stack_has_routes_and_a_repeated_deploy_changes_nothing(https, tmp_path):
+    (tmp_path / "stack.yml").write_text(STACK)
+    (tmp_path / "staff.txt").write_text("bob:pass\n")
+    deploy = ["stack", "deploy", "--resolve-image", "never", "-c", str(tmp_path / "stack.yml"), "s"]
+    https.swarm(*deploy)
+    https.expect("stack.test", "stack", headers=login("bob:pass"))
+    assert https.expect("www.stack.test/a", 308).headers["Location"] == "https://stack.test/a"
+    tasks = task_ids(https, "s_site")
+    https.swarm(*deploy, "--prune")
+    https.lab.docker("service", "update", "--detach", "--label-add", "swarm.route.b=docker.test,port=8000", "s_site")
+    https.expect("docker.test", "stack")
+    assert https.get("stack.test", headers=login("bob:pass")).text == "stack"
+    assert task_ids(https, "s_site") == tasks
+
+
+def test_users_can_neither_change_nor_forge_the_proxy(https):
+    for command in ["rm"], ["stop"], ["rollback"], ["update", "--constraint-rm", "node.https==true"]:
+        assert "is a built-in service" in https.swarm("service", *command, "swarm-proxy", ok=False)
+    with pytest.raises(ApiError, match="runtime proxy is not supported"):
+        https.lab.create("forged", Runtime="proxy")
+    assert "swarm-proxy" in https.create("other", "--publish", "443:80", ok=False)
+    assert "swarm-proxy" in https.lab.docker("service", "ls").stdout
+
+
+def test_enable_changes_only_the_given_settings(https):
+    tasks = task_ids(https, "swarm-proxy")
+    https.enable("--trusted-proxy", "10.1.0.0/16,fd00::1")
+    assert "fd00::1/128" in https.enable("--access-log")
+    assert "without host bits" in https.swarm("https", "enable", "--trusted-proxy", "10.1.2.3/8", ok=False)
+    with pytest.raises(ApiError, match='"Acceslog" is unknown'):
+        https.lab.api("POST", "/https/enable", {"Acceslog": True})
+    https.enable("--trusted-proxy", "", "--access-log=false")
+    assert https.swarm("https", "status", "--format", "{{.AccessLog}} {{len .TrustedProxies}}") == "false 0\n"
+    assert task_ids(https, "swarm-proxy") == tasks
+    assert "/https/enable" in https.swarm("system", "audit", "--format", "json")
+
+
+def heap_has(pid, needle):
+    with open(f"/proc/{pid}/mem", "rb", 0) as memory:
+        for line in pathlib.Path(f"/proc/{pid}/maps").read_text().splitlines():
+            start, end = (int(address, 16) for address in line.split()[0].split("-"))
+            with contextlib.suppress(OSError):
+                if line.split()[1].startswith("rw") and memory.seek(start) and needle in memory.read(end - start):
+                    return True
+    return False
+
+
+def test_a_worker_gets_keys_only_with_the_label(https):
+    lab = https.lab
+    pem = subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                          "-subj", "/CN=own.test", "-addext", "subjectAltName=DNS:own.test", "-days", "90", "-keyout", "-"],
+                         check=True, text=True, capture_output=True, timeout=30).stdout
+    key = pem.splitlines()[2]
+    own = Https(lab)
+    own.trust(pem[pem.index("-----BEGIN CERTIFICATE"):])
+    https.swarm("cert", "add", "-", stdin=pem)
+    https.create("own", "--route", "own.test", "--constraint", "node.hostname==node3")
+    own.expect("own.test", "own", node=2)
+    with own.no_lost_request("own.test", node=2):
+        https.swarm("node", "update", "--label-add", "swarm.https=true", "node2")
+        wait_for("two proxies", lambda: https.proxies() == {"node1": "serving", "node2": "serving"})
+        own.expect("own.test", "own", node=3)
+        assert [heap_has(lab.pid("swarmd", node), key.encode()) for node in (2, 3)] == [True, False]
+        https.swarm("node", "update", "--label-rm", "swarm.https", "node2")
+        wait_for("the proxy to stop", lambda: not lab.api("GET", '/containers/json?filters={"name":["swarm-proxy"]}', node=2))
+    files = subprocess.run(["grep", "-rlsF", "-D", "skip", "-e", key, f"/var/lib/swarm-lab/{lab.name}"],
+                           capture_output=True, timeout=60)
+    assert not files.stdout
+
+
+@pytest.mark.slow
+def test_a_wrong_port_is_explained_and_alerted(https):
+    with serve(https.lab, 9000) as server:
+        https.swarm("alert", "add", "test", f"http://{HOST}:9000/")
+        https.create("wrong", "--route", "wrong.test,port=8000")
+        assert "nothing listens on port 8000" in problem(https, "wrong", "port")
+        alert, = wait_for("the alert", lambda: [r.body for r in server.requests if "route-failing" in r.body], 60)
+        assert "wrong.test: nothing listens" in alert
+        update(https, "--route-add", "wrong.test", "wrong")
+        https.expect("wrong.test", "wrong")
+        assert problem(https, "wrong", "") == ""
+        wait_for("its end", lambda: len([r for r in server.requests if "route-failing" in r.body]) == 2, 90)
+        https.swarm("alert", "rm", "test")
+
+
+@pytest.mark.slow
+def test_the_proxy_grows_and_restarts_without_losing_a_request(https):
+    def replace(change):
+        old, = task_ids(https, "swarm-proxy")
+        change()
+        wait_for("a new task", lambda: https.lab.api("GET", "/tasks/" + old)["Status"]["State"] == "shutdown", 60)
+
+    labels = [f"-lswarm.route.{i}=h{i}.test,port={i},http=only" for i in range(1, 301)]
+    with https.no_lost_request("shop.test", node=3):
+        replace(lambda: https.create("many", *labels))
+        assert "BACKENDS=1024" in json.dumps(https.lab.service("swarm-proxy")["Spec"])
+        https.expect("http://h80.test", "many")
+        replace(lambda: https.swarm("service", "restart", "--detach", "swarm-proxy"))
+
+
+@pytest.mark.slow
+def test_another_proxy_can_keep_its_address_during_a_migration(https):
+    lab, tasks = https.lab, task_ids(https, "shop")
+    assert "shop.test would stop working" in https.swarm("https", "disable", ok=False)
+    https.swarm("https", "disable", "--force")
+    https.create("traefik", "--publish", "80:80", "-l", "swarm.host-ip=" + lab.ip(2))
+    https.enable("--host-ip", lab.ip(1))
+    https.expect("shop.test", "shop")
+    https.expect("http://shop.test", "traefik", node=2)
+    https.swarm("service", "rm", "traefik")
+    https.enable("--host-ip", "")
+    https.expect("shop.test", "shop", node=2)
+    assert task_ids(https, "shop") == tasks
+
+
+@pytest.mark.slow
+def test_routes_and_their_owners_survive_a_reboot_with_autolock(https):
+    https.create("older", "--route", "older.test")
+    https.create("newer", "--route", "contested.test")
+    https.expect("contested.test", "newer")
+    update(https, "--label-add", "swarm.route=contested.test", "older")
+    problem(https, "older", "conflict")
+    https.swarm("update", "--autolock")
+    key = https.swarm("unlock-key", "-q")
+    https.lab.run("kill", 1, "all")
+    https.lab.run("start", 1)
+    https.swarm("unlock", stdin=key)
+    https.expect("contested.test", "newer", timeout=60)
+    https.swarm("service", "rm", "newer")
+    https.expect("contested.test", "older")
+    https.swarm("update", "--autolock=false")
