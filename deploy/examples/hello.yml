@@ -9,6 +9,8 @@ services:
       - hello
     deploy:
       replicas: 4
+      labels:
+        swarm.route: hello.test
       update_config:
         parallelism: 2
         order: start-first
