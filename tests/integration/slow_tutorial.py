@@ -18,6 +18,9 @@ from test_manual import PLACEHOLDER, QUERY, match, parse
 
 pytestmark = pytest.mark.slow
 LAPTOP = 4
+# The machines have no package source, but they see the host's HAProxy.
+HAPROXY = ("Package: haproxy\nStatus: install ok installed\nVersion: 2.6\nArchitecture: all\n"
+           "Maintainer: none\nDescription: of the host\n")
 
 
 class Handler(http.server.SimpleHTTPRequestHandler):
@@ -35,6 +38,8 @@ def machines(tmp_path):
     try:
         made = Machines(lab, LAPTOP, tmp_path)
         made.trust(1, 2, 3)
+        for i in 1, 2, 3:
+            made.sh(i, f"cd /var/lib/dpkg; echo '{HAPROXY}' >>status; touch info/haproxy.list")
         made.client("rm /usr/local/bin/swarm")
         yield made
     finally:
