@@ -892,9 +892,9 @@ static void on_end(void *arg)
     managed_free(sw_steal(a->managed_plugins));
     member_stop(a->member);
     addresses_free(sw_steal(a->addresses));
-    node_backup_stop(a->backup);
     volume_mover_fini(&a->mover);
     replication_free(sw_steal(a->replication));
+    node_backup_stop(a->backup);
     event_swarm_free(a->swarm_events);
     a->swarm_events = NULL;
     worker_free(a->worker);

@@ -11,8 +11,11 @@
 #include <fcntl.h>
 #include <stdio.h> /* renameat2(2) */
 #include <string.h>
+#include <sys/statvfs.h>
 #include <time.h>
 
+#include "agent/volume/copy/local.h"
+#include "agent/volume/replicated.h"
 #include "agent/volume/staging_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -25,16 +28,23 @@
 #define NOTE_MAX_BYTES 512
 #define KEPT_NAME_MAX  160 /* characters of the volume's name, before the suffix */
 
+/* The loop must not access the file system of a replicated volume, so its note is next to the volumes. */
+static char *note_path(const struct volumes *all, const char *name)
+{
+    if (volume_replica_in_effect(all, name) != NULL)
+        return sw_asprintf("%s/." NOTE "-%s", all->dir, name);
+    return volume_find(all, name) != NULL ? sw_asprintf("%s/%s/" NOTE, all->dir, name) : NULL;
+}
+
 char *volume_restored_by(const struct volumes *all, const char *name, const char *id)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s/" NOTE, all->dir, name);
+    SW_CLEANUP(sw_free_ptr) char *path = note_path(all, name);
     SW_CLEANUP(sw_buf_fini) struct sw_buf note = SW_BUF_INIT;
     const size_t len = strlen(id);
     struct sw_err ignored;
 
-    if (volume_find(all, name) == NULL ||
-        sw_file_read(path, NOTE_MAX_BYTES, &note, &ignored) != 0 || note.len <= len ||
-        memcmp(note.data, id, len) != 0 || note.data[len] != ' ')
+    if (path == NULL || sw_file_read(path, NOTE_MAX_BYTES, &note, &ignored) != 0 ||
+        note.len <= len || memcmp(note.data, id, len) != 0 || note.data[len] != ' ')
         return NULL;
     return sw_strdup(sw_buf_str(&note) + len + 1);
 }
@@ -55,7 +65,8 @@ static char *unused_kept_name(struct volumes *all, const char *name)
     }
 }
 
-static int create_kept(struct volume_staging *s, struct sw_err *err)
+/* Return: the empty volume, borrowed; NULL with @err set. */
+static const struct volume *create_kept(const struct volume_staging *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = unused_kept_name(s->all, s->name);
     SW_CLEANUP(pb_free_ptr)
@@ -66,9 +77,16 @@ static int create_kept(struct volume_staging *s, struct sw_err *err)
     volume_add_label(&record->n_labels, &record->labels, SW_LABEL_BACKUP, "off");
     wish.labels = record->labels;
     wish.n_labels = record->n_labels;
-    if (volume_create(s->all, &wish, &kept, err) < 0)
+    return volume_create(s->all, &wish, &kept, err) < 0 ? NULL : kept;
+}
+
+static int move_to_kept(struct volume_staging *s, struct sw_err *err)
+{
+    const struct volume *kept = create_kept(s, err);
+
+    if (kept == NULL)
         return err->code;
-    s->kept = sw_steal(name);
+    s->kept = sw_strdup(kept->name);
     return rename(s->data, kept->path) < 0 ? sw_err_errno(err, errno, "create '%s'", kept->path)
                                            : 0;
 }
@@ -97,7 +115,7 @@ static int prepare(const struct volume_restore *r, const char *id, struct sw_err
     const bool exists = volume_refresh(s->all, s->name) != NULL;
 
     if (volume_staging_check(s, err) < 0 || (!exists && write_new_record(r, err) < 0) ||
-        (exists && volume_dir_has_entries(s->target_data) && create_kept(s, err) < 0))
+        (exists && volume_dir_has_entries(s->target_data) && move_to_kept(s, err) < 0))
         return err->code;
     sw_buf_printf(&note, "%s %s", id, s->kept != NULL ? s->kept : "");
     return volume_write_file(path, &note, err);
@@ -153,4 +171,80 @@ int volumes_restore(const struct volume_restore *list, size_t n, const char *id,
             (void)volume_remove(list[i].staging->all, unused, true, &ignored);
     }
     return r;
+}
+
+/* ---- replicated volumes ---------------------------------------------------------------------- */
+
+struct replica_restore {
+    struct volume_staging *staging;
+    char *id, *kept;
+    void (*done)(void *arg, const struct sw_err *err);
+    void *arg;
+};
+
+static void replica_restore_free(struct replica_restore *r)
+{
+    sw_free(r->id);
+    sw_free(r->kept);
+    sw_free(r);
+}
+
+static void on_replica_replaced(void *arg, const struct sw_err *failed)
+{
+    struct replica_restore *r = arg;
+    struct volumes *all = r->staging->all;
+    SW_CLEANUP(sw_free_ptr) char *path = failed == NULL ? note_path(all, r->staging->name) : NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf note = SW_BUF_INIT;
+    struct sw_err err;
+
+    sw_buf_printf(&note, "%s %s", r->id, r->kept);
+    if (path != NULL && volume_write_file(path, &note, &err) == 0) {
+        sw_syncer_add(all->o.syncer, path);
+        sw_syncer_add(all->o.syncer, all->dir);
+    }
+    if (failed != NULL)
+        (void)sw_err_set(&err, SW_E_CONFLICT,
+                         "volume %s: %s; if it still has its former files, remove volume %s",
+                         r->staging->name, failed->msg, r->kept);
+    r->done(r->arg, failed != NULL ? &err : NULL);
+    replica_restore_free(r);
+}
+
+int volume_replica_check_restore(const struct volumes *all, const struct volume_replica *v,
+                                 struct sw_err *err)
+{
+    const struct local_copy_room room = local_copy_room(all->dir);
+    struct statvfs fs; /* ext4 answers from memory */
+
+    if (volume_replica_check_usable(v, err) < 0)
+        return err->code;
+    if (statvfs(v->path, &fs) == 0 &&
+        (fs.f_blocks - fs.f_bfree) * fs.f_frsize + room.reserve_bytes / 2 > room.available_bytes)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "the node has no room to keep the present files of volume %s", v->name);
+    return 0;
+}
+
+int volume_replica_restore(struct volume_replica *v, struct volume_staging *s, const char *id,
+                           void (*done)(void *arg, const struct sw_err *err), void *arg,
+                           struct sw_err *err)
+{
+    struct volume_replacement files = { .from = s->data,
+                                        .discard = true,
+                                        .done = on_replica_replaced };
+    const struct volume *kept =
+        volume_replica_check_restore(s->all, v, err) < 0 ? NULL : create_kept(s, err);
+    struct replica_restore *r;
+    struct sw_err ignored;
+
+    if (kept == NULL)
+        return err->code;
+    files.keep = kept->path;
+    files.arg = r = sw_malloc(sizeof(*r));
+    *r = (struct replica_restore){ s, sw_strdup(id), sw_strdup(kept->name), done, arg };
+    if (v->replace_files(v, &files, err) == 0)
+        return 0;
+    (void)volume_remove(s->all, r->kept, true, &ignored);
+    replica_restore_free(r);
+    return err->code;
 }

@@ -55,6 +55,16 @@ struct volume_restore {             /* borrowed */
 int volumes_restore(const struct volume_restore *list, size_t n, const char *id,
                     struct sw_err *err);
 
+struct volume_replica;
+/** volume_replica_check_restore() - Return: 0 if @v is usable, and the node has room for a copy of its files. */
+int volume_replica_check_restore(const struct volumes *all, const struct volume_replica *v,
+                                 struct sw_err *err);
+/** volume_replica_restore() - volumes_restore() for the replicated volume @v, whose files must be copied. @s is
+ * borrowed until @done, which is called once and later, with NULL on success. Return: 0; < 0 without @done. */
+int volume_replica_restore(struct volume_replica *v, struct volume_staging *s, const char *id,
+                           void (*done)(void *arg, const struct sw_err *err), void *arg,
+                           struct sw_err *err);
+
 /** volume_restored_by() - Return: NULL unless the last volumes_restore() of the volume @name had this @id.
  * Otherwise the name of the volume with the former files, or ""; release with sw_free(). */
 char *volume_restored_by(const struct volumes *all, const char *name, const char *id);

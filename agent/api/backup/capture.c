@@ -19,6 +19,7 @@
 #include "agent/api/volume/pause.h"
 #include "agent/api/volume/users.h"
 #include "agent/volume/copy/local.h"
+#include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
@@ -313,17 +314,25 @@ static void on_tick(void *arg)
 
 /* ---- POST /nodes/{id}/captures --------------------------------------------------------------- */
 
-static json_t *volume_json(const struct volume *v, bool live)
+static void add_source(struct capture *c, const struct writers *all,
+                       struct local_copy_source *source, const Swarm__V1__VolumeRecord *record,
+                       Swarm__V1__VolumeIdentity *identity)
 {
-    SW_CLEANUP(sw_free_ptr)
-    char *record = backup_record_encode(v->record, v->durable != NULL ? v->durable : v->identity);
+    SW_CLEANUP(sw_free_ptr) char *encoded = backup_record_encode(record, identity);
     json_t *labels = json_object();
 
-    for (size_t i = 0; i < v->record->n_labels; i++)
-        (void)json_object_set_new(labels, v->record->labels[i]->key,
-                                  json_string(v->record->labels[i]->value));
-    return json_pack("{s:s,s:b,s:o,s:s}", "Name", v->name, "Live", live, "Labels", labels, "Record",
-                     record);
+    source->live = writers_mode(all, source->name, record) == SW_BACKUP_LIVE;
+    local_copy_add(c->copy, source);
+    sw_strs_add(&c->names, source->name);
+    if (!source->live)
+        sw_strs_add(&c->paused_names, source->name);
+    for (size_t i = 0; i < record->n_labels; i++)
+        (void)json_object_set_new(labels, record->labels[i]->key,
+                                  json_string(record->labels[i]->value));
+    (void)json_array_append_new(
+        c->volumes, json_pack("{s:s,s:s,s:b,s:o,s:s}", "Name", source->name, "Driver",
+                              source->may_freeze ? VOLUME_REPLICATED_DRIVER : "local", "Live",
+                              source->live, "Labels", labels, "Record", encoded));
 }
 
 static int add_volume(struct capture *c, const struct writers *all, const json_t *wanted,
@@ -334,22 +343,27 @@ static int add_volume(struct capture *c, const struct writers *all, const json_t
     struct local_copy_source source = { .name = name,
                                         .previous = previous != NULL ? previous : "" };
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
+    const struct volume_replica *replica;
     const struct volume *v;
 
     if (name == NULL || sw_strs_has(&c->names, name))
         return sw_err_set(err, SW_E_INVALID, "each volume needs a Name of its own");
     if (volume_find_files(c->b->a, name, &path, err) < 0)
         return err->code;
-    v = volume_find(c->b->a->volumes, name);
-    if (v == NULL)
-        return sw_err_set(err, SW_E_PRECONDITION, "volume %s is anonymous", name);
     source.path = path;
-    source.live = writers_mode(all, name, v->record) == SW_BACKUP_LIVE;
-    local_copy_add(c->copy, &source);
-    sw_strs_add(&c->names, name);
-    if (!source.live)
-        sw_strs_add(&c->paused_names, name);
-    (void)json_array_append_new(c->volumes, volume_json(v, source.live));
+    replica = volume_replica_in_effect(c->b->a->volumes, name);
+    v = volume_find(c->b->a->volumes, name);
+    if (replica != NULL) {
+        const Swarm__V1__VolumeRecord record = backup_record_of_replica(replica);
+
+        source.may_freeze = true;
+        source.generation = replica->mount_id;
+        add_source(c, all, &source, &record, NULL);
+    } else if (v != NULL) {
+        add_source(c, all, &source, v->record, v->durable != NULL ? v->durable : v->identity);
+    } else {
+        return sw_err_set(err, SW_E_PRECONDITION, "volume %s is anonymous", name);
+    }
     return 0;
 }
 

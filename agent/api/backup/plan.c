@@ -4,9 +4,11 @@
  * Two volumes are in one group if a container writes to both. Read-only mounts do not count, or a volume
  * with certificates would make all its users pause together. */
 #include "agent/api/backup/priv.h"
+#include "agent/api/backup/record.h"
 #include "agent/api/backup/writers.h"
 #include "agent/api/volume/users.h"
 #include "agent/volume/plugin/plugin_volume.h"
+#include "agent/volume/replicated.h"
 #include "agent/worker/policy.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
@@ -52,6 +54,15 @@ static void classify(struct plan *p, const char *name, const Swarm__V1__VolumeRe
         (void)json_object_set_new(p->included, name, json_true());
 }
 
+static void classify_replica(void *arg, const struct volume_replica *v)
+{
+    const Swarm__V1__VolumeRecord record = backup_record_of_replica(v);
+    struct plan *p = arg;
+
+    if (v->primary && volume_replica_in_effect(p->a->volumes, v->name) == v)
+        classify(p, v->name, &record, false);
+}
+
 static void add_volumes_of(struct plan *p, const struct writer *w, struct sw_strs *group)
 {
     for (size_t i = 0; i < w->spec->n_mounts; i++) {
@@ -93,9 +104,10 @@ void backup_on_plan(struct http_request *req, void *arg)
     for (size_t i = 0; i < volumes_count(p.a->volumes); i++) {
         const struct volume *v = volumes_at(p.a->volumes, i);
 
-        if (!volume_is_anonymous(v))
+        if (!volume_is_anonymous(v) && volume_replica_in_effect(p.a->volumes, v->name) == NULL)
             classify(&p, v->name, v->record, v->missing);
     }
+    volume_replicas_each(p.a->volumes, classify_replica, &p);
     plugin_volumes_each(p.a->volumes, exclude_plugin_volume, &p);
     while (json_object_size(p.included) > 0)
         (void)json_array_append_new(groups, take_group(&p));

@@ -1,11 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/api/backup/record.h"
 
+#include "agent/volume/replicated.h"
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
 #include "common/base/text.h"
 #include "proto/pb.h"
 #include "proto/pb_limits.h"
+
+Swarm__V1__VolumeRecord backup_record_of_replica(const struct volume_replica *v)
+{
+    Swarm__V1__VolumeRecord record = SWARM__V1__VOLUME_RECORD__INIT;
+
+    record.labels = (Swarm__V1__Label **)(uintptr_t)v->labels;
+    record.n_labels = v->n_labels;
+    return record;
+}
 
 char *backup_record_encode(const Swarm__V1__VolumeRecord *record,
                            Swarm__V1__VolumeIdentity *identity)

@@ -6,6 +6,11 @@
 #include "common/base/err.h"
 #include "swarm/v1/volume.pb-c.h"
 
+struct volume_replica;
+
+/** backup_record_of_replica() - a record with the labels of @v, which it borrows. */
+Swarm__V1__VolumeRecord backup_record_of_replica(const struct volume_replica *v);
+
 /** backup_record_encode() - @record with @identity, which may be NULL. Return: release with sw_free(). */
 char *backup_record_encode(const Swarm__V1__VolumeRecord *record,
                            Swarm__V1__VolumeIdentity *identity);

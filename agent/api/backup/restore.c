@@ -13,6 +13,7 @@
 #include "agent/api/backup/stop_users.h"
 #include "agent/api/volume/archive.h"
 #include "agent/volume/copy/local.h"
+#include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
@@ -40,6 +41,7 @@ struct restore {
     struct http_request *req; /* NULL: none */
     struct sw_strs names;
     struct stop_users *users;
+    struct staged *copying; /* into a replicated volume, which cannot be interrupted; or NULL */
 };
 
 static struct restore *find_restore(const struct node_backup *b, const char *id)
@@ -91,6 +93,7 @@ static void restore_free(void *arg)
 {
     struct restore *r = arg;
 
+    assert(r->copying == NULL);
     end_commit(r);
     sw_list_each_safe(l, &r->staged) staged_free(sw_list_entry(l, struct staged, link));
     sw_timer_fini(&r->idle);
@@ -99,7 +102,17 @@ static void restore_free(void *arg)
     sw_free(r);
 }
 
-/* A request for a restore replaces its commit in progress, which a former leader may have sent. */
+/* A new leader finds the commit of the former one in progress, and gets its reply.
+ * Return: false if there is no such commit. @r may be NULL. */
+static bool take_over_commit(struct restore *r, struct http_request *req)
+{
+    if (r == NULL || r->req == NULL)
+        return false;
+    http_reply_error(r->req, 503, "another request has taken the restore over");
+    r->req = req;
+    return true;
+}
+
 static struct restore *open_restore(struct node_backup *b, const char *id)
 {
     struct restore *r = find_restore(b, id);
@@ -112,8 +125,8 @@ static struct restore *open_restore(struct node_backup *b, const char *id)
         sw_timer_init(&r->idle, b->a->loop, restore_free, r);
         sw_list_push_back(&b->restores, &r->link);
     }
-    end_commit(r);
-    sw_timer_start(&r->idle, BACKUP_IDLE_S * UINT64_C(1000));
+    if (r->req == NULL)
+        sw_timer_start(&r->idle, BACKUP_IDLE_S * UINT64_C(1000));
     return r;
 }
 
@@ -126,7 +139,7 @@ void backup_on_restore_delete(struct http_request *req, void *arg)
 {
     struct restore *r = find_restore(arg, http_arg(req, "restore"));
 
-    if (r != NULL)
+    if (r != NULL && r->req == NULL)
         restore_free(r);
     http_reply_empty(req, 204);
 }
@@ -151,8 +164,13 @@ static int on_stage_progress(const struct http_request *req, void *arg, struct s
 static void on_staged(const struct http_request *req, void *arg, struct volume_staging *staging)
 {
     struct restore *r = open_restore(arg, http_query(req, "restore"));
-    struct staged *s = sw_calloc(1, sizeof(*s));
+    struct staged *s;
 
+    if (sw_strs_has(&r->names, http_arg(req, "name"))) { /* it is being committed already */
+        volume_staging_free(staging);
+        return;
+    }
+    s = sw_calloc(1, sizeof(*s));
     s->name = sw_strdup(http_arg(req, "name"));
     s->staging = staging;
     staged_free(find_staged(r, s->name));
@@ -180,28 +198,39 @@ void backup_on_stage(struct http_request *req, void *arg)
 
 /* ---- the commit ------------------------------------------------------------------------------ */
 
-static void add_if_committed(const struct node_backup *b, const char *id, const char *name,
-                             json_t *list)
+struct committed {
+    const struct volumes *volumes;
+    const char *id;
+    json_t *list;
+};
+
+static void add_if_committed(const struct committed *c, const char *name)
 {
-    SW_CLEANUP(sw_free_ptr) char *kept = volume_restored_by(b->a->volumes, name, id);
+    SW_CLEANUP(sw_free_ptr) char *kept = volume_restored_by(c->volumes, name, c->id);
 
     if (kept != NULL)
-        (void)json_array_append_new(list, json_pack("{s:s,s:s}", "Name", name, "Kept", kept));
+        (void)json_array_append_new(c->list, json_pack("{s:s,s:s}", "Name", name, "Kept", kept));
+}
+
+static void add_replica_if_committed(void *arg, const struct volume_replica *v)
+{
+    add_if_committed(arg, v->name);
 }
 
 static void reply_committed(struct http_request *req, const struct node_backup *b)
 {
-    const char *id = http_arg(req, "restore");
-    json_t *list = json_array();
+    struct committed c = { b->a->volumes, http_arg(req, "restore"), json_array() };
 
-    for (size_t i = 0; i < volumes_count(b->a->volumes); i++)
-        add_if_committed(b, id, volumes_at(b->a->volumes, i)->name, list);
-    volume_reply_when_synced(req, b->a, json_pack("{s:o}", "Committed", list));
+    for (size_t i = 0; i < volumes_count(c.volumes); i++)
+        add_if_committed(&c, volumes_at(c.volumes, i)->name);
+    volume_replicas_each(c.volumes, add_replica_if_committed, &c);
+    volume_reply_when_synced(req, b->a, json_pack("{s:o}", "Committed", c.list));
 }
 
 void backup_on_restore_inspect(struct http_request *req, void *arg)
 {
-    if (backup_check_policy(arg, req))
+    if (backup_check_policy(arg, req) &&
+        !take_over_commit(find_restore(arg, http_arg(req, "restore")), req))
         reply_committed(req, arg);
 }
 
@@ -211,26 +240,44 @@ static void fail_commit(struct restore *r, const struct sw_err *err)
     end_commit(r);
 }
 
-static int exchange_all(struct restore *r, struct sw_err *err)
+static void continue_commit(void *arg, const struct sw_err *failed);
+
+/* Replicated volumes come first, one after the other, because they are more likely to fail. */
+static int replace_next(struct restore *r, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) struct volume_restore *list = sw_calloc(r->names.n + 1, sizeof(*list));
+    SW_CLEANUP(sw_free_ptr)
+    struct volume_restore *local = sw_calloc(r->names.n + 1, sizeof(*local));
+    size_t n_local = 0;
 
     for (size_t i = 0; i < r->names.n; i++) {
-        const struct staged *s = find_staged(r, r->names.v[i]);
+        struct volume_replica *replica = volume_replica_in_effect(r->b->a->volumes, r->names.v[i]);
+        struct staged *s = find_staged(r, r->names.v[i]);
 
-        assert(s != NULL);
-        list[i] = (struct volume_restore){ s->staging, s->record };
+        if (s == NULL)
+            continue;
+        if (replica == NULL) {
+            local[n_local++] = (struct volume_restore){ s->staging, s->record };
+            continue;
+        }
+        if (volume_replica_restore(replica, s->staging, r->id, continue_commit, r, err) < 0)
+            return err->code;
+        r->copying = s;
+        return 0;
     }
-    return volumes_restore(list, r->names.n, r->id, err);
+    return volumes_restore(local, n_local, r->id, err);
 }
 
-static void on_users_stopped(void *arg, const struct sw_err *failed)
+/* Called when the users have stopped, and after each replicated volume. */
+static void continue_commit(void *arg, const struct sw_err *failed)
 {
     struct restore *r = arg;
     struct sw_err err;
 
-    if (failed == NULL && exchange_all(r, &err) < 0)
+    staged_free(sw_steal(r->copying));
+    if (failed == NULL && replace_next(r, &err) < 0)
         failed = &err;
+    if (r->copying != NULL)
+        return;
     for (size_t i = 0; i < r->names.n; i++) {
         if (failed == NULL)
             log_info("volume restored volume=%s restore=%s", r->names.v[i], r->id);
@@ -250,10 +297,15 @@ static int add_to_commit(struct restore *r, const json_t *wanted, bool keep_iden
     const char *name = docker_json_str(wanted, "Name");
     const char *record = docker_json_str(wanted, "Record");
     SW_CLEANUP(sw_free_ptr) char *kept = NULL;
+    const struct volume_replica *replica;
+    const struct volume *created;
     struct staged *s;
 
-    if (name == NULL || sw_strs_has(&r->names, name))
+    if (name == NULL || name[0] == '\0' || sw_strs_has(&r->names, name))
         return sw_err_set(err, SW_E_INVALID, "each volume needs a Name of its own");
+    if (docker_json_bool(wanted, "Empty", false))
+        return volume_create(r->b->a->volumes, &(struct volume_wish){ .name = name }, &created,
+                             err);
     s = find_staged(r, name);
     kept = volume_restored_by(r->b->a->volumes, name, r->id);
     if (kept != NULL) {
@@ -270,7 +322,8 @@ static int add_to_commit(struct restore *r, const json_t *wanted, bool keep_iden
     if (!keep_identity)
         pb_free(sw_steal(s->record->identity));
     sw_strs_add(&r->names, name);
-    return 0;
+    replica = volume_replica_in_effect(r->b->a->volumes, name);
+    return replica != NULL ? volume_replica_check_restore(r->b->a->volumes, replica, err) : 0;
 }
 
 static int read_commit(struct restore *r, struct sw_err *err)
@@ -299,10 +352,12 @@ void backup_on_restore_commit(struct http_request *req, void *arg)
     if (!backup_check_policy(b, req))
         return;
     r = open_restore(b, http_arg(req, "restore"));
+    if (take_over_commit(r, req))
+        return;
     r->req = req;
     sw_timer_stop(&r->idle);
     if (read_commit(r, &err) < 0)
         fail_commit(r, &err);
     else
-        r->users = stop_users_new(b->a, &r->names, on_users_stopped, r);
+        r->users = stop_users_new(b->a, &r->names, continue_commit, r);
 }

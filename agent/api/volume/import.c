@@ -198,7 +198,8 @@ static void on_files_synced(void *arg, void *data, const struct sw_err *failed)
 
     (void)data;
     x->sync = NULL;
-    if (failed == NULL && volume_replica_in_effect(x->a->volumes, x->name) != NULL) {
+    if (failed == NULL && x->events.staged == NULL &&
+        volume_replica_in_effect(x->a->volumes, x->name) != NULL) {
         commit_to_replica(x, volume_replica_find(x->a->volumes, x->name));
         return;
     }

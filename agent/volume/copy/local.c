@@ -53,6 +53,7 @@ void local_copy_add(struct local_copy *c, const struct local_copy_source *source
                                            .previous = sw_strdup(source->previous),
                                            .generation = source->generation,
                                            .live = source->live,
+                                           .may_freeze = source->may_freeze,
                                            .inodes = sw_asprintf("%s/%zu.inodes", c->dir, i),
                                            .listing = sw_asprintf("%s/%zu.listing", c->dir, i),
                                            .tree = sw_asprintf("%s/%zu", c->dir, i) };
@@ -149,8 +150,9 @@ static bool can_clone(const struct local_copy *c, const struct local_volume *v)
     SW_CLEANUP(sw_close_ptr) int to = open(c->dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     struct stat source, target;
 
-    return from >= 0 && to >= 0 && stat(v->source, &source) == 0 && fstat(to, &target) == 0 &&
-           source.st_dev == target.st_dev && ioctl(to, FICLONE, from) == 0;
+    return !v->may_freeze && from >= 0 && to >= 0 && stat(v->source, &source) == 0 &&
+           fstat(to, &target) == 0 && source.st_dev == target.st_dev &&
+           ioctl(to, FICLONE, from) == 0;
 }
 
 static int check_room(const struct local_copy *c, struct sw_err *err)
@@ -187,6 +189,12 @@ static int make_directory(struct local_copy *c, struct sw_err *err)
 
 /* ---- the steps ------------------------------------------------------------------------------- */
 
+static int run_pass(struct local_copy *c, struct local_volume *v, enum local_pass kind,
+                    struct sw_err *err)
+{
+    return v->may_freeze ? local_pass_in_child(c, v, kind, err) : local_pass(c, v, kind, err);
+}
+
 static bool has_fingerprint(const struct local_volume *v, const char *fingerprint)
 {
     return fingerprint[0] != '\0' && strcmp(v->result.fingerprint, fingerprint) == 0;
@@ -201,7 +209,7 @@ static int scan_unchanged(struct local_copy *c, struct sw_err *err)
 
         if (v->changed)
             continue;
-        if (local_pass(c, v, LOCAL_SCAN, err) < 0)
+        if (run_pass(c, v, LOCAL_SCAN, err) < 0)
             return err->code;
         v->changed = !has_fingerprint(v, v->previous);
         c->needs_pause |= is_copied(v);
@@ -222,7 +230,7 @@ static int copy_changed(struct local_copy *c, enum local_pass kind, struct sw_er
 
         if (!is_copied(v))
             continue;
-        if (local_pass(c, v, kind, err) < 0)
+        if (run_pass(c, v, kind, err) < 0)
             return err->code;
         c->needs_pause |= !has_fingerprint(v, before.fingerprint);
     }

@@ -27,6 +27,7 @@ struct local_copy_source { /* the strings are copied */
     const char *previous;  /* the fingerprint of an earlier copy, or "" */
     uint64_t generation;   /* must change whenever the file system may have lost unsynced changes */
     bool live;             /* it only gets a fingerprint, and is not copied */
+    bool may_freeze; /* its block device can be suspended, so only child processes access it */
 };
 
 struct local_copy_result {

@@ -11,7 +11,7 @@
 struct local_volume {
     char *name, *source, *previous;
     uint64_t generation;
-    bool live;
+    bool live, may_freeze;
     bool changed;  /* it differs, or may differ, from the earlier copy */
     char *inodes;  /* a directory with a copy of each inode that is not a directory */
     char *listing; /* a file with the tree as the last pass has seen it; see local_listing.c */
@@ -48,6 +48,11 @@ enum local_pass {
 /** local_pass() - walk @v, and set all of @v->result but the path. Return: as local_copy_prepare(). */
 int local_pass(struct local_copy *c, struct local_volume *v, enum local_pass kind,
                struct sw_err *err);
+
+/* local_child.c */
+/** local_pass_in_child() - local_pass() in a child process. syscalls: clone, kill, wait4 */
+int local_pass_in_child(struct local_copy *c, struct local_volume *v, enum local_pass kind,
+                        struct sw_err *err);
 
 /* local_file.c */
 struct local_file {

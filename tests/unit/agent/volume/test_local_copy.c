@@ -26,7 +26,7 @@ struct fixture {
     char previous[2][LOCAL_COPY_FINGERPRINT_CHARS + 1]; /* of the volumes "a" and "b" */
     unsigned quiet_s, seed;
     uint64_t generation;
-    bool b_is_live, reliable;
+    bool a_may_freeze, b_is_live, reliable;
     struct local_copy *c;
     struct sw_err err;
 };
@@ -97,9 +97,10 @@ static void begin(struct fixture *f)
     drop(f);
     wait_for_tick();
     f->c = local_copy_new(f->dir, f->quiet_s);
+    local_copy_add(f->c, &(struct local_copy_source){ "a", "a", f->previous[0], f->generation,
+                                                      false, f->a_may_freeze });
     local_copy_add(f->c,
-                   &(struct local_copy_source){ "a", "a", f->previous[0], f->generation, false });
-    local_copy_add(f->c, &(struct local_copy_source){ "b", "b", f->previous[1], 0, f->b_is_live });
+                   &(struct local_copy_source){ "b", "b", f->previous[1], 0, f->b_is_live, false });
     assert_int_equal(local_copy_prepare(f->c, &f->err), 0);
 }
 
@@ -257,6 +258,20 @@ static void live_volume_is_not_copied(void **state)
     assert_string_equal(capture(f), "");
 }
 
+static void child_process_reports_results_and_errors(void **state)
+{
+    struct fixture *f = with_ctimes(state);
+
+    f->a_may_freeze = true;
+    put("a/file", 0, MIB, 'x');
+    assert_string_equal(capture(f), "ab");
+    assert_string_equal(capture(f), "");
+    put("a/file", 0, 1, 'y');
+    begin(f);
+    assert_int_equal(rename("a", "gone"), 0);
+    assert_int_equal(local_copy_final_pass(f->c, &f->err), -ENOENT);
+}
+
 static void canceled_copy_fails(void **state)
 {
     struct fixture *f = *state;
@@ -324,6 +339,7 @@ int main(void)
         T(open_file_with_a_recent_write_gets_no_fingerprint),
         T(volume_that_changes_after_its_scan_is_copied_too),
         T(live_volume_is_not_copied),
+        T(child_process_reports_results_and_errors),
         T(canceled_copy_fails),
         T(copy_equals_the_source_after_random_changes_between_passes),
     };

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * local_child.c - run a pass in a child process.
+ *
+ * A process cannot exit while one of its threads waits for a suspended block device. Only swarmd can resume the
+ * device of a replicated volume, so such a thread would prevent the very restart that ends its wait. */
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "agent/volume/copy/local_priv.h"
+#include "common/base/fd.h"
+
+#define CANCEL_POLL_MS 50
+
+struct outcome {
+    struct local_copy_result result;
+    struct sw_err err; /* its code is 0 on success */
+};
+static_assert(sizeof(struct outcome) <= PIPE_BUF, "one read(2) gets all of it");
+
+static _Noreturn void run_child(struct local_copy *c, struct local_volume *v, enum local_pass kind,
+                                pid_t parent, int output)
+{
+    struct outcome outcome = { 0 };
+
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent ||
+        dup2(output, STDOUT_FILENO) < 0)
+        _exit(1);
+    closefrom(STDERR_FILENO + 1); /* above all, the lock of the state directory */
+    outcome.err.code = local_pass(c, v, kind, &outcome.err);
+    outcome.result = v->result;
+    _exit(sw_write_all(STDOUT_FILENO, &outcome, sizeof(outcome)) < 0);
+}
+
+static int read_outcome(const struct local_copy *c, int input, struct outcome *out,
+                        struct sw_err *err)
+{
+    while (poll(&(struct pollfd){ .fd = input, .events = POLLIN }, 1, CANCEL_POLL_MS) <= 0) {
+        if (local_check_cancel(c, err) < 0)
+            return err->code;
+    }
+    if (read(input, out, sizeof(*out)) != sizeof(*out))
+        return sw_err_set(err, SW_E_INTERNAL, "the process that copies the volume has died");
+    if (out->err.code < 0)
+        *err = out->err;
+    return out->err.code;
+}
+
+int local_pass_in_child(struct local_copy *c, struct local_volume *v, enum local_pass kind,
+                        struct sw_err *err)
+{
+    const pid_t parent = getpid();
+    struct outcome outcome = { 0 };
+    int ends[2];
+    pid_t child;
+    int r;
+
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return sw_err_errno(err, errno, "create a pipe");
+    child = fork();
+    if (child == 0)
+        run_child(c, v, kind, parent, ends[1]);
+    r = child < 0 ? sw_err_errno(err, errno, "start a process") : 0;
+    (void)close(ends[1]);
+    if (child > 0) {
+        r = read_outcome(c, ends[0], &outcome, err);
+        (void)kill(child, SIGKILL);
+        (void)TEMP_FAILURE_RETRY(waitpid(child, NULL, 0));
+    }
+    (void)close(ends[0]);
+    v->result = outcome.result;
+    return r;
+}
