@@ -1,6 +1,6 @@
 set(quick view volume orchestrator scheduler allocator leader daemon)
 # In dependency order.
-foreach(dir view store consensus keys autoscaler exclusive volume orchestrator scheduler allocator volume/move volume/use address restore volume/replicator leader certs acme
+foreach(dir view store consensus keys autoscaler exclusive volume orchestrator scheduler allocator volume/move volume/use volume/restore address restore volume/replicator leader certs acme
             snapshot/policy snapshot problems alerts https/policy control https dispatcher ca why
             visualizer api metrics daemon)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})

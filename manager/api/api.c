@@ -21,7 +21,9 @@
 #include "manager/api/volume/backup_routes.h"
 #include "manager/api/volume/move_routes.h"
 #include "manager/api/volume/replicated_routes.h"
+#include "manager/api/volume/restore_routes.h"
 #include "manager/api/volume/volume_routes.h"
+#include "manager/snapshot/volume_restores.h"
 #include "manager/why/why.h"
 
 int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
@@ -45,6 +47,13 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
     a->why = why_new(o->loop, a->view, o->turns);
     a->lists = api_lists_new(o->loop, o->turns, o->list_stall_ms);
     a->barrier = api_barrier_new(a);
+    a->volume_restores = volume_restores_new(&(struct volume_restores_options){
+        .loop = o->loop,
+        .view = a->view,
+        .proposer = a->control->proposer,
+        .sessions = { a->view, o->self, o->node_conn, o->arg },
+        .is_leader = o->is_leader,
+    });
     *out = a;
     return 0;
 }
@@ -58,6 +67,7 @@ void api_stop(struct api *a)
     a->barrier = NULL;
     api_lists_free(a->lists);
     a->lists = NULL;
+    volume_restores_free(sw_steal(a->volume_restores));
     why_free(sw_steal(a->why));
     if (a->events != NULL)
         api_events_stop(a->events);
@@ -107,6 +117,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_task_routes, api_task_routes_n },
         { api_volume_move_routes, api_volume_move_routes_n },
         { api_replicated_routes, api_replicated_routes_n },
+        { api_volume_restore_routes, api_volume_restore_routes_n },
         { api_node_routes, api_node_routes_n },
         { api_network_routes, api_network_routes_n },
         { api_swarm_routes, api_swarm_routes_n },

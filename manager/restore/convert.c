@@ -178,6 +178,7 @@ static const struct {
 } resource_types[] = {
     { RESOURCE_BACKUP_STATUS, 0, drop },
     { RESOURCE_BACKUP_VOLUME, 0, drop },
+    { RESOURCE_VOLUME_RESTORE, 0, drop },
     { RESOURCE_FLOATING_ADDRESS, SW_BIT(HOLD_ADDRESSES), reset_address },
 };
 

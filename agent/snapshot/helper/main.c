@@ -16,6 +16,7 @@
 #include "agent/snapshot/helper/prune.h"
 #include "agent/snapshot/helper/read.h"
 #include "agent/snapshot/helper/restic.h"
+#include "agent/snapshot/helper/restore_volumes.h"
 #include "agent/snapshot/helper/setup.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -45,6 +46,7 @@ static const struct command {
     { "list", read_list, NULL, 0 },
     { "manifest", read_manifest, LOCK_PRUNE, LOCK_SH },
     { "verify", read_verify, LOCK_PRUNE, LOCK_SH },
+    { "restore-volumes", restore_volumes, LOCK_PRUNE, LOCK_SH },
     { "restore", read_restore, LOCK_PRUNE, LOCK_SH },
 };
 

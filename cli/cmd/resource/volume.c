@@ -6,6 +6,7 @@
 #include "cli/cmd/resource/volume_cluster.h"
 #include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/resource/volume_move.h"
+#include "cli/cmd/resource/volume_restore.h"
 #include "cli/cmd/system/prune.h"
 #include "cli/spec/parts.h"
 #include "common/base/macro.h"
@@ -202,6 +203,20 @@ const struct command cmd_volume[] = {
       .summary = "Remove unused local volumes",
       .options = prune_volumes_options,
       .run = prune_run_volumes },
+    { .name = "restore",
+      .usage = "[OPTIONS] [NODE/]VOLUME [VOLUME...]",
+      .summary = "Restore volumes from a scheduled backup",
+      .more = "The containers that use them are restarted, on another node if theirs is gone.\n"
+              "The files that are replaced are kept as a new volume.",
+      .options = volume_restore_options,
+      .min = 1,
+      .max = CMD_ANY,
+      .run = volume_restore_run },
+    { .name = "restores",
+      .usage = "[OPTIONS]",
+      .summary = "List current and recent restores of volumes",
+      .options = volume_restores_options,
+      .run = volume_restores_run },
     { .name = "rm",
       .aliases = "remove",
       .usage = "[OPTIONS] VOLUME [VOLUME...]",

@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/resource/volume_restore.h"
+
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cmd/common.h"
+#include "cli/cmd/names.h"
+#include "cli/render/escape.h"
+#include "cli/render/progress.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+
+#define RESTORES_PATH      "/nodes/volumes/restores"
+#define POLL_US            100000
+#define REQUEST_TIMEOUT_MS 30000
+#define OUTAGE_NS          (120 * SW_NS_PER_S) /* how long the swarm may be unreachable */
+
+static bool is_at(const json_t *restore, const char *stage)
+{
+    return strcmp(js_str(restore, "Stage"), stage) == 0;
+}
+
+static bool has_ended(const json_t *restore)
+{
+    return is_at(restore, "complete") || is_at(restore, "failed");
+}
+
+static const char *activity_of(const json_t *restore)
+{
+    if (js_get(restore, "Progress") != NULL)
+        return js_str(restore, "Progress.status");
+    if (is_at(restore, "waiting"))
+        return "waiting for an earlier restore";
+    return is_at(restore, "planning") ? "reading the backup" : js_str(restore, "Stage");
+}
+
+/* ---- following a restore --------------------------------------------------------------------- */
+
+static int report(const json_t *restore, struct sw_err *err)
+{
+    const char *node = js_str(restore, "Node");
+    json_t *each;
+    size_t i;
+
+    if (is_at(restore, "failed"))
+        return sw_err_set(err, SW_E_PRECONDITION, "the restore failed: %s",
+                          js_str(restore, "Error"));
+    json_array_foreach(js_get(restore, "Volumes"), i, each)
+    {
+        char saved[SW_RFC3339_MAX];
+
+        sw_rfc3339(cmd_time(each, "SavedAt") / SW_NS_PER_S * SW_NS_PER_S, saved);
+        if (js_get(each, "SavedAt") != NULL)
+            printf("Restored %s on %s as of %s (backup %s)\n", js_str(each, "Name"), node, saved,
+                   js_str(restore, "Backup"));
+        if (js_str(each, "Kept")[0] != '\0')
+            printf("Its former files are kept until you run: swarm volume rm %s/%s\n", node,
+                   js_str(each, "Kept"));
+    }
+    json_array_foreach(js_get(restore, "Notes"), i, each)
+    {
+        printf("Note: %s\n", js_text(each));
+    }
+    return 0;
+}
+
+static void on_interrupt(int signal)
+{
+    static const char text[] =
+        "\nThe restore continues in the background. \"volume restores\" shows it, "
+        "and \"volume restore --cancel\" aborts it.\n";
+    ssize_t ignored = write(STDERR_FILENO, text, sizeof(text) - 1);
+
+    (void)ignored;
+    _exit(128 + signal);
+}
+
+/* Requests fail while the managers elect a leader, and the restore goes on regardless. */
+static int follow(struct client *c, const char *id, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(progress_fini) struct progress p = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    int64_t answered_ns = sw_mono_ns();
+
+    progress_init(&p, stdout, args_bool(args, "quiet"));
+    p.once = true;
+    url_path(&url, RESTORES_PATH "/", id, "");
+    client_set_timeout(c, REQUEST_TIMEOUT_MS);
+    (void)signal(SIGINT, on_interrupt);
+    for (;; (void)usleep(POLL_US)) {
+        json_auto_t *answer = NULL;
+        const int r = client_call(c, "GET", sw_buf_str(&url), NULL, &answer, err);
+        json_auto_t *restore = escape_json(answer);
+
+        if (r == SW_E_NOT_FOUND || (r < 0 && sw_mono_ns() - answered_ns > OUTAGE_NS))
+            return sw_err_wrap(err, "cannot follow the restore %s, which may still be in progress",
+                               id);
+        if (r < 0)
+            continue;
+        answered_ns = sw_mono_ns();
+        progress_put(&p, args->pos.v[0], activity_of(restore),
+                     js_int(restore, "Progress.progressDetail.current"),
+                     js_int(restore, "Progress.progressDetail.total"));
+        if (has_ended(restore))
+            return report(restore, err);
+    }
+}
+
+/* ---- the commands ---------------------------------------------------------------------------- */
+
+/* @what is the ID of a restore, or a volume as it was given to one. */
+static int cancel(struct cli *cli, const char *what, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *restores = NULL;
+    json_t *restore;
+    size_t i;
+
+    if (cli_get(cli, RESTORES_PATH, &restores, err) < 0)
+        return err->code;
+    json_array_foreach(restores, i, restore)
+    {
+        if (has_ended(restore) || (strcmp(js_str(restore, "ID"), what) != 0 &&
+                                   !js_array_has(js_get(restore, "Requested"), what)))
+            continue;
+        if (url.len > 0)
+            return sw_err_set(err, SW_E_INVALID, "several restores match %s: specify the ID", what);
+        url_path(&url, RESTORES_PATH "/", js_str(restore, "ID"), "/cancel");
+    }
+    if (url.len == 0)
+        return sw_err_set(err, SW_E_NOT_FOUND, "no restore of %s is in progress", what);
+    if (cmd_post(cli, sw_buf_str(&url), NULL, err) < 0)
+        return err->code;
+    escape_printf(stdout, "%s\n", what);
+    return 0;
+}
+
+/* An unset shell variable must not turn "--name $NEW" into a restore over the volume itself. */
+static int check_options(const struct args *args, struct sw_err *err)
+{
+    static const char *const with_value[] = { "at", "name", "node" };
+    bool any = args->pos.n > 1 || args_bool(args, "only");
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(with_value); i++) {
+        any |= args_set(args, with_value[i]);
+        if (args_set(args, with_value[i]) && args_str(args, with_value[i])[0] == '\0')
+            return sw_err_set(err, SW_E_INVALID, "--%s must not be empty", with_value[i]);
+    }
+    if (any && args_bool(args, "cancel"))
+        return sw_err_set(err, SW_E_INVALID, "--cancel takes only a volume or the ID of a restore");
+    return 0;
+}
+
+int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *body = json_pack("{s:[],s:b}", "Volumes", "Only", args_bool(args, "only"));
+    SW_CLEANUP(sw_free_ptr) char *node = NULL;
+    json_auto_t *answer = NULL;
+    struct client *c = NULL;
+
+    if (check_options(args, err) < 0)
+        return err->code;
+    if (args_bool(args, "cancel"))
+        return cancel(cli, args->pos.v[0], err);
+    if (names_self(cli, args_str(args, "node"), &node, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < args->pos.n; i++) {
+        if (json_array_append_new(js_get(body, "Volumes"), json_string(args->pos.v[i])) < 0)
+            return sw_err_set(err, SW_E_INVALID, "the name of a volume is not valid UTF-8");
+    }
+    js_set_str(body, "Backup", args_str(args, "at"));
+    js_set_str(body, "Name", args_str(args, "name"));
+    js_set_str(body, "Node", node);
+    if (cli_client(cli, &c, err) < 0 ||
+        client_call(c, "POST", RESTORES_PATH, body, &answer, err) < 0)
+        return err->code;
+    if (!args_bool(args, "detach"))
+        return follow(c, js_str(answer, "ID"), args, err);
+    printf("%s\n", js_str(answer, "ID"));
+    return 0;
+}
+
+static json_t *row_of(const json_t *restore)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf volumes = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf details = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *started = cmd_ago(cmd_time(restore, "StartedAt"));
+    const double total = js_num(restore, "Progress.progressDetail.total");
+    json_t *each;
+    size_t i;
+
+    json_array_foreach(js_get(restore, "Requested"), i, each)
+    {
+        sw_buf_printf(&volumes, "%s%s", i > 0 ? "," : "", js_text(each));
+    }
+    sw_buf_puts(&details, has_ended(restore) ? js_str(restore, "Error") : activity_of(restore));
+    if (total > 0)
+        sw_buf_printf(&details, " %.0f%%",
+                      100 * js_num(restore, "Progress.progressDetail.current") / total);
+    json_array_foreach(js_get(restore, "Volumes"), i, each)
+    {
+        if (js_str(each, "Kept")[0] != '\0')
+            sw_buf_printf(&details, "%skept %s", details.len > 0 ? "; " : "", js_str(each, "Kept"));
+    }
+    return json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s}", "ID", js_str(restore, "ID"), "Volumes",
+                     sw_buf_str(&volumes), "Backup", js_str(restore, "Backup"), "Node",
+                     js_str(restore, "Node"), "Stage", js_str(restore, "Stage"), "Started", started,
+                     "Details", sw_buf_str(&details));
+}
+
+int volume_restores_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    static const struct table_column columns[] = {
+        { "ID", "ID" },           { "Volumes", "VOLUMES" }, { "Backup", "BACKUP" },
+        { "Node", "NODE" },       { "Stage", "STAGE" },     { "Started", "STARTED" },
+        { "Details", "DETAILS" },
+    };
+    static const struct table table = {
+        columns,
+        SW_ARRAY_LEN(columns),
+        "{{.ID}}\t{{.Volumes}}\t{{.Backup}}\t{{.Node}}\t{{.Stage}}\t{{.Started}}\t{{.Details}}",
+        "ID",
+    };
+    json_auto_t *rows = json_array();
+    json_auto_t *answer = NULL;
+    json_auto_t *restores = NULL;
+
+    if (cli_get(cli, RESTORES_PATH, &answer, err) < 0)
+        return err->code;
+    restores = escape_json(answer);
+    for (size_t i = json_array_size(restores); i-- > 0;)
+        (void)json_array_append_new(rows, row_of(json_array_get(restores, i)));
+    return cmd_table(&table, rows, args, err);
+}
+
+const struct option volume_restore_options[] = {
+    { "at", 0, OPT_STRING, NULL, "ID of the backup (default the newest that has the volume)", NULL,
+      NULL, false },
+    { "cancel", 0, OPT_BOOL, NULL, "Abort a restore that has not replaced any files yet", NULL,
+      NULL, false },
+    { "detach", 'd', OPT_BOOL, NULL, "Print the ID of the restore instead of waiting for it", NULL,
+      NULL, false },
+    { "name", 0, OPT_STRING, NULL, "Create a volume with this name, and leave the original alone",
+      NULL, NULL, false },
+    { "node", 0, OPT_STRING, NULL, "Node to restore to (default the one with the current copy)",
+      NULL, NULL, false },
+    { "only", 0, OPT_BOOL, NULL, "Allow other volumes of the same containers to keep newer data",
+      NULL, NULL, false },
+    { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    OPTION_END,
+};
+
+const struct option volume_restores_options[] = { OPTION_FORMAT, OPTION_QUIET_IDS, OPTION_END };

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/api/volume/restore_routes.h"
+
+#include "common/base/macro.h"
+#include "common/http/object_name.h"
+#include "manager/api/api_priv.h"
+#include "manager/control/backup/volume_restore.h"
+#include "manager/snapshot/volume_restores.h"
+#include "manager/why/text.h"
+#include "proto/pb.h"
+
+static json_t *texts_json(char *const *texts, size_t n)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < n; i++)
+        (void)json_array_append_new(list, why_text(texts[i]));
+    return list;
+}
+
+static json_t *restore_json(const struct api *a, const Swarm__V1__Resource *stored)
+{
+    static const char *const stages[] = { "planning", "restoring", "activating", "complete",
+                                          "failed" };
+    const Swarm__V1__VolumeRestore *r = volume_restore_of(a->view, stored);
+    const bool waits =
+        r->stage == RESTORE_STAGE(PLANNING) && stored != volume_restore_next(a->view);
+    json_t *volumes = json_array();
+    json_t *j;
+
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        json_t *volume = json_pack("{s:o,s:s}", "Name", why_text(r->volumes[i]->name), "Kept",
+                                   r->volumes[i]->kept);
+
+        if (r->volumes[i]->saved_ns > 0)
+            api_set_time(volume, "SavedAt", (uint64_t)r->volumes[i]->saved_ns);
+        (void)json_array_append_new(volumes, volume);
+    }
+    j = json_pack("{s:s,s:s,s:o,s:o,s:o,s:o,s:o,s:o,s:O*}", "ID", stored->name, "Stage",
+                  waits ? "waiting" : stages[r->stage], "Requested",
+                  texts_json(r->references, r->n_references), "Backup", why_text(r->backup_id),
+                  "Node", why_text(r->hostname), "Volumes", volumes, "Notes",
+                  texts_json(r->notes, r->n_notes), "Error", why_text(r->error), "Progress",
+                  volume_restores_progress(a->volume_restores, stored->meta->key));
+    api_set_time(j, "StartedAt", (uint64_t)r->started_ns);
+    return j;
+}
+
+static void on_list(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    json_t *list;
+
+    if (!api_enter(a, req))
+        return;
+    list = json_array();
+    resource_each(r, a->view, RESOURCE_VOLUME_RESTORE)
+    {
+        (void)json_array_append_new(list, restore_json(a, r));
+    }
+    http_reply_json(req, 200, list);
+}
+
+/* Return: NULL if the request has been taken over or answered. */
+static const Swarm__V1__Resource *find(struct api *a, struct http_request *req)
+{
+    const Swarm__V1__Resource *stored;
+
+    if (!api_enter(a, req))
+        return NULL;
+    stored = resource_find(a->view, RESOURCE_VOLUME_RESTORE, http_arg(req, "id"));
+    if (stored == NULL)
+        http_reply_error(req, 404, "volume restore %.64s not found", http_arg(req, "id"));
+    return stored;
+}
+
+static void on_inspect(struct http_request *req, void *arg)
+{
+    const Swarm__V1__Resource *stored = find(arg, req);
+
+    if (stored != NULL)
+        http_reply_json(req, 200, restore_json(arg, stored));
+}
+
+static int read_request(const struct view *v, json_t *body, Swarm__V1__VolumeRestore *out,
+                        struct sw_err *err)
+{
+    const char *backup = "", *node = "", *name = "";
+    struct view_object *target = NULL;
+    json_t *volumes, *volume;
+    json_error_t why;
+    int only = 0;
+    size_t i;
+
+    if (json_unpack_ex(body, &why, JSON_STRICT, "{s:o,s?s,s?s,s?s,s?b}", "Volumes", &volumes,
+                       "Backup", &backup, "Node", &node, "Name", &name, "Only", &only) < 0)
+        return sw_err_set(err, SW_E_INVALID, "invalid request: %s", why.text);
+    if (node[0] != '\0' && api_find_node(v, node, false, &target, err) < 0)
+        return err->code;
+    json_array_foreach(volumes, i, volume)
+    {
+        if (!json_is_string(volume) || i == VOLUME_RESTORE_VOLUMES_MAX)
+            return sw_err_set(err, SW_E_INVALID, "Volumes must have 1 to %d strings",
+                              VOLUME_RESTORE_VOLUMES_MAX);
+        pb_add(&out->n_references, &out->references, sw_strdup(json_string_value(volume)));
+    }
+    pb_set_string(&out->backup_id, backup);
+    pb_set_string(&out->new_name, name);
+    out->node = target != NULL ? target->key : 0;
+    out->only = only;
+    return 0;
+}
+
+static void on_start(struct http_request *req, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__VolumeRestore *r = pb_new(&swarm__v1__volume_restore__descriptor);
+    json_auto_t *body = NULL;
+    struct api *a = arg;
+    struct api_write *w;
+    struct sw_err err;
+
+    if (!api_enter(a, req))
+        return;
+    if (http_body_json(req, false, &body, &err) < 0 || read_request(a->view, body, r, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    if (r->n_references > 0)
+        http_set_object_name(req, r->references[0]);
+    w = api_write_new(a, req, api_ok_created);
+    if (control_volume_restore(a->control, r, api_done, w, &err) < 0)
+        api_refuse(w, &err);
+}
+
+static void on_cancel(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+    const Swarm__V1__Resource *stored = find(a, req);
+    struct api_write *w;
+    struct sw_err err;
+
+    if (stored == NULL)
+        return;
+    if (volume_restore_of(a->view, stored)->stage > RESTORE_STAGE(RESTORING) ||
+        volume_restores_may_have_committed(a->volume_restores, stored->meta->key)) {
+        http_reply_error(req, 409, "the restore has ended, or is already replacing the files");
+        return;
+    }
+    w = api_write_new(a, req, api_ok_no_content);
+    if (control_volume_restore_cancel(a->control, stored, api_done, w, &err) < 0)
+        api_refuse(w, &err);
+}
+
+const struct http_route api_volume_restore_routes[] = {
+    { "GET", "/nodes/volumes/restores", on_list, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/volumes/restores", on_start, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/nodes/volumes/restores/{id}", on_inspect, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/nodes/volumes/restores/{id}/cancel", on_cancel, HTTP_BODY_WHOLE, 0 },
+};
+const size_t api_volume_restore_routes_n = SW_ARRAY_LEN(api_volume_restore_routes);

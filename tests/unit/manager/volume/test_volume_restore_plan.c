@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * "swarm volume restore" against a model leader: the choice of entries and node, and the switch to the copy. */
+#include "manager/volume/restore/restore.h"
+#include "tests/unit/manager/volume/fixture.h"
+
+#define DOWN  SWARM__V1__NODE_STATE__NODE_DOWN
+#define READY SWARM__V1__NODE_STATE__NODE_READY
+#define HEX   "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
+static json_t *manifest;
+static Swarm__V1__VolumeRestore request, *r;
+static struct sw_err err;
+
+static void set_level(uint64_t node, uint32_t level)
+{
+    struct txn *x = model_begin(&m);
+
+    describe(x, node)->feature_level = level;
+    model_commit(&m, x);
+}
+
+static int begin(void **state)
+{
+    (void)setup(state);
+    for (size_t i = 0; i < 3; i++)
+        set_level(n[i], SW_LEVEL_AVAILABILITY);
+    manifest = json_pack("{s:s,s:[]}", "ID", "b1", "Volumes");
+    swarm__v1__volume_restore__init(&request);
+    return 0;
+}
+
+static int end(void **state)
+{
+    json_decref(manifest);
+    pb_free(sw_steal(r));
+    return teardown(state);
+}
+
+static void saved(uint64_t key, const char *name, const char *copy_state)
+{
+    const struct view_node *node = view_node(m.view, key);
+
+    json_array_append_new(json_object_get(manifest, "Volumes"),
+                          json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:i}", "Name", name, "NodeID",
+                                    node->o->id, "Hostname", volume_node_name(node), "CopyState",
+                                    copy_state, "Group", "g", "Snapshot", HEX, "SHA256", HEX,
+                                    "File", "data.tar", "Size", 1024));
+}
+
+/* Return: the target's hostname, or the error. */
+static const char *plan(const char *reference)
+{
+    pb_free(r);
+    r = pb_clone(&request);
+    pb_add(&r->n_references, &r->references, sw_strdup(reference));
+    return volume_restore_plan(m.view, manifest, r, &err) < 0 ? err.msg : r->hostname;
+}
+
+#define assert_refused(reference, text) assert_non_null(strstr(plan(reference), text))
+
+static void carry_out(void)
+{
+    volume_restore_committed(r, NULL);
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        if (local_volume_on(view_node(m.view, r->node), r->volumes[i]->name) != NULL)
+            continue;
+        assert_int_equal(volume_restore_activate(m.view, r, m.now_ns, NULL, &err),
+                         SW_E_UNAVAILABLE);
+        report(r->node, r->volumes[i]->name, IDENTITY(.id = 900 + i, .imported_ns = m.now_ns));
+    }
+    for (int step = 0; r->stage != RESTORE_STAGE(COMPLETE); step++) {
+        struct txn *x = model_begin(&m);
+
+        assert_true(step < 5);
+        assert_int_equal(volume_restore_activate(m.view, r, m.now_ns, x, &err), 0);
+        model_commit(&m, x);
+    }
+    run();
+}
+
+static void restore_in_place_keeps_the_task(void **state)
+{
+    const uint64_t db = database("wait");
+    const uint64_t before = task(db, 1)->meta->key;
+
+    (void)state;
+    saved(n[0], "data", "current");
+    saved(n[2], "data", "unused");
+    assert_refused("other", "backup b1 has no volume other");
+    assert_string_equal(plan("n2/data"), "n2");
+    assert_string_equal(plan("data"), "n0");
+    carry_out();
+    assert_int_equal(task(db, 1)->meta->key, before);
+}
+
+static void task_follows_all_its_volumes_to_an_upgraded_node(void **state)
+{
+    const uint64_t db = create(mounting(mounting(build_service("db", 1), "wal"), "cache"), "wait");
+
+    (void)state;
+    saved(n[0], "data", "current");
+    saved(n[0], "wal", "current");
+    set_level(n[1], SW_LEVEL_DATA);
+    set_state(n[0], DOWN);
+    assert_string_equal(plan("data"), "n2");
+    assert_int_equal(r->n_volumes, 3);
+    assert_non_null(strstr(r->notes[0], "volume cache, which is not in the backup"));
+    carry_out();
+    assert_int_equal(task(db, 1)->node, n[2]);
+    set_state(n[0], READY);
+    assert_string_equal(state_on(n[0]), "outdated");
+    assert_int_equal(task(db, 1)->node, n[2]);
+}
+
+static void volume_that_was_not_named_is_not_rolled_back(void **state)
+{
+    (void)state;
+    (void)create(mounting(build_service("db", 1), "wal"), "wait");
+    saved(n[0], "data", "current");
+    saved(n[0], "wal", "current");
+    assert_refused("data", "name them too: wal");
+    request.only = true;
+    assert_string_equal(plan("data"), "n0");
+    assert_int_equal(r->n_volumes, 1);
+    request.node = n[1];
+    assert_refused("data", "also use volume wal on n0");
+}
+
+static void after_a_failover_the_data_replaces_the_empty_successor(void **state)
+{
+    const uint64_t db = database("new");
+
+    (void)state;
+    saved(n[0], "data", "diverged");
+    set_state(n[0], DOWN);
+    assert_int_equal(task(db, 1)->node, n[1]);
+    saved(n[1], "data", "current");
+    assert_refused("data", "n0/data (diverged), n1/data (current)");
+    assert_string_equal(plan("n0/data"), "n1");
+}
+
+static void replica_is_not_restored_over_another_one(void **state)
+{
+    const uint64_t db = create(build_service("db", 2), "wait");
+
+    (void)state;
+    saved(n[0], "data", "current");
+    saved(n[1], "data", "current");
+    set_state(n[0], DOWN);
+    assert_refused("data", "several copies");
+    assert_string_equal(plan("n0/data"), "n2");
+    carry_out();
+    assert_int_equal(task(db, 1)->node, n[2]);
+    assert_int_equal(task(db, 2)->node, n[1]);
+}
+
+static void constraints_apply_unless_the_name_is_new(void **state)
+{
+    static char copy[] = "copy", data[] = "data";
+
+    (void)state;
+    (void)create(on_n2(build_service("db", 1)), "wait");
+    saved(n[2], "data", "current");
+    set_state(n[2], DOWN);
+    assert_refused("data", "the constraints of service db exclude node");
+    request.new_name = data;
+    assert_refused("data", "node n2 already has a volume named data");
+    request.new_name = copy;
+    assert_string_equal(plan("data"), "n0");
+    carry_out();
+    assert_string_equal(state_on(n[2]), "current");
+}
+
+#define TEST(fn) cmocka_unit_test_setup_teardown(fn, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(restore_in_place_keeps_the_task),
+        TEST(task_follows_all_its_volumes_to_an_upgraded_node),
+        TEST(volume_that_was_not_named_is_not_rolled_back),
+        TEST(after_a_failover_the_data_replaces_the_empty_successor),
+        TEST(replica_is_not_restored_over_another_one),
+        TEST(constraints_apply_unless_the_name_is_new),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
