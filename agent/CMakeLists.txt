@@ -1,6 +1,6 @@
-set(quick net addressd unpack)
+set(quick netd unpack)
 # In dependency order.
-foreach(dir problem hook event tls snapshot socket task dockerd dockerfile sandbox cdi logger unpack image registry acme plugin volume move net netd shim session proxy container replication build
+foreach(dir problem hook event tls snapshot socket task dockerd dockerfile sandbox cdi logger unpack image registry acme plugin volume move net address netd shim session proxy container replication build
             buildkit worker plugin/managed diagnose audit member metrics api preflight)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
