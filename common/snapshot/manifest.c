@@ -76,7 +76,7 @@ static bool list_is_valid(const json_t *list, const char *identifier)
     return json_is_array(list);
 }
 
-int manifest_parse(const void *text, size_t len, json_t **out, struct sw_err *err)
+int manifest_decode(const void *text, size_t len, json_t **out, struct sw_err *err)
 {
     json_auto_t *m = len <= MANIFEST_MAX_BYTES ? json_loadb(text, len, 0, NULL) : NULL;
 

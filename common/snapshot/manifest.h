@@ -19,9 +19,9 @@
 #define MANIFEST_MAX_BYTES ((size_t)6 << 20) /* it must fit in one RPC message */
 #define MANIFEST_ID_CHARS  8 /* a backup's ID is the short ID of its manifest's snapshot */
 
-/** manifest_parse() - decode and validate. @out: returned, release with json_decref().
+/** manifest_decode() - decode and validate. @out: returned, release with json_decref().
  * Return: 0; SW_E_CORRUPT; SW_E_UNSUPPORTED for a later version. */
-int manifest_parse(const void *text, size_t len, json_t **out, struct sw_err *err);
+int manifest_decode(const void *text, size_t len, json_t **out, struct sw_err *err);
 /** manifest_str() - a string member of a manifest or an entry. Borrowed; "" if there is none. */
 const char *manifest_str(const json_t *object, const char *member);
 /** manifest_int() - an integer member; 0 if there is none. */

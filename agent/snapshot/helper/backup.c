@@ -101,7 +101,7 @@ static int save_manifest(struct backup *b, json_t *item, struct sw_err *err)
         r = sw_err_set(err, -EFBIG, "the manifest exceeds %zu MiB: exclude some volumes",
                        MANIFEST_MAX_BYTES >> 20);
     else
-        r = manifest_parse(text, strlen(text), &parsed, err);
+        r = manifest_decode(text, strlen(text), &parsed, err);
     if (r == 0)
         r = item_save_text(b->op, text, MANIFEST_FILE, tags, item, err);
     sw_free(text);

@@ -106,12 +106,12 @@ int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *
 
     if (b->manifest == NULL && !op->bypass_cache &&
         sw_file_read(path, MANIFEST_MAX_BYTES, &text, &ignored) == 0)
-        (void)manifest_parse(text.data, text.len, &b->manifest, &ignored);
+        (void)manifest_decode(text.data, text.len, &b->manifest, &ignored);
     if (b->manifest == NULL) {
         sw_buf_clear(&text);
         if (restic_run(op, RESTIC_ARGS("dump", "--no-lock", "--quiet", b->snapshot, file), &text,
                        err) < 0 ||
-            manifest_parse(text.data, text.len, &b->manifest, err) < 0)
+            manifest_decode(text.data, text.len, &b->manifest, err) < 0)
             return sw_err_wrap(err, "backup %.*s", MANIFEST_ID_CHARS, b->snapshot);
         if (sw_dir_make_for(path, 0700, &ignored) == 0)
             (void)sw_file_write(path, text.data, text.len, 0600, &ignored);

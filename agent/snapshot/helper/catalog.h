@@ -29,7 +29,7 @@ void catalog_fini(struct catalog *c);
  * Return: its index; SW_E_NOT_FOUND; SW_E_INVALID if @id is ambiguous. */
 int catalog_find(const struct catalog *c, const char *id, struct sw_err *err);
 /** catalog_read() - set @b->manifest, with the additional member ID.
- * Return: 0; the errors of restic.h and manifest_parse(). */
+ * Return: 0; the errors of restic.h and manifest_decode(). */
 int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err);
 /** catalog_judge() - read all manifests that can be read, and apply retention_decide() with the
  * request's ClusterID and Keep. @out: one entry for each backup, valid as long as @c; release with
