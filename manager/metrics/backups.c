@@ -20,8 +20,12 @@ void backup_metrics_write(const struct view *v, int64_t now_ns, struct sw_buf *o
                                                "Duration of the run that made the newest backup." };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    if (snapshot_schedule(v) == NULL)
+    if (snapshot_schedule(v) == NULL) {
+        sw_metric_header(out, &problem);
+        sw_metric_header(out, &complete);
+        sw_metric_header(out, &duration);
         return;
+    }
     sw_metric_single(out, &problem, snapshot_problem(v, now_ns, &text) != 0);
     sw_metric_single_nano(out, &complete, snapshot_status(v)->complete_ns);
     sw_metric_single_nano(out, &duration, snapshot_status(v)->duration_ns);

@@ -13,7 +13,7 @@ void backups_examine(struct resource_search *s, const Swarm__V1__Resource *r)
 
     (void)r;
     if (since_ns != 0)
-        resource_problem_add(s, "backup", "backup", since_ns / SW_NS_PER_MS, sw_buf_str(&text));
+        resource_problem_add(s, "backup", "schedule", since_ns / SW_NS_PER_MS, sw_buf_str(&text));
     else
         (void)resource_problem_is_due(s, snapshot_late_ns(s->view, now_ns) / SW_NS_PER_MS + 1);
 }

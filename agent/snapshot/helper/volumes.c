@@ -17,24 +17,34 @@ struct node {
     const char *hostname;
     json_t *known;    /* what the leader knows of its volumes, by name; may be NULL */
     json_t *previous; /* its entries in the previous manifest, by name */
+    json_t *listed;   /* its entries that the new manifest already has, by name */
     size_t capture_bytes;
     size_t n_warnings;
 };
+
+static void index_entries(json_t *by_name, const json_t *entries, const char *node_id)
+{
+    json_t *entry;
+    size_t i;
+
+    json_array_foreach(entries, i, entry)
+    {
+        if (strcmp(manifest_str(entry, "NodeID"), node_id) == 0)
+            (void)json_object_set(by_name, manifest_str(entry, "Name"), entry);
+    }
+}
 
 static struct node node_for(struct backup *b, const json_t *object)
 {
     struct node n = { .b = b,
                       .id = manifest_str(object, "ID"),
                       .hostname = manifest_str(json_object_get(object, "Description"), "Hostname"),
-                      .previous = json_object() };
-    json_t *entry;
-    size_t i;
+                      .previous = json_object(),
+                      .listed = json_object() };
 
-    json_array_foreach(json_object_get(b->previous, "Volumes"), i, entry)
-    {
-        if (strcmp(manifest_str(entry, "NodeID"), n.id) == 0)
-            (void)json_object_set(n.previous, manifest_str(entry, "Name"), entry);
-    }
+    index_entries(n.previous, json_object_get(b->previous, "Volumes"), n.id);
+    index_entries(n.listed, json_object_get(b->manifest, "Volumes"), n.id);
+    index_entries(n.listed, json_object_get(b->manifest, "Excluded"), n.id);
     return n;
 }
 
@@ -42,6 +52,7 @@ static void node_fini(struct node *n)
 {
     json_decref(n->previous);
     json_decref(n->known);
+    json_decref(n->listed);
 }
 
 /* @value is owned. */
@@ -126,6 +137,51 @@ static int check_plan(const json_t *plan, struct sw_err *err)
     return 0;
 }
 
+/* A volume whose directory has vanished is lost data, not a user's choice. */
+static void add_excluded(const struct node *n, const json_t *excluded)
+{
+    const char *name = manifest_str(excluded, "Name");
+    const char *cause = manifest_str(excluded, "Cause");
+    json_t *entry;
+
+    if (*name == '\0' || json_object_get(n->listed, name) != NULL)
+        return;
+    if (strcmp(cause, "missing") == 0 && reusable(n, name) != NULL) {
+        add_failed(n, name, manifest_str(excluded, "Reason"));
+        return;
+    }
+    entry = new_entry(n, name);
+    (void)json_object_update_new(
+        entry, json_pack("{s:s,s:s}", "Cause", cause, "Reason", manifest_str(excluded, "Reason")));
+    append(n, "Excluded", entry);
+}
+
+/* Removes the volumes that are already listed from @group, and marks the others as listed. */
+static void take_unlisted(const struct node *n, json_t *group)
+{
+    for (size_t i = json_array_size(group); i-- > 0;) {
+        const char *name = json_string_value(json_array_get(group, i));
+
+        if (json_object_get(n->listed, name) != NULL)
+            (void)json_array_remove(group, i);
+        else
+            (void)json_object_set(n->listed, name, json_true());
+    }
+}
+
+static bool has_unlisted(const struct node *n)
+{
+    const json_t *volume;
+    const char *name;
+
+    json_object_foreach(n->known, name, volume)
+    {
+        if (json_object_get(n->listed, name) == NULL)
+            return true;
+    }
+    return false;
+}
+
 /* Adds the excluded volumes to the manifest. @groups: returned. */
 static int get_plan(struct node *n, json_t **groups, struct sw_err *err)
 {
@@ -138,12 +194,7 @@ static int get_plan(struct node *n, json_t **groups, struct sw_err *err)
         return err->code;
     json_array_foreach(json_object_get(plan, "Excluded"), i, excluded)
     {
-        json_t *entry = new_entry(n, manifest_str(excluded, "Name"));
-
-        (void)json_object_update_new(entry, json_pack("{s:s,s:s}", "Cause",
-                                                      manifest_str(excluded, "Cause"), "Reason",
-                                                      manifest_str(excluded, "Reason")));
-        append(n, "Excluded", entry);
+        add_excluded(n, excluded);
     }
     *groups = json_incref(json_object_get(plan, "Groups"));
     return 0;
@@ -162,12 +213,12 @@ static void fail_node(struct node *n, const char *error)
     {
         if (strcmp(manifest_str(entry, "NodeID"), n->id) == 0) {
             (void)json_object_del(names, manifest_str(entry, "Name"));
-            append(n, "Excluded", json_incref(entry));
+            add_excluded(n, entry);
         }
     }
     json_object_foreach(names, name, entry)
     {
-        if (is_volume_name(name))
+        if (is_volume_name(name) && json_object_get(n->listed, name) == NULL)
             add_failed(n, name, error);
     }
     if (json_object_size(names) == 0)
@@ -300,7 +351,7 @@ static int save_group(struct node *n, const json_t *group, struct sw_err *err)
     return r;
 }
 
-static int save_node(struct backup *b, const json_t *object, struct sw_err *err)
+static int save_node(struct backup *b, const json_t *object, bool second_pass, struct sw_err *err)
 {
     SW_CLEANUP(node_fini) struct node n = node_for(b, object);
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/snapshots/nodes/%s", n.id);
@@ -309,23 +360,57 @@ static int save_node(struct backup *b, const json_t *object, struct sw_err *err)
 
     if (engine_call(b->op, "GET", path, NULL, &n.known, err) < 0 && err->code != SW_E_NOT_FOUND)
         return err->code;
+    if (second_pass && !has_unlisted(&n))
+        return 0;
     if (get_plan(&n, &groups, &failure) < 0)
         fail_node(&n, failure.msg);
     for (size_t i = 0; i < json_array_size(groups); i++) {
-        if (save_group(&n, json_array_get(groups, i), err) < 0)
+        json_t *group = json_array_get(groups, i);
+
+        take_unlisted(&n, group);
+        if (json_array_size(group) > 0 && save_group(&n, group, err) < 0)
             return err->code;
     }
     return 0;
 }
 
+static bool is_saved_elsewhere(const json_t *volumes, const json_t *failed)
+{
+    const json_t *other;
+    size_t i;
+
+    json_array_foreach(volumes, i, other)
+    {
+        if (json_object_get(other, "Error") == NULL &&
+            json_equal(json_object_get(other, "CopyID"), json_object_get(failed, "CopyID")))
+            return true;
+    }
+    return false;
+}
+
+/* A volume that has moved or failed over is not missing just because its former node is down. */
+static void drop_moved(json_t *volumes)
+{
+    for (size_t i = json_array_size(volumes); i-- > 0;) {
+        const json_t *entry = json_array_get(volumes, i);
+
+        if (json_object_get(entry, "Error") != NULL && is_saved_elsewhere(volumes, entry))
+            (void)json_array_remove(volumes, i);
+    }
+}
+
+/* The second pass finds volumes that have moved to a node whose turn was over. */
 int volumes_save(struct backup *b, struct sw_err *err)
 {
     const json_t *nodes = json_object_get(b->manifest, "Nodes");
 
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        if (save_node(b, json_array_get(nodes, i), err) < 0)
-            return err->code;
+    for (int pass = 1; pass <= 2; pass++) {
+        for (size_t i = 0; i < json_array_size(nodes); i++) {
+            if (save_node(b, json_array_get(nodes, i), pass == 2, err) < 0)
+                return err->code;
+        }
     }
+    drop_moved(json_object_get(b->manifest, "Volumes"));
     return 0;
 }
 

@@ -46,7 +46,7 @@ static const struct kind {
     { "volume", "volume-diverged", "Service", "has left data behind" },
     { "address", "address-failing", "Address", "has a problem" },
     { "held", "restore-held", "The", "is not fully in service after a restore" },
-    { "backup", "backup-failing", "The scheduled", "is failing" },
+    { "backup", "backup-failing", "Backup", "is failing" },
     { "certificate", "certificate-failing", "Host", "has a certificate problem" },
     { "", "other", "Object", "has a problem" }, /* stored by a later version */
 };

@@ -7,6 +7,7 @@
 #include "manager/snapshot/snapshot.h"
 #include "manager/view/resource/holds.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/record.h"
 #include "manager/why/text.h"
 #include "proto/pb.h"
 
@@ -111,6 +112,15 @@ json_t *api_snapshot_node_json(const struct view *v, const struct view_node *nod
                           volume->identity != NULL
                               ? json_sprintf("%llu", (unsigned long long)volume->identity->id)
                               : NULL));
+    }
+    replicated_volume_each(r, v)
+    {
+        const Swarm__V1__ReplicatedVolume *volume = replicated_volume_of(v, r);
+
+        if (volume != NULL && volume->config->primary == node->o->key)
+            (void)json_object_set_new(by_name, r->name,
+                                      json_pack("{s:s,s:s+}", "CopyState", "current", "CopyID",
+                                                "replicated-", volume->id));
     }
     return by_name;
 }

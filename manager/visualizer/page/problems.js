@@ -18,7 +18,7 @@ export const KINDS = {
   route: { is: 'has a failing route', over: 'no longer has a failing route', glyph: 'failed' },
   address: { is: 'has a problem', over: 'no longer has a problem', glyph: 'failed', resource: true },
   held: { is: 'is not fully in service', over: 'is fully in service', glyph: 'paused', resource: true },
-  backup: { is: 'is failing', over: 'is no longer failing', glyph: 'failed', resource: true },
+  backup: { is: 'has a backup problem', over: 'no longer has a backup problem', glyph: 'failed', resource: true },
   certificate: { is: 'has a certificate problem', over: 'no longer has a certificate problem', glyph: 'failed', resource: true },
   skipped: { is: 'skips runs', over: 'no longer skips runs', glyph: 'paused' },
   drain: { is: 'cannot be drained', over: 'no longer has a blocked drain', glyph: 'paused', mild: true },
