@@ -14,6 +14,7 @@
 #include "common/base/version.h"
 #include "common/crypto/token.h"
 #include "proto/pb.h"
+#include "tests/sim/system/backups.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/data_plane.h"
 #include "tests/sim/system/https.h"
@@ -283,7 +284,7 @@ static const char *own_address(void *arg)
 
 static void open_session(void *arg)
 {
-    static struct sw_rpc_method methods[2];
+    static struct sw_rpc_method methods[3];
     struct node *n = arg;
     const struct session_options options = { .loop = &sim.current->loop,
                                              .identity = identity,
@@ -304,6 +305,7 @@ static void open_session(void *arg)
     check_session_lost(n);
     methods[0] = data_plane_ping;
     methods[1] = https_method;
+    methods[2] = backups_method;
     https_agent_started(n);
     memset(n->key_epochs, 0, sizeof(n->key_epochs));
     if (session_new(&n->session, &options, &err) < 0 || listen_for_leader(n, &err) < 0 ||

@@ -35,6 +35,7 @@ static const char usage[] =
     "  --exclusive     run only exclusive services, with many partitions\n"
     "  --volumes       run services with local volumes, and check their data\n"
     "  --combinations  run services with random combinations of settings, and check progress\n"
+    "  --backups       run only scheduled backups, and check what the leader records\n"
     "  --cron          run scheduled jobs instead of the random operator\n";
 
 static const struct scenario {
@@ -43,6 +44,7 @@ static const struct scenario {
 } scenarios[] = {
     { "", scenario_run },
     { "replaced-leader", scenario_replaced_leader },
+    { "backups", scenario_backups },
     { "cron", scenario_cron },
     { "https", scenario_https },
     { "exclusive", scenario_exclusive },
@@ -153,12 +155,19 @@ static const struct scenario *find_scenario(const char *option)
 static bool parse_options(int argc, char **argv, struct options *o)
 {
     static const struct option known[] = {
-        { "seed", required_argument, NULL, 's' },   { "seeds", required_argument, NULL, 'n' },
-        { "replay", no_argument, NULL, 'r' },       { "keep-going", no_argument, NULL, 'k' },
-        { "summary", no_argument, NULL, 'm' },      { "replaced-leader", no_argument, NULL, 'c' },
-        { "cron", no_argument, NULL, 'c' },         { "https", no_argument, NULL, 'c' },
-        { "exclusive", no_argument, NULL, 'c' },    { "volumes", no_argument, NULL, 'c' },
-        { "combinations", no_argument, NULL, 'c' }, { NULL, 0, NULL, 0 },
+        { "seed", required_argument, NULL, 's' },
+        { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },
+        { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },
+        { "replaced-leader", no_argument, NULL, 'c' },
+        { "backups", no_argument, NULL, 'c' },
+        { "cron", no_argument, NULL, 'c' },
+        { "https", no_argument, NULL, 'c' },
+        { "exclusive", no_argument, NULL, 'c' },
+        { "volumes", no_argument, NULL, 'c' },
+        { "combinations", no_argument, NULL, 'c' },
+        { NULL, 0, NULL, 0 },
     };
     int index = 0;
     int c;

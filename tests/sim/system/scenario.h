@@ -8,6 +8,8 @@
 void scenario_run(void);
 /** scenario_replaced_leader() - the same for the fixed scenario of replaced_leader.c. */
 void scenario_replaced_leader(void);
+/** scenario_backups() - the same for the scheduled backups of backups.c. */
+void scenario_backups(void);
 /** scenario_cron() - the same for the scheduled jobs of cron.c. */
 void scenario_cron(void);
 /** scenario_https() - the same for the routes of https.c. */

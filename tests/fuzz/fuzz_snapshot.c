@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * fuzz_snapshot.c - manifests, recovery keys and restic's error output. */
+// uses: agent_snapshot_helper swarm_snapshot
+#include "agent/snapshot/helper/diagnostics.h"
+#include "common/base/alloc.h"
+#include "common/snapshot/key.h"
+#include "common/snapshot/retention.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *key = json_loadb((const char *)data, size, 0, NULL);
+    json_auto_t *manifest = NULL;
+    struct diagnostics d = { 0 };
+    struct sw_err err;
+
+    if (manifest_decode(data, size, &manifest, &err) == 0) {
+        struct retention_entry backups[] = { { .manifest = manifest }, { .manifest = manifest } };
+
+        retention_decide(backups, 2, "", 1);
+        sw_free(manifest_entry_name(backups[0].last_copy));
+    }
+    if (snapshot_key_check(key, &err) == 0)
+        snapshot_key_format(key, &text);
+    sw_free(snapshot_key_location(key));
+    diagnostics_add(&d, (const char *)data, size);
+    (void)diagnostics_error(&d, key, "restic", &err);
+    return 0;
+}

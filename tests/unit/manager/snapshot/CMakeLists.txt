@@ -1,0 +1,1 @@
+swarm_test(test_snapshot_policy SOURCES test_snapshot_policy.c USES manager_snapshot_policy manager_problems sim_model)
