@@ -31,7 +31,7 @@ void proxy_problems_check(const struct proxy *p)
     if (i != NULL && fstatat(i->proc_fd, "exe", &program, 0) == 0 && program.st_nlink == 0)
         problem_set("proxy-outdated", 0, PROBLEM_WARNING,
                     "HAProxy was updated, but the previous version is still running: run \"swarm "
-                    "service update --force " SW_PROXY_SERVICE "\"");
+                    "service restart " SW_PROXY_SERVICE "\"");
     else
         problem_clear("proxy-outdated", 0);
 }

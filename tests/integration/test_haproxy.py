@@ -2,6 +2,7 @@
 """The HTTPS proxy's configuration and commands, with this system's HAProxy and with that of Debian 13."""
 import base64
 import concurrent.futures
+import contextlib
 import http.client
 import json
 import posixpath
@@ -9,6 +10,7 @@ import random
 import re
 import signal
 import ssl
+import statistics
 import subprocess
 import time
 import urllib.parse
@@ -173,7 +175,7 @@ def test_no_spelling_of_a_host_or_request_gets_past_auth(rig):
         assert rig.get(target).status in (400, 401, 414), target[:20]
     assert rig.get("a.test:443", method="CONNECT").status == 400
     for upgrade in "h2c", "websocket, H2C", "h2c\r\nUpgrade: other":
-        assert "h2c" not in rig.get("/", "Connection: Upgrade", f"Upgrade: {upgrade}").seen.get("upgrade", "").lower()
+        assert b"h2c" not in rig.get("/", "Connection: Upgrade", f"Upgrade: {upgrade}").body.lower()
     for path in "//Admin", "/x/../%41dmin", "/ADMIN":
         assert subprocess.check_output([*CURL, "--http2", "--path-as-is", "-o/dev/null", "-w%{http_version} %{http_code}",
                                         "https://a.test" + path]) in (b"2 400", b"2 401")
@@ -212,7 +214,7 @@ def test_events_are_not_buffered(rig, apps, version):
             assert curl.stdout.read(9) == b"data: %d\n\n" % i
             delays.append(time.monotonic() - began)
             apps[11].proceed.release()
-    assert min(delays[1:]) < 0.15  # MSG_MORE would hold each one for 0.2 s
+    assert statistics.median(delays) < 0.15  # MSG_MORE would hold each one for 0.2 s
 
 
 @pytest.mark.parametrize("size", [20 << 20, pytest.param(4100 << 20, marks=pytest.mark.slow)])
@@ -269,7 +271,8 @@ def test_connections_to_tasks_are_reused_by_new_clients(rig):
 def test_only_failed_connects_are_retried(rig, apps):
     rig.table(task(13))  # nothing listens there
     assert names(rig) == {11}
-    assert rig.get("/crash", "Content-Length: 0", method="POST").status == 502
+    with contextlib.suppress(http.client.RemoteDisconnected):  # what 3.0 does if it has reused the connection
+        assert rig.get("/crash", "Content-Length: 0", method="POST").status == 502
     assert apps[11].paths.count("/crash") == 1
 
 

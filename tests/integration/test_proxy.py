@@ -1,13 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The HTTPS proxy in a cluster, as its clients see it. Node 1 is the manager, node 2 a labelled worker, node 3 has no proxy."""
-import collections
 import contextlib
-import http.client
 import json
 import os
 import signal
 import socket
-import threading
 import time
 from pathlib import Path
 
@@ -18,6 +15,7 @@ from conftest import Lab, wait_for
 from https_lab import Https
 from inside import Netns
 from proxy_app import WebSocket
+from proxy_load import post_requests
 from test_connections import DEBIAN, SECOND, pid_of
 
 slow = pytest.mark.slow
@@ -74,33 +72,9 @@ def address(task):
 
 
 @contextlib.contextmanager
-def posting(https, nodes=(1, 2, 3)):
-    """Sends fast and slow POST requests, on kept and on new connections, and repeats none. All must succeed."""
-    results, stop = collections.Counter(), threading.Event()
-
-    def run(node, path, headers):
-        c = None
-        while not stop.wait(0.03):
-            try:
-                c = c if c and c.sock else https.connect("app.test", node, timeout=10)
-                c.request("POST", path, b"x", headers)
-                r = c.getresponse()
-                r.read()
-                results[r.status] += 1
-            except (OSError, http.client.HTTPException) as e:
-                results[f"node{node} {path} {headers}: {e!r}"] += 1
-                c = None
-
-    threads = [threading.Thread(target=run, args=(node, *kind), daemon=True) for node in nodes
-               for kind in (("/", {}), ("/sleep/0.6", {}), ("/", {"Connection": "close"}))]
-    for thread in threads:
-        thread.start()
-    try:
+def posting(https):
+    with post_requests(https, "app.test", (1, 2, 3)) as results:
         yield
-    finally:
-        stop.set()
-        for thread in threads:
-            thread.join()
     print(results)
     assert list(results) == [200], results
 
@@ -197,7 +171,7 @@ def test_rollback_scaling_and_renewal_lose_no_request(https, lab):
 @slow
 def test_replacing_the_proxy_and_draining_its_node_lose_no_request(https, lab):
     with posting(https):
-        replace_tasks(https, "swarm-proxy", "update", "--force")
+        replace_tasks(https, "swarm-proxy", "restart")
         https.swarm("service", "scale", "--detach", "app=4")
         lab.wait_running("app", 4)
         old = [task_on(lab, service, 2) for service in ("app", "swarm-proxy")]
