@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "proto/pb.h"
+#include "swarm/v1/proxy.pb-c.h"
 #include "tests/lib/test_clock.h"
 #include "tests/unit/manager/dispatcher/cluster.h"
 
@@ -104,6 +105,40 @@ static void task_is_drained_when_all_members_have_acknowledged(void **state)
     acknowledge(CLIENT);
     assert_int_equal(OWNER->drained, 1);
     assert_int_equal(view_index(c->m.view), index);
+}
+
+/* Lists the first @count tasks of `web`. */
+static void report_busy(const struct node *n, size_t count)
+{
+    Swarm__V1__ProxyBusyTasks busy = SWARM__V1__PROXY_BUSY_TASKS__INIT;
+    uint64_t tasks[20];
+
+    busy.tasks = tasks;
+    sw_list_each(l, &view_service(c->m.view, web)->tasks)
+    {
+        if (busy.n_tasks < count)
+            tasks[busy.n_tasks++] = sw_list_entry(l, struct view_task, of_service)->t->meta->key;
+    }
+    drain_on_busy(c->d, n->key, &busy);
+    cluster_flush(c);
+}
+
+static void only_busy_tasks_wait_until_no_proxy_lists_them(void **state)
+{
+    (void)state;
+    scale_to(0);
+    report_busy(CLIENT, 4);
+    report_busy(CLIENT, 3);
+    report_busy(OWNER, 1);
+    assert_int_equal(OWNER->drained, 0);
+    acknowledge(OWNER);
+    acknowledge(CLIENT);
+    assert_int_equal(OWNER->drained, 17);
+    report_busy(CLIENT, 0);
+    assert_int_equal(OWNER->drained, 19);
+    report_busy(OWNER, 0);
+    assert_int_equal(OWNER->drained, 20);
+    report_busy(CLIENT, 2); /* freed with the session */
 }
 
 static void announce(struct node *n)
@@ -272,6 +307,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(task_is_drained_when_all_members_have_acknowledged),
         T(announcement_is_answered_when_all_members_have_acknowledged),
+        T(only_busy_tasks_wait_until_no_proxy_lists_them),
         T(rounds_for_announcements_are_spaced),
         T(announcement_on_an_encrypted_network_starts_no_round),
         T(tasks_that_stop_during_a_round_share_the_next_one),
