@@ -22,5 +22,6 @@ set_tests_properties(sim_cluster PROPERTIES TIMEOUT 600 LABELS sim COST 30) # CT
 
 add_subdirectory(history)
 add_subdirectory(recovery)
+add_subdirectory(replication)
 add_subdirectory(system)
 add_dependencies(programs_and_simulators sim_cluster sim_system check_history)
