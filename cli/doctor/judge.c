@@ -203,6 +203,7 @@ json_t *doctor_judge(const json_t *facts)
     judge_overlay(&j);
     judge_volumes(&j);
     judge_jobs(&j);
+    judge_https(&j);
     judge_backups(&j);
     judge_recovery(&j);
     json_array_foreach(j.nodes, i, node) judge_node(&j, node);

@@ -76,6 +76,7 @@ void judge_overlay(struct judge *j);                      /* the UDP port and th
 void judge_vxlan(struct judge *j, const json_t *node);    /* the port of unencrypted networks */
 void judge_cluster(struct judge *j);  /* quorum, nodes that are down, clocks, versions */
 void judge_volumes(struct judge *j);  /* the volumes of services, and drains */
+void judge_https(struct judge *j);    /* proxies and routes */
 void judge_jobs(struct judge *j);     /* the runs of scheduled jobs */
 void judge_recovery(struct judge *j); /* floating addresses and the holds after a restore */
 

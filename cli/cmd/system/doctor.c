@@ -223,6 +223,19 @@ static void collect_node_failure(struct client *c, json_t *facts, bool one_node)
         js_set_str(facts, "NodeFailure.Error", err.msg);
 }
 
+/* An earlier leader has neither route. */
+static void collect_https(struct client *c, json_t *facts)
+{
+    json_t *answer = NULL;
+    struct sw_err err;
+
+    if (client_call(c, "GET", "/https", NULL, &answer, &err) == 0)
+        js_set(facts, "HTTPS", answer);
+    if (js_bool(facts, "HTTPS.Enabled") &&
+        client_call(c, "GET", "/routes", NULL, &answer, &err) == 0)
+        js_set(facts, "Routes", answer);
+}
+
 static void collect_services(struct client *c, json_t *facts)
 {
     json_t *services = NULL;
@@ -314,6 +327,7 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
             return err->code;
         if (args->pos.n == 0) {
             collect_services(c, facts);
+            collect_https(c, facts);
             collect_backups(c, facts);
         }
         if (args->pos.n == 0)
