@@ -12,6 +12,7 @@
 #include "manager/control/rollback.h"
 #include "manager/control/rotate.h"
 #include "manager/control/submit.h"
+#include "manager/https/policy/labels.h"
 #include "manager/view/revision.h"
 #include "proto/pb.h"
 
@@ -148,6 +149,8 @@ static int remove_make(struct control *c, void *op, const struct view_object *o,
         r = rollback_check_removal(c->view, o, err);
     if (r == 0)
         r = cert_check_secret_removal(c->view, o, err);
+    if (r == 0)
+        r = route_labels_check_removal(c->view, o, err);
     if (r == 0)
         txn_delete(x, o->kind, o->msg);
     return r;

@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from conftest import ApiError, make_lab, wait_for
-from https_lab import Https
+from https_lab import SWARM, Https
 from test_alerts import HOST, serve
 
 STACK = """
@@ -123,7 +123,8 @@ def test_a_protected_path_never_falls_to_a_shorter_route(https):
     https.swarm("secret", "update", "users", "-", stdin="ann:two\n")
     https.expect("shop.test/admin/", 401, headers=login("ann:one"))
     https.expect("shop.test/admin/", "admin", headers=login("ann:two"))
-    https.swarm("secret", "rm", "users")
+    assert "in use by the route shop.test/admin" in https.swarm("secret", "rm", "users", ok=False)
+    https.swarm("secret", "update", "users", "-", stdin="ann\n")
     https.expect("shop.test/admin/", 503, headers=login("ann:two"))
 
 
@@ -210,6 +211,21 @@ def test_a_wrong_port_is_explained_and_alerted(https):
         assert problem(https, "wrong", "") == ""
         wait_for("its end", lambda: len([r for r in server.requests if "route-failing" in r.body]) == 2, 90)
         https.swarm("alert", "rm", "test")
+
+
+@pytest.mark.slow
+def test_doctor_names_a_broken_route_and_its_report_hides_the_label(https, tmp_path):
+    def doctor(*args):
+        return subprocess.run([SWARM, "-H", "unix://" + https.lab.sock(1), "doctor", *args], text=True,
+                              capture_output=True, timeout=90).stdout
+
+    https.create("broken", "-l", "swarm.route=xq7host.test,xq7option")
+    text = doctor()
+    print(text)
+    assert "xq7host.test of broken" in text and "Too few nodes can run the HTTPS proxy" in text
+    doctor("--report", tmp_path / "report")
+    report = (tmp_path / "report").read_text()
+    assert "A route has a problem" in report and "xq7" not in report
 
 
 @pytest.mark.slow

@@ -104,16 +104,22 @@ static void set_salt(Swarm__V1__HttpsRoute *route, const Swarm__V1__Secret *secr
     pb_set_string(&route->auth_salt, salt);
 }
 
-int route_auth_read(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *name,
-                    Swarm__V1__HttpsRoute *route, struct sw_err *err)
+const struct view_object *route_auth_secret(const struct view *v,
+                                            const Swarm__V1__ServiceSpec *spec, const char *name)
 {
     const char *stack = view_label(spec->annotations, SW_LABEL_STACK);
     SW_CLEANUP(sw_free_ptr) char *scoped = stack != NULL ? sw_asprintf("%s_%s", stack, name) : NULL;
     const struct view_object *o = scoped != NULL ? view_by_name(v, VIEW_SECRET, scoped) : NULL;
+
+    return o != NULL ? o : view_by_name(v, VIEW_SECRET, name);
+}
+
+int route_auth_read(const struct view *v, const Swarm__V1__ServiceSpec *spec, const char *name,
+                    Swarm__V1__HttpsRoute *route, struct sw_err *err)
+{
+    const struct view_object *o = route_auth_secret(v, spec, name);
     const Swarm__V1__Secret *secret;
 
-    if (o == NULL)
-        o = view_by_name(v, VIEW_SECRET, name);
     if (o == NULL)
         return sw_err_set(
             err, SW_E_NOT_FOUND,

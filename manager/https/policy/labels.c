@@ -118,6 +118,28 @@ void route_labels_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec,
         spec->endpoint->routed = routed;
 }
 
+int route_labels_check_removal(const struct view *v, const struct view_object *secret,
+                               struct sw_err *err)
+{
+    struct route_label l;
+
+    if (https_settings(v) == NULL || secret->kind != VIEW_SECRET)
+        return 0;
+    sw_list_each(link, view_list(v, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *s = sw_list_entry(link, struct view_object, link)->msg;
+
+        for (l.next = 0; route_label_next(v, s->spec, &l);) {
+            if (l.invalid.code == 0 && l.route.auth[0] != '\0' &&
+                route_auth_secret(v, s->spec, l.route.auth) == secret)
+                return sw_err_set(err, SW_E_PRECONDITION,
+                                  "secret '%s' is in use by the route %.200s of service %s",
+                                  secret->name, l.route.name, s->spec->annotations->name);
+        }
+    }
+    return 0;
+}
+
 /* ---- warnings -------------------------------------------------------------------------------- */
 
 static void warn(struct sw_strs *out, const char *route, const char *why)

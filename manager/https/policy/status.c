@@ -17,11 +17,6 @@ static void describe_failure(const Swarm__V1__HttpsBackendFailure *f, struct sw_
                       "nothing listens on port %u of the tasks: set the route's option port, and "
                       "let the program listen on 0.0.0.0 instead of 127.0.0.1",
                       f->port);
-    else if (f->cause == SWARM__V1__HTTPS_BACKEND_FAILURE__CAUSE__TLS)
-        sw_buf_printf(out,
-                      "the TLS handshake with port %u of the tasks fails: remove protocol=https, "
-                      "or correct the port",
-                      f->port);
     else
         sw_buf_printf(out,
                       "connections from a proxy to port %u of the tasks time out: check the "
