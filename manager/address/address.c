@@ -60,6 +60,13 @@ bool address_involves(const Swarm__V1__FloatingAddress *a, uint64_t node)
     return a->holder == node || rank_of(a, node) > 0 || has_failed(a, node);
 }
 
+/* A new address for which another machine answered may be a typing error. It must not be taken when that
+ * machine reboots, so it waits for address_move(). */
+static bool is_foreign(const Swarm__V1__FloatingAddress *a)
+{
+    return !a->was_confirmed && a->occupant[0] != '\0';
+}
+
 /* ---- eligible nodes ---- */
 
 static Swarm__V1__NodeState state_of(const Swarm__V1__Node *n)
@@ -144,7 +151,7 @@ void address_apply_report(Swarm__V1__FloatingAddress *a, uint64_t node,
     const bool is_mac = strspn(report->occupant, "0123456789abcdef:") == MAC_CHARS &&
                         report->occupant[MAC_CHARS] == '\0';
 
-    if (!address_involves(a, node))
+    if (!address_involves(a, node) || is_foreign(a))
         return;
     set_failure(a, node, report->failure);
     if (report->epoch != a->epoch)
@@ -212,7 +219,7 @@ void address_plan(const struct view *v, uint64_t key, Swarm__V1__FloatingAddress
     const struct view_node *holder = view_node(v, a->holder);
     const bool failed = has_failed(a, a->holder);
 
-    if (holds_covers(v, HOLD_ADDRESSES, key))
+    if (holds_covers(v, HOLD_ADDRESSES, key) || is_foreign(a))
         return;
     for (size_t i = a->n_failures; i-- > 0;) {
         if (exclusion(a, view_node(v, a->failures[i]->node)) != NULL)
@@ -227,7 +234,7 @@ void address_plan(const struct view *v, uint64_t key, Swarm__V1__FloatingAddress
         if (!a->misplaced && next != a->holder)
             address_set_holder(a, next, now_ns);
     }
-    if (a->hook[0] == '\0')
+    if (a->hook[0] == '\0' && a->was_confirmed)
         choose_standbys(v, a);
 }
 
@@ -242,7 +249,7 @@ Swarm__V1__AddressOrders *address_orders(const struct view *v, uint64_t node)
         const Swarm__V1__FloatingAddress *a = address_record(v, r);
         Swarm__V1__AddressOrder *order;
 
-        if (!address_involves(a, node))
+        if (!address_involves(a, node) || is_foreign(a))
             continue;
         if (all == NULL)
             all = pb_new(&swarm__v1__address_orders__descriptor);
@@ -258,7 +265,6 @@ Swarm__V1__AddressOrders *address_orders(const struct view *v, uint64_t node)
             continue;
         order->role = ROLE(HOLDER);
         order->confirmed = a->confirmed;
-        /* A new address may be a typing error, and belong to some other machine. */
         order->preempt = a->was_confirmed && !a->confirmed && a->occupant[0] == '\0';
     }
     return all;
@@ -280,10 +286,9 @@ int64_t address_problem(const struct view *v, const Swarm__V1__Resource *r, stru
     if (why != NULL) {
         sw_buf_printf(text, "%s %s, and no other node can hold it", name_of(v, a->holder), why);
     } else if (a->occupant[0] != '\0') {
-        sw_buf_printf(text,
-                      "the machine with the MAC address %s answers for it: free the address, or "
-                      "use --hook if the network is a provider's",
-                      a->occupant);
+        sw_buf_printf(text, "the machine with the MAC address %s answers for it", a->occupant);
+        if (is_foreign(a))
+            sw_buf_puts(text, ": free it and run \"swarm address move\", or use --hook in a cloud");
     } else if (a->holder == 0) {
         sw_buf_puts(text, a->n_failures > 0 ? "no node can hold it"
                                             : "no node is ready, active and meets its constraints");

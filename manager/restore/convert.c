@@ -161,6 +161,7 @@ static void reset_address(struct conversion *c, const Swarm__V1__Resource *r)
     a.constraints = stored->constraints;
     a.n_constraints = stored->n_constraints;
     a.hook = stored->hook;
+    a.was_confirmed = stored->was_confirmed;
     a.interface = stored->interface;
     resource_update(c->txn, r, &a);
 }

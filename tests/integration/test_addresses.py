@@ -211,6 +211,12 @@ def test_address_of_another_machine_is_not_taken_and_raises_an_alert(lab):
         wait_for("the alert", lambda: any("MAC address" in r.body for r in server.requests), 60)
         assert "MAC address" in swarm(lab, "doctor", ok=False)
         swarm(lab, "alert", "rm", "mock")
+    ip(lab, "client", "addr", "add", V4 + "/32", "dev", "eth0")
+    swarm(lab, "address", "add", V4, ok=False)
+    ip(lab, "client", "addr", "del", V4 + "/32", "dev", "eth0")
+    time.sleep(2)  # as while that machine reboots
+    assert holders(lab, V4) == []
+    assert "is on node2" in swarm(lab, "address", "move", V4, "node2")
     assert "no interface is in the address's subnet" in swarm(lab, "address", "add", "198.51.100.1", ok=False)
 
 
