@@ -245,7 +245,7 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
     limit_resources(memory_bytes);
     (void)umask(0);
     if (enter_root(op, directory, &user, err) < 0 || sw_confine_privileges(&user, err) < 0 ||
-        sw_confine_calls(tables, ENOSYS, err) < 0)
+        sw_confine_calls(tables, EPERM, err) < 0)
         return err->code;
     (void)umask(027);
     (void)execve("/restic", argv.v, env.v);

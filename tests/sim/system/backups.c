@@ -73,14 +73,11 @@ static void on_call(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, v
     sw_rpc_stream_set_cb(s, &cb, &runs[n_runs++]);
 }
 
-struct sw_rpc_method backups_method(struct node *n)
-{
-    return (struct sw_rpc_method){ .method = SWARM__V1__SNAPSHOT_METHOD__SNAPSHOT_METHOD_RUN,
-                                   .name = "node.snapshot",
-                                   .allow = SW_RPC_MANAGER,
-                                   .on_call = on_call,
-                                   .arg = n };
-}
+const struct sw_rpc_method backups_method = { .method =
+                                                  SWARM__V1__SNAPSHOT_METHOD__SNAPSHOT_METHOD_RUN,
+                                              .name = "node.snapshot",
+                                              .allow = SW_RPC_MANAGER,
+                                              .on_call = on_call };
 
 static void on_commit(void *arg, const struct view *v)
 {
