@@ -5,20 +5,36 @@
 #include "manager/view/https/settings.h"
 #include "proto/pb.h"
 
-static bool may_have_keys(const struct view *v, const Swarm__V1__TlsIssuers *s,
-                          const Swarm__V1__Node *n)
+typedef bool node_test(const struct view *v, const Swarm__V1__TlsIssuers *s,
+                       const Swarm__V1__Node *n);
+
+static bool is_listed(const uint64_t *keys, size_t n_keys, const Swarm__V1__Node *n)
 {
-    /* A manager has the keys in its store even while HTTPS is disabled. */
-    if (https_node_qualifies(n) && (https_settings(v) != NULL || n->manager != NULL))
-        return true;
-    for (size_t i = 0; i < s->n_key_holders; i++) {
-        if (s->key_holders[i] == n->meta->key)
+    for (size_t i = 0; i < n_keys; i++) {
+        if (keys[i] == n->meta->key)
             return true;
     }
     return false;
 }
 
-bool cert_update_key_holders(const struct view *v, Swarm__V1__TlsIssuers *s)
+/* A manager has all keys in its store, even while HTTPS is disabled. */
+static bool may_have_ca(const struct view *v, const Swarm__V1__TlsIssuers *s,
+                        const Swarm__V1__Node *n)
+{
+    return (view_cluster(v)->https != NULL && n->role == SWARM__V1__NODE_ROLE__MANAGER) ||
+           is_listed(s->ca_holders, s->n_ca_holders, n);
+}
+
+static bool may_have_keys(const struct view *v, const Swarm__V1__TlsIssuers *s,
+                          const Swarm__V1__Node *n)
+{
+    return (https_settings(v) != NULL && https_node_qualifies(n)) || may_have_ca(v, s, n) ||
+           is_listed(s->key_holders, s->n_key_holders, n);
+}
+
+/* Return: true if the list has changed. */
+static bool update_list(const struct view *v, const Swarm__V1__TlsIssuers *s, node_test *test,
+                        uint64_t **list, size_t *n_list)
 {
     uint64_t *keys = sw_calloc(view_count(v, VIEW_NODE) + 1, sizeof(*keys));
     bool changed = false;
@@ -28,16 +44,23 @@ bool cert_update_key_holders(const struct view *v, Swarm__V1__TlsIssuers *s)
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
 
-        if (!may_have_keys(v, s, o->msg))
+        if (!test(v, s, o->msg))
             continue;
-        changed |= n >= s->n_key_holders || s->key_holders[n] != o->key;
+        changed |= n >= *n_list || (*list)[n] != o->key;
         keys[n++] = o->key;
     }
-    changed |= n != s->n_key_holders;
-    sw_free(s->key_holders);
-    s->key_holders = keys;
-    s->n_key_holders = n;
+    changed |= n != *n_list;
+    sw_free(*list);
+    *list = keys;
+    *n_list = n;
     return changed;
+}
+
+bool cert_update_key_holders(const struct view *v, Swarm__V1__TlsIssuers *s)
+{
+    bool changed = update_list(v, s, may_have_ca, &s->ca_holders, &s->n_ca_holders);
+
+    return update_list(v, s, may_have_keys, &s->key_holders, &s->n_key_holders) || changed;
 }
 
 void cert_node_removed_by_force(const struct view *v, const Swarm__V1__Node *n, int64_t now_ms,
@@ -45,9 +68,11 @@ void cert_node_removed_by_force(const struct view *v, const Swarm__V1__Node *n, 
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsIssuers *s = pb_clone(cert_issuers(v));
 
-    if (!may_have_keys(v, s, n))
+    if (view_cluster(v) == NULL || !may_have_keys(v, s, n))
         return;
     s->generation++;
     s->generation_ms = now_ms;
+    if (may_have_ca(v, s, n))
+        s->ca_exposed_ms = now_ms;
     cert_issuers_put(v, x, s);
 }

@@ -259,6 +259,8 @@ int64_t cert_planner_run(struct cert_planner *p, int64_t now_ms, struct txn *x)
 {
     struct cert_context *c = &p->context;
 
+    if (now_ms < c->now_ms - CERT_MINUTE_MS) /* the clock was set back */
+        mark_all(p);
     c->now_ms = now_ms;
     c->next_issuers = pb_clone(cert_issuers(c->view));
     if (p->settings_changed) {
@@ -316,9 +318,10 @@ static bool has_added(const struct view *v, const void *resource)
     return r != NULL && r->added != NULL;
 }
 
-static bool qualifies(const Swarm__V1__Node *n)
+static bool changes_access_to_keys(const Swarm__V1__Node *before, const Swarm__V1__Node *after)
 {
-    return n != NULL && https_node_qualifies(n);
+    return before == NULL || after == NULL || before->role != after->role ||
+           https_node_qualifies(before) != https_node_qualifies(after);
 }
 
 bool cert_planner_note(struct cert_planner *p, const struct view_change *c)
@@ -333,7 +336,7 @@ bool cert_planner_note(struct cert_planner *p, const struct view_change *c)
         p->issuers.due_ms = AT_ONCE;
         if (!changes_only_budget(p->o.view, c))
             mark_all(p);
-    } else if (c->kind == VIEW_NODE && qualifies(c->before) != qualifies(c->after)) {
+    } else if (c->kind == VIEW_NODE && changes_access_to_keys(c->before, c->after)) {
         p->nodes_changed = true;
     } else if (changes_settings(p, c)) {
         p->settings_changed = true;

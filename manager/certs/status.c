@@ -62,6 +62,21 @@ static bool is_lasting(const Swarm__V1__TlsBackoff *b)
     return b != NULL && b->retry_ms - b->since_ms >= CERT_MINUTE_MS;
 }
 
+static void check_cluster_ca(const Swarm__V1__TlsIssuers *issuers, int64_t now_ms,
+                             struct cert_status *s)
+{
+    int64_t warning_ms = issuers->ca->not_after_ms - CA_WARNING_MS;
+
+    if (issuers->ca_exposed_ms != 0)
+        set_problem(s, issuers->ca_exposed_ms,
+                    "a manager that was removed by force has the key of the cluster's CA: run "
+                    "'swarm cert ca --rotate', and give the clients the new root");
+    else if (is_reached(s, warning_ms, now_ms))
+        set_problem(s, warning_ms,
+                    "the cluster's CA is valid only until %s: run 'swarm cert ca --rotate'",
+                    cert_time_text(issuers->ca->not_after_ms).s);
+}
+
 static void check_issued(const Swarm__V1__TlsIssuers *issuers, const Swarm__V1__TlsName *r,
                          int64_t now_ms, struct cert_status *s)
 {
@@ -73,14 +88,10 @@ static void check_issued(const Swarm__V1__TlsIssuers *issuers, const Swarm__V1__
     else if (r->backoff != NULL && (!valid || is_lasting(r->backoff)))
         set_problem(s, r->backoff->since_ms, "%s: %s", prefix,
                     r->check_error[0] != '\0' ? r->check_error : r->backoff->error);
-    else if (!is_reached(s, cert_order_allowed_ms(r), now_ms) && !valid)
-        set_problem(s, now_ms, "%s: the CA's rate limits allow the next request at %s", prefix,
-                    cert_time_text(cert_order_allowed_ms(r)).s);
-    else if (valid && s->pair->directory[0] == '\0' && issuers->ca != NULL &&
-             is_reached(s, issuers->ca->not_after_ms - CA_WARNING_MS, now_ms))
-        set_problem(s, issuers->ca->not_after_ms - CA_WARNING_MS,
-                    "the cluster's CA is valid only until %s: run 'swarm cert ca --rotate'",
-                    cert_time_text(issuers->ca->not_after_ms).s);
+    else if (!valid && s->pair != NULL)
+        set_problem(s, s->pair->not_after_ms, "the certificate has expired, and is being renewed");
+    else if (valid && s->pair->directory[0] == '\0' && issuers->ca != NULL)
+        check_cluster_ca(issuers, now_ms, s);
 }
 
 static const char *state_of(const struct view *v, const Swarm__V1__TlsName *r, int64_t now_ms)

@@ -54,7 +54,10 @@ static const char *member_named(const char *name)
     if (strcasestr(name, "kid") != NULL ||
         (strcasestr(name, "key") != NULL && strcasestr(name, "id") != NULL))
         return "EABKeyID";
-    return strcasestr(name, "mac") != NULL || strcasestr(name, "key") != NULL ? "EABKey" : NULL;
+    return strcasestr(name, "mac") != NULL ||
+                   (strcasestr(name, "key") != NULL && strcasestr(name, "eab") != NULL)
+               ? "EABKey"
+               : NULL;
 }
 
 /* Return: false if @item repeats a value or is malformed. */
@@ -64,8 +67,9 @@ static bool read_item(char *item, json_t *found)
     const char *member = json_object_get(found, "EABKeyID") == NULL ? "EABKeyID" : "EABKey";
     const char *value;
 
-    /* Base64 can end with "=". */
-    if (separator != NULL && separator[strspn(separator, "=\"' \t")] != '\0') {
+    /* A key without a name can end with "=". */
+    if (separator != NULL && (separator[strspn(separator, "=\"' \t")] != '\0' ||
+                              json_object_size(found) == 0 || strcasestr(item, "hmac") != NULL)) {
         *separator = '\0';
         member = member_named(item);
         item = separator + 1;

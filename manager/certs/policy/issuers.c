@@ -93,6 +93,7 @@ void cert_issuers_apply(struct cert_context *c, const Swarm__V1__AcmeRequest *q,
         cert_backoff_add(&s->ca_backoff, reply, c->now_ms);
     } else {
         s->ca = pb_clone(reply->pair);
+        s->ca_exposed_ms = 0;
         pb_free(sw_steal(s->ca_backoff));
     }
 }

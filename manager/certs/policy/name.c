@@ -63,6 +63,37 @@ static void cancel_order(Swarm__V1__TlsName *r)
         cert_order_end(r);
 }
 
+/* After a trial with another CA, such as a staging server, the earlier certificate is served again. */
+static void reinstate(const struct cert_context *c, Swarm__V1__TlsName *r)
+{
+    if (r->issued == NULL || strcmp(r->issued->directory, r->directory) == 0)
+        return;
+    for (size_t i = r->n_replaced; i-- > 0;) {
+        if (strcmp(r->replaced[i]->directory, r->directory) == 0 &&
+            !is_exposed(c, r->replaced[i])) {
+            Swarm__V1__TlsKeyPair *pair = take_at(&r->n_replaced, r->replaced, i);
+
+            cert_name_retire(r);
+            r->issued = pair;
+            return;
+        }
+    }
+}
+
+/* A clock that was ahead leaves times that would delay the work, and from the cluster's CA a
+ * certificate that is not valid yet. */
+static void correct_future_times(const struct cert_context *c, Swarm__V1__TlsName *r)
+{
+    if (r->issued != NULL && r->issued->stored_ms > c->now_ms + CERT_HOUR_MS) {
+        r->issued->stored_ms = c->now_ms;
+        r->renew |= r->issued->not_before_ms > c->now_ms;
+        pb_free(sw_steal(r->renewal_info));
+    }
+    if (r->backoff != NULL &&
+        r->backoff->retry_ms > SW_MAX(r->retry_after_ms, c->now_ms + CERT_DAY_MS))
+        r->backoff->retry_ms = c->now_ms + CERT_HOUR_MS;
+}
+
 /* Corrected settings are tried at once, but the limits of the same CA still apply. */
 static void follow_settings(const struct cert_context *c, Swarm__V1__TlsName *r)
 {
@@ -78,13 +109,15 @@ static void follow_settings(const struct cert_context *c, Swarm__V1__TlsName *r)
         r->retry_after_ms = 0;
         r->n_failed_validations_ms = r->n_issuances_ms = 0;
         cert_order_end(r);
+        reinstate(c, r);
     }
 }
 
 static void drop_obsolete(struct cert_context *c, Swarm__V1__TlsName *r)
 {
-    if (r->order != NULL && (r->order->generation < cert_issuers(c->view)->generation ||
-                             cert_is_due(c, r->order->stage_ms + ORDER_MAX_AGE_MS)))
+    if (r->order != NULL && r->order->generation < cert_issuers(c->view)->generation)
+        cancel_order(r);
+    if (r->order != NULL && cert_is_due(c, r->order->stage_ms + ORDER_MAX_AGE_MS))
         cert_order_end(r);
     if (!r->in_use && r->issued != NULL &&
         (is_exposed(c, r->issued) || cert_is_due(c, r->issued->not_after_ms)))
@@ -203,6 +236,7 @@ Swarm__V1__AcmeRequest *cert_name_decide(struct cert_context *c, Swarm__V1__TlsN
     Swarm__V1__AcmeRequest *q;
 
     follow_settings(c, r);
+    correct_future_times(c, r);
     drop_obsolete(c, r);
     q = obtain(c, r);
     if (q != NULL || c->held)
@@ -231,7 +265,7 @@ static void on_issued(const struct cert_context *c, Swarm__V1__TlsName *r,
     cert_name_retire(r);
     r->issued = pb_clone(pair);
     r->issued->stored_ms = c->now_ms;
-    r->issued->generation = q->generation;
+    r->issued->generation = q->order != NULL ? q->order->generation : q->generation;
     pb_set_string(&r->issued->directory, r->directory);
     if (q->step == CERT_STEP(SIGN))
         pb_set_string(&r->issued->ca_fingerprint, q->pair->fingerprint);

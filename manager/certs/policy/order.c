@@ -93,6 +93,8 @@ static const char *find_obstacle(struct cert_context *c, const Swarm__V1__TlsNam
                "'swarm cert add'";
     if (c->dns_token == NULL)
         return c->dns_error.msg;
+    if (r->backoff == NULL && !cert_is_due(c, cert_order_allowed_ms(r)))
+        return "waiting for the CA's rate limits after earlier failures";
     if (!cert_account_require(c))
         return account != NULL ? account->error : "";
     return NULL;
@@ -101,6 +103,7 @@ static const char *find_obstacle(struct cert_context *c, const Swarm__V1__TlsNam
 static void begin(struct cert_context *c, Swarm__V1__TlsName *r, const char **obstacle)
 {
     if (c->settings->ca[0] == '\0') { /* a public CA */
+        cert_budget_limit(c->next_issuers, c->now_ms);
         if (!cert_is_due(c, cert_budget_allowed_ms(c->next_issuers))) {
             if (r->issued == NULL)
                 *obstacle = "waiting for the CA's limit on new orders, which allows one a minute";

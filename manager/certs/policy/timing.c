@@ -104,6 +104,11 @@ int64_t cert_unchecked_validation_ms(const Swarm__V1__TlsName *r)
     return r->failed_validations_ms[r->n_failed_validations_ms - 1] + longest_delay_ms(r->backoff);
 }
 
+void cert_budget_limit(Swarm__V1__TlsIssuers *s, int64_t now_ms)
+{
+    s->order_budget_ms = SW_MIN(s->order_budget_ms, now_ms + BUDGET_BURST * BUDGET_INTERVAL_MS);
+}
+
 int64_t cert_budget_allowed_ms(const Swarm__V1__TlsIssuers *s)
 {
     return s->order_budget_ms - (BUDGET_BURST - 1) * BUDGET_INTERVAL_MS;

@@ -36,6 +36,8 @@ int64_t cert_manual_renewal_allowed_ms(const Swarm__V1__TlsName *r);
 /** cert_unchecked_validation_ms() - from when the CA may be asked although our own check fails. */
 int64_t cert_unchecked_validation_ms(const Swarm__V1__TlsName *r);
 
+/** cert_budget_limit() - correct a budget that was spent while a clock was ahead. */
+void cert_budget_limit(Swarm__V1__TlsIssuers *s, int64_t now_ms);
 /** cert_budget_allowed_ms() - from when the account may create another order. */
 int64_t cert_budget_allowed_ms(const Swarm__V1__TlsIssuers *s);
 /** cert_budget_spend() - count one order. */
