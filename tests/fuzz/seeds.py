@@ -447,6 +447,46 @@ def volume_copy() -> Seeds:
            + end + end + frame(5) + frame(5) + frame(5, value=1))
 
 
+@generator
+def acme() -> Seeds:
+    def step(number: int, *responses: bytes) -> bytes:
+        return bytes([number]) + b"".join(struct.pack(">H", len(r)) + r for r in responses)
+
+    def http(body: str, status: int = 200) -> bytes:
+        head = f"{status}\nReplay-Nonce: n\nLocation: https://ca.test\nRetry-After: 1\n\n"
+        return (head + body.replace("<url>", '"https://ca.test"')).encode()
+
+    def order(status: str) -> bytes:
+        return http(f'{{"status":"{status}","authorizations":[<url>],"finalize":<url>,"certificate":<url>,"challenges":'
+                    f'[{{"type":"dns-01","status":"{status}","url":<url>,"token":"t"}},'
+                    '{"type":"http-01","url":<url>,"token":"t"}]}')
+
+    def record(kind: int, data: bytes) -> bytes:
+        return (struct.pack(">6H", 1, 0x8180, 0, 1, 0, 0) + b"\x0f_acme-challenge\1a\4test\0"
+                + struct.pack(">HHIH", kind, 1, 0, len(data)) + data)
+
+    pem = subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a -keyout - "
+                         "-addext subjectAltName=DNS:a.test".split(), capture_output=True, check=True, timeout=60).stdout
+    directory = http('{"newNonce":<url>,"newAccount":<url>,"newOrder":<url>,"keyChange":<url>,"revokeCert":<url>,'
+                     '"renewalInfo":<url>}')
+    ok, pending = http("{}"), order("pending")
+    unknown = http('{"type":"urn:ietf:params:acme:error:accountDoesNotExist","detail":"d"}', 400)
+    page = http('{"result":[{"id":"i","content":"v"}],"result_info":{"total_pages":1}}')
+    yield b"\4" + pem
+    yield step(5, directory, unknown, ok, ok)
+    yield step(5, directory, unknown, unknown, ok)
+    yield step(6, directory, pending, pending)
+    yield step(16 + 6, directory, pending, pending, *[record(5, b"\1b\0")] * 3)
+    yield step(16 + 7, page, page, page)
+    yield step(8, ok)
+    yield step(16 + 8, record(2, b"\2ns\0"), record(16, b"\1v"))
+    yield step(9, directory, pending, pending, ok, order("ready"), ok, order("valid"), http(pem.decode()))
+    yield step(9, directory, order("invalid"), order("invalid"))
+    yield step(16 + 10, page, page, page)
+    yield step(11, directory, http('{"suggestedWindow":{"start":"2030-01-01T00:00:00Z","end":"2030-01-02T00:00:00Z"}}'))
+    yield step(12, directory, ok)
+
+
 def corpus(name: str) -> Seeds:
     for path in sorted((HERE / "corpus" / name).glob("*")):
         if path.suffix == ".lines":

@@ -15,7 +15,7 @@ import pytest
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.dirname(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")).rstrip("/"))
 PROGRAMS = ["swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack",
-            "swarm-logger", "swarm-registry", "swarm-tls", "swarm-socket", "swarm-snapshot"]
+            "swarm-logger", "swarm-registry", "swarm-tls", "swarm-acme", "swarm-socket", "swarm-snapshot"]
 GROUPS = ["address", "alert",
           "builder", "compose", "config", "container", "context", "image", "network", "node", "plugin",
           "secret", "service", "stack", "system", "volume"]

@@ -48,7 +48,7 @@ AGENT_LAYERS = [
     ["agent/buildkit"],
     ["agent/build", "agent/member", "agent/plugin/managed"],
     ["agent/worker", "agent/diagnose", "agent/replication", "agent/audit"],
-    ["agent/container"],
+    ["agent/container", "agent/acme"],
     ["agent/registry", "agent/move", "agent/address", "agent/proxy"],
     ["agent/image", "agent/volume", "agent/net"],
     ["agent/event", "agent/session", "agent/task", "agent/dockerfile", "agent/shim", "agent/netd", "agent/unpack",
@@ -64,7 +64,7 @@ PURE = ["manager/address", "manager/restore",
         "agent/netd/path", "cli/base", "cli/yaml", "cli/schema", "cli/spec", "agent/net/model", "agent/container/spec",
         "common/rules", "common/template", "common/json", "common/yaml", "agent/dockerd", "cli/doctor",
         "manager/https/policy",
-        "manager/exclusive", "manager/alerts/policy", "agent/net/nft", "agent/proxy/model"]
+        "manager/exclusive", "manager/alerts/policy", "manager/certs", "agent/net/nft", "agent/proxy/model"]
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"
                       r"fcntl\.h|sys/stat\.h")
