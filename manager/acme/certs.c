@@ -7,7 +7,7 @@
 #include "manager/acme/call.h"
 #include "manager/certs/planner.h"
 #include "manager/certs/reply.h"
-#include "manager/certs/status.h"
+#include "manager/certs/summary.h"
 
 #define RETRY_MS     200   /* after a refused commit */
 #define TIMER_MAX_MS 60000 /* due times are wall clock times, and that clock may be set */

@@ -9,7 +9,7 @@
 #include "common/rules/tls/pem.h"
 #include "manager/acme/call.h"
 #include "manager/api/api_priv.h"
-#include "manager/certs/status.h"
+#include "manager/certs/summary.h"
 #include "manager/control/https/certificate.h"
 #include "manager/view/https/settings.h"
 #include "proto/pb.h"

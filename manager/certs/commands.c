@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "manager/certs/policy/policy.h"
 #include "manager/certs/settings.h"
-#include "manager/certs/status.h"
+#include "manager/certs/summary.h"
 #include "manager/view/https/settings.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"

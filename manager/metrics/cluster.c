@@ -9,7 +9,7 @@
 #include "common/base/macro.h"
 #include "common/metrics/text.h"
 #include "common/rules/label.h"
-#include "manager/certs/status.h"
+#include "manager/certs/summary.h"
 #include "manager/metrics/backups.h"
 #include "manager/problems/failed_drain.h"
 #include "manager/view/description.h"
@@ -189,7 +189,7 @@ static void job_next_run(struct sample *s)
 /* ---- certificates ---------------------------------------------------------------------------- */
 
 /* Return: false if the object is not the record of a certificate that is added or in use. */
-static bool find_certificate(struct sample *s, struct cert_status *out)
+static bool find_certificate(struct sample *s, struct cert_summary *out)
 {
     const Swarm__V1__Resource *resource = s->o->msg;
     const Swarm__V1__TlsName *r = resource->type == RESOURCE_CERTIFICATE
@@ -198,14 +198,14 @@ static bool find_certificate(struct sample *s, struct cert_status *out)
 
     if (r == NULL || (!r->in_use && r->added == NULL))
         return false;
-    cert_status_of_record(s->report->view, r, s->report->now_ns / SW_NS_PER_MS, out);
+    cert_summary_of_record(s->report->view, r, s->report->now_ns / SW_NS_PER_MS, out);
     s->labels[0] = (struct sw_metric_label){ "name", r->name };
     return true;
 }
 
 static void certificate_expiry(struct sample *s)
 {
-    struct cert_status status;
+    struct cert_summary status;
 
     if (!find_certificate(s, &status) || status.pair == NULL)
         return;
@@ -215,7 +215,7 @@ static void certificate_expiry(struct sample *s)
 
 static void certificate_problem(struct sample *s)
 {
-    struct cert_status status;
+    struct cert_summary status;
 
     if (find_certificate(s, &status))
         put(s, status.problem[0] != '\0');

@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/address/address.h"
-#include "manager/certs/status.h"
+#include "manager/certs/summary.h"
 #include "manager/problems/backups.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/problems.h"
@@ -25,11 +25,11 @@ static bool repeats_added_certificate(const struct view *v, const Swarm__V1__Tls
 static void examine_certificate(struct resource_search *s, const Swarm__V1__Resource *resource)
 {
     const Swarm__V1__TlsName *r = cert_record(s->view, resource->name);
-    struct cert_status status;
+    struct cert_summary status;
 
     if (r == NULL || repeats_added_certificate(s->view, r))
         return;
-    cert_status_of_record(s->view, r, s->now_ms, &status);
+    cert_summary_of_record(s->view, r, s->now_ms, &status);
     (void)resource_problem_is_due(s, status.due_ms);
     if (status.problem[0] != '\0' &&
         resource_problem_is_due(s, status.since_ms + PROBLEMS_GRACE_MS))

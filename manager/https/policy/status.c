@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/text.h"
-#include "manager/certs/status.h"
+#include "manager/certs/summary.h"
 #include "proto/pb.h"
 
 #define PROBLEM_BYTES  900   /* of one route */
@@ -38,9 +38,9 @@ static void describe_conflict(const struct route_claim *c, const struct route_cl
 static void describe_certificate(const struct route_status_input *in, const char *host,
                                  Swarm__V1__RouteStatus *status, struct sw_buf *out)
 {
-    struct cert_status cert;
+    struct cert_summary cert;
 
-    cert_status_of_host(in->view, host, in->now_ms, &cert);
+    cert_summary_of_host(in->view, host, in->now_ms, &cert);
     pb_set_string(&status->issuer, cert.source);
     status->expires_s = cert.pair != NULL ? cert.pair->not_after_ms / 1000 : 0;
     sw_buf_puts(out, cert.problem);

@@ -12,7 +12,7 @@
 #include "manager/certs/commands.h"
 #include "manager/certs/reply.h"
 #include "manager/certs/settings.h"
-#include "manager/certs/status.h"
+#include "manager/certs/summary.h"
 #include "manager/problems/resources.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/certs/world.h"
@@ -36,9 +36,9 @@ static int teardown(void **state)
 
 static void expect_state(struct world *w, size_t site, const char *state, const char *problem)
 {
-    struct cert_status s;
+    struct cert_summary s;
 
-    cert_status_of_host(w->m.view, w->sites[site].name, w->now_ms, &s);
+    cert_summary_of_host(w->m.view, w->sites[site].name, w->now_ms, &s);
     assert_string_equal(s.state, state);
     if (problem[0] == '\0' || strstr(s.problem, problem) == NULL)
         assert_string_equal(s.problem, problem);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "manager/certs/status.h"
+#include "manager/certs/summary.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -20,7 +20,7 @@ struct cert_time_text cert_time_text(int64_t ms)
 }
 
 __attribute__((format(printf, 3, 4))) static void
-set_problem(struct cert_status *s, int64_t since_ms, const char *fmt, ...)
+set_problem(struct cert_summary *s, int64_t since_ms, const char *fmt, ...)
 {
     va_list ap;
 
@@ -31,14 +31,15 @@ set_problem(struct cert_status *s, int64_t since_ms, const char *fmt, ...)
     s->since_ms = since_ms;
 }
 
-static bool is_reached(struct cert_status *s, int64_t at_ms, int64_t now_ms)
+static bool is_reached(struct cert_summary *s, int64_t at_ms, int64_t now_ms)
 {
     if (at_ms > now_ms && (s->due_ms == 0 || at_ms < s->due_ms))
         s->due_ms = at_ms;
     return at_ms <= now_ms;
 }
 
-static void check_added(const Swarm__V1__TlsIssuers *issuers, int64_t now_ms, struct cert_status *s)
+static void check_added(const Swarm__V1__TlsIssuers *issuers, int64_t now_ms,
+                        struct cert_summary *s)
 {
     const Swarm__V1__TlsKeyPair *p = s->pair;
     int64_t warning_ms =
@@ -63,7 +64,7 @@ static bool is_lasting(const Swarm__V1__TlsBackoff *b)
 }
 
 static void check_cluster_ca(const Swarm__V1__TlsIssuers *issuers, int64_t now_ms,
-                             struct cert_status *s)
+                             struct cert_summary *s)
 {
     int64_t warning_ms = issuers->ca->not_after_ms - CA_WARNING_MS;
 
@@ -78,7 +79,7 @@ static void check_cluster_ca(const Swarm__V1__TlsIssuers *issuers, int64_t now_m
 }
 
 static void check_issued(const Swarm__V1__TlsIssuers *issuers, const Swarm__V1__TlsName *r,
-                         int64_t now_ms, struct cert_status *s)
+                         int64_t now_ms, struct cert_summary *s)
 {
     bool valid = s->pair != NULL && !is_reached(s, s->pair->not_after_ms, now_ms);
     const char *prefix = valid ? "the certificate cannot be renewed" : "no valid certificate";
@@ -109,10 +110,11 @@ static const char *state_of(const struct view *v, const Swarm__V1__TlsName *r, i
     return r->renew || r->order != NULL || r->backoff != NULL ? "renewing" : "valid";
 }
 
-void cert_status_of_record(const struct view *v, const Swarm__V1__TlsName *r, int64_t now_ms,
-                           struct cert_status *out)
+void cert_summary_of_record(const struct view *v, const Swarm__V1__TlsName *r, int64_t now_ms,
+                            struct cert_summary *out)
 {
-    *out = (struct cert_status){ .pair = r->issued, .source = "", .state = state_of(v, r, now_ms) };
+    *out =
+        (struct cert_summary){ .pair = r->issued, .source = "", .state = state_of(v, r, now_ms) };
     if (r->issued != NULL)
         out->source = r->issued->directory[0] != '\0' ? "acme" : "cluster";
     if (r->added != NULL) {
@@ -128,17 +130,17 @@ void cert_status_of_record(const struct view *v, const Swarm__V1__TlsName *r, in
                     r->revoke_backoff->error);
 }
 
-void cert_status_of_host(const struct view *v, const char *host, int64_t now_ms,
-                         struct cert_status *out)
+void cert_summary_of_host(const struct view *v, const char *host, int64_t now_ms,
+                          struct cert_summary *out)
 {
     const Swarm__V1__TlsName *r = cert_added_for_host(v, host);
 
     if (r == NULL)
         r = cert_record(v, host);
     if (cert_record_is_listed(r))
-        cert_status_of_record(v, r, now_ms, out);
+        cert_summary_of_record(v, r, now_ms, out);
     else
-        *out = (struct cert_status){ .source = "", .state = "pending" };
+        *out = (struct cert_summary){ .source = "", .state = "pending" };
 }
 
 static void set_text(json_t *o, const char *member, const char *s)
@@ -151,9 +153,9 @@ json_t *cert_record_json(const struct view *v, const Swarm__V1__TlsName *r, int6
 {
     int64_t retry_ms = SW_MAX(cert_backoff_end_ms(r->backoff), cert_order_allowed_ms(r));
     json_t *j = json_object();
-    struct cert_status s;
+    struct cert_summary s;
 
-    cert_status_of_record(v, r, now_ms, &s);
+    cert_summary_of_record(v, r, now_ms, &s);
     set_text(j, "Name", r->name);
     set_text(j, "State", s.state);
     set_text(j, "Source", s.source);
