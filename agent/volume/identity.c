@@ -141,25 +141,16 @@ bool volume_identity_was_replaced(const struct volumes *all, const struct volume
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-void volume_identity_replace(struct volumes *all, struct volume *v,
-                             Swarm__V1__VolumeIdentity *identity)
+void volume_identity_renew(struct volumes *all, struct volume *v, bool requested)
 {
+    if (!needs_identity(v))
+        return;
     volume_save_cancel(all, v);
     pb_free(sw_steal(v->durable));
     pb_free(v->identity);
-    v->identity = identity;
+    v->identity = volume_identity_new();
+    v->identity->requested = requested;
     volume_save(all, v, false);
-}
-
-void volume_identity_renew(struct volumes *all, struct volume *v, bool requested)
-{
-    Swarm__V1__VolumeIdentity *identity;
-
-    if (!needs_identity(v))
-        return;
-    identity = volume_identity_new();
-    identity->requested = requested;
-    volume_identity_replace(all, v, identity);
 }
 
 void volume_identity_note_import(struct volumes *all, struct volume *v)

@@ -98,10 +98,8 @@ static int write_new_record(const struct volume_restore *r, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf packed = SW_BUF_INIT;
 
     record->created_ns = sw_now_ns();
-    if (record->identity == NULL) {
-        record->identity = volume_identity_new();
-        record->identity->imported_ns = (uint64_t)record->created_ns;
-    }
+    record->identity = volume_identity_new();
+    record->identity->imported_ns = (uint64_t)record->created_ns;
     if (pb_pack(record, &packed) < 0)
         sw_out_of_memory();
     return volume_write_file(path, &packed, err);
@@ -136,18 +134,14 @@ static int exchange_with_kept(struct volume_staging *s, struct sw_err *err)
     return 0;
 }
 
-static int install(const struct volume_restore *r, struct sw_err *err)
+static int install(struct volume_staging *s, struct sw_err *err)
 {
-    struct volume_staging *s = r->staging;
     SW_CLEANUP(sw_free_ptr) char *new_note = sw_asprintf("%s/" NOTE, s->dir);
     SW_CLEANUP(sw_free_ptr) char *note = sw_asprintf("%s/" NOTE, s->target_dir);
-    const bool existed = volume_find(s->all, s->name) != NULL;
 
     s->replace = false;
     if ((s->kept != NULL ? exchange_with_kept(s, err) : volume_staging_commit(s, err)) < 0)
         return err->code;
-    if (existed && r->record->identity != NULL)
-        volume_identity_replace(s->all, volume_get(s->all, s->name), pb_clone(r->record->identity));
     (void)rename(new_note,
                  note); /* without the note, a repeated commit only keeps another volume */
     sw_syncer_add(s->all->o.syncer, note);
@@ -163,7 +157,7 @@ int volumes_restore(const struct volume_restore *list, size_t n, const char *id,
     for (size_t i = 0; r == 0 && i < n; i++)
         r = prepare(&list[i], id, err);
     for (size_t i = 0; r == 0 && i < n; i++)
-        r = install(&list[i], err);
+        r = install(list[i].staging, err);
     for (size_t i = 0; i < n; i++) {
         SW_CLEANUP(sw_free_ptr) char *unused = sw_steal(list[i].staging->kept);
 

@@ -46,7 +46,7 @@ char *volumes_temporary_path(const struct volumes *all);
 
 struct volume_restore {             /* borrowed */
     struct volume_staging *staging; /* with @replace; it can only be freed afterwards */
-    /* The labels for a volume that does not exist. An identity replaces the volume's own. */
+    /* Only labels, which apply if the volume does not exist. */
     const Swarm__V1__VolumeRecord *record;
 };
 

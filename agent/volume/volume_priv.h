@@ -97,9 +97,6 @@ int volume_identity_revoke(struct volumes *all, struct volume *v, struct sw_err 
 void volume_identity_end_revocation(struct volumes *all, struct volume *v);
 /** volume_identity_renew() - give @v a new identity, because its files are lost. */
 void volume_identity_renew(struct volumes *all, struct volume *v, bool requested);
-/** volume_identity_replace() - give @v the @identity, which is owned. */
-void volume_identity_replace(struct volumes *all, struct volume *v,
-                             Swarm__V1__VolumeIdentity *identity);
 /** volume_identity_note_import() - record that an import has replaced the files of @v. */
 void volume_identity_note_import(struct volumes *all, struct volume *v);
 

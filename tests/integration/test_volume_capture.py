@@ -75,8 +75,8 @@ def stage(lab, restore, name, tar):
         assert response.status == 204, response.read()
 
 
-def commit(lab, restore, *volumes, **more):
-    done = lab.api("POST", f"{NODE}/restores/{restore}/commit", {"Volumes": volumes, **more})
+def commit(lab, restore, *volumes):
+    done = lab.api("POST", f"{NODE}/restores/{restore}/commit", {"Volumes": volumes})
     return {v["Name"]: v["Kept"] for v in done["Committed"]}
 
 
@@ -203,9 +203,9 @@ def test_restore_of_a_removed_volume_brings_back_its_labels(lab):
     with pytest.raises(ApiError, match="no longer has the staged files"):
         commit(lab, "r2", volume)
     stage(lab, "r2", "gone", archive(value=b"x"))
-    with pytest.raises(ApiError, match="record of the volume is invalid"):
-        commit(lab, "r2", {"Name": "gone", "Record": "EgYKAW8SAXg="})  # has a driver option
-    assert commit(lab, "r2", volume, KeepIdentity=True) == {"gone": ""}
+    with pytest.raises(ApiError, match="must be strings"):
+        commit(lab, "r2", {"Name": "gone", "Labels": {"a": 1}})
+    assert commit(lab, "r2", volume) == {"gone": ""}
     assert lab.api("GET", "/volumes/gone", node=WORKER)["Labels"] == {"a": "\u00e9"}
 
 

@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "agent/api/backup/hooks.h"
-#include "agent/api/backup/record.h"
 #include "agent/api/backup/writers.h"
 #include "agent/api/volume/archive.h"
 #include "agent/api/volume/pause.h"
@@ -26,6 +25,7 @@
 #include "common/base/time.h"
 #include "common/io/timer.h"
 #include "common/io/work.h"
+#include "common/json/codec.h"
 #include "common/log/log.h"
 #include "common/rules/settings/settings.h"
 
@@ -315,24 +315,19 @@ static void on_tick(void *arg)
 /* ---- POST /nodes/{id}/captures --------------------------------------------------------------- */
 
 static void add_source(struct capture *c, const struct writers *all,
-                       struct local_copy_source *source, const Swarm__V1__VolumeRecord *record,
-                       Swarm__V1__VolumeIdentity *identity)
+                       struct local_copy_source *source, Swarm__V1__Label *const *labels,
+                       size_t n_labels)
 {
-    SW_CLEANUP(sw_free_ptr) char *encoded = backup_record_encode(record, identity);
-    json_t *labels = json_object();
-
-    source->live = writers_mode(all, source->name, record) == SW_BACKUP_LIVE;
+    source->live = writers_mode(all, source->name, labels, n_labels) == SW_BACKUP_LIVE;
     local_copy_add(c->copy, source);
     sw_strs_add(&c->names, source->name);
     if (!source->live)
         sw_strs_add(&c->paused_names, source->name);
-    for (size_t i = 0; i < record->n_labels; i++)
-        (void)json_object_set_new(labels, record->labels[i]->key,
-                                  json_string(record->labels[i]->value));
-    (void)json_array_append_new(
-        c->volumes, json_pack("{s:s,s:s,s:b,s:o,s:s}", "Name", source->name, "Driver",
-                              source->may_freeze ? VOLUME_REPLICATED_DRIVER : "local", "Live",
-                              source->live, "Labels", labels, "Record", encoded));
+    (void)json_array_append_new(c->volumes,
+                                json_pack("{s:s,s:s,s:b,s:o?}", "Name", source->name, "Driver",
+                                          source->may_freeze ? VOLUME_REPLICATED_DRIVER : "local",
+                                          "Live", source->live, "Labels",
+                                          codec_labels(n_labels, (void *const *)labels)));
 }
 
 static int add_volume(struct capture *c, const struct writers *all, const json_t *wanted,
@@ -354,13 +349,11 @@ static int add_volume(struct capture *c, const struct writers *all, const json_t
     replica = volume_replica_in_effect(c->b->a->volumes, name);
     v = volume_find(c->b->a->volumes, name);
     if (replica != NULL) {
-        const Swarm__V1__VolumeRecord record = backup_record_of_replica(replica);
-
         source.may_freeze = true;
         source.generation = replica->mount_id;
-        add_source(c, all, &source, &record, NULL);
+        add_source(c, all, &source, replica->labels, replica->n_labels);
     } else if (v != NULL) {
-        add_source(c, all, &source, v->record, v->durable != NULL ? v->durable : v->identity);
+        add_source(c, all, &source, v->record->labels, v->record->n_labels);
     } else {
         return sw_err_set(err, SW_E_PRECONDITION, "volume %s is anonymous", name);
     }

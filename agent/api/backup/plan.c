@@ -4,7 +4,6 @@
  * Two volumes are in one group if a container writes to both. Read-only mounts do not count, or a volume
  * with certificates would make all its users pause together. */
 #include "agent/api/backup/priv.h"
-#include "agent/api/backup/record.h"
 #include "agent/api/backup/writers.h"
 #include "agent/api/volume/users.h"
 #include "agent/volume/plugin/plugin_volume.h"
@@ -35,8 +34,8 @@ static void exclude_plugin_volume(void *arg, const struct plugin_volume *v)
     exclude(arg, v->record->name, "plugin", reason);
 }
 
-static void classify(struct plan *p, const char *name, const Swarm__V1__VolumeRecord *record,
-                     bool missing)
+static void classify(struct plan *p, const char *name, Swarm__V1__Label *const *labels,
+                     size_t n_labels, bool missing)
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     struct sw_err ignored;
@@ -44,7 +43,7 @@ static void classify(struct plan *p, const char *name, const Swarm__V1__VolumeRe
     if (volume_find_files(p->a, name, &path, &ignored) == SW_E_PRECONDITION)
         exclude(p, name, "options",
                 "it has driver options, so its files are not stored on the node");
-    else if (writers_mode(&p->writers, name, record) == SW_BACKUP_OFF)
+    else if (writers_mode(&p->writers, name, labels, n_labels) == SW_BACKUP_OFF)
         exclude(p, name, "label", "the label " SW_LABEL_BACKUP " is \"off\"");
     else if (p->policy.code != 0)
         exclude(p, name, "policy", p->policy.msg);
@@ -56,11 +55,10 @@ static void classify(struct plan *p, const char *name, const Swarm__V1__VolumeRe
 
 static void classify_replica(void *arg, const struct volume_replica *v)
 {
-    const Swarm__V1__VolumeRecord record = backup_record_of_replica(v);
     struct plan *p = arg;
 
     if (v->primary && volume_replica_in_effect(p->a->volumes, v->name) == v)
-        classify(p, v->name, &record, false);
+        classify(p, v->name, v->labels, v->n_labels, false);
 }
 
 static void add_volumes_of(struct plan *p, const struct writer *w, struct sw_strs *group)
@@ -105,7 +103,7 @@ void backup_on_plan(struct http_request *req, void *arg)
         const struct volume *v = volumes_at(p.a->volumes, i);
 
         if (!volume_is_anonymous(v) && volume_replica_in_effect(p.a->volumes, v->name) == NULL)
-            classify(&p, v->name, v->record, v->missing);
+            classify(&p, v->name, v->record->labels, v->record->n_labels, v->missing);
     }
     volume_replicas_each(p.a->volumes, classify_replica, &p);
     plugin_volumes_each(p.a->volumes, exclude_plugin_volume, &p);

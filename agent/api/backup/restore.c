@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "agent/api/backup/priv.h"
-#include "agent/api/backup/record.h"
 #include "agent/api/backup/stop_users.h"
 #include "agent/api/volume/archive.h"
 #include "agent/volume/copy/local.h"
@@ -27,7 +26,7 @@ struct staged {
     struct sw_list link;
     char *name;
     struct volume_staging *staging;
-    Swarm__V1__VolumeRecord *record; /* from the commit */
+    Swarm__V1__VolumeRecord *record; /* the labels, from the commit */
 };
 
 struct restore {
@@ -291,11 +290,31 @@ static void continue_commit(void *arg, const struct sw_err *failed)
     end_commit(r);
 }
 
-static int add_to_commit(struct restore *r, const json_t *wanted, bool keep_identity,
-                         struct sw_err *err)
+static int read_labels(struct staged *s, json_t *labels, struct sw_err *err)
+{
+    const char *key;
+    json_t *value;
+
+    pb_free(s->record);
+    s->record = pb_new(&swarm__v1__volume_record__descriptor);
+    json_object_foreach(labels, key, value)
+    {
+        Swarm__V1__Label *label;
+
+        if (!json_is_string(value))
+            return sw_err_set(err, SW_E_INVALID, "the labels of volume %s must be strings",
+                              s->name);
+        label = pb_new(&swarm__v1__label__descriptor);
+        pb_set_string(&label->key, key);
+        pb_set_string(&label->value, json_string_value(value));
+        pb_add(&s->record->n_labels, &s->record->labels, label);
+    }
+    return 0;
+}
+
+static int add_to_commit(struct restore *r, const json_t *wanted, struct sw_err *err)
 {
     const char *name = docker_json_str(wanted, "Name");
-    const char *record = docker_json_str(wanted, "Record");
     SW_CLEANUP(sw_free_ptr) char *kept = NULL;
     const struct volume_replica *replica;
     const struct volume *created;
@@ -316,11 +335,8 @@ static int add_to_commit(struct restore *r, const json_t *wanted, bool keep_iden
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "node %s no longer has the staged files of volume %.200s",
                           r->b->a->hostname, name);
-    pb_free(sw_steal(s->record));
-    if (backup_record_decode(record != NULL ? record : "", &s->record, err) < 0)
-        return sw_err_wrap(err, "volume %s", name);
-    if (!keep_identity)
-        pb_free(sw_steal(s->record->identity));
+    if (read_labels(s, docker_json_get(wanted, "Labels"), err) < 0)
+        return err->code;
     sw_strs_add(&r->names, name);
     replica = volume_replica_in_effect(r->b->a->volumes, name);
     return replica != NULL ? volume_replica_check_restore(r->b->a->volumes, replica, err) : 0;
@@ -336,7 +352,7 @@ static int read_commit(struct restore *r, struct sw_err *err)
         return err->code;
     json_array_foreach(docker_json_get(body, "Volumes"), i, wanted)
     {
-        if (add_to_commit(r, wanted, docker_json_bool(body, "KeepIdentity", false), err) < 0)
+        if (add_to_commit(r, wanted, err) < 0)
             return err->code;
     }
     return i == 0 ? sw_err_set(err, SW_E_INVALID, "Volumes must not be empty") : 0;

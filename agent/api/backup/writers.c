@@ -113,9 +113,9 @@ const char *writer_label(const struct writer *w, const char *key)
 
 /* The labels of an existing volume never change, so an edit of a stack file shows only in the mounts. */
 enum sw_backup_mode writers_mode(const struct writers *all, const char *name,
-                                 const Swarm__V1__VolumeRecord *record)
+                                 Swarm__V1__Label *const *labels, size_t n_labels)
 {
-    const char *own = find_label(record->labels, record->n_labels, SW_LABEL_BACKUP);
+    const char *own = find_label(labels, n_labels, SW_LABEL_BACKUP);
     enum sw_backup_mode safest = SW_BACKUP_OFF;
     bool has_writer = false;
 

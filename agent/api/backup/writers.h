@@ -32,9 +32,9 @@ bool writer_has_any(const struct writer *w, const struct sw_strs *names);
 /** writer_label() - the label @key of the container, or else of its service; or NULL. */
 const char *writer_label(const struct writer *w, const char *key);
 
-/** writers_mode() - how the volume @name with @record is backed up. If the writers disagree, the safest
+/** writers_mode() - how the volume @name with these @labels is backed up. If the writers disagree, the safest
  * mode applies. */
 enum sw_backup_mode writers_mode(const struct writers *all, const char *name,
-                                 const Swarm__V1__VolumeRecord *record);
+                                 Swarm__V1__Label *const *labels, size_t n_labels);
 
 #endif

@@ -38,8 +38,8 @@ static int stage_all(struct operation *op, const char *node, const char *id, con
         if (!empty && !is_committed(state, name) && item_restore(op, item, path, NULL, err) < 0)
             return err->code;
         (void)json_array_append_new(to_commit,
-                                    json_pack("{s:s,s:b,s:s}", "Name", name, "Empty", empty,
-                                              "Record", manifest_str(item, "Record")));
+                                    json_pack("{s:s,s:b,s:O*}", "Name", name, "Empty", empty,
+                                              "Labels", json_object_get(item, "Labels")));
     }
     return operation_tick(op, err);
 }

@@ -279,8 +279,8 @@ static const json_t *find_captured(const json_t *capture, const char *name)
 static int save_volume(const struct node *n, const json_t *capture, json_t *entry,
                        struct sw_err *err)
 {
-    static const char *const description[] = { "Driver",      "Labels", "Options", "Record",
-                                               "Fingerprint", "Live",   "Bytes",   NULL };
+    static const char *const description[] = { "Driver", "Labels", "Options", "Fingerprint",
+                                               "Live",   "Bytes",  NULL };
     static const char *const item[] = { "Snapshot", "File", "Size", "SHA256", NULL };
     const char *name = manifest_str(entry, "Name");
     const json_t *volume = find_captured(capture, name);

@@ -201,7 +201,7 @@ static int stage_and_commit(const struct restore_source *s, const json_t *entry,
     SW_CLEANUP(sw_free_ptr) char *commit = cli_printf("/nodes/%s/restores/%s/commit", node, id);
     SW_CLEANUP(sw_buf_fini) struct sw_buf stage = SW_BUF_INIT;
     json_auto_t *body =
-        json_pack("{s:[{s:s,s:s}]}", "Volumes", "Name", name, "Record", js_str(entry, "Record"));
+        json_pack("{s:[{s:s,s:O*}]}", "Volumes", "Name", name, "Labels", js_get(entry, "Labels"));
 
     sw_buf_printf(&stage, "/nodes/%s", node);
     url_path(&stage, "/volumes/", name, "/stage");

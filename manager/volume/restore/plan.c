@@ -149,9 +149,8 @@ static int add_item(struct plan *p, struct item item, struct sw_err *err)
     if (moving_volume_find(p->v, item.name, 0) != NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "volume %s is being moved: see \"swarm volume moves\"", item.name);
-    (void)json_object_del(stored, "Labels"); /* Record has them too */
     if (stored != NULL && json_dumpb(stored, NULL, 0, JSON_COMPACT) >= sizeof(text)) {
-        (void)json_object_del(stored, "Record");
+        (void)json_object_del(stored, "Labels");
         pb_add(&p->r->n_notes, &p->r->notes,
                sw_asprintf("the labels of volume %s are too large to restore", item.name));
     }
