@@ -1,0 +1,231 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A backup and a restore of a worker's volume, beside restic on the same directory; and how long a service pauses."""
+import contextlib
+import json
+import os
+import pathlib
+import random
+import re
+import statistics
+import subprocess
+import tempfile
+import threading
+import time
+from typing import Callable, Iterator
+
+from engines import Swarm, emit
+from move import MIB, large_files
+
+import snapshots
+from conftest import UnixHTTP, wait_for
+
+LARGE_MIB = int(os.environ.get("BACKUP_LARGE_MIB", "2048"))
+SMALL_FILES = int(os.environ.get("BACKUP_SMALL_FILES", "20000"))
+PAUSE_MIB = int(os.environ.get("BACKUP_PAUSE_MIB", "5120"))
+ROUNDS = int(os.environ.get("BACKUP_ROUNDS", "3"))
+IDLE_SECONDS = int(os.environ.get("BACKUP_IDLE_SECONDS", "30"))
+MANAGERS, WORKER = (1, 2, 3), 4
+QUIET_SECONDS = 62  # until a file that is open for writing can count as unchanged
+
+# Like a database, it keeps its tables open and appends to a log. While /data/busy exists, it also writes to each table.
+WRITER = """
+n=3
+for f in /data/table.*; do eval "exec $n<>$f"; n=$(((n - 2) % 7 + 3)); done
+while sleep 0.2; do
+    echo commit
+    [ -e /data/busy ] && for f in /data/table.*; do
+        dd if=/dev/urandom of=$f bs=8k count=16 seek=$((RANDOM % 8192)) conv=notrunc 2>/dev/null
+    done
+done >>/data/log
+"""
+
+
+class Cluster(Swarm):
+    """Three managers, so that an election is possible, and a worker."""
+
+    def __enter__(self) -> "Cluster":
+        self.up(WORKER, len(MANAGERS))
+        return self
+
+    def proc(self, program: str, node: int) -> pathlib.Path:
+        return pathlib.Path(f"/proc/{self.pid(program, node)}")
+
+    def elections(self) -> int:
+        return sum(self.log(node).count("raft leadership gained") for node in MANAGERS)
+
+    def worker_sent_bytes(self) -> int:
+        lines = (self.proc("swarmd", WORKER) / "net/dev").read_text().splitlines()[2:]
+        return sum(int(line.split()[9]) for line in lines if line.split()[0] != "lo:")
+
+    def settle(self) -> None:
+        state = pathlib.Path(self.api("GET", "/info", node=WORKER)["DockerRootDir"])
+        wait_for("deletions", lambda: not [*state.glob("volumes/.new-*"), *state.glob("volumes/.gone-*")], 300)
+        os.sync()
+
+    def timed(self, action: Callable[[], object]) -> float:
+        self.settle()
+        began = time.monotonic()
+        action()
+        return time.monotonic() - began
+
+
+@contextlib.contextmanager
+def repeating(action: Callable[[], object], seconds: float) -> Iterator[None]:
+    def repeat() -> None:
+        while not stop.wait(seconds):
+            action()
+
+    stop, thread = threading.Event(), threading.Thread(target=repeat)
+    action()
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+
+
+@contextlib.contextmanager
+def peak_memory(lab: Cluster, name: str) -> Iterator[None]:
+    """The anonymous memory of the three daemons that the data passes, added up."""
+    daemons = [lab.proc("swarmd", WORKER), lab.proc("swarm-manager", 1), lab.proc("swarmd", 1)]
+    samples: list[int] = []
+
+    def sample() -> None:
+        status = "".join((daemon / "status").read_text() for daemon in daemons)
+        samples.append(sum(map(int, re.findall(r"RssAnon:\s*(\d+)", status))))
+    with repeating(sample, 0.05):
+        yield
+    emit("backup", f"peak_memory_{name}", max(samples) / 1024, "MiB")
+
+
+def unique_data(folder: pathlib.Path, total_mib: int) -> None:
+    """Hexadecimal digits, which restic can compress to about half, and cannot deduplicate."""
+    source = random.Random(1)
+    for number, first in enumerate(range(0, total_mib, 1024)):
+        with open(folder / f"table.{number}", "w") as f:
+            for _ in range(min(1024, total_mib - first)):
+                f.write(source.randbytes(MIB // 2).hex())
+
+
+def small_files(folder: pathlib.Path) -> None:
+    source = random.Random(1)
+    for number in range(SMALL_FILES):
+        path = folder / str(number // 100) / str(number)
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(source.randbytes(source.randrange(4096)).hex())
+
+
+def with_restic(lab: Cluster, files: pathlib.Path, work: str) -> dict[str, float]:
+    def restic(*args: str) -> None:
+        subprocess.run(["restic", "--quiet", "--repo", f"{work}/direct", "--cache-dir", f"{work}/cache", *args],
+                       env={"PATH": os.environ["PATH"], "RESTIC_PASSWORD": "benchmark"}, check=True, timeout=1800,
+                       stdout=subprocess.DEVNULL)
+
+    def restore() -> None:
+        restic("restore", "latest", "--target", f"{work}/restored")
+        subprocess.run(["sync", "-f", work], check=True, timeout=900)
+
+    restic("init")
+    return {"first": lab.timed(lambda: restic("backup", str(files))),
+            "unchanged": lab.timed(lambda: restic("backup", str(files))), "restore": lab.timed(restore)}
+
+
+def with_swarm(lab: Cluster, name: str, work: str) -> dict[str, float]:
+    def swarm(*args: str) -> None:
+        snapshots.swarm(lab, *args, timeout=1800)
+
+    swarm("snapshot", "schedule", "--cron", snapshots.NEVER, f"{work}/repository")
+    results = {"first": lab.timed(lambda: swarm("snapshot", "create"))}
+    sent = lab.worker_sent_bytes()
+    results["unchanged"] = lab.timed(lambda: swarm("snapshot", "create"))
+    results["sent"] = lab.worker_sent_bytes() - sent
+    results["restore"] = lab.timed(lambda: swarm("volume", "restore", "--name", "restored", name))
+    lab.api("DELETE", "/volumes/restored", node=WORKER)
+    return results
+
+
+def compare(lab: Cluster, name: str, fill: Callable[[pathlib.Path], None]) -> None:
+    files = snapshots.make_volume(lab, WORKER, name)
+    fill(files)
+    ours, theirs = [], []
+    with peak_memory(lab, name):
+        for _ in range(ROUNDS):
+            with tempfile.TemporaryDirectory(dir="/var/tmp") as work:
+                theirs.append(with_restic(lab, files, work))
+                ours.append(with_swarm(lab, name, work))
+    for step in theirs[0]:
+        emit("backup", f"{step}_{name}", statistics.median(r[step] for r in ours), "s", "restic",
+             statistics.median(r[step] for r in theirs))
+    emit("backup", f"sent_unchanged_{name}", max(r["sent"] for r in ours), "B")
+    lab.api("DELETE", f"/volumes/{name}", node=WORKER)
+
+
+def idle_percent(lab: Cluster) -> float:
+    """The processor time of the worker's swarmd."""
+    tasks = lab.proc("swarmd", WORKER) / "task"
+
+    def used_ns() -> dict[str, int]:
+        return {task.name: int((task / "schedstat").read_text().split()[0]) for task in tasks.iterdir()}
+    lab.settle()
+    time.sleep(2)
+    before = used_ns()
+    time.sleep(IDLE_SECONDS)
+    return sum(ns - before.get(thread, 0) for thread, ns in used_ns().items()) / 1e7 / IDLE_SECONDS
+
+
+def pause_seconds(lab: Cluster) -> float:
+    """The pause ends before the upload begins, so this asks only for the node's local copy."""
+    with contextlib.closing(UnixHTTP(lab.sock(1), 900)) as connection:
+        connection.request("POST", f"/nodes/node{WORKER}/captures", json.dumps({"Volumes": [{"Name": "db"}]}))
+        result = json.loads(connection.getresponse().read().splitlines()[-1])
+    assert result.get("PauseMs"), result
+    lab.api("DELETE", f"/nodes/node{WORKER}/captures/{result['ID']}")
+    lab.settle()
+    return float(result["PauseMs"]) / 1000
+
+
+def measure_pauses(lab: Cluster, files: pathlib.Path) -> None:
+    def evict() -> None:
+        for path in files.glob("table.*"):
+            with open(path, "rb") as f:
+                os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+    def cold() -> float:
+        evict()
+        return pause_seconds(lab)
+
+    def uncached() -> float:
+        with repeating(evict, 0.2):
+            return pause_seconds(lab)
+
+    def report(case: str, measure: Callable[[], float]) -> None:
+        emit("backup", f"pause_{case}_{PAUSE_MIB}_mib", statistics.median(measure() for _ in range(ROUNDS)), "s")
+
+    lab.images("busybox", node=WORKER)
+    lab.docker("run", "--detach", "--volume", "db:/data", "busybox:1", "sh", "-c", WRITER, node=WORKER)
+    time.sleep(max(0, QUIET_SECONDS - time.time() + max(path.stat().st_ctime for path in files.glob("table.*"))))
+    report("log_uncached", uncached)
+    (files / "busy").touch()
+    report("tables_uncached", uncached)
+    report("tables_cold", cold)
+    report("tables_warm", lambda: pause_seconds(lab))
+
+
+def bench_backup() -> bool:
+    with Cluster("backup") as lab:
+        database = snapshots.make_volume(lab, WORKER, "db", Labels={"swarm.backup": "off"})
+        large_files(database, PAUSE_MIB)
+        idle = idle_percent(lab) if IDLE_SECONDS else 0
+        elections = lab.elections()
+        for mib in (LARGE_MIB // 32, LARGE_MIB) if LARGE_MIB else ():
+            compare(lab, f"{mib}_mib", lambda folder: unique_data(folder, mib))
+        if SMALL_FILES:
+            compare(lab, f"{SMALL_FILES}_files", small_files)
+        if IDLE_SECONDS:
+            emit("backup", "idle_worker", idle_percent(lab), "%", "without a schedule", idle)
+        if PAUSE_MIB:
+            with peak_memory(lab, f"copy_{PAUSE_MIB}_mib"):
+                measure_pauses(lab, database)
+        emit("backup", "elections", lab.elections() - elections, "count")
+        return lab.elections() == elections
