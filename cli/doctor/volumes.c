@@ -22,6 +22,29 @@ static void judge_service(struct judge *j, const json_t *service)
         report_add(j, &waiting, NULL, "%s: %s", name, js_str(service, "ServiceStatus.VolumeWait"));
 }
 
+static void judge_replicated(struct judge *j, const json_t *volume)
+{
+    static const struct finding unavailable = { SEVERITY_ERROR, "volumes",
+                                                "A replicated volume is not available",
+                                                .inspect = "swarm volume ls --all-nodes" };
+    static const struct finding degraded = { SEVERITY_WARNING, "volumes",
+                                             "A replicated volume has only one current copy",
+                                             .inspect = "swarm volume ls --all-nodes" };
+    static const struct finding full = { SEVERITY_WARNING, "volumes",
+                                         "A replicated volume is nearly full",
+                                         .advice = "Enlarge it with \"swarm volume resize\"." };
+    const char *name = js_str(volume, "Name");
+
+    if (js_bool(volume, "Frozen"))
+        report_add(j, &unavailable, NULL, "%s: its writes are frozen", name);
+    else if (!is_equal(volume, "Unavailable", ""))
+        report_add(j, &unavailable, NULL, "%s: %s", name, js_str(volume, "Unavailable"));
+    else if (!is_equal(volume, "Degraded", ""))
+        report_add(j, &degraded, NULL, "%s: %s", name, js_str(volume, "Degraded"));
+    if (js_bool(volume, "NearlyFull"))
+        report_add(j, &full, NULL, "%s", name);
+}
+
 void judge_volumes(struct judge *j)
 {
     static const struct finding drain = {
@@ -42,6 +65,7 @@ void judge_volumes(struct judge *j)
     if (js_get(j->facts, "ServicesError") != NULL)
         report_add(j, &unknown, NULL, "%s", js_str(j->facts, "ServicesError"));
     json_array_foreach(js_get(j->facts, "Services"), i, item) judge_service(j, item);
+    json_array_foreach(js_get(j->facts, "ReplicatedVolumes"), i, item) judge_replicated(j, item);
     json_array_foreach(j->nodes, i, item)
     {
         if (!is_equal(item, "Status.DrainError", ""))

@@ -16,6 +16,9 @@
 #define SW_TASK_WAIT_EXCLUSIVE    "exclusive: waiting for "
 #define SW_TASK_WAIT_MOVE         "moving volume "
 #define SW_TASK_WAIT_HOLD         "held until "
+#define SW_TASK_WAIT_REPLICA      "waiting for replicated volume "
+#define SW_TASK_REPLICA_PLANNED   "it is being "
+#define SW_TASK_REPLICA_CREATING  SW_TASK_REPLICA_PLANNED "created"
 
 /* Likewise for a task that was rejected because its node lacks a volume. They follow the volume's name. */
 #define SW_TASK_VOLUME_MISSING " is missing on this node"

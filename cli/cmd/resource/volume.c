@@ -6,6 +6,7 @@
 #include "cli/cmd/resource/volume_cluster.h"
 #include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/resource/volume_move.h"
+#include "cli/cmd/resource/volume_replicated.h"
 #include "cli/cmd/resource/volume_restore.h"
 #include "cli/cmd/system/prune.h"
 #include "cli/spec/parts.h"
@@ -149,6 +150,14 @@ static const struct option rm_options[] = {
 static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_END };
 
 const struct command cmd_volume[] = {
+    { .name = "convert",
+      .usage = "[OPTIONS] VOLUME replicated|local",
+      .summary = "Turn a local volume into a replicated one, or back",
+      .more = "The tasks that use the volume are stopped while its files are copied.",
+      .options = volume_convert_options,
+      .min = 2,
+      .max = 2,
+      .run = volume_convert_run },
     { .name = "create",
       .usage = "[OPTIONS] [VOLUME]",
       .summary = "Create a volume",
@@ -198,11 +207,26 @@ const struct command cmd_volume[] = {
       .summary = "List current and recent moves of volumes",
       .options = volume_moves_options,
       .run = volume_moves_run },
+    { .name = "promote",
+      .usage = "[OPTIONS] NODE/VOLUME",
+      .summary = "Use a copy of a replicated volume that may not be current",
+      .more = "Use it only if the other copy is gone for good. If that returns, it is overwritten.",
+      .options = volume_promote_options,
+      .min = 1,
+      .max = 1,
+      .run = volume_promote_run },
     { .name = "prune",
       .usage = "[OPTIONS]",
       .summary = "Remove unused local volumes",
       .options = prune_volumes_options,
       .run = prune_run_volumes },
+    { .name = "resize",
+      .usage = "[OPTIONS] VOLUME SIZE",
+      .summary = "Enlarge a replicated volume while it is in use",
+      .options = volume_resize_options,
+      .min = 2,
+      .max = 2,
+      .run = volume_resize_run },
     { .name = "restore",
       .usage = "[OPTIONS] [NODE/]VOLUME [VOLUME...]",
       .summary = "Restore volumes from a scheduled backup",

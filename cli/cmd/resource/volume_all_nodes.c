@@ -5,6 +5,7 @@
 #include "cli/cmd/natural.h"
 #include "cli/cmd/resource/volume_cluster.h"
 #include "cli/cmd/resource/volume_copy.h"
+#include "cli/cmd/resource/volume_replicated.h"
 #include "cli/cmd/snapshot/ages.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/render/gojson.h"
@@ -98,7 +99,7 @@ static json_t *volume_row(const json_t *node, const json_t *volume, const json_t
 }
 
 /* The leader knows neither the labels of a volume nor all its users. */
-static bool matches_filters(const struct args *args, const char *name)
+static bool matches_filters(const struct args *args, const char *name, const char *driver_filter)
 {
     const struct strv *filters = args_list(args, "filter");
     bool by_name = false;
@@ -108,7 +109,7 @@ static bool matches_filters(const struct args *args, const char *name)
         const char *filter = filters->v[i];
         regex_t re;
 
-        if (strcmp(filter, "driver=local") == 0)
+        if (strcmp(filter, driver_filter) == 0)
             continue;
         if (strncmp(filter, "name=", strlen("name=")) != 0)
             return false;
@@ -127,7 +128,7 @@ static void add_unavailable(json_t *rows, const json_t *copy, const struct args 
         json_pack("{s:s,s:s}", "ID", js_str(copy, "NodeID"), "Hostname", js_str(copy, "Hostname"));
     json_auto_t *volume = json_pack("{s:s,s:i}", "Name", js_str(copy, "Name"), "Size", -1);
 
-    if (matches_filters(args, js_str(copy, "Name")))
+    if (matches_filters(args, js_str(copy, "Name"), "driver=local"))
         json_array_append_new(rows, volume_row(node, volume, copy));
 }
 
@@ -205,6 +206,59 @@ static bool shows_state(const struct args *args)
            strstr(format, ".LastUsed") != NULL || strstr(format, ".Backup") != NULL;
 }
 
+/* @copy: the member "Primary" or "Standby" of @volume; NULL if it has no node yet. */
+static json_t *replicated_row(const json_t *volume, const json_t *copy, const char *role)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf state = SW_BUF_INIT;
+    json_auto_t *node =
+        json_pack("{s:s,s:s}", "ID", js_str(copy, "NodeID"), "Hostname", js_str(copy, "Hostname"));
+    json_auto_t *listed = json_pack("{s:s,s:[]}", "Name", js_str(volume, "Name"), "Users");
+    size_t n_users =
+        copy != NULL && copy == js_get(volume, "Standby") ? 0 : js_len(volume, "Services");
+    json_t *row;
+
+    js_set_int(listed, "Size", js_get(volume, "Used") != NULL ? js_int(volume, "Used") : -1);
+    js_set_int(listed, "UserCount", (int64_t)n_users);
+    for (size_t i = 0; i < n_users; i++)
+        json_array_append_new(js_get(listed, "Users"),
+                              json_pack("{s:O,s:b}", "Name",
+                                        json_array_get(js_get(volume, "Services"), i), "Running",
+                                        true));
+    sw_buf_printf(&state, "%s%s", role, js_str(volume, "State"));
+    if (js_get(volume, "SyncedPercent") != NULL)
+        sw_buf_printf(&state, " %d%%", (int)js_int(volume, "SyncedPercent"));
+    row = volume_row(node, listed, NULL);
+    js_set_str(row, "State", sw_buf_str(&state));
+    js_set_str(row, "LastUsed", "");
+    return row;
+}
+
+static int add_replicated(struct cli *cli, json_t *rows, const struct args *args,
+                          struct sw_err *err)
+{
+    json_auto_t *volumes = NULL;
+    const json_t *volume;
+    size_t i;
+
+    if (volume_replicated_list(cli, &volumes, err) < 0)
+        return err->code;
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *primary = js_get(volume, "Primary");
+        const json_t *standby = js_get(volume, "Standby");
+
+        if (!matches_filters(args, js_str(volume, "Name"), "driver=replicated") ||
+            (!shows_state(args) && js_get(volume, "Used") == NULL))
+            continue;
+        if (primary != NULL || standby == NULL)
+            json_array_append_new(
+                rows, replicated_row(volume, primary, primary != NULL ? "primary, " : ""));
+        if (standby != NULL && shows_state(args))
+            json_array_append_new(rows, replicated_row(volume, standby, "standby, "));
+    }
+    return 0;
+}
+
 int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -225,6 +279,8 @@ int volume_ls_all_nodes(struct cli *cli, const struct args *args, struct sw_err 
         err->code != SW_E_UNSUPPORTED)
         return err->code;
     add_rows(rows, nodes, copies, args);
+    if (add_replicated(cli, rows, args, err) < 0)
+        return err->code;
     if (copies != NULL)
         warn_of_rejoins(cli, nodes);
     if (copies != NULL && snapshot_add_ages(cli, rows))

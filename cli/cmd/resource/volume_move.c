@@ -7,6 +7,7 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/names.h"
+#include "cli/cmd/resource/volume_replicated.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/render/progress.h"
@@ -272,6 +273,8 @@ int volume_move_run(struct cli *cli, const struct args *args, struct sw_err *err
         if (args->pos.n != 1 || args_set(args, "max-pause"))
             return sw_err_set(err, SW_E_INVALID,
                               "--cancel takes only a volume or the ID of a move");
+        if (volume_is_replicated(cli, args->pos.v[0]))
+            return volume_replicated_move(cli, args, NULL, err);
         return cancel(cli, args->pos.v[0], err);
     }
     if (args->pos.n != 2)
@@ -280,6 +283,8 @@ int volume_move_run(struct cli *cli, const struct args *args, struct sw_err *err
         return sw_err_set(err, SW_E_INVALID, "--max-pause must be positive");
     if (names_self(cli, args->pos.v[1], &node, err) < 0)
         return err->code;
+    if (volume_is_replicated(cli, args->pos.v[0]))
+        return volume_replicated_move(cli, args, node, err);
     js_set_str(body, "Volume", args->pos.v[0]);
     js_set_str(body, "Node", node);
     js_set_int(body, "MaxPause", args_ns(args, "max-pause"));

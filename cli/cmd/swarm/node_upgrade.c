@@ -8,6 +8,7 @@
 
 #include "cli/base/text.h"
 #include "cli/cmd/names.h"
+#include "cli/cmd/resource/volume_replicated.h"
 #include "cli/cmd/swarm/setup.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/package.h"
@@ -28,7 +29,8 @@ const struct option node_upgrade_options[] = {
 const char node_upgrade_more[] =
     "Upgrades one node after the other: workers, managers, the leader. It stops at the\n"
     "first node that does not come back. Tasks keep running. Without --all or NODE, it\n"
-    "upgrades the current node.\n"
+    "upgrades the current node. Before each node, it waits until every replicated\n"
+    "volume has two current copies.\n"
     "\n"
     "Each node downloads and verifies its package from the release directory that this\n"
     "client came from, unless PACKAGE names a .deb or a directory of them. Packages for\n"
@@ -307,7 +309,8 @@ static int upgrade_next(struct upgrade *u, struct sw_err *err)
     const json_t *node;
     size_t i;
 
-    if (node_wait_list(u->cli, u->setup.timeout_ns, &nodes, err) < 0)
+    if (volume_replicated_wait(u->cli, u->setup.timeout_ns, err) < 0 ||
+        node_wait_list(u->cli, u->setup.timeout_ns, &nodes, err) < 0)
         return err->code;
     node = rollout_next(nodes, &u->pending);
     if (node == NULL)

@@ -247,12 +247,14 @@ static void collect_services(struct client *c, json_t *facts)
         js_set_str(facts, "ServicesError", err.msg);
 }
 
-/* An earlier leader has neither route, and a cluster that was not restored lacks the second. */
+/* An earlier leader has none of these routes, and a cluster that was not restored lacks the last. */
 static void collect_recovery(struct client *c, json_t *facts)
 {
     json_t *answer = NULL;
     struct sw_err err;
 
+    if (client_call(c, "GET", "/replicated-volumes", NULL, &answer, &err) == 0)
+        js_set(facts, "ReplicatedVolumes", answer);
     if (client_call(c, "GET", "/addresses", NULL, &answer, &err) == 0)
         js_set(facts, "Addresses", answer);
     if (client_call(c, "GET", "/restore", NULL, &answer, &err) == 0)

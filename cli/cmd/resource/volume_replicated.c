@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/resource/volume_replicated.h"
+
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cmd/resource/volume_copy.h"
+#include "cli/cmd/system/all_nodes.h"
+#include "cli/render/escape.h"
+#include "cli/render/gojson.h"
+#include "cli/render/progress.h"
+#include "common/base/time.h"
+#include "common/rules/task_status.h"
+
+#define VOLUMES_PATH       "/replicated-volumes"
+#define POLL_US            200000
+#define REQUEST_TIMEOUT_MS 30000
+#define OUTAGE_NS          (120 * SW_NS_PER_S) /* how long the swarm may be unreachable */
+#define ERROR_NS           (3 * SW_NS_PER_S) /* an error must last this long, because steps are retried */
+
+/* ---- requests -------------------------------------------------------------------------------- */
+
+/* @out: returned. */
+static int get(struct cli *cli, const char *name, json_t **out, struct sw_err *err)
+{
+    json_auto_t *raw = NULL;
+
+    if (cmd_get(cli, VOLUMES_PATH "/", name, &raw, err) < 0)
+        return err->code;
+    *out = escape_json(raw);
+    return 0;
+}
+
+static int post(struct cli *cli, const char *name, const char *action, const json_t *body,
+                struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *answer = NULL;
+    struct client *c = NULL;
+
+    if (name[0] == '\0' || name[0] == '.' || strchr(name, '/') != NULL)
+        return sw_err_set(err, SW_E_INVALID, "invalid volume \"%s\": expected its name alone",
+                          name);
+    url_path(&url, VOLUMES_PATH "/", name, action);
+    if (cli_client(cli, &c, err) < 0)
+        return err->code;
+    client_set_timeout(c, REQUEST_TIMEOUT_MS);
+    if (client_call(c, "POST", sw_buf_str(&url), body, &answer, err) < 0)
+        return err->code;
+    cmd_warnings(answer);
+    return 0;
+}
+
+bool volume_is_replicated(struct cli *cli, const char *name)
+{
+    json_auto_t *volume = NULL;
+    struct sw_err ignored;
+
+    return strchr(name, '/') == NULL && get(cli, name, &volume, &ignored) == 0 &&
+           js_get(volume, "State") != NULL;
+}
+
+int volume_replicated_list(struct cli *cli, json_t **out, struct sw_err *err)
+{
+    json_auto_t *raw = NULL;
+
+    if (cli_get(cli, VOLUMES_PATH, &raw, err) < 0 && err->code != SW_E_NOT_FOUND)
+        return err->code;
+    *out = raw != NULL ? escape_json(raw) : NULL;
+    return 0;
+}
+
+/* ---- following an operation ------------------------------------------------------------------ */
+
+struct operation {
+    const char *name;
+    /* @volume is NULL if it does not exist. */
+    bool (*is_done)(const json_t *volume);
+    /* Return: why it is failing, or "". */
+    const char *(*failure)(const json_t *volume);
+    bool has_failed; /* as opposed to a swarm that can't be reached */
+};
+
+static bool is_in(const json_t *volume, const char *state)
+{
+    return strcmp(js_str(volume, "State"), state) == 0;
+}
+
+/* Return: for sw_free(). Steps of 10 % keep the output short where it is not a terminal. */
+static char *activity_of(const json_t *volume)
+{
+    if (js_get(volume, "SyncedPercent") != NULL)
+        return cli_printf("synchronizing %s: %d%%", js_str(volume, "Standby.Hostname"),
+                          (int)js_int(volume, "SyncedPercent") / 10 * 10);
+    if (js_get(volume, "Unavailable") != NULL)
+        return cli_strdup(js_str(volume, "Unavailable"));
+    return cli_strdup(js_str(volume, js_get(volume, "Degraded") != NULL ? "Degraded" : "State"));
+}
+
+static void on_interrupt(int signal)
+{
+    static const char text[] =
+        "\nThe operation continues in the background. \"volume inspect\" shows it.\n";
+    ssize_t ignored = write(STDERR_FILENO, text, sizeof(text) - 1);
+
+    (void)ignored;
+    _exit(128 + signal);
+}
+
+/* Requests fail while the managers elect a leader, and the operation goes on regardless. */
+static int follow(struct cli *cli, const struct args *args, struct operation *op,
+                  struct sw_err *err)
+{
+    SW_CLEANUP(progress_fini) struct progress p = { 0 };
+    int64_t answered_ns = sw_mono_ns();
+    int64_t healthy_ns = answered_ns;
+
+    progress_init(&p, stdout, args_bool(args, "quiet"));
+    p.once = true;
+    (void)signal(SIGINT, on_interrupt);
+    for (; !args_bool(args, "detach"); (void)usleep(POLL_US)) {
+        json_auto_t *volume = NULL;
+        int r = get(cli, op->name, &volume, err);
+        SW_CLEANUP(sw_free_ptr) char *activity = activity_of(volume);
+
+        if ((r == 0 || r == SW_E_NOT_FOUND) && op->is_done(volume))
+            break;
+        if (r == SW_E_NOT_FOUND || (r < 0 && sw_mono_ns() - answered_ns > OUTAGE_NS))
+            return sw_err_wrap(err, "cannot follow volume %s", op->name);
+        if (r < 0)
+            continue;
+        answered_ns = sw_mono_ns();
+        progress_put(&p, op->name, activity, 0, 0);
+        if (op->failure(volume)[0] == '\0')
+            healthy_ns = answered_ns;
+        op->has_failed = answered_ns - healthy_ns > ERROR_NS;
+        if (op->has_failed)
+            return sw_err_set(err, SW_E_PRECONDITION, "%s", op->failure(volume));
+    }
+    escape_printf(stdout, "%s\n", op->name);
+    return 0;
+}
+
+static bool is_mounted(const json_t *volume)
+{
+    return js_get(volume, "Capacity") != NULL && js_get(volume, "Unavailable") == NULL &&
+           js_get(volume, "ConvertingTo") == NULL;
+}
+
+static const char *primary_failure(const json_t *volume)
+{
+    return js_str(volume, "Primary.Error");
+}
+
+/* ---- move, promote, resize ------------------------------------------------------------------- */
+
+static bool has_moved(const json_t *volume)
+{
+    return is_mounted(volume) && js_get(volume, "MovingTo") == NULL &&
+           js_get(volume, "MoveError") == NULL;
+}
+
+static const char *move_failure(const json_t *volume)
+{
+    return js_get(volume, "MoveError") != NULL ? js_str(volume, "MoveError")
+                                               : primary_failure(volume);
+}
+
+int volume_replicated_move(struct cli *cli, const struct args *args, const char *node,
+                           struct sw_err *err)
+{
+    struct operation op = { .name = args->pos.v[0], .is_done = has_moved, .failure = move_failure };
+    json_auto_t *body = json_pack("{s:s*}", "Node", node);
+
+    if (args_set(args, "max-pause"))
+        return sw_err_set(err, SW_E_INVALID, "--max-pause does not apply to a replicated volume");
+    if (post(cli, op.name, node != NULL ? "/move" : "/cancel-move", body, err) < 0)
+        return err->code;
+    if (node != NULL)
+        return follow(cli, args, &op, err);
+    escape_printf(stdout, "%s\n", op.name);
+    return 0;
+}
+
+static const char *unavailability(const json_t *volume)
+{
+    return js_str(volume, "Unavailable");
+}
+
+int volume_promote_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *node = cli_strdup(args->pos.v[0]);
+    char *slash = strchr(node, '/');
+    struct operation op = { .is_done = is_mounted, .failure = unavailability };
+    json_auto_t *body = json_pack("{s:b}", "AcceptDataLoss", args_bool(args, "accept-data-loss"));
+
+    if (slash == NULL)
+        return sw_err_set(err, SW_E_INVALID, "invalid volume \"%s\": expected NODE/NAME", node);
+    *slash = '\0';
+    op.name = slash + 1;
+    js_set_str(body, "Node", node);
+    return post(cli, op.name, "/promote", body, err) < 0 ? err->code : follow(cli, args, &op, err);
+}
+
+static bool has_grown(const json_t *volume)
+{
+    return volume != NULL && !js_bool(volume, "Resizing");
+}
+
+static const char *resize_failure(const json_t *volume)
+{
+    return js_get(volume, "Standby.Error") != NULL ? js_str(volume, "Standby.Error")
+                                                   : primary_failure(volume);
+}
+
+int volume_resize_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    struct operation op = { .name = args->pos.v[0],
+                            .is_done = has_grown,
+                            .failure = resize_failure };
+    json_auto_t *body = json_object();
+
+    js_set_str(body, "Size", args->pos.v[1]);
+    return post(cli, op.name, "/resize", body, err) < 0 ? err->code : follow(cli, args, &op, err);
+}
+
+/* ---- convert --------------------------------------------------------------------------------- */
+
+static void describe_copy(struct cli *cli, const json_t *node, const json_t *volume, json_t *body)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *ref = cli_printf("%s/%s", js_str(node, "ID"), js_str(volume, "Name"));
+    SW_CLEANUP(sw_buf_fini) struct sw_buf raw = SW_BUF_INIT;
+    json_auto_t *details = NULL;
+    struct sw_err ignored;
+
+    js_set_int(body, "DataSize", js_int(volume, "Size"));
+    if (volume_copy_inspect(cli, ref, &raw, &ignored) == 0)
+        details = json_loads(sw_buf_str(&raw), 0, NULL);
+    if (json_is_object(js_get(details, "Labels")))
+        (void)json_object_set(body, "Labels", js_get(details, "Labels"));
+}
+
+/* Only its node knows the size and the labels of a local volume. */
+static int describe_local(struct cli *cli, const char *name, json_t *body, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *filters = json_pack("{s:[s]}", "name", name);
+    json_auto_t *question = json_pack("{s:b}", "Sizes", true);
+    json_auto_t *nodes = NULL;
+    const json_t *node, *volume;
+    size_t i, k;
+
+    gojson_compact(&text, filters, false);
+    js_set_str(question, "Filters", sw_buf_str(&text));
+    if (all_nodes_ask(cli, "/nodes/volumes", question, &nodes, err) < 0)
+        return err->code;
+    json_array_foreach(nodes, i, node)
+    {
+        json_array_foreach(js_get(node, "Volumes"), k, volume)
+        {
+            if (strcmp(js_str(volume, "Name"), name) == 0)
+                describe_copy(cli, node, volume, body);
+        }
+    }
+    return 0;
+}
+
+static bool is_gone(const json_t *volume)
+{
+    return volume == NULL;
+}
+
+static const char *conversion_failure(const json_t *volume)
+{
+    if (is_in(volume, "pending") && strcmp(unavailability(volume), SW_TASK_REPLICA_CREATING) != 0)
+        return unavailability(volume);
+    return js_get(volume, "ConvertingTo") != NULL ? primary_failure(volume) : "";
+}
+
+int volume_convert_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    bool to_local = strcmp(args->pos.v[1], "local") == 0;
+    struct operation op = { .name = args->pos.v[0],
+                            .is_done = to_local ? is_gone : is_mounted,
+                            .failure = conversion_failure };
+    const char *former = to_local ? "replicated" : "local";
+    json_auto_t *undo = json_pack("{s:s}", "Driver", former);
+    json_auto_t *body = json_object();
+    struct sw_err ignored;
+
+    js_set_str(body, "Driver", args->pos.v[1]);
+    if (args_set(args, "size"))
+        js_set_str(body, "Size", args_str(args, "size"));
+    if ((!to_local && describe_local(cli, op.name, body, err) < 0) ||
+        post(cli, op.name, "/convert", body, err) < 0)
+        return err->code;
+    if (follow(cli, args, &op, err) == 0)
+        return 0;
+    if (!op.has_failed)
+        return err->code;
+    if (post(cli, op.name, "/convert", undo, &ignored) == 0)
+        return sw_err_wrap(err, "volume %s stays %s", op.name, former);
+    return sw_err_wrap(err, "the conversion is retried until you run \"%s volume convert %s %s\"",
+                       cli->program, op.name, former);
+}
+
+/* ---- waiting for two copies ------------------------------------------------------------------ */
+
+static const json_t *first_unprotected(const json_t *volumes)
+{
+    const json_t *volume;
+    size_t i;
+
+    json_array_foreach(volumes, i, volume)
+    {
+        if (js_get(volume, "Standby") != NULL && !is_in(volume, "protected") &&
+            !is_in(volume, "orphaned"))
+            return volume;
+    }
+    return NULL;
+}
+
+int volume_replicated_wait(struct cli *cli, int64_t timeout_ns, struct sw_err *err)
+{
+    SW_CLEANUP(progress_fini) struct progress p = { 0 };
+    json_auto_t *furthest = json_object();
+    int64_t progress_ns = sw_mono_ns();
+
+    progress_init(&p, stdout, false);
+    p.once = true;
+    for (;; (void)usleep(POLL_US)) {
+        json_auto_t *volumes = NULL;
+        int r = volume_replicated_list(cli, &volumes, err);
+        const json_t *volume = first_unprotected(volumes);
+        const char *name = js_str(volume, "Name");
+        SW_CLEANUP(sw_free_ptr) char *activity = activity_of(volume);
+
+        if (r == 0 && volume == NULL)
+            return 0;
+        if (js_int(volume, "SyncedPercent") > json_integer_value(json_object_get(furthest, name))) {
+            (void)json_object_set(furthest, name, js_get(volume, "SyncedPercent"));
+            progress_ns = sw_mono_ns();
+        }
+        if (sw_mono_ns() - progress_ns > timeout_ns)
+            return r < 0 ? r
+                         : sw_err_set(err, SW_E_PRECONDITION,
+                                      "volume %s does not have two current copies: %s", name,
+                                      activity);
+        if (r == 0)
+            progress_put(&p, name, activity, 0, 0);
+    }
+}
+
+#define OPTION_DETACH_VOLUME                                                                       \
+    {                                                                                              \
+        "detach", 'd', OPT_BOOL, NULL, "Do not wait for the result", NULL, NULL, false             \
+    }
+#define OPTION_QUIET_VOLUME                                                                        \
+    {                                                                                              \
+        "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false                \
+    }
+
+const struct option volume_convert_options[] = {
+    OPTION_DETACH_VOLUME,
+    OPTION_QUIET_VOLUME,
+    { "size", 0, OPT_STRING, NULL,
+      "Size of the replicated volume (default twice its files, at least 10G)", NULL, NULL, false },
+    OPTION_END,
+};
+
+const struct option volume_promote_options[] = {
+    { "accept-data-loss", 0, OPT_BOOL, NULL, "Give up the writes that this copy lacks", NULL, NULL,
+      false },
+    OPTION_DETACH_VOLUME,
+    OPTION_QUIET_VOLUME,
+    OPTION_END,
+};
+
+const struct option volume_resize_options[] = { OPTION_DETACH_VOLUME, OPTION_QUIET_VOLUME,
+                                                OPTION_END };
