@@ -96,6 +96,7 @@ struct member {
     struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 3];
     struct member_volume_moves volume_moves; /* zero if the node has none */
     struct member_topic topics[SW_TOPICS];
+    bool has_topic[SW_TOPICS];
     struct sw_map node_list;      /* NodeListEntry by the hash of its id; see peers.c */
     struct sw_map node_list_copy; /* likewise, while a complete copy is arriving */
     bool node_list_copying;

@@ -10,6 +10,11 @@ void member_set_topic(struct member *m, enum sw_topic topic, const struct member
     m->topics[topic] = *handler;
 }
 
+bool member_has_topic(const struct member *m, enum sw_topic topic)
+{
+    return m->has_topic[topic];
+}
+
 void member_report_topic(struct member *m, enum sw_topic topic, const void *report)
 {
     SW_CLEANUP(pb_free_ptr)
@@ -47,14 +52,17 @@ void member_deliver_topics(struct member *m, const Swarm__V1__SessionDown *down)
             if (down->topics[i]->topic == topic)
                 message = down->topics[i];
         }
-        if (m->topics[topic].on_desired != NULL && (message != NULL || new_session))
-            deliver(&m->topics[topic], message, new_session);
+        if (m->topics[topic].on_desired == NULL || (message == NULL && !new_session))
+            continue;
+        m->has_topic[topic] = message != NULL && !message->absent;
+        deliver(&m->topics[topic], message, new_session);
     }
 }
 
 void member_end_topics(struct member *m)
 {
     for (enum sw_topic topic = 0; topic < SW_TOPICS; topic++) {
+        m->has_topic[topic] = false;
         if (m->topics[topic].on_left != NULL)
             m->topics[topic].on_left(m->topics[topic].arg);
     }

@@ -31,6 +31,8 @@ struct member_topic {
 
 /** member_set_topic() - register @handler, which is copied, before member_start(). */
 void member_set_topic(struct member *m, enum sw_topic topic, const struct member_topic *handler);
+/** member_has_topic() - true if the last desired state of the registered @topic was not NULL. */
+bool member_has_topic(const struct member *m, enum sw_topic topic);
 /** member_report_topic() - send the message @report (borrowed) to the leader. It is dropped if the
  * session is down, and is not acknowledged. */
 void member_report_topic(struct member *m, enum sw_topic topic, const void *report);

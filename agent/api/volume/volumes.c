@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/api/volume/list.h"
+#include "agent/api/volume/replicated.h"
 #include "agent/api/volume/volumes.h"
 #include "agent/sandbox/container.h"
 #include "agent/volume/plugin/plugin_volume.h"
@@ -217,8 +218,23 @@ static bool search_one(void *arg, const json_t *v, const char *user)
     return false;
 }
 
-int api_volume_list(const struct agent_api *a, const char *filters, json_t **out,
-                    struct sw_err *err)
+/* None is dangling, so that "volume rm $(volume ls -qf dangling=true)" spares them, as a prune does. */
+static void list_replicated(const struct listing *l, const json_t *volumes)
+{
+    json_t *v;
+    size_t i;
+
+    json_array_foreach(volumes, i, v)
+    {
+        if (name_matches(l->f, docker_json_str(v, "Name")) &&
+            driver_matches(l->f, docker_json_str(v, "Driver")) &&
+            docker_filters_labels(l->f, "label", label_in, v) && !*l->dangling)
+            (void)json_array_append(l->list, v);
+    }
+}
+
+static int list_volumes(const struct agent_api *a, const char *filters, const json_t *replicated,
+                        json_t **out, struct sw_err *err)
 {
     static const char *const allowed[] = { "dangling", "driver", "label", "name", NULL };
     struct docker_filters *f = NULL;
@@ -242,6 +258,7 @@ int api_volume_list(const struct agent_api *a, const char *filters, json_t **out
             (asked == 0 || dangling == (volume_users(a->volumes, v->name, &known) == 0)))
             (void)json_array_append_new(list, api_volume(v));
     }
+    list_replicated(&(struct listing){ f, list, a, &dangling }, replicated);
     plugin_volumes_each(a->volumes, list_plugin_volume,
                         &(struct listing){ f, list, a, asked > 0 ? &dangling : NULL });
     if ((asked == 0 || !dangling) &&
@@ -255,15 +272,23 @@ int api_volume_list(const struct agent_api *a, const char *filters, json_t **out
     return 0;
 }
 
-static void reply_list(struct http_request *req, const struct agent_api *a, const char *name)
+int api_volume_list(const struct agent_api *a, const char *filters, json_t **out,
+                    struct sw_err *err)
+{
+    return list_volumes(a, filters, NULL, out, err);
+}
+
+static void reply_list(struct http_request *req, const struct agent_api *a,
+                       const json_t *replicated)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     struct sw_err err = { 0 };
     json_t *list = NULL;
 
-    (void)name;
+    if (replicated == NULL)
+        sw_strs_add(&warnings, "replicated volumes are not listed: the manager did not answer");
     plugin_volumes_warnings(a->volumes, &warnings);
-    if (api_volume_list(a, http_query(req, "filters"), &list, &err) < 0)
+    if (list_volumes(a, http_query(req, "filters"), replicated, &list, &err) < 0)
         http_reply_err(req, &err);
     else
         http_reply_json(req, 200,
@@ -271,9 +296,15 @@ static void reply_list(struct http_request *req, const struct agent_api *a, cons
                                   warnings.n > 0 ? codec_strings(warnings.n, warnings.v) : NULL));
 }
 
+static void fetch_and_list(struct http_request *req, const struct agent_api *a, const char *name)
+{
+    (void)name;
+    api_replicated_list(req, a, reply_list);
+}
+
 static void on_list(struct http_request *req, void *arg)
 {
-    after_listing(req, arg, "", reply_list);
+    after_listing(req, arg, "", fetch_and_list);
 }
 
 static void inspect(struct http_request *req, const struct agent_api *a, const char *name)
@@ -287,10 +318,10 @@ static void inspect(struct http_request *req, const struct agent_api *a, const c
                                     waiting_new(req, a, name, reply_plugin_volume));
     else if (v == NULL && api_anonymous_volumes_each(a, search_one, &s, &err) < 0)
         http_reply_err(req, &err);
-    else if (v == NULL && s.found == NULL)
-        http_reply_error(req, 404, "get %s: no such volume", name);
-    else
+    else if (v != NULL || s.found != NULL)
         http_reply_json(req, 200, v != NULL ? api_volume(v) : s.found);
+    else if (!api_replicated_serve(req, a, name))
+        http_reply_error(req, 404, "get %s: no such volume", name);
 }
 
 void volume_on_inspect(struct http_request *req, void *arg)
@@ -347,6 +378,8 @@ static int create_with_driver(struct http_request *req, const struct agent_api *
 
     if (!anonymous && (w.driver == NULL || w.driver[0] == '\0') && is_of_plugin(a, w.name))
         w.driver = plugin_volume_find(a->volumes, w.name)->record->driver;
+    if ((anonymous || !is_of_plugin(a, w.name)) && api_replicated_create(req, a, w.driver))
+        return 0;
     if (sw_driver_is_plugin(w.driver)) {
         if (anonymous)
             w.name = volume_random_name(generated);
@@ -429,6 +462,9 @@ static void remove_volume(struct http_request *req, const struct agent_api *a, c
         http_reply_err(req, &err);
         return;
     }
+    if (s.found == NULL && volume_find(a->volumes, name) == NULL &&
+        api_replicated_serve(req, a, name))
+        return;
     json_decref(s.found);
     if (s.found != NULL)
         http_reply_error(req, 409, "remove %s: volume is in use - [%s]", s.name, s.user);
