@@ -11,6 +11,7 @@
 #include "common/rules/label.h"
 #include "manager/certs/summary.h"
 #include "manager/metrics/backups.h"
+#include "manager/metrics/replicated.h"
 #include "manager/problems/failed_drain.h"
 #include "manager/view/description.h"
 #include "manager/view/job/cron_history.h"
@@ -483,6 +484,7 @@ int cluster_report_step(struct cluster_report *r, struct sw_buf *out)
     if (++r->family < SW_ARRAY_LEN(families))
         return CLUSTER_REPORT_MORE;
     backup_metrics_write(r->view, r->now_ns, out);
+    replicated_metrics_write(r->view, out);
     write_totals(r, out);
     return CLUSTER_REPORT_END;
 }

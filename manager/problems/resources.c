@@ -9,6 +9,7 @@
 #include "manager/problems/backups.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/problems.h"
+#include "manager/problems/replicated.h"
 #include "manager/problems/text.h"
 #include "manager/restore/restore.h"
 #include "manager/snapshot/policy/status.h"
@@ -60,6 +61,7 @@ static const struct source {
     bool (*depends_on)(const struct view_change *c); /* besides its own resources; may be NULL */
 } sources[] = {
     { RESOURCE_HOLD, examine_holds, NULL },
+    { RESOURCE_REPLICATED_VOLUME, replicated_examine, NULL },
     { RESOURCE_FLOATING_ADDRESS, examine_address, holds_changed },
     { RESOURCE_BACKUP_SCHEDULE, backups_examine, snapshot_changed },
     { RESOURCE_CERTIFICATE, examine_certificate, cert_issuers_changed },

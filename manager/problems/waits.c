@@ -22,6 +22,8 @@ static const struct {
     { "*" SW_TASK_WAIT_STOPPING "*", WAITS_PLANNED_MS },
     { "*" SW_TASK_WAIT_RESTORE, WAITS_PLANNED_MS },
     { SW_TASK_WAIT_EXCLUSIVE "*", WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_REPLICA "*: " SW_TASK_REPLICA_PLANNED "*", WAITS_PLANNED_MS },
+    { SW_TASK_WAIT_REPLICA "*", WAITS_MISSING_MS }, /* the volume has a problem of its own */
     { SW_TASK_WAIT_MOVE "*", WAITS_PLANNED_MS },
     { SW_TASK_WAIT_HOLD "*", WAITS_PLANNED_MS },
 };

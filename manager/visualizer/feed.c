@@ -318,6 +318,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
         volumes_visit_services(c->before, dirty_service, f);
         volumes_visit_services(c->after, dirty_service, f);
     }
+    volumes_visit_replicated(v, c, dirty_service, f);
     backups_visit_nodes(v, c, dirty_node, f);
     if (fields[c->kind] == NULL) {
         problems_note(f->problems, c);

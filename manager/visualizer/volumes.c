@@ -2,6 +2,7 @@
 #include "manager/visualizer/volumes.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/rules/plugin_name.h"
@@ -9,6 +10,7 @@
 #include "manager/problems/text.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/tasks.h"
 
 static bool is_local_volume(const Swarm__V1__Mount *m)
 {
@@ -79,6 +81,29 @@ static void add_slot_records(json_t *list, const struct view *v, const char *ser
     }
 }
 
+static void add_replicated(json_t *list, const struct view *v, const Swarm__V1__Service *s,
+                           const Swarm__V1__Mount *m)
+{
+    const struct view_object *o = view_object(v, s->meta->key);
+    unsigned slots = strstr(m->source, ".Slot") != NULL ? VOLUMES_SLOTS_MAX : 1;
+
+    for (unsigned slot = 1; o != NULL && slot <= slots && has_room(list); slot++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *name = replicated_mount_name(m, s->spec->annotations, o->id, slot);
+        const Swarm__V1__ReplicatedVolume *record =
+            name != NULL ? replicated_volume_find(v, name) : NULL;
+        json_t *volume;
+
+        if (record == NULL)
+            continue;
+        volume = json_pack("{s:s,s:s}", "name", name, "state", replicated_volume_state(v, record));
+        text_put(volume, "hostname", record->primary_hostname, STATE_NAME_MAX);
+        state_put_int(volume, "node", (int64_t)record->config->primary);
+        state_put_int(volume, "standby", (int64_t)record->config->standby);
+        (void)json_array_append_new(list, volume);
+    }
+}
+
 void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service *s)
 {
     const Swarm__V1__ContainerSpec *c =
@@ -99,8 +124,37 @@ void volumes_put(json_t *service, const struct view *v, const Swarm__V1__Service
             break;
         }
     }
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (!c->mounts[i]->replicated)
+            continue;
+        if (list == NULL)
+            list = json_array();
+        add_replicated(list, v, s, c->mounts[i]);
+    }
     if (json_array_size(list) > 0)
         (void)json_object_set(service, "volumes", list);
+}
+
+void volumes_visit_replicated(const struct view *v, const struct view_change *c,
+                              void (*visit)(void *arg, const char *service), void *arg)
+{
+    const Swarm__V1__Resource *volume = resource_changed(c, RESOURCE_REPLICATED_VOLUME);
+
+    if (volume == NULL)
+        return;
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
+        const Swarm__V1__ContainerSpec *spec = s->s->spec->task->container;
+
+        for (size_t i = 0; spec != NULL && i < spec->n_mounts; i++) {
+            const char *source = spec->mounts[i]->source;
+
+            if (spec->mounts[i]->replicated &&
+                strncmp(source, volume->name, strcspn(source, "{")) == 0)
+                visit(arg, s->o->name);
+        }
+    }
 }
 
 void volumes_visit_services(const Swarm__V1__Volume *record,

@@ -10,6 +10,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/volume/resolve.h"
 #include "manager/control/volume_move.h"
+#include "manager/volume/replicated/record.h"
 #include "manager/why/text.h"
 
 #define PAUSE_MAX_NS (SW_NS_PER_S * 3600 * 24)
@@ -134,6 +135,11 @@ static int read_request(const struct api *a, json_t *body, struct volume_move_re
     if (volume_resolve_current(a->view, ref, &volume, err) < 0 ||
         api_find_node(a->view, node, false, &target, err) < 0)
         return err->code;
+    if (replicated_volume_find(a->view, volume.name) != NULL)
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "volume %s is replicated: move it by its name alone, with a client of this release",
+            volume.name);
     /* An anonymous volume is not listed either. No later task would use it. */
     if (volume.listed == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s does not report a named volume %.200s",

@@ -46,6 +46,8 @@ static void add_copies(json_t *o, const struct view *v, const struct replicator 
     if (primary != NULL && primary->total_bytes != 0) {
         set_number(o, "Used", primary->used_bytes);
         set_number(o, "Capacity", primary->total_bytes);
+        (void)json_object_set_new(o, "Resizing",
+                                  json_boolean(primary->file_system_bytes < record->size_bytes));
     }
     if (primary != NULL && primary->connected && c->state == REPLICA_STATE(SYNCING))
         set_number(o, "SyncedPercent", primary->synced_percent);
@@ -56,16 +58,17 @@ json_t *replicated_status_json(const struct view *v, struct replicator *r,
 {
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, stored);
     SW_CLEANUP(sw_strs_fini) struct sw_strs services = { 0 };
-    json_t *o = json_pack("{s:s,s:s,s:s,s:b,s:b,s:[]}", "Name", stored->name, "ID", record->id,
-                          "State", replicated_volume_state(v, record), "Frozen",
-                          (int)record->frozen, "NearlyFull", (int)record->nearly_full, "Services");
+    json_t *o =
+        json_pack("{s:s,s:s,s:s,s:b,s:b,s:[]}", "Name", stored->name, "ID", record->id, "State",
+                  replicated_volume_state(v, record), "Frozen", (int)record->frozen, "NearlyFull",
+                  record->nearly_full_ns != 0, "Services");
 
     set_number(o, "Size", record->size_bytes);
     set_number(o, "Epoch", record->config->epoch);
     add_copies(o, v, r, record);
     set_text(o, "Unavailable", record->unavailable);
     set_text(o, "Degraded", record->degraded);
-    set_text(o, "MoveError", record->request_error);
+    set_text(o, "MoveError", record->move_error);
     set_text(o, "ConvertingTo",
              record->from_local      ? REPLICATED_DRIVER
              : record->to_local != 0 ? "local"

@@ -287,7 +287,12 @@ static void serve(struct api *a, struct http_request *req, enum replicator_actio
     }
     http_set_object_name(req, volume->name);
     w = new_write(a, req, q.action);
-    if (control_replicated_volume(a->control, a->o.replicator, &q, api_done, w, &err) < 0)
+    if (control_replicated_volume(a->control, a->o.replicator, &q, api_done, w, &err) == 0)
+        return;
+    if (action == REPLICATOR_REMOVE && err.code == SW_E_NOT_FOUND &&
+        http_query_bool(req, "force", false))
+        api_done(w, volume->name, &(struct sw_err){ 0 });
+    else
         api_refuse(w, &err);
 }
 

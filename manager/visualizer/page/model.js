@@ -9,7 +9,7 @@
  *   ports?: string[], update?: string, updateMessage?: string, specs?: number[], stopped?: number,
  *   routes?: import('./routes.js').Route[], routeCount?: number,
  *   volumes?: Volume[], canary?: number, iteration?: number, schedule?: string, succeeded?: number}} Service
- * @typedef {{name: string, node?: number, hostname?: string, lost?: number}} Volume
+ * @typedef {{name: string, node?: number, hostname?: string, lost?: number, state?: string, standby?: number}} Volume
  * @typedef {{key: number, id: string, service: number, slot?: number, node?: number, state: string,
  *   desired: string, image?: string, since: number, error?: string, exit?: number, cpus?: number,
  *   memory?: number, spec?: number, output?: string, halted?: number, restarts?: number, iteration?: number}} Task

@@ -1,4 +1,4 @@
-// The lists of local volumes in the panels of a service and of a node. The fields are explained in volumes.h.
+// The lists of volumes in the panels of a service and of a node. The fields are explained in volumes.h.
 import { cuttable, h } from './dom.js';
 import { serviceName } from './model.js';
 
@@ -13,6 +13,13 @@ export function holderName(model, v) {
   return model.nodeName(v.node) + (v.lost ? ' (missing)' : n.state === 'down' ? ' (down)' : '');
 }
 
+/** @param {Model} model @param {Volume} v */
+function location(model, v) {
+  if (!v.node) return v.state || 'one on each node';
+  const standby = v.standby && model.nodes.has(v.standby) ? `, standby ${model.nodeName(v.standby)}` : '';
+  return holderName(model, v) + (v.state ? `${standby} (${v.state})` : '');
+}
+
 /** @param {Volume} v @param {string} text @param {string | false} what the panel that the text opens */
 const row = (v, text, what) => h('li', '', h('span', '', cuttable(v.name)),
   what ? h('button', { class: 'link', 'data-show': what }, text) : h('span', '', text));
@@ -22,8 +29,9 @@ const section = rows => rows.length > 0 && h('div', '', h('h3', '', 'Volumes'), 
 
 /** @param {Model} model @param {import('./model.js').Service} s */
 export const ofService = (model, s) => section((s.volumes || []).map(v =>
-  row(v, v.node ? holderName(model, v) : 'one on each node', model.nodes.has(v.node || 0) && `node ${v.node}`)));
+  row(v, location(model, v), model.nodes.has(v.node || 0) && `node ${v.node}`)));
 
 /** @param {Model} model @param {number} node */
 export const ofNode = (model, node) => section([...model.services.values()].flatMap(s =>
-  (s.volumes || []).filter(v => v.node === node && !v.lost).map(v => row(v, serviceName(s.key), `service ${s.key}`))));
+  (s.volumes || []).filter(v => (v.node === node || v.standby === node) && !v.lost).map(v =>
+    row(v, serviceName(s.key) + (v.standby === node ? ' (standby)' : ''), `service ${s.key}`))));

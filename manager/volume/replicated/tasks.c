@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/rules/task_status.h"
 #include "common/template/service.h"
 #include "manager/volume/record.h"
 
@@ -100,7 +101,7 @@ static void explain_missing(const struct view *v, const char *name, struct sw_bu
     else if (replicated_volumes_count(v) >= REPLICATED_VOLUMES_MAX)
         sw_buf_printf(why, "a swarm can have at most %d", REPLICATED_VOLUMES_MAX);
     else
-        sw_buf_puts(why, "it is being created");
+        sw_buf_puts(why, SW_TASK_REPLICA_CREATING);
 }
 
 /* Return: why no task can be placed for @record, or NULL. @node: that of the task's other volumes, or 0. */
@@ -126,9 +127,9 @@ bool replicated_task_node(const struct view *v, const struct view_task *t, uint6
 
     *node = 0;
     if (as_local != NULL) {
-        sw_buf_printf(why, "waiting for replicated volume %s: %s", as_local->name,
+        sw_buf_printf(why, SW_TASK_WAIT_REPLICA "%s: %s", as_local->name,
                       replicated_volume_of(v, as_local)->to_local != 0
-                          ? "it is being converted to a local volume"
+                          ? SW_TASK_REPLICA_PLANNED "converted to a local volume"
                           : "the task mounts it as a local volume; use the driver \"replicated\", "
                             "in a service that is not global");
         return false;
@@ -139,7 +140,7 @@ bool replicated_task_node(const struct view *v, const struct view_task *t, uint6
         const char *reason = record != NULL ? obstacle(v, record, *node) : "";
 
         if (reason != NULL) {
-            sw_buf_printf(why, "waiting for replicated volume %s: %s", names.v[i], reason);
+            sw_buf_printf(why, SW_TASK_WAIT_REPLICA "%s: %s", names.v[i], reason);
             if (record == NULL)
                 explain_missing(v, names.v[i], why);
             return false;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * describe.c - says in the record why a volume is unavailable or has one copy. Reports are only in the
  * leader's memory, but every manager shows problems. */
+#include "common/rules/task_status.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicator/loop.h"
 #include "proto/pb.h"
@@ -71,8 +72,9 @@ static void explain_unavailable(const struct review *w, const struct side *prima
     Swarm__V1__ReplicaConfig__State state = w->record->config->state;
 
     if (state <= REPLICA_STATE(CREATING)) {
-        sw_buf_puts(out, w->why.len > 0 && state == REPLICA_STATE(PENDING) ? sw_buf_str(&w->why)
-                                                                           : "it is being created");
+        sw_buf_puts(out, w->why.len > 0 && state == REPLICA_STATE(PENDING)
+                             ? sw_buf_str(&w->why)
+                             : SW_TASK_REPLICA_CREATING);
     } else if (!replicated_volume_is_confirmed(w->r->view, w->record)) {
         sw_buf_printf(out, "the swarm was restored, and %s has not reported its copy since",
                       (primary->copy == NULL || primary->copy->image_bytes == 0 ? primary : standby)
@@ -81,9 +83,9 @@ static void explain_unavailable(const struct review *w, const struct side *prima
         sw_buf_printf(out, "%s and %s must compare their copies", primary->hostname,
                       standby->hostname);
     } else if (state == REPLICA_STATE(SWITCHING)) {
-        sw_buf_printf(out, "it is being moved to %s", standby->hostname);
+        sw_buf_printf(out, SW_TASK_REPLICA_PLANNED "moved to %s", standby->hostname);
     } else if (w->record->to_local != 0) {
-        sw_buf_puts(out, "it is being converted to a local volume");
+        sw_buf_puts(out, SW_TASK_REPLICA_PLANNED "converted to a local volume");
     } else {
         /* An error does not keep tasks from a file system that is mounted. */
         bool mounted = !volume_node_is_down(primary->node) && primary->copy != NULL &&
@@ -122,6 +124,14 @@ static void explain_degraded(const struct review *w, const struct side *primary,
     }
 }
 
+static void set_since(const struct review *w, uint64_t *since_ns, bool condition)
+{
+    if (!condition)
+        *since_ns = 0;
+    else if (*since_ns == 0)
+        *since_ns = (uint64_t)w->r->now_ns;
+}
+
 void describe_volume(struct review *w)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
@@ -137,12 +147,11 @@ void describe_volume(struct review *w)
     sw_buf_clear(&text);
     explain_degraded(w, &primary, &standby, &text);
     pb_set_string(&record->degraded, sw_buf_str(&text));
-    if (text.len == 0 && record->unavailable[0] == '\0')
-        record->degraded_ns = 0;
-    else if (record->degraded_ns == 0)
-        record->degraded_ns = (uint64_t)w->r->now_ns;
     record->frozen = copy != NULL && copy->frozen && !volume_node_is_down(primary.node);
+    set_since(w, &record->degraded_ns, text.len > 0);
+    set_since(w, &record->unavailable_ns, record->unavailable[0] != '\0' || record->frozen);
     if (copy != NULL && copy->total_bytes != 0)
-        record->nearly_full = copy->used_bytes * 100 / copy->total_bytes >=
-                              (record->nearly_full ? NOT_FULL_PERCENT : FULL_PERCENT);
+        set_since(w, &record->nearly_full_ns,
+                  copy->used_bytes * 100 / copy->total_bytes >=
+                      (record->nearly_full_ns != 0 ? NOT_FULL_PERCENT : FULL_PERCENT));
 }

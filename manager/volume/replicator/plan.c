@@ -64,7 +64,7 @@ static uint64_t group_primary(const struct review *w)
         if (m->move_to != 0)
             return m->move_to;
         rank = 4 * choose_is_ready(w->r->view, m->config->primary) +
-               2 * !replicated_volume_is_paired(m) + (m->request_error[0] != '\0');
+               2 * !replicated_volume_is_paired(m) + (m->move_error[0] != '\0');
         if (rank > best_rank) {
             best = m->config->primary;
             best_rank = rank;
@@ -233,12 +233,12 @@ static void plan_move(struct review *w, struct replica_input *in)
         return;
     w->unsettled = true;
     if (check_move(w, in, &err) < 0) {
-        pb_set_string(&record->request_error, err.msg);
+        pb_set_string(&record->move_error, err.msg);
         record->move_to = 0;
         w->volume->move_after_ns = w->r->now_ns + MOVE_DELAY_NS;
         return;
     }
-    pb_set_string(&record->request_error, "");
+    pb_set_string(&record->move_error, "");
     in->wanted_standby = record->move_to;
     in->wants_switch = group_can_switch(w, record->move_to);
 }

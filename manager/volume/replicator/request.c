@@ -145,7 +145,7 @@ static int move(struct operation *op, struct sw_err *err)
             continue;
         record = pb_clone(stored);
         record->move_to = target;
-        pb_set_string(&record->request_error, target == 0 ? "a user canceled the move" : "");
+        pb_set_string(&record->move_error, target == 0 ? "a user canceled the move" : "");
         replicator_track(op->w.r, name)->move_after_ns = 0;
         resource_put(op->x, op->view, RESOURCE_REPLICATED_VOLUME, name, record);
     }
@@ -297,8 +297,10 @@ int replicator_request(struct replicator *r, const struct replicator_request *q,
 
     if (r->scheduler == NULL || !inspect_load(r->scheduler, r->view))
         return sw_err_set(err, SW_E_UNAVAILABLE, "the leader is not ready yet: try again");
-    if (stored == NULL && q->action == REPLICATOR_REMOVE && remove_orphan(&op))
-        return 0;
+    if (stored == NULL && q->action == REPLICATOR_REMOVE)
+        return remove_orphan(&op)
+                   ? 0
+                   : sw_err_set(err, SW_E_NOT_FOUND, "get %.200s: no such volume", op.name);
     if (stored == NULL && q->action != REPLICATOR_CREATE && q->action != REPLICATOR_FROM_LOCAL)
         return sw_err_set(err, SW_E_NOT_FOUND, "no replicated volume is named %.200s", op.name);
     if (replicated_volume_check_name(op.name, err) < 0)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/rules/task_status.h"
 #include "manager/view/status.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
@@ -37,7 +38,7 @@ Swarm__V1__ReplicatedVolume *review_new_record(const struct view *v, uint64_t si
     record->config = pb_new(&swarm__v1__replica_config__descriptor);
     record->size_bytes = size_bytes != 0 ? size_bytes : REPLICATED_DEFAULT_BYTES;
     record->restored_ns = view_cluster(v)->restored_ns;
-    pb_set_string(&record->unavailable, "it is being created");
+    pb_set_string(&record->unavailable, SW_TASK_REPLICA_CREATING);
     for (size_t i = 0; i < n_labels; i++)
         pb_add(&record->n_labels, &record->labels, pb_clone(labels[i]));
     return record;
@@ -335,5 +336,6 @@ bool review_volume(struct replicator *r, struct tracked_volume *volume, struct t
     }
     if (!pb_equal(w.record, before))
         resource_update(x, stored, w.record);
-    return w.unsettled || w.record->degraded_ns != 0 || w.record->n_former > 0;
+    return w.unsettled || w.record->degraded_ns != 0 || w.record->unavailable_ns != 0 ||
+           w.record->n_former > 0;
 }

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/problems/replicated.h"
+
+#include <string.h>
+
+#include "common/rules/task_status.h"
+#include "manager/problems/object_state.h"
+#include "manager/problems/waits.h"
+#include "manager/volume/replicated/record.h"
+
+#define FAILOVER_MS 15000 /* a failover or a short resynchronization needs nobody */
+
+/* "it is being created", but not with an error after it. */
+static bool is_planned(const char *reason)
+{
+    return strncmp(reason, SW_TASK_REPLICA_PLANNED, strlen(SW_TASK_REPLICA_PLANNED)) == 0 &&
+           strchr(reason, ';') == NULL;
+}
+
+void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(s->view, r);
+    const char *stopped = record->frozen ? "its writes are frozen" : record->unavailable;
+    int64_t degraded_ms = state_ms(record->degraded_ns);
+    int64_t stopped_ms = state_ms(record->unavailable_ns);
+
+    if (stopped_ms != 0 &&
+        resource_problem_is_due(s, stopped_ms +
+                                       (is_planned(stopped) ? WAITS_PLANNED_MS : FAILOVER_MS)))
+        resource_problem_add(s, "unavailable", r->name, stopped_ms, stopped);
+    if (degraded_ms != 0 && resource_problem_is_due(s, degraded_ms + FAILOVER_MS))
+        resource_problem_add(s, "degraded", r->name, degraded_ms, record->degraded);
+    if (record->nearly_full_ns != 0)
+        resource_problem_add(s, "full", r->name, state_ms(record->nearly_full_ns),
+                             "enlarge it with \"swarm volume resize\"");
+}
