@@ -44,8 +44,9 @@ static char *reason_of(const struct view *v, const Swarm__V1__RestoreVolume *vol
     if (volume->state == RESTORE_VOLUME(EXTERNAL))
         return sw_strdup("had a driver or options, and must be created again");
     if (volume->reason[0] != '\0')
-        return sw_asprintf("is not in the backup (%s)", volume->reason);
-    return sw_strdup("is not in the backup");
+        return sw_asprintf("was not restored (%s)", volume->reason);
+    return sw_strdup(
+        "is not in this backup, but \"swarm volume restore\" may find it in an earlier one");
 }
 
 static bool has_external(const Swarm__V1__Holds *h, const char *name)

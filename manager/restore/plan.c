@@ -371,6 +371,7 @@ static void resolve_names(struct plan *p)
         if (volume->displaced)
             claim_other_name(p, volume);
         if (i >= earlier->n_volumes || earlier->volumes[i]->target != volume->target ||
+            earlier->volumes[i]->state != volume->state ||
             strcmp(earlier->volumes[i]->target_name, volume->target_name) != 0)
             volume->generation = r->generation;
     }

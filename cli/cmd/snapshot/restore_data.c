@@ -104,6 +104,24 @@ static const char *state_of_excluded(const char *cause)
     return strcmp(cause, "options") == 0 || strcmp(cause, "plugin") == 0 ? "external" : "missing";
 }
 
+/* After a failover, a backup may still have the last copy that the former primary supplied. */
+static bool is_superseded(const json_t *volumes, const json_t *entry)
+{
+    const json_t *other;
+    size_t i;
+
+    if (strcmp(js_str(entry, "Driver"), "replicated") != 0)
+        return false;
+    json_array_foreach(volumes, i, other)
+    {
+        if (strcmp(js_str(other, "Name"), js_str(entry, "Name")) == 0 &&
+            strcmp(js_str(other, "Driver"), "replicated") == 0 && manifest_has_item(other) &&
+            manifest_time_ns(other, "CapturedAt") > manifest_time_ns(entry, "CapturedAt"))
+            return true;
+    }
+    return false;
+}
+
 json_t *restore_list_volumes(const struct restore_source *s)
 {
     json_t *list = json_array();
@@ -117,6 +135,8 @@ json_t *restore_list_volumes(const struct restore_source *s)
     }
     json_array_foreach(js_get(s->manifest, "Volumes"), i, entry)
     {
+        if (is_superseded(js_get(s->manifest, "Volumes"), entry))
+            continue;
         if (is_skipped(s, entry))
             json_array_append_new(list, describe(entry, "missing", "left out with --skip"));
         else
@@ -233,6 +253,63 @@ static int send_volume(struct transfer *t, const json_t *entry, const json_t *pl
     return done ? 0 : stage_and_commit(t->source, entry, planned, id, err);
 }
 
+static bool is_planned(const json_t *plan, const char *node, const char *name)
+{
+    const json_t *planned;
+    size_t i;
+
+    json_array_foreach(js_get(plan, "Volumes"), i, planned)
+    {
+        if (strcmp(js_str(planned, "TargetName"), name) == 0 &&
+            strcmp(js_str(planned, "Target.NodeID"), node) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int remove_unplanned(struct cli *cli, const json_t *plan, const char *node,
+                            int64_t generation, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *path = cli_printf("/nodes/%s/restores/%s%lld", node, node, (long long)generation);
+    json_auto_t *status = NULL;
+    const json_t *volume;
+    size_t i;
+
+    if (cli_get(cli, path, &status, err) <
+        0) /* nothing was restored on a node whose policy refuses it */
+        return err->code == SW_E_PERMISSION || err->code == SW_E_FORBIDDEN ? 0 : err->code;
+    json_array_foreach(js_get(status, "Committed"), i, volume)
+    {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+        sw_buf_printf(&url, "/nodes/%s", node);
+        url_path(&url, "/volumes/", js_str(volume, "Name"), "");
+        if (!is_planned(plan, node, js_str(volume, "Name")) &&
+            client_call(cli->client, "DELETE", sw_buf_str(&url), NULL, NULL, err) < 0 &&
+            err->code != SW_E_NOT_FOUND)
+            return err->code;
+    }
+    return 0;
+}
+
+/* An earlier attempt may have put a volume on another machine, where a task could later find it. */
+static int undo_earlier_plans(struct cli *cli, const json_t *plan, struct sw_err *err)
+{
+    json_auto_t *nodes = NULL;
+
+    if (cli_get(cli, "/nodes", &nodes, err) < 0)
+        return err->code;
+    for (int64_t generation = 1; generation < js_int(plan, "Generation"); generation++) {
+        for (size_t i = 0; i < json_array_size(nodes); i++) {
+            if (remove_unplanned(cli, plan, js_str(json_array_get(nodes, i), "ID"), generation,
+                                 err) < 0)
+                return sw_err_wrap(err, "remove the volumes of an earlier attempt");
+        }
+    }
+    return 0;
+}
+
 int restore_send_data(const struct restore_source *s, const json_t *plan, struct sw_err *err)
 {
     struct transfer t = { .source = s,
@@ -241,6 +318,13 @@ int restore_send_data(const struct restore_source *s, const json_t *plan, struct
     const json_t *entry;
     size_t i;
 
+    if (undo_earlier_plans(s->cli, plan, err) < 0)
+        return err->code;
+    json_array_foreach(js_get(s->manifest, "Excluded"), i, entry)
+    {
+        restore_say(stdout, "Volume %s/%s is not in the backup: %s", js_str(entry, "Hostname"),
+                    js_str(entry, "Name"), js_str(entry, "Reason"));
+    }
     json_array_foreach(js_get(s->manifest, "Images"), i, entry)
     {
         if (send_image(&t, entry, err) < 0)
