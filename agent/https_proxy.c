@@ -5,7 +5,7 @@
 
 static void report_busy(void *member, const Swarm__V1__ProxyBusyTasks *busy)
 {
-    member_report_topic(member, SW_TOPIC_PROXY, busy);
+    member_report_topic(member, SW_TOPIC_BUSY_TASKS, busy);
 }
 
 static void on_desired(void *proxy, const void *desired, bool new_session)
@@ -28,7 +28,7 @@ struct proxy *https_proxy_new(struct uv_loop_s *loop, struct net *net, struct me
                                         .desired_type = &swarm__v1__empty__descriptor,
                                         .arg = proxy };
 
-    member_set_topic(member, SW_TOPIC_PROXY, &topic);
+    member_set_topic(member, SW_TOPIC_BUSY_TASKS, &topic);
     return proxy;
 }
 

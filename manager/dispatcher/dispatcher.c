@@ -300,7 +300,7 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     sw_list_init(&d->sessions);
     sw_map_init(&d->by_node);
     drains_init(&d->drains);
-    d->topics[SW_TOPIC_PROXY] =
+    d->topics[SW_TOPIC_BUSY_TASKS] =
         (struct dispatcher_topic){ .on_report = drain_on_busy,
                                    .report_type = &swarm__v1__proxy_busy_tasks__descriptor,
                                    .arg = d };

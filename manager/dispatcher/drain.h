@@ -73,7 +73,7 @@ void drain_on_applied(struct session *s, uint64_t sequence);
 /** drain_on_announcement() - handle NodeUp.announcement, which is borrowed. It is ignored if the
  * node has too many outstanding. */
 void drain_on_announcement(struct session *s, const Swarm__V1__Announcement *a);
-/** drain_on_busy() - dispatcher_topic.on_report() of SW_TOPIC_PROXY. */
+/** drain_on_busy() - dispatcher_topic.on_report() of SW_TOPIC_BUSY_TASKS. */
 void drain_on_busy(void *dispatcher, uint64_t node, const void *report);
 /** drain_forget() - stop waiting for the node, and free the session's buffers. */
 void drain_forget(struct session *s);

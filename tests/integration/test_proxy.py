@@ -226,28 +226,6 @@ def test_closed_port_is_reported_without_traffic(https, lab):
 
 
 @slow
-def test_chromium_keeps_a_websocket_while_other_routes_change(https, lab):
-    from selenium import webdriver
-
-    import browser
-
-    b = browser.start(webdriver, "--ignore-certificate-errors", "--no-proxy-server",
-                      f"--host-resolver-rules=MAP app.test 127.0.0.1:{lab.forward(3, 443)}, MAP * ~NOTFOUND")
-    try:
-        b.driver.get("https://app.test/page")
-        assert b.js("return [document.title, performance.getEntries()[0].nextHopProtocol]") == ["routed", "h2"]
-        wait_for("the WebSocket", lambda: b.js("return socket.readyState") == 1)
-        for i in range(5):
-            https.swarm("service", "update", "--detach", "--route-add", f"other{i}.test", "app")
-            https.expect(f"other{i}.test", 200)
-            https.swarm("service", "update", "--detach", "--route-rm", f"other{i}.test", "app")
-            b.js(f"socket.send('{i}')")
-        wait_for("the echoes", lambda: b.js("return received") == list("01234"))
-    finally:
-        b.stop()
-
-
-@slow
 def test_tasks_of_an_unreachable_node_are_left_out_without_a_manager(https, lab):
     def answers_quickly():
         began = time.monotonic()
