@@ -124,6 +124,8 @@ void copy_update_report(struct volume_copy *c, const struct drbd_status *s,
     r.inconsistent = f->disk == REPLICA_DISK_INCONSISTENT;
     r.frozen = f->suspended;
     r.copied_out = f->copied_out;
+    r.file_system_bytes = f->file_system_bytes;
+    r.in_use = f->mounted && f->in_use;
     r.synced_percent = s->synced_percent;
     if (failing)
         r.error = c->failure.err.msg;

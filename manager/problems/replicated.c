@@ -22,6 +22,7 @@ void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(s->view, r);
     const char *stopped = record->frozen ? "its writes are frozen" : record->unavailable;
     int64_t degraded_ms = state_ms(record->degraded_ns);
+    int64_t blocked_ms = state_ms(record->drain_blocked_ns);
     int64_t stopped_ms = state_ms(record->unavailable_ns);
 
     if (stopped_ms != 0 &&
@@ -30,6 +31,8 @@ void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
         resource_problem_add(s, "unavailable", r->name, stopped_ms, stopped);
     if (degraded_ms != 0 && resource_problem_is_due(s, degraded_ms + FAILOVER_MS))
         resource_problem_add(s, "degraded", r->name, degraded_ms, record->degraded);
+    if (blocked_ms != 0 && resource_problem_is_due(s, blocked_ms + FAILOVER_MS))
+        resource_problem_add(s, "unmoved", r->name, blocked_ms, record->move_error);
     if (record->nearly_full_ns != 0)
         resource_problem_add(s, "full", r->name, state_ms(record->nearly_full_ns),
                              "enlarge it with \"swarm volume resize\"");

@@ -2,6 +2,7 @@
  * describe.c - says in the record why a volume is unavailable or has one copy. Reports are only in the
  * leader's memory, but every manager shows problems. */
 #include "common/rules/task_status.h"
+#include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicator/loop.h"
 #include "proto/pb.h"
@@ -148,6 +149,9 @@ void describe_volume(struct review *w)
     explain_degraded(w, &primary, &standby, &text);
     pb_set_string(&record->degraded, sw_buf_str(&text));
     record->frozen = copy != NULL && copy->frozen && !volume_node_is_down(primary.node);
+    set_since(w, &record->drain_blocked_ns,
+              moving_volume_is_drained(primary.node) && !volume_node_is_down(primary.node) &&
+                  record->move_to == 0);
     set_since(w, &record->degraded_ns, text.len > 0);
     set_since(w, &record->unavailable_ns, record->unavailable[0] != '\0' || record->frozen);
     if (copy != NULL && copy->total_bytes != 0)

@@ -26,7 +26,8 @@ struct tracked_volume {
     unsigned pair_attempts; /* in quick succession */
     int64_t move_after_ns;  /* the end of the delay after a failed move */
     int64_t describe_after_ns;
-    uint64_t failed_node; /* the last choice for a copy */
+    uint64_t detached_pairing; /* the last pairing in which the primary reported DETACHED */
+    uint64_t failed_node;      /* the last choice for a copy */
     char name[];
 };
 

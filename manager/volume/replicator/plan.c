@@ -170,6 +170,8 @@ static uint64_t automatic_target(struct review *w)
         if (!moving_volume_is_drained(view_node(w->r->view, node)) && choose_allows(w, node))
             return 0;
         node = choose_check(w, c->standby, &err) == 0 ? c->standby : choose_node(w, c->primary);
+        if (node == 0)
+            pb_set_string(&w->record->move_error, c->standby != 0 ? err.msg : sw_buf_str(&w->why));
     }
     w->unsettled = true;
     return w->r->now_ns >= w->volume->move_after_ns && choose_check(w, node, &err) == 0 ? node : 0;
@@ -264,10 +266,11 @@ static uint64_t wanted_standby(struct review *w, const struct replica_input *in)
     const Swarm__V1__ReplicaConfig *c = w->record->config;
     bool exists = view_node(w->r->view, c->standby) != NULL;
     bool single = c->state == REPLICA_STATE(SINGLE);
-    bool lost =
-        duration_of(w, &w->volume->standby_lost_ns,
-                    in->standby_down || (single && is_failing(in->standby))) >= REPLACE_NS ||
-        (single && in->recreate_standby);
+    bool lost = duration_of(w, &w->volume->standby_lost_ns,
+                            in->standby_down || (single && c->standby != 0 &&
+                                                 replica_status(c, in->standby) !=
+                                                     REPLICA_STATUS(READY))) >= REPLACE_NS ||
+                (single && in->recreate_standby);
     uint64_t node;
 
     if (lost && !in->standby_down)
@@ -287,7 +290,9 @@ static bool has_timed_out(struct review *w, const struct replica_input *in)
     int64_t *since_ns = &w->volume->stalled_ns;
 
     if (c->state == REPLICA_STATE(CREATING))
-        return duration_of(w, since_ns, unconnected || is_failing(in->primary)) >= STALLED_NS;
+        return duration_of(w, since_ns,
+                           unconnected || in->primary == NULL || is_failing(in->primary)) >=
+               STALLED_NS;
     if (c->state == REPLICA_STATE(SYNCING) || c->state == REPLICA_STATE(RECOVERING))
         return duration_of(w, since_ns, unconnected) >= STALLED_NS;
     if (replica_status(c, in->standby) == REPLICA_STATUS(CURRENT))
@@ -303,6 +308,11 @@ static bool primary_is_down(const struct review *w, const struct replica_input *
     const Swarm__V1__ReplicaConfig *c = w->record->config;
     const struct view_node *n = view_node(w->r->view, c->primary);
 
+    /* With a failed disk, it can't accept the epoch of the disconnect and report again. */
+    if (replica_status(c, in->primary) == REPLICA_STATUS(DETACHED))
+        w->volume->detached_pairing = c->pairing;
+    if (c->disconnect && w->volume->detached_pairing == c->pairing)
+        return true;
     return volume_node_is_down(n) ||
            (n->n->status->state == SWARM__V1__NODE_STATE__NODE_DISCONNECTED &&
             (w->group.has_pending_task ||
@@ -325,7 +335,8 @@ void plan_fill(struct review *w, struct replica_input *in)
     in->timed_out = has_timed_out(w, in);
     if (c->state == REPLICA_STATE(CREATING)) {
         if (in->timed_out)
-            w->volume->failed_node = is_failing(in->primary) ? c->primary : c->standby;
+            w->volume->failed_node =
+                in->primary == NULL || is_failing(in->primary) ? c->primary : c->standby;
         return;
     }
     in->recreate_standby = w->volume->pair_attempts >= PAIR_ATTEMPTS;

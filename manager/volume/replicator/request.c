@@ -90,11 +90,17 @@ static int create(struct operation *op, struct sw_err *err)
 static int remove_volume(struct operation *op, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs services = { 0 };
+    const Swarm__V1__ReplicatedVolume *record = op->w.record;
+    const Swarm__V1__ReplicaReport *copy =
+        replicator_copy(op->w.r, record->config->primary, record->id);
 
     replicator_services(op->w.r, op->name, &services);
     if (services.n > 0)
         return sw_err_set(err, SW_E_CONFLICT, "remove %s: volume is in use by service %s", op->name,
                           services.v[0]);
+    if (copy != NULL && copy->in_use && choose_is_ready(op->view, record->config->primary))
+        return sw_err_set(err, SW_E_CONFLICT, "remove %s: volume is in use by a container on %s",
+                          op->name, record->primary_hostname);
     delete_record(op);
     return 0;
 }

@@ -218,6 +218,9 @@ static void confirm(struct review *w)
         return;
     record->restored_ns = view_cluster(w->r->view)->restored_ns;
     record->move_to = 0;
+    /* The conversion may have been canceled since, and its local volume be out of date. */
+    if (record->to_local != 0)
+        record->to_local += 2;
     if (c->state == REPLICA_STATE(PENDING)) /* so that no copy that turns up later is overwritten */
         pb_set_string(&record->id, "");
 }
