@@ -23,13 +23,11 @@ static int find_previous(struct backup *b, struct sw_err *err)
 {
     for (size_t i = 0; i < b->catalog.n && b->previous == NULL; i++) {
         struct catalog_backup *candidate = &b->catalog.backups[i];
-        int r = catalog_read(candidate, b->op, err);
+        int r = candidate->own ? catalog_read(candidate, b->op, err) : 0;
 
         if (r == SW_E_DEADLINE || r == SW_E_CANCELED)
             return r;
-        if (json_equal(json_object_get(candidate->manifest, "ClusterID"),
-                       json_object_get(b->op->request, "ClusterID")))
-            b->previous = candidate->manifest;
+        b->previous = candidate->manifest;
     }
     return 0;
 }
@@ -94,7 +92,8 @@ static int save_manifest(struct backup *b, json_t *item, struct sw_err *err)
 
     if (catalog_load(&now, b->op, err) < 0 || check_entries(b, &now, err) < 0)
         return err->code;
-    tags = sw_asprintf(TAG_MANIFEST "," TAG_SEQUENCE "%lld",
+    tags = sw_asprintf(TAG_MANIFEST "," TAG_CLUSTER "%s," TAG_SEQUENCE "%lld",
+                       manifest_str(b->manifest, "ClusterID"),
                        now.n > 0 ? (long long)now.backups[0].sequence + 1 : 1);
     text = sw_allocated(json_dumps(b->manifest, JSON_INDENT(1)));
     if (strlen(text) > MANIFEST_MAX_BYTES)

@@ -67,6 +67,7 @@ int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err)
     c->backups = sw_calloc(json_array_size(list) + 1, sizeof(*c->backups));
     json_array_foreach(list, i, s)
     {
+        const char *cluster = find_tag(s, TAG_CLUSTER);
         struct catalog_backup b = { .snapshot = manifest_str(s, "id"),
                                     .time_ns = manifest_time_ns(s, "time") };
 
@@ -74,6 +75,7 @@ int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err)
             continue;
         (void)json_object_set(c->snapshots, b.snapshot, s);
         (void)sw_int_parse(find_tag(s, TAG_SEQUENCE), 0, INT64_MAX - 1, &b.sequence);
+        b.own = cluster != NULL && strcmp(cluster, manifest_str(op->request, "ClusterID")) == 0;
         if (find_tag(s, TAG_MANIFEST) != NULL)
             c->backups[c->n++] = b;
     }
@@ -85,8 +87,6 @@ int catalog_find(const struct catalog *c, const char *id, struct sw_err *err)
 {
     int found = -1;
 
-    if (id == NULL)
-        return c->n > 0 ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "the repository has no backup yet");
     for (size_t i = 0; *id != '\0' && i < c->n; i++) {
         if (strncmp(c->backups[i].snapshot, id, strlen(id)) != 0)
             continue;
@@ -125,7 +125,7 @@ bool catalog_has(const struct catalog *c, const json_t *entry)
     return json_object_get(c->snapshots, manifest_str(entry, "Snapshot")) != NULL;
 }
 
-static bool is_damaged(const struct catalog *c, const json_t *manifest)
+bool catalog_is_damaged(const struct catalog *c, const json_t *manifest)
 {
     json_auto_t *entries = manifest_entries(manifest);
     const json_t *entry;
@@ -151,7 +151,7 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
         if (r == SW_E_DEADLINE || r == SW_E_CANCELED)
             return r;
         entries[i].manifest = c->backups[i].manifest;
-        entries[i].damaged = is_damaged(c, entries[i].manifest);
+        entries[i].damaged = catalog_is_damaged(c, entries[i].manifest);
     }
     retention_decide(entries, c->n, manifest_str(op->request, "ClusterID"),
                      keep > 0 ? (size_t)keep : SIZE_MAX);

@@ -11,6 +11,7 @@
 
 struct catalog_backup {
     const char *snapshot; /* the ID of the manifest's snapshot */
+    bool own;             /* it was made by the cluster of the request */
     int64_t sequence;
     int64_t time_ns;
     json_t *manifest; /* NULL until it has been read */
@@ -25,7 +26,7 @@ struct catalog {       /* initialize with zeros */
 /** catalog_load() - list the repository, replacing what @c had. Return: 0; the errors of restic.h. */
 int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err);
 void catalog_fini(struct catalog *c);
-/** catalog_find() - the backup whose ID begins with @id, or the newest for NULL.
+/** catalog_find() - the backup whose ID begins with @id.
  * Return: its index; SW_E_NOT_FOUND; SW_E_INVALID if @id is ambiguous. */
 int catalog_find(const struct catalog *c, const char *id, struct sw_err *err);
 /** catalog_read() - set @b->manifest, with the additional member ID.
@@ -38,6 +39,8 @@ int catalog_judge(struct catalog *c, struct operation *op, struct retention_entr
                   struct sw_err *err);
 /** catalog_has() - true if @entry, which may be NULL, has an item whose snapshot exists. */
 bool catalog_has(const struct catalog *c, const json_t *entry);
+/** catalog_is_damaged() - true if @manifest is NULL or names a snapshot that does not exist. */
+bool catalog_is_damaged(const struct catalog *c, const json_t *manifest);
 /** catalog_resolve() - check that the snapshot of @entry exists, and expand a short ID, as restic 0.14
  * reports it. Return: 0; SW_E_NOT_FOUND. */
 int catalog_resolve(const struct catalog *c, json_t *entry, struct sw_err *err);

@@ -7,6 +7,7 @@
 
 #define TAG_DATA     "swarm-data"
 #define TAG_MANIFEST "swarm-manifest"
+#define TAG_CLUSTER  "cluster="  /* of a manifest */
 #define TAG_SEQUENCE "sequence=" /* of a manifest; it orders backups without relying on clocks */
 
 #define ITEM_SOURCE_FAILED 1

@@ -147,7 +147,7 @@ static int enter_root(const struct operation *op, const char *directory,
             return err->code;
     }
     if (bind_path(op->restic, "restic", true, err) < 0 || bind_work_dir(op, "tmp", err) < 0 ||
-        (directory != NULL ? bind_path(directory, "repository", false, err)
+        (directory != NULL ? bind_path(directory, "repository", !op->writes, err)
                            : bind_work_dir(op, "cache", err)) < 0 ||
         write_configuration(op->key, user, err) < 0)
         return err->code;
@@ -214,6 +214,18 @@ static void limit_resources(rlim_t memory_bytes)
         (void)setrlimit(RLIMIT_DATA, &(struct rlimit){ memory_bytes, memory_bytes });
 }
 
+/* restic takes a lock for stale if it has this hostname and its process cannot be signalled. That must
+ * not apply to a restic of root on this machine, nor to another manager with the same hostname. */
+static int set_hostname(const struct operation *op, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *name = sw_asprintf("swarm-%.32s", manifest_str(op->request, "NodeID"));
+
+    if (unshare(CLONE_NEWUTS) < 0 || sethostname(name, strlen(name)) < 0)
+        return sw_err_errno(err, errno, "set restic's hostname");
+    return 0;
+}
+
 int jail_exec(const struct operation *op, const char *const *args, pid_t parent, struct sw_err *err)
 {
     static const struct sw_calls *const tables[] = { restic_calls, sw_calls_network_client, NULL };
@@ -244,8 +256,8 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
     build_environment(op->key, memory_bytes, &env);
     limit_resources(memory_bytes);
     (void)umask(0);
-    if (enter_root(op, directory, &user, err) < 0 || sw_confine_privileges(&user, err) < 0 ||
-        sw_confine_calls(tables, EPERM, err) < 0)
+    if (set_hostname(op, err) < 0 || enter_root(op, directory, &user, err) < 0 ||
+        sw_confine_privileges(&user, err) < 0 || sw_confine_calls(tables, EPERM, err) < 0)
         return err->code;
     (void)umask(027);
     (void)execve("/restic", argv.v, env.v);

@@ -60,6 +60,7 @@ static int dispatch(struct operation *op, json_t **result, struct sw_err *err)
             continue;
         if (c->lock != NULL && (lock = operation_lock(op, c->lock, c->lock_type, err)) < 0)
             return lock;
+        op->writes = c->run == setup_repository || c->lock_type == LOCK_EX;
         return c->run(op, result, err);
     }
     return sw_err_set(err, SW_E_UNSUPPORTED, "unknown operation \"%s\"", name);

@@ -19,6 +19,7 @@ struct operation { /* all borrowed */
     const char *work_dir; /* accessible only to root */
     const char *restic;   /* absolute path */
     int64_t timeout_ns;   /* how long restic may make no progress */
+    bool writes;          /* to the repository */
     bool bypass_cache;    /* read everything from the repository */
     bool strict;          /* fail if restic skips a snapshot that it cannot load */
     int output_fd;        /* a socket to swarmd, which closes it to cancel the operation */

@@ -82,25 +82,45 @@ static bool has_volume(const struct catalog *c, const json_t *manifest, const ch
     return false;
 }
 
+/* Return: as catalog_find(). The first pass considers only this cluster's backups. */
+static int find_newest(struct catalog *c, struct operation *op, struct sw_err *err)
+{
+    const char *volume = manifest_str(op->request, "Volume");
+
+    for (int pass = 1; pass <= 2; pass++) {
+        for (size_t i = 0; i < c->n; i++) {
+            if (c->backups[i].own != (pass == 1))
+                continue;
+            if (catalog_read(&c->backups[i], op, err) < 0)
+                return err->code;
+            if (*volume == '\0' || has_volume(c, c->backups[i].manifest, volume))
+                return (int)i;
+        }
+    }
+    if (c->n == 0)
+        return sw_err_set(err, SW_E_NOT_FOUND, "the repository has no backup yet");
+    return sw_err_set(err, SW_E_NOT_FOUND, "no backup has the volume %s", volume);
+}
+
 int read_manifest(struct operation *op, json_t **result, struct sw_err *err)
 {
     SW_CLEANUP(catalog_fini) struct catalog c = { 0 };
     const char *id = manifest_str(op->request, "ID");
-    const char *volume = manifest_str(op->request, "Volume");
-    int first =
-        catalog_load(&c, op, err) < 0 ? err->code : catalog_find(&c, *id != '\0' ? id : NULL, err);
+    int at;
 
-    if (first < 0)
-        return first;
-    for (size_t i = (size_t)first; i < c.n; i++) {
-        if (catalog_read(&c.backups[i], op, err) < 0)
-            return err->code;
-        if (*id != '\0' || *volume == '\0' || has_volume(&c, c.backups[i].manifest, volume)) {
-            *result = json_incref(c.backups[i].manifest);
-            return 0;
-        }
-    }
-    return sw_err_set(err, SW_E_NOT_FOUND, "no backup has the volume %s", volume);
+    if (catalog_load(&c, op, err) < 0)
+        return err->code;
+    at = *id != '\0' ? catalog_find(&c, id, err) : find_newest(&c, op, err);
+    if (at < 0 || catalog_read(&c.backups[at], op, err) < 0)
+        return err->code;
+    if (*id == '\0' && *manifest_str(op->request, "Volume") == '\0' &&
+        catalog_is_damaged(&c, c.backups[at].manifest))
+        return sw_err_set(
+            err, SW_E_CORRUPT,
+            "the newest backup, %.*s, is damaged: specify an ID from \"swarm snapshot ls\"",
+            MANIFEST_ID_CHARS, c.backups[at].snapshot);
+    *result = json_incref(c.backups[at].manifest);
+    return 0;
 }
 
 int read_verify(struct operation *op, json_t **result, struct sw_err *err)

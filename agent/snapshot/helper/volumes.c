@@ -306,6 +306,16 @@ static void fail_group(const struct node *n, const json_t *group, const char *er
         add_failed(n, json_string_value(json_array_get(group, i)), error);
 }
 
+/* If this request is lost, the node removes its copy after a timeout.
+ * Return: SW_E_CONFLICT with the reason if the node has dropped the copy by itself. */
+static int release_capture(const struct node *n, const json_t *capture, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *path = sw_asprintf("/nodes/%s/captures/%s", n->id, manifest_str(capture, "ID"));
+
+    return engine_call(n->b->op, "DELETE", path, NULL, NULL, err);
+}
+
 /* The time is that of this machine, so that a node's clock cannot make its backup seem recent. */
 static int save_capture(const struct node *n, const json_t *group, const json_t *capture,
                         struct sw_err *err)
@@ -316,6 +326,7 @@ static int save_capture(const struct node *n, const json_t *group, const json_t 
     sw_rfc3339(sw_now_ns(), now);
     for (size_t i = 0; i < json_array_size(group); i++) {
         json_t *entry = new_entry(n, json_string_value(json_array_get(group, i)));
+        struct sw_err why;
         int r;
 
         (void)json_array_append_new(entries, entry);
@@ -325,7 +336,10 @@ static int save_capture(const struct node *n, const json_t *group, const json_t 
                       "CapturedAt", now, "PauseMs", (json_int_t)manifest_int(capture, "PauseMs")));
         r = save_volume(n, capture, entry, err);
         if (r == ITEM_SOURCE_FAILED)
-            fail_group(n, group, manifest_str(entry, "Error"));
+            fail_group(n, group,
+                       release_capture(n, capture, &why) == SW_E_CONFLICT
+                           ? why.msg
+                           : manifest_str(entry, "Error"));
         if (r != 0)
             return r < 0 ? r : 0;
     }
@@ -335,7 +349,6 @@ static int save_capture(const struct node *n, const json_t *group, const json_t 
 
 static int save_group(struct node *n, const json_t *group, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = NULL;
     json_auto_t *capture = NULL;
     struct sw_err failure;
     int r;
@@ -345,9 +358,7 @@ static int save_group(struct node *n, const json_t *group, struct sw_err *err)
         return operation_tick(n->b->op, err);
     }
     r = save_capture(n, group, capture, err);
-    /* If this request fails, the node removes its copy after a timeout. */
-    path = sw_asprintf("/nodes/%s/captures/%s", n->id, manifest_str(capture, "ID"));
-    (void)engine_call(n->b->op, "DELETE", path, NULL, NULL, &failure);
+    (void)release_capture(n, capture, &failure);
     return r;
 }
 
