@@ -111,6 +111,13 @@ groups:
         annotations:
           summary: Service {{ $labels.service }} has left data behind in another copy of a volume.
 
+      - alert: SwarmRouteCertificateFailing
+        expr: max by (name) (swarm_certificate_problem) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The TLS certificate of {{ $labels.name }} needs attention. See "swarm cert ls".
+
       - alert: SwarmDrainBlocked
         expr: max by (node, node_id) (swarm_cluster_node_drain_blocked) == 1
         for: 5m

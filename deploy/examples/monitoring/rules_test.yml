@@ -259,3 +259,17 @@ tests:
           - exp_labels: {severity: warning, hostname: b, option: tlscacert-read-only}
             exp_annotations:
               summary: A certificate in tlscacert-read-only on b expires soon or has expired.
+
+  - interval: 1m
+    input_series:
+      - series: swarm_certificate_problem{name="a.test"}
+        values: 1x10
+      - series: swarm_certificate_problem{name="b.test"}
+        values: 0x10
+    alert_rule_test:
+      - alertname: SwarmRouteCertificateFailing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, name: a.test}
+            exp_annotations:
+              summary: The TLS certificate of a.test needs attention. See "swarm cert ls".
