@@ -244,6 +244,18 @@ def test_the_proxy_grows_and_restarts_without_losing_a_request(https):
 
 
 @pytest.mark.slow
+def test_a_missing_haproxy_is_named_and_its_installation_is_noticed(https):
+    https.swarm("https", "disable", "--force")
+    https.lab.run("exec", 1, "--", "mount", "--bind", "/dev/null", "/usr/sbin/haproxy")  # in the node's namespace
+    try:
+        assert "install" in https.swarm("https", "enable", ok=False)
+        assert "install" in problem(https, "shop", "proxy")
+    finally:
+        https.lab.run("exec", 1, "--", "umount", "/usr/sbin/haproxy")
+    https.expect("shop.test", "shop", timeout=45)
+
+
+@pytest.mark.slow
 def test_another_proxy_can_keep_its_address_during_a_migration(https):
     lab, tasks = https.lab, task_ids(https, "shop")
     assert "shop.test would stop working" in https.swarm("https", "disable", ok=False)
