@@ -100,6 +100,13 @@ def network(c):
                 *c.pick([], ["--ipv6"], ["--opt=encrypted=false"]), name)
 
 
+@action(5)
+def route(c):
+    c.swarm("https", "enable", "--detach")
+    c.swarm("service", "update", "--detach", f"--label-add=swarm.route={c.pick('a', 'b', 'c')}.test", some_service(c))
+    c.swarm("node", "update", f"--label-add=swarm.https={c.pick('true', 'false')}", f"node{c.pick(*NODES)}")
+
+
 @action(4)
 def web_service(c):
     options = c.pick(["--init"], ["--container-label=swarm.userns=remap"], ["--label=swarm.exclusive=true"],

@@ -8,6 +8,7 @@ import struct
 import time
 
 from cluster import NODES, UNAVAILABLE, in_netns, is_alive, read
+from routes import check_routes
 from workload import active_moves, nodes_with_data
 
 TASK_ID, SERVICE_NAME = "com.docker.swarm.task.id", "com.docker.swarm.service.name"
@@ -40,7 +41,7 @@ def resolve(name):
 
 
 def must_converge(name):
-    return not name.startswith(("failing", "job", "cron"))
+    return not name.startswith(("failing", "job", "cron", "swarm-proxy"))  # check_routes() covers the proxy
 
 
 def pid_of(task):
@@ -162,5 +163,5 @@ def violations(c):
     """Only the first is returned, because each check relies on the ones before it."""
     now = Snapshot(c)
     checks = (check_nodes, check_services, check_schedule, check_containers, check_data, check_published_ports,
-              check_overlays)
+              check_overlays, check_routes)
     return itertools.islice(itertools.chain(*(check(c, now) for check in checks)), 1)

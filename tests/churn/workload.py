@@ -87,6 +87,8 @@ def create(c):
            "--network=plain", "--secret=key", "--container-label=swarm.userns=remap", *OPTIONS, IMAGES[1], "server")
     for node in NODES:
         set_up(c, "run", "--rm", "--pull=never", "--publish=7000:80", IMAGES[1], "true", node=node)
+        set_up(c, "node", "update", "--label-add=swarm.https=true", f"node{node}")
+    set_up(c, "https", "enable")
 
 
 def nodes_with_data(c):
@@ -106,6 +108,7 @@ def remove_temporary(c):
     for node in NODES:
         if has_standalone(c, node):
             c.swarm("rm", "--force", "standalone", node=node)
+    c.swarm("https", "disable", "--force")
     objects = {
         "service": set(c.services()) - set(PERMANENT),
         "config": {config["ID"] for config in c.get("/configs")},
