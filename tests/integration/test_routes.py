@@ -107,6 +107,8 @@ def test_options_refuse_what_labels_only_warn_about(https):
     ]:
         assert warning in https.create(name, "--constraint", "node.hostname==none", *options)
         assert advice in problem(https, name, cause)
+    assert "also for the old tasks" in update(https, "--no-resolve-image", "--image", "busybox:2",
+                                              "--route-add", "f.test,port=81", "empty")
     https.expect("f.test", 503)
     assert https.get("shop.test").text == "shop"
 

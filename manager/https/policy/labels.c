@@ -179,6 +179,20 @@ static bool has_avoidable_downtime(const Swarm__V1__ServiceSpec *spec)
             spec->update->order == SWARM__V1__UPDATE_CONFIG__ORDER__STOP_FIRST);
 }
 
+/* With the same image, a new port is usually the correction of a mistake. */
+static bool changes_image_and_port(const Swarm__V1__ServiceSpec *spec,
+                                   const Swarm__V1__ServiceSpec *was, const struct route_label *l)
+{
+    struct sw_route old;
+    struct sw_err ignored;
+    const char *text;
+
+    if (was == NULL || strcmp(spec->task->container->image, was->task->container->image) == 0)
+        return false;
+    text = view_label(was->annotations, l->key);
+    return text != NULL && sw_route_parse(text, &old, &ignored) == 0 && old.port != l->route.port;
+}
+
 void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
                        const Swarm__V1__ServiceSpec *was, struct sw_strs *out)
 {
@@ -202,6 +216,10 @@ void route_labels_warn(const struct view *v, const Swarm__V1__ServiceSpec *spec,
             warn(out, l.key, "another label of the service has the same host and path");
         else if (l.route.auth[0] != '\0' && route_auth_read(v, spec, l.route.auth, NULL, &why) < 0)
             warn(out, l.route.name, why.msg);
+        else if (out->n < SW_LABEL_WARNINGS_MAX && changes_image_and_port(spec, was, &l))
+            sw_strs_take(out, sw_asprintf("The route %s uses port %u at once, also for the old "
+                                          "tasks, so requests may fail during this update.",
+                                          l.route.name, l.route.port));
         sw_strs_add(&names, l.route.name);
         sw_strmap_set(&seen, names.v[names.n - 1], &names);
     }
