@@ -16,6 +16,7 @@ import pytest
 
 import earlier
 from conftest import Lab, wait_for
+from https_lab import Https
 from inside import Netns, ask
 from own_names import own_folder
 from test_catch_up import make_it_lead, snapshots_every
@@ -552,6 +553,17 @@ def saved_tables_name(lab, node, other):
             if lab.ip(other).encode() in f.read():
                 return True
     return False
+
+
+@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
+def test_earlier_workers_run_routed_tasks_but_no_proxy(mixed, commit):
+    https = Https(mixed)
+    https.swarm("node", "update", "--label-add", "swarm.https=true", "node2")
+    https.enable()
+    https.create("shop", "--route", "shop.test", "--constraint", "node.hostname==node2")
+    for node in 1, 2, 3:
+        https.expect("shop.test", "shop", node=node)
+    assert [mixed.number_of(t["NodeID"]) for t in mixed.tasks("swarm-proxy")] == [1]
 
 
 @pytest.mark.parametrize("commit", [earlier.SECOND])
