@@ -179,7 +179,7 @@ swarm load -i /files/web.tar; sync""", 300)
         primary.sh(f"fsfreeze --freeze {at}", 120)
         sums = self.each(lambda n: n.sh(
             f"set -e -o pipefail; f={n.image(name)}; (($(stat -c '%b * %B >= %s' $f)))\n"
-            "dd if=$f bs=1M iflag=direct status=none | md5sum", 300), (primary, standby))
+            "dd if=$f bs=1M iflag=direct status=none | cksum", 300), (primary, standby))
         primary.sh(f"fsfreeze --unfreeze {at}")
         same(sums[0], sums[1], f"the image of {name} on {primary.name}")
 

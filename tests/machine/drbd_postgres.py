@@ -10,7 +10,7 @@ import socket
 import struct
 import threading
 import time
-from typing import Iterator
+from typing import Iterator, Optional
 
 from drbd_cluster import LAB, Cluster, Node, host, wait_for
 from machine import Failed
@@ -51,7 +51,7 @@ def guest_files(folder: str) -> dict[str, str]:
              "update pg_database set datistemplate = false\ndrop database template0\ndrop database template1\n")
         host("tar", "-C", root, "-cf", f"{root}.tar", ".")
     top = os.path.dirname(BIN)
-    paths = [f"{BIN}/postgres", f"{BIN}/pg_test_fsync", f"{top}/lib/amcheck.so",
+    paths = [f"{BIN}/postgres", f"{top}/lib/amcheck.so",
              f"{top.replace('/lib/', '/share/')}/timezonesets/Default",
              *re.findall(r"/\S+", host("ldd", f"{BIN}/postgres"))]
     return {"database.tar": f"{root}.tar", **{"pg" + re.sub("^/lib/", "/usr/lib/", path): path for path in paths}}
@@ -64,8 +64,7 @@ def client(node: Node, program: str, *args: str, port: int = 5432) -> str:
 
 def deploy(c: Cluster) -> None:
     """Creates the service "db" with the replicated volume "pgdata"."""
-    c.swarm("volume", "create", "--driver", "replicated", "--opt", "size=96M", "pgdata")
-    c.service("db", "pgdata", "96M", SERVER, *OPTIONS, "--publish", "mode=host,published=5432,target=5432")
+    c.service("db", "pgdata", "64M", SERVER, *OPTIONS, "--publish", "mode=host,published=5432,target=5432")
     primary, _ = c.wait_state("pgdata")
     primary.until(f"test -d {primary.mount_point('pgdata')}/_data")
     primary.sh("swarm volume import --force --replace pgdata </files/database.tar", 300)
@@ -93,7 +92,8 @@ class Writers:
                 for option, value in ((socket.TCP_KEEPIDLE, 2), (socket.TCP_KEEPINTVL, 2),
                                       (socket.TCP_USER_TIMEOUT, 10000)):
                     s.setsockopt(socket.IPPROTO_TCP, option, value)
-                self.acknowledged[node].extend(self._insert(s))
+                for number in self._insert(s):
+                    self.acknowledged[node].append(number)
 
     def _insert(self, s: socket.socket) -> Iterator[int]:
         """Yields each committed number. Source: "Frontend/Backend Protocol" in PostgreSQL's manual."""
@@ -106,17 +106,17 @@ class Writers:
                     if kind == b"E":
                         raise OSError(body)
             request(b"", b"\0\3\0\0user\0db\0database\0postgres\0\0")
-            while not self.stop.wait(0.05):
+            while not self.stop.wait(0.1):
                 number = next(self.numbers)
                 request(b"Q", b"insert into commits values (%d)\0" % number)
                 yield number
 
-    def count(self) -> int:
-        return sum(map(len, self.acknowledged.values()))
+    def count(self, node: Optional[Node] = None) -> int:
+        return sum(len(numbers) for n, numbers in self.acknowledged.items() if node in (None, n))
 
-    def wait_commits(self, node: Node) -> None:
-        before = len(self.acknowledged[node])
-        wait_for(f"commits on {node.name}", lambda: len(self.acknowledged[node]) >= before + 5)
+    def wait_commits(self, node: Optional[Node] = None) -> None:
+        before = self.count(node)
+        wait_for(f"commits on {node.name if node else 'any node'}", lambda: self.count(node) >= before + 5)
 
     def expect_no_commits(self, seconds: float) -> None:
         time.sleep(1)  # for a reply that is on its way

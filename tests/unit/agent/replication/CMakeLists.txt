@@ -1,0 +1,1 @@
+swarm_test(test_agent_replication SOURCES test_replication.c USES agent_replication)
