@@ -46,7 +46,9 @@ static int setup(void **state)
     assert_non_null(mkdtemp(f->dir));
     assert_int_equal(uv_loop_init(&f->loop), 0);
     replica_device_init(&f->device, f->dir, f->dir, "0123456789abcdef");
-    f->replica = (struct volume_replica){ .name = "db", .peer = "two", .primary = true, .is_usable = is_usable };
+    f->replica = (struct volume_replica){
+        .name = "db", .peer = "two", .primary = true, .is_usable = is_usable
+    };
     sw_list_init(&f->replica.link);
     return volumes_new(&f->volumes, &o, &f->err);
 }
