@@ -359,6 +359,12 @@ def rules_tzif() -> Seeds:
 
 
 @generator
+def drbd_status() -> Seeds:
+    yield (b" 0: cs:Unconfigured\n1000: cs:SyncSource ro:Primary/Secondary ds:UpToDate/Inconsistent C r-----\n"
+           b"\t[>...] sync'ed:  6.3% (63488/65536)K\n")
+
+
+@generator
 def sandbox_subid() -> Seeds:
     yield b"\0" + b"# comment\ndockremap:100000:65536\na:200000:65536\nb:300000:65536\n"
 
