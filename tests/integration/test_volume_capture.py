@@ -152,6 +152,9 @@ def test_labels_and_the_policy_decide_what_is_copied(lab):
     lab.policy.write_text("exec = true\n")
     assert excluded(lab).items() >= {"cache": "label", "ram": "options", "plain": "label", "logs": "policy"}.items()
     assert "volume-transfer" in capture(lab, "logs")["message"]
+    lab.policy.write_text("volume-transfr = true\n")
+    with pytest.raises(ApiError, match="policy.conf"):
+        excluded(lab)
 
 
 def test_commands_run_before_and_after(lab):
@@ -277,3 +280,5 @@ def test_disk_is_never_filled(tmp_path):
         assert_no_copy_remains(top)
         with pytest.raises(ApiError, match="no longer has the local copy"):
             export(lab, made, "big")
+        with pytest.raises(ApiError, match="the disk is almost full"):
+            lab.api("DELETE", f"{NODE}/captures/{made['ID']}")

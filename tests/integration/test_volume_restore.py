@@ -140,7 +140,8 @@ def test_restore_survives_its_client_and_a_kill(lab, victim, during):
     if during == "stop":
         wait_for("the stop signal", value.with_name("stopping").exists)
         kill(lab, victim)
-    wait_for("the end of the restore", lambda: last_restore(lab)["Stage"] == "complete", 40)
+    wait_for("the end of the restore", lambda: last_restore(lab)["Stage"] in ("complete", "failed"), 40)
+    assert last_restore(lab)["Error"] == ""
     wait_content(lab, name, "/data/value", "saved")
     kept, = value.parents[2].glob(f"{name}.replaced-*")
     assert (kept / "_data/value").read_text() == "broken"
@@ -172,7 +173,7 @@ def test_database_of_a_dead_node_is_restored_with_the_other_volumes_of_its_task(
         committed = int(db.query("select count(*) from numbered"))
         snapshots.create(lab)
         assert "name them too: extra" in refusal(lab, "pgdata")
-        lab.run("kill", WORKER)
+        lab.run("kill", WORKER, "all")
         wait_for("the node to be down", lambda: lab.api("GET", "/nodes/node4")["Status"]["State"] == "down", 60)
         assert "volume cache, which is not in the backup" in restore(lab, "pgdata")
         assert db.wait_ready() != WORKER

@@ -102,6 +102,9 @@ static void fail(struct capture *c, const char *why)
         http_stream_end(c->req);
     } else {
         log_warn("capture dropped volume=%s reason=\"%s\"", c->names.v[0], text);
+        memcpy(c->b->dropped_id, c->id, sizeof(c->id));
+        (void)sw_err_set(&c->b->dropped_why, SW_E_CONFLICT, "the local copy was given up: %s",
+                         text);
     }
     capture_free(c);
 }
@@ -465,5 +468,9 @@ void backup_on_capture_delete(struct http_request *req, void *arg)
 
     if (check_exists(req, b, &ignored) == 0)
         capture_free(b->capture);
-    http_reply_empty(req, 204);
+    /* An export that was cut off could not give the reason. */
+    if (strcmp(b->dropped_id, http_arg(req, "capture")) == 0)
+        http_reply_err(req, &b->dropped_why);
+    else
+        http_reply_empty(req, 204);
 }

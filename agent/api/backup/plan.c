@@ -93,9 +93,17 @@ static json_t *take_group(struct plan *p)
 void backup_on_plan(struct http_request *req, void *arg)
 {
     const struct node_backup *b = arg;
-    struct plan p = { .a = b->a, .included = json_object(), .excluded = json_array() };
-    json_t *groups = json_array();
+    struct plan p = { .a = b->a };
+    json_t *groups;
 
+    /* A typing error in the policy is not a decision to do without backups. */
+    if (policy_check(p.a->policy, NULL, &p.policy) < 0) {
+        http_reply_error(req, 500, "%s", p.policy.msg);
+        return;
+    }
+    p.included = json_object();
+    p.excluded = json_array();
+    groups = json_array();
     writers_find(p.a, &p.writers);
     p.policy.code = policy_check_volume_transfer(p.a->policy, &p.policy);
     sw_text_repair(p.policy.msg);

@@ -12,8 +12,10 @@
 struct node_backup {
     const struct agent_api *a;
     char *volumes_dir;
-    struct capture *capture; /* or NULL */
-    struct hooks *hooks;     /* NULL unless commands are running or due */
+    struct capture *capture;          /* or NULL */
+    struct hooks *hooks;              /* NULL unless commands are running or due */
+    char dropped_id[SW_ID_CHARS + 1]; /* of the last capture that was dropped when it was ready */
+    struct sw_err dropped_why;
     struct sw_list restores;
 };
 

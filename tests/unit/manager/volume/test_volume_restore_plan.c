@@ -44,7 +44,7 @@ static void saved(uint64_t key, const char *name, const char *copy_state)
                           json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:s,s:i}", "Name", name, "NodeID",
                                     node->o->id, "Hostname", volume_node_name(node), "CopyState",
                                     copy_state, "Group", "g", "Snapshot", HEX, "SHA256", HEX,
-                                    "File", "data.tar", "Size", 1024));
+                                    "File", "/data.tar", "Size", 1024));
 }
 
 /* Return: the target's hostname, or the error. */
