@@ -11,7 +11,10 @@ static void on_node_request(struct http_request *req, void *arg)
     struct view_object *o;
     struct sw_err err;
 
-    if (api_find_node(a->view, http_arg(req, "id"), false, &o, &err) < 0)
+    /* A follower that has just restarted knows no nodes yet, and a 404 would end a restore. */
+    if (!a->o.is_leader(a->o.arg))
+        api_tunnel_to_node(a, req, NULL);
+    else if (api_find_node(a->view, http_arg(req, "id"), false, &o, &err) < 0)
         http_reply_err(req, &err);
     else if (view_as_node(o)->n->description != NULL &&
              level_of_node(o->msg) < SW_LEVEL_AVAILABILITY)
