@@ -196,6 +196,14 @@ def test_dns_01_with_a_hook(c):
     wait_for("the removal of the record", lambda: not c.servers.zones.txt("_acme-challenge.hook.test"))
 
 
+def test_acme_server_must_match_acme_ca(c, pki):
+    c.servers.log.clear()
+    c.enable("--acme-url", DIRECTORY, "--acme-ca", pki.folder / "root.crt")
+    c.route("untrusted.test")
+    c.problem("untrusted.test", "its TLS certificate is not trusted")
+    assert c.servers.log == []
+
+
 def test_token_with_a_proxy_command_is_refused(c):
     def inject(request, forward):
         if request.kind == "authZ":

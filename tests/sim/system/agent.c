@@ -14,6 +14,7 @@
 #include "common/base/version.h"
 #include "common/crypto/token.h"
 #include "proto/pb.h"
+#include "tests/sim/system/acme.h"
 #include "tests/sim/system/backups.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/data_plane.h"
@@ -284,7 +285,7 @@ static const char *own_address(void *arg)
 
 static void open_session(void *arg)
 {
-    static struct sw_rpc_method methods[3];
+    static struct sw_rpc_method methods[4];
     struct node *n = arg;
     const struct session_options options = { .loop = &sim.current->loop,
                                              .identity = identity,
@@ -306,6 +307,7 @@ static void open_session(void *arg)
     methods[0] = data_plane_ping;
     methods[1] = https_method;
     methods[2] = backups_method;
+    methods[3] = acme_method;
     https_agent_started(n);
     memset(n->key_epochs, 0, sizeof(n->key_epochs));
     if (session_new(&n->session, &options, &err) < 0 || listen_for_leader(n, &err) < 0 ||

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * https.c - HTTPS routes under faults: a node's end of METHOD_HTTPS, the oracle O16, and a scenario.
  *
- * Several services compete for a few hosts. The routes use http=only, because no simulated node can
- * create a certificate. Keys travel in the same messages as routes. */
+ * Several services compete for a few hosts. acme.c issues their certificates. */
 #include "tests/sim/system/https.h"
 
 #include <string.h>
@@ -11,6 +10,7 @@
 #include "manager/view/status.h"
 #include "proto/pb.h"
 #include "swarm/v1/https.pb-c.h"
+#include "tests/sim/system/acme.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/network.h"
 #include "tests/sim/system/scenario.h"
@@ -29,6 +29,7 @@ static struct proxy {
         uint32_t port;    /* 0: it is blocked */
     } routes[HOSTS];
     bool has_options;
+    bool has_certificate[HOSTS];
 } proxies[SIM_HOSTS_MAX];
 static uint64_t fixed_service;
 
@@ -53,8 +54,13 @@ static void on_update(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len,
         sim_fail("O16: %s got an update out of sequence", n->host.name);
     if (u->complete)
         *p = (struct proxy){ s, 1, .has_options = u->options != NULL };
-    if (n == cluster.nodes[MANAGERS + WORKERS - 1] && (p->has_options || u->n_routes > 0))
+    if (n == cluster.nodes[MANAGERS + WORKERS - 1] &&
+        (p->has_options || u->n_routes + u->n_certificates > 0))
         sim_fail("O16: %s got routes without ever having the label", n->host.name);
+    for (size_t i = 0; i < u->n_removed_certificates; i++)
+        p->has_certificate[host_number(u->removed_certificates[i])] = false;
+    for (size_t i = 0; i < u->n_certificates; i++)
+        p->has_certificate[host_number(u->certificates[i]->name)] = true;
     for (size_t i = 0; i < u->n_removed_routes; i++)
         p->routes[host_number(u->removed_routes[i])] = (struct route){ 0 };
     for (size_t i = 0; i < u->n_routes; i++)
@@ -105,7 +111,7 @@ static json_t *spec_of(unsigned service, uint64_t host, uint64_t port)
 {
     return json_pack("{s:o,s:{s:o},s:{s:{s:s}}}", "Name", json_sprintf("s%u", service), "Labels",
                      "swarm.route",
-                     json_sprintf("h%u.test,http=only,port=%u", (unsigned)host, (unsigned)port),
+                     json_sprintf("h%u.test,port=%u", (unsigned)host, (unsigned)port),
                      "TaskTemplate", "ContainerSpec", "Image", "stable:1");
 }
 
@@ -140,7 +146,11 @@ static void change_label(void)
 
 static void set_enabled(bool enabled)
 {
-    client_call(client_any_manager(), json_object(), NULL, NULL, "POST", "/https/%s",
+    json_t *body = enabled ? json_pack("{s:{s:s,s:s}}", "ACME", "URL", "https://ca.test", "CA",
+                                       "-----BEGIN CERTIFICATE-----AAAA-----END CERTIFICATE-----")
+                           : json_object();
+
+    client_call(client_any_manager(), body, NULL, NULL, "POST", "/https/%s",
                 enabled ? "enable" : "disable");
 }
 
@@ -195,6 +205,8 @@ static void check_node(const struct node *n, bool enabled)
         if (p->routes[host].service != (serves ? want.service : 0) ||
             p->routes[host].port != (serves ? want.port : 0))
             sim_fail("O16: %s has the wrong route for h%zu", n->host.name, host);
+        if (serves ? want.port != 0 && !p->has_certificate[host] : p->has_certificate[host])
+            sim_fail("O16: %s lacks or wrongly has the key of h%zu", n->host.name, host);
     }
 }
 
@@ -217,6 +229,7 @@ static void run_round(void)
     change_service(); /* a difference after the last complete copy */
     sim_run(SIM_S(2));
     scenario_settle();
+    acme_check();
     for (unsigned i = 0; i < cluster.n_nodes; i++)
         check_node(cluster.nodes[i], view_cluster(cluster.committed)->https->enabled);
 }

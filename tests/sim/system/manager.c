@@ -9,6 +9,7 @@
 #include "common/base/time.h"
 #include "manager/daemon/manager_priv.h"
 #include "proto/pb.h"
+#include "tests/sim/system/acme.h"
 #include "tests/sim/system/cluster.h"
 #include "tests/sim/system/disk.h"
 #include "tests/sim/system/wrap.h"
@@ -243,6 +244,8 @@ static void manager_main(void *arg)
     char *dir = sw_asprintf("%s.%u", n->host.name, n->promotions);
     const struct manager_options options = { .state_dir = dir, .run_dir = dir };
     struct sw_rpc_end swarmd = { .sees = { .purpose = SW_RPC_UNIX, .kind = SW_RPC_LOCAL },
+                                 .methods = &acme_method,
+                                 .n_methods = 1,
                                  .on_up = on_control_up,
                                  .arg = n };
     struct sw_rpc_end manager = { .sees = swarmd.sees };
