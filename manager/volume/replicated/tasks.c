@@ -33,7 +33,7 @@ char *replicated_mount_name(const Swarm__V1__Mount *m, const Swarm__V1__Annotati
     struct sw_err err;
 
     (void)snprintf(number, sizeof(number), "%llu", (unsigned long long)slot);
-    if (sw_template_expand(m->source, &values, &name, &err) < 0 ||
+    if (sw_template_expand(m->source, &values, &name, &err) != 0 ||
         replicated_volume_check_name(name, &err) < 0)
         return NULL;
     return sw_steal(name);
