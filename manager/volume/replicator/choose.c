@@ -167,7 +167,7 @@ static bool holds_group(const struct review *w, uint64_t node)
     return false;
 }
 
-/* Among equally preferred nodes, the one with the fewest copies wins, then that with the fewest primaries. */
+/* Among equally preferred nodes, the fewest copies win. For a primary, the fewest primaries come first. */
 static uint64_t rank(const struct review *w, const struct view_node *n,
                      const struct view_node *other)
 {
@@ -187,8 +187,7 @@ static uint64_t rank(const struct review *w, const struct view_node *n,
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(w->r->view, stored);
 
         if (replicated_volume_is_member(record, node))
-            load += record->config->primary == node ? REPLICATED_VOLUMES_MAX + 1
-                                                    : REPLICATED_VOLUMES_MAX;
+            load += other == NULL && record->config->primary == node ? REPLICATED_VOLUMES_MAX : 1;
     }
     return bits << 32 | (UINT32_MAX - load);
 }

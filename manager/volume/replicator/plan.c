@@ -15,6 +15,7 @@
 #define STALLED_NS      (60 * SW_NS_PER_S)
 #define REPLACE_NS      (600 * SW_NS_PER_S) /* a reboot is shorter, and needs no full copy */
 #define MOVE_DELAY_NS   (600 * SW_NS_PER_S) /* each attempt may stop the tasks */
+#define CROWDED_NS      (10 * SW_NS_PER_S)  /* for room on the primary */
 #define LOST_MANAGER_NS (600 * SW_NS_PER_S)
 #define STABLE_NS       (300 * SW_NS_PER_S) /* a pairing that lasts this long resets the count */
 #define PAIR_DELAY_MAX  6                   /* 2 to this power, in seconds */
@@ -159,6 +160,24 @@ static void plan_creation(struct review *w, struct replica_input *in)
 
 /* ---- moves ----------------------------------------------------------------------------------- */
 
+/* Nothing is reserved on a standby, so after a failover the tasks may not fit.
+ * Return: a node where they do, if none of them runs; otherwise 0. */
+static uint64_t node_with_room(struct review *w)
+{
+    const Swarm__V1__ReplicaConfig *c = w->record->config;
+    struct sw_err err;
+    bool crowded = w->group.has_pending_task && !w->group.has_placed_task &&
+                   w->record->unavailable[0] == '\0' && choose_check_room(w, c->primary, &err) < 0;
+    uint64_t node = c->standby;
+
+    if (duration_of(w, &w->volume->crowded_ns, crowded) < CROWDED_NS ||
+        w->r->now_ns < w->volume->move_after_ns)
+        return 0;
+    if (choose_check_room(w, node, &err) < 0)
+        node = choose_node(w, c->primary);
+    return choose_check(w, node, &err) == 0 && choose_check_room(w, node, &err) == 0 ? node : 0;
+}
+
 /* Return: the node that the primary should hand the volume to without a user's request, or 0. */
 static uint64_t automatic_target(struct review *w)
 {
@@ -168,7 +187,7 @@ static uint64_t automatic_target(struct review *w)
 
     if (node == c->primary) {
         if (!moving_volume_is_drained(view_node(w->r->view, node)) && choose_allows(w, node))
-            return 0;
+            return node_with_room(w);
         node = choose_check(w, c->standby, &err) == 0 ? c->standby : choose_node(w, c->primary);
         if (node == 0)
             pb_set_string(&w->record->move_error, c->standby != 0 ? err.msg : sw_buf_str(&w->why));
@@ -183,7 +202,7 @@ static int check_move(struct review *w, const struct replica_input *in, struct s
 
     if (record->config->state == REPLICA_STATE(SWITCHING) && in->timed_out)
         return sw_err_set(err, SW_E_PRECONDITION,
-                          "%s could not unmount it; a standalone container may be using it",
+                          "%s could not unmount it; a process there is using it",
                           record->primary_hostname);
     if (record->config->standby == record->move_to && in->recreate_standby)
         return sw_err_set(err, SW_E_PRECONDITION, "%s could not be synchronized",
@@ -236,8 +255,10 @@ static void plan_move(struct review *w, struct replica_input *in)
     w->unsettled = true;
     if (check_move(w, in, &err) < 0) {
         pb_set_string(&record->move_error, err.msg);
+        w->volume->move_after_ns =
+            w->r->now_ns +
+            (choose_check(w, record->move_to, &err) < 0 ? SW_NS_PER_S : MOVE_DELAY_NS);
         record->move_to = 0;
-        w->volume->move_after_ns = w->r->now_ns + MOVE_DELAY_NS;
         return;
     }
     pb_set_string(&record->move_error, "");
@@ -349,7 +370,7 @@ void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *befo
     const Swarm__V1__ReplicaConfig *c = w->record->config;
     struct tracked_volume *volume = w->volume;
 
-    volume->stalled_ns = volume->pending_ns = 0;
+    volume->stalled_ns = volume->pending_ns = volume->crowded_ns = 0;
     if (c->standby != before->standby)
         volume->standby_lost_ns = 0;
     if (c->state == REPLICA_STATE(PROTECTED) ||

@@ -196,6 +196,21 @@ static struct replica_input reports_of(const struct review *w)
     };
 }
 
+/* The keys in a copy from another swarm may belong to other nodes here.
+ * Return: the report of @node if it is about the role that @node has in the record; otherwise NULL. */
+static const Swarm__V1__ReplicaReport *report_in_role(const struct review *w, uint64_t node)
+{
+    const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, w->record->id);
+    const Swarm__V1__ReplicaConfig *c = w->record->config;
+
+    if (copy == NULL || copy->node == node)
+        return copy;
+    return copy->accepted->epoch == c->epoch &&
+                   (copy->node == copy->accepted->primary) == (node == c->primary)
+               ? copy
+               : NULL;
+}
+
 static void confirm(struct review *w)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
@@ -213,7 +228,8 @@ static void confirm(struct review *w)
     }
     (void)follow_rejoin(w, &c->primary);
     (void)follow_rejoin(w, &c->standby);
-    in = reports_of(w);
+    in = (struct replica_input){ .primary = report_in_role(w, c->primary),
+                                 .standby = report_in_role(w, c->standby) };
     if (!replica_confirm(c, &in, c->state <= REPLICA_STATE(CREATING) && plan_all_reported(w)))
         return;
     record->restored_ns = view_cluster(w->r->view)->restored_ns;
@@ -281,6 +297,19 @@ static bool is_copied_out(const struct review *w)
            local_volume_on(view_node(w->r->view, record->config->primary), w->volume->name) != NULL;
 }
 
+/* The record of the local volume that was converted would tie tasks to a copy that is gone.
+ * Return: false if the scheduler has changed it in this round. */
+static bool forget_local(const struct review *w, struct txn *x)
+{
+    const Swarm__V1__Volume *local = volume_record(w->r->view, w->volume->name);
+
+    if (local != NULL && txn_peek(x, local->meta->key) != NULL)
+        return false;
+    if (local != NULL && !txn_is_deleted(x, local->meta->key))
+        txn_delete(x, VIEW_VOLUME, local);
+    return true;
+}
+
 void review_fini(struct review *w)
 {
     pb_free(w->record);
@@ -330,12 +359,16 @@ bool review_volume(struct replicator *r, struct tracked_volume *volume, struct t
             resource_delete(x, stored);
             return true;
         }
-    } else if (is_copied_out(&w)) {
+    } else if (is_copied_out(&w) && forget_local(&w, x)) {
         resource_delete(x, stored);
         review_retire(r, before, x);
         return true;
     } else {
         update(&w, before);
+        if (volume_record(r->view, volume->name) != NULL &&
+            before->config->state > REPLICA_STATE(CREATING) &&
+            replicated_volume_namesake(r->view, volume->name, 0) == NULL)
+            w.unsettled |= !forget_local(&w, x);
     }
     if (!pb_equal(w.record, before))
         resource_update(x, stored, w.record);

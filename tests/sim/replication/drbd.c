@@ -125,6 +125,8 @@ static int compare(const struct drbd *d, int a, int b)
         return d->kernel[a].discard ? b : d->kernel[b].discard ? a : SPLIT_BRAIN;
     if (a_ahead || b_ahead)
         return a_ahead ? a : b;
+    if (d->kernel[a].suspended != d->kernel[b].suspended)
+        return d->kernel[a].suspended ? a : b;
     if (d->files[a].was_primary && !d->kernel[a].primary)
         return a;
     return d->files[b].was_primary && !d->kernel[b].primary ? b : EQUAL;

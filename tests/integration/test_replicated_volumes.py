@@ -1,0 +1,132 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Replicated volumes on nodes that cannot run DRBD: the API, the clients, and what must not happen to other volumes.
+tests/machine has the tests with DRBD."""
+import json
+import pathlib
+
+import pytest
+
+from conftest import make_lab, wait_for
+from mock_volume_plugin import MockVolumePlugin, plugin_dir
+from task_files import QUICK, inside, swarm
+from test_alerts import HOST, serve
+from test_volume_plugins import refusal, volumes, wait_reported
+from test_volume_problems import metrics, wait_alert
+
+
+@pytest.fixture(scope="module")
+def lab():
+    with pytest.MonkeyPatch.context() as m:
+        m.setenv("SWARMD_METRICS_ADDR", "127.0.0.1:9323")
+        m.setenv("no_proxy", f"{HOST},127.0.0.1")
+        lab = make_lab("replvol", 2, managers=1)
+        yield lab
+        lab.down()
+
+
+def create(lab, name, mount, *options):
+    return swarm(lab, "service", "create", *QUICK, "--name", name, "--mount", mount + ",target=/data", *options,
+                 "busybox:1", "sleep", "900").stderr
+
+
+def wait_error(lab, service, text):
+    wait_for(text, lambda: any(text in t["Status"].get("Err", "") for t in lab.tasks(service)))
+
+
+def status(lab, name):
+    return lab.api("GET", f"/replicated-volumes/{name}")
+
+
+def test_failed_conversion_keeps_the_task_and_its_data(lab):
+    create(lab, "old", "source=files")
+    task = lab.wait_running("old", 1)[0]
+    file = pathlib.Path(inside(task, "/data/file"))
+    file.write_text("kept")
+    wait_for("the volume", lambda: swarm(lab, "volume", "inspect", task["NodeID"] + "/files", check=False).returncode == 0
+             and lab.api("GET", f"/nodes/volumes/locate?name={task['NodeID']}/files")["Reported"])
+    assert "volume files stays local: node" in refusal(lab, "volume", "convert", "files", "replicated")
+    assert lab.api("GET", "/replicated-volumes") == []
+    assert "not replicated" in refusal(lab, "volume", "create", "-d", "replicated", "files")
+    warning = swarm(lab, "service", "update", "-d", "--mount-add", "source=files,target=/data,volume-driver=replicated",
+                    "old").stderr
+    assert "swarm volume convert files replicated" in warning
+    wait_error(lab, "old", "swarm volume convert files replicated")
+    assert file.read_text() == "kept"
+
+
+def test_task_waits_instead_of_using_a_local_volume(lab, tmp_path):
+    stack = tmp_path / "stack.yml"
+    stack.write_text("version: '3.8'\nservices: {db: {image: 'busybox:1', volumes: ['data:/data']}}\n"
+                     "volumes: {data: {driver: replicated, driver_opts: {size: 64M}}}\n")
+    deploy = ("stack", "deploy", "--resolve-image", "never", "-c", str(stack), "shop")
+    lab.docker(*deploy)
+    wait_error(lab, "shop_db", "waiting for replicated volume shop_data: node1: ")
+    tasks = [t["ID"] for t in lab.tasks("shop_db")]
+    lab.docker(*deploy)
+    assert [t["ID"] for t in lab.tasks("shop_db")] == tasks
+    assert (status(lab, "shop_data")["Size"], status(lab, "shop_data")["Services"]) == (64 << 20, ["shop_db"])
+    assert volumes(lab)["shop_data"] == "replicated" and "shop_data" not in volumes(lab, 2)
+    assert "shop_data pending" in swarm(lab, "volume", "ls", "--all-nodes", "--format", "{{.Name}} {{.State}}").stdout
+    assert 'swarm_replicated_volume_available{volume="shop_data"} 0' in metrics(lab)
+    assert "in use by service shop_db" in refusal(lab, "volume", "rm", "shop_data")
+    assert "replicated volumes depend on it" in swarm(lab, "network", "rm", "ingress", stdin="y\n", check=False).stderr
+    swarm(lab, "service", "rm", "shop_db")
+    swarm(lab, "volume", "prune", "-af")
+    lab.docker("volume", "rm", "shop_data")
+    assert "shop_data" not in volumes(lab)
+
+
+def test_volume_commands(lab):
+    lab.docker("volume", "create", "-d", "replicated", "-o", "size=1G", "--label", "a=b", "made")
+    swarm(lab, "volume", "resize", "made", "2G")
+    volume = json.loads(swarm(lab, "volume", "inspect", "made").stdout)[0]
+    assert (volume["Options"], volume["Labels"]) == ({"size": "2048M"}, {"a": "b"})
+    assert "secret" not in json.dumps(volume).lower()
+    assert swarm(lab, "volume", "ls", "-q", "-f", "label=a=b", "-f", "driver=replicated").stdout == "made\n"
+    assert "three managers" in create(lab, "byname", "source=made")
+    wait_error(lab, "byname", "waiting for replicated volume made: node1: ")
+    swarm(lab, "volume", "rm", "--force", "absent")
+    for command, text in (("create -d replicated -o sise=1G typo", 'invalid option "sise"'),
+                          ("create -d replicated -o size=1k tiny", "from 16M"),
+                          ("create -d replicated", "needs a name"),
+                          ("move made node2", "is not available"),
+                          ("promote node1/made", "--accept-data-loss"),
+                          ("promote --accept-data-loss node1/made", "has no copy"),
+                          ("convert made nfs", "the driver must be"),
+                          ("resize absent 1G", "no replicated volume"),
+                          ("rm absent", "no such volume")):
+        assert text in refusal(lab, "volume", *command.split())
+
+
+def test_unsupported_mounts_get_a_warning(lab):
+    assert "global service" in create(lab, "each", "source=each,volume-driver=replicated", "--mode", "global")
+    assert "valid name" in create(lab, "bytask", "source=v{{.Task.ID}},volume-driver=replicated")
+    wait_error(lab, "bytask", "missing plugin")
+    swarm(lab, "service", "rm", "each", "bytask")
+
+
+@pytest.mark.slow
+def test_unavailable_volume_is_reported_and_survives_a_restore(lab, tmp_path):
+    swarm(lab, "volume", "create", "-d", "replicated", "-o", "size=32M", "alone")
+    with serve(lab, 9001) as server:
+        swarm(lab, "alert", "add", "hook", f"http://{HOST}:9001/")
+        assert "is not available" in wait_alert(server, "begin", "volume-unavailable")
+        swarm(lab, "alert", "rm", "hook")
+    assert "A replicated volume is not available" in swarm(lab, "doctor", check=False).stdout
+    (tmp_path / "key").write_text(swarm(lab, "backup", str(tmp_path / "state")).stdout)
+    swarm(lab, "leave", "--force")
+    swarm(lab, "restore", "--key-file", str(tmp_path / "key"), str(tmp_path / "state"))
+    wait_for("the confirmation", lambda: status(lab, "alone")["State"] == "pending", 60)
+    assert status(lab, "alone")["Size"] == 32 << 20
+
+
+def test_plugin_named_replicated_keeps_working(lab, tmp_path):
+    with MockVolumePlugin(plugin_dir(lab, 1) / "replicated.sock", tmp_path) as plugin:
+        wait_reported(lab, 1, "replicated")
+        lab.docker("volume", "create", "-d", "replicated", "-o", "copies=3", "first")
+        assert "managers" not in create(lab, "plugged", "source=second,volume-driver=replicated")
+        lab.wait_running("plugged", 1)
+        assert {body["Name"] for method, body in plugin.calls if method == "Create"} == {"first", "second"}
+        assert not {"first", "second"} & {v["Name"] for v in lab.api("GET", "/replicated-volumes")}
+        swarm(lab, "service", "rm", "plugged")
+        wait_for("the unmount", lambda: not plugin.mounts)

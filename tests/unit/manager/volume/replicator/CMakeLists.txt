@@ -1,0 +1,1 @@
+swarm_test(test_replicator SOURCES test_replicator.c world.c USES sim_model sim_drbd manager_volume_replicator manager_control)

@@ -1,0 +1,751 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/parse.h"
+#include "manager/control/replicated/mounts.h"
+#include "proto/pb.h"
+#include "tests/unit/manager/volume/replicator/world.h"
+
+#define DRAIN SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN
+#define GIB   ((uint64_t)1 << 30)
+
+#define assert_contains(text, part)                                                                \
+    assert_string_equal(strstr(text, part) != NULL ? (part) : (text), part)
+/* "protected n0 n1" */
+#define assert_volume(name, expected) assert_string_equal(summary(name), expected)
+
+static struct world w;
+static struct sw_err err;
+
+static int setup(void **state)
+{
+    (void)state;
+    world_init(&w, 1);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    world_fini(&w);
+    return 0;
+}
+
+static Swarm__V1__Mount *add_mount(Swarm__V1__Service *s, const char *source, bool replicated)
+{
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
+
+    m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    m->replicated = replicated;
+    pb_set_string(&m->source, source);
+    pb_set_string(&m->target, source);
+    pb_set_string(&m->volume_driver, replicated ? "replicated" : "");
+    pb_add(&c->n_mounts, &c->mounts, m);
+    return m;
+}
+
+static Swarm__V1__Service *service_with(const char *name, const char *volume)
+{
+    Swarm__V1__Service *s = build_service(name, 1);
+
+    (void)add_mount(s, volume, true);
+    return s;
+}
+
+static uint64_t deploy(Swarm__V1__Service *s)
+{
+    uint64_t key = model_create(&w.m, VIEW_SERVICE, s);
+
+    world_run(&w, 5);
+    return key;
+}
+
+static const Swarm__V1__ReplicatedVolume *record(const char *name)
+{
+    return replicated_volume_find(w.m.view, name);
+}
+
+static const char *summary(const char *name)
+{
+    static char text[100];
+
+    assert_non_null(record(name));
+    (void)snprintf(text, sizeof(text), "%s %s %s", replicated_volume_state(w.m.view, record(name)),
+                   record(name)->primary_hostname, record(name)->standby_hostname);
+    return text;
+}
+
+static const Swarm__V1__Task *task(uint64_t service)
+{
+    return model_task(&w.m, model_in_slot(&w.m, service, 1));
+}
+
+/* Return: -1 if its task does not run. */
+static int runs_on(uint64_t service)
+{
+    return status_state(task(service)) == TASK_STATE(RUNNING) ? world_index(&w, task(service)->node)
+                                                              : -1;
+}
+
+static bool has_files(int node)
+{
+    return w.volumes[0].drbd.files[node].size_mib != 0;
+}
+
+static int request(enum replicator_action action, const char *name, int node, uint64_t size)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Annotations *a = pb_new(&swarm__v1__annotations__descriptor);
+    const struct replicator_request q = { action, a, size, 0, node >= 0 ? w.nodes[node].key : 0 };
+    struct txn *x = model_begin(&w.m);
+    int r;
+
+    pb_set_string(&a->name, name);
+    r = replicator_request(w.replicator, &q, x, &err);
+    if (r == 0)
+        model_commit(&w.m, x);
+    else
+        txn_free(x);
+    return r;
+}
+
+static uint64_t deploy_db(void)
+{
+    uint64_t db = deploy(service_with("db", "data"));
+
+    assert_volume("data", "protected n0 n1");
+    assert_int_equal(runs_on(db), 0);
+    return db;
+}
+
+static void power(int node, bool on, unsigned seconds)
+{
+    world_power(&w, node, on);
+    world_run(&w, seconds);
+}
+
+/* ---- placement ---- */
+
+static void protected_volume_causes_no_writes_even_after_an_election(void **state)
+{
+    uint64_t index;
+
+    (void)state;
+    (void)deploy_db();
+    index = w.m.index;
+    world_new_leader(&w);
+    world_run(&w, 60);
+    assert_int_equal(w.m.index, index);
+}
+
+static void copies_are_in_different_zones(void **state)
+{
+    (void)state;
+    for (int n = 0; n < DRBD_NODES; n++)
+        model_node_label(&w.m, w.nodes[n].key, "zone", n < 2 ? "a" : "b");
+    (void)deploy(service_with("db", "data"));
+    assert_volume("data", "protected n0 n2");
+}
+
+static void copies_follow_the_constraints_of_the_service(void **state)
+{
+    Swarm__V1__Service *s = service_with("db", "data");
+    uint64_t db;
+
+    (void)state;
+    build_constraint(s, "node.hostname != n0");
+    db = deploy(s);
+    assert_volume("data", "protected n1 n2");
+    s = model_edit(&w.m, db);
+    pb_set_string(&s->spec->task->placement->constraints[0], "node.hostname != n1");
+    model_update(&w.m, s);
+    world_run(&w, 20);
+    assert_volume("data", "protected n2 n0");
+    assert_int_equal(runs_on(db), 2);
+}
+
+static void nodes_without_drbd_or_space_are_named(void **state)
+{
+    uint64_t db;
+
+    (void)state;
+    w.nodes[0].unsupported = w.nodes[1].unsupported = "install drbd-utils";
+    w.nodes[2].free_bytes = GIB;
+    db = deploy(service_with("db", "data"));
+    assert_string_equal(task(db)->status->err,
+                        "waiting for replicated volume data: n0: install drbd-utils; n1: install "
+                        "drbd-utils; n2 has less than 10240 MiB of free disk space");
+    w.nodes[1].unsupported = NULL;
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 1);
+    assert_contains(record("data")->degraded, "it has no standby; n0: install drbd-utils");
+    w.nodes[0].unsupported = NULL;
+    world_run(&w, 5);
+    assert_volume("data", "protected n1 n0");
+}
+
+static void volumes_of_slots_are_spread(void **state)
+{
+    Swarm__V1__Service *s = service_with("db", "data{{.Task.Slot}}");
+    uint64_t db;
+
+    (void)state;
+    s->spec->replicated->replicas = 3;
+    build_placement(s)->max_replicas = 1;
+    db = deploy(s);
+    assert_int_equal(model_count(&w.m, db, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 3);
+}
+
+static void volumes_that_one_task_mounts_are_brought_together(void **state)
+{
+    uint64_t db = deploy_db();
+    uint64_t other = deploy(service_with("other", "logs"));
+    Swarm__V1__Service *s = model_edit(&w.m, db);
+
+    (void)state;
+    assert_int_equal(runs_on(other), 2);
+    (void)add_mount(s, "logs", true);
+    model_update(&w.m, s);
+    world_run(&w, 30);
+    assert_volume("logs", "protected n0 n1");
+    power(0, false, 3);
+    assert_int_equal(runs_on(db), 1);
+    assert_int_equal(runs_on(other), 1);
+}
+
+/* ---- failures ---- */
+
+static void task_fails_over_and_the_node_returns_as_standby(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    power(0, false, 3);
+    assert_volume("data", "single n1 n0");
+    assert_int_equal(runs_on(db), 1);
+    assert_string_equal(record("data")->degraded, "n0 is down");
+    power(0, true, 5);
+    assert_volume("data", "protected n1 n0");
+}
+
+static void failed_disk_of_the_primary_needs_no_timeout(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    world_fail_disk(&w, 0);
+    world_run(&w, 2);
+    assert_volume("data", "single n1 n0");
+    world_run(&w, 610);
+    assert_volume("data", "protected n1 n2");
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void standby_is_replaced_after_ten_minutes_without_a_restart(void **state)
+{
+    uint64_t db = deploy_db();
+    uint64_t first = task(db)->meta->key;
+
+    (void)state;
+    power(1, false, 595);
+    assert_volume("data", "single n0 n1");
+    world_run(&w, 15);
+    assert_volume("data", "protected n0 n2");
+    assert_int_equal(task(db)->meta->key, first);
+    power(1, true, 3);
+    assert_false(has_files(1));
+    assert_int_equal(record("data")->n_former, 0);
+}
+
+static void old_copy_is_kept_while_there_is_only_one_current_copy(void **state)
+{
+    (void)state;
+    (void)deploy_db();
+    power(1, false, 610);
+    power(2, false, 3);
+    power(1, true, 10);
+    assert_true(has_files(1));
+}
+
+static void stale_copy_is_used_only_after_a_promotion(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), SW_E_CONFLICT);
+    power(1, false, 3);
+    power(0, false, 3);
+    power(1, true, 900);
+    assert_contains(task(db)->status->err, "n0 is down, and no other copy is known to be current");
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 2, 0), SW_E_NOT_FOUND);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
+    w.volumes[0].drbd.files[1].complete = true; /* the loss is accepted */
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 1);
+    power(0, true, 5);
+    assert_volume("data", "protected n1 n0");
+}
+
+static void partly_synchronized_copy_is_never_promoted(void **state)
+{
+    (void)state;
+    (void)deploy_db();
+    power(1, false, 3);
+    power(0, false, 3);
+    w.volumes[0].drbd.files[1].disk = REPLICA_DISK_INCONSISTENT;
+    power(1, true, 3);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), SW_E_PRECONDITION);
+}
+
+static void after_a_power_failure_of_both_nodes_both_must_return(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    world_power(&w, 0, false);
+    power(1, false, 3);
+    power(0, true, 700);
+    assert_int_equal(runs_on(db), -1);
+    assert_contains(record("data")->unavailable, "n1 is down");
+    power(1, true, 15);
+    assert_volume("data", "protected n0 n1");
+    assert_int_equal(runs_on(db), 0);
+}
+
+static void missing_image_is_not_created_again(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    power(1, false, 3);
+    power(0, false, 1);
+    w.volumes[0].drbd.files[0] = (struct drbd_files){ 0 };
+    w.volumes[0].drbd.has_data = false;
+    power(1, true, 1);
+    power(0, true, 30);
+    assert_int_equal(runs_on(db), -1);
+    assert_false(has_files(0));
+    assert_contains(record("data")->unavailable, "the copy on n0 is missing");
+}
+
+static void machine_that_joins_again_keeps_its_copy(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    power(1, false, 3);
+    world_rejoin(&w, 0);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 0);
+}
+
+/* ---- moves ---- */
+
+static void drain_swaps_the_roles_without_a_resynchronization(void **state)
+{
+    uint64_t db = deploy_db();
+    uint64_t pairing = record("data")->config->pairing;
+
+    (void)state;
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 3);
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(record("data")->config->pairing, pairing);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void task_stays_on_a_drained_node_until_the_volume_can_leave(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    world_power(&w, 2, false);
+    power(1, false, 3);
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 60);
+    assert_int_equal(runs_on(db), 0);
+    assert_int_not_equal(record("data")->drain_blocked_ns, 0);
+    assert_string_equal(record("data")->move_error, "n1 is down");
+    power(1, true, 10);
+    assert_int_equal(runs_on(db), 1);
+    assert_int_equal(record("data")->drain_blocked_ns, 0);
+}
+
+static void move_to_a_third_node_synchronizes_it_first(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 0, 0), SW_E_CONFLICT);
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 2, 0), 0);
+    world_run(&w, 10);
+    assert_volume("data", "protected n2 n0");
+    assert_int_equal(runs_on(db), 2);
+    assert_false(has_files(1));
+}
+
+static void volume_moves_on_if_its_task_does_not_fit_after_a_failover(void **state)
+{
+    Swarm__V1__Service *s = service_with("db", "data");
+    Swarm__V1__Service *large = build_service("large", 1);
+    uint64_t db;
+
+    (void)state;
+    build_reserve(s, 3000000000, 0);
+    db = deploy(s);
+    build_reserve(large, 3000000000, 0);
+    build_constraint(large, "node.hostname == n1");
+    (void)deploy(large);
+    power(0, false, 5);
+    assert_contains(task(db)->status->err, "is on n1, which has insufficient resources");
+    world_run(&w, 20);
+    assert_int_equal(runs_on(db), 2);
+}
+
+static void move_waits_for_a_running_job(void **state)
+{
+    Swarm__V1__Service *s = build_job("dump", 1, 1);
+    uint64_t db = deploy_db();
+    uint64_t job;
+
+    (void)state;
+    (void)add_mount(s, "data", true);
+    job = deploy(s);
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
+    world_run(&w, 100);
+    assert_int_equal(runs_on(db), 0);
+    model_report(&w.m, model_on_node(&w.m, job, w.nodes[0].key), TASK_STATE(COMPLETE));
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void job_follows_a_failover(void **state)
+{
+    Swarm__V1__Service *s = build_job("dump", 1, 1);
+    uint64_t job;
+
+    (void)state;
+    (void)add_mount(s, "data", true);
+    job = deploy(s);
+    power(0, false, 15);
+    assert_int_equal(status_state(model_task(&w.m, model_on_node(&w.m, job, w.nodes[1].key))),
+                     TASK_STATE(RUNNING));
+}
+
+static void local_volume_beside_a_replicated_one_does_not_prevent_a_failover(void **state)
+{
+    Swarm__V1__Service *s = service_with("db", "data");
+    uint64_t db;
+
+    (void)state;
+    (void)add_mount(s, "cache", false);
+    db = deploy(s);
+    world_list_local(&w, 0, "cache");
+    world_run(&w, 2);
+    power(0, false, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
+/* ---- other requests ---- */
+
+static void volume_outlives_its_service_until_it_is_removed(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_REMOVE, "data", -1, 0), SW_E_CONFLICT);
+    model_delete(&w.m, db);
+    power(1, false, 30);
+    assert_true(has_files(0));
+    assert_int_equal(request(REPLICATOR_REMOVE, "data", -1, 0), 0);
+    world_run(&w, 5);
+    assert_false(has_files(0));
+    power(1, true, 5);
+    assert_false(has_files(1));
+    assert_null(replicator_orders(w.replicator, w.nodes[0].key));
+}
+
+static void file_system_grows_after_both_images(void **state)
+{
+    (void)state;
+    (void)deploy_db();
+    w.used_percent = 90;
+    world_run(&w, 3);
+    assert_int_not_equal(record("data")->nearly_full_ns, 0);
+    assert_int_equal(request(REPLICATOR_RESIZE, "data", -1, GIB), SW_E_INVALID);
+    assert_int_equal(request(REPLICATOR_RESIZE, "data", -1, 200 * GIB), SW_E_PRECONDITION);
+    assert_int_equal(request(REPLICATOR_RESIZE, "data", -1, 20 * GIB), 0);
+    power(1, false, 5);
+    assert_int_equal(w.volumes[0].file_system_bytes, 10 * GIB);
+    power(1, true, 8);
+    assert_int_equal(w.volumes[0].file_system_bytes, 20 * GIB);
+}
+
+static void set_replicated(uint64_t service, bool replicated)
+{
+    Swarm__V1__Service *s = model_edit(&w.m, service);
+
+    s->spec->task->container->mounts[0]->replicated = replicated;
+    model_update(&w.m, s);
+}
+
+static void local_volume_is_converted_on_request_and_back(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db, first;
+
+    (void)state;
+    (void)add_mount(s, "data", false);
+    world_list_local(&w, 2, "data");
+    db = deploy(s);
+    first = task(db)->meta->key;
+    set_replicated(db, true);
+    world_run(&w, 60);
+    assert_null(record("data"));
+    assert_contains(task(db)->status->err, "swarm volume convert data replicated");
+    assert_int_equal(status_state(model_task(&w.m, first)), TASK_STATE(RUNNING));
+    assert_int_equal(request(REPLICATOR_FROM_LOCAL, "data", -1, 0), 0);
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 2);
+    world_list_local(&w, 2, NULL);
+
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 0, 0), 0);
+    world_run(&w, 10);
+    assert_int_equal(request(REPLICATOR_TO_LOCAL, "data", -1, 0), 0);
+    set_replicated(db, false);
+    world_run(&w, 5);
+    assert_contains(task(db)->status->err, "it is being converted");
+    world_list_local(&w, 0, "data");
+    world_run(&w, 5);
+    assert_null(record("data"));
+    assert_string_equal(task(db)->status->err, "");
+    assert_int_equal(runs_on(db), 0);
+}
+
+/* ---- restores ---- */
+
+static void restored_record_waits_for_the_node_that_took_over(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = pb_clone(record("data"));
+
+    (void)state;
+    world_isolate(&w, 0, true);
+    world_run(&w, 5);
+    world_power(&w, 1, false);
+    world_restore(&w, "data", backup);
+    world_isolate(&w, 0, false);
+    world_run(&w, 60);
+    assert_volume("data", "verifying n0 n1");
+    assert_true(w.volumes[0].drbd.kernel[0].suspended);
+    power(1, true, 15);
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void volume_that_the_backup_lacks_is_adopted(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    world_power(&w, 0, false);
+    world_power(&w, 1, false);
+    world_restore(&w, "data", NULL);
+    world_run(&w, 60);
+    assert_contains(task(db)->status->err, "n0 may have a copy");
+    world_power(&w, 0, true);
+    power(1, true, 20);
+    assert_int_equal(runs_on(db), 0);
+    assert_int_equal(w.n_volumes, 1);
+}
+
+static void rebuilt_cluster_converts_the_restored_local_volume(void **state)
+{
+    uint64_t db = deploy_db();
+    struct txn *x = model_begin(&w.m);
+
+    (void)state;
+    replicated_volumes_reset(w.m.view, x);
+    model_commit(&w.m, x);
+    memset(&w.volumes[0].drbd, 0, sizeof(struct drbd));
+    world_new_leader(&w);
+    world_run(&w, 30);
+    assert_contains(task(db)->status->err, "the local volume data, which no node has");
+    world_list_local(&w, 2, "data");
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 2);
+}
+
+/* ---- mounts ---- */
+
+/* Return: whether the first mount is replicated. err.msg gets the first warning. */
+static bool resolves(Swarm__V1__Service *s, const Swarm__V1__Service *was)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+
+    replicated_mounts_resolve(w.m.view, s->spec, was != NULL ? was->spec : NULL, &warnings);
+    (void)snprintf(err.msg, sizeof(err.msg), "%s", warnings.n > 0 ? warnings.v[0] : "");
+    return s->spec->task->container->mounts[0]->replicated;
+}
+
+static void service_of_an_earlier_release_keeps_its_plugin(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *was = service_with("db", "data");
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = pb_clone(was);
+
+    (void)state;
+    assert_true(resolves(s, was));
+    was->spec->task->container->mounts[0]->replicated = false;
+    assert_false(resolves(s, was));
+    assert_contains(err.msg, "uses a plugin");
+}
+
+static void earlier_releases_get_no_copy_and_block_the_feature_as_managers(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = service_with("other", "logs");
+    struct txn *x = model_begin(&w.m);
+    Swarm__V1__Node *n = txn_edit_node(x, view_node(w.m.view, w.nodes[0].key));
+
+    (void)state;
+    n->description->feature_level = SW_LEVEL_PLUGINS;
+    n->role = SWARM__V1__NODE_ROLE__MANAGER;
+    model_commit(&w.m, x);
+    (void)deploy(service_with("db", "data"));
+    assert_volume("data", "protected n1 n2");
+    assert_false(resolves(s, NULL));
+    assert_contains(err.msg, "upgrade or remove n0");
+    assert_int_equal(request(REPLICATOR_CREATE, "logs", -1, 0), SW_E_PRECONDITION);
+}
+
+/* ---- random schedules ---- */
+
+static void random_event(Swarm__V1__ReplicatedVolume **backup)
+{
+    int n = (int)model_below(&w.m, DRBD_NODES);
+
+    switch (model_below(&w.m, 12)) {
+    case 0:
+        world_power(&w, n, false);
+        break;
+    case 1:
+        world_isolate(&w, n, true);
+        break;
+    case 2:
+        world_fail_disk(&w, n);
+        break;
+    case 3:
+        drbd_break_link(&w.volumes[n % 2].drbd, n);
+        break;
+    case 4:
+        world_new_leader(&w);
+        break;
+    case 5:
+        (void)request(REPLICATOR_MOVE, "data", n, 0);
+        break;
+    case 6:
+        model_node_availability(&w.m, w.nodes[n].key, DRAIN);
+        break;
+    case 7:
+        if (*backup != NULL)
+            world_restore(&w, "data", *backup);
+        else if (record("data") != NULL)
+            *backup = pb_clone(record("data"));
+        break;
+    default:
+        world_repair(&w, n);
+    }
+}
+
+static bool is_healthy(uint64_t db)
+{
+    return runs_on(db) >= 0 && strncmp(summary("data"), "protected", 9) == 0 &&
+           strncmp(summary("wal"), "protected", 9) == 0 && record("data")->move_to == 0 &&
+           record("data")->config->standby == record("wal")->config->standby;
+}
+
+static void run_seed(uint64_t seed)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = NULL;
+    Swarm__V1__Service *s = service_with("db", "data");
+    unsigned with_data = 0;
+    uint64_t db;
+
+    world_fini(&w);
+    world_init(&w, seed);
+    w.delay_percent = (unsigned)model_below(&w.m, 60);
+    (void)add_mount(s, "wal", true);
+    db = model_create(&w.m, VIEW_SERVICE, s);
+    for (int i = 0; i < 30; i++) {
+        world_run(&w, (unsigned)model_below(&w.m, 6));
+        random_event(&backup);
+        if (model_below(&w.m, 15) == 0)
+            w.m.now_ns += MODEL_S(600);
+    }
+    for (int n = 0; n < DRBD_NODES; n++)
+        world_repair(&w, n);
+    for (int i = 0; i < 30 && (i == 0 || !is_healthy(db)); i++)
+        world_run(&w, 10);
+    if (!is_healthy(db)) {
+        print_error("wal: %s (%s)\n", summary("wal"), record("wal")->move_error);
+        fail_msg("seed %d: data: %s (%s): %s", (int)seed, summary("data"),
+                 record("data")->move_error, task(db)->status->err);
+    }
+    world_run(&w, 2);
+    for (size_t i = 0; i < w.n_volumes; i++)
+        with_data += w.volumes[i].drbd.has_data;
+    assert_int_equal(with_data, 2); /* neither was replaced by a new volume */
+}
+
+static void random_faults_lose_no_write_and_heal(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= sw_uint_or(getenv("REPLICATOR_SEEDS"), 30); seed++)
+        run_seed(seed);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(protected_volume_causes_no_writes_even_after_an_election),
+        TEST(copies_are_in_different_zones),
+        TEST(copies_follow_the_constraints_of_the_service),
+        TEST(nodes_without_drbd_or_space_are_named),
+        TEST(volumes_of_slots_are_spread),
+        TEST(volumes_that_one_task_mounts_are_brought_together),
+        TEST(task_fails_over_and_the_node_returns_as_standby),
+        TEST(failed_disk_of_the_primary_needs_no_timeout),
+        TEST(standby_is_replaced_after_ten_minutes_without_a_restart),
+        TEST(old_copy_is_kept_while_there_is_only_one_current_copy),
+        TEST(stale_copy_is_used_only_after_a_promotion),
+        TEST(partly_synchronized_copy_is_never_promoted),
+        TEST(after_a_power_failure_of_both_nodes_both_must_return),
+        TEST(missing_image_is_not_created_again),
+        TEST(machine_that_joins_again_keeps_its_copy),
+        TEST(drain_swaps_the_roles_without_a_resynchronization),
+        TEST(task_stays_on_a_drained_node_until_the_volume_can_leave),
+        TEST(move_to_a_third_node_synchronizes_it_first),
+        TEST(volume_moves_on_if_its_task_does_not_fit_after_a_failover),
+        TEST(move_waits_for_a_running_job),
+        TEST(job_follows_a_failover),
+        TEST(local_volume_beside_a_replicated_one_does_not_prevent_a_failover),
+        TEST(volume_outlives_its_service_until_it_is_removed),
+        TEST(file_system_grows_after_both_images),
+        TEST(local_volume_is_converted_on_request_and_back),
+        TEST(restored_record_waits_for_the_node_that_took_over),
+        TEST(volume_that_the_backup_lacks_is_adopted),
+        TEST(rebuilt_cluster_converts_the_restored_local_volume),
+        TEST(service_of_an_earlier_release_keeps_its_plugin),
+        TEST(earlier_releases_get_no_copy_and_block_the_feature_as_managers),
+        TEST(random_faults_lose_no_write_and_heal),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

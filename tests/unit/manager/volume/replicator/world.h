@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * world.h - the control loops with three model nodes, which run the real decisions against the model
+ * of DRBD. Every tick checks the guarantees of drbd_write(). */
+#ifndef SWARM_TESTS_UNIT_MANAGER_VOLUME_REPLICATOR_WORLD_H
+#define SWARM_TESTS_UNIT_MANAGER_VOLUME_REPLICATOR_WORLD_H
+
+#include "manager/volume/replicator/request.h"
+#include "tests/sim/model.h"
+#include "tests/sim/replication/drbd.h"
+
+#define WORLD_VOLUMES 16
+
+struct world_volume {
+    char id[17];
+    char name[32];
+    struct drbd drbd;
+    uint64_t file_system_bytes;
+    uint64_t copied_out;
+};
+
+struct world_node {
+    uint64_t key;
+    Swarm__V1__ReplicaOrders *orders;
+    bool off;
+    bool isolated;
+    bool disk_failed; /* it can neither attach nor store an order */
+    const char *unsupported;
+    uint64_t free_bytes;
+};
+
+struct world {
+    struct model m;
+    struct replicator *replicator;
+    struct world_node nodes[DRBD_NODES];
+    struct world_volume volumes[WORLD_VOLUMES];
+    size_t n_volumes;
+    bool marked[DRBD_NODES]; /* the node's orders are to be sent */
+    unsigned delay_percent;  /* the chance that a step or a message waits for the next tick */
+    unsigned used_percent;
+};
+
+void world_init(struct world *w, uint64_t seed);
+void world_fini(struct world *w);
+void world_run(struct world *w, unsigned seconds);
+void world_new_leader(struct world *w);
+/** world_restore() - put back @record (NULL: none) for the volume @name, as a restore of the store does. */
+void world_restore(struct world *w, const char *name, const Swarm__V1__ReplicatedVolume *record);
+
+void world_power(struct world *w, int node, bool on);
+void world_isolate(struct world *w, int node, bool isolated);
+void world_fail_disk(struct world *w, int node);
+/** world_repair() - end all faults of @node, and its drain. */
+void world_repair(struct world *w, int node);
+/** world_rejoin() - remove the node, and let its machine join under a new key. */
+void world_rejoin(struct world *w, int node);
+/** world_list_local() - let @node list only the local volume @name, or none if that is NULL. */
+void world_list_local(struct world *w, int node, const char *name);
+
+/** world_index() - the index of the node with @key; -1 if there is none. */
+int world_index(const struct world *w, uint64_t key);
+
+#endif
