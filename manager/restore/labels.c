@@ -25,14 +25,21 @@ static void add_value(struct sw_buf *alias, const char *prefix, const char *key,
                       strpbrk(value, ",=") == NULL ? value : "");
 }
 
-static void add_alias(Swarm__V1__Node *n, const Swarm__V1__FormerNode *former)
+static bool is_alias(const Swarm__V1__Label *label)
 {
-    SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf(CONSTRAINT_ALIAS_PREFIX "%s", former->hostname);
-    SW_CLEANUP(sw_free_ptr) char *key_by_id = sw_asprintf(CONSTRAINT_ALIAS_PREFIX "%s", former->id);
+    return strncmp(label->key, CONSTRAINT_ALIAS_PREFIX, strlen(CONSTRAINT_ALIAS_PREFIX)) == 0;
+}
+
+/* @earlier: an alias that @former had from an earlier restore, and that is extended; or "". */
+static void add_alias(Swarm__V1__Node *n, const Swarm__V1__FormerNode *former, const char *key,
+                      const char *earlier)
+{
+    SW_CLEANUP(sw_free_ptr) char *key_by_id = sw_asprintf("%s.%s", key, former->id);
     SW_CLEANUP(sw_buf_fini) struct sw_buf alias = SW_BUF_INIT;
     const Swarm__V1__Annotations *had = former->spec->annotations;
     Swarm__V1__Annotations *a = n->spec->annotations;
 
+    sw_buf_puts(&alias, earlier);
     add_value(&alias, "node.", "hostname", former->hostname);
     add_value(&alias, "node.", "id", former->id);
     add_value(&alias, "node.", "ip", former->addr);
@@ -43,8 +50,9 @@ static void add_alias(Swarm__V1__Node *n, const Swarm__V1__FormerNode *former)
     for (size_t i = 0; i < a->n_labels; i++) {
         const char *name = a->labels[i]->key;
         const char *value = constraint_label(had->labels, had->n_labels, name);
+        SW_CLEANUP(sw_free_ptr) char *entry = sw_asprintf(",node.labels.%s=", name);
 
-        if (strncmp(name, "swarm.", strlen("swarm.")) != 0 &&
+        if (strncmp(name, "swarm.", strlen("swarm.")) != 0 && strstr(earlier, entry) == NULL &&
             strcmp(value, a->labels[i]->value) != 0)
             add_value(&alias, "node.labels.", name, value);
     }
@@ -52,6 +60,20 @@ static void add_alias(Swarm__V1__Node *n, const Swarm__V1__FormerNode *former)
         add_value(&alias, "engine.labels.", former->engine_labels[i]->key,
                   former->engine_labels[i]->value);
     add_label(a, view_label(a, key) == NULL ? key : key_by_id, sw_buf_str(&alias));
+}
+
+static void add_aliases(Swarm__V1__Node *n, const Swarm__V1__FormerNode *former)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = sw_asprintf(CONSTRAINT_ALIAS_PREFIX "%s", former->hostname);
+    const Swarm__V1__Annotations *had = former->spec->annotations;
+    const size_t before = n->spec->annotations->n_labels;
+
+    for (size_t i = 0; i < had->n_labels; i++) {
+        if (is_alias(had->labels[i]))
+            add_alias(n, former, had->labels[i]->key, had->labels[i]->value);
+    }
+    if (n->spec->annotations->n_labels == before)
+        add_alias(n, former, key, "");
 }
 
 void restore_label_node(const struct view *v, const Swarm__V1__Restore *r,
@@ -69,7 +91,7 @@ void restore_label_node(const struct view *v, const Swarm__V1__Restore *r,
 
         for (size_t k = 0; r->nodes[i]->replacement == node->o->key && k < had->n_labels; k++) {
             if (view_label(n->spec->annotations, had->labels[k]->key) == NULL &&
-                strcmp(had->labels[k]->key, SSH_LABEL) != 0)
+                strcmp(had->labels[k]->key, SSH_LABEL) != 0 && !is_alias(had->labels[k]))
                 add_label(n->spec->annotations, had->labels[k]->key, had->labels[k]->value);
         }
     }
@@ -77,7 +99,7 @@ void restore_label_node(const struct view *v, const Swarm__V1__Restore *r,
         if (r->nodes[i]->replacement == node->o->key) {
             last = r->nodes[i];
             n_replaced++;
-            add_alias(n, last);
+            add_aliases(n, last);
         }
     }
     /* With fewer machines, all of them are needed for tasks. */

@@ -222,17 +222,26 @@ static const char *next_alias(const Swarm__V1__Node *n, size_t *i)
     return NULL;
 }
 
-/* Return: what @alias has for the key of @c, to release with sw_free(); NULL if nothing. */
-static char *alias_value(const char *alias, const struct constraint *c)
+enum verdict { NO_VALUE, FAILS, HOLDS };
+
+/* After several restores, an alias has several values for a key. "==" needs one, and "!=" all of them. */
+static enum verdict match_alias(const struct constraint *c, const char *alias)
 {
-    const size_t len = c->name != NULL ? strlen(c->name) : 0;
+    const size_t len = c->name != NULL && alias != NULL ? strlen(c->name) : 0;
+    enum verdict verdict = NO_VALUE;
 
     for (const char *at = alias; len > 0 && *at != '\0'; at += strcspn(at, ",")) {
+        SW_CLEANUP(sw_free_ptr) char *value = NULL;
+
         at += *at == ',';
-        if (strncmp(at, c->name, len) == 0 && at[len] == '=')
-            return sw_strndup(at + len + 1, strcspn(at + len + 1, ","));
+        if (strncmp(at, c->name, len) != 0 || at[len] != '=')
+            continue;
+        value = sw_strndup(at + len + 1, strcspn(at + len + 1, ","));
+        verdict = match_value(c, value) ? HOLDS : FAILS;
+        if ((verdict == HOLDS) == c->equal)
+            break;
     }
-    return NULL;
+    return verdict;
 }
 
 /* True if the "!=" constraint @c names this very machine, and not one that it has replaced. */
@@ -243,9 +252,7 @@ static bool excludes_machine(const struct constraint *c, const Swarm__V1__Node *
     if ((c->key != KEY_ID && c->key != KEY_HOSTNAME && c->key != KEY_IP) || match_one(c, n))
         return false;
     for (size_t i = 0; (alias = next_alias(n, &i)) != NULL;) {
-        SW_CLEANUP(sw_free_ptr) char *value = alias_value(alias, c);
-
-        if (value != NULL && !match_value(c, value))
+        if (match_alias(c, alias) == FAILS)
             return false;
     }
     return true;
@@ -253,13 +260,13 @@ static bool excludes_machine(const struct constraint *c, const Swarm__V1__Node *
 
 static bool match_one_as(const struct constraint *c, const Swarm__V1__Node *n, const char *alias)
 {
-    SW_CLEANUP(sw_free_ptr) char *value = alias != NULL ? alias_value(alias, c) : NULL;
+    const enum verdict verdict = match_alias(c, alias);
 
-    if (value == NULL)
+    if (verdict == NO_VALUE)
         return match_one(c, n);
     if (c->equal)
-        return match_value(c, value) || match_one(c, n);
-    return match_value(c, value) && !excludes_machine(c, n);
+        return verdict == HOLDS || match_one(c, n);
+    return verdict == HOLDS && !excludes_machine(c, n);
 }
 
 bool constraint_match(const struct constraint_set *s, const Swarm__V1__Node *node)

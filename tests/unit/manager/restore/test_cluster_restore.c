@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * The nodes n0 to n2 are restored on machines named new0 and so on. */
+#include "manager/restore/restore.h"
+#include "manager/scheduler/constraint.h"
+#include "tests/unit/manager/volume/fixture.h"
+
+static uint64_t machines[3];
+static struct sw_err err;
+
+/* The backup has the volume "data" of the node @saved_on; 0: of none. */
+static void restore(size_t n_machines, uint64_t saved_on)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+    struct txn *x = model_begin(&m);
+
+    if (saved_on != 0) {
+        Swarm__V1__RestoreVolume *entry = pb_new(&swarm__v1__restore_volume__descriptor);
+
+        pb_add(&manifest->n_volumes, &manifest->volumes, entry);
+        pb_set_string(&entry->name, "data");
+        pb_set_string(&entry->node_id, view_object(m.view, saved_on)->id);
+        entry->state = RESTORE_VOLUME(SAVED);
+        entry->current = true;
+    }
+    restore_convert(m.view, "backup", m.now_ns, x);
+    model_commit(&m, x);
+    model_new_leader(&m);
+    for (size_t i = 0; i < n_machines; i++) {
+        machines[i] = join((const char *[]){ "new0", "new1", "new2" }[i]);
+        describe(x = model_begin(&m), machines[i])->feature_level = SW_LEVEL_OWN;
+        model_commit(&m, x);
+    }
+    assert_int_equal(restore_plan(m.view, manifest, x = model_begin(&m), &err), 0);
+    model_commit(&m, x);
+    assert_int_equal(restore_finish(m.view, 1, m.now_ns, x = model_begin(&m), &err), 0);
+    model_commit(&m, x);
+    model_run(&m);
+}
+
+/* Return: the number of nodes that meet both constraints. */
+static unsigned count_nodes(const char *first, const char *second)
+{
+    SW_CLEANUP(constraint_fini) struct constraint_set set = { 0 };
+    char *both[] = { (char *)(uintptr_t)first, (char *)(uintptr_t)second };
+    unsigned count = 0;
+
+    assert_int_equal(constraint_parse(both, second != NULL ? 2 : 1, &set, &err), 0);
+    sw_list_each(l, view_list(m.view, VIEW_NODE))
+    {
+        count += constraint_match(&set, sw_list_entry(l, struct view_object, link)->msg);
+    }
+    return count;
+}
+
+static void machine_meets_the_constraints_of_each_node_but_no_mixture(void **state)
+{
+    (void)state;
+    model_node_label(&m, n[0], "zone", "a");
+    model_node_label(&m, n[1], "zone", "b");
+    model_node_label(&m, n[1], "swarm.ssh", "root@n1");
+    restore(1, 0);
+    assert_int_equal(count_nodes("node.hostname==N1", "node.labels.zone==b"), 1);
+    assert_int_equal(count_nodes("node.labels.zone!=a", "node.labels.zone!=b"), 1);
+    assert_int_equal(count_nodes("node.hostname==n0", "node.labels.zone==b"), 0);
+    assert_int_equal(count_nodes("node.hostname==new0", NULL), 1);
+    assert_int_equal(count_nodes("node.hostname!=new0", NULL), 0);
+    assert_null(view_label(view_node(m.view, machines[0])->n->spec->annotations, "swarm.ssh"));
+}
+
+static void constraints_survive_a_second_restore(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        restore(3, 0);
+        assert_int_equal(count_nodes("node.hostname==n1", NULL), 1);
+        assert_int_equal(count_nodes("node.hostname!=n1", NULL), 2);
+    }
+}
+
+static void slots_keep_their_numbers(void **state)
+{
+    uint64_t web = model_create(&m, VIEW_SERVICE, build_service("web", 3));
+
+    (void)state;
+    run();
+    model_delete(&m, model_in_slot(&m, web, 2));
+    scale(web, 2);
+    restore(1, 0);
+    assert_int_equal(model_in_slot(&m, web, 2), 0);
+    assert_int_equal(status_state(task(web, 3)), TASK_STATE(RUNNING));
+}
+
+static void volume_that_moved_during_the_backup_is_followed(void **state)
+{
+    uint64_t db = database(NULL);
+
+    (void)state;
+    restore(3, task(db, 1)->node == n[1] ? n[2] : n[1]);
+    assert_true(task(db, 1)->volume->claims[0]->must_exist);
+    assert_false(holds_is_held(m.view, HOLD_MISSING_DATA));
+}
+
+static void policy_applies_again_once_a_task_has_run(void **state)
+{
+    uint64_t db = database("new");
+    uint64_t first;
+
+    (void)state;
+    restore(2, task(db, 1)->node);
+    first = task(db, 1)->node;
+    set_state(first, NODE_STATE(DOWN));
+    pass(60);
+    assert_int_equal(task(db, 1)->node, machines[first == machines[0]]);
+}
+
+static void external_volume_is_not_replaced_by_an_empty_one(void **state)
+{
+    struct txn *x;
+    uint64_t db;
+
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        report(n[i], "data", IDENTITY(.id = 1 + i));
+        describe(x = model_begin(&m), n[i])->volumes[0]->mounted = true;
+        model_commit(&m, x);
+    }
+    db = model_create(&m, VIEW_SERVICE, mounting(build_service("db", 1), "data"));
+    restore(1, 0);
+    assert_non_null(strstr(task(db, 1)->status->err, "must be created again"));
+    assert_int_equal(holds_get(m.view)->n_missing, 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(machine_meets_the_constraints_of_each_node_but_no_mixture),
+        T(constraints_survive_a_second_restore),
+        T(slots_keep_their_numbers),
+        T(volume_that_moved_during_the_backup_is_followed),
+        T(policy_applies_again_once_a_task_has_run),
+        T(external_volume_is_not_replaced_by_an_empty_one),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
