@@ -146,7 +146,7 @@ def test_address_follows_a_failure_and_a_drain(lab):
     assert "node3 is drained" in swarm(lab, "address", "move", V4, "node3", ok=False)
     swarm(lab, "node", "update", "--availability", "active", "node3")
     assert "src fd00:150::2 " in ip(lab, 2, "route", "get", "fd00:150::101")
-    assert V4 in swarm(lab, "audit")
+    assert V4 in swarm(lab, "system", "audit")
 
 
 @pytest.mark.parametrize("body, message", [
