@@ -153,7 +153,9 @@ bool control_needs_ingress(const Swarm__V1__ServiceSpec *s)
 
 static int check_unpublished(struct control *c, struct sw_err *err)
 {
-    if (replicated_volumes_exist(c->view))
+    /* An unencrypted one must be replaced before a volume can use it. */
+    if (replicated_volumes_exist(c->view) &&
+        replicated_volume_check_network(c->view, &(struct sw_err){ 0 }) == 0)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "rpc error: code = FailedPrecondition desc = ingress network cannot be "
                           "removed because replicated volumes depend on it");

@@ -49,9 +49,12 @@ struct inspect_volume inspect_volume(const struct scheduler *s, const struct vie
 {
     SW_CLEANUP(volume_answer_fini) struct volume_answer affinity = { 0 };
     struct filter_run f = run_of(s, v, t->t->service, t->t->spec_version);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     struct inspect_volume found = { 0 };
 
-    if (f.spec == NULL)
+    if (!replicated_task_node(v, t, &found.node, &why))
+        return (struct inspect_volume){ .node = INSPECT_VOLUME_UNAVAILABLE };
+    if (f.spec == NULL || found.node != 0)
         return found;
     volume_affinity_find(&s->volumes, &f, t, now_ns, &affinity);
     /* A new leader begins a limited wait again, which only the task's status shows here. */
@@ -72,6 +75,8 @@ static void refuse_for_volume(const struct inspect_query *q, uint64_t node)
 
     if (holder != NULL)
         sw_buf_printf(&reason, "the task's data is on %s", volume_node_name(holder));
+    else if (q->volume.node == INSPECT_VOLUME_UNAVAILABLE)
+        sw_buf_puts(&reason, "a replicated volume of the task is not available");
     else
         sw_buf_puts(&reason, "no node has the task's data");
     if (volume_copy_on(volume_record(q->view, q->volume.name), node) != NULL)

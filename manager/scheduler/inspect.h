@@ -8,11 +8,12 @@
 
 #include "manager/scheduler/scheduler.h"
 
-#define INSPECT_VOLUME_LOST UINT64_MAX /* the task waits for a copy that no node has */
+#define INSPECT_VOLUME_LOST        UINT64_MAX       /* the task waits for a copy that no node has */
+#define INSPECT_VOLUME_UNAVAILABLE (UINT64_MAX - 1) /* it waits for a replicated volume */
 
 struct inspect_volume { /* that a pending task waits for */
     uint64_t
-        node; /* the key of the node that has it; INSPECT_VOLUME_LOST; 0: the task does not wait */
+        node; /* the key of the node that has it; a constant above; 0: the task does not wait */
     char name[256];
 };
 
@@ -37,7 +38,7 @@ bool inspect_unload(struct scheduler *s);
 /** inspect_waits_for_volume() - true if the leader has left @t pending because it cannot run where its
  * data is. The waits for a move and for a task that is stopping do not count. */
 bool inspect_waits_for_volume(const Swarm__V1__Task *t);
-/** inspect_volume() - the local volume that ties the pending task @t to a node. @now_ns: wall clock. */
+/** inspect_volume() - the volume that ties the pending task @t to a node. @now_ns: wall clock. */
 struct inspect_volume inspect_volume(const struct scheduler *s, const struct view *v,
                                      const struct view_task *t, int64_t now_ns);
 /** inspect_count() - the number of the service's tasks that are assigned to @node and wanted. */

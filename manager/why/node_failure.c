@@ -10,6 +10,7 @@
 #include "manager/scheduler/spare_capacity.h"
 #include "manager/view/cursor.h"
 #include "manager/view/status.h"
+#include "manager/volume/replicated/record.h"
 #include "manager/why/text.h"
 
 /* Costs are counted in runs of the filters on one node. A task that fits nowhere needs one for each
@@ -83,6 +84,17 @@ static void add_volume(struct node_failure *r, const Swarm__V1__Volume *v)
     for (size_t i = 0; v->name[0] == '\0' && i < v->n_names; i++) /* a slot record */
         add_copy(r, v->node, v->names[i]);
     r->cost += OBJECT_COST * (1 + v->n_copies);
+}
+
+static void add_degraded_volumes(struct node_failure *r)
+{
+    replicated_volume_each(stored, r->view)
+    {
+        const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(r->view, stored);
+
+        if (record->degraded_ns != 0)
+            add_copy(r, record->config->primary, stored->name);
+    }
 }
 
 static json_t *volumes_on(const struct node_failure *r, const struct view_node *n)
@@ -203,6 +215,7 @@ int node_failure_step(struct node_failure *r, struct scheduler *s, struct sw_buf
         if (r->cursor.kind == VIEW_VOLUME && o != NULL) {
             add_volume(r, o->msg);
         } else if (r->cursor.kind == VIEW_VOLUME) {
+            add_degraded_volumes(r);
             view_cursor_open(&r->cursor, r->view, VIEW_TASK);
         } else if (r->cursor.kind == VIEW_TASK && o != NULL) {
             add_task(r, view_as_task(o));

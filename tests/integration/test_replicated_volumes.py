@@ -61,6 +61,7 @@ def test_task_waits_instead_of_using_a_local_volume(lab, tmp_path):
     deploy = ("stack", "deploy", "--resolve-image", "never", "-c", str(stack), "shop")
     lab.docker(*deploy)
     wait_error(lab, "shop_db", "waiting for replicated volume shop_data: node1: ")
+    assert "a replicated volume of the task is not available" in swarm(lab, "service", "why", "shop_db").stdout
     tasks = [t["ID"] for t in lab.tasks("shop_db")]
     lab.docker(*deploy)
     assert [t["ID"] for t in lab.tasks("shop_db")] == tasks

@@ -1,1 +1,2 @@
-swarm_test(test_replicator SOURCES test_replicator.c world.c USES sim_model sim_drbd manager_volume_replicator manager_control)
+swarm_test(test_replicator SOURCES test_replicator.c world.c
+           USES sim_model sim_drbd manager_volume_replicator manager_control manager_problems manager_visualizer)

@@ -9,6 +9,8 @@
 
 #include "common/base/parse.h"
 #include "manager/control/replicated/mounts.h"
+#include "manager/problems/resources.h"
+#include "manager/visualizer/volumes.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/volume/replicator/world.h"
 
@@ -528,6 +530,57 @@ static void local_volume_is_converted_on_request_and_back(void **state)
     assert_int_equal(runs_on(db), 0);
 }
 
+/* ---- what users see ---- */
+
+static const char *problem_kinds(void)
+{
+    static char kinds[100];
+    struct resource_problems *p = resource_problems_new(w.m.view);
+    json_auto_t *list = NULL;
+    int64_t due_ms;
+
+    while (list == NULL)
+        list = resource_problems_step(p, w.m.now_ns / MODEL_MS(1), &due_ms);
+    resource_problems_free(p);
+    kinds[0] = '\0';
+    for (size_t i = 0, at = 0; i < json_array_size(list); i++)
+        at += snprintf(kinds + at, sizeof(kinds) - at, "%s%s", i > 0 ? " " : "",
+                       json_string_value(json_object_get(json_array_get(list, i), "kind")));
+    return kinds;
+}
+
+static void problems_last_as_long_as_their_causes(void **state)
+{
+    (void)state;
+    (void)deploy_db();
+    world_power(&w, 2, false);
+    power(1, false, 10);
+    assert_string_equal(problem_kinds(), "");
+    w.used_percent = 90;
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 20);
+    assert_string_equal(problem_kinds(), "degraded unmoved full");
+    power(0, false, 20);
+    assert_string_equal(problem_kinds(), "unavailable degraded full");
+    w.used_percent = 84;
+    world_repair(&w, 0);
+    power(1, true, 10);
+    assert_string_equal(problem_kinds(), "");
+}
+
+static void visualizer_gets_both_nodes_and_the_state(void **state)
+{
+    uint64_t db = deploy_db();
+    json_auto_t *shown = json_object();
+    json_auto_t *expected =
+        json_pack("{s:[{s:s,s:s,s:s,s:i,s:i}]}", "volumes", "name", "data", "state", "protected",
+                  "hostname", "n0", "node", (int)w.nodes[0].key, "standby", (int)w.nodes[1].key);
+
+    (void)state;
+    volumes_put(shown, w.m.view, view_service(w.m.view, db)->s);
+    assert_true(json_equal(shown, expected));
+}
+
 /* ---- restores ---- */
 
 static void restored_record_waits_for_the_node_that_took_over(void **state)
@@ -739,6 +792,8 @@ int main(void)
         TEST(volume_outlives_its_service_until_it_is_removed),
         TEST(file_system_grows_after_both_images),
         TEST(local_volume_is_converted_on_request_and_back),
+        TEST(problems_last_as_long_as_their_causes),
+        TEST(visualizer_gets_both_nodes_and_the_state),
         TEST(restored_record_waits_for_the_node_that_took_over),
         TEST(volume_that_the_backup_lacks_is_adopted),
         TEST(rebuilt_cluster_converts_the_restored_local_volume),

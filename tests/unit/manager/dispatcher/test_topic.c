@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "common/base/level.h"
+#include "manager/volume/replicated/record.h"
+#include "proto/pb.h"
+#include "tests/unit/manager/dispatcher/cluster.h"
+
+static struct cluster *c;
+
+static int teardown(void **state)
+{
+    (void)state;
+    cluster_free(c);
+    return 0;
+}
+
+/* A negative value stands for no state. */
+static void *desired(void *arg, uint64_t node)
+{
+    Swarm__V1__OptionalInt64 message = SWARM__V1__OPTIONAL_INT64__INIT;
+
+    (void)node;
+    message.value = *(int *)arg;
+    return message.value >= 0 ? pb_clone(&message) : NULL;
+}
+
+static void only_changed_states_are_sent_and_only_to_upgraded_nodes(void **state)
+{
+    static const struct {
+        int value;
+        size_t messages;
+    } steps[] = { { -1, 0 }, { 0, 1 }, { 0, 0 }, { 7, 1 }, { -1, 1 }, { -1, 0 } };
+    static int value = -1;
+    struct txn *x;
+
+    (void)state;
+    c = cluster_new(1, 2, 100);
+    dispatcher_set_topic(c->d, SW_TOPIC_REPLICATED_VOLUMES,
+                         &(struct dispatcher_topic){ .desired = desired, .arg = &value });
+    x = model_begin(&c->m);
+    txn_edit_node(x, view_node(c->m.view, c->n[0].key))->description->feature_level = SW_LEVEL_OWN;
+    txn_edit_node(x, view_node(c->m.view, c->n[1].key))->description->feature_level =
+        SW_LEVEL_PLUGINS;
+    model_commit(&c->m, x);
+    cluster_flush(c);
+    for (size_t i = 0; i < SW_ARRAY_LEN(steps); i++) {
+        cluster_reset_counts(c);
+        value = steps[i].value;
+        dispatcher_mark_topic_all(c->d, SW_TOPIC_REPLICATED_VOLUMES);
+        cluster_flush(c);
+        assert_int_equal(c->n[0].messages, steps[i].messages);
+        assert_int_equal(c->n[1].messages, 0);
+    }
+}
+
+static void nodes_of_a_replicated_volume_are_peers_in_a_large_cluster(void **state)
+{
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    struct txn *x;
+
+    (void)state;
+    c = cluster_new(1, 5, 2);
+    record.config = &config;
+    config.primary = c->n[0].key;
+    config.standby = c->n[1].key;
+    x = model_begin(&c->m);
+    (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, "data", &record);
+    model_commit(&c->m, x);
+    cluster_flush(c);
+    for (size_t i = 0; i < c->n_nodes; i++)
+        assert_int_equal(replica_count(&c->n[i].replica,
+                                       view_after(c->m.view, VIEW_NETWORK, 0)->key, REPLICA_NODES),
+                         i < 2 ? 5 : 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(only_changed_states_are_sent_and_only_to_upgraded_nodes,
+                                  teardown),
+        cmocka_unit_test_teardown(nodes_of_a_replicated_volume_are_peers_in_a_large_cluster,
+                                  teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
