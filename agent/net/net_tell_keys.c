@@ -106,6 +106,8 @@ static void report_installed(struct net *net)
     uint64_t newest = 0;
 
     d->report_installed = false;
+    if (k == NULL)
+        return;
     for (size_t i = 0; i < k->n_epochs; i++)
         if (k->epochs[i]->known_ns != 0 && keys_have(d, k->epochs[i]->epoch))
             newest = SW_MAX(newest, k->epochs[i]->epoch);
