@@ -272,12 +272,12 @@ void copy_advance(struct volume_copy *c, const struct drbd_status *s)
     struct replica_decision d;
     struct replica_facts f;
 
-    if (c->device_job != NULL || s->changing)
+    if (c->device_job != NULL || (s->changing && c->report != NULL))
         return;
     if (c->fs_job == NULL) /* the lookup could make an unmount fail */
         c->mounted = s->exists && drbd_fs_is_mounted(&c->device);
     f = facts_of(c, s);
-    d = decide(c, &f);
+    d = s->changing ? (struct replica_decision){ .step = REPLICA_WAIT } : decide(c, &f);
     if (d.step == REPLICA_WAIT && !f.busy)
         c->failure.step = REPLICA_WAIT;
     copy_update_report(c, s, &f, d.status);
@@ -308,7 +308,9 @@ struct volume_copy *copy_load(struct replication *all, const char *id)
     c->all = all;
     (void)snprintf(c->id, sizeof(c->id), "%s", id);
     replica_device_init(&c->device, all->o.state_dir, all->o.run_dir, id);
-    c->record = replica_record_load(&c->device);
+    c->record = pb_new(&swarm__v1__replica_record__descriptor);
+    if (replica_record_load(&c->device, &c->record, &err) < 0)
+        log_warn("cannot load the record of a replicated volume: %s", err.msg);
     c->note = replica_note_load(&c->device);
     c->path = sw_asprintf("%s/" DRBD_FILES, c->device.run_dir);
     replica_image_size(&c->device, &c->image_bytes);

@@ -77,42 +77,44 @@ static void digest_of(const struct slot *s, uint8_t digest[SW_SHA256_BYTES])
 }
 
 /* Return: NULL if the slot is not valid. */
-static Swarm__V1__ReplicaRecord *read_slot(int fd, off_t number)
+static Swarm__V1__ReplicaRecord *decode_slot(const struct slot *s)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicaRecord *r = NULL;
     uint8_t digest[SW_SHA256_BYTES];
     struct sw_err ignored;
-    struct slot s;
 
-    if (pread(fd, &s, sizeof(s), number * SLOT_BYTES) != sizeof(s) ||
-        le32toh(s.len) > sizeof(s.record))
+    if (le32toh(s->len) > sizeof(s->record))
         return NULL;
-    digest_of(&s, digest);
-    if (memcmp(digest, s.digest, sizeof(digest)) != 0 ||
-        pb_unpack(&swarm__v1__replica_record__descriptor, s.record, le32toh(s.len), &r, &ignored) <
-            0)
+    digest_of(s, digest);
+    if (memcmp(digest, s->digest, sizeof(digest)) != 0 ||
+        pb_unpack(&swarm__v1__replica_record__descriptor, s->record, le32toh(s->len), &r,
+                  &ignored) < 0)
         return NULL;
     return r->order != NULL && r->order->config != NULL ? sw_steal(r) : NULL;
 }
 
-Swarm__V1__ReplicaRecord *replica_record_load(const struct drbd_device *d)
+int replica_record_load(const struct drbd_device *d, Swarm__V1__ReplicaRecord **record,
+                        struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/record", d->dir);
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    Swarm__V1__ReplicaRecord *newest = pb_new(&swarm__v1__replica_record__descriptor);
+    struct slot slots[2];
+    /* The previous swarmd may have been killed before its sync. */
+    const ssize_t n = fd < 0 || fdatasync(fd) < 0 ? -1 : read(fd, slots, sizeof(slots));
 
-    if (fd < 0)
-        return newest;
-    (void)fdatasync(fd); /* the previous swarmd may have been killed before its sync */
-    for (off_t i = 0; i < 2; i++) {
-        SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicaRecord *r = read_slot(fd, i);
+    if (n < 0 && errno == ENOENT)
+        return 0;
+    if (n != sizeof(slots))
+        return sw_err_errno(err, n < 0 ? errno : EIO, "read '%s'", path);
+    for (size_t i = 0; i < 2; i++) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicaRecord *r = decode_slot(&slots[i]);
 
-        if (r != NULL && r->sequence > newest->sequence) {
-            pb_free(newest);
-            newest = sw_steal(r);
+        if (r != NULL && r->sequence > (*record)->sequence) {
+            pb_free(*record);
+            *record = sw_steal(r);
         }
     }
-    return newest;
+    return 0;
 }
 
 /* The file "name" lets an administrator find a volume's image without swarmd. */
@@ -143,7 +145,7 @@ int replica_record_store(const struct drbd_device *d, Swarm__V1__ReplicaRecord *
         return sw_err_set(err, -EFBIG, "the record is too large");
     s.len = htole32((uint32_t)protobuf_c_message_pack(&record->base, s.record));
     digest_of(&s, s.digest);
-    if ((record->sequence == 1 || (access(path, F_OK) < 0 && errno == ENOENT)) &&
+    if (access(path, F_OK) < 0 && errno == ENOENT &&
         create_record(d, path, record->order->name, err) < 0)
         return err->code;
     fd = open(path, O_WRONLY | O_DSYNC | O_CLOEXEC);

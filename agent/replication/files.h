@@ -17,9 +17,10 @@ void replica_ids(const char *root, struct sw_strs *ids);
 void replica_device_init(struct drbd_device *d, const char *state_dir, const char *run_dir,
                          const char *id);
 
-/** replica_record_load() - Return: the record, which is empty if there is no valid one; release with
- * pb_free(). If it has an order, that has a config. */
-Swarm__V1__ReplicaRecord *replica_record_load(const struct drbd_device *d);
+/** replica_record_load() - replace the owned *@record by the stored one, if that is valid and has a higher
+ * sequence number. A stored record has an order with a config. Return: 0, also if there is none; -errno. */
+int replica_record_load(const struct drbd_device *d, Swarm__V1__ReplicaRecord **record,
+                        struct sw_err *err);
 /** replica_record_store() - advance the sequence number and store @record atomically and durably. Only the
  * first call needs free space. Return: 0; -errno, after which either version may be on the disk. */
 int replica_record_store(const struct drbd_device *d, Swarm__V1__ReplicaRecord *record,

@@ -147,8 +147,6 @@ void replication_report(struct replication *all)
 
         if (c->report != NULL)
             pb_add(&reports->n_copies, &reports->copies, pb_clone(c->report));
-        else if (c->record->order != NULL)
-            return; /* it has not been observed yet, and the leader would take it for deleted */
     }
     if (replication_check_supported(all, &err) < 0)
         pb_set_string(&reports->unsupported, err.msg);

@@ -20,11 +20,19 @@ static int store(struct replica_job *j, struct sw_err *err)
     return j->stored ? 0 : err->code;
 }
 
-/* The new local volume of a conversion must be durable before the record says that it exists. */
-static int sync_and_store(struct replica_job *j, struct sw_err *err)
+static int accept_order(struct replica_job *j, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int dir = -1;
 
+    /* A record that was unreadable at the start must not be overwritten. It is loaded instead. */
+    if (j->record->sequence == 0) {
+        const int r = replica_record_load(&j->device, &j->record, err);
+
+        j->stored = j->record->sequence != 0;
+        if (r < 0 || j->stored)
+            return r;
+    }
+    /* The new local volume of a conversion must be durable before the record says that it exists. */
     if (j->files != NULL && ((dir = open(j->files, O_RDONLY | O_CLOEXEC)) < 0 || fsync(dir) < 0))
         return sw_err_errno(err, errno, "sync '%s'", j->files);
     return store(j, err);
@@ -178,7 +186,7 @@ static const struct {
     int (*run)(struct replica_job *j, struct sw_err *err);
 } steps[] = {
     [REPLICA_WAIT] = { "wait", NULL },
-    [REPLICA_ACCEPT] = { "store", sync_and_store },
+    [REPLICA_ACCEPT] = { "store", accept_order },
     [REPLICA_CREATE] = { "create", create },
     [REPLICA_UP] = { "attach", up },
     [REPLICA_OUTDATE] = { "outdate", outdate },

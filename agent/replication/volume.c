@@ -122,7 +122,8 @@ void copy_remove_converted(const struct volume_copy *c)
     struct sw_err ignored; /* the next observation tries again */
 
     if (c->order != NULL && has_converted_volume(c) && o->config->state != STATE(CREATING) &&
-        c->note.mount_id != 0 && volume_remove_converted(c->all->o.volumes, o->name, &ignored) == 0)
+        (c->note.mount_id != 0 || o->config->state == STATE(PROTECTED)) &&
+        volume_remove_converted(c->all->o.volumes, o->name, &ignored) == 0)
         log_info("local volume replaced by its replicated copy volume=%s", o->name);
 }
 

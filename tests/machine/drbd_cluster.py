@@ -173,13 +173,14 @@ swarm load -i /files/web.tar; sync""", 300)
         return wait_for(f"volume {name} is {state}", reached)
 
     def compare_copies(self, name: str) -> None:
-        """Both images have the same bytes, and still have all their space."""
+        """Both images have the same bytes, still have all their space, and are written synchronously."""
         primary, standby = self.wait_state(name)
         at = primary.mount_point(name)
         primary.sh(f"fsfreeze --freeze {at}", 120)
         sums = self.each(lambda n: n.sh(
             f"set -e -o pipefail; f={n.image(name)}; (($(stat -c '%b * %B >= %s' $f)))\n"
-            "dd if=$f bs=1M iflag=direct status=none | cksum", 300), (primary, standby))
+            "[[ $(lsattr -l $f) = *Synchronous_Updates* ]]; dd if=$f bs=1M iflag=direct status=none | cksum",
+            300), (primary, standby))
         primary.sh(f"fsfreeze --unfreeze {at}")
         same(sums[0], sums[1], f"the image of {name} on {primary.name}")
 

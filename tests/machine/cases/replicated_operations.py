@@ -103,7 +103,18 @@ def mount_without_swarm(c):
     same(standby.sh(f"cp {standby.image('files')} /var/tmp/copy.img && mount -o loop,nodev /var/tmp/copy.img /mnt && "
                     "cat /mnt/_data/a && umount /mnt"), "first")
     c.wait_state("files", "single")
+
+
+def promote_the_stale_copy(c):
+    primary, standby = c.wait_state("files", "single")
+    in_task(primary, "echo lost >a && fsync a")
+    primary.sh("systemctl stop swarm-node", 120)
     standby.sh("systemctl start swarmd", 120)
+    standby.until(f"swarm volume promote --accept-data-loss {standby.name}/files", 120)
+    check_files(standby)
+    primary.sh("systemctl start swarmd", 120)
+    c.compare_copies("files")
+    check_files(standby)
 
 
 def convert_to_local(c):
@@ -123,7 +134,7 @@ def purge(c):
 
 
 STEPS = (convert_to_replicated, connection_is_private, enlarge, move_and_drain, export_and_import, back_up_and_restore,
-         mount_without_swarm, convert_to_local, purge)
+         mount_without_swarm, promote_the_stale_copy, convert_to_local, purge)
 
 
 def case(machines):

@@ -14,7 +14,7 @@
 
 #include "agent/replication/drbd/program.h"
 #include "agent/replication/drbd/status.h"
-#include "agent/replication/files.h"
+#include "agent/replication/step.h"
 #include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"
@@ -117,9 +117,17 @@ static void transient_and_truncated_states_are_not_acted_on(void **state)
 
 /* ---- the record ---- */
 
+static Swarm__V1__ReplicaRecord *load(struct fixture *f)
+{
+    Swarm__V1__ReplicaRecord *r = pb_new(&swarm__v1__replica_record__descriptor);
+
+    assert_int_equal(replica_record_load(&f->device, &r, &f->err), 0);
+    return r;
+}
+
 static void store_epoch(struct fixture *f, uint64_t epoch)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicaRecord *r = replica_record_load(&f->device);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicaRecord *r = load(f);
 
     pb_free(r->order);
     r->order = pb_new(&swarm__v1__replica_order__descriptor);
@@ -128,9 +136,9 @@ static void store_epoch(struct fixture *f, uint64_t epoch)
     assert_int_equal(replica_record_store(&f->device, r, &f->err), 0);
 }
 
-static uint64_t stored_epoch(const struct fixture *f)
+static uint64_t stored_epoch(struct fixture *f)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicaRecord *r = replica_record_load(&f->device);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicaRecord *r = load(f);
 
     return r->order != NULL ? r->order->config->epoch : 0;
 }
@@ -151,6 +159,22 @@ static void torn_write_leaves_the_previous_record(void **state)
     assert_int_equal(stored_epoch(f), 11);
     store_epoch(f, 13);
     assert_int_equal(stored_epoch(f), 13);
+}
+
+static void record_that_was_unreadable_at_the_start_is_not_overwritten(void **state)
+{
+    struct fixture *f = *state;
+    struct replica_job *j = sw_calloc(1, sizeof(*j));
+
+    j->decision.step = REPLICA_ACCEPT;
+    j->device = f->device;
+    j->record = load(f);
+    store_epoch(f, 10);
+    assert_int_equal(replica_job_run(j, &f->err), 0);
+    assert_true(j->stored);
+    assert_int_equal(j->record->order->config->epoch, 10);
+    assert_int_equal(stored_epoch(f), 10);
+    replica_job_free(j);
 }
 
 static void id_cannot_name_another_directory(void **state)
@@ -237,6 +261,7 @@ int main(void)
         cmocka_unit_test(transient_and_truncated_states_are_not_acted_on),
         cmocka_unit_test(id_cannot_name_another_directory),
         TEST(torn_write_leaves_the_previous_record),
+        TEST(record_that_was_unreadable_at_the_start_is_not_overwritten),
         TEST(program_fails_with_its_output_or_at_its_deadline),
         TEST(container_waits_until_the_volume_is_usable),
         TEST(only_a_conversion_creates_a_local_volume_of_the_same_name),
