@@ -222,8 +222,9 @@ def slow_to_copy(lab, name, *options):
 
 @pytest.mark.slow
 def test_limits_of_the_pause_and_of_commands(lab):
-    top = slow_to_copy(lab, "limited", *labels(max_pause="12ms"))
-    assert "swarm.backup.max-pause" in capture(lab, "limited")["Error"]
+    top = slow_to_copy(lab, "limited", *labels(max_pause="5ms"))
+    assert "the pause would take about" in capture(lab, "limited")["Error"]
+    wait_for("a pause that is cut short", lambda: "took longer" in capture(lab, "limited-b").get("Error", ""), 10)
     assert_grows(top / "n")
     assert_no_copy_remains(top)
     service(lab, "hanging", "sleep 9999", *labels(before="sleep 999", timeout="1s"), a="hanging")

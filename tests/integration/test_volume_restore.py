@@ -71,7 +71,9 @@ def wait_connected(lab, node):
 
 
 def test_restore_in_place_under_a_new_name_and_on_another_node(lab):
-    value = service(lab, "site", "--publish=8000:80", command=("httpd", "-f", "-h", "/data"))
+    swarm(lab, "secret", "create", "key", "-", stdin="x")
+    value = service(lab, "site", "--publish=8000:80", "--secret=key", "--health-cmd=cat /run/secrets/key",
+                    "--health-interval=200ms", command=("httpd", "-f", "-h", "/data"))
     first = snapshots.create(lab)
     value.write_text("later")
     snapshots.create(lab)

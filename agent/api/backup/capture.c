@@ -175,10 +175,10 @@ static void on_paused(void *arg, const struct sw_err *failed)
 
 static void on_pause_limit(void *arg)
 {
-    fail(arg, "the pause would be longer than " SW_LABEL_BACKUP_MAX_PAUSE " allows");
+    fail(arg, "the pause took longer than " SW_LABEL_BACKUP_MAX_PAUSE " allows");
 }
 
-static void begin_pause(struct capture *c)
+static int64_t pause_limit_ns(const struct capture *c)
 {
     SW_CLEANUP(writers_fini) struct writers all = { 0 };
     int64_t limit_ns = INT64_MAX;
@@ -190,8 +190,25 @@ static void begin_pause(struct capture *c)
         if (value != NULL && writer_has_any(&all.v[i], &c->paused_names))
             limit_ns = SW_MIN(limit_ns, sw_setting_value(SW_LABEL_BACKUP_MAX_PAUSE, value));
     }
-    if (limit_ns == INT64_MAX)
-        limit_ns = sw_setting_value(SW_LABEL_BACKUP_MAX_PAUSE, NULL);
+    return limit_ns != INT64_MAX ? limit_ns : sw_setting_value(SW_LABEL_BACKUP_MAX_PAUSE, NULL);
+}
+
+static void begin_pause(struct capture *c)
+{
+    const int64_t expected_ns = local_copy_expected_pause_ns(c->copy);
+    const int64_t limit_ns = pause_limit_ns(c);
+
+    /* Otherwise a large database would be paused in vain at every attempt. */
+    if (expected_ns > limit_ns) {
+        SW_CLEANUP(sw_free_ptr)
+        char *why = sw_asprintf(
+            "the pause would take about %.2f s, which is longer than " SW_LABEL_BACKUP_MAX_PAUSE
+            " allows",
+            (double)expected_ns / 1e9);
+
+        fail(c, why);
+        return;
+    }
     go(c, PAUSING);
     c->pause_began_ns = sw_mono_ns();
     sw_timer_start(&c->pause_limit, (uint64_t)(limit_ns / SW_NS_PER_MS));

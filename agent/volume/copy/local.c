@@ -255,7 +255,7 @@ int local_copy_prepare(struct local_copy *c, struct sw_err *err)
 
         if (copy_changed(c, LOCAL_COPY, err) < 0)
             return err->code;
-        took_ns = sw_mono_ns() - began_ns;
+        c->pass_ns = took_ns = sw_mono_ns() - began_ns;
         if (pass > 0 && (!c->needs_pause || took_ns < SHORT_PASS_NS || took_ns > previous_ns / 2))
             break;
         previous_ns = took_ns;
@@ -266,6 +266,11 @@ int local_copy_prepare(struct local_copy *c, struct sw_err *err)
 bool local_copy_needs_pause(const struct local_copy *c)
 {
     return c->needs_pause;
+}
+
+int64_t local_copy_expected_pause_ns(const struct local_copy *c)
+{
+    return c->pass_ns;
 }
 
 int local_copy_final_pass(struct local_copy *c, struct sw_err *err)

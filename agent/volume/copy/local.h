@@ -56,6 +56,8 @@ void local_copy_cancel(struct local_copy *c);
 int local_copy_prepare(struct local_copy *c, struct sw_err *err);
 /** local_copy_needs_pause() - false if nothing has changed meanwhile, so that no final pass is needed. */
 bool local_copy_needs_pause(const struct local_copy *c);
+/** local_copy_expected_pause_ns() - how long the last pass of local_copy_prepare() took. */
+int64_t local_copy_expected_pause_ns(const struct local_copy *c);
 /** local_copy_final_pass() - copy the rest. Return: as local_copy_prepare(). */
 int local_copy_final_pass(struct local_copy *c, struct sw_err *err);
 /** local_copy_finish() - build the trees. Return: as local_copy_prepare(); -EAGAIN if a volume that

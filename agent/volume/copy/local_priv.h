@@ -28,6 +28,7 @@ struct local_copy {
     unsigned quiet_s;
     bool scanned, needs_pause;
     int64_t instant_ns;
+    int64_t pass_ns; /* the duration of the last pass before a pause */
     struct sw_keyed_hash hash;
     struct local_volume *volumes;
     size_t n_volumes;

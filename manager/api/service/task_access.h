@@ -17,7 +17,8 @@ struct interrupted_execs {
 };
 
 /** api_tunnel_to_node() - pass @req through the leader to the node @n, and finish it. @req is for a
- * task on @n, or its path begins with "/nodes/{id}". Its handler may be run again. */
+ * task on @n, or its path begins with "/nodes/{id}". Its handler may be run again. A follower
+ * does not use @n. */
 void api_tunnel_to_node(struct api *a, struct http_request *req, const struct view_node *n);
 
 extern const struct http_route api_task_access_routes[]; /* their argument is the struct api */
