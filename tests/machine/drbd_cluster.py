@@ -47,10 +47,9 @@ def host(*command: str, seconds: float = 120, text: str = "") -> str:
 class Node(Machine):
     """A VM on the lab's switch, with a second disk for the copies."""
     address = ""
-    memory_mib = 512
 
     def command(self, args: list[str]) -> list[str]:
-        return [*SWITCH, *args, "-m", str(self.memory_mib),
+        return [*SWITCH, *args, "-m", "512",
                 "-qmp", f"unix:{self.disk}.qmp,server=on,wait=off",
                 "-drive", f"file={self.disk}.data,format=raw,if=none,id=data,cache=unsafe",
                 "-device", "virtio-blk-pci,drive=data",
@@ -100,7 +99,7 @@ class Cluster:
         with ThreadPoolExecutor() as pool:
             return list(pool.map(action, nodes or self.nodes))
 
-    def start(self, more: Optional[dict[str, str]], file_systems: Iterable[str], memory_mib: int) -> None:
+    def start(self, more: Optional[dict[str, str]], file_systems: Iterable[str]) -> None:
         machines = self.machines
         if machines.installed is None:
             machines.end(machines.with_package())
@@ -112,7 +111,7 @@ class Cluster:
         self.swarm("node", "update", "--availability", "pause", "node1")
         for number, kind in enumerate(file_systems, 11):
             node = machines.create(Node, machines.installed, None, template)
-            node.address, node.memory_mib = f"192.168.150.{number}", memory_mib
+            node.address = f"192.168.150.{number}"
             host("truncate", "--size", "2G", f"{node.disk}.data")
             host(f"mkfs.{kind}", "-q", f"{node.disk}.data")
             host(*SWITCH, "ip", "tuntap", "add", node.name, "mode", "tap")
@@ -186,12 +185,12 @@ swarm load -i /files/web.tar; sync""", 300)
 
 
 @contextlib.contextmanager
-def cluster(machines: Machines, more: Optional[dict[str, str]] = None, file_systems: Iterable[str] = ("ext4", "ext4"),
-            memory_mib: int = 512) -> Iterator[Cluster]:
+def cluster(machines: Machines, more: Optional[dict[str, str]] = None,
+            file_systems: Iterable[str] = ("ext4", "ext4")) -> Iterator[Cluster]:
     """more: as for Machines.template(). file_systems: that of the copies, for each VM."""
     c = Cluster(machines)
     try:
-        c.start(more, file_systems, memory_mib)
+        c.start(more, file_systems)
         yield c
     except (Failed, AssertionError):
         print(machines.report(), flush=True)  # the VMs end together with the lab

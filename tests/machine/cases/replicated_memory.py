@@ -1,32 +1,41 @@
 # SPDX-License-Identifier: Apache-2.0
 """Writeback through DRBD, the loop devices and swarm-netd does not deadlock when memory is short.
 
-Each VM is the primary of one volume and the standby of the other. At the same time, a task on each writes three times
-its VM's memory. One task has a memory limit, and the other fills the page cache of its whole VM."""
+Each VM is the primary of one volume and the standby of the other. The emulated network is slow, so most of its memory
+is taken away as huge pages. Then a task on each writes several times as much as is left for the page cache. One task
+has a memory limit, and the other can use all of that memory. SWARM_PASSES makes the test longer."""
+import os
 import time
 
 from drbd_cluster import cluster
 
-MEMORY_MIB = 256
+AVAILABLE_MIB = 56
+FILE_MIB = 80
 TASK = """until [ -e /out/start ]; do sleep 1; done
-for pass in 1 2 3; do dd if=/dev/zero of=/data/file bs=1M count={mib} conv=notrunc,fsync || exit; done
+for pass in $(seq {passes}); do dd if=/dev/zero of=/data/file bs=1M count={mib} conv=notrunc,fsync || exit; done
 touch /out/done; exec sleep 9999"""
+SHRINK = f"""sync; echo 3 >/proc/sys/vm/drop_caches
+available() {{ awk '/^MemAvailable/ {{ print int($2 / 1024) }}' /proc/meminfo; }}
+echo $((($(available) - {AVAILABLE_MIB}) / 2)) >/proc/sys/vm/nr_hugepages; available"""
 
 
-def check(c, mib):
-    volumes = {"limited": ("--limit-memory", "24M"), "unlimited": ()}
-    for (name, options), node in zip(volumes.items(), c.nodes):
-        c.service(name, name, f"{mib + 64}M", TASK.format(mib=mib), *options, "--restart-condition", "none",
+def check(c, passes):
+    volumes = {"limited": ("--limit-memory", "16M"), "unlimited": ()}
+    for name, options in volumes.items():
+        c.service(name, name, f"{FILE_MIB + 20}M", TASK.format(mib=FILE_MIB, passes=passes), *options,
                   "--stop-grace-period", "0s", "--mount", "type=bind,source=/srv,target=/out")
-        if c.wait_state(name)[0] is not node:
-            c.swarm("volume", "move", name, node.name)
+    primary, standby = c.wait_state("limited")
+    if c.wait_state("unlimited")[0] is primary:
+        c.swarm("volume", "move", "unlimited", standby.name)
     c.each(lambda node: node.until("swarm ps | grep limited", 120))
+    available = c.each(lambda node: int(node.sh(SHRINK, 300)))
+    assert max(available) < FILE_MIB, available
     epochs = [c.volume(name)["Epoch"] for name in volumes]
     began = time.monotonic()
-    c.each(lambda node: node.sh("touch /srv/start; until [ -e /srv/done ]; do sleep 2; done", 3000))
-    print(f"{3 * mib} MiB in each direction took {time.monotonic() - began:.0f} s")
+    c.each(lambda node: node.sh("touch /srv/start; until [ -e /srv/done ]; do sleep 2; done", 200 * passes))
+    print(f"{passes * FILE_MIB} MiB each way, with {available} MiB available, took {time.monotonic() - began:.0f} s")
     for node in c.nodes:
-        node.sh("! dmesg | grep -E 'blocked for more than|Out of memory|oom-kill'")
+        node.sh("echo 0 >/proc/sys/vm/nr_hugepages; ! dmesg | grep -E 'blocked for more than|oom-kill'")
     # DRBD's timeouts would end a deadlock by dropping the standby.
     assert [c.volume(name)["Epoch"] for name in volumes] == epochs, "a connection was lost"
     for name in volumes:
@@ -34,5 +43,5 @@ def check(c, mib):
 
 
 def case(machines):
-    with cluster(machines, memory_mib=MEMORY_MIB) as c:
-        check(c, MEMORY_MIB)
+    with cluster(machines) as c:
+        check(c, int(os.environ.get("SWARM_PASSES", "3")))
