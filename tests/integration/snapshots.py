@@ -106,7 +106,7 @@ class RestHandler(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(length)
         kind, _, name = self.path.split("?")[0][1:].partition("/")
         path = self.server.directory / kind / (name[:2] if kind == "data" else "") / name
-        if self.headers.get("Authorization") != self.server.authorization:
+        if self.server.authorization and self.headers.get("Authorization") != self.server.authorization:
             self.respond(401)
         elif failure := self.server.intercept(self.command, kind, body):
             self.respond(failure)
