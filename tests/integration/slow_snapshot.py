@@ -19,7 +19,7 @@ from selenium import webdriver
 import browser
 import debian13
 from certificates import authority, certificate
-from conftest import make_lab, wait_for
+from conftest import UnixHTTP, make_lab, wait_for
 from own_names import TOP
 from snapshots import (NEVER, SERVER, RestServer, backups, create, files_of, make_volume, manifest, quick_repository,
                        schedule, status, swarm)
@@ -228,6 +228,21 @@ def test_a_volume_that_moves_during_a_run_is_saved(lab, tmp_path):
         m = manifest(lab, run.result())
     moved, = (v for v in m["Volumes"] if (v["Hostname"], v["Name"]) == (f"node{first}", "moving"))
     assert files_of(tmp_path, moved) == {"table": b"rows"} and len(m["Images"]) == 1
+
+
+def test_the_key_works_with_autolock_and_stays_out_of_reports(lab, tmp_path):
+    with RestServer(lab, quick_repository(tmp_path), login="ann:s3cr3t") as rest:
+        key = schedule(lab, rest.url.replace("//", "//ann:s3cr3t@"), "--timeout", "3s")
+        swarm(lab, "swarm", "update", "--autolock=true")
+        assert create(lab) in swarm(lab, "snapshot", "verify", "--key-file", "-", stdin=key).stdout
+        swarm(lab, "swarm", "update", "--autolock=false")
+    assert swarm(lab, "snapshot", "create", check=False).returncode == 1
+    report = swarm(lab, "doctor", "--report", "-", check=False).stdout
+    assert "Scheduled backups are failing" in report
+    assert "s3cr3t" not in report + json.dumps(status(lab)) + "".join(lab.log(i) for i in range(1, 5))
+    with contextlib.closing(UnixHTTP(lab.sock(1).replace("swarm.sock", "read-only.sock"), 10)) as read_only:
+        read_only.request("GET", "/snapshots/key")
+        assert read_only.getresponse().status == 403
 
 
 def test_a_run_that_does_not_end_is_late(lab, tmp_path):

@@ -190,7 +190,9 @@ def test_a_kill_leaves_no_backup_that_only_looks_whole(lab, stage, victim):
         expected = "partial" if victim == "node" else None
     assert outcome(lab) == expected
     assert (r.returncode == 0) == (victim == "node" and expected == "complete")
-    if victim != "leader":
+    if victim == "leader":
+        assert "interrupted" in r.stderr
+    else:
         assert ("Problem" in status(lab)) == (r.returncode != 0)
 
 
@@ -230,6 +232,23 @@ def test_a_slow_server_only_delays_the_backup(lab):
     lab.server.intercept = lambda method, kind, _: time.sleep(1 if (method, kind) == ("POST", "data") else 0)
     create(lab)
     assert outcome(lab) == "complete" and lab.leader() == lab.leading
+
+
+def test_one_failed_request_does_not_make_a_long_download_time_out(lab):
+    """The check reads each snapshot. Here that takes longer than the timeout, but makes progress."""
+    for _ in range(10):
+        restic(lab.repository, "backup", "--tag", os.urandom(30000).hex(), lab.volumes["db"] / "round")
+    failures, one_at_a_time = [503], threading.Lock()
+
+    def intercept(method, kind, _):
+        if kind == "snapshots" and "check" in restic_process(lab)[1]:
+            with one_at_a_time:
+                return failures.pop() if failures else time.sleep(0.35)
+
+    swarm(lab, "snapshot", "schedule", "--timeout", "5s")
+    lab.server.intercept = intercept
+    create(lab)
+    assert not failures and len(json.loads(restic(lab.repository, "snapshots", "--json", "--host", os.uname()[1]))) == 10
 
 
 def test_a_new_leader_repeats_a_scheduled_run_despite_the_lock_of_the_old_one(lab):

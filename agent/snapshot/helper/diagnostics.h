@@ -17,7 +17,7 @@ struct diagnostics {                 /* initialize with zeros */
     size_t len;
     char first[DIAGNOSTICS_LINE_MAX]; /* often the cause, such as a message of ssh */
     char fatal[DIAGNOSTICS_LINE_MAX];
-    bool retrying;   /* a request has failed, and has not succeeded since */
+    bool retrying;   /* a request has failed and is repeated; the owner may reset it */
     bool incomplete; /* a snapshot was skipped */
     int code;
 };

@@ -188,6 +188,8 @@ int engine_send(struct operation *op, const struct engine_request *req, json_t *
         return sw_err_set(err, code_of(status), "%s", manifest_str(response, "message"));
     if (status >= 300)
         return sw_err_set(err, code_of(status), "the daemon responded with status %ld", status);
+    if (code == CURLE_PARTIAL_FILE)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "the transfer from the node was interrupted");
     if (code != CURLE_OK)
         return sw_err_set(err, SW_E_UNAVAILABLE, "the transfer was interrupted: %s",
                           curl_easy_strerror(code));

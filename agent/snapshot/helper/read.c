@@ -28,8 +28,11 @@ static json_t *note_of(const struct operation *op, const struct retention_entry 
         return json_string("its manifest cannot be read");
     if (*cluster != '\0' && strcmp(cluster, manifest_str(e->manifest, "ClusterID")) != 0)
         return json_string("made by another cluster");
-    return e->last_copy != NULL && !newest ? json_sprintf("last copy of %s", name)
-                                           : json_string("");
+    if (e->last_copy != NULL && !newest)
+        return json_sprintf("last copy of %s", name);
+    return json_string(json_array_size(json_object_get(e->manifest, "Warnings")) > 0
+                           ? "has warnings; see \"snapshot inspect\""
+                           : "");
 }
 
 static const char *state_of(const struct retention_entry *e)

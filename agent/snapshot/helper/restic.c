@@ -32,6 +32,7 @@ struct restic {
     int pidfd;
     int stdio[3]; /* our ends of its pipes */
     struct diagnostics diagnostics;
+    int64_t retrying_until_ns; /* monotonic */
 };
 
 /* The counters of the process at one time. */
@@ -149,6 +150,10 @@ static bool read_diagnostics(struct restic *r)
         diagnostics_add(&r->diagnostics, data, (size_t)n);
     else if (n == 0)
         sw_close_ptr(&r->stdio[STDERR_FILENO]);
+    /* restic 0.14 does not report that a retry has succeeded. It just stops reporting failures. */
+    if (r->diagnostics.retrying)
+        r->retrying_until_ns = sw_mono_ns() + r->op->timeout_ns / 2;
+    r->diagnostics.retrying = false;
     return n > 0;
 }
 
@@ -183,7 +188,7 @@ static int check_progress(struct restic *r, struct activity *last, struct sw_err
 {
     struct activity now = measure(r->pid);
 
-    if (!r->diagnostics.retrying &&
+    if (now.time_ns >= r->retrying_until_ns &&
         (now.io_bytes - last->io_bytes >= ACTIVE_BYTES ||
          now.cpu_ns - last->cpu_ns >= r->op->timeout_ns / 100 * ACTIVE_CPU_PERCENT))
         *last = now;

@@ -16,6 +16,7 @@ struct response {
     struct progress *progress;
     struct sw_buf pending; /* an incomplete line */
     json_t *result;
+    bool in_progress; /* lines have arrived, and none was an error */
 };
 
 static void response_fini(struct response *r)
@@ -32,6 +33,7 @@ static int on_line(struct response *r, const json_t *line, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *id = sw_shown_copy(js_str(line, "id"));
     int64_t code = js_int(line, "code");
 
+    r->in_progress = *error == '\0';
     if (*error != '\0')
         return sw_err_set(err, code < 0 && code > INT_MIN ? (int)code : SW_E_INTERNAL, "%s", error);
     if (r->result == NULL)
@@ -76,10 +78,12 @@ int snapshot_call(struct client *c, const char *operation, const json_t *body,
         .method = "POST", .path = path, .upload_fd = -1, .json = body, .on_data = on_data, .arg = &r
     };
 
-    if (client_stream(c, &s, err) < 0)
+    if (client_stream(c, &s, err) < 0 && !r.in_progress)
         return err->code;
     if (r.result == NULL)
-        return sw_err_set(err, SW_E_UNAVAILABLE, "the operation was interrupted");
+        return sw_err_set(err, SW_E_UNAVAILABLE,
+                          "the operation was interrupted: the leader has changed, or the "
+                          "connection to the daemon was lost");
     if (result != NULL)
         *result = sw_steal(r.result);
     return 0;
