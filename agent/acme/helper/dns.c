@@ -104,10 +104,13 @@ int dns_check_txt(const char *name, const char *value, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs servers = { 0 };
     SW_CLEANUP(sw_strs_fini) struct sw_strs cached = { 0 };
+    const char *zone = name;
     bool seen = false;
 
-    for (const char *zone = name; zone != NULL && servers.n == 0; zone = dns_parent(zone))
+    do {
         (void)lookup(NULL, zone, ns_t_ns, &servers);
+        zone = dns_parent(zone);
+    } while (zone != NULL && servers.n == 0);
     for (size_t i = 0; i < servers.n && i < SERVERS_MAX; i++) {
         SW_CLEANUP(sw_strs_fini) struct sw_strs values = { 0 };
 
