@@ -472,7 +472,8 @@ def acme() -> Seeds:
                 + struct.pack(">HHIH", kind, 1, 0, len(data)) + data)
 
     pem = subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a -keyout - "
-                         "-addext subjectAltName=DNS:a.test".split(), capture_output=True, check=True, timeout=60).stdout
+                         "-addext subjectAltName=DNS:a.test".split(), capture_output=True, check=True,
+                         timeout=60).stdout
     directory = http('{"newNonce":<url>,"newAccount":<url>,"newOrder":<url>,"keyChange":<url>,"revokeCert":<url>,'
                      '"renewalInfo":<url>}')
     ok, pending = http("{}"), order("pending")

@@ -33,7 +33,8 @@ Response = collections.namedtuple("Response", "status headers body")
 
 
 def problem(status, kind, detail, **headers):
-    return Response(status, headers, json.dumps({"type": "urn:ietf:params:acme:error:" + kind, "detail": detail}).encode())
+    return Response(status, headers,
+                    json.dumps({"type": "urn:ietf:params:acme:error:" + kind, "detail": detail}).encode())
 
 
 class Cloudflare:
@@ -44,7 +45,8 @@ class Cloudflare:
         self.records, self.calls, self.failures = [], [], []
 
     def add(self, zone, name, content):
-        self.records.append({"id": secrets.token_hex(16), "zone_name": zone, "type": "TXT", "name": name, "content": content})
+        self.records.append({"id": secrets.token_hex(16), "zone_name": zone, "type": "TXT", "name": name,
+                             "content": content})
         return self.records[-1]
 
     @staticmethod
@@ -191,8 +193,10 @@ class Servers(contextlib.ExitStack):
         self.zones.txt_dir.mkdir()
         self.cert.parent.mkdir()
         (self.folder / "resolv.conf").write_text(f"nameserver {HOST}\n")
-        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=mocks",
-                "-addext", f"subjectAltName=DNS:ca.test,DNS:{CLOUDFLARE},IP:127.0.0.1", "-keyout", self.key, "-out", self.cert)
+        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
+                "-subj", "/CN=mocks",
+                "-addext", f"subjectAltName=DNS:ca.test,DNS:{CLOUDFLARE},IP:127.0.0.1",
+                "-keyout", self.key, "-out", self.cert)
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(self.cert, self.key)
         self.trust = ssl.create_default_context(cafile=self.cert)
@@ -214,7 +218,8 @@ class Servers(contextlib.ExitStack):
         self.stop_pebble()
         config = self.folder / "pebble.json"
         config.write_text(json.dumps({"pebble": {
-            "listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000", "httpPort": 80, "tlsPort": 443,
+            "listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000",
+            "httpPort": 80, "tlsPort": 443,
             "certificate": str(self.cert), "privateKey": str(self.key), "certificateValidityPeriod": lifetime,
             "externalAccountBindingRequired": eab, "externalAccountMACKeys": {EAB_ID: EAB_KEY},
             "retryAfter": {"authz": 1, "order": 1}, "domainBlocklist": ["blocked.test"]}}))

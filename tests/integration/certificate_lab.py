@@ -39,7 +39,8 @@ class Cluster(Https):
 
     def issued(self, name, after=None, timeout=30):
         """Waits for a valid certificate other than after."""
-        return self.wait(name, lambda c: c["State"] == "valid" and c["Fingerprint"] != (after or {}).get("Fingerprint"), timeout)
+        old = after and after["Fingerprint"]
+        return self.wait(name, lambda c: c["State"] == "valid" and c["Fingerprint"] != old, timeout)
 
     def problem(self, name, text, timeout=30):
         return self.wait(name, lambda c: text in c.get("Problem", ""), timeout)
@@ -61,7 +62,8 @@ def start_cluster(name, folder, nodes, managers):
     """The hook "dns" keeps TXT records where the name server finds them."""
     hook = folder / "hooks/dns"
     hook.parent.mkdir()
-    hook.write_text(f'#!/bin/sh\ncd {folder}/txt\ncase $1 in present) touch "./$2$3";; cleanup) rm -f "./$2$3";; esac\n')
+    hook.write_text(f'#!/bin/sh\ncd {folder}/txt\n'
+                    'case $1 in present) touch "./$2$3";; cleanup) rm -f "./$2$3";; esac\n')
     hook.chmod(0o755)
     with pytest.MonkeyPatch.context() as m:
         m.setenv("SWARMD_HOOK_DIR", str(hook.parent))

@@ -4,12 +4,16 @@ import json
 import time
 
 import pytest
+from selenium import webdriver
 
+import browser
 import snapshots
 from acme_servers import HOST, is_order, problem
 from certificate_lab import start_cluster
 from conftest import wait_for
 from test_alerts import serve
+
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
@@ -150,3 +154,17 @@ def test_certificates_come_back_from_a_backup_and_acme_is_held(tmp_path):
         c.swarm("snapshot", "release", "certificates")
         c.served(c.issued("kept.test", kept), node=2)
         assert "sign-me-up" not in [q.kind for q, _ in c.servers.log]
+
+
+def test_visualizer_shows_the_problem(c):
+    c.route("*.page.test")
+    page = browser.start(webdriver, "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")
+    try:
+        page.open(f"http://127.0.0.1:{c.lab.forward(1, 8080)}/")
+        page.sees("#problems button", r"page\.test has a certificate problem")
+        page.click('#problems [data-show^="resource"]')
+        page.sees("#panel", "a wildcard needs validation by DNS")
+        c.route()
+        page.sees("#panel", "It has no problem")
+    finally:
+        page.stop()

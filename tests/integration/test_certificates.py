@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Certificates from the cluster's CA, from files and by ACME, on one node."""
+import contextlib
 import datetime
 import json
 import pathlib
@@ -13,7 +14,8 @@ import debian13
 from acme_servers import DIRECTORY, EAB_ID, EAB_KEY, HOST, TOKEN, Response, is_order, problem
 from certificate_lab import start_cluster
 from certificates import openssl
-from conftest import wait_for
+from conftest import UnixHTTP, wait_for
+from https_lab import SWARM
 
 EC = ("ec", "-pkeyopt", "ec_paramgen_curve:prime256v1")
 
@@ -38,7 +40,8 @@ def c(shared):
 def issue(folder, name, *extensions, by=None, key=EC):
     """Returns the certificate and the key as PEM."""
     signer = ("-CA", folder / f"{by}.crt", "-CAkey", folder / f"{by}.key") if by else ()
-    openssl("req", "-x509", "-newkey", *key, "-nodes", "-subj", f"/CN={name}", *signer, "-keyout", folder / f"{name}.key",
+    openssl("req", "-x509", "-newkey", *key, "-nodes", "-subj", f"/CN={name}", *signer,
+            "-keyout", folder / f"{name}.key",
             "-out", folder / f"{name}.crt", *(word for e in extensions for word in ("-addext", e)))
     return (folder / f"{name}.crt").read_text(), (folder / f"{name}.key").read_text()
 
@@ -70,8 +73,8 @@ def test_cluster_ca_issues_renews_and_rotates(c):
     c.trust(new_root := c.swarm("cert", "ca", "--rotate"))
     assert new_root != root
     c.served(third := c.issued("shop.test", second))
-    expiry = f'swarm_certificate_expiry_timestamp_seconds{{name="shop.test",source="cluster"}} {seconds(third["NotAfter"]):.0f}'
-    assert expiry in c.lab.get(1, 9323, "/metrics")
+    expiry = 'swarm_certificate_expiry_timestamp_seconds{name="shop.test",source="cluster"}'
+    assert f'{expiry} {seconds(third["NotAfter"]):.0f}' in c.lab.get(1, 9323, "/metrics")
     c.route()
     c.wait("shop.test", lambda x: x["State"] == "unused")
     c.swarm("cert", "rm", "shop.test")
@@ -86,17 +89,24 @@ def test_private_names_are_not_sent_to_a_public_ca(c):
     assert c.servers.log == []
 
 
-def test_added_certificate_takes_precedence_until_it_is_removed(c, pki):
+def test_added_certificate_takes_precedence_until_it_is_removed(c, pki, tmp_path):
     c.route("a.own.test")
     issued = c.issued("a.own.test")
-    assert c.swarm("cert", "add", *(pki.folder / f for f in ("leaf.key", "root.crt", "middle.crt", "leaf.crt"))).split() == \
-        ["own.test", "*.own.test"]
+    files = [pki.folder / f for f in ("leaf.key", "root.crt", "middle.crt", "leaf.crt")]
+    assert c.swarm("cert", "add", *files).split() == ["own.test", "*.own.test"]
     c.trust(pki.root)
     c.served(c.issued("*.own.test"), "a.own.test")
     assert "has an added certificate" in c.swarm("cert", "renew", "a.own.test", ok=False)
     audit = c.swarm("system", "audit", "--format", "json")
     assert "/certificates/create" in audit
     assert pki.key.splitlines()[2] not in audit + c.lab.log(1) + json.dumps(c.certificates())
+    subprocess.run([SWARM, "-H", "unix://" + c.lab.sock(1), "doctor", "--report", tmp_path / "report"],
+                   capture_output=True, timeout=60)
+    report = subprocess.check_output(["zcat", "-f", tmp_path / "report"], timeout=10)
+    assert b"node1" in report and b"PRIVATE KEY" not in report
+    with contextlib.closing(UnixHTTP(c.lab.sock(1).replace("swarm.sock", "read-only.sock"), 10)) as read_only:
+        read_only.request("GET", "/certificates")
+        assert read_only.getresponse().status == 403
     c.swarm("cert", "rm", "*.own.test")
     assert "added" not in c.swarm("cert", "ls")
     c.trust()
@@ -120,9 +130,11 @@ def test_pem_is_accepted_as_people_save_it(c, pki, tmp_path):
 
 def test_unusable_files_are_refused_with_the_cause(c, pki, tmp_path):
     names = "subjectAltName=DNS:refused.test"
-    openssl("pkey", "-in", pki.folder / "leaf.key", "-aes128", "-passout", "pass:secret", "-out", tmp_path / "encrypted")
+    openssl("pkey", "-in", pki.folder / "leaf.key", "-aes128", "-passout", "pass:secret",
+            "-out", tmp_path / "encrypted")
     openssl("x509", "-in", pki.folder / "leaf.crt", "-outform", "DER", "-out", tmp_path / "der")
-    openssl("x509", "-in", pki.folder / "leaf.crt", "-key", pki.folder / "leaf.key", "-days", -1, "-out", tmp_path / "old")
+    openssl("x509", "-in", pki.folder / "leaf.crt", "-key", pki.folder / "leaf.key", "-days", -1,
+            "-out", tmp_path / "old")
     cases = {
         "no private key": pki.leaf,
         "no certificate": pki.key,
@@ -171,7 +183,8 @@ def test_http_01_issues_in_a_confined_process(c):
 def test_dns_01_at_cloudflare_with_a_wildcard_cnames_and_paging(c):
     cloudflare, zones = c.servers.cloudflare, c.servers.zones
     others = [cloudflare.add("cf.test", "_acme-challenge.cf.test", f'"other {i}"') for i in range(60)]
-    zones.cnames.update({"_acme-challenge.away.test": "hop.test", "hop.test": "away.sub.cf.test", "*.dyn.cf.test": "ns.test"})
+    zones.cnames.update({"_acme-challenge.away.test": "hop.test", "hop.test": "away.sub.cf.test",
+                         "*.dyn.cf.test": "ns.test"})
     c.swarm("secret", "create", "cloudflare", "-", stdin="wrong-token\n")
     c.use_acme("--dns", "cloudflare:cloudflare")
     assert "in use" in c.swarm("secret", "rm", "cloudflare", ok=False)
@@ -245,7 +258,8 @@ def test_route_ls_says_why_validation_fails_and_a_correction_takes_effect(c):
     zones.addresses["elsewhere.test"] = c.lab.ip(1)
 
     c.lab.run("exec", 1, "--", "nft", "table ip closed { " + " ".join(
-        f"chain {hook} {{ type filter hook {hook} priority raw; tcp dport 80 drop; }};" for hook in ("prerouting", "output")) + "}")
+        f"chain {hook} {{ type filter hook {hook} priority raw; tcp dport 80 drop; }};"
+        for hook in ("prerouting", "output")) + "}")
     try:
         c.route("elsewhere.test", "closed.test")
         c.problem("closed.test", f"port 80 of {c.lab.ip(1)} is closed", 60)
@@ -302,7 +316,8 @@ def test_renewal_information(c, other_pebble):
 
     def urge(request, forward):
         if request.kind == "renewal-info":
-            return Response(200, {}, b'{"suggestedWindow": {"start": "2020-01-01T00:00:00Z", "end": "2020-01-02T00:00:00Z"}}')
+            return Response(200, {}, b'{"suggestedWindow": {"start": "2020-01-01T00:00:00Z", '
+                                     b'"end": "2020-01-02T00:00:00Z"}}')
         if is_order(request, "urgent.test") and "replaces" in request.payload:
             return problem(409, "alreadyReplaced", "the certificate has a replacement order")
 
@@ -314,7 +329,8 @@ def test_renewal_information(c, other_pebble):
     first = c.wait("ari.test", lambda x: start <= seconds(x["RenewAt"]) <= end)
     c.swarm("cert", "renew", "ari.test")
     c.served(c.issued("ari.test", first))
-    assert [(p.get("replaces"), s) for p, s in c.servers.orders("ari.test")] == [(None, 201), (request.path.split("/")[-1], 201)]
+    assert [(p.get("replaces"), s) for p, s in c.servers.orders("ari.test")] == \
+        [(None, 201), (request.path.split("/")[-1], 201)]
 
     other_pebble(debian13.program("pebble"), lifetime=80)
     c.servers.intercept = urge
