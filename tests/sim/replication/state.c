@@ -262,6 +262,13 @@ static bool fail_over(struct state *s, int unused)
            lead(s, PRIMARY_DOWN);
 }
 
+/* This reaches the first resynchronization without a fault. */
+static bool create_alone(struct state *s, int unused)
+{
+    (void)unused;
+    return s->config.epoch == 0 && s->backup_kind == BACKUP_NONE && lead(s, NO_STANDBY);
+}
+
 static bool back_up(struct state *s, int unused)
 {
     (void)unused;
@@ -322,6 +329,7 @@ static const struct event {
     LEADER(RECREATE),
     LEADER(SWITCH),
     { "fail_over", fail_over, 0, false },
+    { "create_alone", create_alone, 0, false },
     { "back_up", back_up, 0, false },
     { "restore", restore, 0, false },
     EACH_NODE(break_link, true),
