@@ -11,7 +11,7 @@ endforeach()
 
 swarm_program(swarmd
     SOURCES main.c agent.c health.c https_proxy.c stop_all.c listeners.c socket_mounts.c daemon_json.c options.c image_source.c
-            disk_requests.c floating_addresses.c volume_mover.c webhook_requests.c
+            disk_requests.c floating_addresses.c standby_images.c volume_mover.c webhook_requests.c
     USES agent_preflight agent_api agent_audit agent_buildkit agent_build agent_member agent_worker agent_container agent_session agent_registry
          agent_image agent_move agent_address agent_replication agent_net agent_dockerd agent_metrics agent_proxy agent_plugin_managed
          agent_volume agent_plugin agent_netd_client agent_event agent_problem agent_tls agent_acme agent_socket agent_sandbox

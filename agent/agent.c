@@ -42,6 +42,7 @@
 #include "agent/session/session.h"
 #include "agent/socket/holder.h"
 #include "agent/socket_mounts.h"
+#include "agent/standby_images.h"
 #include "agent/volume/plugin/plugin_volume.h"
 #include "agent/volume/volume.h"
 #include "agent/volume_mover.h"
@@ -93,6 +94,7 @@ struct agent {
     struct volumes *volumes;
     struct volume_mover mover;
     struct replication *replication;
+    struct standby_images *standby_images;
     struct ctr_table *ctr_table;
     struct standalone_table *standalone_table;
     struct builds *builds;
@@ -363,6 +365,8 @@ static void assign_replicas(void *arg, const void *orders, bool new_session)
     (void)new_session;
     if (a->replication != NULL)
         replication_assign(a->replication, orders);
+    if (a->standby_images != NULL)
+        standby_images_assign(a->standby_images, orders);
 }
 
 static void end_replicas(void *arg)
@@ -388,6 +392,7 @@ static void build_replication(struct agent *a)
                                         .arg = a };
 
     a->replication = replication_new(&o);
+    a->standby_images = standby_images_new(a->loop, &a->puller);
     member_set_topic(a->member, SW_TOPIC_REPLICATED_VOLUMES, &topic);
 }
 
@@ -894,6 +899,7 @@ static void on_end(void *arg)
     addresses_free(sw_steal(a->addresses));
     volume_mover_fini(&a->mover);
     replication_free(sw_steal(a->replication));
+    standby_images_free(sw_steal(a->standby_images));
     node_backup_stop(a->backup);
     event_swarm_free(a->swarm_events);
     a->swarm_events = NULL;

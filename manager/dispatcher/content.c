@@ -7,6 +7,7 @@
 #include "manager/dispatcher/assign.h"
 #include "manager/view/revision.h"
 #include "manager/volume/move/orders.h"
+#include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
 static bool uses(const Swarm__V1__ContainerSpec *c, const Swarm__V1__ContentRequest *req)
@@ -27,7 +28,8 @@ static bool is_authorized(const struct view *v, uint64_t node, const Swarm__V1__
     const struct view_task *t = view_task(v, req->task);
     const Swarm__V1__TaskSpec *spec;
 
-    if (t != NULL && req->registry_auth && volume_move_needs_image(v, node, t))
+    if (t != NULL && req->registry_auth &&
+        (volume_move_needs_image(v, node, t) || replicated_task_needs_image(v, t, node)))
         return true;
     if (t == NULL || node == 0 || t->t->node != node || !assign_is_for_node(t->t) ||
         t->t->desired > SWARM__V1__TASK_STATE__TASK_COMPLETE)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/units.h"
+#include "common/rules/task_status.h"
 #include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 
@@ -161,23 +162,44 @@ int replicated_volume_check_network(const struct view *v, struct sw_err *err)
                       "replication needs an encrypted ingress network, and this swarm has none");
 }
 
+bool replicated_volume_is_lost(const Swarm__V1__ReplicatedVolume *record)
+{
+    return record != NULL && record->unavailable[0] != '\0' &&
+           strncmp(record->unavailable, SW_TASK_REPLICA_PLANNED, strlen(SW_TASK_REPLICA_PLANNED)) !=
+               0;
+}
+
+static void forget_copies(const struct view *v, const Swarm__V1__Resource *r, bool from_local,
+                          struct txn *x)
+{
+    const Swarm__V1__ReplicatedVolume *old = replicated_volume_of(v, r);
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+
+    record.config = &config;
+    record.labels = old->labels;
+    record.n_labels = old->n_labels;
+    record.size_bytes = old->size_bytes;
+    record.restored_ns = view_cluster(v)->restored_ns;
+    record.from_local = from_local;
+    resource_update(x, r, &record);
+}
+
+void replicated_volume_rebuild(const struct view *v, const char *name, struct txn *x)
+{
+    forget_copies(v, resource_find(v, RESOURCE_REPLICATED_VOLUME, name), true, x);
+}
+
 void replicated_volumes_reset(const struct view *v, struct txn *x)
 {
     replicated_volume_each(r, v)
     {
         const Swarm__V1__ReplicatedVolume *old = replicated_volume_of(v, r);
-        Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
-        Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
 
-        record.config = &config;
-        record.labels = old->labels;
-        record.n_labels = old->n_labels;
-        record.size_bytes = old->size_bytes;
-        record.from_local = old->from_local || old->config->state > REPLICA_STATE(CREATING);
         if (old->config->state == REPLICA_STATE(REMOVING) || old->to_local != 0)
             resource_delete(x, r);
         else
-            resource_update(x, r, &record);
+            forget_copies(v, r, old->from_local || old->config->state > REPLICA_STATE(CREATING), x);
         txn_mark(x);
     }
 }

@@ -60,6 +60,12 @@ const struct view_node *replicated_volume_namesake(const struct view *v, const c
  * carries the replication traffic; SW_E_PRECONDITION. */
 int replicated_volume_check_network(const struct view *v, struct sw_err *err);
 
+/** replicated_volume_is_lost() - true if @record (may be NULL) is unavailable for another reason than its
+ * creation, a move or a conversion. */
+bool replicated_volume_is_lost(const Swarm__V1__ReplicatedVolume *record);
+/** replicated_volume_rebuild() - make the volume @name start again from the local volume of that name. Its
+ * present copies become orphans, and are kept. */
+void replicated_volume_rebuild(const struct view *v, const char *name, struct txn *x);
 /** replicated_volumes_reset() - for a cluster that is rebuilt on new machines: forget all copies. Each
  * volume then waits for a local volume of its name, and is converted from that. */
 void replicated_volumes_reset(const struct view *v, struct txn *x);

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/task_status.h"
 #include "common/template/service.h"
+#include "manager/view/status.h"
 #include "manager/volume/record.h"
 
 bool replicated_mounts_any(const Swarm__V1__TaskSpec *spec)
@@ -164,6 +165,22 @@ bool replicated_task_is_at_primary(const struct view *v, const struct view_task 
     return false;
 }
 
+bool replicated_task_needs_image(const struct view *v, const struct view_task *t, uint64_t node)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+
+    if (node != 0 && t->service != NULL && status_wanted(t->t) &&
+        status_state(t->t) == SWARM__V1__TASK_STATE__TASK_RUNNING)
+        replicated_task_volumes(t, &names);
+    for (size_t i = 0; i < names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, names.v[i]);
+
+        if (record != NULL && record->config->standby == node)
+            return true;
+    }
+    return false;
+}
+
 bool replicated_task_is_converted(const struct view *v, const struct view_task *t)
 {
     const Swarm__V1__ReplicatedVolume *as_local = replicated_volume_of(v, mounted_as_local(v, t));
@@ -194,6 +211,8 @@ char *replicated_task_stop_reason(const struct view *v, const struct view_task *
 
         if (record == NULL)
             continue;
+        if (record->config->primary == 0)
+            return sw_asprintf("stopped because volume %s is being created again", names.v[i]);
         if (record->config->primary != t->t->node)
             return sw_asprintf("stopped because volume %s is now on %s", names.v[i],
                                record->primary_hostname);

@@ -18,6 +18,7 @@ struct tracked_volume {
     struct sw_list queue_link; /* in replicator.dirty or replicator.waiting, or in neither */
     struct key_set tasks;      /* that mount it; see users_refresh() */
     struct key_set services;
+    bool tasks_changed;      /* the standby may need other images */
     int64_t stalled_ns;      /* since when the nodes have made no progress; 0: they do */
     int64_t standby_lost_ns; /* since when the standby is down or failing; 0: it is not */
     int64_t pending_ns;      /* since when it is PENDING; 0: it is not */
@@ -122,7 +123,7 @@ Swarm__V1__ReplicatedVolume *review_new_record(const struct view *v, uint64_t si
 /** review_retire() - add a REMOVING record to @x, which makes the nodes delete the copies of @record. */
 void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume *record,
                    struct txn *x);
-/** review_find_orphan() - the newest copy named @name that belongs to no record, or NULL. */
+/** review_find_orphan() - the newest copy with the name or id @name that belongs to no record, or NULL. */
 const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, const char *name);
 
 /* ---- describe.c ---- */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/rules/shown_text.h"
+#include "manager/volume/replicated/tasks.h"
 #include "manager/volume/replicator/loop.h"
 #include "proto/pb.h"
 
@@ -44,6 +45,37 @@ static void fill_member(const struct view *v, Swarm__V1__ReplicaOrder *o,
     o->to_local = record->to_local;
 }
 
+static void add_image(Swarm__V1__ReplicaOrders *orders, const struct view_task *t)
+{
+    const Swarm__V1__ContainerSpec *c = view_task_spec(t, NULL)->container;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__StandbyImage *image = pb_new(&swarm__v1__standby_image__descriptor);
+
+    image->reference =
+        sw_asprintf("%s%s%s", c->image, c->image_digest[0] != '\0' ? "@" : "", c->image_digest);
+    image->task = t->service->s->spec->registry_auth[0] != '\0' ? t->o->key : 0;
+    if (orders->images == NULL)
+        orders->images = pb_new(&swarm__v1__standby_images__descriptor);
+    for (size_t i = 0; i < orders->images->n_images; i++) {
+        if (strcmp(orders->images->images[i]->reference, image->reference) == 0)
+            return;
+    }
+    pb_add(&orders->images->n_images, &orders->images->images, sw_steal(image));
+}
+
+static void add_images(const struct replicator *r, Swarm__V1__ReplicaOrders *orders,
+                       const char *name, uint64_t node)
+{
+    const struct tracked_volume *volume = sw_strmap_get(&r->volumes, name);
+
+    for (size_t i = 0; volume != NULL && i < volume->tasks.n; i++) {
+        const struct view_task *t = view_task(r->view, volume->tasks.v[i]);
+
+        if (t != NULL && replicated_task_needs_image(r->view, t, node))
+            add_image(orders, t);
+    }
+}
+
 /* Rule 10: an old copy is kept until there are two current ones again. */
 static bool may_delete_former(const Swarm__V1__ReplicatedVolume *record, bool hold)
 {
@@ -78,6 +110,7 @@ Swarm__V1__ReplicaOrders *replicator_orders(const struct replicator *r, uint64_t
             pb_set_string(&o->name, stored->name);
             o->hold = hold;
             fill_member(r->view, o, record);
+            add_images(r, orders, stored->name, node);
         } else if (is_former(record, node) && may_delete_former(record, hold)) {
             add_order(orders, record, node)->config->state = REPLICA_STATE(REMOVING);
         }

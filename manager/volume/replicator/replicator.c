@@ -164,8 +164,12 @@ void replicator_note(struct replicator *r, const struct view_change *c)
 
 static void examine(struct replicator *r, struct tracked_volume *volume, struct txn *x)
 {
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(r->view, volume->name);
     size_t changes = txn_len(x);
 
+    if (volume->tasks_changed && record != NULL && record->config->standby != 0)
+        send_orders(r, record->config->standby);
+    volume->tasks_changed = false;
     /* If the transaction is refused, the next tick repeats it. */
     if (review_volume(r, volume, x) || txn_len(x) > changes)
         sw_list_push_back(&r->waiting, &volume->queue_link);

@@ -143,7 +143,8 @@ const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, c
         for (size_t i = 0; i < reports->n_copies; i++) {
             const Swarm__V1__ReplicaReport *copy = reports->copies[i];
 
-            if (strcmp(copy->name, name) == 0 && replicator_is_orphan(r, copy) &&
+            if ((strcmp(copy->name, name) == 0 || strcmp(copy->id, name) == 0) &&
+                replicator_is_orphan(r, copy) &&
                 (best == NULL || copy->accepted->epoch > best->accepted->epoch))
                 best = copy;
         }

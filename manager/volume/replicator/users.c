@@ -41,9 +41,10 @@ void users_add_task(struct replicator *r, const struct view_task *t)
 
     replicated_task_volumes(t, &names);
     for (size_t i = 0; i < names.n; i++) {
-        struct key_set *tasks = &replicator_track(r, names.v[i])->tasks;
+        struct tracked_volume *volume = replicator_track(r, names.v[i]);
 
-        key_set_add(&tasks->v, &tasks->n, t->o->key);
+        key_set_add(&volume->tasks.v, &volume->tasks.n, t->o->key);
+        volume->tasks_changed = true;
     }
 }
 

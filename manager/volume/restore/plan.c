@@ -50,12 +50,14 @@ static const struct view_node *source_of(const struct plan *p, const json_t *ent
     return o != NULL ? view_as_node(o) : NULL;
 }
 
-/* Return: NULL unless @name is a replicated volume that has a primary. */
+/* Return: NULL unless @name is a replicated volume whose primary works. */
 static const struct view_node *primary_of(const struct plan *p, const char *name)
 {
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(p->v, name);
 
-    return record != NULL ? view_node(p->v, record->config->primary) : NULL;
+    return record != NULL && !replicated_volume_is_lost(record)
+               ? view_node(p->v, record->config->primary)
+               : NULL;
 }
 
 /* ---- the entries ----------------------------------------------------------------------------- */
@@ -180,7 +182,7 @@ static const struct view_node *find_holder(const struct plan *p, const char *nam
         if (local_volume_on(node, name) != NULL)
             return node;
     }
-    return primary_of(p, name);
+    return NULL;
 }
 
 /* Return: the node on which the volume belongs; NULL if that is down or was removed. */
@@ -191,9 +193,45 @@ static const struct view_node *home_of(const struct plan *p, const struct item *
 
     if (primary_of(p, item->name) != NULL)
         return primary_of(p, item->name);
+    if (replicated_volume_find(p->v, item->name) != NULL)
+        return NULL;
     if (copy != NULL)
         home = view_node(p->v, copy->node != 0 ? copy->node : copy->former_node);
     return volume_node_is_down(home) ? NULL : home;
+}
+
+static bool mounts_replicated(const Swarm__V1__ContainerSpec *c, const char *name)
+{
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (c->mounts[i]->replicated && strcmp(c->mounts[i]->source, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A replicated volume that is lost is restored as a local one, whose node becomes its new primary. */
+static int check_new_primary(const struct plan *p, const char *name, const struct view_node *node,
+                             struct sw_err *err)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(p->v, name);
+
+    if (!replicated_volume_is_lost(record))
+        return 0;
+    if (replicated_volume_is_member(record, node->o->key))
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "node %s has a copy of volume %s; promote that, or remove the volume first",
+            volume_node_name(node), name);
+    sw_list_each(l, view_list(p->v, VIEW_SERVICE))
+    {
+        const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (mounts_replicated(s->spec->task->container, name) && !volume_use_allows(s->spec, node))
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "the constraints of service %s exclude node %s",
+                              s->spec->annotations->name, volume_node_name(node));
+    }
+    return 0;
 }
 
 static int check_node(const struct plan *p, const struct view_node *node, struct sw_err *err)
@@ -208,6 +246,8 @@ static int check_node(const struct plan *p, const struct view_node *node, struct
         const Swarm__V1__Volume *record = volume_record(p->v, p->r->volumes[i]->name);
         const struct view_node *primary = primary_of(p, p->r->volumes[i]->name);
 
+        if (check_new_primary(p, p->r->volumes[i]->name, node, err) < 0)
+            return err->code;
         if (primary != NULL && primary != node)
             return sw_err_set(err, SW_E_PRECONDITION,
                               "volume %s is replicated, and can only be restored on its primary %s",
@@ -395,7 +435,10 @@ static int add_reference(struct plan *p, const char *reference, struct sw_err *e
         return err->code;
     if (item.name[0] == '\0') {
         item.name = manifest_str(item.entry, "Name");
-        item.replaced = primary_of(p, item.name) == NULL ? find_replaced(p, item.entry) : NULL;
+        item.replaced =
+            replicated_volume_find(p->v, item.name) == NULL ? find_replaced(p, item.entry) : NULL;
+    } else if (replicated_volume_find(p->v, item.name) != NULL) {
+        return sw_err_set(err, SW_E_CONFLICT, "a replicated volume is already named %s", item.name);
     } else if ((holder = find_holder(p, item.name)) != NULL) {
         return sw_err_set(err, SW_E_CONFLICT, "node %s already has a volume named %s",
                           volume_node_name(holder), item.name);

@@ -168,6 +168,34 @@ static int make_current(const struct view *v, Swarm__V1__VolumeRestore *r,
     return 0;
 }
 
+static bool has_replica(const struct view *v, uint64_t node, const char *name)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, name);
+
+    return record != NULL && replicated_volume_is_member(record, node);
+}
+
+/* A volume that works again has newer data than the backup, so it is not replaced. */
+static int rebuild_replicated(const struct view *v, Swarm__V1__VolumeRestore *r, const char *name,
+                              struct txn *x, struct sw_err *err)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, name);
+
+    if (record == NULL || record->from_local || has_replica(v, r->node, name))
+        return 0;
+    if (!replicated_volume_is_lost(record))
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "volume %s has become available again and was not replaced; the restored "
+                          "files are in %s/%s",
+                          name, r->hostname, name);
+    replicated_volume_rebuild(v, name, x);
+    pb_add(&r->n_notes, &r->notes,
+           sw_asprintf("volume %s is now being replicated again; former copies that return are "
+                       "kept until you run: swarm volume rm %s",
+                       name, record->id));
+    return 0;
+}
+
 int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, int64_t now_ns,
                             struct txn *x, struct sw_err *err)
 {
@@ -177,8 +205,7 @@ int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, i
         return sw_err_set(err, SW_E_NOT_FOUND, "node %s was removed", r->hostname);
     for (size_t i = 0; i < r->n_volumes; i++) {
         if (local_volume_on(node, r->volumes[i]->name) == NULL &&
-            local_volume_list_is_complete(node) &&
-            replicated_volume_find(v, r->volumes[i]->name) == NULL)
+            local_volume_list_is_complete(node) && !has_replica(v, r->node, r->volumes[i]->name))
             return sw_err_set(err, SW_E_UNAVAILABLE,
                               "node %s does not report the restored volume %s", r->hostname,
                               r->volumes[i]->name);
@@ -189,6 +216,10 @@ int volume_restore_activate(const struct view *v, Swarm__V1__VolumeRestore *r, i
 
         if (r->volumes[i]->replaces[0] != '\0' && (copy == NULL || copy->n_users == 0))
             return make_current(v, r, r->volumes[i], now_ns, x, err);
+    }
+    for (size_t i = 0; i < r->n_volumes; i++) {
+        if (rebuild_replicated(v, r, r->volumes[i]->name, x, err) < 0)
+            return err->code;
     }
     r->stage = RESTORE_STAGE(COMPLETE);
     delete_oldest(v, x);

@@ -1,2 +1,2 @@
 swarm_test(test_replicator SOURCES test_replicator.c world.c
-           USES sim_model sim_drbd manager_volume_replicator manager_control manager_problems manager_visualizer)
+           USES sim_model sim_drbd manager_volume_replicator manager_volume_restore manager_control manager_problems manager_visualizer)

@@ -11,6 +11,7 @@
 #include "manager/control/replicated/mounts.h"
 #include "manager/problems/resources.h"
 #include "manager/visualizer/volumes.h"
+#include "manager/volume/restore/restore.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/volume/replicator/world.h"
 
@@ -144,6 +145,19 @@ static void protected_volume_causes_no_writes_even_after_an_election(void **stat
     world_new_leader(&w);
     world_run(&w, 60);
     assert_int_equal(w.m.index, index);
+}
+
+static void standby_is_asked_for_the_image_that_runs(void **state)
+{
+    Swarm__V1__Service *s = model_edit(&w.m, deploy_db());
+
+    (void)state;
+    build_image(s, "db:2");
+    model_update(&w.m, s);
+    world_run(&w, 10);
+    assert_int_equal(w.nodes[1].orders->images->n_images, 1);
+    assert_string_equal(w.nodes[1].orders->images->images[0]->reference, "db:2");
+    assert_null(w.nodes[2].orders->images);
 }
 
 static void copies_are_in_different_zones(void **state)
@@ -635,6 +649,65 @@ static void rebuilt_cluster_converts_the_restored_local_volume(void **state)
     assert_int_equal(runs_on(db), 2);
 }
 
+#define DIGEST "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+
+/* Takes the volume's nodes down, and restores it from a backup up to the last stage. */
+static Swarm__V1__VolumeRestore *restore_after_losing_both_nodes(void)
+{
+    Swarm__V1__VolumeRestore *r = pb_new(&swarm__v1__volume_restore__descriptor);
+    json_auto_t *manifest = json_pack("{s:[{s:s,s:s,s:s,s:s,s:s,s:i}]}", "Volumes", "Name", "data",
+                                      "Driver", "replicated", "Snapshot", DIGEST, "SHA256", DIGEST,
+                                      "File", "/data.tar", "Size", 1);
+
+    world_power(&w, 0, false);
+    power(1, false, 5);
+    pb_add(&r->n_references, &r->references, sw_strdup("data"));
+    assert_int_equal(volume_restore_plan(w.m.view, manifest, r, &err), 0);
+    assert_string_equal(r->hostname, "n2");
+    world_list_local(&w, 2, "data");
+    return r;
+}
+
+static int activate(Swarm__V1__VolumeRestore *r)
+{
+    struct txn *x = model_begin(&w.m);
+    int result = volume_restore_activate(w.m.view, r, w.m.now_ns, x, &err);
+
+    model_commit(&w.m, x);
+    return result;
+}
+
+static void lost_volume_is_restored_on_another_node_and_its_copies_are_kept(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRestore *r = restore_after_losing_both_nodes();
+
+    (void)state;
+    assert_int_equal(activate(r), 0);
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 2);
+    world_list_local(&w, 2, NULL);
+    power(0, true, 10);
+    assert_volume("data", "protected n2 n0");
+    assert_true(has_files(0));
+    assert_int_equal(request(REPLICATOR_REMOVE, w.volumes[0].id, -1, 0), 0);
+    world_run(&w, 5);
+    assert_false(has_files(0));
+    assert_volume("data", "protected n2 n0");
+}
+
+static void volume_that_returns_during_a_restore_is_not_replaced(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRestore *r = restore_after_losing_both_nodes();
+
+    (void)state;
+    world_power(&w, 0, true);
+    power(1, true, 15);
+    assert_int_equal(activate(r), SW_E_CONFLICT);
+    assert_int_equal(runs_on(db), 0);
+}
+
 /* ---- mounts ---- */
 
 /* Return: whether the first mount is replicated. err.msg gets the first warning. */
@@ -768,6 +841,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(protected_volume_causes_no_writes_even_after_an_election),
+        TEST(standby_is_asked_for_the_image_that_runs),
         TEST(copies_are_in_different_zones),
         TEST(copies_follow_the_constraints_of_the_service),
         TEST(nodes_without_drbd_or_space_are_named),
@@ -797,6 +871,8 @@ int main(void)
         TEST(restored_record_waits_for_the_node_that_took_over),
         TEST(volume_that_the_backup_lacks_is_adopted),
         TEST(rebuilt_cluster_converts_the_restored_local_volume),
+        TEST(lost_volume_is_restored_on_another_node_and_its_copies_are_kept),
+        TEST(volume_that_returns_during_a_restore_is_not_replaced),
         TEST(service_of_an_earlier_release_keeps_its_plugin),
         TEST(earlier_releases_get_no_copy_and_block_the_feature_as_managers),
         TEST(random_faults_lose_no_write_and_heal),
