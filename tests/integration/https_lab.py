@@ -35,7 +35,8 @@ class Https:
 
     def trust(self, root=None):
         """Verifies servers against the PEM text root, by default that of the cluster's CA."""
-        root = root or wait_for("the CA", lambda: self.lab.api("GET", "/certificates/ca", node=self.manager))["Certificate"]
+        if not root:
+            root = wait_for("the CA", lambda: self.lab.api("GET", "/certificates/ca", node=self.manager))["Certificate"]
         self.tls = ssl.create_default_context(cadata=root)
 
     def create(self, name, *options, ok=True):

@@ -180,8 +180,8 @@ def heap_has(pid, needle):
 def test_a_worker_gets_keys_only_with_the_label(https):
     lab = https.lab
     pem = subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                          "-subj", "/CN=own.test", "-addext", "subjectAltName=DNS:own.test", "-days", "90", "-keyout", "-"],
-                         check=True, text=True, capture_output=True, timeout=30).stdout
+                          "-subj", "/CN=own.test", "-addext", "subjectAltName=DNS:own.test", "-days", "90",
+                          "-keyout", "-"], check=True, text=True, capture_output=True, timeout=30).stdout
     key = pem.splitlines()[2]
     own = Https(lab)
     own.trust(pem[pem.index("-----BEGIN CERTIFICATE"):])
@@ -194,7 +194,8 @@ def test_a_worker_gets_keys_only_with_the_label(https):
         own.expect("own.test", "own", node=3)
         assert [heap_has(lab.pid("swarmd", node), key.encode()) for node in (2, 3)] == [True, False]
         https.swarm("node", "update", "--label-rm", "swarm.https", "node2")
-        wait_for("the proxy to stop", lambda: not lab.api("GET", '/containers/json?filters={"name":["swarm-proxy"]}', node=2))
+        wait_for("the proxy to stop",
+                 lambda: not lab.api("GET", '/containers/json?filters={"name":["swarm-proxy"]}', node=2))
     files = subprocess.run(["grep", "-rlsF", "-D", "skip", "-e", key, f"/var/lib/swarm-lab/{lab.name}"],
                            capture_output=True, timeout=60)
     assert not files.stdout
