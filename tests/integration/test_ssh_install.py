@@ -73,3 +73,21 @@ def test_stack_deploy_builds_a_project_of_the_laptop_for_all_nodes(lab, machines
     for node in (1, 2, 3):
         wait_for(f"the page on node{node}", lambda n=node: "Hello laptop" in (lab.get(n, 8085) or ""))
     machines.client("swarm stack rm site; rm -r project")
+
+
+@step(test_the_five_commands_of_the_first_page)
+def test_node_add_installs_haproxy_on_a_manager_of_a_swarm_with_https(lab, machines):
+    """The machine's own HAProxy is moved into a package, which a local repository offers only later."""
+    machines.sh(2, """mkdir -p /tmp/repo/p/DEBIAN /tmp/repo/p/usr/sbin; cd /tmp/repo; mv /usr/sbin/haproxy p/usr/sbin
+        printf '%s: %s\\n' Package haproxy Version 2.6 Architecture all Maintainer x Description x >p/DEBIAN/control
+        dpkg-deb -Znone --build p p.deb
+        printf '%s: %s\\n' Filename ./p.deb Size $(stat -c %s p.deb) SHA256 $(sha256sum p.deb | cut -c -64) |
+            cat p/DEBIAN/control - >Packages""")
+    add = f"cd /mnt/share/current; swarm node add --manager ann@{lab.ip(2)}"
+    machines.client("swarm https enable")
+    assert "needs the package haproxy" in machines.client("swarm node promote node2")
+    assert re.search("WARNING: .*could not install haproxy", machines.client(add))
+    machines.sh(2, "echo 'deb [trusted=yes] file:/tmp/repo ./' >/etc/apt/sources.list")
+    assert "installing haproxy" in machines.client(add)
+    wait_for("its proxy", lambda: re.search("node2 +serving", machines.client("swarm https status")), 60)
+    machines.client("swarm https disable")

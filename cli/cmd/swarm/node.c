@@ -9,6 +9,7 @@
 #include "cli/cmd/resource/volume_move.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/swarm/node_ping.h"
+#include "cli/cmd/swarm/node_programs.h"
 #include "cli/cmd/swarm/setup.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
@@ -320,6 +321,7 @@ static int run_promote(struct cli *cli, const struct args *args, struct sw_err *
         else
             printf("Node %s promoted to a manager in the swarm.\n", name);
     }
+    node_programs_remind(cli);
     return 0;
 }
 

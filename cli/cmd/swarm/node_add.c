@@ -2,6 +2,7 @@
  * node_add.c - "node add": install swarmd over SSH and join the machine to the current swarm. */
 #include <string.h>
 
+#include "cli/cmd/swarm/node_programs.h"
 #include "cli/cmd/swarm/setup.h"
 #include "cli/cmd/swarm/swarm.h"
 #include "cli/provision/destination.h"
@@ -159,7 +160,10 @@ static int add_machine(struct add *a, const char *destination, struct sw_err *er
     int r;
 
     if (setup_connect(a->setup, destination, &m, &facts, err) < 0 ||
-        setup_install_replication(m, a->args, err) < 0 || make_member(a, m, &facts, err) < 0 ||
+        setup_install_replication(m, a->args, err) < 0)
+        return err->code;
+    node_programs_install(a->cli, m, a->manager, args_list(a->args, "label"));
+    if (make_member(a, m, &facts, err) < 0 ||
         setup_label_node(a->cli, facts.node, destination, args_list(a->args, "label"), a->manager,
                          err) < 0)
         return err->code;
