@@ -179,7 +179,8 @@ def test_commands_run_before_and_after(lab):
 
 def test_restore_restarts_the_users_and_keeps_the_replaced_files(lab):
     top = create(lab, "data", WORKER, value=b"new\n")
-    task = service(lab, "task", GRACEFUL, "--restart-condition=none", "--stop-grace-period=30s", "--exclusive", a="data")
+    task = service(lab, "task", GRACEFUL, "--restart-condition=none", "--stop-grace-period=30s", "--exclusive",
+                   a="data")
     lab.docker("run", "-d", "--rm", "--name=alone", "-v", "data:/a", "busybox:1", "sh", "-c", GRACEFUL, "alone",
                node=WORKER)
     lab.docker("create", "--name=created", "-v", "data:/a", "busybox:1", "cat", "/a/value", node=WORKER)

@@ -95,6 +95,17 @@ def test_restore_in_place_under_a_new_name_and_on_another_node(lab):
     assert value.read_text() == "later"
 
 
+@pytest.mark.slow
+def test_failure_of_the_command_after_the_copy_is_a_problem_but_keeps_the_backup(lab):
+    value = service(lab, "hooked", "--label=swarm.backup.after=cat /data/unlock")
+    snapshots.create(lab)
+    assert "on node node4: the command of swarm.backup.after failed in hooked.1." in snapshots.status(lab)["Problem"]
+    restore(lab, "--name", "unhooked", "hooked")
+    value.with_name("unlock").touch()
+    snapshots.create(lab)
+    assert not snapshots.status(lab).get("Problem")
+
+
 @contextlib.contextmanager
 def stalled_download(lab):
     """Yields a function that waits until restic is blocked while it reads the volume."""
@@ -168,8 +179,8 @@ def test_canceled_restore_changes_nothing(lab):
 
 @pytest.mark.slow
 def test_database_of_a_dead_node_is_restored_with_the_other_volumes_of_its_task(lab):
-    with contextlib.closing(Database(lab, WORKER, "--label=swarm.lost-volume=wait", "--mount=source=extra,target=/extra",
-                                     "--mount=source=cache,target=/cache,volume-label=swarm.backup=off")) as db:
+    mounts = "--mount=source=extra,target=/extra", "--mount=source=cache,target=/cache,volume-label=swarm.backup=off"
+    with contextlib.closing(Database(lab, WORKER, "--label=swarm.lost-volume=wait", *mounts)) as db:
         (files(lab, "extra") / "value").write_text("saved")
         db.start_bench()
         committed = int(db.query("select count(*) from numbered"))
@@ -185,4 +196,4 @@ def test_database_of_a_dead_node_is_restored_with_the_other_volumes_of_its_task(
         lab.run("start", WORKER)
         wait_connected(lab, WORKER)
         copies = lab.api("GET", "/nodes/volumes/copies?name=pgdata")
-        assert sorted((c["State"], c["Hostname"] == "node4") for c in copies) == [("current", False), ("outdated", True)]
+        assert {c["State"]: c["Hostname"] == "node4" for c in copies} == {"current": False, "outdated": True}

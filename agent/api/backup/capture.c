@@ -117,10 +117,17 @@ void backup_drop_capture(struct node_backup *b, const char *why)
 
 /* ---- the result ------------------------------------------------------------------------------ */
 
-static json_t *result_json(struct capture *c)
+/* @after_failed: NULL if the "after" commands have succeeded. The copy is good in any case. */
+static json_t *result_json(struct capture *c, const struct sw_err *after_failed)
 {
     json_t *warnings = json_array();
 
+    if (after_failed != NULL) {
+        struct sw_err shown = *after_failed;
+
+        sw_text_repair(shown.msg);
+        (void)json_array_append_new(warnings, json_string(shown.msg));
+    }
     for (size_t i = 0; i < c->names.n; i++) {
         const struct local_copy_result *r = local_copy_result(c->copy, i);
 
@@ -146,10 +153,6 @@ static void on_after(void *arg, const struct sw_err *failed)
     struct capture *c = arg;
 
     c->owes_after = false;
-    if (failed != NULL) {
-        fail(c, failed->msg);
-        return;
-    }
     for (size_t i = 0; i < c->names.n; i++)
         c->uses_disk |= local_copy_result(c->copy, i)->path != NULL &&
                         sw_strs_has(&c->paused_names, c->names.v[i]);
@@ -157,7 +160,7 @@ static void on_after(void *arg, const struct sw_err *failed)
         log_info("containers were paused for a backup volume=%s pause_ms=%lld", c->names.v[0],
                  (long long)(c->longest_pause_ns / SW_NS_PER_MS));
     go(c, READY);
-    (void)http_stream_json(c->req, result_json(c));
+    (void)http_stream_json(c->req, result_json(c, failed));
     http_stream_end(sw_steal(c->req));
 }
 

@@ -128,6 +128,7 @@ int backup_create(struct operation *op, json_t **result, struct sw_err *err)
     (void)json_object_del(b.manifest, "Nodes");
     *result = json_pack("{s:s#,s:O}", "ID", manifest_str(item, "Snapshot"), MANIFEST_ID_CHARS,
                         "Manifest", b.manifest);
+    (void)json_object_set(*result, "Warning", b.volume_warning);
     if (prune_and_check(op, &failure) < 0) {
         operation_status(op, "repository", failure.msg);
         (void)json_object_set_new(*result, "MaintenanceError", operation_text(failure.msg));

@@ -256,7 +256,11 @@ static int capture_group(struct node *n, const json_t *group, json_t **out, stru
                           "the node's description of its volumes is malformed or too large");
     json_array_foreach(json_object_get(capture, "Warnings"), i, each)
     {
+        const json_t *all = json_object_get(n->b->manifest, "Warnings");
+
         warn(n, json_string_value(each));
+        if (n->b->volume_warning == NULL)
+            n->b->volume_warning = json_array_get(all, json_array_size(all) - 1);
     }
     *out = json_incref(capture);
     return 0;

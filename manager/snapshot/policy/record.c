@@ -102,6 +102,9 @@ static void set_backup(Swarm__V1__SnapshotStatus *s, const struct snapshot_outco
     s->backup_ns = o->started_ns;
     s->duration_ns = SW_MAX(o->ended_ns - o->started_ns, 0);
     set_missing(s, json_object_get(o->result, "Manifest"));
+    if (s->warning[0] == '\0')
+        s->warning_ns = o->ended_ns;
+    set_text(&s->warning, manifest_str(o->result, "Warning"));
     set_text(&s->maintenance_error, manifest_str(o->result, "MaintenanceError"));
     s->locked = json_is_true(json_object_get(o->result, "Locked"));
     if (s->maintenance_error[0] == '\0') {

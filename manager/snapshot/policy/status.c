@@ -86,8 +86,12 @@ int64_t snapshot_failure(const Swarm__V1__SnapshotStatus *status, struct sw_buf 
         return status->failing_ns;
     }
     if (status->maintenance_error[0] == '\0' ||
-        (status->locked && status->ended_ns - status->maintenance_ns < HOUR_NS))
-        return 0;
+        (status->locked && status->ended_ns - status->maintenance_ns < HOUR_NS)) {
+        if (status->warning[0] == '\0')
+            return 0;
+        sw_buf_printf(text, "backup %s was written, but on %s", status->backup_id, status->warning);
+        return status->warning_ns;
+    }
     sw_buf_printf(text, "backup %s was written, but checking and pruning the repository failed: %s",
                   status->backup_id, status->maintenance_error);
     return status->maintenance_ns;
