@@ -14,9 +14,17 @@
 
 #define CONFIG_DIR "/etc/haproxy"
 #define CONFIG     CONFIG_DIR "/haproxy.cfg"
+#define TLS_CONFIG CONFIG_DIR "/openssl.cnf"
 /* Distributions do not assign this ID. A process of the same user could read the private keys. */
 #define USER        "65443:65443"
 #define THREADS_MAX 8 /* OpenSSL 3.0 gets slower with more */
+
+/* OpenSSL would encode and encrypt two session tickets in each handshake, and HAProxy has no option for
+ * their number. */
+static const char tls_config[] = "openssl_conf = init\n"
+                                 "[init]\nssl_conf = ssl\n"
+                                 "[ssl]\nsystem_default = tls\n"
+                                 "[tls]\nNumTickets = 1\n";
 
 static const char *find_program(void)
 {
@@ -41,7 +49,7 @@ unsigned proxy_container_backends(const Swarm__V1__ContainerConfig *config)
     return backends == 0 ? 1 : (unsigned)SW_MIN(backends, (uint64_t)PROXY_BACKENDS_MAX);
 }
 
-/* haproxy.cfg refers to these variables. */
+/* haproxy.cfg refers to the variables PROXY_*. */
 static void set_environment(Swarm__V1__ContainerSpec *c, unsigned backends)
 {
     const bool ip6 = access("/proc/sys/net/ipv6", F_OK) == 0;
@@ -52,6 +60,7 @@ static void set_environment(Swarm__V1__ContainerSpec *c, unsigned backends)
         threads = SW_MIN(CPU_COUNT(&cpus), THREADS_MAX);
     pb_add(&c->n_env, &c->env, sw_asprintf(SW_PROXY_ENV_BACKENDS "=%u", backends));
     pb_add(&c->n_env, &c->env, sw_asprintf("PROXY_THREADS=%d", threads));
+    pb_add(&c->n_env, &c->env, sw_strdup("OPENSSL_CONF=" TLS_CONFIG));
     pb_add(&c->n_env, &c->env, sw_strdup("PROXY_SOCKET=" PROXY_SOCKET));
     pb_add(&c->n_env, &c->env, sw_asprintf("PROXY_HTTP=0.0.0.0:80%s", ip6 ? ",:::80" : ""));
     pb_add(&c->n_env, &c->env, sw_asprintf("PROXY_HTTPS=0.0.0.0:443%s", ip6 ? ",:::443" : ""));
@@ -84,7 +93,8 @@ static void set_mounts(Swarm__V1__ContainerSpec *c)
 
 static void set_process(Swarm__V1__ContainerSpec *c, const char *program)
 {
-    const char *const command[] = { program, "-db", "-f", CONFIG };
+    /* Without the shared pools of -dMglobal, most buffers go through malloc() under load. */
+    const char *const command[] = { program, "-db", "-dMglobal", "-f", CONFIG };
     Swarm__V1__Ulimit *no_core = pb_new(&swarm__v1__ulimit__descriptor);
 
     for (size_t i = 0; i < SW_ARRAY_LEN(command); i++)
@@ -141,6 +151,9 @@ struct proxy_files *proxy_files_new(const Swarm__V1__ContainerConfig *config)
     f->config = proxy_config(proxy_container_backends(config));
     f->files[PROXY_EMPTY_FILES] = (struct container_file){
         .target = CONFIG, .data = f->config, .len = strlen(f->config), .mode = 0444
+    };
+    f->files[PROXY_EMPTY_FILES + 1] = (struct container_file){
+        .target = TLS_CONFIG, .data = tls_config, .len = strlen(tls_config), .mode = 0444
     };
     return f;
 }

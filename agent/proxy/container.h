@@ -20,7 +20,7 @@ int proxy_container_configure(Swarm__V1__ContainerConfig *config, struct sw_err 
 unsigned proxy_container_backends(const Swarm__V1__ContainerConfig *config);
 
 struct proxy_files { /* the in-memory files of the container */
-    struct container_file files[PROXY_EMPTY_FILES + 1];
+    struct container_file files[PROXY_EMPTY_FILES + 2];
     char paths[PROXY_EMPTY_FILES][32];
     char *config;
 };

@@ -25,8 +25,9 @@ PARTS = os.environ.get("HTTPS_PARTS", "rates,hosts,updates").split(",")
 ROUNDS = int(os.environ.get("HTTPS_ROUNDS", 3))
 SECONDS = int(os.environ.get("HTTPS_SECONDS", 3))
 FEW, MANY, HOSTS_OF_A_SERVICE, UPDATES = 10, 1000, 33, 50
-CLOSE = ["--h1", "-H", "Connection: close"]  # h2load resumes no sessions
-LOADS = {"requests_http1": ["--h1", "-c64"], "requests_http2": ["-c16", "-m4"],
+# h2load resumes no sessions. With a duration instead of a count, it would reconnect forever.
+CLOSE = ["--h1", "-H", "Connection: close", f"-n{600 * SECONDS}"]
+LOADS = {"requests_http1": ["--h1", "-c64", f"-D{SECONDS}"], "requests_http2": ["-c16", "-m4", f"-D{SECONDS}"],
          "connections_40_at_once": [*CLOSE, "-c40"], "connections_one_by_one": [*CLOSE, "-c1"]}
 
 
@@ -93,11 +94,11 @@ def visit(lab: Lab, proxy: Proxy, hosts: int) -> None:
 def h2load(lab: Lab, proxy: Proxy, options: list[str]) -> tuple[float, float]:
     """Returns the requests a second, and the proxy's processor time for each in microseconds."""
     before = cpu_seconds(proxy.pid)
-    out = lab.client("h2load", f"-D{SECONDS}", *options, f"--connect-to={lab.ip(1)}:{proxy.port}", f"https://{host(0)}/",
+    out = lab.client("h2load", *options, f"--connect-to={lab.ip(1)}:{proxy.port}", f"https://{host(0)}/",
                      timeout=SECONDS + 30).stdout
-    found = re.search(r"(\d+) succeeded, 0 failed", out)
+    found = re.search(r"([\d.]+) req/s.*? (\d+) succeeded, 0 failed", out, re.S)
     assert found, out
-    return int(found[1]) / SECONDS, 1e6 * (cpu_seconds(proxy.pid) - before) / int(found[1])
+    return float(found[1]), 1e6 * (cpu_seconds(proxy.pid) - before) / int(found[2])
 
 
 def bench_rates(lab: Lab, ours: Proxy, traefik: Proxy) -> None:

@@ -75,7 +75,7 @@ class Rig:
             (folder / name).touch()
         (folder / "haproxy.cfg").write_bytes(subprocess.check_output([DRIVER, BACKENDS], timeout=10))
         with open(folder / "access.log", "w") as log:
-            self.process = subprocess.Popen([program, "-db", "-f", "haproxy.cfg"], cwd=folder, stdout=log, env={
+            self.process = subprocess.Popen([program, "-dMglobal", "-f", "haproxy.cfg"], cwd=folder, stdout=log, env={
                 "PROXY_THREADS": "2", "PROXY_SOCKET": "unix@socket", "PROXY_HTTP": "0.0.0.0:80,:::80",
                 "PROXY_HTTPS": "0.0.0.0:443,:::443"})
 
