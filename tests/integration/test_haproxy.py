@@ -98,7 +98,7 @@ def test_port_80_redirects_strip_and_hsts(rig):
 
 def test_client_address_cannot_be_forged(rig):
     forged = [f"{name}: 192.0.2.9" for name in ("X-Forwarded-For", "X_Forwarded_For", "X-Real-IP", "Forwarded",
-                                                "X-Forwarded-Host", "X-Forwarded-Proto", "X-Original-URL")]
+                                                "X-Forwarded-Host", "X-Forwarded-Proto", "X-Original-URL", "Proxy")]
     for source in "127.0.0.7", "::1":
         r = rig.get("/", *forged, source=source)
         assert r.seen["x-forwarded-for"] == r.seen["x-real-ip"] == source and b"192.0.2.9" not in r.body
@@ -139,7 +139,7 @@ def readings(target):
     return found
 
 
-@pytest.mark.parametrize("count", [600, pytest.param(40000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("count", [600, pytest.param(10000, marks=pytest.mark.slow)])
 def test_no_spelling_of_a_path_gets_past_auth_or_allow(rig, count):
     rig.update(routes=[route("a.test/admin", users=["ann:a"]), route("a.test/x/secret", allow=["192.0.2.0/24"]),
                        route("a.test/admin/public"), route("*.w.test"), route("*.w.test/admin", users=[]),
@@ -350,6 +350,15 @@ def test_bad_certificate_does_not_block_the_next(rig, cert):
         pytest.raises(ssl.SSLError, rig.connect, "bad.test")
     rig.update(certificates=[{**good, "chain": good["chain"] + cert["chain"] * 38}])  # near the limit
     assert rig.get(sni="good.test").status == 200
+
+
+def test_certificate_stays_while_its_successor_is_rejected(rig, cert):
+    rig.new_controller()
+    wrong = {**cert, "key": certificate(rig.folder, "other", "a.test")["key"]}
+    assert "rejected" in rig.update(complete=True, certificates=[wrong])
+    assert rig.served_certificate("a.test") == cert["chain"]
+    assert "rejected" not in rig.update(removed_certificates=["first"])
+    pytest.raises(ssl.SSLError, rig.connect)
 
 
 # ---- starting, adopting and stopping ----

@@ -181,13 +181,13 @@ static bool read_sessions(struct proxy_actual *a, char *line)
 /* "NAME SNI...", or "*NAME" for an open transaction */
 static bool read_certificate(struct proxy_actual *a, char *line, bool listed)
 {
-    const bool uploading = line[0] == '*';
+    const char *name = strsep(&line, " ");
+    const bool uploading = name[0] == '*';
     struct proxy_entry *e;
 
-    line[strcspn(line, " ")] = '\0';
-    if (!proxy_is_word(line + uploading, NAME_MAX_CHARS, ""))
+    if (!proxy_is_word(name + uploading, NAME_MAX_CHARS, ""))
         return false;
-    e = proxy_actual_set(a, PROXY_CERTIFICATE, line + uploading, "");
+    e = proxy_actual_set(a, PROXY_CERTIFICATE, name + uploading, line != NULL ? line : "");
     e->uploading = e->uploading || uploading;
     e->enabled = listed;
     return true;

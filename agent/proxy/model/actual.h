@@ -9,8 +9,7 @@
 #include "agent/proxy/model/batch.h"
 
 struct proxy_entry {
-    char *
-        value; /* of a map entry; the names of a certificate that this swarmd has uploaded; or "" */
+    char *value;      /* of a map entry; the SNI names of a certificate; or "" */
     unsigned backend; /* of a target or a server */
     size_t servers;   /* of a target */
     bool enabled;     /* a server gets requests; a certificate is in the crt-list */

@@ -143,15 +143,29 @@ static void add_certificate(struct pass *x, struct difference d)
     (void)proxy_actual_set(x->actual, d.kind, d.key, names);
 }
 
+static bool successor_was_rejected(const struct proxy_actual *a, const struct proxy_entry *old)
+{
+    const struct proxy_entry *e;
+
+    for (size_t it = 0; (e = sw_map_next(&a->rejected, &it)) != NULL;)
+        if (strcmp(e->value, old->value) == 0)
+            return true;
+    return false;
+}
+
 static void remove_certificate(struct pass *x, struct difference d)
 {
     if (d.wanted != NULL)
         return;
-    if (x->uploads > UPLOADS_PER_BATCH) { /* its successor may be among those that wait */
+    if (x->uploads > 0) { /* its successor may be among them */
         proxy_plan_mark(x->plan, d.kind, d.key);
         return;
     }
-    if (d.entry->enabled)
+    if (d.entry->enabled && successor_was_rejected(x->actual, d.entry))
+        return;
+    if (!d.entry->enabled) /* a predecessor may have been kept in its place */
+        mark_all(x->plan, d.kind);
+    else
         proxy_batch_add(x->out, PROXY_REPLY_DELETED, "del ssl crt-list certificates %s", d.key);
     proxy_batch_add(x->out, PROXY_REPLY_IGNORED, "del ssl cert %s", d.key);
     proxy_actual_remove(x->actual, d.kind, d.entry);
