@@ -173,6 +173,8 @@ def test_no_spelling_of_a_host_or_request_gets_past_auth(rig):
     assert rig.get("https://x.w.test/", host="y.w.test").status == 400
     for target in "/admin", "/Admin", "Admin", "https://a.test/Admin", "*", "/" + "A" * 20000 + "/..;/Admin":
         assert rig.get(target).status in (400, 401, 414), target[:20]
+    for padding in "\\" * 8000, "%20/" * 2000, ";/" * 4000, "%3b%" + "25" * 4000 + "/":  # no regular expression may give up
+        assert rig.get(f"/{padding}%2561dmin").status == 400, padding[:9]
     assert rig.get("a.test:443", method="CONNECT").status == 400
     for upgrade in "h2c", "websocket, H2C", "h2c\r\nUpgrade: other":
         assert b"h2c" not in rig.get("/", "Connection: Upgrade", f"Upgrade: {upgrade}").body.lower()
