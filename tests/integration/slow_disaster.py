@@ -32,7 +32,7 @@ def restore(lab, key):
         swarm(lab, *join.split()[1:], node=2)
         output = client.stdout.read()
     print(output)
-    assert client.returncode == 0 and "Nothing is held" in output
+    assert client.returncode == 0 and "Nothing is held" in output and "node2 has restic" in output
 
 
 def test_every_acknowledged_commit_survives_the_loss_of_all_machines(tmp_path):
@@ -87,10 +87,10 @@ def test_restore_that_is_repeated_with_another_plan_leaves_no_stale_copy(tmp_pat
             lab.wait_running(name, 1)
         repository = snapshots.quick_repository(tmp_path / "repository")
         key.write_text(snapshots.schedule(lab, repository))
-        snapshots.create(lab)
+        backup = snapshots.create(lab)
         damaged = next(v for v in snapshots.manifest(lab)["Volumes"] if v["Name"] == "wiki")
         (repository / "snapshots" / damaged["Snapshot"]).unlink()
-        command = "snapshot", "restore", "--key-file", key
+        command = "snapshot", "restore", "--key-file", key, "--at", backup
 
         assert "volume node1/wiki" in swarm(lab, *command, node=2, check=False).stderr
         assert len(lab.api("GET", "/volumes", node=2)["Volumes"]) == 2

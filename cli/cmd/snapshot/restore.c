@@ -9,6 +9,7 @@
 #include "cli/cmd/swarm/setup.h"
 #include "cli/cmd/swarm/swarm.h"
 #include "cli/provision/destination.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/hostport.h"
 
@@ -300,25 +301,65 @@ static int make_plan(struct restore *r, struct sw_err *err)
     return 0;
 }
 
-/* Any manager may become the leader, which makes the backups. */
-static int promote(struct restore *r, const char *id, struct sw_err *err)
+static bool replaces_any(const json_t *status, const json_t *node, const char *property)
 {
-    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
-    json_auto_t *node = NULL;
-    struct facts facts;
-    const char *host;
+    const json_t *former;
+    size_t i;
 
-    if (cmd_get(r->cli, "/nodes/", id, &node, err) < 0)
+    json_array_foreach(js_get(status, "Nodes"), i, former)
+    {
+        if (js_bool(former, property) &&
+            strcmp(js_str(former, "Target.NodeID"), js_str(node, "ID")) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A failure is only a warning, because the data and the other services do not depend on these programs. */
+static void install_programs_on(struct restore *r, const json_t *node)
+{
+    const char *host = js_text(json_object_get(js_get(node, "Spec.Labels"), DESTINATION_LABEL));
+    const bool manager =
+        js_get(node, "ManagerStatus") != NULL || replaces_any(r->status, node, "Manager");
+    const struct {
+        bool needed;
+        const char *step;
+        const char *what;
+    } programs[] = {
+        { manager && !js_bool(node, "ManagerStatus.Leader"), "install-restic",
+          "restic for backups" },
+        { js_bool(r->status, "HTTPS") && (manager || replaces_any(r->status, node, "ProxyLabel")),
+          "install-haproxy", "haproxy for HTTPS" },
+        { js_bool(r->status, "Replication"), "install-replication",
+          "drbd-utils for replicated volumes" },
+    };
+    const bool by_ssh = r->first_host != NULL &&
+                        (strcmp(host, r->first_host) == 0 || strv_has(&r->other_hosts, host));
+    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
+    struct facts facts;
+    struct sw_err err;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(programs); i++) {
+        if (!programs[i].needed)
+            continue;
+        if (!by_ssh)
+            restore_say(stdout, "Make sure that %s has %s.", js_str(node, "Description.Hostname"),
+                        programs[i].what);
+        else if ((m == NULL && setup_connect(&r->setup, host, &m, &facts, &err) < 0) ||
+                 machine_step(m, MACHINE_WORDS(programs[i].step), NULL, NULL, &err) < 0)
+            restore_say(stderr, "WARNING: %s needs %s: %s", host, programs[i].what, err.msg);
+    }
+}
+
+static int install_programs(struct restore *r, struct sw_err *err)
+{
+    json_auto_t *nodes = NULL;
+
+    if (cli_get(r->cli, "/nodes", &nodes, err) < 0)
         return err->code;
-    if (strcmp(js_str(node, "Spec.Role"), "manager") == 0)
-        return 0;
-    restore_say(stdout, "Promoting %s.", js_str(node, "Description.Hostname"));
-    host = js_text(json_object_get(js_get(node, "Spec.Labels"), DESTINATION_LABEL));
-    if (strv_has(&r->other_hosts, host) &&
-        (setup_connect(&r->setup, host, &m, &facts, err) < 0 ||
-         machine_step(m, MACHINE_WORDS("install-restic"), NULL, NULL, err) < 0))
-        return sw_err_wrap(err, "%s", host);
-    return setup_label_node(r->cli, id, NULL, &(struct strv){ 0 }, true, err);
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        install_programs_on(r, json_array_get(nodes, i));
+    return 0;
 }
 
 /* Managers are added last, so that the loss of a machine during the transfer cannot cost the quorum. */
@@ -331,7 +372,8 @@ static int finish(struct restore *r, struct sw_err *err)
 
     json_array_foreach(js_get(r->status, "Nodes"), i, node)
     {
-        if (js_bool(node, "Manager") && promote(r, js_str(node, "Target.NodeID"), err) < 0)
+        if (js_bool(node, "Manager") && setup_label_node(r->cli, js_str(node, "Target.NodeID"),
+                                                         NULL, &(struct strv){ 0 }, true, err) < 0)
             return err->code;
     }
     if (wait_for_nodes(r, 0, r->setup.timeout_ns, err) < 0)
@@ -391,7 +433,8 @@ int snapshot_run_restore(struct cli *cli, const struct args *args, struct sw_err
         restore_say(stdout, "Backup %s was already restored here. No data was changed.",
                     js_str(r.status, "BackupID"));
     } else if (restore_state(&r, err) < 0 || add_machines(&r, err) < 0 || make_plan(&r, err) < 0 ||
-               restore_send_data(&r.source, r.status, err) < 0 || finish(&r, err) < 0) {
+               install_programs(&r, err) < 0 || restore_send_data(&r.source, r.status, err) < 0 ||
+               finish(&r, err) < 0) {
         if (r.status != NULL)
             restore_say(stderr, "The restore has not finished. Repeat the command to continue it.");
         return err->code;

@@ -7,6 +7,8 @@
 #include "common/json/member.h"
 #include "manager/api/recovery/routes.h"
 #include "manager/restore/restore.h"
+#include "manager/view/https/settings.h"
+#include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 
 #define REASON_BYTES_MAX 200
@@ -30,7 +32,9 @@ static void add_plan(json_t *j, const struct view *v, const Swarm__V1__Restore *
         const Swarm__V1__FormerNode *n = r->nodes[i];
 
         append(j, "Nodes",
-               json_pack("{s:s,s:s,s:b,s:o}", "NodeID", n->id, "Hostname", n->hostname, "Manager",
+               json_pack("{s:b,s:s,s:s,s:b,s:o}", "ProxyLabel",
+                         view_label(n->spec->annotations, "swarm.https") != NULL, "NodeID", n->id,
+                         "Hostname", n->hostname, "Manager",
                          n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER, "Target",
                          node_json(v, n->replacement)));
     }
@@ -78,6 +82,8 @@ static void inspect(struct http_request *req, void *arg)
     j = json_pack("{s:s,s:b,s:I,s:[],s:[],s:[],s:[]}", "BackupID", r->backup_id, "Finished",
                   r->finished, "Generation", (json_int_t)r->generation, "Nodes", "Volumes", "Held",
                   "Missing");
+    (void)json_object_set_new(j, "HTTPS", json_boolean(https_settings(a->view) != NULL));
+    (void)json_object_set_new(j, "Replication", json_boolean(replicated_volumes_exist(a->view)));
     add_plan(j, a->view, r);
     add_holds(j, a->view);
     http_reply_json(req, 200, j);
