@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows deploy/docs/tutorial.md on a laptop and three empty machines."""
+"""Follows deploy/docs/tutorial.md on a laptop and five empty machines."""
 import functools
 import http.server
 import pathlib
@@ -14,12 +14,13 @@ from empty_machines import BIN, Machines, built_version, make_package
 from inside import Netns
 from own_names import TOP
 from releases import assemble, make_key
+from snapshots import RestServer
 from test_manual import PLACEHOLDER, QUERY, match, parse
 
 pytestmark = pytest.mark.slow
-LAPTOP = 4
-# The machines have no package source, but they see the host's HAProxy.
-HAPROXY = ("Package: haproxy\nStatus: install ok installed\nVersion: 2.6\nArchitecture: all\n"
+LAPTOP = 6
+# The machines have no package source, but they see the host's HAProxy and restic.
+PACKAGE = ("Package: $p\nStatus: install ok installed\nVersion: 1\nArchitecture: all\n"
            "Maintainer: none\nDescription: of the host\n")
 
 
@@ -37,9 +38,10 @@ def machines(tmp_path):
     lab = make_lab("tutorial", LAPTOP, join=False, images=())
     try:
         made = Machines(lab, LAPTOP, tmp_path)
-        made.trust(1, 2, 3)
-        for i in 1, 2, 3:
-            made.sh(i, f"cd /var/lib/dpkg; echo '{HAPROXY}' >>status; touch info/haproxy.list")
+        for i in range(1, LAPTOP):
+            made.trust(i)
+            made.sh(i, "cd /var/lib/dpkg; "
+                       f'for p in haproxy restic; do echo "{PACKAGE}" >>status; touch info/$p.list; done')
         made.client("rm /usr/local/bin/swarm")
         yield made
     finally:
@@ -61,11 +63,17 @@ def server(machines):
     made.server_close()
 
 
+@pytest.fixture
+def repository(machines):
+    with RestServer(machines.lab, machines.share / "repository", login="ann:secret") as made:
+        yield made.url.replace("//", "//ann:secret@")
+
+
 def run(machines, step, values):
     command = PLACEHOLDER.sub(lambda name: values[name[1]], step.text)
 
     def attempt():
-        output = machines.client(command)
+        output = machines.client(command + " || true" * command.startswith("curl -s "))  # its output decides
         print(f"$ {command}\n{output}")
         found = match(step.lines, output, values) if step.lines else {}
         values.update(found or {})
@@ -77,8 +85,8 @@ def run(machines, step, values):
         assert attempt(), f"line {step.line}"
 
 
-def test_the_tutorial_works_as_shown(machines, server):
-    values = {"release": server.url, "webhook": server.url + "/topic"}
+def test_the_tutorial_works_as_shown(machines, server, repository):
+    values = {"release": server.url, "webhook": server.url + "/topic", "repository": repository}
     for step in parse(pathlib.Path(TOP, "deploy/docs/tutorial.md").read_text()):
         assert step.host == "client"
         if step.action == "write":
@@ -88,7 +96,7 @@ def test_the_tutorial_works_as_shown(machines, server):
             run(machines, step, values)
         if step.text.startswith("swarm init"):
             tutorial_images.load(machines)
-        if step.text.startswith("swarm context use"):  # the section about a lost machine begins
+        if step.text.startswith("swarm context use") and "lost" not in values:  # a machine is about to be lost
             node = machines.client("swarm service ps book_db --filter desired-state=running --format '{{.Node}}'")
             machines.lab.run("kill", node.strip().removeprefix("node"), "all")
     assert server.alerts
