@@ -171,7 +171,7 @@ static const struct http_route routes[] = {
     { "GET", "/addresses", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/addresses/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/restore", api_proxy, HTTP_BODY_STREAM, 0 },
-    { "POST", "/restore/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "*", "/restore/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/secrets", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/secrets/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/configs", api_proxy, HTTP_BODY_STREAM, 0 },

@@ -47,7 +47,8 @@ def keepalived_ms(lab: Lab, folder: pathlib.Path) -> list[float]:
     with contextlib.ExitStack() as stack:
         for i in 2, 3:
             stack.callback(stack.enter_context(subprocess.Popen(
-                ["nsenter", f"--net=/run/netns/swl-{lab.name}-{i}", "keepalived", "--dont-fork", "--vrrp", "--no-syslog",
+                ["nsenter", f"--net=/run/netns/swl-{lab.name}-{i}", "keepalived", "--dont-fork", "--vrrp",
+                 "--no-syslog",
                  "-f", f"{folder}/keepalived.conf", "-p", f"{folder}/{i}.pid", "-r", f"{folder}/{i}.vrrp"])).terminate)
         return [outages_ms(lab, (PEER,))[PEER] for _ in range(ROUNDS)]
 

@@ -30,4 +30,5 @@ tables = check(ROOT / "deploy/docs/reference/labels.md")
 for folder in ("agent", "cli", "common", "manager"):
     for source in (ROOT / folder).rglob("*.[ch]"):
         for key in re.findall(r'["\[](swarm\.[a-z][a-z._-]*)["\]]', source.read_text()):
+            key += "*" if key.endswith(".") else ""  # a prefix
             assert f"| `{key}` |" in tables, f"{source}: {key} has no row in common/rules/settings/table.h"
