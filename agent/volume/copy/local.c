@@ -130,7 +130,7 @@ static uint64_t usable_bytes(const struct local_copy *c)
 
 int local_reserve(struct local_copy *c, uint64_t bytes, struct sw_err *err)
 {
-    if ((c->unchecked_bytes += bytes) < CHECK_BYTES)
+    if (atomic_fetch_add(&c->unchecked_bytes, bytes) + bytes < CHECK_BYTES)
         return 0;
     c->unchecked_bytes = 0;
     if (usable_bytes(c) < bytes + CHECK_BYTES)

@@ -17,7 +17,7 @@ swarm_test(test_member_lock SOURCES test_lock.c ${CMAKE_SOURCE_DIR}/agent/member
            ${CMAKE_SOURCE_DIR}/agent/member/files.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c
            USES swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_member_active SOURCES test_active.c ${CMAKE_SOURCE_DIR}/agent/member/active.c ${CMAKE_SOURCE_DIR}/agent/member/role.c
-           ${CMAKE_SOURCE_DIR}/agent/member/peers.c
+           ${CMAKE_SOURCE_DIR}/agent/member/peers.c ${CMAKE_SOURCE_DIR}/agent/member/topic.c
            USES agent_image agent_net agent_session swarm_json swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_member_peers SOURCES test_peers.c ${CMAKE_SOURCE_DIR}/agent/member/peers.c
            ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c USES swarm_rpc PkgConfig::JANSSON PkgConfig::UV)

@@ -23,8 +23,7 @@ static void common_forms_give_the_same_credentials(void **state)
 {
     static const char *const files[] = {
         "id-1\nc2VjcmV0cw==",
-        "\xef\xbb\xbf# CA\r\nexport EAB_HMAC_KEY=\"c2VjcmV0cw==\"\r\n\r\nexport EAB_KID='id-1' # "
-        "ours\r\n",
+        "\xef\xbb\xbf# CA\r\nexport EAB_HMAC_KEY=\"c2VjcmV0cw==\"\r\n\r\nEAB_KID='id-1' # ours\r\n",
         "eab-kid = id-1\neab-hmac-key = c2VjcmV0cw==\nemail = ann@example.com\nkey-type = ecdsa\n",
         "{\"success\":true,\"eab_kid\":\"id-1\",\"eab_hmac_key\":\"c2VjcmV0cw==\"}",
         "[b64MacKey: c2VjcmV0cw==\nkeyId: id-1]\n",
