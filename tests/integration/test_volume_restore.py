@@ -98,7 +98,7 @@ def test_restore_in_place_under_a_new_name_and_on_another_node(lab):
 @pytest.mark.slow
 def test_failure_of_the_command_after_the_copy_is_a_problem_but_keeps_the_backup(lab):
     value = service(lab, "hooked", "--label=swarm.backup.after=cat /data/unlock")
-    snapshots.create(lab)
+    assert "was written, but" in swarm(lab, "snapshot", "create", check=False).stderr
     assert "on node node4: the command of swarm.backup.after failed in hooked.1." in snapshots.status(lab)["Problem"]
     restore(lab, "--name", "unhooked", "hooked")
     value.with_name("unlock").touch()
