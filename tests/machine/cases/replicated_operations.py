@@ -46,7 +46,7 @@ def connection_is_private(c):
     primary, standby = c.wait_state("files")
     with subprocess.Popen([*SWITCH, "python3", "-c", CAPTURE, standby.name], stdout=subprocess.PIPE, text=True) as tap:
         tap.stdout.readline()
-        in_task(primary, "yes plaintext | head -c 3000000 >text && fsync text")
+        in_task(primary, "yes plaintext | head -c 3000000 >text && sync text")
         same(tap.communicate(timeout=60)[0].strip(), "False", "plaintext on the network")
     # DRBD does not listen while it is connected, so a SYN that got through would be refused instead of timing out.
     peer, listener = (primary.sh(f"nft list chain ip swarm {chain} | sed -n 's/.* dnat to //p'").split()[-1]
@@ -78,7 +78,8 @@ def move_and_drain(c):
 
 def export_and_import(c):
     primary, standby = c.wait_state("files")
-    assert f"node {primary.name}" in standby.run(f"swarm volume export {standby.name}/files >/dev/null")[1]
+    refusal = standby.sh("curl -sS -X POST --unix-socket /run/swarm/swarm.sock http://swarm/volumes/files/export")
+    assert f"node {primary.name}" in refusal, refusal
     standby.sh("swarm volume export files >files.tar")
     in_task(primary, "rm -f a")
     standby.sh("swarm volume import --force --replace files <files.tar")
@@ -107,7 +108,7 @@ def mount_without_swarm(c):
 
 def promote_the_stale_copy(c):
     primary, standby = c.wait_state("files", "single")
-    in_task(primary, "echo lost >a && fsync a")
+    in_task(primary, "echo lost >a && sync a")
     primary.sh("systemctl stop swarm-node", 120)
     standby.sh("systemctl start swarmd", 120)
     standby.until(f"swarm volume promote --accept-data-loss {standby.name}/files", 120)

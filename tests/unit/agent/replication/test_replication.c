@@ -200,6 +200,51 @@ static void program_fails_with_its_output_or_at_its_deadline(void **state)
     assert_int_equal(program_run(PROGRAM_ARGS("no-such-tool"), -1, 1, 0, &f->err), SW_E_NOT_FOUND);
 }
 
+/* ---- abandoning a primary ---- */
+
+static char commands[128];
+static bool kill_fails;
+
+int __wrap_container_kill_users(const char *bundles, const char *parent, dev_t device,
+                                struct sw_err *err);
+int __wrap_drbd_disconnect(const struct drbd_device *d, struct sw_err *err);
+int __wrap_drbd_setup(const struct drbd_device *d, const char *command, const char *option,
+                      struct sw_err *err);
+
+int __wrap_drbd_setup(const struct drbd_device *d, const char *command, const char *option,
+                      struct sw_err *err)
+{
+    (void)d, (void)option, (void)err;
+    strcat(strcat(commands, " "), command);
+    return 0;
+}
+
+int __wrap_drbd_disconnect(const struct drbd_device *d, struct sw_err *err)
+{
+    return __wrap_drbd_setup(d, "disconnect", NULL, err);
+}
+
+int __wrap_container_kill_users(const char *bundles, const char *parent, dev_t device,
+                                struct sw_err *err)
+{
+    (void)bundles, (void)parent, (void)device;
+    strcat(commands, " kill");
+    return kill_fails ? sw_err_set(err, SW_E_INTERNAL, "failed") : 0;
+}
+
+static void frozen_writes_complete_only_after_their_users_are_killed(void **state)
+{
+    struct fixture *f = *state;
+
+    kill_fails = true;
+    assert_int_equal(replica_fail_io(&f->device, "", "", &f->err), SW_E_INTERNAL);
+    assert_string_equal(commands, " kill");
+    kill_fails = false;
+    commands[0] = '\0';
+    assert_int_equal(replica_fail_io(&f->device, "", "", &f->err), 0);
+    assert_string_equal(commands, " kill disconnect detach kill resume-io");
+}
+
 /* ---- containers ---- */
 
 static void on_mounted(void *arg, const struct sw_err *err)
@@ -263,6 +308,7 @@ int main(void)
         TEST(torn_write_leaves_the_previous_record),
         TEST(record_that_was_unreadable_at_the_start_is_not_overwritten),
         TEST(program_fails_with_its_output_or_at_its_deadline),
+        TEST(frozen_writes_complete_only_after_their_users_are_killed),
         TEST(container_waits_until_the_volume_is_usable),
         TEST(only_a_conversion_creates_a_local_volume_of_the_same_name),
     };
