@@ -94,7 +94,7 @@ static void set_mounts(Swarm__V1__ContainerSpec *c)
 static void set_process(Swarm__V1__ContainerSpec *c, const char *program)
 {
     /* Without the shared pools of -dMglobal, most buffers go through malloc() under load. */
-    const char *const command[] = { program, "-db", "-dMglobal", "-f", CONFIG };
+    const char *const command[] = { program, "-db", "-dMglobal", "-f", (CONFIG) };
     Swarm__V1__Ulimit *no_core = pb_new(&swarm__v1__ulimit__descriptor);
 
     for (size_t i = 0; i < SW_ARRAY_LEN(command); i++)

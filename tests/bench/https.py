@@ -54,9 +54,9 @@ def create_site(lab: Lab, name: str, hosts: range, replicas: int = 1) -> None:
 def write_certificates(folder: Path, hosts: int) -> None:
     """One P-256 certificate for each host, as the cluster's CA issues them."""
     for i in range(hosts):
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
                         "-subj", f"/CN={host(i)}", "-addext", f"subjectAltName=DNS:{host(i)}", "-keyout", f"{i}.key",
-                        "-out", f"{i}.crt"], cwd=folder, check=True, capture_output=True, timeout=30)
+                        "-nodes", "-out", f"{i}.crt"], cwd=folder, check=True, capture_output=True, timeout=30)
     files = [{"certFile": f"/tls/{i}.crt", "keyFile": f"/tls/{i}.key"} for i in range(hosts)]
     (folder / "tls.yml").write_text(json.dumps({"tls": {"certificates": files}}))
 

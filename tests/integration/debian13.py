@@ -17,8 +17,8 @@ PACKAGES = ["haproxy", "restic", "pebble"]
 PROGRAMS = {"haproxy": "usr/sbin", "restic": "usr/bin", "pebble": "usr/bin", "pebble-challtestsrv": "usr/bin"}
 
 
-def run(*argv, **kw):
-    r = subprocess.run(list(map(str, argv)), capture_output=True, text=True, timeout=600, stdin=subprocess.DEVNULL, **kw)
+def run(*argv):
+    r = subprocess.run(list(map(str, argv)), capture_output=True, text=True, timeout=600, stdin=subprocess.DEVNULL)
     assert r.returncode == 0, f"{argv}: {r.stdout}{r.stderr}"
     return r.stdout.strip()
 

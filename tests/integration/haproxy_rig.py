@@ -51,7 +51,8 @@ def route(name, service=1, users=None, **options):
     if users is not None:
         options.update(auth_salt=SALT, auth_digests=[
             hashlib.sha256(SALT.encode() + base64.b64encode(user.encode())).digest() for user in users])
-    return {"host": host, "path": slash + path, "service": service, "service_name": f"s{service}", "port": PORT, **options}
+    return {"host": host, "path": slash + path, "service": service, "service_name": f"s{service}", "port": PORT,
+            **options}
 
 
 def task(number, service=1, serving=True):
@@ -61,7 +62,8 @@ def task(number, service=1, serving=True):
 
 def certificate(folder, name, *hosts):
     chain, key = folder / f"{name}.crt", folder / f"{name}.key"
-    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", f"/CN={name}",
+    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
+            "-subj", f"/CN={name}",
             "-addext", "subjectAltName=" + ",".join(f"DNS:{h}" for h in hosts), "-keyout", key, "-out", chain)
     return {"name": name, "hosts": list(hosts), "chain": chain.read_text(), "key": key.read_text()}
 

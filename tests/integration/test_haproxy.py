@@ -151,7 +151,8 @@ def test_no_spelling_of_a_path_gets_past_auth_or_allow(rig, count):
     for _ in range(count):
         parts = [rng.choice(of) for _ in range(rng.randint(1, 4)) for of in (words, separators)]
         c.sock = c.sock or rig.connect()
-        c.request("GET", "/" + "".join(parts[:rng.choice([-1, None])]), headers={"Host": rng.choice(["a.test", "x.w.test"])})
+        c.request("GET", "/" + "".join(parts[:rng.choice([-1, None])]),
+                  headers={"Host": rng.choice(["a.test", "x.w.test"])})
         r = c.getresponse()
         body = r.read()
         if r.status == 200:
@@ -173,14 +174,15 @@ def test_no_spelling_of_a_host_or_request_gets_past_auth(rig):
     assert rig.get("https://x.w.test/", host="y.w.test").status == 400
     for target in "/admin", "/Admin", "Admin", "https://a.test/Admin", "*", "/" + "A" * 20000 + "/..;/Admin":
         assert rig.get(target).status in (400, 401, 414), target[:20]
-    for padding in "\\" * 8000, "%20/" * 2000, ";/" * 4000, "%3b%" + "25" * 4000 + "/":  # no regular expression may give up
+    for padding in "\\" * 8000, "%20/" * 2000, ";/" * 4000, "%3b%" + "25" * 4000 + "/":  # within PCRE's limits
         assert rig.get(f"/{padding}%2561dmin").status == 400, padding[:9]
+    assert rig.get("/x/.%252e./Admin").status == 400
     assert rig.get("a.test:443", method="CONNECT").status == 400
     for upgrade in "h2c", "websocket, H2C", "h2c\r\nUpgrade: other":
         assert b"h2c" not in rig.get("/", "Connection: Upgrade", f"Upgrade: {upgrade}").body.lower()
     for path in "//Admin", "/x/../%41dmin", "/ADMIN":
-        assert subprocess.check_output([*CURL, "--http2", "--path-as-is", "-o/dev/null", "-w%{http_version} %{http_code}",
-                                        "https://a.test" + path]) in (b"2 400", b"2 401")
+        assert subprocess.check_output([*CURL, "--http2", "--path-as-is", "-o/dev/null", "https://a.test" + path,
+                                        "-w%{http_version} %{http_code}"]) in (b"2 400", b"2 401")
 
 
 def test_sticky_client_keeps_its_task_also_one_that_was_added_later(rig):
@@ -199,7 +201,8 @@ def test_sticky_client_keeps_its_task_also_one_that_was_added_later(rig):
 
 def test_challenge_is_answered_before_auth_and_redirects(rig):
     path = "/.well-known/acme-challenge/To-k_en"
-    rig.update(challenges=[{"token": "To-k_en", "key_authorization": "To-k_en.print"}], routes=[route("a.test", users=[])])
+    rig.update(challenges=[{"token": "To-k_en", "key_authorization": "To-k_en.print"}],
+               routes=[route("a.test", users=[])])
     assert rig.get(path, sni=None).body == rig.get(path, sni=None, host="other.test").body == b"To-k_en.print"
     rig.update(removed_challenges=["To-k_en"])
     assert rig.get(path, sni=None).status == 308
@@ -224,7 +227,8 @@ def test_upload(rig, size):
     with open(rig.folder / "sparse", "w") as f:
         f.truncate(size)
     for version in "--http1.1", "--http2":
-        seen = json.loads(subprocess.check_output([*CURL, version, "-T", f.name, "https://a.test/./up", "--path-as-is"]))
+        command = [*CURL, version, "-T", f.name, "https://a.test/./up", "--path-as-is"]
+        seen = json.loads(subprocess.check_output(command))
         assert (seen["size"], seen["path"]) == (size, "/up")
 
 
@@ -335,7 +339,8 @@ def test_text_never_becomes_a_command(rig, cert):
             routes=[route("b.test" + extra), route("b.test/a" + extra), route("c.test", redirect="a.test" + extra),
                     route("a.test/d", allow=["::/0" + extra]), route("a.test/e", auth_salt="00" + extra),
                     route("f.test", service_name="f" + extra)],
-            challenges=[{"token": "a" + extra, "key_authorization": "a"}, {"token": "b", "key_authorization": "b" + extra}],
+            challenges=[{"token": "a" + extra, "key_authorization": "a"},
+                        {"token": "b", "key_authorization": "b" + extra}],
             certificates=[{**cert, "name": "g", "hosts": ["g.test" + extra]},
                           {"name": "h" + extra, "hosts": ["h.test"], "key": cert["key"] + extra,
                            "chain": "\ufeff" + cert["chain"].replace("\n", "\r\n\n") + extra}])

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The HTTPS proxy in a cluster, as its clients see it. Node 1 is the manager, node 2 a labelled worker, node 3 has no proxy."""
+"""The HTTPS proxy in a cluster, as its clients see it.
+
+Node 1 is the manager, node 2 a labelled worker, node 3 has no proxy."""
 import contextlib
 import json
 import os
@@ -25,7 +27,8 @@ def create(lab, name, route, replicas=1, constraints=()):
     """Its tasks exit at once on SIGTERM."""
     lab.api("POST", "/services/create", {
         "Name": name, "Labels": {"swarm.route": route}, "Mode": {"Replicated": {"Replicas": replicas}},
-        **{c: {"Order": "start-first", "Parallelism": 2, "Monitor": SECOND // 10} for c in ("UpdateConfig", "RollbackConfig")},
+        **{c: {"Order": "start-first", "Parallelism": 2, "Monitor": SECOND // 10}
+           for c in ("UpdateConfig", "RollbackConfig")},
         "TaskTemplate": {"Placement": {"Constraints": list(constraints)}, "ContainerSpec": {
             "Image": "busybox:1", "Mounts": DEBIAN, "Hostname": "{{.Task.ID}}",
             "Command": ["/usr/bin/python3", "-Sc", Path(proxy_app.__file__).read_text()],
