@@ -42,8 +42,7 @@ def test_failed_conversion_keeps_the_task_and_its_data(lab):
     task = lab.wait_running("old", 1)[0]
     file = pathlib.Path(inside(task, "/data/file"))
     file.write_text("kept")
-    wait_for("the volume", lambda: swarm(lab, "volume", "inspect", task["NodeID"] + "/files", check=False).returncode == 0
-             and lab.api("GET", f"/nodes/volumes/locate?name={task['NodeID']}/files")["Reported"])
+    wait_for("the volume", lambda: lab.api("GET", f"/nodes/volumes/locate?name={task['NodeID']}/files")["Reported"])
     assert "volume files stays local: node" in refusal(lab, "volume", "convert", "files", "replicated")
     assert lab.api("GET", "/replicated-volumes") == []
     assert "not replicated" in refusal(lab, "volume", "create", "-d", "replicated", "files")
