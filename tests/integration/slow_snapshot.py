@@ -104,7 +104,8 @@ def test_s3(lab, each_restic, tmp_path):
     rclone = third_party.from_conda("rclone", "rclone=1.73") + "/rclone"
     args = "--env-file", "-", f"s3:http://{SERVER}:9000/bucket/swarm"
     env = "AWS_REGION=us-east-1\nAWS_ACCESS_KEY_ID=tester\nAWS_SECRET_ACCESS_KEY="
-    with server(lab, 9000, rclone, "serve", "s3", "--config=", f"--addr={SERVER}:9000", "--auth-key=tester,s3cr3t", tmp_path):
+    with server(lab, 9000, rclone, "serve", "s3", "--config=", f"--addr={SERVER}:9000",
+                "--auth-key=tester,s3cr3t", tmp_path):
         assert "m1staken" not in refusal(lab, *args, stdin=env + "m1staken")
         back_up_and_verify(lab, *args, stdin=env + "s3cr3t")
 
@@ -137,7 +138,8 @@ def test_rest_server_with_tls_and_a_password(lab, each_restic, tmp_path):
     with RestServer(lab, quick_repository(tmp_path / "repository"), login="ann:s3cr3t/@$x", tls=tls) as rest:
         message = refusal(lab, rest.url.replace("//", "//ann:s3cr3t@"))
         assert "certificate" in message and "s3cr3t" not in message
-        schedule(lab, rest.url, "--cacert", files / "ca.pem", RESTIC_REST_USERNAME="ann", RESTIC_REST_PASSWORD="s3cr3t/@$x")
+        schedule(lab, rest.url, "--cacert", files / "ca.pem",
+                 RESTIC_REST_USERNAME="ann", RESTIC_REST_PASSWORD="s3cr3t/@$x")
         assert "401" in refusal(lab, "--env-file", "-", stdin="RESTIC_REST_PASSWORD=mistaken")
         assert create(lab) == backups(lab)[0]["ID"]
 
@@ -155,7 +157,8 @@ def test_a_new_directory_stays_with_its_manager(lab, tmp_path):
     wait_for("its exit", lambda: not lab.pid("swarmd", follower))
     assert create(lab, leader) == backups(lab, node=leader)[0]["ID"]  # the lab's nodes share the path
     (tmp_path / "quick").rename(tmp_path / "elsewhere")
-    assert "manager with the directory is unavailable" in swarm(lab, "snapshot", "create", node=leader, check=False).stderr
+    r = swarm(lab, "snapshot", "create", node=leader, check=False)
+    assert "manager with the directory is unavailable" in r.stderr
 
 
 def test_without_restic_the_setup_says_how_to_install_it(lab, tmp_path):
@@ -196,8 +199,10 @@ def test_a_dead_node_causes_partial_backups_and_an_alert(lab, tmp_path):
         try:
             page.open(f"http://127.0.0.1:{lab.forward(1, 8080)}/")
             wait_for("the problem", lambda: "has a backup problem" in page.texts("body")[0], 10)
-            page.js("[...document.querySelectorAll('.node [data-show^=node]')].find(e => e.textContent.includes('node4')).click()")
-            assert re.fullmatch(r"db\d+ \w+ ago · failing", wait_for("the age", lambda: page.texts(".backups li"), 10)[0])
+            page.js("[...document.querySelectorAll('.node [data-show^=node]')]"
+                    ".find(e => e.textContent.includes('node4')).click()")
+            assert re.fullmatch(r"db\d+ \w+ ago · failing",
+                                wait_for("the age", lambda: page.texts(".backups li"), 10)[0])
         finally:
             page.stop()
         assert wait_for("the alert", lambda: alerts(webhook), 60) == ["begin"]
@@ -214,8 +219,10 @@ def test_a_volume_that_moves_during_a_run_is_saved(lab, tmp_path):
     (make_volume(lab, last, "moving") / "table").write_bytes(b"rows")
     hold = make_volume(lab, second, "slow") / "hold"
     hold.touch()
-    swarm(lab, "service", "create", "-d", "--name=slow", f"--constraint=node.hostname==node{second}", "--mount=src=slow,dst=/a",
-          "--label=swarm.backup.before=touch /a/held; while [ -e /a/hold ]; do sleep 0.1; done", "busybox:1", "sleep", 9999)
+    swarm(lab, "service", "create", "-d", "--name=slow", f"--constraint=node.hostname==node{second}",
+          "--mount=src=slow,dst=/a",
+          "--label=swarm.backup.before=touch /a/held; while [ -e /a/hold ]; do sleep 0.1; done",
+          "busybox:1", "sleep", 9999)
     lab.wait_running("slow", 1)
     with RestServer(lab, quick_repository(tmp_path)) as rest, concurrent.futures.ThreadPoolExecutor() as pool:
         schedule(lab, rest.url)

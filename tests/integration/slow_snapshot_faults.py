@@ -2,7 +2,7 @@
 """Backups of three managers and a worker under faults, with the system's restic and that of Debian 13.
 
 The test's REST server holds one request of the chosen stage while something is killed. The repository is then
-read with restic alone: whatever has a manifest must be intact, and must be marked as partial unless it has the new data."""
+read with restic alone: whatever has a manifest must be intact, and partial unless it has the new data."""
 import concurrent.futures
 import contextlib
 import hashlib
@@ -24,7 +24,7 @@ from snapshots import (NEVER, RestServer, backups, create, make_volume, quick_re
                        swarm)
 
 MANAGERS, WORKER = (1, 2, 3), 4
-# For each stage: an argument of restic, and the request at which it is held. At "capture", a hook of the container waits.
+# For each stage: an argument of restic, and the request at which it is held. At "capture", a hook waits.
 STAGES = {"state": ("cluster.backup", "POST", "data"), "image": ("image.tar", "POST", "index"), "capture": None,
           "volume": ("wal.tar", "GET", "index"), "manifest": ("manifest.json", "POST", "snapshots"),
           "check": ("check", "GET", "index"), "forget": ("forget", "DELETE", "snapshots"),
@@ -70,7 +70,8 @@ def repair(lab):
     for i in *MANAGERS, WORKER:
         if not lab.pid("swarmd", i):
             lab.run("start", i)
-    wait_for("all sessions", lambda: all(lab.api("GET", f"/nodes/node{i}/captures/plan", node=i % 3 + 1) for i in range(1, 5)))
+    wait_for("all sessions", lambda: all(lab.api("GET", f"/nodes/node{i}/captures/plan", node=i % 3 + 1)
+                                         for i in range(1, 5)))
     wait_for("the container", lambda: lab.api("GET", "/containers/json", node=WORKER))
     wait_for("the helpers to exit", lambda: not any(lab.pid("swarm-snapshot", i) for i in MANAGERS))
     lab.leading = wait_for("a leader", lab.leader)
@@ -141,7 +142,8 @@ def outcome(lab):
     for m in manifests:
         db, wal = (rounds[v["Snapshot"]] for v in m["Volumes"])
         assert db == wal, "the volumes of one container are from different runs"
-    if (lab.repository / "snapshots" / listed[-1]["id"]).stat().st_mtime < (lab.volumes["db"] / "round").stat().st_mtime:
+    newest = lab.repository / "snapshots" / listed[-1]["id"]
+    if newest.stat().st_mtime < (lab.volumes["db"] / "round").stat().st_mtime:
         return None
     assert manifests[-1]["Complete"] == (db == [lab.round])
     return "complete" if manifests[-1]["Complete"] else "partial"
@@ -248,7 +250,8 @@ def test_one_failed_request_does_not_make_a_long_download_time_out(lab):
     swarm(lab, "snapshot", "schedule", "--timeout", "5s")
     lab.server.intercept = intercept
     create(lab)
-    assert not failures and len(json.loads(restic(lab.repository, "snapshots", "--json", "--host", os.uname()[1]))) == 10
+    assert not failures
+    assert len(json.loads(restic(lab.repository, "snapshots", "--json", "--host", os.uname()[1]))) == 10
 
 
 def test_a_new_leader_repeats_a_scheduled_run_despite_the_lock_of_the_old_one(lab):

@@ -88,13 +88,14 @@ def make_volume(lab, node, name, **spec):
 
 def restic(directory, *args):
     """Runs restic directly on a quick_repository()."""
-    return subprocess.run(["restic", "--no-cache", "-r", directory, *args], check=True, stdout=subprocess.PIPE, timeout=60,
-                          env={"PATH": os.environ["PATH"], "RESTIC_PASSWORD": PASSWORD}).stdout
+    return subprocess.run(["restic", "--no-cache", "-r", directory, *args], check=True, stdout=subprocess.PIPE,
+                          timeout=60, env={"PATH": os.environ["PATH"], "RESTIC_PASSWORD": PASSWORD}).stdout
 
 
 def files_of(directory, entry):
     """The regular files of a volume in a manifest, by name."""
-    with tarfile.open(fileobj=io.BytesIO(restic(directory, "dump", "--no-lock", entry["Snapshot"], entry["File"]))) as tar:
+    archive = restic(directory, "dump", "--no-lock", entry["Snapshot"], entry["File"])
+    with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
         return {os.path.normpath(m.name): tar.extractfile(m).read() for m in tar if m.isfile()}
 
 

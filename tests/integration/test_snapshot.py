@@ -84,8 +84,8 @@ def test_a_backup_has_the_state_new_volumes_and_images(lab):
 @step(test_a_backup_has_the_state_new_volumes_and_images)
 def test_the_manual_extracts_a_volume_with_restic_and_tar(lab):
     guide = Path(TOP, "deploy/docs/backups.md").read_text()
-    commands = re.findall(r"^    (.+)", guide.split("## Without swarm")[1].split("\n## ")[0], re.M)
-    subprocess.run(["sh", "-ec", "\n".join(commands)], cwd=lab.work, check=True, timeout=60,
+    commands = re.search(r"## Without swarm.*?```sh\n(.*?)```", guide, re.S)[1]
+    subprocess.run(["sh", "-ec", commands], cwd=lab.work, check=True, timeout=60,
                    env={"PATH": "/usr/bin:/bin", "HOME": lab.work})
     assert (lab.work / "shop_db/table").read_bytes() == DATA
 
@@ -93,8 +93,10 @@ def test_the_manual_extracts_a_volume_with_restic_and_tar(lab):
 @step(test_a_backup_has_the_state_new_volumes_and_images)
 def test_ages_are_shown(lab):
     rows = swarm(lab, "volume", "ls", "--all-nodes").stdout
-    assert "BACKUP" in rows and re.search(r"shop_db .* ago$", rows, re.M) and re.search(r"cache .* excluded$", rows, re.M)
-    assert re.search(r'^swarm_backup_volume_timestamp_seconds\{.*volume="shop_db".*\} [1-9]', lab.get(1, 9323, "/metrics"), re.M)
+    assert "BACKUP" in rows and re.search(r"shop_db .* ago$", rows, re.M)
+    assert re.search(r"cache .* excluded$", rows, re.M)
+    assert re.search(r'^swarm_backup_volume_timestamp_seconds\{.*volume="shop_db".*\} [1-9]',
+                     lab.get(1, 9323, "/metrics"), re.M)
     report = " ".join(swarm(lab, "doctor", check=False).stdout.split())
     assert "node1/scratch" in report and re.search(r"node2/shop_db \([\w ]+ ago\)", report)
 
@@ -106,14 +108,16 @@ def test_the_password_is_in_no_file_log_or_status(lab):
     assert PASSWORD not in json.dumps(status(lab))
     assert "not a swarm manager" in swarm(lab, "snapshot", "key", node=2, check=False).stderr
     assert not Path(folders[1], "snapshot").exists()
-    wait_for("the audit record", lambda: "/snapshots/key" in "".join(f.read_text() for f in Path(folders[0], "audit").iterdir()))
+    wait_for("the audit record",
+             lambda: "/snapshots/key" in "".join(f.read_text() for f in Path(folders[0], "audit").iterdir()))
 
 
 @step(test_a_backup_has_the_state_new_volumes_and_images)
 def test_retention_keeps_the_last_copy_of_a_removed_volume(lab):
     lab.api("DELETE", "/volumes/uploads")
     second = create(lab)
-    assert [(b["ID"], b["Note"]) for b in backups(lab)] == [(second, ""), (lab.first, "last copy of volume node1/uploads")]
+    assert [(b["ID"], b["Note"]) for b in backups(lab)] == [
+        (second, ""), (lab.first, "last copy of volume node1/uploads")]
     assert "--force" in swarm(lab, "snapshot", "rm", lab.first, check=False).stderr
     swarm(lab, "snapshot", "rm", "--force", lab.first)
     left = sorted(s["paths"][0] for s in json.loads(restic(lab.repository, "snapshots", "--no-lock", "--json")))
