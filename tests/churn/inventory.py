@@ -58,7 +58,8 @@ def cgroups(c, node):
 
 def storage(c, node):
     listing = output("find", c.state_dir(node), f"{c.run_dir(node)}/run", "-printf", r"%k %P\n")
-    sizes = {path: int(kib) for kib, path in re.findall(r"^(\d+) (?!audit|volumes/data)(.+)", listing, re.M)}
+    counted = re.findall(r"^(\d+) (?!audit|snapshot/|volumes/data|volumes/\.new-\.)(.+)", listing, re.M)
+    sizes = {path: int(kib) for kib, path in counted}
     manager_kib = sum(kib for path, kib in sizes.items() if path.startswith("manager"))
     yield "manager disk KiB", manager_kib
     yield "disk KiB", sum(sizes.values()) - manager_kib

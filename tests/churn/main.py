@@ -10,6 +10,7 @@ import tempfile
 import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "integration"))
+import backups  # noqa: E402
 import convergence  # noqa: E402
 import inventory  # noqa: E402
 import plugin_volumes  # noqa: E402
@@ -38,6 +39,7 @@ def converge(c):
     retry(c, activate_nodes)
     c.wait_for_none(convergence.violations)
     c.wait_for_none(plugin_volumes.unbalanced_mounts)
+    c.wait_for_none(backups.violations)
     c.watch_daemons()
     log("converged")
 
@@ -61,6 +63,7 @@ def emptied(c):
 def record_baseline(c):
     plugin_volumes.start(c)
     workload.create(c)
+    backups.start(c)
     converge(c)
     for function in ACTIONS:
         retry(c, function)
