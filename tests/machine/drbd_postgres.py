@@ -18,6 +18,7 @@ from machine import Failed
 BIN = max(glob.glob("/usr/lib/postgresql/*/bin"))
 CLIENT_NETNS = f"/run/netns/swl-{LAB}-client"
 NOBODY = "65534"
+TCP_USER_TIMEOUT = 18  # tcp(7); the type stubs of Debian 12 lack it
 SETTINGS = """listen_addresses = '*'
 unix_socket_directories = ''
 shared_buffers = 8MB
@@ -90,7 +91,7 @@ class Writers:
                 s.settimeout(600)
                 s.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
                 for option, value in ((socket.TCP_KEEPIDLE, 2), (socket.TCP_KEEPINTVL, 2),
-                                      (socket.TCP_USER_TIMEOUT, 10000)):
+                                      (TCP_USER_TIMEOUT, 10000)):
                     s.setsockopt(socket.IPPROTO_TCP, option, value)
                 for number in self._insert(s):
                     self.acknowledged[node].append(number)
