@@ -20,7 +20,7 @@ int address_find(const struct view *v, const char *address, const Swarm__V1__Res
     struct sw_ip ip;
 
     if (sw_floating_address_parse(address, &ip, err) < 0)
-        return err->code;
+        return SW_E_INVALID;
     *out = resource_find(v, RESOURCE_FLOATING_ADDRESS, sw_ip_text(ip).s);
     return *out != NULL ? 0
                         : sw_err_set(err, SW_E_NOT_FOUND, "no such floating address: %s", address);
