@@ -5,15 +5,18 @@
 
 #include "common/base/alloc.h"
 
-/* A copy keeps its ID when it is moved. A volume that was lost and created again has a new one, and
- * must not replace the backup of the old data. Without an ID, the node has to identify the copy. */
-static bool is_same_copy(const json_t *a, const json_t *b)
+/* A volume that was lost and created again has a new ID, and must not replace the backup of the old
+ * data. A move keeps the ID, but so does cloning a machine, so a copy on another node counts only if it
+ * is the current one. */
+static bool supersedes(const json_t *newer, const json_t *older)
 {
-    const char *member = *manifest_str(a, "CopyID") != '\0' && *manifest_str(b, "CopyID") != '\0'
-                             ? "CopyID"
-                             : "NodeID";
+    const char *id = manifest_str(older, "CopyID");
+    bool same_id = strcmp(manifest_str(newer, "CopyID"), id) == 0;
 
-    return strcmp(manifest_str(a, member), manifest_str(b, member)) == 0;
+    if (strcmp(manifest_str(newer, "NodeID"), manifest_str(older, "NodeID")) == 0)
+        return same_id || *id == '\0';
+    return same_id && *id != '\0' && strcmp(manifest_str(newer, "CopyState"), "current") == 0 &&
+           strcmp(manifest_str(older, "CopyState"), "diverged") != 0;
 }
 
 /* @seen: for each name, an array of the distinct copies in newer backups. */
@@ -22,7 +25,7 @@ static bool is_seen(const json_t *seen, const json_t *volume)
     const json_t *copies = json_object_get(seen, manifest_str(volume, "Name"));
 
     for (size_t i = 0; i < json_array_size(copies); i++) {
-        if (is_same_copy(json_array_get(copies, i), volume))
+        if (supersedes(json_array_get(copies, i), volume))
             return true;
     }
     return false;

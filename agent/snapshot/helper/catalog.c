@@ -21,6 +21,7 @@ void catalog_fini(struct catalog *c)
         json_decref(c->backups[i].manifest);
     sw_free(c->backups);
     json_decref(c->snapshots);
+    json_decref(c->new_ids);
     *c = (struct catalog){ 0 };
 }
 
@@ -64,6 +65,7 @@ int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err)
         return sw_err_set(err, SW_E_PROTOCOL, "restic did not print a list of snapshots");
     catalog_fini(c);
     c->snapshots = sw_allocated(json_object());
+    c->new_ids = sw_allocated(json_object());
     c->backups = sw_calloc(json_array_size(list) + 1, sizeof(*c->backups));
     json_array_foreach(list, i, s)
     {
@@ -75,9 +77,17 @@ int catalog_load(struct catalog *c, struct operation *op, struct sw_err *err)
             continue;
         (void)json_object_set(c->snapshots, b.snapshot, s);
         (void)sw_int_parse(find_tag(s, TAG_SEQUENCE), 0, INT64_MAX - 1, &b.sequence);
+        if (manifest_is_id(manifest_str(s, "original")))
+            (void)json_object_set(c->new_ids, manifest_str(s, "original"),
+                                  json_object_get(s, "id"));
+        b.new_ids = c->new_ids;
         b.own = cluster != NULL && strcmp(cluster, manifest_str(op->request, "ClusterID")) == 0;
         if (find_tag(s, TAG_MANIFEST) != NULL)
             c->backups[c->n++] = b;
+    }
+    json_array_foreach(list, i, s) /* an original that still exists takes precedence */
+    {
+        (void)json_object_del(c->new_ids, manifest_str(s, "id"));
     }
     qsort(c->backups, c->n, sizeof(*c->backups), newest_first);
     return 0;
@@ -95,6 +105,21 @@ int catalog_find(const struct catalog *c, const char *id, struct sw_err *err)
         found = (int)i;
     }
     return found >= 0 ? found : sw_err_set(err, SW_E_NOT_FOUND, "no such backup: %s", id);
+}
+
+static void apply_new_ids(const struct catalog_backup *b)
+{
+    json_auto_t *entries = manifest_entries(b->manifest);
+    json_t *entry;
+    size_t i;
+
+    json_array_foreach(entries, i, entry)
+    {
+        json_t *id = json_object_get(b->new_ids, manifest_str(entry, "Snapshot"));
+
+        if (id != NULL)
+            (void)json_object_set(entry, "Snapshot", id);
+    }
 }
 
 int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *err)
@@ -116,6 +141,7 @@ int catalog_read(struct catalog_backup *b, struct operation *op, struct sw_err *
         if (sw_dir_make_for(path, 0700, &ignored) == 0)
             (void)sw_file_write(path, text.data, text.len, 0600, &ignored);
     }
+    apply_new_ids(b);
     (void)json_object_set_new(b->manifest, "ID", json_stringn(b->snapshot, MANIFEST_ID_CHARS));
     return 0;
 }

@@ -10,8 +10,9 @@
 #include "common/snapshot/retention.h"
 
 struct catalog_backup {
-    const char *snapshot; /* the ID of the manifest's snapshot */
-    bool own;             /* it was made by the cluster of the request */
+    const char *snapshot;  /* the ID of the manifest's snapshot */
+    bool own;              /* it was made by the cluster of the request */
+    const json_t *new_ids; /* that of its catalog */
     int64_t sequence;
     int64_t time_ns;
     json_t *manifest; /* NULL until it has been read */
@@ -19,6 +20,7 @@ struct catalog_backup {
 
 struct catalog {       /* initialize with zeros */
     json_t *snapshots; /* restic's description of each snapshot that has one of our tags, by ID */
+    json_t *new_ids; /* by original ID: "restic tag" and "restic copy" give a snapshot a new one */
     struct catalog_backup *backups; /* newest first */
     size_t n;
 };

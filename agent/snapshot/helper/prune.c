@@ -49,6 +49,14 @@ static void add_snapshots(json_t *set, const struct catalog_backup *b)
                               json_true());
 }
 
+/* If a user has tagged or copied a snapshot twice, a manifest may name it by an ID that restic no
+ * longer records. */
+static bool is_abandoned(const json_t *snapshot)
+{
+    return json_object_get(snapshot, "original") == NULL &&
+           sw_now_ns() - manifest_time_ns(snapshot, "time") > ORPHAN_AGE_NS;
+}
+
 /* @released: the snapshots of the backups that were just removed. */
 static int remove_unused(struct operation *op, struct catalog *c, const json_t *released,
                          struct sw_err *err)
@@ -70,8 +78,7 @@ static int remove_unused(struct operation *op, struct catalog *c, const json_t *
     json_object_foreach(c->snapshots, id, snapshot)
     {
         if (json_object_get(used, id) == NULL &&
-            (json_object_get(released, id) != NULL ||
-             sw_now_ns() - manifest_time_ns(snapshot, "time") > ORPHAN_AGE_NS))
+            (json_object_get(released, id) != NULL || is_abandoned(snapshot)))
             sw_strs_add(&unused, id);
     }
     catalog_trim_cache(c, op);

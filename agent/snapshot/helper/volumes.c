@@ -283,8 +283,8 @@ static const json_t *find_captured(const json_t *capture, const char *name)
 static int save_volume(const struct node *n, const json_t *capture, json_t *entry,
                        struct sw_err *err)
 {
-    static const char *const description[] = { "Driver", "Labels", "Options", "Fingerprint",
-                                               "Live",   "Bytes",  NULL };
+    static const char *const description[] = { "Labels", "Options", "Fingerprint",
+                                               "Live",   "Bytes",   NULL };
     static const char *const item[] = { "Snapshot", "File", "Size", "SHA256", NULL };
     const char *name = manifest_str(entry, "Name");
     const json_t *volume = find_captured(capture, name);
@@ -403,13 +403,21 @@ static bool is_saved_elsewhere(const json_t *volumes, const json_t *failed)
     return false;
 }
 
+/* An equal CopyID alone is no proof: a cloned machine has the IDs of its original. */
+static bool may_have_moved(const json_t *entry)
+{
+    return strcmp(manifest_str(entry, "Driver"), "replicated") == 0 ||
+           strcmp(manifest_str(entry, "CopyState"), "outdated") == 0;
+}
+
 /* A volume that has moved or failed over is not missing just because its former node is down. */
 static void drop_moved(json_t *volumes)
 {
     for (size_t i = json_array_size(volumes); i-- > 0;) {
         const json_t *entry = json_array_get(volumes, i);
 
-        if (json_object_get(entry, "Error") != NULL && is_saved_elsewhere(volumes, entry))
+        if (json_object_get(entry, "Error") != NULL && may_have_moved(entry) &&
+            is_saved_elsewhere(volumes, entry))
             (void)json_array_remove(volumes, i);
     }
 }

@@ -119,8 +119,9 @@ json_t *api_snapshot_node_json(const struct view *v, const struct view_node *nod
 
         if (volume != NULL && volume->config->primary == node->o->key)
             (void)json_object_set_new(by_name, r->name,
-                                      json_pack("{s:s,s:s+}", "CopyState", "current", "CopyID",
-                                                "replicated-", volume->id));
+                                      json_pack("{s:s,s:s,s:s+}", "Driver", REPLICATED_DRIVER,
+                                                "CopyState", "current", "CopyID", "replicated-",
+                                                volume->id));
     }
     return by_name;
 }

@@ -130,6 +130,8 @@ static void assert_retention(const char *backups, size_t keep, const char *expec
                                         "CopyID", b + 2, b[2] != '-');
 
         (void)json_object_update_new(volume, new_item());
+        (void)json_object_set_new(volume, "CopyState",
+                                  json_string(b[1] == 'U' ? "unused" : "current"));
         (void)json_array_append_new(
             manifests, json_pack("{s:s,s:b,s:[O*]}", "ClusterID", b[0] == 'f' ? "other" : "own",
                                  "Complete", b[0] != 'p', "Volumes", b[1] != '-' ? volume : NULL));
@@ -159,6 +161,8 @@ static void the_last_copy_of_a_volume_is_kept(void **state)
     assert_retention("cA2 cA1", 1, "kk");           /* created again */
     assert_retention("cB1 cA1", 1, "k.");           /* moved */
     assert_retention("cA1 cA- cB-", 1, "k.k");
+    assert_retention("cU1 cA1", 1, "kk"); /* U is a clone of A, with an unused copy */
+    assert_retention("cA- cA1", 1, "kk");
     assert_retention("c-- dA1 cA1", 1, "kkk");
 }
 
