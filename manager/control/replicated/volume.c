@@ -28,6 +28,24 @@ static bool needs_change(const Swarm__V1__Mount *m, bool replicated)
            (!sw_driver_is_plugin(m->volume_driver) && m->n_volume_driver_opts == 0);
 }
 
+static bool is_global(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
+           spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+}
+
+/* @spec may be NULL. */
+static bool can_convert(const Swarm__V1__ServiceSpec *spec, const char *name, bool replicated)
+{
+    for (size_t i = 0; spec != NULL && i < spec->task->container->n_mounts; i++) {
+        const Swarm__V1__Mount *m = spec->task->container->mounts[i];
+
+        if (needs_change(m, replicated) && strcmp(m->source, name) == 0)
+            return !is_global(spec);
+    }
+    return false;
+}
+
 /* @spec may be NULL. */
 static void convert_mounts(Swarm__V1__ServiceSpec *spec, const char *name, bool replicated)
 {
@@ -86,8 +104,7 @@ static int check_service(const struct view_service *s, const char *name, bool re
         if (strstr(m->source, "{{") != NULL && template_yields(s, m, name))
             why = "names it with a template; change the driver of that mount first";
     }
-    if (found && (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-                  spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB))
+    if (found && is_global(spec))
         why = "is global, and a replicated volume is mounted on one node";
     else if (found && s->s->job_status != NULL && has_live_task(s))
         why = "is a job that has not ended";
@@ -97,6 +114,18 @@ static int check_service(const struct view_service *s, const char *name, bool re
         return sw_err_set(err, SW_E_PRECONDITION, "volume %s can't be converted: service %s %s",
                           name, spec->annotations->name, why);
     return found;
+}
+
+static Swarm__V1__ServiceSpec *working_spec(const Swarm__V1__Service *s)
+{
+    return s->update_attempt != NULL ? s->update_attempt->working_spec : NULL;
+}
+
+/* An automatic rollback must not return to the other driver. */
+static void convert_rollback_targets(Swarm__V1__Service *edit, const char *name, bool replicated)
+{
+    convert_mounts(edit->previous_spec, name, replicated);
+    convert_mounts(working_spec(edit), name, replicated);
 }
 
 static void convert_service(const struct view_service *s, const char *name, bool replicated,
@@ -115,14 +144,11 @@ static void convert_service(const struct view_service *s, const char *name, bool
         change.action = SPEC_ACTION(UPDATE);
         edit = control_respecify(x, s, next, &change);
     }
-    /* An automatic rollback must not return to the other driver. */
-    convert_mounts(edit->previous_spec, name, replicated);
-    if (edit->update_attempt != NULL)
-        convert_mounts(edit->update_attempt->working_spec, name, replicated);
+    convert_rollback_targets(edit, name, replicated);
 }
 
-static int convert_services(const struct view *v, const char *name, bool replicated, struct txn *x,
-                            struct sw_err *err)
+int control_convert_services(const struct view *v, const char *name, bool replicated, struct txn *x,
+                             struct sw_err *err)
 {
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
@@ -133,6 +159,9 @@ static int convert_services(const struct view *v, const char *name, bool replica
             return r;
         if (r > 0)
             convert_service(s, name, replicated, x);
+        else if (can_convert(s->s->previous_spec, name, replicated) ||
+                 can_convert(working_spec(s->s), name, replicated))
+            convert_rollback_targets(txn_edit_service(x, s), name, replicated);
     }
     return 0;
 }
@@ -150,7 +179,8 @@ static int make(struct control *c, void *arg, const struct view_object *cluster,
         return err->code;
     if (action != REPLICATOR_FROM_LOCAL && action != REPLICATOR_TO_LOCAL)
         return 0;
-    return convert_services(c->view, op->q.volume->name, action == REPLICATOR_FROM_LOCAL, x, err);
+    return control_convert_services(c->view, op->q.volume->name, action == REPLICATOR_FROM_LOCAL, x,
+                                    err);
 }
 
 static void on_done(void *arg, const char *cluster, const struct sw_err *err)

@@ -13,4 +13,9 @@ int control_replicated_volume(struct control *c, struct replicator *r,
                               const struct replicator_request *q, control_done *done, void *arg,
                               struct sw_err *err);
 
+/** control_convert_services() - add to @x that the mounts of the volume @name become replicated or local,
+ * also in the targets of rollbacks. Return: 0; SW_E_PRECONDITION. */
+int control_convert_services(const struct view *v, const char *name, bool replicated, struct txn *x,
+                             struct sw_err *err);
+
 #endif

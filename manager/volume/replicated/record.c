@@ -6,7 +6,7 @@
 
 #include "common/base/units.h"
 #include "common/rules/task_status.h"
-#include "manager/volume/local_volume.h"
+#include "manager/volume/record.h"
 #include "proto/pb.h"
 
 #define MIB            ((uint64_t)1 << 20)
@@ -145,6 +145,19 @@ const struct view_node *replicated_volume_namesake(const struct view *v, const c
 
         if (node->o->key != except && local_volume_on(node, name) != NULL)
             return node;
+    }
+    return NULL;
+}
+
+const Swarm__V1__VolumeCopy *replicated_volume_local_data(const struct view *v, const char *name)
+{
+    const Swarm__V1__Volume *local = volume_record(v, name);
+
+    for (size_t i = 0; local != NULL && i < local->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = local->copies[i];
+
+        if (copy->has_data && !copy->outdated && copy->loss != VOLUME_LOSS(REMOVED_BY_USER))
+            return copy;
     }
     return NULL;
 }

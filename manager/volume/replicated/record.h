@@ -56,6 +56,9 @@ int replicated_volume_parse_options(Swarm__V1__Label *const *options, size_t n, 
  * @name, or NULL. It reads all nodes. */
 const struct view_node *replicated_volume_namesake(const struct view *v, const char *name,
                                                    uint64_t except);
+/** replicated_volume_local_data() - a copy of the local volume @name that has data which no user has given up,
+ * even if it is lost or its node does not list it. Return: borrowed; NULL if there is none. */
+const Swarm__V1__VolumeCopy *replicated_volume_local_data(const struct view *v, const char *name);
 /** replicated_volume_check_network() - Return: 0 if the cluster has an encrypted ingress network, which
  * carries the replication traffic; SW_E_PRECONDITION. */
 int replicated_volume_check_network(const struct view *v, struct sw_err *err);

@@ -93,12 +93,18 @@ static const Swarm__V1__Resource *mounted_as_local(const struct view *v, const s
 static void explain_missing(const struct view *v, const char *name, struct sw_buf *why)
 {
     const struct view_node *holder = replicated_volume_namesake(v, name, 0);
+    const Swarm__V1__VolumeCopy *unlisted = replicated_volume_local_data(v, name);
 
     if (holder != NULL)
         sw_buf_printf(why,
                       "%s has a volume of that name that is not replicated; run \"swarm volume "
                       "convert %s replicated\", or remove it",
                       volume_node_name(holder), name);
+    else if (unlisted != NULL)
+        sw_buf_printf(why,
+                      "its data was in a local volume on %s; restore and convert that, or start "
+                      "empty with \"swarm volume create -d replicated %s\"",
+                      unlisted->hostname, name);
     else if (replicated_volumes_count(v) >= REPLICATED_VOLUMES_MAX)
         sw_buf_printf(why, "a swarm can have at most %d", REPLICATED_VOLUMES_MAX);
     else

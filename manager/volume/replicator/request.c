@@ -35,8 +35,8 @@ static int check_unique(const struct operation *op, uint64_t except, struct sw_e
     if (n == NULL)
         return 0;
     return sw_err_set(err, SW_E_CONFLICT,
-                      "%s has another volume named %s, which is not replicated: remove that first",
-                      volume_node_name(n), op->name);
+                      "%s has another volume named %s, which is not replicated: remove %s/%s first",
+                      volume_node_name(n), op->name, volume_node_name(n), op->name);
 }
 
 static int check_space(const struct operation *op, uint64_t node, uint64_t bytes,
@@ -94,6 +94,13 @@ static int remove_volume(struct operation *op, struct sw_err *err)
     const Swarm__V1__ReplicaReport *copy =
         replicator_copy(op->w.r, record->config->primary, record->id);
 
+    /* Its services already mount it as a local volume, so they are not found below. A restored record
+     * can be removed, because its conversion may have ended and deleted the copies. */
+    if (record->to_local != 0 && replicated_volume_is_confirmed(op->view, record))
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "remove %s: volume is being converted; \"swarm volume convert %s "
+                          "replicated\" cancels that",
+                          op->name, op->name);
     replicator_services(op->w.r, op->name, &services);
     if (services.n > 0)
         return sw_err_set(err, SW_E_CONFLICT, "remove %s: volume is in use by service %s", op->name,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/rules/task_status.h"
+#include "manager/view/resource/holds.h"
 #include "manager/view/status.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
@@ -62,7 +63,8 @@ static bool create_for_task(struct replicator *r, struct tracked_volume *volume,
     if (m == NULL)
         return false;
     if (replicated_volumes_count(r->view) >= REPLICATED_VOLUMES_MAX ||
-        replicated_volume_namesake(r->view, volume->name, 0) != NULL)
+        replicated_volume_namesake(r->view, volume->name, 0) != NULL ||
+        replicated_volume_local_data(r->view, volume->name) != NULL)
         return true;
     (void)replicated_volume_parse_options(m->volume_driver_opts, m->n_volume_driver_opts,
                                           &size_bytes, &err);
@@ -158,6 +160,9 @@ static void adopt_orphan(struct review *w)
     const Swarm__V1__ReplicaReport *orphan = review_find_orphan(w->r, w->volume->name);
 
     if (orphan == NULL || orphan->accepted->state == REPLICA_STATE(CREATING))
+        return;
+    /* "snapshot restore" is about to provide the files, and a reused machine may have older ones. */
+    if (holds_is_held(w->r->view, HOLD_TASKS))
         return;
     pb_set_string(&w->record->id, orphan->id);
     w->record->config->epoch = 0;

@@ -9,7 +9,9 @@
 
 #include "common/base/parse.h"
 #include "manager/control/replicated/mounts.h"
+#include "manager/control/replicated/volume.h"
 #include "manager/problems/resources.h"
+#include "manager/view/resource/holds.h"
 #include "manager/visualizer/volumes.h"
 #include "manager/volume/restore/restore.h"
 #include "proto/pb.h"
@@ -544,6 +546,64 @@ static void local_volume_is_converted_on_request_and_back(void **state)
     assert_int_equal(runs_on(db), 0);
 }
 
+static void volume_is_not_removed_while_it_becomes_local(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_TO_LOCAL, "data", -1, 0), 0);
+    set_replicated(db, false);
+    world_run(&w, 5);
+    assert_int_equal(request(REPLICATOR_REMOVE, "data", -1, 0), SW_E_CONFLICT);
+    assert_contains(err.msg, "is being converted");
+}
+
+/* The service runs with a local volume on n2, and then gets the driver "replicated". */
+static uint64_t deploy_db_that_awaits_conversion(void)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    (void)add_mount(s, "data", false);
+    world_list_local(&w, 2, "data");
+    db = deploy(s);
+    set_replicated(db, true);
+    world_run(&w, 5);
+    return db;
+}
+
+static void lost_local_volume_is_replaced_by_an_empty_one_only_on_request(void **state)
+{
+    uint64_t db = deploy_db_that_awaits_conversion();
+
+    (void)state;
+    power(2, false, 5);
+    model_node_remove(&w.m, w.nodes[2].key);
+    world_run(&w, 60);
+    assert_null(record("data"));
+    assert_contains(task(db)->status->err, "its data was in a local volume on n2");
+    assert_int_equal(request(REPLICATOR_CREATE, "data", -1, 0), 0);
+    world_run(&w, 60);
+    assert_int_equal(runs_on(db), 0);
+}
+
+static void conversion_changes_the_rollback_target_if_the_driver_was_named_first(void **state)
+{
+    uint64_t db = deploy_db_that_awaits_conversion();
+    const Swarm__V1__Service *s = view_service(w.m.view, db)->s;
+    struct txn *x = model_begin(&w.m);
+
+    (void)state;
+    assert_false(s->previous_spec->task->container->mounts[0]->replicated);
+    assert_int_equal(control_convert_services(w.m.view, "data", true, x, &err), 0);
+    model_commit(&w.m, x);
+    s = view_service(w.m.view, db)->s;
+    assert_true(s->previous_spec->task->container->mounts[0]->replicated);
+    assert_int_equal(request(REPLICATOR_FROM_LOCAL, "data", -1, 0), 0);
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 2);
+}
+
 /* ---- what users see ---- */
 
 static const char *problem_kinds(void)
@@ -647,6 +707,29 @@ static void rebuilt_cluster_converts_the_restored_local_volume(void **state)
     world_list_local(&w, 2, "data");
     world_run(&w, 10);
     assert_int_equal(runs_on(db), 2);
+}
+
+static void rebuilt_cluster_prefers_the_backup_to_copies_on_reused_machines(void **state)
+{
+    Swarm__V1__Holds holds = SWARM__V1__HOLDS__INIT;
+    uint64_t db = deploy_db();
+    struct txn *x = model_begin(&w.m);
+
+    (void)state;
+    holds.held = SW_BIT(HOLD_TASKS);
+    resource_put(x, w.m.view, RESOURCE_HOLD, "", &holds);
+    replicated_volumes_reset(w.m.view, x);
+    model_commit(&w.m, x);
+    world_new_leader(&w);
+    world_run(&w, 30);
+    world_list_local(&w, 2, "data");
+    x = model_begin(&w.m);
+    resource_delete(x, resource_find(w.m.view, RESOURCE_HOLD, ""));
+    model_commit(&w.m, x);
+    world_run(&w, 15);
+    assert_string_not_equal(record("data")->id, w.volumes[0].id);
+    assert_int_equal(runs_on(db), 2);
+    assert_true(has_files(0));
 }
 
 #define DIGEST "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
@@ -866,11 +949,15 @@ int main(void)
         TEST(volume_outlives_its_service_until_it_is_removed),
         TEST(file_system_grows_after_both_images),
         TEST(local_volume_is_converted_on_request_and_back),
+        TEST(volume_is_not_removed_while_it_becomes_local),
+        TEST(lost_local_volume_is_replaced_by_an_empty_one_only_on_request),
+        TEST(conversion_changes_the_rollback_target_if_the_driver_was_named_first),
         TEST(problems_last_as_long_as_their_causes),
         TEST(visualizer_gets_both_nodes_and_the_state),
         TEST(restored_record_waits_for_the_node_that_took_over),
         TEST(volume_that_the_backup_lacks_is_adopted),
         TEST(rebuilt_cluster_converts_the_restored_local_volume),
+        TEST(rebuilt_cluster_prefers_the_backup_to_copies_on_reused_machines),
         TEST(lost_volume_is_restored_on_another_node_and_its_copies_are_kept),
         TEST(volume_that_returns_during_a_restore_is_not_replaced),
         TEST(service_of_an_earlier_release_keeps_its_plugin),
