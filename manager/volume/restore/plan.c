@@ -426,12 +426,37 @@ static int check_group(const struct plan *p, const struct item *item, struct sw_
 
 /* ---- the plan -------------------------------------------------------------------------------- */
 
+/* When the node with the data has been removed, newer backups may still have a stale copy from another node. */
+static int check_not_stale(const struct plan *p, const char *reference, const json_t *entry,
+                           struct sw_err *err)
+{
+    const Swarm__V1__Volume *record =
+        strchr(reference, '/') == NULL ? volume_record(p->v, reference) : NULL;
+
+    if (record == NULL ||
+        (!has(entry, "CopyState", "outdated") && !has(entry, "CopyState", "unused")))
+        return 0;
+    for (size_t i = 0; i < record->n_copies; i++) {
+        const Swarm__V1__VolumeCopy *copy = record->copies[i];
+
+        if (copy->n_users + copy->n_departed > 0 && !has(entry, "Hostname", copy->hostname))
+            return sw_err_set(
+                err, SW_E_CONFLICT,
+                "backup %s has only the %s copy %s/%s: name that, or %s/%s for the last "
+                "backup of the copy that was in use",
+                p->r->backup_id, manifest_str(entry, "CopyState"), manifest_str(entry, "Hostname"),
+                reference, copy->hostname, reference);
+    }
+    return 0;
+}
+
 static int add_reference(struct plan *p, const char *reference, struct sw_err *err)
 {
     struct item item = { .name = p->r->new_name };
     const struct view_node *holder;
 
-    if (find_entry(p, reference, &item.entry, err) < 0)
+    if (find_entry(p, reference, &item.entry, err) < 0 ||
+        check_not_stale(p, reference, item.entry, err) < 0)
         return err->code;
     if (item.name[0] == '\0') {
         item.name = manifest_str(item.entry, "Name");

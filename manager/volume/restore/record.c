@@ -77,7 +77,8 @@ static int check_request(const Swarm__V1__VolumeRestore *r, struct sw_err *err)
 /* A user who repeats an interrupted command does not want the data to be rolled back twice. */
 static bool repeats(const Swarm__V1__VolumeRestore *a, const Swarm__V1__VolumeRestore *b)
 {
-    return strcmp(a->references[0], b->references[0]) == 0 && strcmp(a->new_name, b->new_name) == 0;
+    return b->n_references > 0 && strcmp(a->references[0], b->references[0]) == 0 &&
+           strcmp(a->new_name, b->new_name) == 0;
 }
 
 int volume_restore_create(const struct view *v, const char *id,

@@ -171,6 +171,15 @@ static void constraints_apply_unless_the_name_is_new(void **state)
     assert_string_equal(state_on(n[2]), "current");
 }
 
+static void stale_copy_is_restored_only_by_its_full_name(void **state)
+{
+    (void)state;
+    (void)database("wait");
+    saved(n[1], "data", "outdated");
+    assert_refused("data", "only the outdated copy n1/data: name that, or n0/data");
+    assert_string_equal(plan("n1/data"), "n0");
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, begin, end)
 
 int main(void)
@@ -181,6 +190,7 @@ int main(void)
         TEST(volume_that_was_not_named_is_not_rolled_back),
         TEST(after_a_failover_the_data_replaces_the_empty_successor),
         TEST(replica_is_not_restored_over_another_one),
+        TEST(stale_copy_is_restored_only_by_its_full_name),
         TEST(constraints_apply_unless_the_name_is_new),
     };
 
