@@ -157,6 +157,16 @@ def test_labels_and_the_policy_decide_what_is_copied(lab):
         excluded(lab)
 
 
+def test_mount_inside_a_volume_is_reported(lab):
+    inner = create(lab, "outer", WORKER) / "wal"
+    inner.mkdir()
+    lab.run("exec", WORKER, "--", "mount", "-t", "tmpfs", "none", inner)
+    try:
+        assert "mounted inside volume outer was not saved" in capture(lab, "outer")["Warnings"][0]
+    finally:
+        lab.run("exec", WORKER, "--", "umount", inner)
+
+
 def test_commands_run_before_and_after(lab):
     service(lab, "hooked", "sleep 9999", a="hooked", *labels(
         before="echo before >/a/log; . /a/script", after='["sh", "-c", "echo after >>/a/log"]'))

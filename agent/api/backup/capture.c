@@ -135,6 +135,12 @@ static json_t *result_json(struct capture *c, const struct sw_err *after_failed)
                                      json_pack("{s:b,s:s,s:I}", "Unchanged", r->path == NULL,
                                                "Fingerprint", r->fingerprint, "Bytes",
                                                (json_int_t)r->bytes));
+        if (r->has_mount)
+            (void)json_array_append_new(
+                warnings,
+                json_sprintf("a file system that is mounted inside volume %s was not saved; "
+                             "make it a volume of its own",
+                             c->names.v[i]));
         if (r->changed_in_pause)
             (void)json_array_append_new(
                 warnings,

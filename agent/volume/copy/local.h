@@ -34,6 +34,7 @@ struct local_copy_result {
     const char *path; /* of the copy, or of a live source; NULL if it equals the earlier copy */
     char fingerprint[LOCAL_COPY_FINGERPRINT_CHARS + 1]; /* "": a change could go unnoticed */
     uint64_t bytes;                                     /* disk space of the source's files */
+    bool has_mount;        /* a file system that is mounted inside the volume was left out */
     bool changed_in_pause; /* a process that was not paused has written during the final pass */
 };
 

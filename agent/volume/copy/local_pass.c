@@ -231,6 +231,7 @@ static int visit(struct pass *p, int dir, const char *name, struct sw_err *err)
 
     (void)clock_gettime(CLOCK_REALTIME_COARSE, &before);
     r = copy_inode_open(&i, dir, name, err);
+    p->result->has_mount |= r == SW_E_UNSUPPORTED;
     if (r == SW_E_UNSUPPORTED || (r == 0 && S_ISSOCK(i.st.st_mode)))
         return 0; /* an export has neither mounted file systems nor sockets */
     if (r == COPY_LEASED && p->kind == LOCAL_FINAL)
