@@ -4,7 +4,6 @@
 #include "manager/address/address.h"
 #include "manager/restore/volume_index.h"
 #include "manager/scheduler/policy/restore_hold.h"
-#include "manager/view/https/settings.h"
 #include "manager/view/status.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
@@ -226,7 +225,7 @@ void restore_convert(const struct view *v, const char *backup_id, int64_t now_ns
     h->held |= c.held | SW_BIT(HOLD_TASKS) | SW_BIT(HOLD_BACKUPS);
     if (view_cluster(v)->alerts != NULL)
         h->held |= SW_BIT(HOLD_ALERTS);
-    if (https_settings(v) != NULL)
+    if (view_cluster(v)->https != NULL)
         h->held |= SW_BIT(HOLD_CERTIFICATES);
     h->first_key = view_next_key(v);
     resource_put(x, v, RESOURCE_HOLD, "", h);

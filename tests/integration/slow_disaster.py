@@ -99,5 +99,11 @@ def test_restore_that_is_repeated_with_another_plan_leaves_no_stale_copy(tmp_pat
         assert not lab.api("GET", "/volumes", node=2)["Volumes"]
         assert pathlib.Path(inside(lab.wait_running("db", 1, node=2)[0], "/data/file")).read_text() == "db"
         assert "missing-data" in lab.tasks("wiki", 2)[0]["Status"]["Err"]
+
+        swarm(lab, "snapshot", "release", node=2)  # by mistake, while the former cluster runs
+        for node in 2, 1:
+            swarm(lab, "snapshot", "create", node=node, check=False)
+        swarm(lab, "leave", "--force")
+        assert "several clusters write" in swarm(lab, *command[:-2], check=False).stderr
     finally:
         lab.down()

@@ -58,13 +58,47 @@ static int call(const struct restore_source *s, const char *operation, json_t *b
     return snapshot_call(c, operation, body, progress.terminal ? &progress : NULL, result, err);
 }
 
+/* A restored cluster continues the repository of its predecessor. If the backups of two clusters
+ * alternate, both were running, and the newest may be that of a drill. */
+static int check_newest_is_unambiguous(const struct restore_source *s, struct sw_err *err)
+{
+    const char *cluster = js_str(s->manifest, "ClusterID");
+    json_auto_t *body = json_object();
+    json_auto_t *backups = NULL;
+    const json_t *other = NULL;
+    const json_t *backup;
+    size_t i;
+
+    if (call(s, "list", body, &backups, err) < 0)
+        return err->code;
+    json_array_foreach(backups, i, backup)
+    {
+        const bool same = strcmp(js_str(backup, "ClusterID"), cluster) == 0;
+
+        if (same && other != NULL)
+            return sw_err_set(err, SW_E_PRECONDITION,
+                              "several clusters write to this repository: choose a backup with "
+                              "--at, such as %s or %s",
+                              js_str(s->manifest, "ID"), js_str(other, "ID"));
+        if (!same && other == NULL && *js_str(backup, "ClusterID") != '\0')
+            other = backup;
+    }
+    if (other != NULL)
+        restore_say(stderr,
+                    "WARNING: the repository also has older backups of another cluster; --at %s "
+                    "selects its last one",
+                    js_str(other, "ID"));
+    return 0;
+}
+
 int restore_read_manifest(struct restore_source *s, const char *id, struct sw_err *err)
 {
     json_auto_t *body = json_object();
     json_auto_t *entries = NULL;
 
     js_set_str(body, "ID", id);
-    if (call(s, "manifest", body, &s->manifest, err) < 0)
+    if (call(s, "manifest", body, &s->manifest, err) < 0 ||
+        (*id == '\0' && check_newest_is_unambiguous(s, err) < 0))
         return err->code;
     entries = manifest_entries(s->manifest);
     for (size_t i = 0; i < s->skipped->n; i++) {
