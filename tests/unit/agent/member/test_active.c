@@ -182,6 +182,13 @@ Swarm__V1__TaskUsageReport *worker_sample(struct worker *w, const uint64_t *task
     return &out->report;
 }
 
+void session_report_topic(struct session *s, Swarm__V1__TopicMessage *message)
+{
+    (void)s;
+    (void)message;
+    record("topic", 0);
+}
+
 void session_report_usage(struct session *s, Swarm__V1__TaskUsageReport *report)
 {
     (void)s;
