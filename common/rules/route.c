@@ -192,6 +192,10 @@ static int parse_option(char *text, struct sw_route *r, bool seen[OPTIONS], stru
 
     while (o < OPTIONS && strcmp(name, options[o].name) != 0)
         o++;
+    if (o == OPTIONS && text == NULL && strchr(name, '.') != NULL && sw_route_is_host(name))
+        return sw_err_set(err, SW_E_INVALID,
+                          "a route has one host: add a route for each, with another flag or a "
+                          "label such as " SW_LABEL_ROUTE ".www");
     if (o == OPTIONS)
         return sw_err_set(err, SW_E_INVALID,
                           "unknown option \"%.*s\": the options are port, strip, redirect, hsts, "

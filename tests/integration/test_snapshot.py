@@ -91,6 +91,14 @@ def test_the_manual_extracts_a_volume_with_restic_and_tar(lab):
 
 
 @step(test_a_backup_has_the_state_new_volumes_and_images)
+def test_messages_explain_common_mistakes(lab):
+    assert "snapshot ls" in swarm(lab, "snapshot", "inspect", "latest", check=False).stderr
+    assert "recovery key" in swarm(lab, "snapshot", "verify", "--key-file", "-", stdin="a b", check=False).stderr
+    r = swarm(lab, "snapshot", "schedule", "--keep", 1)
+    assert r.stdout == "" and "was not printed" in r.stderr
+
+
+@step(test_a_backup_has_the_state_new_volumes_and_images)
 def test_ages_are_shown(lab):
     rows = swarm(lab, "volume", "ls", "--all-nodes").stdout
     assert "BACKUP" in rows and re.search(r"shop_db .* ago$", rows, re.M)

@@ -104,7 +104,10 @@ int catalog_find(const struct catalog *c, const char *id, struct sw_err *err)
             return sw_err_set(err, SW_E_INVALID, "the IDs of several backups begin with %s", id);
         found = (int)i;
     }
-    return found >= 0 ? found : sw_err_set(err, SW_E_NOT_FOUND, "no such backup: %s", id);
+    if (found < 0)
+        return sw_err_set(err, SW_E_NOT_FOUND,
+                          "no such backup: %s; \"swarm snapshot ls\" lists the IDs", id);
+    return found;
 }
 
 static void apply_new_ids(const struct catalog_backup *b)

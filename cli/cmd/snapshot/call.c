@@ -112,7 +112,7 @@ int snapshot_key_read(const char *path, json_t **out, struct sw_err *err)
     json_auto_t *key = json_object();
 
     if (snapshot_env_read(path, key, err) < 0)
-        return err->code;
+        return sw_err_wrap(err, "read the recovery key");
     if (*snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY) == '\0')
         return sw_err_set(err, SW_E_INVALID,
                           "%s is not a recovery key: it has no " SNAPSHOT_KEY_REPOSITORY, path);

@@ -175,8 +175,12 @@ static int update(struct cli *cli, struct client *c, json_t *body, struct sw_err
     {
         print_field(stderr, "Warning:", js_text(warning));
     }
-    if (js_get(body, "Variables") == NULL)
+    if (js_get(body, "Variables") == NULL) {
+        fprintf(
+            stderr,
+            "\nThe recovery key is unchanged and was not printed: see \"swarm snapshot key\".\n");
         return 0;
+    }
     fprintf(
         stderr,
         "\nStore the recovery key outside the cluster. The backups cannot be read without it.\n");

@@ -202,7 +202,8 @@ const struct command cmd_snapshot[] = {
       .max = 1,
       .run = snapshot_run_schedule,
       .more = "REPOSITORY is s3:https://HOST/BUCKET, sftp:USER@HOST:PATH, rest:https://HOST/PATH,\n"
-              "or a directory on this manager. The recovery key is printed to STDOUT.\n"
+              "or the absolute path of a directory on this manager. If a repository or\n"
+              "credentials are given, the recovery key is printed to STDOUT.\n"
               "Settings that are not given keep their values." },
     { .name = "status",
       .usage = "[OPTIONS]",

@@ -432,7 +432,8 @@ const struct command cmd_swarm[] = {
       .usage = "[OPTIONS] FILE|-",
       .summary = "Back up the state of the swarm to an encrypted file",
       .more = "Without --key-file, the backup is encrypted with the unlock key or, if autolock\n"
-              "is off, with a new key that is printed. Images and volumes are not included.",
+              "is off, with a new key that is printed. Images and volumes are not included.\n"
+              "For scheduled backups that include them, see \"swarm snapshot --help\".",
       .options = backup_options,
       .min = 1,
       .max = 1,
@@ -471,6 +472,8 @@ const struct command cmd_swarm[] = {
     { .name = "restore",
       .usage = "[OPTIONS] FILE|-",
       .summary = "Restore a swarm from a backup, with this node as its only manager",
+      .more = "FILE was written by \"swarm backup\". For a scheduled backup, use\n"
+              "\"swarm snapshot restore\" or \"swarm volume restore\".",
       .options = restore_options,
       .min = 1,
       .max = 1,
