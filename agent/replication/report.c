@@ -4,6 +4,7 @@
 #include <sys/statvfs.h>
 #include <uv.h>
 
+#include "agent/container/ctr.h"
 #include "agent/replication/drbd/filesystem.h"
 #include "agent/replication/replication_priv.h"
 #include "common/io/file.h"
@@ -105,12 +106,31 @@ static void set_usage(const struct volume_copy *c, Swarm__V1__ReplicaReport *r)
     }
 }
 
+/* Finds what needs the administrator, although no step fails. */
+static int check_obstacles(const struct volume_copy *c, const struct replica_facts *f,
+                           struct sw_err *err)
+{
+    const char *standalone = NULL, *active = NULL;
+
+    if (f->mounted && !f->busy && drbd_fs_is_read_only(&c->device))
+        return sw_err_set(err, SW_E_CORRUPT,
+                          "its file system is read-only after an error; move the volume or reboot "
+                          "the node to have it checked");
+    if (c->order != NULL && c->order->from_local && f->in_use)
+        (void)ctr_table_volume_holders(c->all->o.ctr_table, c->order->name, &standalone, &active);
+    if (standalone != NULL && standalone == active)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "stop the container %.12s, which uses the local volume", standalone);
+    return 0;
+}
+
 void copy_update_report(struct volume_copy *c, const struct drbd_status *s,
                         const struct replica_facts *f, Swarm__V1__ReplicaReport__Status status)
 {
     const Swarm__V1__ReplicaOrder *stored = c->record->order;
     const bool failing = c->failure.step != REPLICA_WAIT && c->failure.count > SILENT_FAILURES;
     Swarm__V1__ReplicaReport r = SWARM__V1__REPLICA_REPORT__INIT;
+    struct sw_err obstacle;
 
     r.id = c->id;
     if (stored != NULL) {
@@ -129,6 +149,8 @@ void copy_update_report(struct volume_copy *c, const struct drbd_status *s,
     r.synced_percent = s->synced_percent;
     if (failing)
         r.error = c->failure.err.msg;
+    else if (check_obstacles(c, f, &obstacle) < 0)
+        r.error = obstacle.msg;
     if (f->mounted)
         set_usage(c, &r);
     pb_free(c->report);

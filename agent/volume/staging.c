@@ -35,8 +35,11 @@ int volume_staging_check(const struct volume_staging *s, struct sw_err *err)
     if (s->converted)
         return access(s->target_dir, F_OK) < 0
                    ? 0
-                   : sw_err_set(err, SW_E_CONFLICT, "the node already has a local volume %s",
-                                s->name);
+                   : sw_err_set(
+                         err, SW_E_CONFLICT,
+                         "the node already has a local volume %s: convert back to \"replicated\", "
+                         "remove the local one as NODE/VOLUME, and try again",
+                         s->name);
     if (volume_check_not_moving(s->all, s->name, err) < 0 ||
         volume_check_not_of_plugin(s->all, s->name, err) < 0)
         return err->code;

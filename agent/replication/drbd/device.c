@@ -5,6 +5,7 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/utsname.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -81,6 +82,17 @@ static int check_module(struct sw_err *err)
     return 0;
 }
 
+/* Earlier kernels ignore the images' flag for synchronous writes when a loop device uses direct I/O. */
+static int check_kernel(struct sw_err *err)
+{
+    struct utsname system;
+
+    if (uname(&system) < 0 || strverscmp(system.release, "6.1") < 0)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "install Linux 6.1 or later; on Ubuntu 22.04, linux-generic-hwe-22.04");
+    return check_module(err);
+}
+
 int drbd_check_support(const char *dir, struct sw_err *err)
 {
     struct statfs fs;
@@ -96,7 +108,7 @@ int drbd_check_support(const char *dir, struct sw_err *err)
     /* A copy-on-write file system cannot reserve the space for overwrites. */
     if (statfs(dir, &fs) < 0 || (fs.f_type != EXT4_SUPER_MAGIC && fs.f_type != XFS_SUPER_MAGIC))
         return sw_err_set(err, SW_E_UNSUPPORTED, "mount an ext4 or XFS file system at %s", dir);
-    return check_module(err);
+    return check_kernel(err);
 }
 
 /* ---- the disk ---- */

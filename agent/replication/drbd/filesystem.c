@@ -19,6 +19,7 @@
 
 #define PROGRAM_S   (24 * 3600) /* their work grows with the volume */
 #define BLOCK_BYTES 4096
+#define STAGING     DRBD_MOUNT_POINT "/import"
 
 /* The defaults differ between systems, and the other node must be able to check and mount the result. */
 static const char features[] =
@@ -60,7 +61,22 @@ bool drbd_fs_usage(const struct drbd_device *d, uint64_t *used_bytes, uint64_t *
     return true;
 }
 
+bool drbd_fs_is_read_only(const struct drbd_device *d)
+{
+    SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);
+    struct statvfs fs;
+
+    return statvfs(at, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0;
+}
+
 /* ---- mounting ---- */
+
+static int remove_staging(const struct drbd_device *d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *staging = path_of(d, STAGING);
+
+    return run(PROGRAM_ARGS("rm", "-rf", "--one-file-system", staging), err);
+}
 
 static int mount_device(const struct drbd_device *d, struct sw_err *err)
 {
@@ -104,6 +120,7 @@ int drbd_fs_mount(const struct drbd_device *d, uint64_t *bytes, struct sw_err *e
         (void)drbd_fs_unmount(d, &ignored);
         return sw_err_set(err, SW_E_CORRUPT, "the file system has no directory _data");
     }
+    (void)remove_staging(d, &ignored); /* of an import that was interrupted */
     *bytes = file_system_bytes(d);
     return 0;
 }
@@ -221,13 +238,12 @@ int drbd_fs_replace_files(const struct drbd_device *d, const char *from, bool di
                           struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
-    SW_CLEANUP(sw_free_ptr) char *staging = path_of(d, DRBD_MOUNT_POINT "/import");
-    const char *const *clean = PROGRAM_ARGS("rm", "-rf", "--one-file-system", staging);
+    SW_CLEANUP(sw_free_ptr) char *staging = path_of(d, STAGING);
     struct sw_err ignored; /* the next import tries again */
-    int r = run(clean, err);
+    int r = remove_staging(d, err);
 
     if (r == 0)
         r = copy_and_exchange(from, staging, files, discard, err);
-    (void)run(clean, &ignored);
+    (void)remove_staging(d, &ignored);
     return r;
 }

@@ -14,7 +14,9 @@
 #define DRBD_MOUNT_POINT "mnt"
 #define DRBD_FILES       DRBD_MOUNT_POINT "/_data"
 
-/** drbd_fs_is_mounted(), drbd_fs_usage() - these two do no I/O, so the event loop may call them. */
+/** drbd_fs_is_mounted(), drbd_fs_is_read_only(), drbd_fs_usage() - these do no I/O, so the event loop
+ * may call them. */
+bool drbd_fs_is_read_only(const struct drbd_device *d);
 bool drbd_fs_is_mounted(const struct drbd_device *d);
 bool drbd_fs_usage(const struct drbd_device *d, uint64_t *used_bytes, uint64_t *total_bytes);
 
