@@ -21,7 +21,7 @@ FIRST = "2f81214"  # has no standalone containers, autolock or certificate rotat
 SECOND = "7a342ee"  # has feature level 2: no schedules, autoscaling, service history or alerts
 COMMITS = (FIRST, SECOND, "17b1dbc")  # the versions from which an upgrade is tested
 PROGRAMS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack", "swarm-logger", "swarm-registry",
-            "swarm-tls", "swarm-acme", "swarm-socket")
+            "swarm-tls", "swarm-acme", "swarm-snapshot", "swarm-socket")
 CACHE = os.path.expanduser("~/.cache/swarm-releases")
 TODAYS = os.path.realpath(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")))
 STATE = "t1-state"  # the lab that wrote a state, unless its seen.json names another; part of paths on disk

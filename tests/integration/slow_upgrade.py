@@ -15,6 +15,7 @@ import threading
 import pytest
 
 import earlier
+import snapshots
 from conftest import Lab, wait_for
 from https_lab import Https
 from inside import Netns, ask
@@ -564,6 +565,33 @@ def test_earlier_workers_run_routed_tasks_but_no_proxy(mixed, commit):
     for node in 1, 2, 3:
         https.expect("shop.test", "shop", node=node)
     assert [mixed.number_of(t["NodeID"]) for t in mixed.tasks("swarm-proxy")] == [1]
+
+
+@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
+def test_backup_is_partial_until_the_workers_are_upgraded(mixed, commit, tmp_path):
+    (snapshots.make_volume(mixed, 2, "db") / "table").write_text("rows")
+    snapshots.schedule(mixed, snapshots.quick_repository(tmp_path / "repository"))
+    r = snapshots.swarm(mixed, "snapshot", "create", check=False)
+    assert r.returncode == 1 and "node2" in r.stderr and "upgrade" in r.stderr, r.stderr
+    assert not snapshots.manifest(mixed)["Complete"]
+
+    mixed.env["SWARM_BIN"] = earlier.TODAYS
+    for node in 2, 3:
+        mixed.run("kill", node, "all")
+        mixed.run("start", node)
+    wait_for("a complete backup", lambda: snapshots.swarm(mixed, "snapshot", "create", check=False).returncode == 0)
+    assert [(v["Hostname"], v["Name"]) for v in snapshots.manifest(mixed)["Volumes"]] == [("node2", "db")]
+
+
+@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
+def test_features_of_level_10_name_the_manager_to_upgrade(mixed, commit, tmp_path):
+    mixed.docker("node", "promote", "node2")
+    wait_for("the manager", lambda: "Reachable" in snapshots.swarm(mixed, "node", "ls", check=False).stdout, 60)
+    for command in (("https", "enable"), ("address", "add", "192.168.150.100"),
+                    ("snapshot", "schedule", tmp_path / "repository")):
+        r = snapshots.swarm(mixed, *command, check=False)
+        assert r.returncode == 1 and "level 10" in r.stderr and "node2" in r.stderr, r.stderr
+    assert not (tmp_path / "repository").exists()
 
 
 @pytest.mark.parametrize("commit", [earlier.SECOND])
