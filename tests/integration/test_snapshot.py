@@ -10,8 +10,8 @@ import pytest
 
 from conftest import make_lab, wait_for
 from own_names import TOP
-from snapshots import (NEVER, PASSWORD, backups, create, files_of, make_volume, manifest, quick_repository, restic,
-                       schedule, status, swarm)
+from snapshots import (NEVER, PASSWORD, SWARM, backups, create, files_of, make_volume, manifest, quick_repository,
+                       restic, schedule, status, swarm)
 from steps import step
 
 DATA = os.urandom(300000)
@@ -67,6 +67,16 @@ def test_the_setup_prints_the_key_and_names_the_excluded_volumes(lab):
     assert PASSWORD in r.stdout and r.stdout == swarm(lab, "snapshot", "key").stdout
     assert sorted(re.findall(r"Excluded: +(\S+):", r.stderr)) == ["node1/scratch", "node2/cache"]
     assert backups(lab) == []
+
+
+@step(test_the_setup_prints_the_key_and_names_the_excluded_volumes)
+def test_a_failed_change_does_not_empty_the_key_file(lab):
+    file = lab.work / "recovery.key"
+    key = file.read_text()
+    with file.open("w") as out:
+        r = subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), "snapshot", "schedule", "relative/path"],
+                           stdout=out, timeout=60)
+    assert (r.returncode, file.read_text()) == (1, key)
 
 
 @step(test_the_setup_prints_the_key_and_names_the_excluded_volumes)

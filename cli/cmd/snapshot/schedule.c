@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/snapshot/call.h"
@@ -187,7 +189,7 @@ static int update(struct cli *cli, struct client *c, json_t *body, struct sw_err
     return snapshot_run_key(cli, NULL, err);
 }
 
-int snapshot_run_schedule(struct cli *cli, const struct args *args, struct sw_err *err)
+static int change_schedule(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *body = json_object();
     struct client *c = NULL;
@@ -204,4 +206,24 @@ int snapshot_run_schedule(struct cli *cli, const struct args *args, struct sw_er
     printf(
         "The schedule was removed. The backups remain, and can be read with the recovery key.\n");
     return 0;
+}
+
+static bool stdout_is_empty_file(void)
+{
+    struct stat st;
+
+    return fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode) && st.st_size == 0;
+}
+
+int snapshot_run_schedule(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    bool prints_key = args->pos.n > 0 || args_set(args, "env-file") || args_set(args, "cacert") ||
+                      args_set(args, "ssh-key") || args_set(args, "ssh-known-hosts");
+    struct sw_err no_key;
+    int r = change_schedule(cli, args, err);
+
+    /* With "> recovery.key", the shell has already truncated what may be the user's only copy. */
+    if (r < 0 && prints_key && stdout_is_empty_file() && snapshot_run_key(cli, NULL, &no_key) == 0)
+        fprintf(stderr, "The output file has the recovery key that is still in use.\n");
+    return r;
 }
