@@ -649,11 +649,12 @@ static bool is_confirmed(const struct placement *p, const struct volume_need *n)
     const Swarm__V1__VolumeIdentity *identity = identity_on(p, n->name, n->node);
     uint64_t restored_ns = view_cluster(p->q->view)->restored_ns;
 
-    if (n->was_written ||
-        (n->record != NULL && n->record->chosen_epoch > restored_ns / SW_NS_PER_MS))
+    if (n->was_written)
         return true;
-    if (n->hostname == NULL)
+    if (n->hostname == NULL) /* also after "volume use", which was then meant for another replica */
         return false;
+    if (n->record != NULL && n->record->chosen_epoch > restored_ns / SW_NS_PER_MS)
+        return true;
     if (n->copy != NULL && n->copy->n_users > 0 &&
         ((n->copy->has_data && n->copy->since_ns < restored_ns) ||
          local_volume_is_follower(p->service->spec, n->name)))
