@@ -12,7 +12,7 @@ import time
 from engines import emit
 
 from conftest import Lab, wait_for
-from test_addresses import BOTH, add_on_node2, address_lab, answers, holders, unplugged
+from test_floating_addresses import BOTH, add_on_node2, address_lab, answers, holders, unplugged
 
 ROUNDS = 6
 PEER = "192.168.150.101"

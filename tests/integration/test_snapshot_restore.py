@@ -12,7 +12,7 @@ from conftest import Lab, wait_for
 from snapshots import SWARM, swarm
 from steps import step
 from task_files import inside
-from test_addresses import V4, holders
+from test_floating_addresses import V4, holders
 from test_alerts import HOST, serve
 
 NEW = 3
