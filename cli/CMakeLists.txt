@@ -9,8 +9,9 @@ add_subdirectory(static)
 add_executable(swarm-manual manual.c)
 target_include_directories(swarm-manual PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(swarm-manual PRIVATE cli_cmd)
-foreach(page swarm swarm-alert swarm-builder swarm-cert swarm-compose swarm-config swarm-container swarm-context swarm-https swarm-image
-             swarm-network swarm-node swarm-plugin swarm-route swarm-secret swarm-service swarm-snapshot swarm-stack swarm-system swarm-volume)
+foreach(page swarm swarm-address swarm-alert swarm-builder swarm-cert swarm-compose swarm-config swarm-container
+             swarm-context swarm-https swarm-image swarm-network swarm-node swarm-plugin swarm-route swarm-secret
+             swarm-service swarm-snapshot swarm-stack swarm-system swarm-volume)
     swarm_printed(${page}.1 man/man1 swarm-manual ${page})
 endforeach()
 swarm_printed(swarm bash-completion/completions swarm completion bash)
