@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * copy.c - the control loop of one copy: collect the facts, decide, run the step as a job, and record its
  * result. Only device jobs write the record, and only the loop writes the note. */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 #include <uv.h>
@@ -161,6 +162,7 @@ static int prepare_note(struct volume_copy *c, const struct replica_decision *d,
         swarm__v1__replica_note__init(&note);
         note.minor = c->device.minor;
     } else if (d->step == REPLICA_CONNECT) {
+        assert(c->order != NULL); /* without an order, the copy is only taken down */
         note.connection = d->connection;
         note.sealed = false;
         note.port = c->order->port;
@@ -181,6 +183,8 @@ static int prepare_job(struct volume_copy *c, struct replica_job *j, struct sw_e
         return err->code;
     j->device = c->device;
     j->device.lock = c->all->lock;
+    assert(c->order != NULL ||
+           (step == REPLICA_ACCEPT ? has_unsaved_results(c) : step != REPLICA_FORMAT));
     if (step == REPLICA_ACCEPT && has_unsaved_results(c))
         put_results(c, j);
     else if (step == REPLICA_ACCEPT)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/volume/replicator/request.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "manager/scheduler/inspect.h"
@@ -250,6 +251,7 @@ static int from_local(struct operation *op, struct sw_err *err)
                           mib(op->q->data_bytes), op->name, mib(size));
     if (check_unique(op, holder->o->key, err) < 0 || add_record(op, size, err) < 0)
         return err->code;
+    assert(op->w.record != NULL);
     op->w.record->from_local = true;
     /* Nodes report only once there is a volume. The tasks are not stopped before this one has. */
     if (replicator_reports(op->w.r, holder->o->key) == NULL &&
