@@ -236,21 +236,32 @@ def test_a_slow_server_only_delays_the_backup(lab):
     assert outcome(lab) == "complete" and lab.leader() == lab.leading
 
 
-def test_one_failed_request_does_not_make_a_long_download_time_out(lab):
+def test_one_failed_request_does_not_make_a_long_download_time_out(lab, monkeypatch):
     """The check reads each snapshot. Here that takes longer than the timeout, but makes progress."""
     for _ in range(10):
         restic(lab.repository, "backup", "--tag", os.urandom(30000).hex(), lab.volumes["db"] / "round")
-    failures, one_at_a_time = [503], threading.Lock()
+    # Only these are delayed: a series of the small snapshots of other tests would be too little to count as progress.
+    large = {f"/snapshots/{p.name}" for p in (lab.repository / "snapshots").iterdir() if p.stat().st_size > 30000}
+    handler = lab.server.http.RequestHandlerClass
+    failures, one_at_a_time, respond = [503], threading.Lock(), handler.respond
 
     def intercept(method, kind, _):
-        if kind == "snapshots" and "check" in restic_process(lab)[1]:
-            with one_at_a_time:
-                return failures.pop() if failures else time.sleep(0.35)
+        if failures and kind == "snapshots" and "check" in restic_process(lab)[1]:
+            return failures.pop()
 
+    def respond_slowly(request, *args, **options):
+        if not failures and request.command == "GET" and request.path in large:
+            with one_at_a_time:
+                large.discard(request.path)
+                time.sleep(0.7)
+        respond(request, *args, **options)
+
+    assert len(large) == 10
+    monkeypatch.setattr(handler, "respond", respond_slowly)
     swarm(lab, "snapshot", "schedule", "--timeout", "5s")
     lab.server.intercept = intercept
     create(lab)
-    assert not failures
+    assert not failures and not large
     assert len(json.loads(restic(lab.repository, "snapshots", "--json", "--host", os.uname()[1]))) == 10
 
 
