@@ -110,14 +110,28 @@ static void announce(struct address_candidate *c)
         c->election.announcements--;
 }
 
+/* Our announcements have replaced the other holder in the neighbors' caches. It may not repeat its own,
+ * because its swarmd is stopped or it is not a node. */
+static void announce_other_holder(const struct address_candidate *c)
+{
+    struct address_interface other = c->interface;
+    struct sw_err ignored;
+
+    other.mac = c->other;
+    (void)address_probe_send(c->fd, ADDRESS_ANNOUNCEMENT, c->ip, &other, &ignored);
+}
+
 static void probe(struct address_candidate *c)
 {
+    const bool was_holder = c->election.holds && c->election.handover == 0;
     struct election_probe result = { .connected = c->o.is_connected(c->o.arg) };
 
     if (c->probed) {
         result.answered = address_probe_receive(c->fd, c->ip, &c->interface, &c->other);
         result.higher_mac = memcmp(&c->other, &c->interface.mac, sizeof(c->other)) > 0;
         election_tick(&c->election, c->order, result);
+        if (was_holder && !c->election.holds && result.answered)
+            announce_other_holder(c);
     }
     announce(c);
     c->probed = send_packet(c, ADDRESS_PROBE);

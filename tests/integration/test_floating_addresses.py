@@ -173,6 +173,23 @@ def test_planned_move_and_restart_of_swarmd_lose_no_connect(lab):
 
 
 @pytest.mark.slow
+def test_clients_return_to_a_holder_that_cannot_release_the_address(lab):
+    """Without swarmd, node 2 neither releases the address nor announces it again."""
+    add_on_node2(lab)
+    mac = ip(lab, 2, "-br", "link", "show", "eth0").split()[2]
+    stop_swarmd(lab, 2)
+    try:
+        for address in BOTH:
+            lab.api("POST", f"/addresses/{address}/move", {"Node": "node3"})
+        for address in BOTH:
+            wait_for("node 3 to yield", lambda: mac in str(inspect(lab, address)), 60)
+            assert mac in ip(lab, "client", "neigh", "show", address)
+    finally:
+        lab.run("start", 2)
+    wait_held(lab, 3)
+
+
+@pytest.mark.slow
 def test_failover_needs_no_manager_even_after_a_restart(lab):
     add_on_node2(lab)
     stop_swarmd(lab, 1)
