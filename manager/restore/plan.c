@@ -12,6 +12,7 @@
 #include "manager/scheduler/constraint.h"
 #include "manager/view/level.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
 
 struct machine {
@@ -329,6 +330,21 @@ static enum precedence precedence_of(const struct plan *p, const Swarm__V1__Rest
                : UNBOUND;
 }
 
+/* A node without a copy of a replicated volume can have a local one of that name, for example from
+ * "run -v". If it kept the name, it could be converted instead of the data. */
+static bool hides_replicated(const struct plan *p, const Swarm__V1__RestoreVolume *volume)
+{
+    if (volume->current || replicated_volume_find(p->view, volume->name) == NULL)
+        return false;
+    for (size_t i = 0; i < p->restore->n_volumes; i++) {
+        const Swarm__V1__RestoreVolume *other = p->restore->volumes[i];
+
+        if (other->current && strcmp(other->name, volume->name) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Return: false if the name is taken on the target. */
 static bool claim_name(struct plan *p, Swarm__V1__RestoreVolume *volume)
 {
@@ -362,7 +378,8 @@ static void resolve_names(struct plan *p)
     for (enum precedence level = 0; level < PRECEDENCES; level++) {
         for (size_t i = 0; i < r->n_volumes; i++) {
             if (is_saved(r->volumes[i]) && precedence_of(p, r->volumes[i]) == level)
-                r->volumes[i]->displaced = !claim_name(p, r->volumes[i]);
+                r->volumes[i]->displaced =
+                    hides_replicated(p, r->volumes[i]) || !claim_name(p, r->volumes[i]);
         }
     }
     for (size_t i = 0; i < r->n_volumes; i++) {

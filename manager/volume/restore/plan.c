@@ -450,13 +450,27 @@ static int check_not_stale(const struct plan *p, const char *reference, const js
     return 0;
 }
 
+/* A node without a copy of a replicated volume can have an unrelated local one of that name. */
+static int check_not_namesake(const struct plan *p, const char *reference, const json_t *entry,
+                              struct sw_err *err)
+{
+    if (strchr(reference, '/') != NULL || replicated_volume_find(p->v, reference) == NULL ||
+        has(entry, "Driver", REPLICATED_DRIVER) || has(entry, "CopyState", "current"))
+        return 0;
+    return sw_err_set(err, SW_E_CONFLICT,
+                      "backup %s has only the unused local volume %s/%s: name that, or choose a "
+                      "backup of the replicated one with --at",
+                      p->r->backup_id, manifest_str(entry, "Hostname"), reference);
+}
+
 static int add_reference(struct plan *p, const char *reference, struct sw_err *err)
 {
     struct item item = { .name = p->r->new_name };
     const struct view_node *holder;
 
     if (find_entry(p, reference, &item.entry, err) < 0 ||
-        check_not_stale(p, reference, item.entry, err) < 0)
+        check_not_stale(p, reference, item.entry, err) < 0 ||
+        check_not_namesake(p, reference, item.entry, err) < 0)
         return err->code;
     if (item.name[0] == '\0') {
         item.name = manifest_str(item.entry, "Name");

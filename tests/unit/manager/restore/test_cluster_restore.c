@@ -2,26 +2,29 @@
  * The nodes n0 to n2 are restored on machines named new0 and so on. */
 #include "manager/restore/restore.h"
 #include "manager/scheduler/constraint.h"
+#include "manager/volume/replicated/record.h"
 #include "tests/unit/manager/volume/fixture.h"
 
 static uint64_t machines[3];
 static struct sw_err err;
 
-/* The backup has the volume "data" of the node @saved_on; 0: of none. */
-static void restore(size_t n_machines, uint64_t saved_on)
+static Swarm__V1__RestoreVolume *add_saved(Swarm__V1__Restore *manifest, uint64_t node,
+                                           const char *name)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+    Swarm__V1__RestoreVolume *entry = pb_new(&swarm__v1__restore_volume__descriptor);
+
+    pb_add(&manifest->n_volumes, &manifest->volumes, entry);
+    pb_set_string(&entry->name, name);
+    pb_set_string(&entry->node_id, view_object(m.view, node)->id);
+    pb_set_string(&entry->hostname, volume_node_name(view_node(m.view, node)));
+    entry->state = RESTORE_VOLUME(SAVED);
+    return entry;
+}
+
+static void plan(size_t n_machines, const Swarm__V1__Restore *manifest)
+{
     struct txn *x = model_begin(&m);
 
-    if (saved_on != 0) {
-        Swarm__V1__RestoreVolume *entry = pb_new(&swarm__v1__restore_volume__descriptor);
-
-        pb_add(&manifest->n_volumes, &manifest->volumes, entry);
-        pb_set_string(&entry->name, "data");
-        pb_set_string(&entry->node_id, view_object(m.view, saved_on)->id);
-        entry->state = RESTORE_VOLUME(SAVED);
-        entry->current = true;
-    }
     restore_convert(m.view, "backup", m.now_ns, x);
     model_commit(&m, x);
     model_new_leader(&m);
@@ -32,9 +35,26 @@ static void restore(size_t n_machines, uint64_t saved_on)
     }
     assert_int_equal(restore_plan(m.view, manifest, x = model_begin(&m), &err), 0);
     model_commit(&m, x);
-    assert_int_equal(restore_finish(m.view, 1, m.now_ns, x = model_begin(&m), &err), 0);
+}
+
+static void finish(void)
+{
+    struct txn *x = model_begin(&m);
+
+    assert_int_equal(restore_finish(m.view, 1, m.now_ns, x, &err), 0);
     model_commit(&m, x);
     model_run(&m);
+}
+
+/* The backup has the volume "data" of the node @saved_on; 0: of none. */
+static void restore(size_t n_machines, uint64_t saved_on)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+
+    if (saved_on != 0)
+        add_saved(manifest, saved_on, "data")->current = true;
+    plan(n_machines, manifest);
+    finish();
 }
 
 /* Return: the number of nodes that meet both constraints. */
@@ -130,6 +150,27 @@ static void external_volume_is_not_replaced_by_an_empty_one(void **state)
     assert_int_equal(holds_get(m.view)->n_missing, 1);
 }
 
+static void local_volume_does_not_take_the_name_of_a_replicated_one(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    config.state = REPLICA_STATE(PROTECTED);
+    record.config = &config;
+    resource_put(x, m.view, RESOURCE_REPLICATED_VOLUME, "data", &record);
+    model_commit(&m, x);
+    (void)add_saved(manifest, n[0], "data");
+    add_saved(manifest, n[1], "data")->current = true;
+    plan(1, manifest);
+    assert_string_equal(restore_get(m.view)->volumes[0]->target_name, "data-from-n0");
+    assert_string_equal(restore_get(m.view)->volumes[1]->target_name, "data");
+    finish();
+    assert_false(holds_is_held(m.view, HOLD_MISSING_DATA));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +180,7 @@ int main(void)
         T(volume_that_moved_during_the_backup_is_followed),
         T(policy_applies_again_once_a_task_has_run),
         T(external_volume_is_not_replaced_by_an_empty_one),
+        T(local_volume_does_not_take_the_name_of_a_replicated_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * "swarm volume restore" against a model leader: the choice of entries and node, and the switch to the copy. */
+#include "manager/volume/replicated/record.h"
 #include "manager/volume/restore/restore.h"
 #include "tests/unit/manager/volume/fixture.h"
 
@@ -180,6 +181,25 @@ static void stale_copy_is_restored_only_by_its_full_name(void **state)
     assert_string_equal(plan("n1/data"), "n0");
 }
 
+static void replicated_volume_is_not_replaced_by_a_local_one_of_its_name(void **state)
+{
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    config.state = REPLICA_STATE(SINGLE);
+    config.primary = n[0];
+    record.config = &config;
+    resource_put(x, m.view, RESOURCE_REPLICATED_VOLUME, "data", &record);
+    model_commit(&m, x);
+    saved(n[2], "data", "");
+    assert_refused("data", "only the unused local volume n2/data");
+    assert_string_equal(plan("n2/data"), "n0");
+    saved(n[1], "data", "current"); /* from before its conversion */
+    assert_string_equal(plan("data"), "n0");
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, begin, end)
 
 int main(void)
@@ -192,6 +212,7 @@ int main(void)
         TEST(replica_is_not_restored_over_another_one),
         TEST(stale_copy_is_restored_only_by_its_full_name),
         TEST(constraints_apply_unless_the_name_is_new),
+        TEST(replicated_volume_is_not_replaced_by_a_local_one_of_its_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
