@@ -127,6 +127,10 @@ static const Swarm__V1__VolumeCopy *find_replaced(const struct plan *p, const js
         }
         if (is_source && copy->n_users > 0)
             return copy;
+        /* An entry has no state if no service followed the volume when it was saved. */
+        if (is_source && has(entry, "CopyState", "") &&
+            strcmp(volume_copy_state(copy), "unused") == 0)
+            return NULL;
         if (is_source && copy->n_departed > 0)
             successor = volume_copy_of(record, (struct volume_slot){ copy->departed[0]->service,
                                                                      copy->departed[0]->slots[0] });

@@ -200,6 +200,16 @@ static void replicated_volume_is_not_replaced_by_a_local_one_of_its_name(void **
     assert_string_equal(plan("data"), "n0");
 }
 
+static void copy_that_was_saved_before_the_service_existed_replaces_only_itself(void **state)
+{
+    (void)state;
+    report(n[0], "data", IDENTITY(.id = 1));
+    saved(n[0], "data", "");
+    (void)create(on_n2(build_service("db", 1)), "wait");
+    assert_string_equal(state_on(n[0]), "unused");
+    assert_string_equal(plan("n0/data"), "n0");
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, begin, end)
 
 int main(void)
@@ -212,6 +222,7 @@ int main(void)
         TEST(replica_is_not_restored_over_another_one),
         TEST(stale_copy_is_restored_only_by_its_full_name),
         TEST(constraints_apply_unless_the_name_is_new),
+        TEST(copy_that_was_saved_before_the_service_existed_replaces_only_itself),
         TEST(replicated_volume_is_not_replaced_by_a_local_one_of_its_name),
     };
 
