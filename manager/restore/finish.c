@@ -9,12 +9,15 @@
 #include "manager/volume/restored.h"
 #include "proto/pb.h"
 
+static bool is_global(const struct view_service *s)
+{
+    return s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
+           s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+}
+
 static bool service_lacks(const struct view_service *s, const Swarm__V1__MissingVolume *m)
 {
-    const Swarm__V1__ServiceSpec__ModeCase mode = s->s->spec->mode_case;
-
-    if (mode == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-        mode == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB)
+    if (is_global(s))
         return restore_hold_lacks(m, s, 0, m->node);
     if (!m->external && volume_users_find(m->users, m->n_users, s->o->name) == NULL)
         return false;
@@ -58,8 +61,28 @@ static bool has_external(const Swarm__V1__Holds *h, const char *name)
     return false;
 }
 
-static void hold_users(const struct view *v, const Swarm__V1__RestoreVolume *volume,
-                       Swarm__V1__Holds *h)
+/* A volume that is named after its node has another name on the replacement, so the name does not
+ * identify the global services that had it. They are listed with slot 0. */
+static void add_global_users(const struct view *v, const Swarm__V1__FormerNode *former,
+                             Swarm__V1__MissingVolume *m)
+{
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
+        Swarm__V1__VolumeUser *user;
+
+        if (!is_global(s) || !restore_mounts_template(s, former, m->name))
+            continue;
+        user = pb_new(&swarm__v1__volume_user__descriptor);
+        pb_set_string(&user->service, s->o->name);
+        user->slots = sw_calloc(1, sizeof(*user->slots));
+        user->n_slots = 1;
+        pb_add(&m->n_users, &m->users, user);
+    }
+}
+
+static void hold_users(const struct view *v, const Swarm__V1__FormerNode *former,
+                       const Swarm__V1__RestoreVolume *volume, Swarm__V1__Holds *h)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__MissingVolume *m = pb_new(&swarm__v1__missing_volume__descriptor);
@@ -72,6 +95,8 @@ static void hold_users(const struct view *v, const Swarm__V1__RestoreVolume *vol
         m->node = volume->target;
     for (size_t i = 0; i < volume->copy->n_users; i++)
         pb_add(&m->n_users, &m->users, pb_clone(volume->copy->users[i]));
+    if (former != NULL && m->node != 0 && !m->external)
+        add_global_users(v, former, m);
     if (has_external(h, m->name) || !is_needed(v, m))
         return;
     h->held |= SW_BIT(HOLD_MISSING_DATA);
@@ -114,7 +139,7 @@ int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns, st
 
         if (volume->displaced || volume->state == RESTORE_VOLUME(MISSING) ||
             volume->state == RESTORE_VOLUME(EXTERNAL))
-            hold_users(v, volume, h);
+            hold_users(v, restore_former_node(r, volume->node_id), volume, h);
     }
     volume_restored_bind(v, r, now_ns, x);
     finished.backup_id = r->backup_id;

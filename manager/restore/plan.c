@@ -270,6 +270,28 @@ static char *expand_on(const char *source, const struct view_service *s, const c
     return name;
 }
 
+static bool has_template(const Swarm__V1__Mount *m)
+{
+    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && strstr(m->source, "{{") != NULL;
+}
+
+bool restore_mounts_template(const struct view_service *s, const Swarm__V1__FormerNode *node,
+                             const char *name)
+{
+    const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *expanded = has_template(c->mounts[i])
+                             ? expand_on(c->mounts[i]->source, s, node->id, node->hostname)
+                             : NULL;
+
+        if (expanded != NULL && strcmp(expanded, name) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* A volume that is named after its node gets the name that the template has on the replacement. */
 static void rename_by_template(struct plan *p, const struct view_service *s, const char *source)
 {
@@ -302,8 +324,7 @@ static void choose_targets(struct plan *p)
         const Swarm__V1__ContainerSpec *c = s->s->spec->task->container;
 
         for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-            if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME &&
-                strstr(c->mounts[i]->source, "{{") != NULL)
+            if (has_template(c->mounts[i]))
                 rename_by_template(p, s, c->mounts[i]->source);
         }
     }

@@ -15,6 +15,10 @@
 const Swarm__V1__Restore *restore_get(const struct view *v);
 /** restore_former_node() - the node of the backup with @id, borrowed; NULL if there is none. */
 Swarm__V1__FormerNode *restore_former_node(const Swarm__V1__Restore *r, const char *id);
+/** restore_mounts_template() - true if @s has a mount whose template gives @name for a global task on
+ * @node. */
+bool restore_mounts_template(const struct view_service *s, const Swarm__V1__FormerNode *node,
+                             const char *name);
 /** restore_edit() - a copy of the record, to release with pb_free().
  * Return: 0; SW_E_PRECONDITION if no restore is in progress. */
 int restore_edit(const struct view *v, Swarm__V1__Restore **out, struct sw_err *err);

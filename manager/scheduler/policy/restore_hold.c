@@ -29,6 +29,10 @@ bool restore_hold_lacks(const Swarm__V1__MissingVolume *m, const struct view_ser
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes mounted = { 0 };
 
+    /* The name of this volume is derived from its former node. */
+    if (node != 0 && node == m->node &&
+        volume_users_have(m->users, m->n_users, (struct volume_slot){ s->o->name, 0 }))
+        return true;
     if (!m->external && (node != 0 ? node != m->node
                                    : !volume_users_have(m->users, m->n_users,
                                                         (struct volume_slot){ s->o->name, slot })))

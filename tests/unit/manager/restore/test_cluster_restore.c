@@ -171,6 +171,29 @@ static void local_volume_does_not_take_the_name_of_a_replicated_one(void **state
     assert_false(holds_is_held(m.view, HOLD_MISSING_DATA));
 }
 
+static void global_task_waits_for_a_volume_that_is_named_after_its_node(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *manifest = pb_new(&swarm__v1__restore__descriptor);
+    const uint64_t logs =
+        model_create(&m, VIEW_SERVICE, mounting(build_global("logs"), "log-{{.Node.Hostname}}"));
+    unsigned held = 0;
+
+    (void)state;
+    run();
+    (void)add_saved(manifest, n[0], "log-n0");
+    (void)add_saved(manifest, n[1], "log-n1");
+    add_saved(manifest, n[2], "log-n2")->state = RESTORE_VOLUME(MISSING);
+    plan(3, manifest);
+    finish();
+    for (size_t i = 0; i < 3; i++) {
+        const Swarm__V1__Task *t = model_task(&m, model_on_node(&m, logs, machines[i]));
+
+        held += strstr(t->status->err, "volume log-n2 of n2") != NULL;
+    }
+    assert_int_equal(held, 1);
+    assert_int_equal(model_count(&m, logs, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +203,7 @@ int main(void)
         T(volume_that_moved_during_the_backup_is_followed),
         T(policy_applies_again_once_a_task_has_run),
         T(external_volume_is_not_replaced_by_an_empty_one),
+        T(global_task_waits_for_a_volume_that_is_named_after_its_node),
         T(local_volume_does_not_take_the_name_of_a_replicated_one),
     };
 
