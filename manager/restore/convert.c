@@ -8,6 +8,7 @@
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 #include "proto/pb.h"
+#include "swarm/v1/snapshot.pb-c.h"
 
 #define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
 
@@ -165,6 +166,20 @@ static void reset_address(struct conversion *c, const Swarm__V1__Resource *r)
     resource_update(c->txn, r, &a);
 }
 
+/* The record of the last run is dropped, so every firing since the setup would seem to be missed. */
+static void restart_schedule(struct conversion *c, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__SnapshotSchedule *stored =
+        resource_payload(c->view, r, &swarm__v1__snapshot_schedule__descriptor);
+    Swarm__V1__SnapshotSchedule schedule;
+
+    if (stored == NULL)
+        return;
+    schedule = *stored;
+    schedule.since_ns = c->now_ns;
+    resource_update(c->txn, r, &schedule);
+}
+
 static void drop(struct conversion *c, const Swarm__V1__Resource *r)
 {
     resource_delete(c->txn, r);
@@ -176,6 +191,7 @@ static const struct {
     uint32_t held; /* if there is such a resource */
     void (*convert)(struct conversion *c, const Swarm__V1__Resource *r);
 } resource_types[] = {
+    { RESOURCE_BACKUP_SCHEDULE, 0, restart_schedule },
     { RESOURCE_BACKUP_STATUS, 0, drop },
     { RESOURCE_BACKUP_VOLUME, 0, drop },
     { RESOURCE_VOLUME_RESTORE, 0, drop },

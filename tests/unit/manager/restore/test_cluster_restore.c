@@ -2,6 +2,7 @@
  * The nodes n0 to n2 are restored on machines named new0 and so on. */
 #include "manager/restore/restore.h"
 #include "manager/scheduler/constraint.h"
+#include "manager/snapshot/policy/status.h"
 #include "manager/volume/replicated/record.h"
 #include "tests/unit/manager/volume/fixture.h"
 
@@ -194,6 +195,26 @@ static void global_task_waits_for_a_volume_that_is_named_after_its_node(void **s
     assert_int_equal(model_count(&m, logs, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 2);
 }
 
+static void backup_is_not_late_right_after_the_release(void **state)
+{
+    static char daily[] = "@daily";
+    SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
+    Swarm__V1__SnapshotSchedule schedule = SWARM__V1__SNAPSHOT_SCHEDULE__INIT;
+    struct txn *x = model_begin(&m);
+
+    (void)state;
+    schedule.cron = daily;
+    schedule.since_ns = m.now_ns;
+    resource_put(x, m.view, RESOURCE_BACKUP_SCHEDULE, "", &schedule);
+    model_commit(&m, x);
+    pass(3 * 86400);
+    restore(1, 0);
+    assert_int_equal(restore_release(m.view, NULL, 0, x = model_begin(&m), &err), 0);
+    model_commit(&m, x);
+    assert_int_equal(snapshot_problem(m.view, m.now_ns, &problem), 0);
+    assert_int_not_equal(snapshot_problem(m.view, m.now_ns + MODEL_S(2 * 86400), &problem), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -203,6 +224,7 @@ int main(void)
         T(volume_that_moved_during_the_backup_is_followed),
         T(policy_applies_again_once_a_task_has_run),
         T(external_volume_is_not_replaced_by_an_empty_one),
+        T(backup_is_not_late_right_after_the_release),
         T(global_task_waits_for_a_volume_that_is_named_after_its_node),
         T(local_volume_does_not_take_the_name_of_a_replicated_one),
     };
