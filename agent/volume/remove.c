@@ -51,7 +51,8 @@ int volume_check_unused(const struct volumes *all, const char *name, const char 
     return 0;
 }
 
-static int remove_unchecked(struct volumes *all, const struct volume *v, struct sw_err *err)
+static int remove_unchecked(struct volumes *all, const struct volume *v, bool by_user,
+                            struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(v->name);
     const uint64_t id = v->identity != NULL ? v->identity->id : 0;
@@ -60,7 +61,7 @@ static int remove_unchecked(struct volumes *all, const struct volume *v, struct 
         return sw_err_wrap(err, "remove %s", name);
     volume_emit(all, "destroy", name, "driver", "local");
     volume_forget(all, name);
-    if (id != 0)
+    if (by_user && id != 0)
         volume_removed_add(all, id);
     volumes_notify(all);
     return 0;
@@ -78,12 +79,12 @@ int volume_remove(struct volumes *all, const char *name, bool force, struct sw_e
         return force ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "get %s: no such volume", name);
     if (volume_check_not_moving(all, name, err) < 0 || volume_check_unused(all, name, "", err) < 0)
         return sw_err_wrap(err, "remove %s", name);
-    return remove_unchecked(all, v, err);
+    return remove_unchecked(all, v, true, err);
 }
 
 int volume_remove_converted(struct volumes *all, const char *name, struct sw_err *err)
 {
     const struct volume *v = volume_find(all, name);
 
-    return v != NULL ? remove_unchecked(all, v, err) : 0;
+    return v != NULL ? remove_unchecked(all, v, false, err) : 0;
 }

@@ -62,6 +62,7 @@ void volume_replica_publish(struct volumes *all, struct volume_replica *v);
  * has not exited. Its sandbox need not exist yet. */
 bool volume_replica_is_acquired(const struct volumes *all, const char *name);
 /** volume_remove_converted() - remove the local volume @name, whose containers now get the replicated one.
+ * It is not reported as removed by a user, which would let the tasks of a restored store start empty.
  * Return: 0; -errno. */
 int volume_remove_converted(struct volumes *all, const char *name, struct sw_err *err);
 

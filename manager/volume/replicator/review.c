@@ -9,6 +9,7 @@
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/tasks.h"
 #include "manager/volume/replicator/loop.h"
+#include "manager/volume/replicator/request.h"
 #include "proto/pb.h"
 
 #define FIRST_PORT   7800
@@ -168,6 +169,45 @@ static void adopt_orphan(struct review *w)
     w->record->config->epoch = 0;
     w->record->size_bytes = orphan->image_bytes;
     w->record->restored_ns = UNCONFIRMED;
+}
+
+/* A node that has not connected since the restore still has the description from the backup. */
+static bool is_listed_since_restore(const struct view *v, const char *name)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (local_volume_on(n, name) != NULL && n->n->status != NULL &&
+            n->n->status->restored_ns == view_cluster(v)->restored_ns)
+            return true;
+    }
+    return false;
+}
+
+/* A store from before a conversion expects the data in a local volume, which the conversion has deleted.
+ * A record adopts the copies, and keeps the tasks from starting with an empty local volume.
+ * Return: true if @volume needs another look. */
+static bool create_for_converted(struct replicator *r, struct tracked_volume *volume, struct txn *x)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *record = NULL;
+    const Swarm__V1__ReplicaReport *orphan;
+    struct sw_err ignored;
+
+    if (view_cluster(r->view)->restored_ns == 0 ||
+        replicated_volume_local_data(r->view, volume->name) == NULL)
+        return false;
+    orphan = review_find_orphan(r, volume->name);
+    if (orphan == NULL || orphan->accepted->state == REPLICA_STATE(CREATING))
+        return false;
+    if (is_listed_since_restore(r->view, volume->name) || holds_is_held(r->view, HOLD_TASKS) ||
+        replicated_volumes_count(r->view) >= REPLICATED_VOLUMES_MAX ||
+        level_use(r->view, &replicated_volume_feature, x, &ignored) < 0)
+        return true;
+    record = review_new_record(r->view, orphan->image_bytes, NULL, 0);
+    (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, volume->name, record);
+    r->placed = true;
+    return true;
 }
 
 /* A machine that has left and joined again has a new key. Return: true if *@member was replaced. */
@@ -357,7 +397,7 @@ bool review_volume(struct replicator *r, struct tracked_volume *volume, struct t
     SW_CLEANUP(review_fini) struct review w = { .r = r, .volume = volume };
 
     if (before == NULL)
-        return create_for_task(r, volume, x);
+        return create_for_converted(r, volume, x) || create_for_task(r, volume, x);
     w.record = pb_clone(before);
     if (before->config->state == REPLICA_STATE(REMOVING)) {
         update_former(r, w.record);

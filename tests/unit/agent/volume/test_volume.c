@@ -17,6 +17,7 @@
 
 #include "agent/event/event.h"
 #include "agent/volume/describe.h"
+#include "agent/volume/replicated.h"
 #include "agent/volume/staging.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
@@ -890,6 +891,17 @@ static void last_removed_ids_are_reported_after_a_restart(void **state)
     assert_memory_equal(f->described->removed_volumes, ids + 2, 64 * sizeof(ids[0]));
 }
 
+static void converted_volume_is_not_reported_as_removed_by_a_user(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(create(f, "data"), 0);
+    assert_int_equal(volume_remove_converted(f->all, "data", &f->err), 0);
+    settle(f);
+    assert_int_equal(describe(f), 0);
+    assert_int_equal(f->described->n_volumes + f->described->n_removed_volumes, 0);
+}
+
 static void volumes_of_tasks_are_reported_when_not_all_fit(void **state)
 {
     struct fixture *f = *state;
@@ -955,6 +967,7 @@ int main(void)
         T(recreated_or_replaced_directory_is_another_copy),
         T(recreated_data_does_not_get_the_former_id_after_a_restart),
         T(last_removed_ids_are_reported_after_a_restart),
+        T(converted_volume_is_not_reported_as_removed_by_a_user),
         T(volumes_of_tasks_are_reported_when_not_all_fit),
         T(ended_tasks_prevent_a_prune_but_not_a_removal),
     };

@@ -13,6 +13,7 @@
 #include "manager/problems/resources.h"
 #include "manager/view/resource/holds.h"
 #include "manager/visualizer/volumes.h"
+#include "manager/volume/record.h"
 #include "manager/volume/restore/restore.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/volume/replicator/world.h"
@@ -692,6 +693,62 @@ static void volume_that_the_backup_lacks_is_adopted(void **state)
     assert_int_equal(w.n_volumes, 1);
 }
 
+/* Converts the local volume of a service on n2, and restores the store from before that.
+ * @is_listed: n2 then has a local volume of that name again. */
+static uint64_t restore_from_before_a_conversion(bool is_listed)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    Swarm__V1__Service *restored;
+    Swarm__V1__Volume *local;
+    uint64_t db;
+
+    (void)add_mount(s, "data", false);
+    restored = pb_clone(s);
+    world_list_local(&w, 2, "data");
+    db = deploy(s);
+    local = pb_clone(volume_record(w.m.view, "data"));
+    assert_int_equal(request(REPLICATOR_FROM_LOCAL, "data", -1, 0), 0);
+    set_replicated(db, true);
+    world_run(&w, 5);
+    world_list_local(&w, 2, NULL);
+    world_run(&w, 5);
+    assert_volume("data", "protected n2 n0");
+    model_delete(&w.m, db);
+    world_run(&w, 5);
+    world_restore(&w, "data", NULL);
+    if (is_listed)
+        world_list_local(&w, 2, "data");
+    pb_free(sw_steal(local->meta));
+    (void)model_create(&w.m, VIEW_VOLUME, local);
+    return model_create(&w.m, VIEW_SERVICE, restored);
+}
+
+static void task_waits_if_the_backup_is_from_before_the_conversion(void **state)
+{
+    uint64_t db = restore_from_before_a_conversion(false);
+
+    (void)state;
+    world_run(&w, 1500);
+    assert_int_equal(runs_on(db), -1);
+    assert_contains(task(db)->status->err, "the task mounts it as a local volume");
+    assert_int_equal(request(REPLICATOR_FROM_LOCAL, "data", -1, 0), 0);
+    set_replicated(db, true);
+    world_run(&w, 15);
+    assert_int_equal(runs_on(db), 2);
+    assert_volume("data", "protected n2 n0");
+    assert_int_equal(w.n_volumes, 1);
+}
+
+static void orphan_does_not_replace_a_local_volume_that_exists(void **state)
+{
+    uint64_t db = restore_from_before_a_conversion(true);
+
+    (void)state;
+    world_run(&w, 60);
+    assert_null(record("data"));
+    assert_int_equal(runs_on(db), 2);
+}
+
 static void rebuilt_cluster_converts_the_restored_local_volume(void **state)
 {
     uint64_t db = deploy_db();
@@ -956,6 +1013,8 @@ int main(void)
         TEST(visualizer_gets_both_nodes_and_the_state),
         TEST(restored_record_waits_for_the_node_that_took_over),
         TEST(volume_that_the_backup_lacks_is_adopted),
+        TEST(task_waits_if_the_backup_is_from_before_the_conversion),
+        TEST(orphan_does_not_replace_a_local_volume_that_exists),
         TEST(rebuilt_cluster_converts_the_restored_local_volume),
         TEST(rebuilt_cluster_prefers_the_backup_to_copies_on_reused_machines),
         TEST(lost_volume_is_restored_on_another_node_and_its_copies_are_kept),
