@@ -42,6 +42,7 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
     if (replicated_mounts_any(f->spec->task) && is_tied_elsewhere(q, node)) {
         out->excluded = out->refusal = out->refusal_if_active =
             "is not the primary of its replicated volume";
+        out->is_apart = filter_allows(f, i) && !replicated_task_fails_over(q->view, q->task, node);
         return;
     }
     if (refusal == FILTERS)

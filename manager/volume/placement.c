@@ -410,11 +410,13 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
     if (may_have_own_copy(p, n))
         return VOLUME_ANYWHERE;
     n->why = fit->excluded;
-    n->advice = ADVICE_MOVE;
+    n->advice = fit->is_apart ? "run \"swarm volume move\"" : ADVICE_MOVE;
     if (wait_ns == SW_LOST_VOLUME_WAIT) {
         n->wait_ns = wait_ns;
         return VOLUME_WAIT;
     }
+    if (fit->is_apart && wait_ns != 0 && n->must_exist && !p->is_job)
+        return VOLUME_WAIT;
     /* The backup may have the constraints from before the run that it lacks. */
     if (wait_ns != 0 && was_last_written_before_restore(p, n))
         return VOLUME_WAIT;

@@ -10,10 +10,11 @@
 
 /* What the scheduler knows about one node and the task. The texts are static and continue "node1, which". */
 struct volume_fit {
-    const char *excluded;  /* by the task's constraints or platforms; NULL: it is not */
-    bool allowed_later;    /* if excluded: the service's current specification allows the node */
-    const char *displaced; /* other slots have used up the service's limit there; or NULL */
-    const char *refusal;   /* why it cannot take the task now; NULL: it can */
+    const char *excluded; /* by the task's constraints or platforms; NULL: it is not */
+    bool allowed_later;   /* if excluded: the service's current specification allows the node */
+    bool is_apart; /* if excluded: only by a replicated volume, and not because of a failover */
+    const char *displaced;         /* other slots have used up the service's limit there; or NULL */
+    const char *refusal;           /* why it cannot take the task now; NULL: it can */
     const char *refusal_if_active; /* likewise, whatever its state and availability */
     bool has_failed;               /* a task of the service failed there recently */
     uint32_t n_tasks;

@@ -5,6 +5,7 @@
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/policy.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/tasks.h"
 
 #define NAMED_MAX 5
 #define REMEDY    "run \"swarm volume move\" or set the service label swarm.drain-volume=move"
@@ -44,6 +45,16 @@ static void add_volume(struct survey *s, struct names *list, const char *name,
                       service->s->spec->annotations->name);
 }
 
+/* The replicated volumes of such a service keep its task on the node until the local one is moved. */
+static bool blocks_role_swap(const struct survey *s, const struct volume_visit *at)
+{
+    const Swarm__V1__ServiceSpec *spec = at->service->s->spec;
+
+    return replicated_mounts_any(spec->task) && at->service->s->job_status == NULL &&
+           !volume_node_is_down(s->node) &&
+           volume_policy_wait_ns(s->view, spec, at->record, at->copy) != 0;
+}
+
 static bool add_current(void *arg, const struct volume_visit *at)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
@@ -58,7 +69,7 @@ static bool add_current(void *arg, const struct volume_visit *at)
         volume_copy_has_replicas(s->view, at->record, at->copy, ""))
         return false; /* it follows that service */
     local_volumes_of_slot(spec, at->service->o->id, at->user->slots[0], &volumes);
-    if (volume_policy_drain_moves(s->view, spec) ||
+    if (volume_policy_drain_moves(s->view, spec) || blocks_role_swap(s, at) ||
         moving_volume_find(s->view, at->record->name, at->copy->node) != NULL ||
         moving_volume_awaits_drain(s->view, s->node, &volumes))
         list = &s->moving;

@@ -171,6 +171,21 @@ bool replicated_task_is_at_primary(const struct view *v, const struct view_task 
     return false;
 }
 
+bool replicated_task_fails_over(const struct view *v, const struct view_task *t, uint64_t node)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+
+    replicated_task_volumes(t, &names);
+    for (size_t i = 0; i < names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, names.v[i]);
+
+        if (record != NULL && record->config->standby == node && record->move_to != node &&
+            !replicated_volume_is_paired(record))
+            return true;
+    }
+    return volume_node_is_down(view_node(v, node));
+}
+
 bool replicated_task_needs_image(const struct view *v, const struct view_task *t, uint64_t node)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "manager/scheduler/inspect.h"
 #include "manager/view/level.h"
+#include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicator/loop.h"
 
@@ -153,6 +154,46 @@ static bool has_local_volume(const struct review *w, uint64_t node)
         }
     }
     return false;
+}
+
+/* Updates @node and @name for choose_local_data(). */
+static void find_local_data(const struct review *w, const struct view_task *t, uint64_t *node,
+                            const char **name)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes local = { 0 };
+    const struct view *v = w->r->view;
+
+    if (t == NULL || t->service == NULL || t->service->s->job_status != NULL ||
+        !volume_policy_follows(t->service->s->spec))
+        return;
+    local_volumes_of_slot(t->service->s->spec, t->service->o->id, t->t->slot, &local);
+    for (size_t i = 0; i < local.n; i++) {
+        const Swarm__V1__Volume *record = volume_record(v, local.names[i]);
+        const Swarm__V1__VolumeCopy *copy =
+            volume_copy_of(record, (struct volume_slot){ t->service->o->name, t->t->slot });
+
+        if (copy == NULL || !copy->has_data || view_node(v, copy->node) == NULL ||
+            volume_policy_wait_ns(v, t->service->s->spec, record, copy) == 0 ||
+            !choose_allows(w, copy->node))
+            continue;
+        if (*node == 0 || copy->node == w->record->config->primary) {
+            *node = copy->node;
+            *name = record->name;
+        }
+    }
+}
+
+uint64_t choose_local_data(const struct review *w, const char **name)
+{
+    uint64_t node = 0;
+
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const struct tracked_volume *volume = sw_strmap_get(&w->r->volumes, w->group.names.v[i]);
+
+        for (size_t k = 0; volume != NULL && k < volume->tasks.n; k++)
+            find_local_data(w, view_task(w->r->view, volume->tasks.v[k]), &node, name);
+    }
+    return node;
 }
 
 static bool holds_group(const struct review *w, uint64_t node)

@@ -116,6 +116,7 @@ static uint64_t first_primary(struct review *w)
     const char *name = w->volume->name;
     const struct view_node *holder = replicated_volume_namesake(w->r->view, name, 0);
     uint64_t node = group_primary(w);
+    const char *local = NULL;
     struct sw_err err;
 
     if (!w->record->from_local && holder != NULL) {
@@ -133,8 +134,12 @@ static uint64_t first_primary(struct review *w)
         node = holder->o->key;
     }
     if (node == 0)
+        node = choose_local_data(w, &local);
+    if (node == 0)
         return choose_node(w, 0);
     if (choose_check(w, node, &err) < 0) {
+        if (local != NULL)
+            sw_buf_printf(&w->why, "it must be on the node of the local volume %s: ", local);
         sw_buf_puts(&w->why, err.msg);
         return 0;
     }
@@ -196,6 +201,24 @@ static uint64_t automatic_target(struct review *w)
     return w->r->now_ns >= w->volume->move_after_ns && choose_check(w, node, &err) == 0 ? node : 0;
 }
 
+/* Only a failover takes a task away from its local volumes.
+ * Return: what to use instead of @target, the result of automatic_target(). */
+static uint64_t target_with_local_data(struct review *w, uint64_t target)
+{
+    SW_CLEANUP(sw_free_ptr) char *why = NULL;
+    const char *name = NULL;
+    uint64_t node = target != 0 ? choose_local_data(w, &name) : 0;
+    struct sw_err err;
+
+    if (node != w->record->config->primary)
+        return node != 0 && choose_check(w, node, &err) == 0 ? node : target;
+    why = sw_asprintf("the local volume %s would stay behind; move or convert it, or set the "
+                      "service label swarm.lost-volume=new",
+                      name);
+    pb_set_string(&w->record->move_error, why);
+    return 0;
+}
+
 static int check_move(struct review *w, const struct replica_input *in, struct sw_err *err)
 {
     const Swarm__V1__ReplicatedVolume *record = w->record;
@@ -247,7 +270,7 @@ static void plan_move(struct review *w, struct replica_input *in)
     if (record->move_to != 0)
         record->move_to = group_primary(w);
     else if (!in->primary_down && record->to_local == 0)
-        record->move_to = automatic_target(w);
+        record->move_to = target_with_local_data(w, automatic_target(w));
     if (record->move_to == record->config->primary)
         record->move_to = 0;
     if (record->move_to == 0)

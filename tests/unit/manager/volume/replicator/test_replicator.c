@@ -13,6 +13,7 @@
 #include "manager/problems/resources.h"
 #include "manager/view/resource/holds.h"
 #include "manager/visualizer/volumes.h"
+#include "manager/volume/edit.h"
 #include "manager/volume/record.h"
 #include "manager/volume/restore/restore.h"
 #include "proto/pb.h"
@@ -457,18 +458,128 @@ static void job_follows_a_failover(void **state)
                      TASK_STATE(RUNNING));
 }
 
-static void local_volume_beside_a_replicated_one_does_not_prevent_a_failover(void **state)
+/* ---- local volumes of the same task ---- */
+
+static uint64_t deploy_db_with_a_local_volume(void)
 {
     Swarm__V1__Service *s = service_with("db", "data");
     uint64_t db;
 
-    (void)state;
-    (void)add_mount(s, "cache", false);
+    (void)add_mount(s, "files", false);
     db = deploy(s);
-    world_list_local(&w, 0, "cache");
+    world_list_local(&w, 0, "files");
     world_run(&w, 2);
+    assert_int_equal(runs_on(db), 0);
+    return db;
+}
+
+static void local_volume_beside_a_replicated_one_does_not_prevent_a_failover(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
     power(0, false, 5);
     assert_int_equal(runs_on(db), 1);
+}
+
+static void local_volume_does_not_prevent_a_failover_from_a_node_that_is_up(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    world_fail_disk(&w, 0);
+    world_run(&w, 15);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void drain_leaves_a_local_volume_only_if_the_label_allows_it(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    Swarm__V1__Service *s;
+    uint64_t index;
+
+    (void)state;
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 10);
+    index = w.m.index;
+    world_run(&w, 30);
+    assert_int_equal(w.m.index, index);
+    assert_int_equal(runs_on(db), 0);
+    assert_int_not_equal(record("data")->drain_blocked_ns, 0);
+    assert_contains(record("data")->move_error, "the local volume files would stay behind");
+    s = model_edit(&w.m, db);
+    build_label(s, "swarm.lost-volume", "new");
+    model_update(&w.m, s);
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
+/* Changes the record and the nodes' lists as a completed move of the local volume does. */
+static void move_local_volume(int to)
+{
+    struct txn *x = model_begin(&w.m);
+    Swarm__V1__Volume *local =
+        txn_edit(x, view_object(w.m.view, volume_record(w.m.view, "files")->meta->key));
+    Swarm__V1__VolumeCopy *target =
+        volume_edit_add_copy(local, view_node(w.m.view, w.nodes[to].key), w.m.now_ns);
+
+    volume_edit_hand_over(
+        local, volume_edit_add_copy(local, view_node(w.m.view, w.nodes[0].key), w.m.now_ns), target,
+        w.m.now_ns);
+    model_commit(&w.m, x);
+    world_list_local(&w, to, "files");
+    world_list_local(&w, 0, NULL);
+}
+
+static void drained_volume_follows_the_local_one(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 10);
+    move_local_volume(2);
+    for (int i = 0; i < 20; i++) {
+        world_run(&w, 1);
+        assert_true(task(db)->node == 0 || task(db)->node == w.nodes[2].key);
+    }
+    assert_int_equal(runs_on(db), 2);
+}
+
+static void task_waits_for_its_local_volume_after_a_move(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
+    world_run(&w, 60);
+    assert_volume("data", "protected n1 n0");
+    assert_string_equal(task(db)->status->err,
+                        "waiting for volume files: it is on n0, which is not the primary of its "
+                        "replicated volume; run \"swarm volume move\"");
+    move_local_volume(1);
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void new_volume_waits_for_the_node_of_the_local_one(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    (void)state;
+    (void)add_mount(s, "files", false);
+    world_list_local(&w, 2, "files");
+    w.nodes[2].unsupported = "install drbd-utils";
+    db = deploy(s);
+    s = model_edit(&w.m, db);
+    (void)add_mount(s, "data", true);
+    model_update(&w.m, s);
+    world_run(&w, 60);
+    assert_contains(task(db)->status->err, "the local volume files: n2: install drbd-utils");
+    w.nodes[2].unsupported = NULL;
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 2);
 }
 
 /* ---- other requests ---- */
@@ -1003,6 +1114,11 @@ int main(void)
         TEST(move_waits_for_a_running_job),
         TEST(job_follows_a_failover),
         TEST(local_volume_beside_a_replicated_one_does_not_prevent_a_failover),
+        TEST(local_volume_does_not_prevent_a_failover_from_a_node_that_is_up),
+        TEST(drain_leaves_a_local_volume_only_if_the_label_allows_it),
+        TEST(drained_volume_follows_the_local_one),
+        TEST(task_waits_for_its_local_volume_after_a_move),
+        TEST(new_volume_waits_for_the_node_of_the_local_one),
         TEST(volume_outlives_its_service_until_it_is_removed),
         TEST(file_system_grows_after_both_images),
         TEST(local_volume_is_converted_on_request_and_back),
