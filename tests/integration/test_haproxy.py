@@ -9,6 +9,7 @@ import posixpath
 import random
 import re
 import signal
+import socket
 import ssl
 import statistics
 import subprocess
@@ -272,6 +273,21 @@ def test_task_with_tls(rig):
 
 def test_connections_to_tasks_are_reused_by_new_clients(rig):
     assert len({rig.get().seen["peer"][1] for _ in range(30)}) < 15
+
+
+@pytest.mark.slow
+def test_idle_connection_to_a_task_is_closed_within_two_seconds(rig):
+    """Gunicorn closes it after that time, and a request that is sent at that moment would be lost."""
+    rig.table(task(14, service=3))
+    rig.update(routes=[route("a.test", 3)])
+    with socket.create_server(("127.0.0.14", PORT)) as listener, rig.connect() as client:
+        client.sendall(b"GET / HTTP/1.1\r\nHost: a.test\r\n\r\n")
+        listener.settimeout(10)
+        with listener.accept()[0] as c, contextlib.suppress(ConnectionResetError):
+            c.settimeout(2)
+            assert c.recv(4096).startswith(b"GET")
+            c.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
+            assert c.recv(1) == b""
 
 
 def test_only_failed_connects_are_retried(rig, apps):

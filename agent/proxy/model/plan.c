@@ -261,9 +261,10 @@ static struct proxy_entry *create_server(struct pass *x, struct difference d)
     if (target == NULL || !proxy_target_parse(name, &parsed))
         return NULL;
     /* Without the pool options, 2.6 keeps no idle connection. The delay is short, so that HAProxy
-     * usually closes one before the task does, which could coincide with a request. */
+     * usually closes one before the task does, which could coincide with a request. That takes three
+     * delays for a single connection, and one more for each doubling of their number. */
     proxy_batch_add(x->out, PROXY_REPLY_REGISTERED,
-                    "add server b%u/%s %s pool-max-conn -1 pool-purge-delay 900ms%s",
+                    "add server b%u/%s %s pool-max-conn -1 pool-purge-delay 250ms%s",
                     target->backend, server_name(d.key), d.wanted + 1, protocols[parsed.protocol]);
     server = proxy_actual_set(x->actual, d.kind, d.key, "");
     server->backend = target->backend;
