@@ -12,10 +12,10 @@ import tutorial_images
 from conftest import make_lab, wait_for
 from empty_machines import BIN, Machines, built_version, make_package
 from inside import Netns
+from manual import PLACEHOLDER, QUERY, match, parse
 from own_names import TOP
 from releases import assemble, make_key
 from snapshots import RestServer
-from test_manual import PLACEHOLDER, QUERY, match, parse
 
 pytestmark = pytest.mark.slow
 LAPTOP = 6

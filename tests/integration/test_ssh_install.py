@@ -9,9 +9,9 @@ import pytest
 
 from conftest import make_lab, wait_for
 from empty_machines import Machines, built_version, make_package
+from manual import QUERY, commands, match
 from own_names import TOP
 from steps import step
-from test_manual import QUERY, commands, match
 
 pytestmark = pytest.mark.slow
 
