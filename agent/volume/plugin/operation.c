@@ -13,7 +13,8 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define RETRY_MS 2000
+#define RETRY_MS         2000
+#define REMOUNT_PAUSE_MS 100
 
 struct op;
 /* Return: true if a callback continues the operation. */
@@ -167,6 +168,16 @@ static void on_mount_recorded(void *arg, const struct sw_err *err)
     advance(op, err);
 }
 
+/* rclone's plugin can deadlock for good if a Mount arrives just after it has answered an Unmount. */
+static bool pause_after_unmount(struct op *op)
+{
+    const int64_t left_ms = (op->e->remount_ns - sw_mono_ns()) / SW_NS_PER_MS;
+
+    if (left_ms > 0)
+        sw_timer_start(&op->e->next, (uint64_t)left_ms);
+    return left_ms > 0;
+}
+
 /* A late Mount could take a disk away from the task's replacement. */
 static bool check_still_wanted(struct op *op)
 {
@@ -260,6 +271,7 @@ static void on_unmounted(void *arg, const json_t *reply, const struct sw_err *er
         log_warn("volume was not unmounted volume=%s error=\"%s\"", op->record->name, err->msg);
     if (was_answered(err)) {
         drop_mount(op, op->mount);
+        op->e->remount_ns = sw_mono_ns() + REMOUNT_PAUSE_MS * SW_NS_PER_MS;
         op->step--; /* there may be more */
     }
     advance(op, was_answered(err) ? NULL : err);
@@ -348,13 +360,13 @@ static bool remove_discarded(struct op *op)
 /* Due Unmounts precede a Mount, because a plugin that only counts would apply them to the new mount. */
 static const struct {
     const char *verb;
-    step_fn *steps[8]; /* NULL-terminated */
+    step_fn *steps[9]; /* NULL-terminated */
 } programs[] = {
     [VOLUME_OP_CREATE] = { "create", { get, create, store } },
     [VOLUME_OP_GET] = { "get", { get } },
     [VOLUME_OP_MOUNT] = { "mount",
-                          { unmount_released, get_before_create, create, store, check_still_wanted,
-                            record_mount, mount } },
+                          { unmount_released, get_before_create, create, store, pause_after_unmount,
+                            check_still_wanted, record_mount, mount } },
     [VOLUME_OP_CLEAN_UP] = { "unmount",
                              { release, mark_discarded, postpone_if_failed, unmount_released,
                                remove_discarded } },

@@ -20,7 +20,8 @@ struct volume_entry {
     bool dirty;           /* its file differs from @v */
     uint64_t seen;        /* plugin_volumes.clock when @listed was last confirmed */
     struct sw_list ops;   /* the first one is in progress */
-    struct sw_timer next; /* begins the first operation, or retries a cleanup if there is none */
+    struct sw_timer next; /* runs the first operation, or retries a cleanup if there is none */
+    int64_t remount_ns;   /* no Mount is sent before this sw_mono_ns() */
     struct plugin_call *call;
     struct entry_save *save;
 };

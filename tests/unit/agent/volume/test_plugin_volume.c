@@ -219,6 +219,18 @@ static struct volume_request *remove_data(bool force)
 
 /* ---- tests ---- */
 
+static void mount_waits_a_moment_after_an_unmount(void **state)
+{
+    (void)state;
+    assert_int_equal(result_after(0, mount_for("c1")), 0);
+    assert_int_equal(result_after(0, unmount_for("c1")), 0);
+    assert_int_equal(result_after(0, mount_for("c2")), PENDING);
+    assert_calls("Create Mount Unmount ");
+    pass(1);
+    assert_int_equal(f.result.code, 0);
+    assert_calls("Create Mount Unmount Mount ");
+}
+
 static void restart_unmounts_only_for_owners_that_are_gone(void **state)
 {
     (void)state;
@@ -413,6 +425,7 @@ static void unusable_addresses_and_mount_points_are_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T(mount_waits_a_moment_after_an_unmount),
         T(restart_unmounts_only_for_owners_that_are_gone),
         T(downgrade_creates_no_local_volume_of_the_same_name),
         T(refused_mount_gets_no_unmount),
