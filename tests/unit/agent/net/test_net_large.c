@@ -4,6 +4,7 @@
  *
  * The whole process enters the node's namespace before libuv starts its threads. */
 #include <netinet/in.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -64,13 +65,30 @@ int __wrap_netd_client_request(struct netd_client *c, Swarm__V1__NetdRequest *re
     return __real_netd_client_request(c, req, fds, n_fds, reply, ctx, err);
 }
 
+static bool has_notifications(const uv_poll_t *watch)
+{
+    struct pollfd p = { .events = POLLIN };
+
+    return watch != NULL && uv_fileno((const uv_handle_t *)watch, &p.fd) == 0 && poll(&p, 1, 0) > 0;
+}
+
 static bool is_busy(void)
 {
     const struct net *net = f.net;
 
     return !net->netd.up || net->running != NULL || net->netd.n_pieces + net->netd.telling > 0 ||
            sw_timer_is_running(&net->flush) || sw_timer_is_running(&net->save) ||
-           sw_timer_is_running(&net->netd.send);
+           sw_timer_is_running(&net->netd.send) || has_notifications(net->watch) ||
+           has_notifications(net->watch_rules);
+}
+
+/* The periodic check of the firewall writes the ingress routes again, which is not the cost of a
+ * change. A large table overflows the socket for notifications, and that brings the check forward. */
+static void run_once(void)
+{
+    sw_timer_stop(&f.net->guard);
+    uv_run(&f.loop, UV_RUN_ONCE);
+    sw_timer_stop(&f.net->guard);
 }
 
 static void run_until_idle(void)
@@ -79,7 +97,7 @@ static void run_until_idle(void)
 
     while (is_busy()) {
         assert_true(sw_mono_ns() < deadline);
-        uv_run(&f.loop, UV_RUN_ONCE);
+        run_once();
     }
 }
 
@@ -265,7 +283,7 @@ static long usable_peers(void)
     assert_int_equal(
         __real_netd_client_request(f.net->netd.client, &q, NULL, 0, on_stats, &usable, &f.err), 0);
     while (usable < 0)
-        uv_run(&f.loop, UV_RUN_ONCE);
+        run_once();
     return usable;
 }
 
