@@ -260,6 +260,22 @@ static int from_local(struct operation *op, struct sw_err *err)
     return choose_check(&op->w, holder->o->key, err);
 }
 
+/* Only a replicated volume keeps tasks on a node that is drained or that their constraints exclude. */
+static int check_tasks_stay(const struct operation *op, struct sw_err *err)
+{
+    const Swarm__V1__ReplicatedVolume *record = op->w.record;
+    bool is_drained = moving_volume_is_drained(view_node(op->view, record->config->primary));
+
+    if (!is_drained && choose_allows(&op->w, record->config->primary))
+        return 0;
+    return sw_err_set(err, SW_E_PRECONDITION,
+                      "volume %s is on %s, which %s, so tasks would start elsewhere without the "
+                      "data: move the volume or %s first",
+                      op->name, record->primary_hostname,
+                      is_drained ? "is drained" : "the constraints exclude",
+                      is_drained ? "activate the node" : "change the constraints");
+}
+
 static int to_local(struct operation *op, struct sw_err *err)
 {
     Swarm__V1__ReplicatedVolume *record = op->w.record;
@@ -274,6 +290,7 @@ static int to_local(struct operation *op, struct sw_err *err)
     if (record->to_local != 0)
         return 0;
     if (check_available(op, err) < 0 || check_unique(op, 0, err) < 0 ||
+        check_tasks_stay(op, err) < 0 ||
         check_space(op, record->config->primary, copy != NULL ? copy->used_bytes : 0, err) < 0)
         return err->code;
     op->w.r->random->fill(op->w.r->random->arg, &record->to_local, sizeof(record->to_local));

@@ -658,6 +658,22 @@ static void local_volume_is_converted_on_request_and_back(void **state)
     assert_int_equal(runs_on(db), 0);
 }
 
+static void volume_does_not_become_local_on_a_drained_primary(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    world_power(&w, 2, false);
+    power(1, false, 10);
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 0);
+    assert_int_equal(request(REPLICATOR_TO_LOCAL, "data", -1, 0), SW_E_PRECONDITION);
+    assert_contains(err.msg, "n0, which is drained");
+    world_repair(&w, 0);
+    assert_int_equal(request(REPLICATOR_TO_LOCAL, "data", -1, 0), 0);
+}
+
 static void volume_is_not_removed_while_it_becomes_local(void **state)
 {
     uint64_t db = deploy_db();
@@ -1122,6 +1138,7 @@ int main(void)
         TEST(volume_outlives_its_service_until_it_is_removed),
         TEST(file_system_grows_after_both_images),
         TEST(local_volume_is_converted_on_request_and_back),
+        TEST(volume_does_not_become_local_on_a_drained_primary),
         TEST(volume_is_not_removed_while_it_becomes_local),
         TEST(lost_local_volume_is_replaced_by_an_empty_one_only_on_request),
         TEST(conversion_changes_the_rollback_target_if_the_driver_was_named_first),
