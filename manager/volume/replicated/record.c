@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/base/units.h"
 #include "common/rules/task_status.h"
 #include "manager/volume/record.h"
@@ -11,6 +12,7 @@
 
 #define MIB            ((uint64_t)1 << 20)
 #define NAME_CHARS_MAX 200 /* as for a local volume */
+#define MARKER_PREFIX  "/replaced/"
 #define ALPHANUMERIC   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 const Swarm__V1__ReplicatedVolume *replicated_volume_of(const struct view *v,
@@ -198,8 +200,50 @@ static void forget_copies(const struct view *v, const Swarm__V1__Resource *r, bo
     resource_update(x, r, &record);
 }
 
+void replicated_volume_mark_replaced(const struct view *v, const char *id, uint64_t *nodes,
+                                     size_t n, struct txn *x)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf(MARKER_PREFIX "%s", id);
+    Swarm__V1__ReplicatedVolume marker = SWARM__V1__REPLICATED_VOLUME__INIT;
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+
+    if (id[0] == '\0' || replicated_volume_is_replaced(v, id))
+        return;
+    config.state = REPLICA_STATE(REMOVING);
+    marker.config = &config;
+    marker.id = name + strlen(MARKER_PREFIX);
+    marker.former = nodes;
+    marker.n_former = n;
+    (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, name, &marker);
+}
+
+bool replicated_volume_is_replaced(const struct view *v, const char *id)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf(MARKER_PREFIX "%s", id);
+
+    return resource_find(v, RESOURCE_REPLICATED_VOLUME, name) != NULL;
+}
+
+bool replicated_volume_is_marker(const Swarm__V1__Resource *r)
+{
+    return strncmp(r->name, MARKER_PREFIX, strlen(MARKER_PREFIX)) == 0;
+}
+
 void replicated_volume_rebuild(const struct view *v, const char *name, struct txn *x)
 {
+    const Swarm__V1__ReplicatedVolume *old = replicated_volume_find(v, name);
+    SW_CLEANUP(sw_free_ptr) uint64_t *nodes = NULL;
+    size_t n = 0;
+
+    assert(old != NULL);
+    nodes = sw_calloc(old->n_former + 2, sizeof(*nodes));
+    for (; n < old->n_former; n++)
+        nodes[n] = old->former[n];
+    if (old->config->primary != 0)
+        nodes[n++] = old->config->primary;
+    if (old->config->standby != 0)
+        nodes[n++] = old->config->standby;
+    replicated_volume_mark_replaced(v, old->id, nodes, n, x);
     forget_copies(v, resource_find(v, RESOURCE_REPLICATED_VOLUME, name), true, x);
 }
 

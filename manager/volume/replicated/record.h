@@ -66,8 +66,17 @@ int replicated_volume_check_network(const struct view *v, struct sw_err *err);
 /** replicated_volume_is_lost() - true if @record (may be NULL) is unavailable for another reason than its
  * creation, a move or a conversion. */
 bool replicated_volume_is_lost(const Swarm__V1__ReplicatedVolume *record);
+/** replicated_volume_mark_replaced() - record that the copies with @id, which the @n @nodes may have, hold
+ * data that a user has replaced. They are kept, but not adopted. The marker is a REMOVING record that
+ * causes no orders, and lasts while a node may have such a copy. */
+void replicated_volume_mark_replaced(const struct view *v, const char *id, uint64_t *nodes,
+                                     size_t n, struct txn *x);
+/** replicated_volume_is_replaced() - true if the copies with @id have such a marker. */
+bool replicated_volume_is_replaced(const struct view *v, const char *id);
+/** replicated_volume_is_marker() - true if @r is such a marker. */
+bool replicated_volume_is_marker(const Swarm__V1__Resource *r);
 /** replicated_volume_rebuild() - make the volume @name start again from the local volume of that name. Its
- * present copies become orphans, and are kept. */
+ * present copies become orphans, and are marked as replaced. */
 void replicated_volume_rebuild(const struct view *v, const char *name, struct txn *x);
 /** replicated_volumes_reset() - for a cluster that is rebuilt on new machines: forget all copies. Each
  * volume then waits for a local volume of its name, and is converted from that. */

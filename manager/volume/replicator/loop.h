@@ -127,8 +127,10 @@ Swarm__V1__ReplicatedVolume *review_new_record(const struct view *v, uint64_t si
 /** review_retire() - add a REMOVING record to @x, which makes the nodes delete the copies of @record. */
 void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume *record,
                    struct txn *x);
-/** review_find_orphan() - the newest copy with the name or id @name that belongs to no record, or NULL. */
-const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, const char *name);
+/** review_find_orphan() - the newest copy with the name or id @name that belongs to no record, or NULL.
+ * @include_replaced: also consider those of replicated_volume_mark_replaced(). */
+const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, const char *name,
+                                                   bool include_replaced);
 
 /* ---- describe.c ---- */
 

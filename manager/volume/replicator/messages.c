@@ -111,7 +111,8 @@ Swarm__V1__ReplicaOrders *replicator_orders(const struct replicator *r, uint64_t
             o->hold = hold;
             fill_member(r->view, o, record);
             add_images(r, orders, stored->name, node);
-        } else if (is_former(record, node) && may_delete_former(record, hold)) {
+        } else if (is_former(record, node) && may_delete_former(record, hold) &&
+                   !replicated_volume_is_marker(stored)) {
             add_order(orders, record, node)->config->state = REPLICA_STATE(REMOVING);
         }
     }

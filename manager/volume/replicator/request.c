@@ -88,6 +88,27 @@ static int create(struct operation *op, struct sw_err *err)
     return check_unique(op, 0, err) < 0 ? err->code : add_record(op, op->q->size_bytes, err);
 }
 
+/* The next volume of this name must start empty. A cluster that was rebuilt on the same machines has
+ * orphans without a marker. */
+static void mark_orphans_replaced(const struct operation *op)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs ids = { 0 };
+    const Swarm__V1__ReplicaReports *reports;
+    uint64_t node;
+
+    for (size_t it = 0; (reports = sw_map_next_key(&op->w.r->reports, &it, &node)) != NULL;) {
+        for (size_t i = 0; i < reports->n_copies; i++) {
+            const Swarm__V1__ReplicaReport *copy = reports->copies[i];
+
+            if (strcmp(copy->name, op->name) != 0 || !replicator_is_orphan(op->w.r, copy) ||
+                sw_strs_has(&ids, copy->id))
+                continue;
+            sw_strs_add(&ids, copy->id);
+            replicated_volume_mark_replaced(op->view, copy->id, &node, 1, op->x);
+        }
+    }
+}
+
 static int remove_volume(struct operation *op, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs services = { 0 };
@@ -109,6 +130,7 @@ static int remove_volume(struct operation *op, struct sw_err *err)
     if (copy != NULL && copy->in_use && choose_is_ready(op->view, record->config->primary))
         return sw_err_set(err, SW_E_CONFLICT, "remove %s: volume is in use by a container on %s",
                           op->name, record->primary_hostname);
+    mark_orphans_replaced(op);
     delete_record(op);
     return 0;
 }
@@ -302,7 +324,7 @@ static int to_local(struct operation *op, struct sw_err *err)
 /* Return: true if there is such a volume without a record. */
 static bool remove_orphan(const struct operation *op)
 {
-    const Swarm__V1__ReplicaReport *orphan = review_find_orphan(op->w.r, op->name);
+    const Swarm__V1__ReplicaReport *orphan = review_find_orphan(op->w.r, op->name, true);
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ReplicatedVolume *record = review_new_record(op->view, 0, NULL, 0);
     struct sw_err ignored;

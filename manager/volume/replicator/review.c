@@ -137,7 +137,8 @@ void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume
 
 /* ---- copies that the record does not know ---------------------------------------------------- */
 
-const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, const char *name)
+const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, const char *name,
+                                                   bool include_replaced)
 {
     const Swarm__V1__ReplicaReport *best = NULL;
     const Swarm__V1__ReplicaReports *reports;
@@ -148,6 +149,7 @@ const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, c
 
             if ((strcmp(copy->name, name) == 0 || strcmp(copy->id, name) == 0) &&
                 replicator_is_orphan(r, copy) &&
+                (include_replaced || !replicated_volume_is_replaced(r->view, copy->id)) &&
                 (best == NULL || copy->accepted->epoch > best->accepted->epoch))
                 best = copy;
         }
@@ -158,7 +160,9 @@ const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, c
 /* A volume that a restored store does not know is taken over instead of being created empty. */
 static void adopt_orphan(struct review *w)
 {
-    const Swarm__V1__ReplicaReport *orphan = review_find_orphan(w->r, w->volume->name);
+    /* If the restored files are lost before they are replicated, the former copies are all that is left. */
+    const Swarm__V1__ReplicaReport *orphan =
+        review_find_orphan(w->r, w->volume->name, w->record->from_local);
 
     if (orphan == NULL || orphan->accepted->state == REPLICA_STATE(CREATING))
         return;
@@ -197,7 +201,7 @@ static bool create_for_converted(struct replicator *r, struct tracked_volume *vo
     if (view_cluster(r->view)->restored_ns == 0 ||
         replicated_volume_local_data(r->view, volume->name) == NULL)
         return false;
-    orphan = review_find_orphan(r, volume->name);
+    orphan = review_find_orphan(r, volume->name, false);
     if (orphan == NULL || orphan->accepted->state == REPLICA_STATE(CREATING))
         return false;
     if (is_listed_since_restore(r->view, volume->name) || holds_is_held(r->view, HOLD_TASKS) ||

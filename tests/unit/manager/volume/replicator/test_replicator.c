@@ -914,6 +914,14 @@ static void rebuilt_cluster_prefers_the_backup_to_copies_on_reused_machines(void
     assert_string_not_equal(record("data")->id, w.volumes[0].id);
     assert_int_equal(runs_on(db), 2);
     assert_true(has_files(0));
+
+    world_list_local(&w, 2, NULL);
+    model_delete(&w.m, db);
+    world_run(&w, 5);
+    assert_int_equal(request(REPLICATOR_REMOVE, "data", -1, 0), 0);
+    (void)deploy(service_with("db", "data"));
+    assert_string_not_equal(record("data")->id, w.volumes[0].id);
+    assert_true(has_files(0));
 }
 
 #define DIGEST "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
@@ -961,6 +969,32 @@ static void lost_volume_is_restored_on_another_node_and_its_copies_are_kept(void
     world_run(&w, 5);
     assert_false(has_files(0));
     assert_volume("data", "protected n2 n0");
+}
+
+static void copies_that_a_restore_replaced_are_not_adopted_after_a_removal(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRestore *r = restore_after_losing_both_nodes();
+
+    (void)state;
+    assert_int_equal(activate(r), 0);
+    world_run(&w, 5);
+    world_list_local(&w, 2, NULL);
+    model_delete(&w.m, db);
+    world_run(&w, 5);
+    assert_int_equal(request(REPLICATOR_REMOVE, "data", -1, 0), 0);
+    world_new_leader(&w);
+    world_power(&w, 0, true);
+    power(1, true, 10);
+    db = deploy(service_with("db", "data"));
+    world_run(&w, 20);
+    assert_string_not_equal(record("data")->id, w.volumes[0].id);
+    assert_int_not_equal(runs_on(db), -1);
+    assert_true(has_files(0) && has_files(1));
+    assert_int_equal(request(REPLICATOR_REMOVE, w.volumes[0].id, -1, 0), 0);
+    world_run(&w, 5);
+    assert_false(has_files(0) || has_files(1));
+    assert_int_equal(replicated_volumes_count(w.m.view), 1);
 }
 
 static void volume_that_returns_during_a_restore_is_not_replaced(void **state)
@@ -1151,6 +1185,7 @@ int main(void)
         TEST(rebuilt_cluster_converts_the_restored_local_volume),
         TEST(rebuilt_cluster_prefers_the_backup_to_copies_on_reused_machines),
         TEST(lost_volume_is_restored_on_another_node_and_its_copies_are_kept),
+        TEST(copies_that_a_restore_replaced_are_not_adopted_after_a_removal),
         TEST(volume_that_returns_during_a_restore_is_not_replaced),
         TEST(service_of_an_earlier_release_keeps_its_plugin),
         TEST(earlier_releases_get_no_copy_and_block_the_feature_as_managers),

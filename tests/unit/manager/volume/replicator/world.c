@@ -239,6 +239,7 @@ static void run_step(struct world *w, int n, struct world_volume *v)
     const Swarm__V1__ReplicaOrder *o = order_of(w, n, v);
     const struct drbd_kernel *k = &v->drbd.kernel[n];
     const struct replica_decision d = decide(w, n, v);
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(w->m.view, v->name);
     const char *violation;
     int copies;
 
@@ -253,7 +254,7 @@ static void run_step(struct world *w, int n, struct world_volume *v)
         v->copied_out = o->to_local;
     violation = drbd_write(&v->drbd, &copies);
     if (violation != NULL &&
-        (o == NULL || o->name[0] != '\0' || replicated_volume_find(w->m.view, v->name) != NULL)) {
+        (o == NULL || o->name[0] != '\0' || (record != NULL && strcmp(record->id, v->id) == 0))) {
         fprintf(stderr, "volume %s: %s\n", v->name, violation);
         assert(violation == NULL);
     }
