@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/scheduler/volume_affinity.h"
 
+#include <string.h>
+
 #include "manager/scheduler/scheduler.h"
 #include "manager/view/status.h"
 #include "manager/volume/replicated/tasks.h"
+
+#define NOT_PRIMARY    "is not the primary of its replicated volume"
+#define FORMER_PRIMARY "is no longer the primary of its replicated volume"
 
 /* Return: true if other slots of the service have used up its limit on that node, so that waiting
  * would never end. */
@@ -27,6 +32,16 @@ static bool is_tied_elsewhere(const struct volume_question *q, uint64_t node)
     return replicated_task_node(q->view, q->task, &primary, &ignored) && primary != node;
 }
 
+/* The record of a volume looks the same after a failover as after a move and the loss of the standby.
+ * Only the status of the task shows that it was already waiting for its local volume. */
+static bool is_failover(const struct volume_question *q, uint64_t node)
+{
+    const Swarm__V1__TaskStatus *status = q->task->t->status;
+
+    return (status == NULL || strstr(status->err, NOT_PRIMARY) == NULL) &&
+           replicated_task_fails_over(q->view, q->task, node);
+}
+
 static void fit(const void *arg, const struct volume_question *q, uint64_t node,
                 struct volume_fit *out)
 {
@@ -40,9 +55,11 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
         .n_tasks = f->nodes->active[i],
     };
     if (replicated_mounts_any(f->spec->task) && is_tied_elsewhere(q, node)) {
+        bool failover = is_failover(q, node);
+
         out->excluded = out->refusal = out->refusal_if_active =
-            "is not the primary of its replicated volume";
-        out->is_apart = filter_allows(f, i) && !replicated_task_fails_over(q->view, q->task, node);
+            failover ? FORMER_PRIMARY : NOT_PRIMARY;
+        out->is_apart = filter_allows(f, i) && !failover;
         return;
     }
     if (refusal == FILTERS)

@@ -562,6 +562,25 @@ static void task_waits_for_its_local_volume_after_a_move(void **state)
     assert_int_equal(runs_on(db), 1);
 }
 
+static void waiting_task_keeps_its_local_volume_when_that_node_goes_down(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
+    world_run(&w, 10);
+    power(0, false, 30);
+    assert_volume("data", "single n1 n0");
+    world_new_leader(&w);
+    world_run(&w, 30);
+    assert_int_equal(task(db)->node, 0);
+    power(0, true, 30);
+    assert_int_equal(task(db)->node, 0);
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 0, 0), 0);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 0);
+}
+
 static void new_volume_waits_for_the_node_of_the_local_one(void **state)
 {
     Swarm__V1__Service *s = build_service("db", 1);
@@ -1168,6 +1187,7 @@ int main(void)
         TEST(drain_leaves_a_local_volume_only_if_the_label_allows_it),
         TEST(drained_volume_follows_the_local_one),
         TEST(task_waits_for_its_local_volume_after_a_move),
+        TEST(waiting_task_keeps_its_local_volume_when_that_node_goes_down),
         TEST(new_volume_waits_for_the_node_of_the_local_one),
         TEST(volume_outlives_its_service_until_it_is_removed),
         TEST(file_system_grows_after_both_images),
