@@ -159,9 +159,7 @@ void replicator_report(struct replicator *r, uint64_t node,
         set_text(&copy->error, reports->copies[i]->error);
         copy->synced_percent = SW_MIN(copy->synced_percent, 100u);
         pb_add(&kept->n_copies, &kept->copies, copy);
-        if ((replicated_volume_find(r->view, copy->name) != NULL ||
-             replicated_volume_local_data(r->view, copy->name) != NULL) &&
-            !pb_equal(copy, replicator_copy(r, node, copy->id)))
+        if (!pb_equal(copy, replicator_copy(r, node, copy->id)))
             (void)replicator_track(r, copy->name);
     }
     if (replicator_reports(r, node) == NULL)

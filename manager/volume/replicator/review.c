@@ -189,17 +189,16 @@ static bool is_listed_since_restore(const struct view *v, const char *name)
     return false;
 }
 
-/* A store from before a conversion expects the data in a local volume, which the conversion has deleted.
+/* A restored store may lack a volume, or expect its data in a local volume that a conversion has deleted.
  * A record adopts the copies, and keeps the tasks from starting with an empty local volume.
  * Return: true if @volume needs another look. */
-static bool create_for_converted(struct replicator *r, struct tracked_volume *volume, struct txn *x)
+static bool create_for_orphan(struct replicator *r, struct tracked_volume *volume, struct txn *x)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *record = NULL;
     const Swarm__V1__ReplicaReport *orphan;
     struct sw_err ignored;
 
-    if (view_cluster(r->view)->restored_ns == 0 ||
-        replicated_volume_local_data(r->view, volume->name) == NULL)
+    if (view_cluster(r->view)->restored_ns == 0)
         return false;
     orphan = review_find_orphan(r, volume->name, false);
     if (orphan == NULL || orphan->accepted->state == REPLICA_STATE(CREATING))
@@ -401,7 +400,7 @@ bool review_volume(struct replicator *r, struct tracked_volume *volume, struct t
     SW_CLEANUP(review_fini) struct review w = { .r = r, .volume = volume };
 
     if (before == NULL)
-        return create_for_converted(r, volume, x) || create_for_task(r, volume, x);
+        return create_for_orphan(r, volume, x) || create_for_task(r, volume, x);
     w.record = pb_clone(before);
     if (before->config->state == REPLICA_STATE(REMOVING)) {
         update_former(r, w.record);

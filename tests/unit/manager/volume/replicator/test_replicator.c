@@ -869,6 +869,26 @@ static uint64_t restore_from_before_a_conversion(bool is_listed)
     return model_create(&w.m, VIEW_SERVICE, restored);
 }
 
+static void mount_without_the_driver_waits_for_a_volume_that_the_backup_lacks(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db = deploy_db();
+
+    (void)state;
+    model_delete(&w.m, db);
+    world_run(&w, 5);
+    world_restore(&w, "data", NULL);
+    (void)add_mount(s, "data", false);
+    db = deploy(s);
+    world_run(&w, 120);
+    assert_int_equal(runs_on(db), -1);
+    assert_contains(task(db)->status->err, "the task mounts it as a local volume");
+    set_replicated(db, true);
+    world_run(&w, 15);
+    assert_int_equal(runs_on(db), 0);
+    assert_int_equal(w.n_volumes, 1);
+}
+
 static void task_waits_if_the_backup_is_from_before_the_conversion(void **state)
 {
     uint64_t db = restore_from_before_a_conversion(false);
@@ -1200,6 +1220,7 @@ int main(void)
         TEST(visualizer_gets_both_nodes_and_the_state),
         TEST(restored_record_waits_for_the_node_that_took_over),
         TEST(volume_that_the_backup_lacks_is_adopted),
+        TEST(mount_without_the_driver_waits_for_a_volume_that_the_backup_lacks),
         TEST(task_waits_if_the_backup_is_from_before_the_conversion),
         TEST(orphan_does_not_replace_a_local_volume_that_exists),
         TEST(rebuilt_cluster_converts_the_restored_local_volume),
