@@ -201,13 +201,26 @@ static uint64_t automatic_target(struct review *w)
     return w->r->now_ns >= w->volume->move_after_ns && choose_check(w, node, &err) == 0 ? node : 0;
 }
 
+/* True if another volume of the group has failed over from this one's primary to @node. */
+static bool follows_failover(const struct review *w, uint64_t node)
+{
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
+
+        if (m != NULL && m->config->primary == node &&
+            m->config->standby == w->record->config->primary && !replicated_volume_is_paired(m))
+            return true;
+    }
+    return false;
+}
+
 /* Only a failover takes a task away from its local volumes.
  * Return: what to use instead of @target, the result of automatic_target(). */
 static uint64_t target_with_local_data(struct review *w, uint64_t target)
 {
     SW_CLEANUP(sw_free_ptr) char *why = NULL;
     const char *name = NULL;
-    uint64_t node = target != 0 ? choose_local_data(w, &name) : 0;
+    uint64_t node = target != 0 && !follows_failover(w, target) ? choose_local_data(w, &name) : 0;
     struct sw_err err;
 
     if (node != w->record->config->primary)

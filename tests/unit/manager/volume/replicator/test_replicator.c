@@ -492,6 +492,23 @@ static void local_volume_does_not_prevent_a_failover_from_a_node_that_is_up(void
     assert_int_equal(runs_on(db), 1);
 }
 
+static void local_volume_does_not_prevent_a_failover_of_only_one_volume(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    Swarm__V1__Service *s = model_edit(&w.m, db);
+
+    (void)state;
+    (void)add_mount(s, "logs", true);
+    model_update(&w.m, s);
+    world_run(&w, 30);
+    assert_volume("logs", "protected n0 n1");
+    w.volumes[0].cannot_attach[0] = true;
+    drbd_fail_disk(&w.volumes[0].drbd, 0);
+    world_run(&w, 30);
+    assert_volume("data", "single n1 n0");
+    assert_int_equal(runs_on(db), 1);
+}
+
 static void drain_leaves_a_local_volume_only_if_the_label_allows_it(void **state)
 {
     uint64_t db = deploy_db_with_a_local_volume();
@@ -1204,6 +1221,7 @@ int main(void)
         TEST(job_follows_a_failover),
         TEST(local_volume_beside_a_replicated_one_does_not_prevent_a_failover),
         TEST(local_volume_does_not_prevent_a_failover_from_a_node_that_is_up),
+        TEST(local_volume_does_not_prevent_a_failover_of_only_one_volume),
         TEST(drain_leaves_a_local_volume_only_if_the_label_allows_it),
         TEST(drained_volume_follows_the_local_one),
         TEST(task_waits_for_its_local_volume_after_a_move),

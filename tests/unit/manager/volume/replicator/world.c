@@ -245,6 +245,8 @@ static void run_step(struct world *w, int n, struct world_volume *v)
 
     if (k->broken || (!w->nodes[n].isolated && !w->nodes[k->peer].isolated))
         (void)drbd_progress(&v->drbd, n);
+    if (v->cannot_attach[n] && d.step == REPLICA_UP)
+        return;
     if (!w->nodes[n].disk_failed || (d.step != REPLICA_UP && d.step != REPLICA_ACCEPT))
         drbd_run(&v->drbd, n, &d, o,
                  o != NULL ? world_index(w, o->config->primary + o->config->standby - o->node) : 0);

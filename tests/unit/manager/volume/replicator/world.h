@@ -16,6 +16,7 @@ struct world_volume {
     struct drbd drbd;
     uint64_t file_system_bytes;
     uint64_t copied_out;
+    bool cannot_attach[DRBD_NODES];
 };
 
 struct world_node {
