@@ -54,13 +54,13 @@ char *manifest_entry_name(const json_t *entry)
     if (*manifest_str(entry, "Name") != '\0')
         return sw_asprintf("volume %s/%s", manifest_str(entry, "Hostname"),
                            manifest_str(entry, "Name"));
-    if (*manifest_str(entry, "Digest") != '\0')
+    if (*manifest_str(entry, "Digest") != '\0' || image != NULL)
         return sw_asprintf("image %s", image != NULL ? image : manifest_str(entry, "Digest"));
     return sw_strdup("cluster state");
 }
 
-/* @identifier: the member that each entry must have. */
-static bool list_is_valid(const json_t *list, const char *identifier)
+/* Each entry must have the member @identifier. One that was never saved may have @fallback instead. */
+static bool list_is_valid(const json_t *list, const char *identifier, const char *fallback)
 {
     const json_t *entry;
     size_t i;
@@ -70,6 +70,8 @@ static bool list_is_valid(const json_t *list, const char *identifier)
         bool never_saved =
             json_object_get(entry, "Snapshot") == NULL && *manifest_str(entry, "Error") != '\0';
 
+        if (never_saved && fallback != NULL && *manifest_str(entry, fallback) != '\0')
+            continue;
         if (*manifest_str(entry, identifier) == '\0' || !(never_saved || manifest_has_item(entry)))
             return false;
     }
@@ -84,8 +86,8 @@ int manifest_decode(const void *text, size_t len, json_t **out, struct sw_err *e
         return sw_err_set(err, SW_E_UNSUPPORTED, "the backup was made by a newer version of swarm");
     if (manifest_int(m, "Version") < 1 || manifest_time_ns(m, "CreatedAt") == 0 ||
         !manifest_has_item(json_object_get(m, "State")) ||
-        !list_is_valid(json_object_get(m, "Volumes"), "Name") ||
-        !list_is_valid(json_object_get(m, "Images"), "Digest"))
+        !list_is_valid(json_object_get(m, "Volumes"), "Name", NULL) ||
+        !list_is_valid(json_object_get(m, "Images"), "Digest", "Reference"))
         return sw_err_set(err, SW_E_CORRUPT, "the manifest is malformed");
     *out = json_incref(m);
     return 0;

@@ -192,3 +192,25 @@ def test_the_key_opens_the_backups_after_the_schedule_is_removed(lab):
     assert backups(lab, "--key-file", lab.work / "recovery.key")[0]["ID"] == newest
     schedule(lab, lab.repository)
     assert "Problem" not in status(lab)
+
+
+@step(test_a_backup_has_the_state_new_volumes_and_images)
+def test_a_backup_is_partial_while_only_a_worker_has_the_image_of_a_service(lab):
+    def candidate():
+        return next((i for i in lab.api("GET", "/snapshots/images") if "site:1" in i["Names"]), {})
+
+    lab.images("busybox", node=2)
+    swarm(lab, "tag", "busybox:1", "site:1", node=2)
+    lab.create("site", image="site:1", replicas=0)
+    try:
+        wait_for("the worker's report", candidate, 60)
+        r = swarm(lab, "snapshot", "create", check=False)
+        assert r.returncode == 1 and backups(lab)[0]["State"] == "partial"
+        assert "image site:1 was not saved: only workers have this tag" in status(lab)["Problem"]
+
+        swarm(lab, "load", stdin=swarm(lab, "save", "site:1", node=2, stdin=b"").stdout)
+        wait_for("the manager's tag", lambda: "Digest" in candidate(), 60)
+        create(lab)
+        assert any("site:1" in image["Names"] for image in manifest(lab)["Images"])
+    finally:
+        lab.api("DELETE", "/services/site")

@@ -8,6 +8,10 @@
 #define FETCH_S     3600 /* swarmd responds when it has the image */
 #define IN_REGISTRY 2
 
+#define WORKER_TAG_ERROR                                                                           \
+    "only workers have this tag; on one of them, run \"swarm save IMAGE | swarm -H ssh://MANAGER " \
+    "load\""
+
 static json_t *find_previous(const struct backup *b, const char *digest)
 {
     json_t *entry;
@@ -66,6 +70,23 @@ static int save_image(struct backup *b, const json_t *candidate, struct sw_err *
     return r < 0 ? r : 0;
 }
 
+/* A tag that only workers have cannot be saved: a restore would make it valid on every node. */
+static void report_worker_tag(struct backup *b, const json_t *candidate)
+{
+    json_auto_t *entry =
+        json_pack("{s:s,s:O*,s:s}", "Reference", manifest_str(candidate, "Reference"), "Names",
+                  json_object_get(candidate, "Names"), "Error", WORKER_TAG_ERROR);
+    SW_CLEANUP(sw_free_ptr) char *name = manifest_entry_name(entry);
+
+    if (json_is_true(json_object_get(candidate, "Required"))) {
+        operation_status(b->op, name, WORKER_TAG_ERROR);
+        (void)json_array_append(json_object_get(b->manifest, "Images"), entry);
+    } else {
+        (void)json_array_append_new(json_object_get(b->manifest, "Warnings"),
+                                    json_sprintf("%s was not saved: " WORKER_TAG_ERROR, name));
+    }
+}
+
 int images_save(struct backup *b, struct sw_err *err)
 {
     json_auto_t *candidates = NULL;
@@ -77,10 +98,7 @@ int images_save(struct backup *b, struct sw_err *err)
     json_array_foreach(candidates, i, candidate)
     {
         if (*manifest_str(candidate, "Digest") == '\0')
-            (void)json_array_append_new(json_object_get(b->manifest, "Warnings"),
-                                        json_sprintf("image %s is not saved, because only workers "
-                                                     "have this tag: load it on a manager",
-                                                     manifest_str(candidate, "Reference")));
+            report_worker_tag(b, candidate);
         else if (save_image(b, candidate, err) < 0)
             return err->code;
     }

@@ -98,7 +98,8 @@ static void mark_holders_outdated(struct inventory *inv, const struct inventory_
 struct need {
     struct inventory *inv;
     uint64_t service;
-    bool add; /* otherwise it is removed */
+    bool add;     /* otherwise it is removed */
+    bool current; /* it comes from the service's current specification */
 };
 
 static void count_reference(const struct need *need, const char *text, const char *digest);
@@ -127,6 +128,7 @@ static void count_need(const struct need *need, const char *key, const char *ref
         image->reference = sw_strdup(reference);
         image->repository_hash = hash_of(repository);
         image->several_repositories = false;
+        image->pulled = false;
         image->origin = IMAGE_ORIGIN(UNKNOWN);
     } else if (!image->several_repositories && image->repository_hash != hash_of(repository)) {
         image->several_repositories = true;
@@ -163,6 +165,10 @@ static void count_reference(const struct need *need, const char *text, const cha
     repository = sw_asprintf("%s/%s%s", ref.domain, ref.library, ref.path);
     tag = sw_asprintf("%s:%s", repository, ref.tag != NULL ? ref.tag : "latest");
     if (ref.digest == NULL && digest[0] == '\0') {
+        struct inventory_image *image = entry_get(need->inv, tag);
+
+        if (need->current)
+            image->n_current = need->add ? image->n_current + 1 : image->n_current - 1;
         count_need(need, tag, tag, repository);
         return;
     }
@@ -188,9 +194,12 @@ static void count_task_spec(const struct need *need, const Swarm__V1__TaskSpec *
 
 static void count_service(const struct need *need, const Swarm__V1__Service *s)
 {
+    struct need current = *need;
+
     if (s == NULL)
         return;
-    count_task_spec(need, s->spec != NULL ? s->spec->task : NULL);
+    current.current = true;
+    count_task_spec(&current, s->spec != NULL ? s->spec->task : NULL);
     count_task_spec(need, s->previous_spec != NULL ? s->previous_spec->task : NULL);
     if (update_attempt_target(s) != s->previous_spec)
         count_task_spec(need, update_attempt_target(s)->task);
@@ -257,9 +266,11 @@ static void set_digest(struct inventory *inv, const char *tag, const Swarm__V1__
     if (old != NULL)
         count_tag(inv, old, false);
     if (image->n_needs > 0 && image->digest != NULL)
-        count_reference(&(struct need){ inv, image->service, true }, tag, image->digest);
+        count_reference(&(struct need){ .inv = inv, .service = image->service, .add = true }, tag,
+                        image->digest);
     if (image->n_needs > 0 && old != NULL)
-        count_reference(&(struct need){ inv, image->service, false }, tag, old);
+        count_reference(&(struct need){ .inv = inv, .service = image->service, .add = false }, tag,
+                        old);
     entry_changed(inv, image);
 }
 
@@ -267,8 +278,8 @@ void inventory_note(struct inventory *inv, const struct view_change *c)
 {
     if (c->kind == VIEW_SERVICE) {
         /* In this order, an image that both versions need stays needed throughout. */
-        count_service(&(struct need){ inv, c->key, true }, c->after);
-        count_service(&(struct need){ inv, c->key, false }, c->before);
+        count_service(&(struct need){ .inv = inv, .service = c->key, .add = true }, c->after);
+        count_service(&(struct need){ .inv = inv, .service = c->key, .add = false }, c->before);
         count_versions(inv, c->after, c->before, true);
         count_versions(inv, c->before, c->after, false);
     } else if (c->kind == VIEW_IMAGE_NAME) {
@@ -284,6 +295,8 @@ void inventory_set_origin(struct inventory *inv, const char *reference,
     const char *at = strchr(reference, '@');
     struct inventory_image *image = sw_strmap_get(&inv->images, at != NULL ? at + 1 : reference);
 
+    if (image != NULL && origin == IMAGE_ORIGIN(REGISTRY))
+        image->pulled = true;
     if (image == NULL || image->origin == origin || image->origin == IMAGE_ORIGIN(LOCAL) ||
         (origin != IMAGE_ORIGIN(LOCAL) && origin != IMAGE_ORIGIN(REGISTRY)))
         return;

@@ -22,6 +22,7 @@ struct inventory_image {
     uint32_t n_ready;        /* listings of nodes that are ready */
     uint32_t n_counted;      /* of those, the ones that are not drained */
     uint32_t n_needs;
+    uint32_t n_current;  /* of a tag: the needs that come from a service's current specification */
     uint32_t n_mentions; /* as the tag of a service that is pinned to a digest, or as an image ID */
     uint32_t n_tags;     /* of a digest: the rows of the table of names that have it */
     uint32_t n_versions; /* of a digest: the entries of Service.spec_history that have it */
@@ -32,6 +33,7 @@ struct inventory_image {
     uint64_t service; /* the key of a service that needs or needed it */
     uint64_t repository_hash;
     bool several_repositories;
+    bool pulled; /* some node has reported the origin REGISTRY, even if another one overruled it */
     Swarm__V1__KeepImagesReply__Origin origin;
 
     char

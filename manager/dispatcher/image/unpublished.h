@@ -12,8 +12,9 @@
  * registry is known to have them
  *
  * Each element has Digest, Reference, Names, Local (it is certain that no registry has it) and Expected
- * (some node should be able to supply it). A needed tag that only workers have is listed with Reference
- * alone, because a worker may not decide which image a tag means.
+ * (some node should be able to supply it). A needed tag that only workers have has no Digest, because
+ * a worker may not decide which image a tag means. It has Reference, Names and Required: a service's
+ * current specification uses it, and no node has it from a registry.
  *
  * Return: an array; release with json_decref().
  */
