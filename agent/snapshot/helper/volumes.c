@@ -422,6 +422,49 @@ static void drop_moved(json_t *volumes)
     }
 }
 
+static json_t *find_copy(const json_t *entries, const json_t *volume)
+{
+    json_t *entry;
+    size_t i;
+
+    json_array_foreach(entries, i, entry)
+    {
+        if (json_equal(json_object_get(entry, "CopyID"), json_object_get(volume, "CopyID")))
+            return entry;
+    }
+    return NULL;
+}
+
+/* No node lists a replicated volume whose primary was removed, until its standby is promoted. */
+static int add_lost(struct backup *b, struct sw_err *err)
+{
+    static const char error[] = "its primary was removed from the cluster; run \"swarm volume "
+                                "promote\", or restore or remove the volume";
+    json_t *volumes = json_object_get(b->manifest, "Volumes");
+    json_auto_t *lost = NULL;
+    json_t *entry;
+    size_t i;
+
+    if (engine_call(b->op, "GET", "/snapshots/lost-volumes", NULL, &lost, err) < 0)
+        return sw_err_wrap(err, "list the replicated volumes");
+    json_array_foreach(lost, i, entry)
+    {
+        SW_CLEANUP(sw_free_ptr) char *shown = manifest_entry_name(entry);
+        json_t *previous = find_copy(json_object_get(b->previous, "Volumes"), entry);
+
+        if (find_copy(volumes, entry) != NULL) /* the node was removed during this run */
+            continue;
+        (void)json_object_set_new(entry, "Error", json_string(error));
+        if (catalog_has(&b->catalog, previous))
+            (void)json_object_update_missing(entry, previous);
+        else /* a restore needs a NodeID, and the cluster no longer knows it */
+            (void)json_object_set_new(entry, "NodeID", json_string("removed"));
+        operation_status(b->op, shown, error);
+        (void)json_array_append(volumes, entry);
+    }
+    return 0;
+}
+
 /* The second pass finds volumes that have moved to a node whose turn was over. */
 int volumes_save(struct backup *b, struct sw_err *err)
 {
@@ -434,7 +477,7 @@ int volumes_save(struct backup *b, struct sw_err *err)
         }
     }
     drop_moved(json_object_get(b->manifest, "Volumes"));
-    return 0;
+    return add_lost(b, err);
 }
 
 int volumes_survey(struct operation *op, json_t *report, struct sw_err *err)

@@ -55,6 +55,14 @@ static void get_node(struct http_request *req, void *arg)
         http_reply_json(req, 200, api_snapshot_node_json(a->view, view_as_node(o)));
 }
 
+static void get_lost_volumes(struct http_request *req, void *arg)
+{
+    struct api *a = arg;
+
+    if (enter(a, req))
+        http_reply_json(req, 200, api_snapshot_lost_json(a->view));
+}
+
 static void on_removed(void *arg, uint64_t index, const struct sw_err *err)
 {
     (void)index;
@@ -161,6 +169,7 @@ const struct http_route api_snapshot_routes[] = {
     { "GET", "/snapshots/key", get_key, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/images", get_images, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/nodes/{id}", get_node, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/snapshots/lost-volumes", get_lost_volumes, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/create", create, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/list", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/manifest", run_operation, HTTP_BODY_WHOLE, 0 },

@@ -2,6 +2,7 @@
 #include "manager/api/snapshot/status_json.h"
 
 #include "common/base/time.h"
+#include "common/rules/service/backup.h"
 #include "common/snapshot/key.h"
 #include "manager/snapshot/policy/status.h"
 #include "manager/snapshot/snapshot.h"
@@ -94,6 +95,12 @@ json_t *api_snapshot_status_json(const struct api *a)
     return j;
 }
 
+static json_t *replicated_json(const Swarm__V1__ReplicatedVolume *volume)
+{
+    return json_pack("{s:s,s:s,s:s+}", "Driver", REPLICATED_DRIVER, "CopyState", "current",
+                     "CopyID", "replicated-", volume->id);
+}
+
 json_t *api_snapshot_node_json(const struct view *v, const struct view_node *node)
 {
     const Swarm__V1__NodeDescription *d = node->n->description;
@@ -118,10 +125,36 @@ json_t *api_snapshot_node_json(const struct view *v, const struct view_node *nod
         const Swarm__V1__ReplicatedVolume *volume = replicated_volume_of(v, r);
 
         if (volume != NULL && volume->config->primary == node->o->key)
-            (void)json_object_set_new(by_name, r->name,
-                                      json_pack("{s:s,s:s,s:s+}", "Driver", REPLICATED_DRIVER,
-                                                "CopyState", "current", "CopyID", "replicated-",
-                                                volume->id));
+            (void)json_object_set_new(by_name, r->name, replicated_json(volume));
     }
     return by_name;
+}
+
+static bool is_lost(const struct view *v, const Swarm__V1__ReplicatedVolume *volume)
+{
+    const Swarm__V1__Annotations a = { .labels = volume->labels, .n_labels = volume->n_labels };
+
+    return volume->config->state > REPLICA_STATE(CREATING) &&
+           volume->config->state != REPLICA_STATE(REMOVING) &&
+           view_node(v, volume->config->primary) == NULL &&
+           sw_backup_mode(view_label(&a, SW_LABEL_BACKUP)) != SW_BACKUP_OFF;
+}
+
+json_t *api_snapshot_lost_json(const struct view *v)
+{
+    json_t *list = json_array();
+
+    replicated_volume_each(r, v)
+    {
+        const Swarm__V1__ReplicatedVolume *volume = replicated_volume_of(v, r);
+        json_t *j;
+
+        if (volume == NULL || !is_lost(v, volume))
+            continue;
+        j = replicated_json(volume);
+        set_text(j, "Name", r->name);
+        set_text(j, "Hostname", volume->primary_hostname);
+        (void)json_array_append_new(list, j);
+    }
+    return list;
 }

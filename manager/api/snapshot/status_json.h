@@ -11,5 +11,8 @@ json_t *api_snapshot_status_json(const struct api *a);
 /** api_snapshot_node_json() - the local volumes that @node has reported, by name, each with CopyState
  * and CopyID for its entry in a manifest. The replicated volumes of which it is the primary also have Driver. */
 json_t *api_snapshot_node_json(const struct view *v, const struct view_node *node);
+/** api_snapshot_lost_json() - an array of the replicated volumes that have data and whose primary was
+ * removed, each with Name, Hostname, Driver, CopyState and CopyID. Those that a label excludes are left out. */
+json_t *api_snapshot_lost_json(const struct view *v);
 
 #endif
