@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Scheduled backups of a manager and a worker. slow_snapshot.py has the other repositories and the faults."""
+import concurrent.futures
+import contextlib
+import fcntl
 import json
 import os
 import re
+import signal
 import subprocess
 from pathlib import Path
 
@@ -214,3 +218,25 @@ def test_a_backup_is_partial_while_only_a_worker_has_the_image_of_a_service(lab)
         assert any("site:1" in image["Names"] for image in manifest(lab)["Images"])
     finally:
         lab.api("DELETE", "/services/site")
+
+
+@pytest.mark.slow
+@step(test_a_backup_has_the_state_new_volumes_and_images)
+def test_the_owner_of_the_directory_cannot_read_the_password_from_restic(lab):
+    def restic_process():
+        for proc in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if (proc / "comm").read_text() == "restic\n" and (proc / "root/repository").samefile(lab.repository):
+                    return proc
+
+    owner = 54321
+    subprocess.run(["chown", "-R", f"{owner}:{owner}", lab.repository], check=True, timeout=60)
+    with concurrent.futures.ThreadPoolExecutor() as pool, (lab.repository / "config").open() as config:
+        # The lease blocks restic's open() until the file is closed. SIGURG is ignored, unlike SIGIO.
+        fcntl.fcntl(config, fcntl.F_SETSIG, signal.SIGURG)
+        fcntl.fcntl(config, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        run = pool.submit(create, lab)
+        environ = wait_for("restic", restic_process, 30) / "environ"
+        r = subprocess.run(["cat", environ], user=owner, group=owner, extra_groups=[], capture_output=True, timeout=30)
+        assert environ.exists() and (r.returncode, r.stdout) == (1, b"")
+    run.result()

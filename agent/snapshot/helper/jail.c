@@ -242,6 +242,11 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
     /* A directory may have been copied here, or lie on a server that maps users. */
     if (directory != NULL && stat(directory, &owner) < 0)
         return sw_err_errno(err, errno, "%s", directory);
+    /* Only a process with the same user and group may read restic's environment and memory, which have
+     * the password (ptrace(2), "Ptrace access mode checking"). PR_SET_DUMPABLE would not survive
+     * execve(). root can read them anyway, and needs the group on a server that squashes root. */
+    if (owner.st_uid != 0)
+        owner.st_gid = JAIL_UID;
     user = (struct sw_privileges){
         .change_user = true, .uid = owner.st_uid, .gid = owner.st_gid, .parent = parent
     };
