@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * convert.c - turn the state of a backup into that of a cluster without nodes. */
+#include <string.h>
+
 #include "common/base/macro.h"
 #include "manager/address/address.h"
 #include "manager/restore/volume_index.h"
@@ -221,6 +223,19 @@ static void convert_all(struct conversion *c, enum view_kind kind,
     }
 }
 
+/* Restore.nodes has no keys, so until restore_finish() a hold refers to its node by the position in that
+ * list, counted from 1. No task is placed meanwhile. Return: 0 if there is no such node. */
+static uint64_t former_position(const struct conversion *c, uint64_t key)
+{
+    const struct view_node *node = view_node(c->view, key);
+
+    for (size_t i = 0; node != NULL && i < c->restore->n_nodes; i++) {
+        if (strcmp(c->restore->nodes[i]->id, node->o->id) == 0)
+            return i + 1;
+    }
+    return 0;
+}
+
 void restore_convert(const struct view *v, const char *backup_id, int64_t now_ns, struct txn *x)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *r = pb_new(&swarm__v1__restore__descriptor);
@@ -238,6 +253,8 @@ void restore_convert(const struct view *v, const char *backup_id, int64_t now_ns
     convert_all(&c, VIEW_RESOURCE, convert_resource);
     replicated_volumes_reset(v, x);
     restore_index_fini(&c.volumes);
+    for (size_t i = 0; i < h->n_missing; i++)
+        h->missing[i]->node = former_position(&c, h->missing[i]->node);
     h->held |= c.held | SW_BIT(HOLD_TASKS) | SW_BIT(HOLD_BACKUPS);
     if (view_cluster(v)->alerts != NULL)
         h->held |= SW_BIT(HOLD_ALERTS);

@@ -103,6 +103,17 @@ static void hold_users(const struct view *v, const Swarm__V1__FormerNode *former
     pb_add(&h->n_missing, &h->missing, sw_steal(m));
 }
 
+/* For the holds of an earlier restore, convert.c has replaced each node by its position in @r. */
+static void move_earlier_holds(const Swarm__V1__Restore *r, Swarm__V1__Holds *h)
+{
+    for (size_t i = 0; i < h->n_missing; i++) {
+        uint64_t position = h->missing[i]->node;
+
+        h->missing[i]->node =
+            position > 0 && position <= r->n_nodes ? r->nodes[position - 1]->replacement : 0;
+    }
+}
+
 static bool is_current(const struct view *v, const Swarm__V1__Restore *r, uint32_t generation)
 {
     for (size_t i = 0; i < r->n_nodes; i++) {
@@ -130,6 +141,7 @@ int restore_finish(const struct view *v, uint32_t generation, int64_t now_ns, st
                           "the nodes or the plan have changed during the restore");
     h = pb_clone(holds_get(v));
     h->held &= ~SW_BIT(HOLD_TASKS);
+    move_earlier_holds(r, h);
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         restore_label_node(v, r, view_as_node(sw_list_entry(l, struct view_object, link)), x);

@@ -195,6 +195,33 @@ static void global_task_waits_for_a_volume_that_is_named_after_its_node(void **s
     assert_int_equal(model_count(&m, logs, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 2);
 }
 
+static void global_task_still_waits_after_a_second_restore(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *first = pb_new(&swarm__v1__restore__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Restore *second = pb_new(&swarm__v1__restore__descriptor);
+    const uint64_t logs = model_create(&m, VIEW_SERVICE, mounting(build_global("logs"), "log"));
+    size_t waiting = 0;
+
+    (void)state;
+    run();
+    (void)add_saved(first, n[0], "log");
+    (void)add_saved(first, n[1], "log");
+    add_saved(first, n[2], "log")->state = RESTORE_VOLUME(MISSING);
+    plan(3, first);
+    finish();
+    for (size_t i = 0; i < 3; i++) {
+        if (machines[i] == holds_get(m.view)->missing[0]->node)
+            waiting = i;
+        else
+            (void)add_saved(second, machines[i], "log");
+    }
+    plan(3, second);
+    finish();
+    assert_non_null(strstr(model_task(&m, model_on_node(&m, logs, machines[waiting]))->status->err,
+                           "volume log of n2"));
+    assert_int_equal(model_count(&m, logs, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 2);
+}
+
 static void backup_is_not_late_right_after_the_release(void **state)
 {
     static char daily[] = "@daily";
@@ -226,6 +253,7 @@ int main(void)
         T(external_volume_is_not_replaced_by_an_empty_one),
         T(backup_is_not_late_right_after_the_release),
         T(global_task_waits_for_a_volume_that_is_named_after_its_node),
+        T(global_task_still_waits_after_a_second_restore),
         T(local_volume_does_not_take_the_name_of_a_replicated_one),
     };
 
