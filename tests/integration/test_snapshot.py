@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from conftest import make_lab, wait_for
+from mock_volume_plugin import MockVolumePlugin, plugin_dir
 from own_names import TOP
 from snapshots import (NEVER, PASSWORD, SWARM, backups, create, files_of, make_volume, manifest, quick_repository,
                        restic, schedule, status, swarm)
@@ -33,7 +34,9 @@ def lab(tmp_path_factory):
         (lab.db / "table").write_bytes(DATA)
         make_volume(lab, 2, "cache", Labels={"swarm.backup": "off"})
         make_volume(lab, 1, "scratch", DriverOpts={"type": "tmpfs", "device": "tmpfs"})
-        yield lab
+        with MockVolumePlugin(plugin_dir(lab, 2) / "mock.sock", lab.work / "plugin"):
+            lab.api("POST", "/volumes/create", {"Name": "remote", "Driver": "mock"}, node=2)
+            yield lab
     finally:
         lab.down()
 
@@ -69,7 +72,8 @@ def test_the_setup_prints_the_key_and_names_the_excluded_volumes(lab):
               stdin=f'\ufeffexport RESTIC_PASSWORD="{PASSWORD}"\r\n')
     (lab.work / "recovery.key").write_text(r.stdout)
     assert PASSWORD in r.stdout and r.stdout == swarm(lab, "snapshot", "key").stdout
-    assert sorted(re.findall(r"Excluded: +(\S+):", r.stderr)) == ["node1/scratch", "node2/cache"]
+    assert sorted(re.findall(r"Excluded: +(\S+):", r.stderr)) == ["node1/scratch", "node2/cache", "node2/remote"]
+    assert "node2/remote: it belongs to the plugin mock" in r.stderr
     assert backups(lab) == []
 
 
@@ -121,6 +125,7 @@ def test_ages_are_shown(lab):
                      lab.get(1, 9323, "/metrics"), re.M)
     report = " ".join(swarm(lab, "doctor", check=False).stdout.split())
     assert "node1/scratch" in report and re.search(r"node2/shop_db \([\w ]+ ago\)", report)
+    assert "node2/remote: it belongs to the plugin mock" in report
 
 
 @step(test_a_backup_has_the_state_new_volumes_and_images)
