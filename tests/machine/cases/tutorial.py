@@ -1,0 +1,168 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows the tutorial to its end on three VMs, with HTTPS, a floating address, a replicated database and backups.
+
+Each machine in turn loses its power while a visitor adds guests, and the site returns by itself with every guest that
+it has confirmed. Then all three are destroyed, and one command restores the site on three new machines.
+The sections that only slow_tutorial.py needs to run are left out, because they would take long in emulation."""
+import contextlib
+import dataclasses
+import itertools
+import pathlib
+import shutil
+import sys
+import threading
+import time
+import types
+
+import files
+import ssh_site
+from drbd_cluster import host, wait_for
+from machine import Failed
+
+sys.path.append(f"{files.TOP}/tests/integration")
+import tutorial_images  # noqa: E402
+from releases import assemble, make_key  # noqa: E402
+from snapshots import RestServer  # noqa: E402
+from tutorial_steps import Reader, sections, web_server  # noqa: E402
+
+CURL = "curl -fsS -m 30 --cacert ca.pem --resolve book.example.com:443:192.168.150.50 https://book.example.com/"
+# Emulated nodes copy about 1 MiB/s, so the volume is smaller, and the images get /usr from a bind mount. Health checks
+# would use much of the processor, and Python starts too slowly for gunicorn's timeout.
+# The greeting changes in section 4, which is left out.
+SUBSTITUTES = {"1G": "128M", "-c compose.yaml": "-c compose.yaml -c emulated.yaml", "Welcome,": "Guests:"}
+OVERRIDE = """services:
+  web:
+    volumes: ["/srv/usr:/usr:ro"]
+    healthcheck: {interval: 60s, timeout: 60s, start_period: 10m, start_interval: 15s}
+    environment: {GUNICORN_CMD_ARGS: --timeout 0}
+    deploy: {update_config: {parallelism: 0}}
+  db: {volumes: ["/srv/usr:/usr:ro"], healthcheck: {interval: 20s}}
+  schema: {volumes: ["/srv/usr:/usr:ro"]}
+  dump: {volumes: ["/srv/usr:/usr:ro"]}
+"""
+# What the RUN instructions need. The packages are installed already, and busybox has no "install".
+BUILD_PROGRAMS = {"apt-get": "",
+                  "install": "for last; do :; done; busybox mkdir -p -m 700 $last; busybox chown postgres $last"}
+
+
+class Visitor(threading.Thread):
+    """Adds guests through the floating address, and remembers those that the site has confirmed."""
+
+    def __init__(self, site):
+        super().__init__(daemon=True)
+        self.site, self.confirmed, self.stop = site, [], threading.Event()
+
+    def run(self):
+        for number in itertools.takewhile(lambda _: not self.stop.wait(1), range(10000)):
+            with contextlib.suppress(Failed):
+                self.site.laptop(f"{CURL} -d name=guest{number}")
+                self.confirmed.append(f"guest{number}")
+
+    def wait_confirmed(self, count):
+        before = len(self.confirmed)
+        wait_for("the site to confirm guests", lambda: len(self.confirmed) >= before + count, 400)
+
+    def check(self):
+        expected = set(self.confirmed)
+        page = wait_for("the list of guests", lambda: self.site.laptop(CURL))
+        lost = expected - set(page.strip().split(", "))
+        assert not lost, f"{len(lost)} of {len(expected)} confirmed guests are lost: {sorted(lost)}"
+
+
+def follow(reader, steps):
+    def adapt(text):
+        for old, new in SUBSTITUTES.items():
+            text = text.replace(old, new)
+        return text
+
+    for step in steps:
+        reader.follow(dataclasses.replace(step, text=adapt(step.text), lines=[adapt(line) for line in step.lines]))
+
+
+def split_debian_root(site):
+    """Puts /usr on the disk that all VMs mount, and the rest into an archive. The image's /usr is only for RUN."""
+    root, disk = pathlib.Path(site.folder, "root"), pathlib.Path(site.folder, "disk")
+    root.mkdir()
+    disk.mkdir()
+    host("tar", "-C", str(root), "--numeric-owner", "--exclude=./var/lib/dpkg", "--exclude=./var/cache", "-xf",
+         str(tutorial_images.debian_root()))
+    (root / "usr").rename(disk / "usr")
+    host("mke2fs", "-q", "-t", "ext4", "-O", "^has_journal", "-d", str(disk), site.extra_disk, "400M")
+    (root / "usr/bin").mkdir(parents=True)
+    shutil.copy(f"{site.template.base}/busybox", root / "usr/bin")
+    (root / "usr/bin/sh").symlink_to("busybox")
+    for name, script in BUILD_PROGRAMS.items():
+        (root / "usr/bin" / name).write_text(f"#!/bin/sh\n{script}\n")
+        (root / "usr/bin" / name).chmod(0o755)
+    host("tar", "-C", str(root), "--numeric-owner", "-cf", f"{site.home}/debian.tar", ".")
+
+
+def load_images(site):
+    pathlib.Path(site.home, "emulated.yaml").write_text(OVERRIDE)
+    pathlib.Path(site.home, "postgres.Dockerfile").write_text(tutorial_images.POSTGRES)
+    site.laptop("swarm import debian.tar debian:12-slim; swarm build -t postgres:17 - <postgres.Dockerfile")
+
+
+def wait_healed(server):
+    server.until("[ $(swarm node ls | grep -cE 'Ready.*(Leader|Reachable)') = 3 ]", 300)
+    server.until("swarm volume ls --all-nodes | grep 'book_data .*standby, protected'", 600)
+    server.until("swarm route ls | grep -w 3/3", 300)
+
+
+def cut_power_of_each(servers, visitor):
+    for server in servers:
+        visitor.wait_confirmed(3)
+        roles = server.sh("grep -o 'ro:[A-Za-z]*' /proc/drbd; ip -br address | grep -o 192.168.150.50; true").split()
+        server.cut_power()
+        began = time.monotonic()
+        visitor.wait_confirmed(2)  # the first reply may have been on its way
+        print(f"node{server.host_number} {roles}: the site returned after {time.monotonic() - began:.0f} s", flush=True)
+        visitor.check()
+        server.boot()
+        wait_healed(server)
+        visitor.check()
+
+
+def deploy(site, reader, steps):
+    follow(reader, steps[1])
+    load_images(site)
+    follow(reader, steps[2] + steps[3])
+    follow(reader, [step for step in steps[5] if "restic" in step.text or "snapshot schedule" in step.text])
+    follow(reader, steps[8])
+
+
+def check(site, reader):
+    split_debian_root(site)
+    steps, servers = sections(), site.add_servers(1, 2, 3)
+    deploy(site, reader, steps)
+    *prepare, after_power_cut = steps[10]
+    follow(reader, prepare)
+
+    visitor = Visitor(site)
+    visitor.start()
+    try:
+        cut_power_of_each(servers, visitor)
+    finally:
+        visitor.stop.set()
+        visitor.join()
+    follow(reader, [after_power_cut])
+
+    back_up, *restore = steps[11]
+    follow(reader, [back_up])
+    for server in servers:
+        site.machines.end(server)
+    site.add_servers(7, 8, 9)
+    follow(reader, restore)
+    visitor.check()
+    print(f"all {len(visitor.confirmed)} confirmed guests are there")
+
+
+def case(machines):
+    with ssh_site.site(machines) as site:
+        folder, lab = pathlib.Path(site.folder), types.SimpleNamespace(name=ssh_site.NAME)
+        with web_server(ssh_site.NAMESPACE, ssh_site.LAPTOP, 8001, folder / "release") as web, \
+                RestServer(lab, folder / "repository", login="ann:secret") as backups:
+            assemble(folder / "release", web.url, make_key(folder / "key"), machines.packages.current("amd64"),
+                     machines.packages.client())
+            values = {"release": web.url, "repository": backups.url.replace("//", "//ann:secret@")}
+            check(site, Reader(site.laptop, values, 600))

@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: Apache-2.0
+"""VMs that are in no swarm, on one network with a laptop from which the user "ann" can log in to them by SSH.
+
+The laptop is this machine, in a network namespace that has the switch, and with its own /root and /usr/local/bin."""
+import contextlib
+import dataclasses
+import os
+import shutil
+import subprocess
+import tempfile
+from typing import Iterator
+
+from drbd_cluster import host
+from machine import Failed, Machine
+from machines import Machines
+
+NAME = f"ssh{os.getpid()}"
+NAMESPACE = f"swl-{NAME}-client"  # where snapshots.RestServer listens
+ENTER = ("nsenter", f"--net=/run/netns/{NAMESPACE}")
+LAPTOP = "192.168.150.250"
+SSH_CONFIG = "StrictHostKeyChecking accept-new\nLogLevel ERROR\nKexAlgorithms curve25519-sha256\n"
+
+
+class Server(Machine):
+    host_number = 0
+    extra_disk = ""
+
+    def command(self, args: list[str]) -> list[str]:
+        return [*ENTER, *args, "-drive", f"file={self.extra_disk},format=raw,if=none,id=extra,readonly=on",
+                "-device", "virtio-blk-pci,drive=extra",
+                "-netdev", f"tap,id=lan,ifname={self.name},script=no,downscript=no",
+                "-device", f"virtio-net-pci,netdev=lan,mac=52:54:00:00:03:{self.host_number:02}"]
+
+
+class Site:
+    def __init__(self, machines: Machines) -> None:
+        self.machines = machines
+        self.folder = tempfile.mkdtemp(dir=machines.folder)
+        self.home = f"{self.folder}/home"
+        self.servers: list[Server] = []
+        self.extra_disk = f"{self.folder}/extra.img"  # the caller creates it; mounted read-only at /srv
+        self.installed = f"{self.folder}/installed.disk"
+        system = machines.default.system
+        self.template = machines.template(dataclasses.replace(
+            system, name=f"ssh_{system.name}", installed=(*system.installed, "haproxy", "restic", "sudo"),
+            available=(), docker=""))
+
+    def start(self) -> None:
+        os.makedirs(f"{self.home}/.ssh")
+        os.mkdir(f"{self.folder}/bin")
+        host("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{self.home}/.ssh/id_ed25519")
+        with open(f"{self.home}/.ssh/config", "w") as config:
+            config.write(SSH_CONFIG)
+        host(*ENTER, "ip", "-batch", "-", text=f"link set lo up\nlink add br0 type bridge\n"
+             f"address add {LAPTOP}/24 dev br0\nlink set br0 address 52:54:00:00:03:fa up\n")
+        # apt-get takes more than a minute in a VM, so the package is installed once for all of them.
+        first = self.machines.new(template=self.template)
+        first.sh("apt-get install -y /files/swarmd.deb", 900)
+        first.shut_down()
+        shutil.copyfile(first.disk, self.installed)
+        self.machines.end(first)
+
+    def laptop(self, script: str, seconds: float = 900) -> str:
+        """Returns the script's standard output and error. It has no terminal."""
+        mounts = f"mount --bind {self.folder}/bin /usr/local/bin; mount --bind {self.home} /root; cd\n"
+        with tempfile.TemporaryFile("w+") as output:  # a background ssh would keep a pipe open
+            status = subprocess.run(
+                ["timeout", str(seconds), *ENTER, "unshare", "--mount", "sh", "-ec", mounts + script],
+                env={"HOME": "/root", "PATH": "/usr/local/bin:/usr/sbin:/usr/bin"}, stdin=subprocess.DEVNULL,
+                stdout=output, stderr=output, start_new_session=True, check=False).returncode
+            output.seek(0)
+            text = output.read()
+        if status != 0:
+            raise Failed(f"laptop: {script}\nexit status {status}\n{text[-4000:]}")
+        return text
+
+    def add_servers(self, *numbers: int) -> list[Server]:
+        """Boots a new machine nodeN at 192.168.150.N for each number."""
+        servers = []
+        for number in numbers:
+            server = self.machines.create(Server, self.installed, None, self.template)
+            server.host_number, server.extra_disk = number, self.extra_disk
+            self.servers.append(server)
+            servers.append(server)
+            host(*ENTER, "ip", "tuntap", "add", server.name, "mode", "tap")
+            host(*ENTER, "ip", "link", "set", server.name, "master", "br0", "up")
+            server.start()
+        with open(f"{self.home}/.ssh/id_ed25519.pub") as f:
+            key = f.read().strip()
+        for server in servers:
+            server.wait_up()
+            server.sh(f"""set -e; n={server.host_number}
+printf 'auto eth1\\niface eth1 inet static\\naddress 192.168.150.%s/24\\n' $n >/etc/network/interfaces.d/eth1
+echo node$n >/etc/hostname; echo 127.0.1.1 node$n >>/etc/hosts; hostname node$n; ifup eth1
+echo /dev/vdc /srv ext4 ro >>/etc/fstab; mount /srv; systemctl restart swarmd
+useradd --create-home --password '*' ann; echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann
+mkdir /home/ann/.ssh; echo '{key}' >/home/ann/.ssh/authorized_keys
+ln -s /lib/systemd/system/ssh.service /etc/systemd/system/multi-user.target.wants/; systemctl start ssh; sync""", 300)
+        return servers
+
+
+@contextlib.contextmanager
+def site(machines: Machines) -> Iterator[Site]:
+    made = Site(machines)
+    host("ip", "netns", "add", NAMESPACE)
+    try:
+        made.start()
+        yield made
+    except (Failed, AssertionError):
+        print(machines.report(), flush=True)  # the VMs end together with their network
+        raise
+    finally:
+        for server in made.servers:
+            machines.end(server)
+        host("ip", "netns", "del", NAMESPACE)
