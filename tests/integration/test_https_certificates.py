@@ -81,12 +81,16 @@ def test_cluster_ca_issues_renews_and_rotates(c):
     assert "shop.test" not in c.certificates()
 
 
+def requests_for(c, path):
+    """A step that an earlier test has started may still send requests, so a test that expects none has its own URL."""
+    return [request for request, _ in c.servers.log if request.path == path]
+
+
 def test_private_names_are_not_sent_to_a_public_ca(c):
-    c.servers.log.clear()
-    c.enable("--acme-url", DIRECTORY)
+    c.enable("--acme-url", DIRECTORY + "/public")
     c.route("db.internal", "nas")
     assert c.issued("db.internal")["Source"] == c.issued("nas")["Source"] == "cluster"
-    assert c.servers.log == []
+    assert requests_for(c, "/dir/public") == []
 
 
 def test_added_certificate_takes_precedence_until_it_is_removed(c, pki, tmp_path):
@@ -210,11 +214,10 @@ def test_dns_01_with_a_hook(c):
 
 
 def test_acme_server_must_match_acme_ca(c, pki):
-    c.servers.log.clear()
-    c.enable("--acme-url", DIRECTORY, "--acme-ca", pki.folder / "root.crt")
+    c.enable("--acme-url", DIRECTORY + "/untrusted", "--acme-ca", pki.folder / "root.crt")
     c.route("untrusted.test")
     c.problem("untrusted.test", "its TLS certificate is not trusted")
-    assert c.servers.log == []
+    assert requests_for(c, "/dir/untrusted") == []
 
 
 def test_token_with_a_proxy_command_is_refused(c):
