@@ -40,6 +40,7 @@ struct world {
     unsigned used_percent;
 };
 
+/** world_init() - a cluster of DRBD_NODES nodes without volumes; release with world_fini(). */
 void world_init(struct world *w, uint64_t seed);
 void world_fini(struct world *w);
 void world_run(struct world *w, unsigned seconds);
@@ -47,6 +48,7 @@ void world_new_leader(struct world *w);
 /** world_restore() - put back @record (NULL: none) for the volume @name, as a restore of the store does. */
 void world_restore(struct world *w, const char *name, const Swarm__V1__ReplicatedVolume *record);
 
+/** world_power() - switch @node, an index into @w->nodes, on or off. Off is a power failure. */
 void world_power(struct world *w, int node, bool on);
 void world_isolate(struct world *w, int node, bool isolated);
 void world_fail_disk(struct world *w, int node);
