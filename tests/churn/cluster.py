@@ -63,6 +63,7 @@ class Cluster:
         self.client_netns = f"/run/netns/swl-{lab.name}-client"
         self.managers = {1, 2, 3}
         self.unreachable = set()
+        self.has_removed_node = False  # by force
         self.daemons = {}  # (node, name) -> PID of a daemon that has no reason to exit
         self.log_offsets = collections.Counter()
         self.counts = collections.Counter()

@@ -59,6 +59,7 @@ def leave_and_join(c):
 
     c.allow_exit(node, "swarm-netd")
     repeat_until(c, lambda: state() == "inactive", "leave", "--force", node=node)
+    c.has_removed_node = True
     repeat_until(c, lambda: all(n["ID"] != old_id for n in c.get("/nodes")), "node", "rm", "--force", old_id)
     repeat_until(c, lambda: state() == "active", "join", f"--token={token}", f"--advertise-addr={c.lab.ip(node)}",
                  f"{c.lab.ip(c.manager())}:2377", node=node)

@@ -28,6 +28,8 @@ def check_routes(c, now):
         update = now.services[route["ServiceName"]].get("UpdateStatus") or {}
         if route.get("Cause") == "conflict" or not tasks or "paused" in update.get("State", ""):
             continue
+        if c.has_removed_node and "swarm cert ca --rotate" in route.get("Problem", ""):
+            c.swarm("cert", "ca", "--rotate")  # the node had been a manager, so it has the CA's key
         if "Problem" in route or "Issuer" not in route:
             yield f"route {route}"
         tls = ssl.create_default_context(cadata=c.get("/certificates/ca")["Certificate"])
