@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""PostgreSQL on a replicated volume, beside a local volume and DRBD set up by hand, in the same two emulated VMs."""
+"""In two emulated VMs: the time of a failover, and PostgreSQL on a replicated volume, beside a local volume and DRBD set
+up by hand."""
 import re
 import statistics
 import sys
 import tempfile
+import time
 
 from engines import BUILD, TOP, emit
 
@@ -23,6 +25,31 @@ data=$(losetup --show -f --direct-io=on hand.img) meta=$(losetup --show -f --dir
 drbdmeta --force 1 v08 $meta flex-external create-md
 drbdsetup new-resource hand; drbdsetup new-minor hand 1 0; drbdsetup attach 1 $data $meta flexible
 drbdsetup connect hand ipv4:{here}:7789 ipv4:{there}:7789 --protocol=C --connect-int=2 --ping-timeout=20"""
+
+
+def measure_failover(c: Cluster) -> None:
+    """From the primary's power cut until the managers know that the task runs on the standby."""
+    def runs_on(node: Node) -> bool:
+        return f"{node.name} Running" in c.swarm("service", "ps", "-f", "desired-state=running", "--format",
+                                                 "{{.Node}} {{.CurrentState}}", "writer")
+
+    c.service("writer", "writer", "64M", "while date >/data/now; do sync /data/now; sleep 1; done",
+              "--stop-grace-period", "0s")
+    seconds = []
+    for _ in range(ROUNDS):
+        primary, standby = c.wait_state("writer")
+        wait_for("the task", lambda: runs_on(primary))
+        primary.cut_power()
+        began = time.monotonic()
+        wait_for("the failover", lambda: runs_on(standby))
+        seconds.append(time.monotonic() - began)
+        c.boot()
+        c.wait_managers()
+    emit("replication", "failover_emulated", statistics.median(seconds), "s")
+    emit("replication", "longest_failover_emulated", max(seconds), "s")
+    c.swarm("service", "rm", "writer")
+    wait_for("the removal of the volume", lambda: c.swarm("volume", "rm", "writer"))
+    c.each(lambda node: node.until("! grep cs: /proc/drbd"))
 
 
 def prepare(c: Cluster) -> tuple[Node, dict[str, str]]:
@@ -74,6 +101,7 @@ def bench_replication() -> None:
     with tempfile.TemporaryDirectory(prefix="swarm-machine-") as folder:
         machines = Machines(files.Packages([], BUILD, [], folder), systems.DEBIAN_12, folder)
         with cluster(machines, postgres.guest_files(folder)) as c:
+            measure_failover(c)
             node, folders = prepare(c)
             epoch = c.volume("bench")["Epoch"]
             measure(node, folders)

@@ -18,6 +18,7 @@ from machine import Failed
 BIN = max(glob.glob("/usr/lib/postgresql/*/bin"))
 CLIENT_NETNS = f"/run/netns/swl-{LAB}-client"
 NOBODY = "65534"
+VOLUME_MIB = 64
 TCP_USER_TIMEOUT = 18  # tcp(7); the type stubs of Debian 12 lack it
 SETTINGS = """listen_addresses = '*'
 unix_socket_directories = ''
@@ -65,7 +66,8 @@ def client(node: Node, program: str, *args: str, port: int = 5432) -> str:
 
 def deploy(c: Cluster) -> None:
     """Creates the service "db" with the replicated volume "pgdata"."""
-    c.service("db", "pgdata", "64M", SERVER, *OPTIONS, "--publish", "mode=host,published=5432,target=5432")
+    c.service("db", "pgdata", f"{VOLUME_MIB}M", SERVER, *OPTIONS,
+              "--publish", "mode=host,published=5432,target=5432")
     primary, _ = c.wait_state("pgdata")
     primary.until(f"test -d {primary.mount_point('pgdata')}/_data")
     primary.sh("swarm volume import --force --replace pgdata </files/database.tar", 300)

@@ -3,6 +3,7 @@
 copies again by itself, no acknowledged commit is lost, pg_amcheck finds nothing, and the images are equal. One copy is
 on ext4 and the other on XFS. SWARM_FAULTS selects faults by their names, separated by spaces."""
 import os
+import re
 import time
 
 import drbd_postgres as postgres
@@ -28,6 +29,14 @@ def kill(node, program):
 def continues_alone(c, writers, node):
     c.wait_state("pgdata", "single", node)
     writers.wait_commits(node)
+
+
+def returns_and_receives_at_most(c, node, mib):
+    c.boot()
+    c.wait_state("pgdata")
+    kib = int(re.findall(r"Began resync as SyncTarget \(will sync (\d+) KB", node.sh("dmesg"))[0])
+    print(f"resynchronized {kib} KiB of {postgres.VOLUME_MIB} MiB")
+    assert 0 < kib <= mib << 10, kib
 
 
 @fault
@@ -127,17 +136,17 @@ def failover_with_full_disks(c, writers, primary, standby):
 
 @fault
 def power_cut_of_primary(c, writers, primary, standby):
-    began = time.monotonic()
+    """DRBD also resynchronizes the extents of 4 MiB that a former primary had written to."""
     primary.cut_power()
-    standby.until("pgrep -x postgres", 180)
-    print(f"the task ran on the standby after {time.monotonic() - began:.0f} s")
     continues_alone(c, writers, standby)
+    returns_and_receives_at_most(c, primary, postgres.VOLUME_MIB - 8)
 
 
 @fault
 def power_cut_of_standby(c, writers, primary, standby):
     standby.cut_power()
     continues_alone(c, writers, primary)
+    returns_and_receives_at_most(c, standby, postgres.VOLUME_MIB // 8)
 
 
 @fault
