@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "manager/certs/records.h"
 #include "manager/https/policy/auth.h"
 #include "manager/https/policy/certificates.h"
 #include "manager/https/policy/labels.h"
@@ -146,6 +147,23 @@ static void host_free(struct host *h)
     sw_free(h);
 }
 
+/* An invalid route gets no first certificate, but the one that the proxies serve for it is renewed. */
+static bool wants_certificate(const struct route_table *t, const struct route_claim *owner)
+{
+    if (owner->error != NULL)
+        return cert_for_host(t->o.view, owner->route->host) != NULL;
+    return owner->route->http != SWARM__V1__HTTPS_ROUTE__HTTP__ONLY;
+}
+
+static void set_wanting(struct route_table *t, struct route_entry *e, bool wants)
+{
+    if (wants == e->wants_certificate)
+        return;
+    e->wants_certificate = wants;
+    if (wants ? ++e->host->n_wanting == 1 : --e->host->n_wanting == 0)
+        t->o.want_certificate(t->o.arg, e->host->name, wants);
+}
+
 static void update_host(struct route_table *t, struct host *h)
 {
     bool unused = sw_list_empty(&h->entries);
@@ -153,7 +171,12 @@ static void update_host(struct route_table *t, struct host *h)
     proxy_state_set(t->o.out, PROXY_CERTIFICATE, h->name,
                     unused ? NULL : route_certificate(t->o.view, h->name));
     sw_list_each(l, &h->entries)
-        t->o.status_changed(t->o.arg, sw_list_entry(l, struct route_entry, of_host)->owner_service);
+    {
+        struct route_entry *e = sw_list_entry(l, struct route_entry, of_host);
+
+        set_wanting(t, e, wants_certificate(t, e->owner));
+        t->o.status_changed(t->o.arg, e->owner_service);
+    }
     if (unused)
         host_free(sw_strmap_del(&t->hosts, h->name));
 }
@@ -199,15 +222,6 @@ static bool is_preferred(const struct route_table *t, const struct route_claim *
     return strcmp(a->label, b->label) <= 0;
 }
 
-static void set_wanting(struct route_table *t, struct route_entry *e, bool wants)
-{
-    if (wants == e->wants_certificate)
-        return;
-    e->wants_certificate = wants;
-    if (wants ? ++e->host->n_wanting == 1 : --e->host->n_wanting == 0)
-        t->o.want_certificate(t->o.arg, e->host->name, wants);
-}
-
 /* Chooses the owner of @e and publishes its route. An entry without claims is freed. */
 static void update_entry(struct route_table *t, struct route_entry *e)
 {
@@ -222,9 +236,7 @@ static void update_entry(struct route_table *t, struct route_entry *e)
         t->o.status_changed(t->o.arg, c->route->service);
     }
     proxy_state_set(t->o.out, PROXY_ROUTE, e->name, owner != NULL ? pb_clone(owner->route) : NULL);
-    set_wanting(t, e,
-                owner != NULL && owner->error == NULL &&
-                    owner->route->http != SWARM__V1__HTTPS_ROUTE__HTTP__ONLY);
+    set_wanting(t, e, owner != NULL && wants_certificate(t, owner));
     if (owner != NULL) {
         e->owner = owner;
         e->owner_service = owner->route->service;

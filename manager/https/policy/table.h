@@ -27,7 +27,7 @@ struct route_claim {
 struct route_table_options { /* all borrowed */
     const struct view *view;
     struct proxy_state *out;
-    /** want_certificate() - @host has got its first, or lost its last route that uses HTTPS. */
+    /** want_certificate() - @host has got its first, or lost its last route that needs one. */
     void (*want_certificate)(void *arg, const char *host, bool wanted);
     /** status_changed() - Service.routes of @service may be out of date. */
     void (*status_changed)(void *arg, uint64_t service);

@@ -28,6 +28,7 @@ static struct route_table *table;
 static struct backend_failures failures;
 static Swarm__V1__HttpsUpdate *update;
 static unsigned n_marked;
+static int n_wanted; /* hosts for which the leader wants a certificate */
 
 static void watch(void *arg, struct model *model, const struct view_change *c)
 {
@@ -40,7 +41,7 @@ static void want(void *arg, const char *host, bool wanted)
 {
     (void)arg;
     (void)host;
-    (void)wanted;
+    n_wanted += wanted ? 1 : -1;
 }
 
 static void mark(void *arg, uint64_t service)
@@ -52,6 +53,7 @@ static void mark(void *arg, uint64_t service)
 
 static void start_leader(void)
 {
+    n_wanted = 0;
     proxy_state_init(&proxies);
     table = route_table_new(&(struct route_table_options){ m.view, &proxies, want, mark, NULL });
     proxy_reader_open(&reader, &proxies);
@@ -201,6 +203,33 @@ static void a_key_is_sent_only_while_a_route_needs_it(void **state)
     assert_string_equal(receive()->removed_certificates[0], "x.a.test");
 }
 
+static void an_invalid_route_gets_renewals_but_no_first_certificate(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsName *record = pb_new(&swarm__v1__tls_name__descriptor);
+    uint64_t s = create("s", "a.test,alow=::1");
+
+    (void)state;
+    receive();
+    assert_int_equal(n_wanted, 0);
+    pb_set_string(&record->name, "a.test");
+    record->issued = pb_new(&swarm__v1__tls_key_pair__descriptor);
+    put_record(record); /* from an order that began while the label was valid */
+    receive();
+    assert_int_equal(n_wanted, 1);
+    set_label(s, "swarm.route", "a.test");
+    receive();
+    set_label(s, "swarm.route", "a.test,auth=missing");
+    assert_true(receive()->routes[0]->blocked);
+    assert_int_equal(n_wanted, 1);
+    stop_leader();
+    start_leader();
+    receive();
+    assert_int_equal(n_wanted, 1);
+    model_delete(&m, s);
+    receive();
+    assert_int_equal(n_wanted, 0);
+}
+
 static void a_new_leader_serves_the_pending_challenge(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__TlsName *record = pb_new(&swarm__v1__tls_name__descriptor);
@@ -331,6 +360,7 @@ int main(void)
         TEST(a_change_among_many_routes_sends_one),
         TEST(the_first_service_keeps_a_route_across_errors_and_elections),
         TEST(a_key_is_sent_only_while_a_route_needs_it),
+        TEST(an_invalid_route_gets_renewals_but_no_first_certificate),
         TEST(a_new_leader_serves_the_pending_challenge),
         TEST(a_closed_port_is_a_problem_after_the_grace_period),
         TEST(the_proxy_runs_only_on_upgraded_workers_with_the_label),
