@@ -19,8 +19,7 @@
 #define USER        "65443:65443"
 #define THREADS_MAX 8 /* OpenSSL 3.0 gets slower with more */
 
-/* OpenSSL would encode and encrypt two session tickets in each handshake, and HAProxy has no option for
- * their number. */
+/* OpenSSL would cache two sessions in each TLS 1.3 handshake, and HAProxy has no option for their number. */
 static const char tls_config[] = "openssl_conf = init\n"
                                  "[init]\nssl_conf = ssl\n"
                                  "[ssl]\nsystem_default = tls\n"

@@ -233,6 +233,19 @@ def test_upload(rig, size):
         assert (seen["size"], seen["path"]) == (size, "/up")
 
 
+@pytest.mark.parametrize("version", ["-tls1_2", "-tls1_3"])
+def test_sessions_are_resumed_without_a_ticket_key(rig, version):
+    def request(option):
+        return subprocess.run(["openssl", "s_client", "-connect", "127.0.0.1:443", "-servername", "a.test", "-ign_eof",
+                               version, option, rig.folder / "session"], capture_output=True, text=True, timeout=30,
+                              input="GET / HTTP/1.1\r\nHost: a.test\r\nConnection: close\r\n\r\n").stdout
+
+    # In TLS 1.3, the session's ID of 32 bytes is sent as a ticket. An encrypted session would be longer.
+    assert "0020 - " not in request("-sess_out")
+    resumed = request("-sess_in")
+    assert "Reused, " in resumed and "HTTP/1.1 200" in resumed
+
+
 def test_grpc_streams_in_both_directions_and_returns_its_status(rig, cert):
     import grpc
 
