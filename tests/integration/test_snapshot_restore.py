@@ -140,7 +140,9 @@ def test_drill_does_not_act_on_the_outside(lab):
         ["alerts", "jobs", "backups", "storage", "addresses", "missing-data"]
     wait_pending(lab, "nas", "swarm snapshot release storage")
     assert swarm(lab, "snapshot", "create", node=NEW, check=False).returncode == 1
+    r = swarm(lab, "snapshot", "schedule", "--env-file", lab.key, node=NEW)
     assert lab.methods <= {"GET", "HEAD"}
+    assert "write access was not tested" in r.stderr
     assert lab.api("GET", f"/addresses/{V4}", node=NEW)["State"] == "held" and holders(lab, V4) == [1]
     assert "packets 0 " in lab.run("exec", NEW, "--", "nft", "list", "table", "ip", "drill")
     former, new = (lab.api("GET", "/swarm", node=i) for i in (1, NEW))

@@ -64,11 +64,14 @@ static int prepare_directory(const struct operation *op, json_t *warnings, struc
 }
 
 /* "init" refuses to overwrite a repository, so it is harmless if the first command failed for another
- * reason. The test snapshot has no manifest, and is therefore removed later. */
-static int open_or_create(struct operation *op, struct sw_err *err)
+ * reason. The test snapshot has no manifest, and is therefore removed later. During a drill, even its lock
+ * could make the check or the prune of the former cluster fail. */
+static int open_or_create(struct operation *op, json_t *warnings, struct sw_err *err)
 {
+    const bool held = json_is_true(json_object_get(op->request, "Held"));
     json_auto_t *entry = json_object();
-    int r = restic_run(op, RESTIC_ARGS("unlock"), NULL, err);
+    int r = held ? restic_run(op, RESTIC_ARGS("cat", "--no-lock", "config"), NULL, err)
+                 : restic_run(op, RESTIC_ARGS("unlock"), NULL, err);
 
     if (r == SW_E_PERMISSION)
         return sw_err_set(err, r,
@@ -76,7 +79,14 @@ static int open_or_create(struct operation *op, struct sw_err *err)
                           "with --env-file, or choose an empty location");
     if (r == -EIO)
         return restic_run(op, RESTIC_ARGS("init", "--repository-version=2"), NULL, err);
-    return r < 0 ? r : item_save_text(op, "swarm\n", "write-test", TAG_DATA, entry, err);
+    if (r < 0)
+        return r;
+    if (!held)
+        return item_save_text(op, "swarm\n", "write-test", TAG_DATA, entry, err);
+    (void)json_array_append_new(warnings,
+                                json_string("write access was not tested, because backups are held "
+                                            "until \"swarm snapshot release\""));
+    return 0;
 }
 
 int setup_repository(struct operation *op, json_t **result, struct sw_err *err)
@@ -88,7 +98,7 @@ int setup_repository(struct operation *op, json_t **result, struct sw_err *err)
         prepare_directory(op, json_object_get(report, "Warnings"), err) < 0)
         return err->code;
     if (setup_probe(op, NULL, err) < 0 || volumes_survey(op, report, err) < 0 ||
-        open_or_create(op, err) < 0)
+        open_or_create(op, json_object_get(report, "Warnings"), err) < 0)
         return err->code;
     *result = json_incref(report);
     return 0;

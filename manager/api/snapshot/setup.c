@@ -127,7 +127,9 @@ static void on_opened(void *arg, json_t *result, const struct sw_err *failed)
 
 static void open_repository(struct setup *s)
 {
+    json_auto_t *body = json_pack("{s:b}", "Held", holds_is_held(s->a->view, HOLD_BACKUPS));
     const struct snapshot_job_options o = { .operation = "setup",
+                                            .body = body,
                                             .schedule = s->schedule,
                                             .node = view_as_node(view_by_id(s->a->view, VIEW_NODE,
                                                                             s->schedule->node_id)),
