@@ -242,3 +242,21 @@ int volume_replica_restore(struct volume_replica *v, struct volume_staging *s, c
     replica_restore_free(r);
     return err->code;
 }
+
+int volume_replica_undo_restore(const struct volumes *all, struct volume_replica *v, const char *id,
+                                void (*done)(void *arg, const struct sw_err *err), void *arg,
+                                struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = volume_restored_by(all, v->name, id);
+    SW_CLEANUP(sw_free_ptr) char *note = note_path(all, v->name);
+    const struct volume *kept = name != NULL ? volume_find(all, name) : NULL;
+    struct volume_replacement files = { .discard = true, .done = done, .arg = arg };
+
+    if (name != NULL && sw_file_remove(note, err) < 0)
+        return err->code;
+    if (kept == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "its former files were removed");
+    sw_syncer_add(all->o.syncer, all->dir);
+    files.from = kept->path;
+    return v->replace_files(v, &files, err);
+}

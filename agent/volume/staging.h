@@ -64,6 +64,11 @@ int volume_replica_check_restore(const struct volumes *all, const struct volume_
 int volume_replica_restore(struct volume_replica *v, struct volume_staging *s, const char *id,
                            void (*done)(void *arg, const struct sw_err *err), void *arg,
                            struct sw_err *err);
+/** volume_replica_undo_restore() - give @v the files back that the restore @id has kept. The volume that has
+ * them stays. volume_restored_by() returns NULL from now on, also after a failure. @done and the result are as above. */
+int volume_replica_undo_restore(const struct volumes *all, struct volume_replica *v, const char *id,
+                                void (*done)(void *arg, const struct sw_err *err), void *arg,
+                                struct sw_err *err);
 
 /** volume_restored_by() - Return: NULL unless the last volumes_restore() of the volume @name had this @id.
  * Otherwise the name of the volume with the former files, or ""; release with sw_free(). */

@@ -4,7 +4,10 @@
  *   stage each volume, while its users run -> commit: stop the users, exchange all directories, start the users
  *
  * The caller chooses the ID of a restore. Each volume notes the ID of its last restore, so a commit that is
- * repeated after a lost reply does not undo what has been written since. */
+ * repeated after a lost reply does not undo what has been written since.
+ *
+ * Replicated volumes are replaced one after the other. If the commit then fails, they get their former files
+ * back before the users start, so that the volumes are not of different times. */
 #include <assert.h>
 #include <string.h>
 
@@ -22,11 +25,21 @@
 #define ID_CHARS "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 #define ID_MAX   64
 
+#define ROLLBACK_WAIT_MS 100
+#define ROLLBACK_WAITS   300
+
 struct staged {
     struct sw_list link;
     char *name;
     struct volume_staging *staging;
     Swarm__V1__VolumeRecord *record; /* the labels, from the commit */
+};
+
+struct rollback {
+    struct sw_err cause;
+    size_t next;    /* index into restore.names */
+    unsigned waits; /* for that volume */
+    bool failed;    /* a volume may still have the files of the backup */
 };
 
 struct restore {
@@ -41,7 +54,11 @@ struct restore {
     struct sw_strs names;
     struct stop_users *users;
     struct staged *copying; /* into a replicated volume, which cannot be interrupted; or NULL */
+    struct rollback rollback;
+    struct sw_timer rollback_wait;
 };
+
+static void continue_rollback(void *arg);
 
 static struct restore *find_restore(const struct node_backup *b, const char *id)
 {
@@ -96,6 +113,7 @@ static void restore_free(void *arg)
     end_commit(r);
     sw_list_each_safe(l, &r->staged) staged_free(sw_list_entry(l, struct staged, link));
     sw_timer_fini(&r->idle);
+    sw_timer_fini(&r->rollback_wait);
     sw_list_del(&r->link);
     sw_free(r->id);
     sw_free(r);
@@ -122,6 +140,7 @@ static struct restore *open_restore(struct node_backup *b, const char *id)
         r->id = sw_strdup(id);
         sw_list_init(&r->staged);
         sw_timer_init(&r->idle, b->a->loop, restore_free, r);
+        sw_timer_init(&r->rollback_wait, b->a->loop, continue_rollback, r);
         sw_list_push_back(&b->restores, &r->link);
     }
     if (r->req == NULL)
@@ -239,6 +258,65 @@ static void fail_commit(struct restore *r, const struct sw_err *err)
     end_commit(r);
 }
 
+/* ---- the rollback of a failed commit ---- */
+
+static void end_volume_rollback(struct restore *r, const struct sw_err *failed)
+{
+    if (failed != NULL)
+        log_warn("volume not rolled back volume=%s restore=%s: %s", r->names.v[r->rollback.next],
+                 r->id, failed->msg);
+    r->rollback.failed |= failed != NULL;
+    r->rollback.next++;
+    r->rollback.waits = 0;
+}
+
+static void on_rolled_back(void *arg, const struct sw_err *failed)
+{
+    end_volume_rollback(arg, failed);
+    continue_rollback(arg);
+}
+
+/* Return: true if the rollback continues later. */
+static bool roll_back_volume(struct restore *r, const char *name)
+{
+    const struct volumes *all = r->b->a->volumes;
+    SW_CLEANUP(sw_free_ptr) char *kept = volume_restored_by(all, name, r->id);
+    struct volume_replica *replica = volume_replica_in_effect(all, name);
+    struct sw_err err;
+
+    if (kept == NULL) {
+        end_volume_rollback(r, NULL);
+        return false;
+    }
+    /* After a replacement, a replicated volume is busy until agent/replication has polled it. */
+    if (replica != NULL && !replica->is_usable(replica) && r->rollback.waits++ < ROLLBACK_WAITS) {
+        sw_timer_start(&r->rollback_wait, ROLLBACK_WAIT_MS);
+        return true;
+    }
+    if (replica == NULL)
+        (void)sw_err_set(&err, SW_E_UNSUPPORTED, "it is a local volume");
+    else if (volume_replica_undo_restore(all, replica, r->id, on_rolled_back, r, &err) == 0)
+        return true;
+    end_volume_rollback(r, &err);
+    return false;
+}
+
+static void continue_rollback(void *arg)
+{
+    struct restore *r = arg;
+
+    while (r->rollback.next < r->names.n) {
+        if (roll_back_volume(r, r->names.v[r->rollback.next]))
+            return;
+    }
+    if (r->rollback.failed)
+        (void)sw_err_wrap(&r->rollback.cause,
+                          "only some of the volumes were restored, so repeat the restore");
+    fail_commit(r, &r->rollback.cause);
+}
+
+/* ---- replacing the files ---- */
+
 static void continue_commit(void *arg, const struct sw_err *failed);
 
 /* Replicated volumes come first, one after the other, because they are more likely to fail. */
@@ -283,7 +361,8 @@ static void continue_commit(void *arg, const struct sw_err *failed)
         staged_free(find_staged(r, r->names.v[i]));
     }
     if (failed != NULL) {
-        fail_commit(r, failed);
+        r->rollback = (struct rollback){ .cause = *failed };
+        continue_rollback(r);
         return;
     }
     reply_committed(sw_steal(r->req), r->b);

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * The commit of a restore with the mock replicated volume "db" and the local volume "log". Each has one file. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+#include <uv.h>
+
+#include "agent/api/backup/backup.h"
+#include "agent/api/backup/stop_users.h"
+#include "agent/api/volume/archive.h"
+#include "agent/volume/copy/local.h"
+#include "agent/volume/replicated.h"
+#include "agent/volume/staging.h"
+#include "common/base/alloc.h"
+#include "common/io/file.h"
+#include "common/io/remove.h"
+#include "tests/unit/manager/api/answer.h"
+
+static struct {
+    uv_loop_t loop;
+    char dir[64], db[96];
+    struct agent_api api;
+    struct node_backup *backup;
+    struct volume_replica replica;
+    struct volume_replacement replacement; /* the last one */
+    bool busy;                             /* from a replacement until the next poll */
+    const char *log;
+    void (*stopped)(void *arg, const struct sw_err *err); /* NULL while the users may run */
+    void *stopped_arg;
+    struct answer answer;
+} t;
+
+static void put(const char *dir, const char *text)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/file", dir);
+    struct sw_err err;
+
+    assert_int_equal(sw_dir_make_for(path, 0700, &err), 0);
+    assert_int_equal(sw_file_write(path, text, strlen(text), 0600, &err), 0);
+}
+
+/* Return: valid until the next call. */
+static const char *get(const char *dir)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/file", dir);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf file = SW_BUF_INIT;
+    static char text[16];
+    struct sw_err err;
+
+    assert_int_equal(sw_file_read(path, sizeof(text), &file, &err), 0);
+    (void)snprintf(text, sizeof(text), "%s", sw_buf_str(&file));
+    return text;
+}
+
+__typeof__(volume_stage) __wrap_volume_stage;
+void __wrap_volume_stage(struct http_request *req, const struct agent_api *a,
+                         const struct volume_stage_events *events)
+{
+    struct volume_staging *s;
+    struct sw_err err;
+
+    assert_int_equal(volume_staging_new(&s, a->volumes, http_arg(req, "name"), true, &err), 0);
+    put(volume_staging_path(s), "backup");
+    events->staged(req, events->arg, s);
+    http_reply_empty(req, 204);
+}
+
+__typeof__(local_copy_room) __wrap_local_copy_room;
+struct local_copy_room __wrap_local_copy_room(const char *dir)
+{
+    (void)dir;
+    return (struct local_copy_room){ .available_bytes = INT64_MAX };
+}
+
+__typeof__(stop_users_new) __wrap_stop_users_new;
+struct stop_users *__wrap_stop_users_new(const struct agent_api *a, const struct sw_strs *names,
+                                         void (*stopped)(void *arg, const struct sw_err *err),
+                                         void *arg)
+{
+    (void)a, (void)names;
+    t.stopped = stopped;
+    t.stopped_arg = arg;
+    return NULL;
+}
+
+__typeof__(stop_users_free) __wrap_stop_users_free;
+void __wrap_stop_users_free(struct stop_users *s)
+{
+    (void)s;
+    t.stopped = NULL;
+}
+
+static bool is_usable(const struct volume_replica *v)
+{
+    (void)v;
+    return !t.busy;
+}
+
+static int replace_files(struct volume_replica *v, const struct volume_replacement *r,
+                         struct sw_err *err)
+{
+    if (volume_replica_check_usable(v, err) < 0)
+        return err->code;
+    t.replacement = *r;
+    t.busy = true;
+    return 0;
+}
+
+static void finish_replacement(void)
+{
+    const struct volume_replacement r = t.replacement;
+
+    assert_non_null(t.stopped);
+    if (r.keep != NULL)
+        put(r.keep, get(t.db));
+    put(t.db, get(r.from));
+    r.done(r.arg, NULL);
+}
+
+static bool no_users(void *arg, const char *name, void (*seen)(void *seen_arg, const char *id),
+                     void *seen_arg)
+{
+    (void)arg, (void)name, (void)seen, (void)seen_arg;
+    return true;
+}
+
+static void ask(const char *method, const char *target, const char *body)
+{
+    answer_ask(&t.answer, t.api.task_router, method, target, body);
+}
+
+static void expect(int status, const char *text)
+{
+    for (int i = 0; i < 1000 && t.answer.status == 0; i++)
+        (void)uv_run(&t.loop, UV_RUN_ONCE);
+    answer_is(&t.answer, status, text);
+}
+
+/* "db" is replaced, and "log" then fails because it is a symbolic link. It returns when the rollback has begun. */
+static void fail_commit_after_replica(void)
+{
+    SW_CLEANUP(sw_free_ptr) char *moved = sw_asprintf("%s/moved", t.dir);
+
+    ask("POST", "/nodes/n/volumes/db/stage?restore=r", NULL);
+    expect(204, "");
+    ask("POST", "/nodes/n/volumes/log/stage?restore=r", NULL);
+    expect(204, "");
+    ask("POST", "/nodes/n/restores/r/commit",
+        "{\"Volumes\": [{\"Name\": \"log\"}, {\"Name\": \"db\"}]}");
+    assert_non_null(t.stopped);
+    t.stopped(t.stopped_arg, NULL);
+    assert_int_equal(rename(t.log, moved), 0);
+    assert_int_equal(symlink(moved, t.log), 0);
+    finish_replacement();
+    assert_string_equal(get(t.db), "backup");
+    assert_non_null(t.stopped);
+    t.busy = false;
+    for (int i = 0; i < 1000 && !t.busy; i++)
+        (void)uv_run(&t.loop, UV_RUN_ONCE);
+    assert_true(t.busy);
+}
+
+static int setup(void **state)
+{
+    static const struct volume_wish wish = { .name = "log" };
+    struct volumes_options o = { .loop = &t.loop, .users = no_users };
+    SW_CLEANUP(sw_free_ptr) char *dir = NULL;
+    const struct volume *log;
+    struct sw_err err;
+
+    (void)state;
+    t.busy = false;
+    strcpy(t.dir, "/tmp/swarm-test-commit-XXXXXX");
+    assert_non_null(mkdtemp(t.dir));
+    assert_int_equal(uv_loop_init(&t.loop), 0);
+    t.api = (struct agent_api){ .loop = &t.loop, .version = "1", .state_dir = t.dir };
+    o.dir = dir = sw_asprintf("%s/volumes", t.dir);
+    assert_int_equal(volumes_new(&t.api.volumes, &o, &err), 0);
+    assert_int_equal(volume_create(t.api.volumes, &wish, &log, &err), 0);
+    t.log = log->path;
+    put(t.log, "present");
+    (void)snprintf(t.db, sizeof(t.db), "%s/db", t.dir);
+    put(t.db, "present");
+    t.replica = (struct volume_replica){ .name = "db",
+                                         .path = t.db,
+                                         .primary = true,
+                                         .is_usable = is_usable,
+                                         .replace_files = replace_files };
+    sw_list_init(&t.replica.link);
+    volume_replica_publish(t.api.volumes, &t.replica);
+    assert_int_equal(agent_api_init(&t.api, &err), 0);
+    return node_backup_new(&t.backup, &t.api, &err);
+}
+
+static int teardown(void **state)
+{
+    struct sw_err err;
+
+    (void)state;
+    sw_list_del(&t.replica.link);
+    node_backup_stop(t.backup);
+    volumes_free(t.api.volumes);
+    (void)uv_run(&t.loop, UV_RUN_DEFAULT);
+    node_backup_free(t.backup);
+    agent_api_fini(&t.api);
+    assert_int_equal(uv_loop_close(&t.loop), 0);
+    return sw_remove_tree(t.dir, &err);
+}
+
+static void failed_commit_rolls_the_replicated_volume_back(void **state)
+{
+    (void)state;
+    fail_commit_after_replica();
+    finish_replacement();
+    assert_null(t.stopped);
+    expect(400, "\"message\":\"'/tmp/");
+    assert_string_equal(get(t.db), "present");
+    assert_string_equal(get(t.log), "present");
+    assert_null(volume_restored_by(t.api.volumes, "db", "r"));
+}
+
+static void failed_rollback_is_reported(void **state)
+{
+    (void)state;
+    fail_commit_after_replica();
+    t.replacement.done(t.replacement.arg, &(struct sw_err){ SW_E_UNAVAILABLE, "frozen" });
+    assert_null(t.stopped);
+    expect(400, "only some of the volumes were restored");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(failed_commit_rolls_the_replicated_volume_back, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(failed_rollback_is_reported, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
