@@ -94,6 +94,8 @@ void lab_start(struct lab *l, bool kerns)
     assert_int_equal(mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
     strcpy(l->dir, "/tmp/net-lab-XXXXXX");
     assert_non_null(mkdtemp(l->dir));
+    /* One unmount then removes all files and the mounts of network namespaces below it. */
+    assert_int_equal(mount("tmpfs", l->dir, "tmpfs", 0, "mode=0700"), 0);
     ok(l->home = ns_open_self(&err));
     l->wire = lab_ns(l);
     l->client = lab_ns(l);
@@ -121,7 +123,6 @@ void lab_start(struct lab *l, bool kerns)
 
 void lab_stop(struct lab *l)
 {
-    char path[128];
     struct sw_err err;
 
     for (unsigned i = 0; i < LAB_NODES; i++) {
@@ -133,15 +134,10 @@ void lab_stop(struct lab *l)
             lab_out(l);
             lab_kern_stop(l, i);
         }
-        for (size_t j = 0; j < 3; j++) {
-            snprintf(path, sizeof(path), "%s/%s", n->dir,
-                     ((const char *[]){ "netns", "net", "run" })[j]);
-            rmdir(path);
-        }
-        rmdir(n->dir);
         close(n->ns);
     }
-    rmdir(l->dir);
+    assert_int_equal(umount2(l->dir, MNT_DETACH), 0);
+    assert_int_equal(rmdir(l->dir), 0);
     close(l->wire);
     close(l->client);
     close(l->home);

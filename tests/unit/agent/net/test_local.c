@@ -89,7 +89,6 @@ static int teardown(void **state)
     end();
     assert_int_equal(uv_loop_close(&f.loop), 0);
     ns_leave(f.lab.home);
-    lab_run(f.lab.home, "rm -rf %s", f.lab.nodes[0].dir);
     lab_stop(&f.lab);
     return 0;
 }

@@ -70,7 +70,6 @@ static int teardown(void **state)
         node_stop(&f->n[i]);
         netd = node_netd_pid(&f->n[i]);
         assert_int_equal(netd, 0); /* it ended with the purge */
-        lab_run(f->lab.home, "rm -rf %s", f->lab.nodes[i].dir);
     }
     lab_stop(&f->lab);
     for (unsigned i = 0; i < 3; i++)

@@ -497,7 +497,6 @@ static int teardown(void **state)
     net_purge(f.net, true, on_purged, NULL);
     uv_run(&f.loop, UV_RUN_DEFAULT);
     lab_out(&f.lab);
-    lab_run(f.lab.home, "rm -rf %s", f.lab.nodes[0].dir);
     lab_stop(&f.lab);
     return f.err.code < 0 ? -1 : uv_loop_close(&f.loop);
 }
