@@ -19,8 +19,9 @@ Response = collections.namedtuple("Response", "status headers text")
 
 
 class Https:
-    def __init__(self, lab, manager=1):
-        self.lab, self.manager, self.tls = lab, manager, None
+    def __init__(self, lab, manager=1, address=None):
+        """With an address, clients connect to that instead of a node."""
+        self.lab, self.manager, self.address, self.tls = lab, manager, address, None
 
     def swarm(self, *args, ok=True, stdin=""):
         """Returns stdout followed by stderr."""
@@ -59,7 +60,7 @@ class Https:
         c = http.client.HTTPConnection(host)
         c.auto_open = False
         with Netns(name=f"swl-{self.lab.name}-client"):
-            c.sock = socket.create_connection((self.lab.ip(node), 443 if tls else 80), timeout)
+            c.sock = socket.create_connection((self.address or self.lab.ip(node), 443 if tls else 80), timeout)
         if tls:
             c.sock = self.tls.wrap_socket(c.sock, server_hostname=host)
         return c
@@ -82,12 +83,12 @@ class Https:
         return wait_for(f"{answer!r} from {url}", check, timeout)
 
     @contextlib.contextmanager
-    def no_lost_request(self, url, node=1):
-        """Requests url on new connections while the block runs. Each must get status 200."""
+    def requests(self, url, node=1, pause=0.02):
+        """Requests url on one new connection after the other while the block runs. Yields their results."""
         results, stop = collections.Counter(), threading.Event()
 
         def run():
-            while not stop.wait(0.02):
+            while not stop.wait(pause):
                 try:
                     results[self.get(url, node).status] += 1
                 except (OSError, http.client.HTTPException) as e:
@@ -96,8 +97,14 @@ class Https:
         thread = threading.Thread(target=run, daemon=True)
         thread.start()
         try:
-            yield
+            yield results
         finally:
             stop.set()
             thread.join()
+
+    @contextlib.contextmanager
+    def no_lost_request(self, url, node=1):
+        """Each request must get status 200."""
+        with self.requests(url, node) as results:
+            yield
         assert list(results) == [200], results

@@ -19,6 +19,7 @@ from inside import Netns
 from proxy_app import WebSocket
 from proxy_load import post_requests
 from test_connections import DEBIAN, SECOND, pid_of
+from test_floating_addresses import V4, holders
 
 slow = pytest.mark.slow
 
@@ -37,9 +38,10 @@ def create(lab, name, route, replicas=1, constraints=()):
 
 
 @pytest.fixture(scope="module")
-def https():
+def https(tmp_path_factory):
     lab = Lab("proxy")
-    lab.env["SWARMD_METRICS_ADDR"] = ":9323"
+    lab.hooks = tmp_path_factory.mktemp("hooks")
+    lab.env.update(SWARMD_METRICS_ADDR=":9323", SWARMD_HOOK_DIR=str(lab.hooks))
     try:
         lab.up(3, 1)
         lab.images("busybox")
@@ -183,6 +185,53 @@ def test_replacing_the_proxy_and_draining_its_node_lose_no_request(https, lab):
         https.swarm("node", "update", "--availability", "active", "node2")
         https.swarm("service", "scale", "--detach", "app=2")
         lab.wait_running("swarm-proxy", 2)
+
+
+@contextlib.contextmanager
+def floating_address_on_node2(https, address, *options):
+    """Yields a client that connects to the address."""
+    client = Https(https.lab, address=address)
+    https.swarm("address", "add", *options, address)
+    try:
+        https.swarm("address", "move", address, "node2")
+        client.expect("app.test", 200)
+        yield client
+    finally:
+        https.swarm("address", "rm", address)
+        https.swarm("node", "update", "--availability", "active", "node2")
+
+
+def drain_node2(https):
+    proxy = task_on(https.lab, "swarm-proxy", 2)
+    https.swarm("node", "update", "--availability", "drain", "node2")
+    wait_gone([proxy])
+
+
+@slow
+def test_drained_holder_serves_its_address_without_a_proxy_until_it_has_moved(https, lab):
+    """The client's routing table stands for a provider, whose hook takes longer than the drain."""
+    address, blocked, hook = "192.0.2.10", lab.hooks / "blocked", lab.hooks / "provider"
+    hook.write_text(f"#!/bin/sh\nwhile [ -e {blocked} ]; do sleep 0.1; done\n")
+    hook.chmod(0o700)
+    lab.client("ip", "route", "replace", address, "via", lab.ip(2))
+    with floating_address_on_node2(https, address, "--hook", "provider") as client:
+        blocked.touch()
+        with client.no_lost_request("app.test"):
+            drain_node2(https)
+            time.sleep(1)
+        assert lab.api("GET", f"/addresses/{address}")["State"] == "pending"
+        blocked.unlink()
+
+
+@slow
+def test_draining_the_holder_of_an_address_breaks_only_the_open_connection(https, lab):
+    with floating_address_on_node2(https, V4) as client:
+        with client.requests("app.test", pause=0) as results:
+            drain_node2(https)
+        assert holders(lab, V4) in ([1], [3])
+    # The next holder resets the connection that is open at the moment of the move.
+    assert results.pop(200) and results.total() <= 1, results
+    assert all(str(r).startswith(("ConnectionReset", "BrokenPipe", "SSL", "RemoteDisc")) for r in results), results
 
 
 @slow
