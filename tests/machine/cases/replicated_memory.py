@@ -18,6 +18,8 @@ SHRINK = f"""sync; echo 3 >/proc/sys/vm/drop_caches
 available() {{ awk '/^MemAvailable/ {{ print int($2 / 1024) }}' /proc/meminfo; }}
 echo $((($(available) - {AVAILABLE_MIB}) / 2)) >/proc/sys/vm/nr_hugepages; available"""
 
+LOST_CONNECTIONS = "dmesg | grep -B1 'conn( Connected -> [NTB]'; true"
+
 
 def check(c, passes):
     volumes = {"limited": ("--limit-memory", "16M"), "unlimited": ()}
@@ -37,7 +39,7 @@ def check(c, passes):
     for node in c.nodes:
         node.sh("echo 0 >/proc/sys/vm/nr_hugepages; ! dmesg | grep -E 'blocked for more than|oom-kill'")
     # DRBD's timeouts would end a deadlock by dropping the standby.
-    assert [c.volume(name)["Epoch"] for name in volumes] == epochs, "a connection was lost"
+    assert [c.volume(name)["Epoch"] for name in volumes] == epochs, c.each(lambda node: node.sh(LOST_CONNECTIONS))
     for name in volumes:
         c.compare_copies(name)
 
