@@ -1,13 +1,12 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * test_replicator.c - scenarios for the control loop. test_replicator_random.c has the random schedules. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
-#include "common/base/parse.h"
 #include "manager/control/replicated/mounts.h"
 #include "manager/control/replicated/volume.h"
 #include "manager/problems/resources.h"
@@ -17,54 +16,14 @@
 #include "manager/volume/record.h"
 #include "manager/volume/restore/restore.h"
 #include "proto/pb.h"
-#include "tests/unit/manager/volume/replicator/world.h"
-
-#define DRAIN SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN
-#define GIB   ((uint64_t)1 << 30)
+#include "tests/unit/manager/volume/replicator/fixture.h"
 
 #define assert_contains(text, part)                                                                \
     assert_string_equal(strstr(text, part) != NULL ? (part) : (text), part)
 /* "protected n0 n1" */
 #define assert_volume(name, expected) assert_string_equal(summary(name), expected)
 
-static struct world w;
 static struct sw_err err;
-
-static int setup(void **state)
-{
-    (void)state;
-    world_init(&w, 1);
-    return 0;
-}
-
-static int teardown(void **state)
-{
-    (void)state;
-    world_fini(&w);
-    return 0;
-}
-
-static Swarm__V1__Mount *add_mount(Swarm__V1__Service *s, const char *source, bool replicated)
-{
-    Swarm__V1__ContainerSpec *c = s->spec->task->container;
-    Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
-
-    m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
-    m->replicated = replicated;
-    pb_set_string(&m->source, source);
-    pb_set_string(&m->target, source);
-    pb_set_string(&m->volume_driver, replicated ? "replicated" : "");
-    pb_add(&c->n_mounts, &c->mounts, m);
-    return m;
-}
-
-static Swarm__V1__Service *service_with(const char *name, const char *volume)
-{
-    Swarm__V1__Service *s = build_service(name, 1);
-
-    (void)add_mount(s, volume, true);
-    return s;
-}
 
 static uint64_t deploy(Swarm__V1__Service *s)
 {
@@ -74,52 +33,9 @@ static uint64_t deploy(Swarm__V1__Service *s)
     return key;
 }
 
-static const Swarm__V1__ReplicatedVolume *record(const char *name)
-{
-    return replicated_volume_find(w.m.view, name);
-}
-
-static const char *summary(const char *name)
-{
-    static char text[100];
-
-    assert_non_null(record(name));
-    (void)snprintf(text, sizeof(text), "%s %s %s", replicated_volume_state(w.m.view, record(name)),
-                   record(name)->primary_hostname, record(name)->standby_hostname);
-    return text;
-}
-
-static const Swarm__V1__Task *task(uint64_t service)
-{
-    return model_task(&w.m, model_in_slot(&w.m, service, 1));
-}
-
-/* Return: -1 if its task does not run. */
-static int runs_on(uint64_t service)
-{
-    return status_state(task(service)) == TASK_STATE(RUNNING) ? world_index(&w, task(service)->node)
-                                                              : -1;
-}
-
 static bool has_files(int node)
 {
     return w.volumes[0].drbd.files[node].size_mib != 0;
-}
-
-static int request(enum replicator_action action, const char *name, int node, uint64_t size)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Annotations *a = pb_new(&swarm__v1__annotations__descriptor);
-    const struct replicator_request q = { action, a, size, 0, node >= 0 ? w.nodes[node].key : 0 };
-    struct txn *x = model_begin(&w.m);
-    int r;
-
-    pb_set_string(&a->name, name);
-    r = replicator_request(w.replicator, &q, x, &err);
-    if (r == 0)
-        model_commit(&w.m, x);
-    else
-        txn_free(x);
-    return r;
 }
 
 static uint64_t deploy_db(void)
@@ -705,7 +621,7 @@ static void volume_does_not_become_local_on_a_drained_primary(void **state)
     world_run(&w, 10);
     assert_int_equal(runs_on(db), 0);
     assert_int_equal(request(REPLICATOR_TO_LOCAL, "data", -1, 0), SW_E_PRECONDITION);
-    assert_contains(err.msg, "n0, which is drained");
+    assert_contains(request_err.msg, "n0, which is drained");
     world_repair(&w, 0);
     assert_int_equal(request(REPLICATOR_TO_LOCAL, "data", -1, 0), 0);
 }
@@ -719,7 +635,7 @@ static void volume_is_not_removed_while_it_becomes_local(void **state)
     set_replicated(db, false);
     world_run(&w, 5);
     assert_int_equal(request(REPLICATOR_REMOVE, "data", -1, 0), SW_E_CONFLICT);
-    assert_contains(err.msg, "is being converted");
+    assert_contains(request_err.msg, "is being converted");
 }
 
 /* The service runs with a local volume on n2, and then gets the driver "replicated". */
@@ -1106,94 +1022,6 @@ static void earlier_releases_get_no_copy_and_block_the_feature_as_managers(void 
     assert_int_equal(request(REPLICATOR_CREATE, "logs", -1, 0), SW_E_PRECONDITION);
 }
 
-/* ---- random schedules ---- */
-
-static void random_event(Swarm__V1__ReplicatedVolume **backup)
-{
-    int n = (int)model_below(&w.m, DRBD_NODES);
-
-    switch (model_below(&w.m, 12)) {
-    case 0:
-        world_power(&w, n, false);
-        break;
-    case 1:
-        world_isolate(&w, n, true);
-        break;
-    case 2:
-        world_fail_disk(&w, n);
-        break;
-    case 3:
-        drbd_break_link(&w.volumes[n % 2].drbd, n);
-        break;
-    case 4:
-        world_new_leader(&w);
-        break;
-    case 5:
-        (void)request(REPLICATOR_MOVE, "data", n, 0);
-        break;
-    case 6:
-        model_node_availability(&w.m, w.nodes[n].key, DRAIN);
-        break;
-    case 7:
-        if (*backup != NULL)
-            world_restore(&w, "data", *backup);
-        else if (record("data") != NULL)
-            *backup = pb_clone(record("data"));
-        break;
-    default:
-        world_repair(&w, n);
-    }
-}
-
-static bool is_healthy(uint64_t db)
-{
-    return runs_on(db) >= 0 && strncmp(summary("data"), "protected", 9) == 0 &&
-           strncmp(summary("wal"), "protected", 9) == 0 && record("data")->move_to == 0 &&
-           record("data")->config->standby == record("wal")->config->standby;
-}
-
-static void run_seed(uint64_t seed)
-{
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = NULL;
-    Swarm__V1__Service *s = service_with("db", "data");
-    unsigned with_data = 0;
-    uint64_t db;
-
-    world_fini(&w);
-    world_init(&w, seed);
-    w.delay_percent = (unsigned)model_below(&w.m, 60);
-    (void)add_mount(s, "wal", true);
-    db = model_create(&w.m, VIEW_SERVICE, s);
-    for (int i = 0; i < 30; i++) {
-        world_run(&w, (unsigned)model_below(&w.m, 6));
-        random_event(&backup);
-        if (model_below(&w.m, 15) == 0)
-            w.m.now_ns += MODEL_S(600);
-    }
-    for (int n = 0; n < DRBD_NODES; n++)
-        world_repair(&w, n);
-    for (int i = 0; i < 30 && (i == 0 || !is_healthy(db)); i++)
-        world_run(&w, 10);
-    if (!is_healthy(db)) {
-        print_error("wal: %s (%s)\n", summary("wal"), record("wal")->move_error);
-        fail_msg("seed %d: data: %s (%s): %s", (int)seed, summary("data"),
-                 record("data")->move_error, task(db)->status->err);
-    }
-    world_run(&w, 2);
-    for (size_t i = 0; i < w.n_volumes; i++)
-        with_data += w.volumes[i].drbd.has_data;
-    assert_int_equal(with_data, 2); /* neither was replaced by a new volume */
-}
-
-static void random_faults_lose_no_write_and_heal(void **state)
-{
-    (void)state;
-    for (uint64_t seed = 1; seed <= sw_uint_or(getenv("REPLICATOR_SEEDS"), 30); seed++)
-        run_seed(seed);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1248,7 +1076,6 @@ int main(void)
         TEST(volume_that_returns_during_a_restore_is_not_replaced),
         TEST(service_of_an_earlier_release_keeps_its_plugin),
         TEST(earlier_releases_get_no_copy_and_block_the_feature_as_managers),
-        TEST(random_faults_lose_no_write_and_heal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

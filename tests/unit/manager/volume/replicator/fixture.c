@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/unit/manager/volume/replicator/fixture.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "proto/pb.h"
+
+struct world w;
+struct sw_err request_err;
+
+int setup(void **state)
+{
+    (void)state;
+    world_init(&w, 1);
+    return 0;
+}
+
+int teardown(void **state)
+{
+    (void)state;
+    world_fini(&w);
+    return 0;
+}
+
+Swarm__V1__Mount *add_mount(Swarm__V1__Service *s, const char *source, bool replicated)
+{
+    Swarm__V1__ContainerSpec *c = s->spec->task->container;
+    Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
+
+    m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    m->replicated = replicated;
+    pb_set_string(&m->source, source);
+    pb_set_string(&m->target, source);
+    pb_set_string(&m->volume_driver, replicated ? "replicated" : "");
+    pb_add(&c->n_mounts, &c->mounts, m);
+    return m;
+}
+
+Swarm__V1__Service *service_with(const char *name, const char *volume)
+{
+    Swarm__V1__Service *s = build_service(name, 1);
+
+    (void)add_mount(s, volume, true);
+    return s;
+}
+
+const Swarm__V1__ReplicatedVolume *record(const char *name)
+{
+    return replicated_volume_find(w.m.view, name);
+}
+
+const char *summary(const char *name)
+{
+    static char text[100];
+
+    assert_non_null(record(name));
+    (void)snprintf(text, sizeof(text), "%s %s %s", replicated_volume_state(w.m.view, record(name)),
+                   record(name)->primary_hostname, record(name)->standby_hostname);
+    return text;
+}
+
+const Swarm__V1__Task *task(uint64_t service)
+{
+    return model_task(&w.m, model_in_slot(&w.m, service, 1));
+}
+
+int runs_on(uint64_t service)
+{
+    return status_state(task(service)) == TASK_STATE(RUNNING) ? world_index(&w, task(service)->node)
+                                                              : -1;
+}
+
+int request(enum replicator_action action, const char *name, int node, uint64_t size)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Annotations *a = pb_new(&swarm__v1__annotations__descriptor);
+    const struct replicator_request q = { action, a, size, 0, node >= 0 ? w.nodes[node].key : 0 };
+    struct txn *x = model_begin(&w.m);
+    int r;
+
+    pb_set_string(&a->name, name);
+    r = replicator_request(w.replicator, &q, x, &request_err);
+    if (r == 0)
+        model_commit(&w.m, x);
+    else
+        txn_free(x);
+    return r;
+}
