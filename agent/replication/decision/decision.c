@@ -263,6 +263,8 @@ static struct replica_decision follow_order(const Swarm__V1__ReplicaOrder *o,
         return run(REPLICA_WAIT);
     if (state == STATE(REMOVING))
         return delete_copy(f);
+    if (o->config->hold_standby && !is_primary(o)) /* rule 11 */
+        return run(REPLICA_WAIT);
     if (o->config->epoch != f->accepted)
         return run(REPLICA_ACCEPT);
     if (state == STATE(CREATING))

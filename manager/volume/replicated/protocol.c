@@ -148,6 +148,11 @@ bool replica_advance(Swarm__V1__ReplicaConfig *c, const struct replica_input *in
         [REPLICA_STATE(RECOVERING)] = recovering,
     };
 
+    if (c->hold_standby && in->primary != NULL && in->primary->accepted->epoch == c->epoch) {
+        c->hold_standby = false;
+        c->epoch++;
+        return true;
+    }
     return c->state < REPLICA_STATE(REMOVING) && states[c->state](c, in);
 }
 
@@ -170,6 +175,13 @@ static bool has_copy(const Swarm__V1__ReplicaReport *report)
     return report != NULL && report->image_bytes != 0;
 }
 
+/* Rule 11: in these states, the next restore may hear only from the primary. */
+static void skip_epochs(Swarm__V1__ReplicaConfig *c)
+{
+    c->epoch += REPLICA_EPOCH_GAP;
+    c->hold_standby = c->state == REPLICA_STATE(SINGLE) || c->state == REPLICA_STATE(SYNCING);
+}
+
 bool replica_confirm(Swarm__V1__ReplicaConfig *c, const struct replica_input *in, bool all_reported)
 {
     if (c->state <= REPLICA_STATE(CREATING)) {
@@ -180,7 +192,7 @@ bool replica_confirm(Swarm__V1__ReplicaConfig *c, const struct replica_input *in
                (c->state != REPLICA_STATE(SINGLE) && !has_copy(in->standby))) {
         return false;
     }
-    c->epoch += REPLICA_EPOCH_GAP;
+    skip_epochs(c);
     return true;
 }
 
@@ -189,7 +201,7 @@ void replica_force(Swarm__V1__ReplicaConfig *c, uint64_t node)
     if (node != c->primary)
         c->standby = c->primary;
     c->primary = node;
-    c->epoch += REPLICA_EPOCH_GAP;
     (void)enter(c, REPLICA_STATE(SINGLE));
+    skip_epochs(c);
     c->accept_outdated = true;
 }

@@ -12,7 +12,8 @@ struct packed_config config_pack(const Swarm__V1__ReplicaConfig *c)
                                    (uint8_t)c->state,
                                    (uint8_t)c->primary,
                                    (uint8_t)c->standby,
-                                   (uint8_t)(c->disconnect | c->accept_outdated << 1) };
+                                   (uint8_t)(c->disconnect | c->accept_outdated << 1 |
+                                             c->hold_standby << 2) };
 }
 
 Swarm__V1__ReplicaConfig config_unpack(const struct packed_config *p)
@@ -26,7 +27,8 @@ Swarm__V1__ReplicaConfig config_unpack(const struct packed_config *p)
     c.primary = p->primary;
     c.standby = p->standby;
     c.disconnect = p->flags & 1;
-    c.accept_outdated = p->flags >> 1;
+    c.accept_outdated = p->flags >> 1 & 1;
+    c.hold_standby = p->flags >> 2;
     return c;
 }
 

@@ -448,7 +448,7 @@ void state_print(const struct state *s, unsigned event)
 {
     printf("%-20s %s%s%s %u>%u", event < state_events() ? events[event].name : "",
            swarm__v1__replica_config__state__descriptor.values[s->config.state].name,
-           s->config.flags != 0 ? "+disconnect" : "", s->unconfirmed ? "?" : "", s->config.primary,
+           s->config.flags & 1 ? "+disconnect" : "", s->unconfirmed ? "?" : "", s->config.primary,
            s->config.standby);
     for (int n = 0; n < DRBD_NODES; n++) {
         const struct drbd_kernel *k = &s->drbd.kernel[n];

@@ -756,6 +756,32 @@ static void restored_record_waits_for_the_node_that_took_over(void **state)
     assert_int_equal(runs_on(db), 1);
 }
 
+/* The second restore needs only the primary's report, which shows nothing of the first one. */
+static void standby_gets_no_epoch_that_the_next_restore_would_miss(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = NULL;
+
+    (void)state;
+    world_power(&w, 2, false);
+    power(1, false, 3);
+    backup = pb_clone(record("data"));
+    world_fail_disk(&w, 0);
+    world_power(&w, 1, true);
+    for (int i = 0; i < 2; i++) {
+        world_restore(&w, "data", backup);
+        world_run(&w, 3);
+        assert_volume("data", "single n0 n1");
+    }
+    world_power(&w, 1, false);
+    world_restore(&w, "data", backup);
+    world_repair(&w, 0);
+    world_run(&w, 3);
+    power(1, true, 15);
+    assert_volume("data", "protected n0 n1");
+    assert_int_equal(runs_on(db), 0);
+}
+
 static void volume_that_the_backup_lacks_is_adopted(void **state)
 {
     uint64_t db = deploy_db();
@@ -1065,6 +1091,7 @@ int main(void)
         TEST(problems_last_as_long_as_their_causes),
         TEST(visualizer_gets_both_nodes_and_the_state),
         TEST(restored_record_waits_for_the_node_that_took_over),
+        TEST(standby_gets_no_epoch_that_the_next_restore_would_miss),
         TEST(volume_that_the_backup_lacks_is_adopted),
         TEST(mount_without_the_driver_waits_for_a_volume_that_the_backup_lacks),
         TEST(task_waits_if_the_backup_is_from_before_the_conversion),

@@ -56,6 +56,21 @@ static bool is_healthy(uint64_t db)
            record("data")->config->standby == record("wal")->config->standby;
 }
 
+/* Such a node would ignore its orders, and the next restore would take its configuration for the newest. */
+static void check_no_node_is_ahead(uint64_t seed)
+{
+    for (const struct world_volume *v = w.volumes; v < w.volumes + w.n_volumes; v++) {
+        const Swarm__V1__ReplicatedVolume *r = record(v->name);
+
+        if (r == NULL || strcmp(r->id, v->id) != 0 || !replicated_volume_is_confirmed(w.m.view, r))
+            continue;
+        for (int n = 0; n < DRBD_NODES; n++) {
+            if (v->drbd.files[n].accepted.epoch > r->config->epoch)
+                fail_msg("seed %d: n%d has a higher epoch than %s", (int)seed, n, v->name);
+        }
+    }
+}
+
 static void run_seed(uint64_t seed)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = NULL;
@@ -70,6 +85,7 @@ static void run_seed(uint64_t seed)
     db = model_create(&w.m, VIEW_SERVICE, s);
     for (int i = 0; i < 30; i++) {
         world_run(&w, (unsigned)model_below(&w.m, 6));
+        check_no_node_is_ahead(seed);
         random_event(&backup);
         if (model_below(&w.m, 15) == 0)
             w.m.now_ns += MODEL_S(600);
