@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/scheduler/volume_affinity.h"
 
-#include <string.h>
-
 #include "manager/scheduler/scheduler.h"
 #include "manager/view/status.h"
 #include "manager/volume/replicated/tasks.h"
@@ -32,16 +30,6 @@ static bool is_tied_elsewhere(const struct volume_question *q, uint64_t node)
     return replicated_task_node(q->view, q->task, &primary, &ignored) && primary != node;
 }
 
-/* The record of a volume looks the same after a failover as after a move and the loss of the standby.
- * Only the status of the task shows that it was already waiting for its local volume. */
-static bool is_failover(const struct volume_question *q, uint64_t node)
-{
-    const Swarm__V1__TaskStatus *status = q->task->t->status;
-
-    return (status == NULL || strstr(status->err, NOT_PRIMARY) == NULL) &&
-           replicated_task_fails_over(q->view, q->task, node);
-}
-
 static void fit(const void *arg, const struct volume_question *q, uint64_t node,
                 struct volume_fit *out)
 {
@@ -55,7 +43,7 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
         .n_tasks = f->nodes->active[i],
     };
     if (replicated_mounts_any(f->spec->task) && is_tied_elsewhere(q, node)) {
-        bool failover = is_failover(q, node);
+        bool failover = replicated_task_fails_over(q->view, q->task, node);
 
         out->excluded = out->refusal = out->refusal_if_active =
             failover ? FORMER_PRIMARY : NOT_PRIMARY;

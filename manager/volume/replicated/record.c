@@ -84,6 +84,24 @@ bool replicated_volume_is_paired(const Swarm__V1__ReplicatedVolume *record)
            !c->disconnect;
 }
 
+bool replicated_volume_has_failed_on(const Swarm__V1__ReplicatedVolume *record, uint64_t node)
+{
+    for (size_t i = 0; i < record->n_failed_primaries; i++) {
+        if (record->failed_primaries[i] == node)
+            return true;
+    }
+    return false;
+}
+
+void replicated_volume_note_failover(Swarm__V1__ReplicatedVolume *record, uint64_t node)
+{
+    if (node == 0 || replicated_volume_has_failed_on(record, node))
+        return;
+    record->failed_primaries =
+        sw_realloc(record->failed_primaries, (record->n_failed_primaries + 1) * sizeof(node));
+    record->failed_primaries[record->n_failed_primaries++] = node;
+}
+
 const char *replicated_volume_state(const struct view *v, const Swarm__V1__ReplicatedVolume *record)
 {
     static const char *const names[] = { "pending",   "creating",  "single",     "syncing",
@@ -187,10 +205,13 @@ bool replicated_volume_is_lost(const Swarm__V1__ReplicatedVolume *record)
 static void forget_copies(const struct view *v, const Swarm__V1__Resource *r, bool from_local,
                           struct txn *x)
 {
-    const Swarm__V1__ReplicatedVolume *old = replicated_volume_of(v, r);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *old = pb_clone(replicated_volume_of(v, r));
     Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
     Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
 
+    replicated_volume_note_failover(old, old->config->primary);
+    record.failed_primaries = old->failed_primaries;
+    record.n_failed_primaries = old->n_failed_primaries;
     record.config = &config;
     record.labels = old->labels;
     record.n_labels = old->n_labels;

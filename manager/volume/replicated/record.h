@@ -38,6 +38,10 @@ bool replicated_volume_is_confirmed(const struct view *v,
                                     const Swarm__V1__ReplicatedVolume *record);
 /** replicated_volume_is_paired() - true if the configuration has two current, connected copies. */
 bool replicated_volume_is_paired(const Swarm__V1__ReplicatedVolume *record);
+/** replicated_volume_has_failed_on() - true if @node is one of the record's failed_primaries. */
+bool replicated_volume_has_failed_on(const Swarm__V1__ReplicatedVolume *record, uint64_t node);
+/** replicated_volume_note_failover() - add @node, which has lost the primary role, to those. */
+void replicated_volume_note_failover(Swarm__V1__ReplicatedVolume *record, uint64_t node);
 /** replicated_volume_state() - the state that users see, such as "protected". Static. */
 const char *replicated_volume_state(const struct view *v,
                                     const Swarm__V1__ReplicatedVolume *record);

@@ -179,11 +179,11 @@ bool replicated_task_fails_over(const struct view *v, const struct view_task *t,
     for (size_t i = 0; i < names.n; i++) {
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, names.v[i]);
 
-        if (record != NULL && record->config->standby == node && record->move_to != node &&
-            !replicated_volume_is_paired(record))
+        if (record != NULL && record->move_to != node &&
+            replicated_volume_has_failed_on(record, node))
             return true;
     }
-    return volume_node_is_down(view_node(v, node));
+    return false;
 }
 
 bool replicated_task_needs_image(const struct view *v, const struct view_task *t, uint64_t node)

@@ -31,8 +31,8 @@ bool replicated_task_node(const struct view *v, const struct view_task *t, uint6
 /** replicated_task_is_at_primary() - true if @t has a replicated volume whose primary is its node. Such
  * a task stays on a drained node until the roles are swapped. */
 bool replicated_task_is_at_primary(const struct view *v, const struct view_task *t);
-/** replicated_task_fails_over() - true if @node, which is not the primary of @t, may have lost that role in a
- * failover: it is down, or is a standby that has not caught up and is not the target of a move. */
+/** replicated_task_fails_over() - true if a volume of @t has failed over from @node, and is not being moved
+ * back there. */
 bool replicated_task_fails_over(const struct view *v, const struct view_task *t, uint64_t node);
 /** replicated_task_needs_image() - true if @t runs and would fail over to @node, which may therefore get its
  * image and the registry credentials for it. */

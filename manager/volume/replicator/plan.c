@@ -208,7 +208,7 @@ static bool follows_failover(const struct review *w, uint64_t node)
         const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
 
         if (m != NULL && m->config->primary == node &&
-            m->config->standby == w->record->config->primary && !replicated_volume_is_paired(m))
+            replicated_volume_has_failed_on(m, w->record->config->primary))
             return true;
     }
     return false;

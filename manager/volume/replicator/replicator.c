@@ -138,6 +138,8 @@ static void note_node(struct replicator *r, const struct view_change *c)
     {
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(r->view, stored);
 
+        if (replicated_volume_has_failed_on(record, c->key))
+            (void)replicator_track(r, stored->name);
         if (replicated_volume_is_member(record, c->key)) {
             (void)replicator_track(r, stored->name);
             send_orders_of(r, record);

@@ -220,6 +220,8 @@ static int promote(struct operation *op, struct sw_err *err)
                           "system: restore a backup instead",
                           hostname);
     record->config->epoch = SW_MAX(record->config->epoch, copy->accepted->epoch);
+    if (op->q->node != record->config->primary)
+        replicated_volume_note_failover(record, record->config->primary);
     replica_force(record->config, op->q->node);
     record->restored_ns = view_cluster(op->view)->restored_ns;
     record->move_to = 0;

@@ -292,6 +292,17 @@ static void confirm(struct review *w)
 
 /* ---- one volume ------------------------------------------------------------------------------ */
 
+static void update_failed_primaries(const struct view *v, Swarm__V1__ReplicatedVolume *record)
+{
+    for (size_t i = record->n_failed_primaries; i-- > 0;) {
+        uint64_t node = record->failed_primaries[i];
+
+        if (view_node(v, node) == NULL ||
+            (replicated_volume_is_paired(record) && !volume_node_is_down(view_node(v, node))))
+            record->failed_primaries[i] = record->failed_primaries[--record->n_failed_primaries];
+    }
+}
+
 static void advance(struct review *w)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
@@ -304,6 +315,7 @@ static void advance(struct review *w)
         return;
     }
     update_former(w->r, record);
+    update_failed_primaries(w->r->view, record);
     if (replicated_volume_is_paired(record) && in.primary != NULL && in.standby != NULL &&
         SW_MIN(in.primary->image_bytes, in.standby->image_bytes) >= record->size_bytes)
         record->usable_bytes = record->size_bytes;
@@ -312,6 +324,8 @@ static void advance(struct review *w)
         return;
     plan_note_transition(w, &before);
     add_former(record, &before);
+    if (c->state == REPLICA_STATE(SINGLE) && c->primary != before.primary)
+        replicated_volume_note_failover(record, before.primary);
     w->r->placed |= c->standby != before.standby && c->standby != before.primary;
     if (c->pairing != before.pairing || c->state == REPLICA_STATE(RECOVERING))
         set_random(w->r, &record->secret, SECRET_BYTES);

@@ -425,6 +425,20 @@ static void local_volume_does_not_prevent_a_failover_of_only_one_volume(void **s
     assert_int_equal(runs_on(db), 1);
 }
 
+static void promotion_leaves_local_volumes_like_a_failover(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    power(1, false, 3);
+    power(0, false, 3);
+    power(1, true, 3);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
+    w.volumes[0].drbd.files[1].complete = true; /* the loss is accepted */
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 1);
+}
+
 static void drain_leaves_a_local_volume_only_if_the_label_allows_it(void **state)
 {
     uint64_t db = deploy_db_with_a_local_volume();
@@ -512,6 +526,59 @@ static void waiting_task_keeps_its_local_volume_when_that_node_goes_down(void **
     assert_int_equal(request(REPLICATOR_MOVE, "data", 0, 0), 0);
     world_run(&w, 10);
     assert_int_equal(runs_on(db), 0);
+}
+
+static void new_task_keeps_its_local_volume_after_a_move_and_a_node_failure(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    Swarm__V1__Service *s;
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), 0);
+    world_run(&w, 10);
+    power(0, false, 30);
+    s = model_edit(&w.m, db);
+    build_image(s, "db:2");
+    model_update(&w.m, s);
+    world_run(&w, 30);
+    assert_int_equal(task(db)->node, 0);
+    assert_contains(task(db)->status->err, "waiting for volume files");
+}
+
+static void scale(uint64_t service, uint64_t replicas)
+{
+    Swarm__V1__Service *s = model_edit(&w.m, service);
+
+    s->spec->replicated->replicas = replicas;
+    model_update(&w.m, s);
+    world_run(&w, 10);
+}
+
+static void local_volume_is_left_after_two_failovers_without_a_task(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    scale(db, 0);
+    power(0, false, 620);
+    assert_volume("data", "protected n1 n2");
+    power(1, false, 5);
+    scale(db, 1);
+    assert_int_equal(runs_on(db), 2);
+}
+
+static void failover_no_longer_counts_once_the_node_has_returned(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    scale(db, 0);
+    power(0, false, 5);
+    power(0, true, 10);
+    assert_volume("data", "protected n1 n0");
+    power(0, false, 5);
+    scale(db, 1);
+    assert_contains(task(db)->status->err, "waiting for volume files");
 }
 
 static void new_volume_waits_for_the_node_of_the_local_one(void **state)
@@ -969,6 +1036,17 @@ static void lost_volume_is_restored_on_another_node_and_its_copies_are_kept(void
     assert_volume("data", "protected n2 n0");
 }
 
+static void restore_of_a_lost_volume_leaves_local_volumes_like_a_failover(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__VolumeRestore *r = restore_after_losing_both_nodes();
+
+    (void)state;
+    assert_int_equal(activate(r), 0);
+    world_run(&w, 5);
+    assert_int_equal(runs_on(db), 2);
+}
+
 static void copies_that_a_restore_replaced_are_not_adopted_after_a_removal(void **state)
 {
     uint64_t db = deploy_db();
@@ -1076,10 +1154,14 @@ int main(void)
         TEST(local_volume_beside_a_replicated_one_does_not_prevent_a_failover),
         TEST(local_volume_does_not_prevent_a_failover_from_a_node_that_is_up),
         TEST(local_volume_does_not_prevent_a_failover_of_only_one_volume),
+        TEST(promotion_leaves_local_volumes_like_a_failover),
         TEST(drain_leaves_a_local_volume_only_if_the_label_allows_it),
         TEST(drained_volume_follows_the_local_one),
         TEST(task_waits_for_its_local_volume_after_a_move),
         TEST(waiting_task_keeps_its_local_volume_when_that_node_goes_down),
+        TEST(new_task_keeps_its_local_volume_after_a_move_and_a_node_failure),
+        TEST(local_volume_is_left_after_two_failovers_without_a_task),
+        TEST(failover_no_longer_counts_once_the_node_has_returned),
         TEST(new_volume_waits_for_the_node_of_the_local_one),
         TEST(volume_outlives_its_service_until_it_is_removed),
         TEST(file_system_grows_after_both_images),
@@ -1099,6 +1181,7 @@ int main(void)
         TEST(rebuilt_cluster_converts_the_restored_local_volume),
         TEST(rebuilt_cluster_prefers_the_backup_to_copies_on_reused_machines),
         TEST(lost_volume_is_restored_on_another_node_and_its_copies_are_kept),
+        TEST(restore_of_a_lost_volume_leaves_local_volumes_like_a_failover),
         TEST(copies_that_a_restore_replaced_are_not_adopted_after_a_removal),
         TEST(volume_that_returns_during_a_restore_is_not_replaced),
         TEST(service_of_an_earlier_release_keeps_its_plugin),
