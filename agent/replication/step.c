@@ -171,7 +171,7 @@ static int unmount(struct replica_job *j, struct sw_err *err)
 static int resize(struct replica_job *j, struct sw_err *err)
 {
     j->file_system_bytes = j->order->usable_bytes;
-    if (drbd_resize(&j->device, err) < 0)
+    if (drbd_resize(&j->device, j->decision.force, err) < 0)
         return err->code;
     return drbd_fs_grow(&j->device, j->order->usable_bytes, err);
 }

@@ -110,6 +110,19 @@ static struct replica_decision serve(const Swarm__V1__ReplicaOrder *o,
     return report(STATUS(READY));
 }
 
+/* Adds the next step of a resize to @d if that has none. */
+static struct replica_decision grow(const Swarm__V1__ReplicaOrder *o, const struct replica_facts *f,
+                                    struct replica_decision d)
+{
+    if (d.step == REPLICA_WAIT && f->image_bytes < o->size_bytes) {
+        d.step = REPLICA_GROW_IMAGE;
+    } else if (d.step == REPLICA_WAIT && f->mounted && f->file_system_bytes < o->usable_bytes) {
+        d.step = REPLICA_RESIZE;
+        d.force = o->config->state == STATE(SINGLE);
+    }
+    return d;
+}
+
 /* Provides an attached copy whose contents do not matter. Return: READY once there is one. */
 static struct replica_decision prepare_copy(const Swarm__V1__ReplicaOrder *o,
                                             const struct replica_facts *f)
@@ -167,13 +180,16 @@ static struct replica_decision single_primary(const Swarm__V1__ReplicaOrder *o,
         return report(STATUS(UNUSABLE));
     if (f->suspended) /* rule 2: this is the only place that resumes or forces a used copy */
         return run(REPLICA_RESUME);
-    return f->primary ? serve(o, f) : promote(true);
+    return f->primary ? grow(o, f, serve(o, f)) : promote(true);
 }
 
 static struct replica_decision single_standby(const Swarm__V1__ReplicaOrder *o,
                                               const struct replica_facts *f)
 {
-    return f->primary || f->link != REPLICA_STANDALONE ? take_down(f) : prepare_copy(o, f);
+    /* REPLICA_UP grows the image if the primary has grown alone. */
+    if (f->primary || f->link != REPLICA_STANDALONE || (f->up && f->image_bytes < o->usable_bytes))
+        return take_down(f);
+    return prepare_copy(o, f);
 }
 
 static struct replica_decision syncing_primary(const Swarm__V1__ReplicaOrder *o,
@@ -223,11 +239,7 @@ static struct replica_decision protected_copy(const Swarm__V1__ReplicaOrder *o,
     /* Without --force, DRBD refuses the promotion if the connection has broken since. */
     if (is_primary(o))
         d = f->primary ? serve(o, f) : promote(false);
-    if (d.step == REPLICA_WAIT && f->image_bytes < o->size_bytes)
-        d.step = REPLICA_GROW_IMAGE;
-    else if (d.step == REPLICA_WAIT && f->mounted && f->file_system_bytes < o->usable_bytes)
-        d.step = REPLICA_RESIZE;
-    return d;
+    return grow(o, f, d);
 }
 
 /* Rule 8: both connect as secondaries and discard nothing. DRBD's generation identifiers show

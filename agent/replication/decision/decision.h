@@ -57,7 +57,7 @@ enum replica_step {
     REPLICA_WAIT,
     REPLICA_ACCEPT, /* store the order durably */
     REPLICA_CREATE,
-    REPLICA_UP,
+    REPLICA_UP, /* first grow the image to ReplicaOrder.size_bytes, or at least to usable_bytes */
     REPLICA_OUTDATE,
     /* First store the decision's @paired and @connection and clear `sealed`, then connect. */
     REPLICA_CONNECT,
@@ -83,7 +83,7 @@ enum replica_step {
 
 struct replica_decision {
     enum replica_step step;
-    bool force;          /* REPLICA_PROMOTE: --force */
+    bool force;          /* REPLICA_PROMOTE: --force; REPLICA_RESIZE: without the peer */
     bool discard;        /* REPLICA_CONNECT: --discard-my-data */
     uint64_t paired;     /* REPLICA_CONNECT */
     uint64_t connection; /* REPLICA_CONNECT */

@@ -182,12 +182,13 @@ int drbd_down(const struct drbd_device *d, struct sw_err *err)
 }
 
 /* The new part of both images contains zeros, so it needs no resynchronization. */
-int drbd_resize(const struct drbd_device *d, struct sw_err *err)
+int drbd_resize(const struct drbd_device *d, bool alone, struct sw_err *err)
 {
     const struct word minor = minor_of(d);
 
-    return program_run(PROGRAM_ARGS("drbdsetup", "resize", minor.s, "--assume-clean"), -1,
-                       COMMAND_S, 0, err);
+    return program_run(PROGRAM_ARGS("drbdsetup", "resize", minor.s, "--assume-clean",
+                                    alone ? "--assume-peer-has-space" : NULL),
+                       -1, COMMAND_S, 0, err);
 }
 
 /* ---- the connection ---- */

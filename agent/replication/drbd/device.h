@@ -44,7 +44,8 @@ int drbd_disconnect(const struct drbd_device *d, struct sw_err *err);
 /** drbd_setup() - run "drbdsetup @command MINOR @option". @option may be NULL. */
 int drbd_setup(const struct drbd_device *d, const char *command, const char *option,
                struct sw_err *err);
-/** drbd_resize() - grow the connected device to the smaller of the two images. */
-int drbd_resize(const struct drbd_device *d, struct sw_err *err);
+/** drbd_resize() - grow the connected device to the smaller of the two images, or with @alone the
+ * unconnected device to its own image. */
+int drbd_resize(const struct drbd_device *d, bool alone, struct sw_err *err);
 
 #endif

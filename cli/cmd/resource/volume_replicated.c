@@ -210,8 +210,10 @@ static bool has_grown(const json_t *volume)
 
 static const char *resize_failure(const json_t *volume)
 {
-    return js_get(volume, "Standby.Error") != NULL ? js_str(volume, "Standby.Error")
-                                                   : primary_failure(volume);
+    /* A single copy grows without the standby. */
+    return js_get(volume, "Standby.Error") != NULL && !is_in(volume, "single")
+               ? js_str(volume, "Standby.Error")
+               : primary_failure(volume);
 }
 
 int volume_resize_run(struct cli *cli, const struct args *args, struct sw_err *err)

@@ -135,6 +135,16 @@ static int remove_volume(struct operation *op, struct sw_err *err)
     return 0;
 }
 
+/* Such a standby does not hold up a resize. It grows when it returns, or is replaced. */
+static bool standby_is_lost(const struct operation *op)
+{
+    const Swarm__V1__ReplicaConfig *c = op->w.record->config;
+    const Swarm__V1__ReplicaReport *copy = replicator_copy(op->w.r, c->standby, op->w.record->id);
+
+    return !choose_is_ready(op->view, c->standby) ||
+           (c->state == REPLICA_STATE(SINGLE) && replica_status(c, copy) != REPLICA_STATUS(READY));
+}
+
 static int resize(struct operation *op, struct sw_err *err)
 {
     Swarm__V1__ReplicatedVolume *record = op->w.record;
@@ -147,12 +157,9 @@ static int resize(struct operation *op, struct sw_err *err)
                               op->name, mib(record->size_bytes));
         if (check_available(op, err) < 0)
             return err->code;
-        if (record->degraded[0] != '\0')
-            return sw_err_set(err, SW_E_PRECONDITION,
-                              "volume %s can be resized only while it has two current copies: %s",
-                              op->name, record->degraded);
         if (check_space(op, c->primary, size - record->size_bytes, err) < 0 ||
-            check_space(op, c->standby, size - record->size_bytes, err) < 0)
+            (!standby_is_lost(op) &&
+             check_space(op, c->standby, size - record->size_bytes, err) < 0))
             return err->code;
     }
     record->size_bytes = size;

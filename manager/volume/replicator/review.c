@@ -303,6 +303,18 @@ static void update_failed_primaries(const struct view *v, Swarm__V1__ReplicatedV
     }
 }
 
+static void update_usable_bytes(Swarm__V1__ReplicatedVolume *record, const struct replica_input *in)
+{
+    if (in->primary == NULL || in->primary->image_bytes == 0)
+        return;
+    /* This lowers it if a promoted copy has missed a resize, so that it needs no disk space to attach. */
+    if (record->config->state == REPLICA_STATE(SINGLE))
+        record->usable_bytes = SW_MIN(record->size_bytes, in->primary->image_bytes);
+    else if (replicated_volume_is_paired(record) && in->standby != NULL &&
+             SW_MIN(in->primary->image_bytes, in->standby->image_bytes) >= record->size_bytes)
+        record->usable_bytes = record->size_bytes;
+}
+
 static void advance(struct review *w)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
@@ -316,10 +328,11 @@ static void advance(struct review *w)
     }
     update_former(w->r, record);
     update_failed_primaries(w->r->view, record);
-    if (replicated_volume_is_paired(record) && in.primary != NULL && in.standby != NULL &&
-        SW_MIN(in.primary->image_bytes, in.standby->image_bytes) >= record->size_bytes)
-        record->usable_bytes = record->size_bytes;
+    update_usable_bytes(record, &in);
     plan_fill(w, &in);
+    /* Its READY may be from before the primary grew, and DRBD refuses a peer that is too small. */
+    if (c->state == REPLICA_STATE(SINGLE) && in.standby != NULL)
+        in.may_pair &= in.standby->image_bytes >= record->usable_bytes;
     if (!replica_advance(c, &in))
         return;
     plan_note_transition(w, &before);

@@ -271,6 +271,8 @@ void drbd_run(struct drbd *d, int n, const struct replica_decision *step,
         f->size_mib = (uint16_t)(order->size_bytes >> 20);
         break;
     case REPLICA_UP:
+        if (f->size_mib < order->size_bytes >> 20)
+            f->size_mib = (uint16_t)(order->size_bytes >> 20);
         *k = (struct drbd_kernel){ .up = true, .disk = f->disk };
         break;
     case REPLICA_OUTDATE:

@@ -16,7 +16,7 @@ static void random_event(Swarm__V1__ReplicatedVolume **backup)
 {
     int n = (int)model_below(&w.m, DRBD_NODES);
 
-    switch (model_below(&w.m, 12)) {
+    switch (model_below(&w.m, 13)) {
     case 0:
         world_power(&w, n, false);
         break;
@@ -43,6 +43,10 @@ static void random_event(Swarm__V1__ReplicatedVolume **backup)
             world_restore(&w, "data", *backup);
         else if (record("data") != NULL)
             *backup = pb_clone(record("data"));
+        break;
+    case 8:
+        if (record("data") != NULL)
+            (void)request(REPLICATOR_RESIZE, "data", -1, record("data")->size_bytes + GIB);
         break;
     default:
         world_repair(&w, n);
@@ -99,17 +103,22 @@ static void run_seed(uint64_t seed)
         fail_msg("seed %d: data: %s (%s): %s", (int)seed, summary("data"),
                  record("data")->move_error, task(db)->status->err);
     }
-    world_run(&w, 2);
-    for (size_t i = 0; i < w.n_volumes; i++)
-        with_data += w.volumes[i].drbd.has_data;
+    world_run(&w, 5);
+    for (const struct world_volume *v = w.volumes; v < w.volumes + w.n_volumes; v++) {
+        with_data += v->drbd.has_data;
+        if (v->drbd.has_data && v->file_system_bytes != record(v->name)->size_bytes)
+            fail_msg("seed %d: %s has not grown", (int)seed, v->name);
+    }
     assert_int_equal(with_data, 2); /* neither was replaced by a new volume */
 }
 
 static void random_faults_lose_no_write_and_heal(void **state)
 {
+    uint64_t first = sw_uint_or(getenv("REPLICATOR_FIRST_SEED"), 1);
+
     (void)state;
-    for (uint64_t seed = 1; seed <= sw_uint_or(getenv("REPLICATOR_SEEDS"), 30); seed++)
-        run_seed(seed);
+    for (uint64_t i = 0; i < sw_uint_or(getenv("REPLICATOR_SEEDS"), 30); i++)
+        run_seed(first + i);
 }
 
 int main(void)

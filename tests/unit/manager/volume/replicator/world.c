@@ -234,12 +234,24 @@ static struct replica_decision decide(const struct world *w, int n, const struct
     return replica_decide(order_of(w, n, v), &f);
 }
 
+static bool is_failing(const struct world *w, int n, const struct world_volume *v,
+                       enum replica_step step)
+{
+    const Swarm__V1__ReplicaOrder *o = order_of(w, n, v);
+
+    if (w->nodes[n].disk_failed)
+        return step == REPLICA_UP || step == REPLICA_ACCEPT;
+    return w->nodes[n].disk_full && step == REPLICA_UP && o != NULL &&
+           drbd_facts(&v->drbd, n).image_bytes < o->usable_bytes;
+}
+
 static void run_step(struct world *w, int n, struct world_volume *v)
 {
     const Swarm__V1__ReplicaOrder *o = order_of(w, n, v);
     const struct drbd_kernel *k = &v->drbd.kernel[n];
     const struct replica_decision d = decide(w, n, v);
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(w->m.view, v->name);
+    const uint16_t size_mib = v->drbd.files[n].size_mib;
     const char *violation;
     int copies;
 
@@ -247,11 +259,17 @@ static void run_step(struct world *w, int n, struct world_volume *v)
         (void)drbd_progress(&v->drbd, n);
     if (v->cannot_attach[n] && d.step == REPLICA_UP)
         return;
-    if (!w->nodes[n].disk_failed || (d.step != REPLICA_UP && d.step != REPLICA_ACCEPT))
+    if (!is_failing(w, n, v, d.step))
         drbd_run(&v->drbd, n, &d, o,
                  o != NULL ? world_index(w, o->config->primary + o->config->standby - o->node) : 0);
-    if (o != NULL && (d.step == REPLICA_FORMAT || d.step == REPLICA_RESIZE))
+    if (w->nodes[n].disk_full)
+        v->drbd.files[n].size_mib = SW_MIN(v->drbd.files[n].size_mib, size_mib);
+    if (o != NULL && (d.step == REPLICA_FORMAT ||
+                      (d.step == REPLICA_RESIZE && (d.force || k->link == REPLICA_CONNECTED))))
         v->file_system_bytes = o->usable_bytes;
+    /* DRBD would refuse the connection. */
+    assert(k->link != REPLICA_CONNECTED || k->broken ||
+           drbd_facts(&v->drbd, n).image_bytes >= v->file_system_bytes);
     if (o != NULL && d.step == REPLICA_COPY_OUT)
         v->copied_out = o->to_local;
     violation = drbd_write(&v->drbd, &copies);

@@ -25,6 +25,7 @@ struct world_node {
     bool off;
     bool isolated;
     bool disk_failed; /* it can neither attach nor store an order */
+    bool disk_full;   /* its images can't grow */
     const char *unsupported;
     uint64_t free_bytes;
 };
