@@ -304,18 +304,36 @@ static void plan_move(struct review *w, struct replica_input *in)
 
 /* ---- the standby ----------------------------------------------------------------------------- */
 
-/* The volumes of a group follow the first one, so that they all fail over to the same node. */
-static uint64_t group_standby(const struct review *w)
+static bool has_failed_in_group(const struct review *w, uint64_t node)
 {
-    const Swarm__V1__ReplicatedVolume *first = placed_member(w, 0);
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const struct tracked_volume *other = sw_strmap_get(&w->r->volumes, w->group.names.v[i]);
+
+        if (other != NULL && other->failed_node == node)
+            return true;
+    }
+    return false;
+}
+
+/* The volumes of a group follow the first one whose standby has not failed to hold any of them, so that
+ * they all fail over to the same node. */
+static uint64_t group_standby(struct review *w)
+{
     struct sw_err err;
 
-    if (first == NULL || !replicated_volume_is_paired(first) ||
-        first->config->primary != w->record->config->primary ||
-        first->config->standby == w->volume->failed_node ||
-        choose_check(w, first->config->standby, &err) < 0)
-        return 0;
-    return first->config->standby;
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
+
+        if (m != NULL && m->config->standby != 0 && has_failed_in_group(w, m->config->standby))
+            continue;
+        if (m == NULL || !replicated_volume_is_paired(m) ||
+            m->config->primary != w->record->config->primary)
+            return 0;
+        /* A change of that node does not queue this volume. */
+        w->unsettled |= m->config->standby != w->record->config->standby;
+        return choose_check(w, m->config->standby, &err) == 0 ? m->config->standby : 0;
+    }
+    return 0;
 }
 
 static uint64_t wanted_standby(struct review *w, const struct replica_input *in)
@@ -412,6 +430,9 @@ void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *befo
     if (c->state == REPLICA_STATE(PROTECTED) ||
         (c->state == REPLICA_STATE(SINGLE) && (c->standby != before->standby || c->recreate != 0)))
         volume->pair_attempts = 0;
+    if (c->state == REPLICA_STATE(PROTECTED) &&
+        replicated_volume_is_member(w->record, volume->failed_node))
+        volume->failed_node = 0;
     if (c->pairing != before->pairing) {
         volume->paired_ns = w->r->now_ns;
         volume->pair_attempts++;

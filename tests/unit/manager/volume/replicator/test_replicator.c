@@ -199,6 +199,35 @@ static void standby_is_replaced_after_ten_minutes_without_a_restart(void **state
     assert_int_equal(record("data")->n_former, 0);
 }
 
+/* Its second volume, "logs", then fails on the standby n1. */
+static uint64_t deploy_db_whose_second_volume_loses_its_standby(void)
+{
+    Swarm__V1__Service *s = model_edit(&w.m, deploy_db());
+    uint64_t db = s->meta->key;
+
+    (void)add_mount(s, "logs", true);
+    model_update(&w.m, s);
+    world_run(&w, 30);
+    assert_volume("logs", "protected n0 n1");
+    w.volumes[1].cannot_attach[1] = true;
+    drbd_fail_disk(&w.volumes[1].drbd, 1);
+    return db;
+}
+
+static void group_follows_a_volume_whose_standby_was_replaced(void **state)
+{
+    uint64_t index;
+
+    (void)state;
+    (void)deploy_db_whose_second_volume_loses_its_standby();
+    world_run(&w, 630);
+    assert_volume("logs", "protected n0 n2");
+    assert_volume("data", "protected n0 n2");
+    index = w.m.index;
+    world_run(&w, 700);
+    assert_int_equal(w.m.index, index);
+}
+
 static void old_copy_is_kept_while_there_is_only_one_current_copy(void **state)
 {
     (void)state;
@@ -1208,6 +1237,7 @@ int main(void)
         TEST(task_fails_over_and_the_node_returns_as_standby),
         TEST(failed_disk_of_the_primary_needs_no_timeout),
         TEST(standby_is_replaced_after_ten_minutes_without_a_restart),
+        TEST(group_follows_a_volume_whose_standby_was_replaced),
         TEST(old_copy_is_kept_while_there_is_only_one_current_copy),
         TEST(stale_copy_is_used_only_after_a_promotion),
         TEST(partly_synchronized_copy_is_never_promoted),
