@@ -232,9 +232,35 @@ static uint64_t target_with_local_data(struct review *w, uint64_t target)
     return 0;
 }
 
+/* Return: a volume of the group that would have to move too, but waits after a failed move; or NULL. */
+static const struct tracked_volume *delayed_member(const struct review *w)
+{
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const struct tracked_volume *other = sw_strmap_get(&w->r->volumes, w->group.names.v[i]);
+        const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
+
+        if (m != NULL && other != NULL && other->move_after_ns > w->r->now_ns &&
+            m->config->primary != w->record->move_to)
+            return other;
+    }
+    return NULL;
+}
+
+/* The group shares one delay. With delays of their own, its volumes would keep blocking each other. */
+static int64_t next_move_ns(const struct review *w)
+{
+    const struct tracked_volume *delayed = delayed_member(w);
+    struct sw_err err;
+
+    if (choose_check(w, w->record->move_to, &err) < 0)
+        return w->r->now_ns + SW_NS_PER_S;
+    return delayed != NULL ? delayed->move_after_ns : w->r->now_ns + MOVE_DELAY_NS;
+}
+
 static int check_move(struct review *w, const struct replica_input *in, struct sw_err *err)
 {
     const Swarm__V1__ReplicatedVolume *record = w->record;
+    const struct tracked_volume *delayed = delayed_member(w);
 
     if (record->config->state == REPLICA_STATE(SWITCHING) && in->timed_out)
         return sw_err_set(err, SW_E_PRECONDITION,
@@ -247,14 +273,8 @@ static int check_move(struct review *w, const struct replica_input *in, struct s
         w->volume->standby_lost_ns != 0 && w->r->now_ns > w->volume->standby_lost_ns + STALLED_NS)
         return sw_err_set(err, SW_E_PRECONDITION, "%s: %s", record->standby_hostname,
                           in->standby->error);
-    for (size_t i = 0; i < w->group.names.n; i++) {
-        const struct tracked_volume *other = sw_strmap_get(&w->r->volumes, w->group.names.v[i]);
-        const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
-
-        if (m != NULL && other != NULL && other->move_after_ns > w->r->now_ns &&
-            m->config->primary != record->move_to)
-            return sw_err_set(err, SW_E_PRECONDITION, "volume %s can't be moved", other->name);
-    }
+    if (delayed != NULL)
+        return sw_err_set(err, SW_E_PRECONDITION, "volume %s can't be moved", delayed->name);
     /* After an election, the nodes need a moment to return. */
     if (replicator_reports(w->r, record->move_to) == NULL &&
         !volume_node_is_down(view_node(w->r->view, record->move_to)))
@@ -291,9 +311,7 @@ static void plan_move(struct review *w, struct replica_input *in)
     w->unsettled = true;
     if (check_move(w, in, &err) < 0) {
         pb_set_string(&record->move_error, err.msg);
-        w->volume->move_after_ns =
-            w->r->now_ns +
-            (choose_check(w, record->move_to, &err) < 0 ? SW_NS_PER_S : MOVE_DELAY_NS);
+        w->volume->move_after_ns = next_move_ns(w);
         record->move_to = 0;
         return;
     }

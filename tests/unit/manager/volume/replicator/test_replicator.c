@@ -373,6 +373,27 @@ static void volume_moves_on_if_its_task_does_not_fit_after_a_failover(void **sta
     assert_int_equal(runs_on(db), 2);
 }
 
+static void group_moves_as_soon_as_the_obstacle_of_one_volume_is_gone(void **state)
+{
+    uint64_t db = deploy_db_whose_second_volume_loses_its_standby();
+
+    (void)state;
+    w.volumes[1].cannot_attach[2] = true;
+    world_run(&w, 610);
+    w.nodes[2].free_bytes = GIB;
+    w.volumes[1].cannot_attach[2] = false;
+    world_run(&w, 10);
+    assert_volume("logs", "protected n0 n2");
+    assert_int_equal(request(REPLICATOR_MOVE, "logs", 2, 0), 0);
+    world_run(&w, 5);
+    assert_string_equal(record("logs")->move_error, "volume data can't be moved");
+    w.nodes[2].free_bytes = 100 * GIB;
+    world_run(&w, 10);
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 2);
+}
+
 static void move_waits_for_a_running_job(void **state)
 {
     Swarm__V1__Service *s = build_job("dump", 1, 1);
@@ -1248,6 +1269,7 @@ int main(void)
         TEST(task_stays_on_a_drained_node_until_the_volume_can_leave),
         TEST(move_to_a_third_node_synchronizes_it_first),
         TEST(volume_moves_on_if_its_task_does_not_fit_after_a_failover),
+        TEST(group_moves_as_soon_as_the_obstacle_of_one_volume_is_gone),
         TEST(move_waits_for_a_running_job),
         TEST(job_follows_a_failover),
         TEST(local_volume_beside_a_replicated_one_does_not_prevent_a_failover),
