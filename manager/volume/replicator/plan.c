@@ -49,21 +49,33 @@ static const Swarm__V1__ReplicatedVolume *placed_member(const struct review *w, 
     return record != NULL && record->config->primary != 0 ? record : NULL;
 }
 
+/* Return: the target of the group's move, or 0. */
+static uint64_t group_move_to(const struct review *w)
+{
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
+
+        if (m != NULL && m->move_to != 0)
+            return m->move_to;
+    }
+    return 0;
+}
+
 /* The node where the group is to come together: the target of a move, or else the primary of a volume
  * that can't swap its roles, or else that of the first volume. Return: 0 if none is placed. */
 static uint64_t group_primary(const struct review *w)
 {
-    uint64_t best = 0;
+    uint64_t best = group_move_to(w);
     int best_rank = -1;
 
+    if (best != 0)
+        return best;
     for (size_t i = 0; i < w->group.names.n; i++) {
         const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
         int rank;
 
         if (m == NULL)
             continue;
-        if (m->move_to != 0)
-            return m->move_to;
         rank = 4 * choose_is_ready(w->r->view, m->config->primary) +
                2 * !replicated_volume_is_paired(m) + (m->move_error[0] != '\0');
         if (rank > best_rank) {
@@ -190,6 +202,9 @@ static uint64_t automatic_target(struct review *w)
     uint64_t node = group_primary(w);
     struct sw_err err;
 
+    /* Another volume is on its way here. plan_move() would cancel a move away at once. */
+    if (group_move_to(w) == c->primary)
+        return 0;
     if (node == c->primary) {
         if (!moving_volume_is_drained(view_node(w->r->view, node)) && choose_allows(w, node))
             return node_with_room(w);

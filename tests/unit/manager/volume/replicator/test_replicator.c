@@ -968,6 +968,27 @@ static void standby_gets_no_epoch_that_the_next_restore_would_miss(void **state)
     assert_int_equal(runs_on(db), 0);
 }
 
+static void restored_move_of_one_volume_causes_no_writes_for_another(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = NULL;
+    uint64_t index;
+
+    (void)state;
+    (void)deploy_db_whose_second_volume_loses_its_standby();
+    world_run(&w, 5);
+    assert_volume("logs", "single n0 n1");
+    backup = pb_clone(record("data"));
+    backup->move_to = w.nodes[0].key;
+    world_power(&w, 1, false);
+    world_restore(&w, "data", backup);
+    model_node_availability(&w.m, w.nodes[0].key, DRAIN);
+    world_run(&w, 20);
+    assert_volume("data", "verifying n0 n1");
+    index = w.m.index;
+    world_run(&w, 20);
+    assert_int_equal(w.m.index, index);
+}
+
 static void volume_that_the_backup_lacks_is_adopted(void **state)
 {
     uint64_t db = deploy_db();
@@ -1299,6 +1320,7 @@ int main(void)
         TEST(visualizer_gets_both_nodes_and_the_state),
         TEST(restored_record_waits_for_the_node_that_took_over),
         TEST(standby_gets_no_epoch_that_the_next_restore_would_miss),
+        TEST(restored_move_of_one_volume_causes_no_writes_for_another),
         TEST(volume_that_the_backup_lacks_is_adopted),
         TEST(mount_without_the_driver_waits_for_a_volume_that_the_backup_lacks),
         TEST(task_waits_if_the_backup_is_from_before_the_conversion),
