@@ -53,11 +53,15 @@ static void random_event(Swarm__V1__ReplicatedVolume **backup)
     }
 }
 
-static bool is_healthy(uint64_t db)
+static bool is_protected(uint64_t db)
 {
     return runs_on(db) >= 0 && strncmp(summary("data"), "protected", 9) == 0 &&
-           strncmp(summary("wal"), "protected", 9) == 0 && record("data")->move_to == 0 &&
-           record("data")->config->standby == record("wal")->config->standby;
+           strncmp(summary("wal"), "protected", 9) == 0 && record("data")->move_to == 0;
+}
+
+static bool is_healthy(uint64_t db)
+{
+    return is_protected(db) && record("data")->config->standby == record("wal")->config->standby;
 }
 
 /* Such a node would ignore its orders, and the next restore would take its configuration for the newest. */
@@ -98,6 +102,11 @@ static void run_seed(uint64_t seed)
         world_repair(&w, n);
     for (int i = 0; i < 30 && (i == 0 || !is_healthy(db)); i++)
         world_run(&w, 10);
+    /* If each volume has failed on the other's standby, they differ until the leader forgets that. */
+    if (is_protected(db) && !is_healthy(db)) {
+        world_new_leader(&w);
+        world_run(&w, 60);
+    }
     if (!is_healthy(db)) {
         print_error("wal: %s (%s)\n", summary("wal"), record("wal")->move_error);
         fail_msg("seed %d: data: %s (%s): %s", (int)seed, summary("data"),
