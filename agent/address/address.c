@@ -3,6 +3,7 @@
 
 #include "agent/address/candidate.h"
 #include "agent/address/election.h"
+#include "agent/address/handover.h"
 #include "agent/address/interface.h"
 #include "common/base/list.h"
 #include "common/io/file.h"
@@ -202,9 +203,11 @@ void addresses_remove_all(const char *state_dir)
         struct address_interface interface = { 0 };
         struct sw_err err;
 
-        if (sw_ip_parse(orders->orders[i]->address, &request.ip) &&
-            address_interface_apply(&request, &interface, &err) < 0)
+        if (!sw_ip_parse(orders->orders[i]->address, &request.ip))
+            continue;
+        if (address_interface_apply(&request, &interface, &err) < 0)
             log_warn("floating address not removed addr=%s: %s", orders->orders[i]->address,
                      err.msg);
+        address_handover_stop(request.ip);
     }
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/address/election.h"
+#include "agent/address/handover.h"
 #include "agent/address/probe.h"
 #include "agent/hook/hook.h"
 #include "common/io/work.h"
@@ -15,6 +16,8 @@
 
 #define TICKS_PER_S      (1000 / ELECTION_TICK_MS)
 #define CHECK_TICKS      (2 * TICKS_PER_S)
+#define FORWARD_TICKS    (ADDRESS_HANDOVER_S * TICKS_PER_S)
+#define ALIVE_PROBES     2 /* one may be lost; a failover needs at least two misses */
 #define HOOK_TIMEOUT_MS  30000
 #define HOOK_ATTEMPTS    3
 #define HOOK_RETRY_TICKS TICKS_PER_S
@@ -25,6 +28,10 @@
 struct job { /* belongs to the worker thread while it runs */
     struct address_request request;
     char *hook;
+    bool start_forwarding; /* to @previous */
+    bool stop_forwarding;
+    struct address_mac previous;
+    bool has_rules; /* those of handover.h may exist; kept between jobs */
     struct address_interface interface;
     struct sw_err err;
 };
@@ -57,6 +64,8 @@ struct address_candidate {
     bool probed; /* a probe was sent in the last tick */
     struct sw_err probe_failure;
     struct address_mac other;
+    unsigned other_alive;   /* unanswered probes until @other counts as gone */
+    unsigned forward_ticks; /* until the rules of handover.h are deleted */
     struct take_hook hook;
     Swarm__V1__AddressReport *reported;
 };
@@ -85,6 +94,7 @@ static void close_socket(struct address_candidate *c)
         (void)close(c->fd);
     c->fd = -1;
     c->probed = false;
+    c->other_alive = 0;
 }
 
 static bool send_packet(struct address_candidate *c, enum address_packet kind)
@@ -129,6 +139,10 @@ static void probe(struct address_candidate *c)
     if (c->probed) {
         result.answered = address_probe_receive(c->fd, c->ip, &c->interface, &c->other);
         result.higher_mac = memcmp(&c->other, &c->interface.mac, sizeof(c->other)) > 0;
+        if (result.answered)
+            c->other_alive = ALIVE_PROBES;
+        else if (c->other_alive > 0)
+            c->other_alive--;
         election_tick(&c->election, c->order, result);
         if (was_holder && !c->election.holds && result.answered)
             announce_other_holder(c);
@@ -186,8 +200,18 @@ static void run_job(void *arg)
         j->err.code = hook_check(c->o.hook_dir, j->hook, &j->err);
     if (j->err.code != 0)
         j->request.action = ADDRESS_REMOVE;
+    if (j->err.code == 0 && j->start_forwarding) {
+        j->has_rules = true;
+        if (address_handover_start(c->ip, &j->interface, j->previous, &err) < 0)
+            log_warn("open connections to a floating address not forwarded addr=%s: %s",
+                     sw_ip_text(c->ip).s, err.msg);
+    }
     if (address_interface_apply(&j->request, &j->interface, &err) < 0 && j->err.code == 0)
         j->err = err;
+    if (j->has_rules && (j->stop_forwarding || !j->interface.present)) {
+        address_handover_stop(c->ip);
+        j->has_rules = false;
+    }
 }
 
 static void on_job_done(void *arg)
@@ -227,6 +251,12 @@ static void start_job(struct address_candidate *c)
         r->action = c->election.holds ? ADDRESS_ADD : ADDRESS_REMOVE;
     (void)snprintf(r->interface, sizeof(r->interface), "%s", c->order->interface);
     c->job.hook = sw_strdup(c->order->hook);
+    c->job.start_forwarding =
+        r->action == ADDRESS_ADD && !c->interface.present && c->other_alive > 0;
+    if (c->job.start_forwarding)
+        c->forward_ticks = FORWARD_TICKS;
+    c->job.stop_forwarding = c->forward_ticks == 0;
+    c->job.previous = c->other;
     c->check_ticks = CHECK_TICKS;
     c->working = true;
     (void)sw_work_queue(c->o.loop, SW_WORK_SHORT, run_job, on_job_done, c);
@@ -238,7 +268,6 @@ static void report(struct address_candidate *c)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__AddressReport *r = pb_new(&swarm__v1__address_report__descriptor);
-    const uint8_t *mac = c->other.b;
 
     r->epoch = c->order->epoch;
     r->holds = c->interface.present &&
@@ -246,8 +275,7 @@ static void report(struct address_candidate *c)
     pb_set_string(&r->address, c->order->address);
     pb_set_string(&r->failure, failure_of(c));
     if (election_is_blocked(&c->election, c->order))
-        r->occupant = sw_asprintf("%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2], mac[3],
-                                  mac[4], mac[5]);
+        r->occupant = sw_strdup(address_mac_text(c->other).s);
     /* The outcome of an adoption or a conflict is known after the next probes. */
     if ((!has_hook(c) && c->election.holds && !r->holds) || pb_equal(r, c->reported))
         return;
@@ -273,6 +301,8 @@ bool address_candidate_tick(struct address_candidate *c)
         return false;
     if (c->check_ticks > 0)
         c->check_ticks--;
+    if (c->forward_ticks > 0)
+        c->forward_ticks--;
     if (c->hook.wait_ticks > 0 && --c->hook.wait_ticks == 0)
         c->hook.err.code = 0;
     if (c->inspected && c->failure.code == 0) {
@@ -316,6 +346,9 @@ struct address_candidate *address_candidate_new(const struct addresses_options *
     c->order = pb_clone(order);
     /* A standby that has taken over keeps the address when it gets the same order again. */
     c->election.epoch = order->preempt ? 0 : order->epoch;
+    /* The previous swarmd may have exited during a handover. */
+    c->job.has_rules = !has_hook(c);
+    c->forward_ticks = FORWARD_TICKS;
     start_job(c);
     return c;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/address/packet.h"
 
+#include <stdio.h>
 #include <string.h>
 
 enum { ARP_OPERATION = 7, ARP_SENDER_MAC = 8, ARP_TARGET_IP = 24, ARP_BYTES = 28 };
@@ -11,6 +12,15 @@ enum { ND_SOURCE_MAC = 1, ND_TARGET_MAC = 2, ND_OVERRIDE = 0x20 };
 
 /* Ethernet, IPv4, the lengths of their addresses, and the high byte of the operation. */
 static const uint8_t arp_header[ARP_OPERATION] = { 0, 1, 8, 0, 6, 4, 0 };
+
+struct address_mac_text address_mac_text(struct address_mac mac)
+{
+    struct address_mac_text text;
+
+    (void)snprintf(text.s, sizeof(text.s), "%02x:%02x:%02x:%02x:%02x:%02x", mac.b[0], mac.b[1],
+                   mac.b[2], mac.b[3], mac.b[4], mac.b[5]);
+    return text;
+}
 
 size_t address_packet_build(enum address_packet kind, struct sw_ip ip, struct address_mac mac,
                             uint8_t out[ADDRESS_PACKET_MAX])

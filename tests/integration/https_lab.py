@@ -103,8 +103,8 @@ class Https:
             thread.join()
 
     @contextlib.contextmanager
-    def no_lost_request(self, url, node=1):
+    def no_lost_request(self, url, node=1, pause=0.02):
         """Each request must get status 200."""
-        with self.requests(url, node) as results:
+        with self.requests(url, node, pause) as results:
             yield
         assert list(results) == [200], results

@@ -172,6 +172,59 @@ def test_planned_move_and_restart_of_swarmd_lose_no_connect(lab):
     swarm(lab, "node", "update", "--availability", "active", "node2")
 
 
+def connect(lab, address):
+    with Netns(name=f"swl-{lab.name}-client"):
+        return socket.create_connection((address, PORT), 5)
+
+
+def is_served(connection):
+    with connection:
+        connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        return connection.recv(100).startswith(b"HTTP/")
+
+
+def handover_tables(lab, node):
+    return subprocess.check_output(["ip", "netns", "exec", f"swl-{lab.name}-{node}", "nft", "list", "tables", "netdev"],
+                                   text=True, timeout=30).count("swarm_handover_")
+
+
+def move(lab, node):
+    for address in BOTH:
+        swarm(lab, "address", "move", address, f"node{node}")
+    wait_held(lab, node)
+
+
+@pytest.mark.slow
+def test_open_connections_are_forwarded_after_a_planned_move_but_not_after_a_failover(lab):
+    add_on_node2(lab)
+    time.sleep(1)  # until the standby has probed
+    connections = [connect(lab, address) for address in BOTH]
+    move(lab, 3)
+    connections += [connect(lab, address) for address in BOTH]
+    assert all(map(is_served, connections))
+    with unplugged(lab, 3):
+        wait_for("the standby", lambda: all(answers(lab, address) for address in BOTH))
+        assert handover_tables(lab, 2) == 0
+    wait_held(lab, 2)
+    wait_for("the former holder to delete its rules", lambda: handover_tables(lab, 3) == 0)
+
+
+@pytest.mark.slow
+def test_forwarding_to_the_previous_holder_survives_a_restart_of_swarmd_and_then_ends(lab):
+    add_on_node2(lab)
+    time.sleep(1)  # until the standby has probed
+    early, late = connect(lab, V4), connect(lab, V4)
+    move(lab, 3)
+    stop_swarmd(lab, 3)
+    lab.run("start", 3)
+    assert is_served(early)
+    time.sleep(41)
+    with pytest.raises((ConnectionResetError, TimeoutError)):
+        is_served(late)
+    wait_for("the removal of the rules", lambda: handover_tables(lab, 3) == 0)
+    wait_held(lab, 3)
+
+
 @pytest.mark.slow
 def test_clients_return_to_a_holder_that_cannot_release_the_address(lab):
     """Without swarmd, node 2 neither releases the address nor announces it again."""

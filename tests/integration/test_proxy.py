@@ -224,14 +224,28 @@ def test_drained_holder_serves_its_address_without_a_proxy_until_it_has_moved(ht
 
 
 @slow
-def test_draining_the_holder_of_an_address_breaks_only_the_open_connection(https, lab):
+def test_draining_the_holder_of_an_address_loses_no_request(https, lab):
     with floating_address_on_node2(https, V4) as client:
-        with client.requests("app.test", pause=0) as results:
+        with client.no_lost_request("app.test", pause=0):
             drain_node2(https)
-        assert holders(lab, V4) in ([1], [3])
-    # The next holder resets the connection that is open at the moment of the move.
-    assert results.pop(200) and results.total() <= 1, results
-    assert all(str(r).startswith(("ConnectionReset", "BrokenPipe", "SSL", "RemoteDisc")) for r in results), results
+            wait_for("the move", lambda: holders(lab, V4) in ([1], [3]))
+
+
+@slow
+def test_moving_an_address_loses_no_slow_request_on_kept_connections(https, lab):
+    """Node 2 has the proxy of the first connections. Node 3 has none, so its mesh passes them to another node."""
+    with floating_address_on_node2(https, V4) as client:
+        with posting(client):
+            time.sleep(1)
+            drain_node2(https)
+            wait_for("the move", lambda: holders(lab, V4) in ([1], [3]))
+            time.sleep(1)
+        https.swarm("address", "move", V4, "node3")
+        with posting(client):
+            time.sleep(1)
+            https.swarm("address", "move", V4, "node1")
+            time.sleep(2)
+        assert holders(lab, V4) == [1]
 
 
 @slow

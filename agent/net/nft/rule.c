@@ -324,6 +324,20 @@ static void set_update(struct nft_parser *p, uint32_t op)
     nft_expect(p, "}");
 }
 
+/* The operand is the index of the interface that sends the frame. */
+static void forward(struct nft_parser *p, uint32_t attr)
+{
+    const struct nft_tuple wanted = nft_tuple(nft_type(TYPE_IFACE_INDEX));
+    struct nft_tuple type = wanted;
+    struct nft_insn insn;
+
+    if (!accept_operand(p, &type) || !nft_tuple_equal(&type, &wanted))
+        nft_fail(p, "fwd needs an expression for the index of an interface");
+    insn = nft_insn_begin(&p->exprs, "fwd");
+    nft_put_u32(&p->exprs, (uint16_t)attr, nft_register(0));
+    nft_insn_end(&p->exprs, insn);
+}
+
 /* The first row that matches is used. */
 static const struct statement {
     const char *keywords;
@@ -343,6 +357,8 @@ static const struct statement {
     { "limit rate", NULL, limit, NFTA_LIST_ELEM, false },
     { "add @", NULL, set_update, NFT_DYNSET_OP_ADD, false },
     { "update @", NULL, set_update, NFT_DYNSET_OP_UPDATE, false },
+    { "delete @", NULL, set_update, NFT_DYNSET_OP_DELETE, false },
+    { "fwd to", NULL, forward, NFTA_FWD_SREG_DEV, true },
 };
 
 static void emit_verdict(struct sw_buf *b, const struct nft_verdict *verdict)

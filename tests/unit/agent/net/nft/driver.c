@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "agent/address/handover.h"
 #include "agent/net/kernel/kern_priv.h"
 #include "agent/net/kernel/proxy.h"
 #include "agent/net/netlink/nft.h"
@@ -238,6 +239,20 @@ static void https_proxy(struct fixture *f, const char *container)
     check(f, kern_nft(k, k->nft, &b, &f->err));
 }
 
+static void floating_address(struct fixture *f, const char *address)
+{
+    const struct address_interface interface = { .name = "u0", .mac = { { 2, 0, 0, 0, 0, 1 } } };
+    const struct address_mac previous = { { 2, 0, 0, 0, 0, 2 } };
+    struct sw_ip ip;
+
+    assert_true(sw_ip_parse(address, &ip));
+    (void)lab_in(&f->lab, 0);
+    check(f, address_handover_start(ip, &interface, previous, &f->err));
+    (void)lab_in(&f->lab, 0);
+    address_handover_stop(ip);
+    lab_out(&f->lab);
+}
+
 static void generate_all_rules(void **state)
 {
     struct fixture *f = *state;
@@ -264,6 +279,8 @@ static void generate_all_rules(void **state)
     kern_detach(lab_in(&f->lab, 0), (const char *[]){ "c0", "standalone", "routed" }, 3);
     check(f, kern_remove(lab_in(&f->lab, 0), NET, &f->err));
     check(f, kern_remove(lab_in(&f->lab, 0), 102, &f->err));
+    floating_address(f, "192.0.2.10");
+    floating_address(f, "2001:db8::10");
     user_namespace(f);
     check(f, net_probe(&f->err));
 }

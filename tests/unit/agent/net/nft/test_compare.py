@@ -60,7 +60,7 @@ class Namespace:
         """The instructions of all rules, followed by the listing."""
         text = self.ruleset("--debug=netlink")
         # Elements are compared in the listing, where their order does not depend on a hash.
-        text = re.sub(r"\telement .*", "", text)
+        text = re.sub(r"\telement .*| expires \w+", "", text)
         text = re.sub(r"(?<=elements = \{)(.*?)(?=\}\n)",
                       lambda m: ", ".join(sorted(e.strip() for e in m[1].split(","))), text, flags=re.S)
         # nft 1.1 uses one instruction for a range.
