@@ -234,6 +234,8 @@ static struct replica_facts facts_of(const struct volume_copy *c, const struct d
 
     return (struct replica_facts){
         .accepted = r->order != NULL ? r->order->config->epoch : 0,
+        .promoted_ns = r->order != NULL ? r->order->config->promoted_ns : 0,
+        .confirmed_ns = r->order != NULL ? r->order->config->confirmed_ns : 0,
         .created = r->created,
         .paired = r->paired,
         .formatted = r->formatted,

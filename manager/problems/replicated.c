@@ -3,9 +3,11 @@
 
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/rules/task_status.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/waits.h"
+#include "manager/volume/record.h"
 #include "manager/volume/replicated/record.h"
 
 #define FAILOVER_MS 15000 /* a failover or a short resynchronization needs nobody */
@@ -15,6 +17,20 @@ static bool is_planned(const char *reason)
 {
     return strncmp(reason, SW_TASK_REPLICA_PLANNED, strlen(SW_TASK_REPLICA_PLANNED)) == 0 &&
            strchr(reason, ';') == NULL;
+}
+
+static void add_conflict(struct resource_search *s, const char *name,
+                         const Swarm__V1__ReplicatedVolume *record)
+{
+    const struct view_node *n = view_node(s->view, record->diverged_node);
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    if (n == NULL)
+        return;
+    text = sw_asprintf(
+        "the copy on %s may have writes that %s lacks: choose one with \"swarm volume promote\"",
+        volume_node_name(n), record->primary_hostname);
+    resource_problem_add(s, "conflict", name, state_ms(record->diverged_ns), text);
 }
 
 void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
@@ -33,6 +49,7 @@ void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
         resource_problem_add(s, "degraded", r->name, degraded_ms, record->degraded);
     if (blocked_ms != 0 && resource_problem_is_due(s, blocked_ms + FAILOVER_MS))
         resource_problem_add(s, "unmoved", r->name, blocked_ms, record->move_error);
+    add_conflict(s, r->name, record);
     if (record->nearly_full_ns != 0)
         resource_problem_add(s, "full", r->name, state_ms(record->nearly_full_ns),
                              "enlarge it with \"swarm volume resize\"");

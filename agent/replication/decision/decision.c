@@ -3,6 +3,8 @@
  * manager/volume/replicated/README.md. */
 #include "agent/replication/decision/decision.h"
 
+#include "proto/replica_config.h"
+
 #define STATE(x)  SWARM__V1__REPLICA_CONFIG__STATE__##x
 #define STATUS(x) SWARM__V1__REPLICA_REPORT__STATUS__##x
 
@@ -271,7 +273,11 @@ static struct replica_decision follow_order(const Swarm__V1__ReplicaOrder *o,
 {
     Swarm__V1__ReplicaConfig__State state = o->config->state;
 
-    if (o->hold || o->config->epoch < f->accepted) /* rules 9 and 1 */
+    if (o->hold) /* rule 9 */
+        return run(REPLICA_WAIT);
+    if (replica_has_diverged(f->promoted_ns, f->confirmed_ns, o->config)) /* rule 12 */
+        return give_up(f);
+    if (o->config->epoch < f->accepted) /* rule 1 */
         return run(REPLICA_WAIT);
     if (state == STATE(REMOVING))
         return delete_copy(f);

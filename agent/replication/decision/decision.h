@@ -29,11 +29,13 @@ enum replica_link {
 
 struct replica_facts {
     /* Stored durably with the copy. All are 0 after REPLICA_DELETE. */
-    uint64_t accepted;   /* the epoch of the stored order */
-    uint64_t created;    /* the epoch in which REPLICA_CREATE finished */
-    uint64_t paired;     /* see REPLICA_CONNECT */
-    bool formatted;      /* REPLICA_FORMAT has finished */
-    uint64_t copied_out; /* the ReplicaOrder.to_local for which REPLICA_COPY_OUT has finished */
+    uint64_t accepted;     /* the epoch of the stored order */
+    uint64_t promoted_ns;  /* of the stored order */
+    uint64_t confirmed_ns; /* likewise */
+    uint64_t created;      /* the epoch in which REPLICA_CREATE finished */
+    uint64_t paired;       /* see REPLICA_CONNECT */
+    bool formatted;        /* REPLICA_FORMAT has finished */
+    uint64_t copied_out;   /* the ReplicaOrder.to_local for which REPLICA_COPY_OUT has finished */
 
     /* Stored in /run, and cleared before REPLICA_UP. */
     uint64_t connection; /* see REPLICA_CONNECT */

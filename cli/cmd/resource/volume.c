@@ -210,7 +210,9 @@ const struct command cmd_volume[] = {
     { .name = "promote",
       .usage = "[OPTIONS] NODE/VOLUME",
       .summary = "Use a copy of a replicated volume that may not be current",
-      .more = "Use it only if the other copy is gone for good. If that returns, it is overwritten.",
+      .more =
+          "Use it only if the other copy is gone for good, or to choose between diverged copies.\n"
+          "The other copy is overwritten.",
       .options = volume_promote_options,
       .min = 1,
       .max = 1,

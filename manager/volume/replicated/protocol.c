@@ -2,12 +2,26 @@
  * protocol.c - one function for each state. Each returns true if it has changed the configuration. */
 #include "manager/volume/replicated/protocol.h"
 
+#include "proto/replica_config.h"
+
+/* A diverged copy may have the same epoch by coincidence. */
+static bool has_stored(const Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaReport *report)
+{
+    return report != NULL && report->accepted->epoch == c->epoch &&
+           report->accepted->promoted_ns == c->promoted_ns;
+}
+
+bool replica_is_diverged(const Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaReport *report)
+{
+    return report != NULL &&
+           replica_has_diverged(report->accepted->promoted_ns, report->accepted->confirmed_ns, c);
+}
+
 Swarm__V1__ReplicaReport__Status replica_status(const Swarm__V1__ReplicaConfig *c,
                                                 const Swarm__V1__ReplicaReport *report)
 {
     /* Rule 1: of two requests in one epoch, only the first is granted. */
-    return report != NULL && report->accepted->epoch == c->epoch ? report->status
-                                                                 : REPLICA_STATUS(WORKING);
+    return has_stored(c, report) ? report->status : REPLICA_STATUS(WORKING);
 }
 
 static bool enter(Swarm__V1__ReplicaConfig *c, Swarm__V1__ReplicaConfig__State state)
@@ -148,7 +162,7 @@ bool replica_advance(Swarm__V1__ReplicaConfig *c, const struct replica_input *in
         [REPLICA_STATE(RECOVERING)] = recovering,
     };
 
-    if (c->hold_standby && in->primary != NULL && in->primary->accepted->epoch == c->epoch) {
+    if (c->hold_standby && has_stored(c, in->primary)) {
         c->hold_standby = false;
         c->epoch++;
         return true;
@@ -162,7 +176,9 @@ bool replica_catch_up(Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaRepor
 {
     ProtobufCMessage base = c->base;
 
-    if (report->accepted->epoch <= c->epoch)
+    /* Rule 12: a higher epoch is not newer if @c has diverged from it. */
+    if (report->accepted->epoch <= c->epoch ||
+        replica_has_diverged(c->promoted_ns, c->confirmed_ns, report->accepted))
         return false;
     *c = *report->accepted;
     c->base = base;

@@ -34,6 +34,9 @@ struct replica_input {
 Swarm__V1__ReplicaReport__Status replica_status(const Swarm__V1__ReplicaConfig *c,
                                                 const Swarm__V1__ReplicaReport *report);
 
+/** replica_is_diverged() - true if the copy in @report (may be NULL) refuses @c because of rule 12. */
+bool replica_is_diverged(const Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaReport *report);
+
 /** replica_advance() - make at most one transition. Return: true if @c has changed. */
 bool replica_advance(Swarm__V1__ReplicaConfig *c, const struct replica_input *in);
 

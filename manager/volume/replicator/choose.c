@@ -90,6 +90,8 @@ int choose_check(const struct review *w, uint64_t node, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION, "the node was removed");
     if (why != NULL)
         return sw_err_set(err, SW_E_PRECONDITION, "%s %s", volume_node_name(n), why);
+    if (replica_is_diverged(w->record->config, replicator_copy(w->r, node, w->record->id)))
+        return sw_err_set(err, SW_E_PRECONDITION, "%s has a diverged copy", volume_node_name(n));
     if (replicated_volume_is_member(w->record, node))
         return 0;
     if (reports == NULL)

@@ -16,6 +16,7 @@ struct side {
     const Swarm__V1__ReplicaReport *copy;
     Swarm__V1__ReplicaReport__Status status;
     bool has_reported;
+    bool is_diverged;
 };
 
 static const char *hostname_of(const struct view *v, const Swarm__V1__ReplicatedVolume *before,
@@ -41,9 +42,12 @@ static struct side side_of(const struct review *w, uint64_t node, const char *ho
 {
     const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, w->record->id);
 
-    return (struct side){ hostname, view_node(w->r->view, node), copy,
+    return (struct side){ hostname,
+                          view_node(w->r->view, node),
+                          copy,
                           replica_status(w->record->config, copy),
-                          replicator_reports(w->r, node) != NULL };
+                          replicator_reports(w->r, node) != NULL,
+                          replica_is_diverged(w->record->config, copy) };
 }
 
 /* Return: true if something is wrong with @s, which is then appended to @out. */
@@ -56,6 +60,8 @@ static bool add_fault(const struct side *s, struct sw_buf *out)
     if (volume_node_is_down(s->node))
         sw_buf_printf(out, "%s%s %s", separator, s->hostname,
                       s->node != NULL ? "is down" : "was removed");
+    else if (s->is_diverged)
+        sw_buf_printf(out, "%s%s has a diverged copy", separator, s->hostname);
     else if (s->status == REPLICA_STATUS(UNUSABLE))
         sw_buf_printf(out, "%sthe copy on %s is missing or incomplete", separator, s->hostname);
     else if (s->status == REPLICA_STATUS(DETACHED))
@@ -133,6 +139,21 @@ static void set_since(const struct review *w, uint64_t *since_ns, bool condition
         *since_ns = (uint64_t)w->r->now_ns;
 }
 
+static uint64_t find_diverged(const struct review *w)
+{
+    const Swarm__V1__ReplicatedVolume *record = w->record;
+    uint64_t node = record->diverged_node;
+
+    /* A new leader keeps what its predecessor knew until that node has reported. */
+    if (view_node(w->r->view, node) != NULL && replicator_reports(w->r, node) == NULL)
+        return node;
+    for (size_t it = 0; sw_map_next_key(&w->r->reports, &it, &node) != NULL;) {
+        if (replica_is_diverged(record->config, replicator_copy(w->r, node, record->id)))
+            return node;
+    }
+    return 0;
+}
+
 void describe_volume(struct review *w)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
@@ -152,6 +173,8 @@ void describe_volume(struct review *w)
     set_since(w, &record->drain_blocked_ns,
               moving_volume_is_drained(primary.node) && !volume_node_is_down(primary.node) &&
                   record->move_to == 0);
+    record->diverged_node = find_diverged(w);
+    set_since(w, &record->diverged_ns, record->diverged_node != 0);
     set_since(w, &record->degraded_ns, text.len > 0);
     set_since(w, &record->unavailable_ns, record->unavailable[0] != '\0' || record->frozen);
     if (copy != NULL && copy->total_bytes != 0)

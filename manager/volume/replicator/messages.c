@@ -130,6 +130,7 @@ static bool is_valid(const Swarm__V1__ReplicaReport *copy)
            replicated_volume_check_name(copy->name, &err) == 0 &&
            copy->image_bytes <= REPLICATED_MAX_BYTES && copy->total_bytes <= REPLICATED_MAX_BYTES &&
            copy->used_bytes <= REPLICATED_MAX_BYTES && c != NULL && c->epoch < INT64_MAX &&
+           c->promoted_ns <= c->confirmed_ns && c->confirmed_ns < INT64_MAX &&
            c->state > REPLICA_STATE(PENDING) && c->state < REPLICA_STATE(REMOVING) &&
            c->primary != 0 && c->primary != c->standby;
 }

@@ -135,7 +135,7 @@ static int remove_volume(struct operation *op, struct sw_err *err)
     return 0;
 }
 
-/* Such a standby does not hold up a resize. It grows when it returns, or is replaced. */
+/* A lost standby does not delay a resize. Its image grows when it returns, or it is replaced. */
 static bool standby_is_lost(const struct operation *op)
 {
     const Swarm__V1__ReplicaConfig *c = op->w.record->config;
@@ -206,6 +206,34 @@ static bool primary_works(const struct operation *op)
              choose_is_ready(op->view, record->config->primary)));
 }
 
+/* Return: true if the promotion of @copy chooses between the primary's copy and a diverged one. */
+static bool resolves_divergence(const struct operation *op, const Swarm__V1__ReplicaReport *copy)
+{
+    const Swarm__V1__ReplicatedVolume *record = op->w.record;
+
+    return replica_is_diverged(record->config, copy) ||
+           (record->diverged_node != 0 && op->q->node == record->config->primary);
+}
+
+/* Every copy that is reported must accept the promotion, even if a former leader's clock was ahead. */
+static void supersede_copies(const struct replicator *r, Swarm__V1__ReplicatedVolume *record)
+{
+    Swarm__V1__ReplicaConfig *c = record->config;
+    uint64_t node;
+
+    for (size_t it = 0; sw_map_next_key(&r->reports, &it, &node) != NULL;) {
+        const Swarm__V1__ReplicaReport *copy = replicator_copy(r, node, record->id);
+
+        if (copy != NULL) {
+            c->epoch = SW_MAX(c->epoch, copy->accepted->epoch);
+            c->confirmed_ns = SW_MAX(c->confirmed_ns, copy->accepted->confirmed_ns);
+        }
+    }
+    c->confirmed_ns = SW_MAX(c->confirmed_ns + 1, (uint64_t)r->now_ns);
+    c->promoted_ns = c->confirmed_ns;
+    record->diverged_node = record->diverged_ns = 0;
+}
+
 static int promote(struct operation *op, struct sw_err *err)
 {
     Swarm__V1__ReplicatedVolume *record = op->w.record;
@@ -215,7 +243,7 @@ static int promote(struct operation *op, struct sw_err *err)
     if (!choose_is_ready(op->view, op->q->node))
         return sw_err_set(err, SW_E_PRECONDITION, "the node of the copy to promote is down");
     hostname = volume_node_name(view_node(op->view, op->q->node));
-    if (primary_works(op))
+    if (primary_works(op) && !resolves_divergence(op, copy))
         return sw_err_set(err, SW_E_CONFLICT,
                           "the current copy of volume %s is available on %s: use \"volume move\"",
                           op->name, record->primary_hostname);
@@ -226,7 +254,7 @@ static int promote(struct operation *op, struct sw_err *err)
                           "the copy on %s is only partly synchronized, and has no usable file "
                           "system: restore a backup instead",
                           hostname);
-    record->config->epoch = SW_MAX(record->config->epoch, copy->accepted->epoch);
+    supersede_copies(op->w.r, record);
     if (op->q->node != record->config->primary)
         replicated_volume_note_failover(record, record->config->primary);
     replica_force(record->config, op->q->node);

@@ -129,6 +129,7 @@ void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume
     removed->port = record->port;
     removed->config->state = REPLICA_STATE(REMOVING);
     removed->config->epoch = INT64_MAX;
+    removed->config->promoted_ns = INT64_MAX; /* diverged copies are deleted too */
     for (size_t i = 0; i < record->n_former; i++)
         key_set_add(&removed->former, &removed->n_former, record->former[i]);
     add_former(removed, record->config);
@@ -170,7 +171,7 @@ static void adopt_orphan(struct review *w)
     if (holds_is_held(w->r->view, HOLD_TASKS))
         return;
     pb_set_string(&w->record->id, orphan->id);
-    w->record->config->epoch = 0;
+    w->record->config->epoch = w->record->config->confirmed_ns = 0;
     w->record->size_bytes = orphan->image_bytes;
     w->record->restored_ns = UNCONFIRMED;
 }
@@ -281,6 +282,7 @@ static void confirm(struct review *w)
                                  .standby = report_in_role(w, c->standby) };
     if (!replica_confirm(c, &in, c->state <= REPLICA_STATE(CREATING) && plan_all_reported(w)))
         return;
+    c->confirmed_ns = SW_MAX(c->confirmed_ns + 1, (uint64_t)w->r->now_ns);
     record->restored_ns = view_cluster(w->r->view)->restored_ns;
     record->move_to = 0;
     /* The conversion may have been canceled since, and its local volume be out of date. */

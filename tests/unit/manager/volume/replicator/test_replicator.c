@@ -968,6 +968,121 @@ static void standby_gets_no_epoch_that_the_next_restore_would_miss(void **state)
     assert_int_equal(runs_on(db), 0);
 }
 
+/* The model knows only one history, so a test says which copy the tasks may use. */
+static void accept_data_of(int node)
+{
+    w.volumes[0].drbd.files[node].complete = true;
+}
+
+/* n1 is promoted and takes writes, and is switched off. Then the record from before is restored, and n0
+ * takes writes. n2 stays off. Return: that record, for pb_free(). */
+static Swarm__V1__ReplicatedVolume *restore_from_before_a_promotion(uint64_t db)
+{
+    Swarm__V1__ReplicatedVolume *backup;
+
+    world_power(&w, 2, false);
+    power(1, false, 3);
+    assert_volume("data", "single n0 n1");
+    backup = pb_clone(record("data"));
+    power(0, false, 3);
+    power(1, true, 3);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
+    accept_data_of(1);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 1);
+    world_power(&w, 1, false);
+    world_restore(&w, "data", backup);
+    accept_data_of(0);
+    power(0, true, 15);
+    assert_int_equal(runs_on(db), 0);
+    return backup;
+}
+
+static void assert_copy_is_kept(int node, unsigned seconds)
+{
+    const struct drbd_files before = w.volumes[0].drbd.files[node];
+
+    power(node, true, seconds);
+    assert_true(has_files(node));
+    assert_int_equal(w.volumes[0].drbd.files[node].paired, before.paired);
+    assert_int_equal(w.volumes[0].drbd.files[node].accepted.epoch, before.accepted.epoch);
+    assert_false(w.volumes[0].drbd.kernel[node].up);
+}
+
+static void promoted_copy_is_kept_after_a_restore_until_the_primary_is_chosen(void **state)
+{
+    uint64_t db = deploy_db();
+    uint64_t index;
+
+    (void)state;
+    pb_free(restore_from_before_a_promotion(db));
+    assert_copy_is_kept(1, 30);
+    assert_contains(record("data")->degraded, "n1 has a diverged copy");
+    world_power(&w, 2, true);
+    assert_copy_is_kept(1, 700);
+    assert_volume("data", "protected n0 n2");
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 1, 0), SW_E_PRECONDITION);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 2, 0), SW_E_CONFLICT);
+    index = w.m.index;
+    world_new_leader(&w);
+    world_run(&w, 30);
+    assert_int_equal(w.m.index, index);
+    assert_string_equal(problem_kinds(), "conflict");
+
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 0, 0), 0);
+    world_run(&w, 30);
+    assert_volume("data", "protected n0 n2");
+    assert_int_equal(runs_on(db), 0);
+    assert_false(has_files(1));
+    assert_string_equal(problem_kinds(), "");
+}
+
+static void diverged_copy_can_be_promoted_while_the_primary_works(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    pb_free(restore_from_before_a_promotion(db));
+    assert_copy_is_kept(1, 10);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
+    w.volumes[0].drbd.kernel[0].in_use = false;
+    accept_data_of(1);
+    world_run(&w, 30);
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(runs_on(db), 1);
+    assert_string_equal(problem_kinds(), "");
+}
+
+static void second_restore_that_finds_the_promoted_copy_keeps_the_other(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ReplicatedVolume *backup = restore_from_before_a_promotion(db);
+
+    (void)state;
+    world_power(&w, 0, false);
+    world_restore(&w, "data", backup);
+    accept_data_of(1);
+    power(1, true, 15);
+    assert_int_equal(runs_on(db), 1);
+    assert_copy_is_kept(0, 30);
+    assert_contains(record("data")->degraded, "n0 has a diverged copy");
+}
+
+static void removal_of_the_volume_deletes_a_diverged_copy(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    pb_free(restore_from_before_a_promotion(db));
+    assert_copy_is_kept(1, 10);
+    model_delete(&w.m, db);
+    world_run(&w, 10);
+    assert_int_equal(request(REPLICATOR_REMOVE, "data", -1, 0), 0);
+    world_run(&w, 10);
+    assert_false(has_files(1));
+}
+
 static void restored_move_of_one_volume_causes_no_writes_for_another(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = NULL;
@@ -1320,6 +1435,10 @@ int main(void)
         TEST(visualizer_gets_both_nodes_and_the_state),
         TEST(restored_record_waits_for_the_node_that_took_over),
         TEST(standby_gets_no_epoch_that_the_next_restore_would_miss),
+        TEST(promoted_copy_is_kept_after_a_restore_until_the_primary_is_chosen),
+        TEST(diverged_copy_can_be_promoted_while_the_primary_works),
+        TEST(second_restore_that_finds_the_promoted_copy_keeps_the_other),
+        TEST(removal_of_the_volume_deletes_a_diverged_copy),
         TEST(restored_move_of_one_volume_causes_no_writes_for_another),
         TEST(volume_that_the_backup_lacks_is_adopted),
         TEST(mount_without_the_driver_waits_for_a_volume_that_the_backup_lacks),

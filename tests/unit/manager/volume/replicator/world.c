@@ -231,6 +231,8 @@ static struct replica_decision decide(const struct world *w, int n, const struct
 
     f.file_system_bytes = v->file_system_bytes;
     f.copied_out = v->copied_out;
+    f.promoted_ns = f.accepted != 0 ? v->promoted_ns[n] : 0;
+    f.confirmed_ns = f.accepted != 0 ? v->confirmed_ns[n] : 0;
     return replica_decide(order_of(w, n, v), &f);
 }
 
@@ -262,6 +264,10 @@ static void run_step(struct world *w, int n, struct world_volume *v)
     if (!is_failing(w, n, v, d.step))
         drbd_run(&v->drbd, n, &d, o,
                  o != NULL ? world_index(w, o->config->primary + o->config->standby - o->node) : 0);
+    if (o != NULL && d.step == REPLICA_ACCEPT && !is_failing(w, n, v, d.step)) {
+        v->promoted_ns[n] = o->config->promoted_ns;
+        v->confirmed_ns[n] = o->config->confirmed_ns;
+    }
     if (w->nodes[n].disk_full)
         v->drbd.files[n].size_mib = SW_MIN(v->drbd.files[n].size_mib, size_mib);
     if (o != NULL && (d.step == REPLICA_FORMAT ||
@@ -291,6 +297,8 @@ static void send_reports(struct world *w, int n)
         Swarm__V1__ReplicaReport r = SWARM__V1__REPLICA_REPORT__INIT;
         const struct replica_facts f = drbd_facts(&v->drbd, n);
 
+        accepted.promoted_ns = v->promoted_ns[n];
+        accepted.confirmed_ns = v->confirmed_ns[n];
         r.id = v->id;
         r.name = v->name;
         r.accepted = &accepted;

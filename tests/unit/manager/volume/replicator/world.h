@@ -17,6 +17,8 @@ struct world_volume {
     uint64_t file_system_bytes;
     uint64_t copied_out;
     bool cannot_attach[DRBD_NODES];
+    uint64_t promoted_ns[DRBD_NODES]; /* of the stored order; the model of DRBD omits both */
+    uint64_t confirmed_ns[DRBD_NODES];
 };
 
 struct world_node {
