@@ -7,7 +7,7 @@
  * repeated after a lost reply does not undo what has been written since.
  *
  * Replicated volumes are replaced one after the other. If the commit then fails, they get their former files
- * back before the users start, so that the volumes are not of different times. */
+ * back before the users start, so that the users never see a partly restored group. */
 #include <assert.h>
 #include <string.h>
 
