@@ -67,6 +67,20 @@ def enlarge(c):
     c.compare_copies("files")
 
 
+def enlarge_with_one_copy(c):
+    primary, standby = c.wait_state("files")
+    standby.sh("systemctl stop swarm-node", 120)
+    c.wait_state("files", "single")
+    before = c.volume("files")["Capacity"]
+    c.swarm("volume", "resize", "files", "64M")
+    wait_for("the new size", lambda: c.volume("files")["Capacity"] > before + (12 << 20))
+    # A little data behind a file that fills the former size.
+    in_task(primary, f"fallocate -l {before} large && yes | head -c 2000000 >text && sync text")
+    standby.sh("systemctl start swarmd", 120)
+    c.compare_copies("files")
+    in_task(primary, "rm -f large text")
+
+
 def move_and_drain(c):
     primary, standby = c.wait_state("files")
     c.swarm("volume", "move", "files", standby.name)
@@ -134,8 +148,8 @@ def purge(c):
     same(primary.run("grep cs: /proc/drbd; grep drbd /proc/mounts; losetup; iptables -S | grep -F 127.82")[1], "")
 
 
-STEPS = (convert_to_replicated, connection_is_private, enlarge, move_and_drain, export_and_import, back_up_and_restore,
-         mount_without_swarm, promote_the_stale_copy, convert_to_local, purge)
+STEPS = (convert_to_replicated, connection_is_private, enlarge, enlarge_with_one_copy, move_and_drain,
+         export_and_import, back_up_and_restore, mount_without_swarm, promote_the_stale_copy, convert_to_local, purge)
 
 
 def case(machines):
