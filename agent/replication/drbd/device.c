@@ -181,14 +181,14 @@ int drbd_down(const struct drbd_device *d, struct sw_err *err)
     return run(d, PROGRAM_ARGS("drbdsetup", "down", d->resource), err);
 }
 
-/* The new part of both images contains zeros, so it needs no resynchronization. */
+/* The new part of both images contains zeros, so it needs no resynchronization. DRBD accepts
+ * --assume-clean only while it is connected. */
 int drbd_resize(const struct drbd_device *d, bool alone, struct sw_err *err)
 {
     const struct word minor = minor_of(d);
+    const char *option = alone ? "--assume-peer-has-space" : "--assume-clean";
 
-    return program_run(PROGRAM_ARGS("drbdsetup", "resize", minor.s, "--assume-clean",
-                                    alone ? "--assume-peer-has-space" : NULL),
-                       -1, COMMAND_S, 0, err);
+    return program_run(PROGRAM_ARGS("drbdsetup", "resize", minor.s, option), -1, COMMAND_S, 0, err);
 }
 
 /* ---- the connection ---- */
