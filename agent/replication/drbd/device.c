@@ -194,8 +194,9 @@ int drbd_resize(const struct drbd_device *d, bool alone, struct sw_err *err)
 /* ---- the connection ---- */
 
 /* A dead peer is noticed after 3 s of silence and a ping of 2 s. The timeouts are in tenths of a second.
- * DRBD also drops a peer that has not confirmed a write within seven times --timeout, including the time
- * in the send buffer. TCP would grow that to 4 MiB, which a congested link does not send in time. */
+ * DRBD also drops a peer that has not confirmed a write within --ko-count times --timeout. That includes
+ * the time in the send buffer, which TCP would grow to 4 MiB. The limit is 42 s, as by default, so a
+ * standby stays connected down to about 50 KB/s. */
 int drbd_connect(const struct drbd_device *d, const char *secret, bool discard, struct sw_err *err)
 {
     const struct word local = address_of(d, NET_REPLICATION_LOCAL);
@@ -205,7 +206,7 @@ int drbd_connect(const struct drbd_device *d, const char *secret, bool discard, 
     return run(d,
                PROGRAM_ARGS("drbdsetup", "connect", d->resource, local.s, remote.s, "--protocol=C",
                             "--timeout=25", "--ping-int=3", "--ping-timeout=20", "--connect-int=3",
-                            "--sndbuf-size=1M", "--cram-hmac-alg=sha256", option.s,
+                            "--ko-count=17", "--sndbuf-size=1M", "--cram-hmac-alg=sha256", option.s,
                             discard ? "--discard-my-data" : NULL),
                err);
 }
