@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""In two emulated VMs: the time of a failover, and PostgreSQL on a replicated volume, beside a local volume and DRBD set
-up by hand."""
+"""In two emulated VMs: the time of a failover, and PostgreSQL on a replicated volume, beside a local volume and DRBD
+set up by hand."""
 import re
 import statistics
 import sys
