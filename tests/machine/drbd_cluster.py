@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A swarm of three managers for the cases with replicated volumes.
 
-Two are VMs, because DRBD needs a kernel of its own. The third runs no tasks, and is a node of deploy/lab on this
-machine, so that it and the client commands need no emulation. The VMs are connected to the lab's switch."""
+Two are VMs, because DRBD needs a kernel of its own, and a case may add more. The third runs no tasks, and is a node of
+deploy/lab on this machine, so that it and the client commands need no emulation. The VMs are on the lab's switch."""
 import contextlib
 import json
 import os
