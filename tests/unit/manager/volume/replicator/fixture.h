@@ -14,9 +14,11 @@
 extern struct world w;
 extern struct sw_err request_err; /* of the last request() that failed */
 
+/** setup() - initialize `w` for one test. teardown() frees it. Return: always 0. */
 int setup(void **state);
 int teardown(void **state);
 
+/** add_mount() - append a mount of the volume @source. Return: the mount, which @s owns. */
 Swarm__V1__Mount *add_mount(Swarm__V1__Service *s, const char *source, bool replicated);
 /** service_with() - a service with one replica that mounts the replicated @volume. */
 Swarm__V1__Service *service_with(const char *name, const char *volume);
