@@ -218,7 +218,7 @@ def test_forwarding_to_the_previous_holder_survives_a_restart_of_swarmd_and_then
     stop_swarmd(lab, 3)
     lab.run("start", 3)
     assert is_served(early)
-    time.sleep(41)
+    time.sleep(41)  # the forwarding lasts 40 s (ADDRESS_HANDOVER_S)
     with pytest.raises((ConnectionResetError, TimeoutError)):
         is_served(late)
     wait_for("the removal of the rules", lambda: handover_tables(lab, 3) == 0)
