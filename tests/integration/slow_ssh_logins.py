@@ -48,9 +48,9 @@ def machines(tmp_path_factory):
         lab.sock = made.socket
         make_package(made.share / "current", built_version())
         made.trust(1)
-        with file(made, 2, ".ssh/config", SHARING), logins(made, 4):
+        with file(made, 2, ".ssh/config", SHARING), logins(made, 2):
             made.client(f"ssh ann@{HOST} true")
-            assert "denied" not in made.client(f"cd /mnt/share/current; swarm init ann@{HOST}")  # twice, for the group
+            assert "denied" not in made.client(f"cd /mnt/share/current; swarm init ann@{HOST}")
             assert made.client("swarm node ls --format '{{.Hostname}}'") == "node1\n"
             made.client(f"ssh -O exit ann@{HOST}")
         lab.images("busybox")
@@ -121,6 +121,16 @@ def test_persistent_connection_of_the_user_is_used_and_kept(machines, url):
 def test_port_forwardings_of_the_user_are_opened(machines, url):
     with file(machines, 2, ".ssh/config", "RemoteForward 5000 localhost:5000"), logins(machines, 1):
         assert "127.0.0.1:5000" in machines.client(f"swarm -H {url} run --rm --network host busybox:1 netstat -ltn")
+
+
+def test_login_is_repeated_for_a_new_group_if_sg_is_missing(machines):
+    machines.sh(1, "gpasswd -d ann swarm-users; mv /usr/bin/sg /usr/bin/sg.away")
+    try:
+        with file(machines, 2, ".ssh/config", SHARING), logins(machines, 2):
+            machines.client(f"ssh ann@{HOST} sudo gpasswd -a ann swarm-users")
+            assert "denied" not in machines.client(f"swarm -H {OURS} ps; ssh -O exit ann@{HOST}")
+    finally:
+        machines.sh(1, "mv /usr/bin/sg.away /usr/bin/sg")
 
 
 def test_client_needs_no_writable_directory(machines):

@@ -14,6 +14,7 @@
 #include "cli/base/text.h"
 #include "cli/client/hijack.h"
 #include "cli/client/mux.h"
+#include "cli/cmd/system/socket_group.h"
 #include "cli/cmd/system/system.h"
 #include "common/base/macro.h"
 
@@ -151,12 +152,18 @@ int system_run_dial(struct cli *cli, const struct args *args, struct sw_err *err
     struct hijack *h = NULL;
     struct client *c = NULL;
     int out = fcntl(STDOUT_FILENO, F_GETFL);
+    bool local;
     int r;
 
     (void)args;
-    if (cli_client(cli, &c, err) < 0 || hijack_dial(&h, c, err) < 0)
+    if (cli_client(cli, &c, err) < 0)
         return err->code;
-    if (text_prefix(cli->host, "unix://") && read_mux_request(h, &up)) {
+    local = text_prefix(cli->host, "unix://");
+    if (local)
+        socket_group_exec_dial(cli->host + strlen("unix://"));
+    if (hijack_dial(&h, c, err) < 0)
+        return err->code;
+    if (local && read_mux_request(h, &up)) {
         hijack_close(sw_steal(h));
         (void)dprintf(STDOUT_FILENO, MUX_RESPONSE);
     }

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/system/socket_group.h"
+
+#include <grp.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/client/ssh.h"
+
+static bool is_member(const struct group *group)
+{
+    const struct passwd *user = getpwuid(getuid());
+
+    for (char *const *name = group->gr_mem; user != NULL && *name != NULL; name++)
+        if (strcmp(*name, user->pw_name) == 0)
+            return true;
+    return false;
+}
+
+void socket_group_exec_dial(const char *path)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf command = SW_BUF_INIT;
+    const struct group *group;
+    char program[PATH_MAX];
+    struct stat st;
+
+    /* The last condition ends the recursion if the group does not help. */
+    if (access(path, W_OK) == 0 || stat(path, &st) < 0 || st.st_gid == getegid())
+        return;
+    /* sg would ask anybody else for the group's password. */
+    group = getgrgid(st.st_gid);
+    if (group == NULL || !is_member(group) || realpath("/proc/self/exe", program) == NULL)
+        return;
+    sw_buf_puts(&command, "exec ");
+    ssh_quote(&command, program);
+    sw_buf_puts(&command, " --host=unix://");
+    ssh_quote(&command, path);
+    sw_buf_puts(&command, " system dial-stdio");
+    if (!sw_buf_failed(&command))
+        (void)execlp("sg", "sg", group->gr_name, "-c", sw_buf_str(&command), (char *)NULL);
+}
