@@ -19,6 +19,7 @@ struct client;
 struct client_tls {
     bool on;          /* use TLS for tcp:// hosts */
     bool verify;      /* verify the daemon's certificate */
+    bool system_cas;  /* a default directory of the system's CAs is trusted beside @ca */
     const char *ca;   /* PEM file; NULL: the system's trusted CAs */
     const char *cert; /* PEM file of the client certificate, or NULL */
     const char *key;

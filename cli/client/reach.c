@@ -104,6 +104,9 @@ static void set_tls(const struct client *c)
 {
     if (c->tls.ca != NULL)
         curl_easy_setopt(c->curl, CURLOPT_CAINFO, c->tls.ca);
+    /* Debian's libcurl has a default CA directory as well, which CURLOPT_CAINFO does not replace. */
+    if (c->tls.ca != NULL && !c->tls.system_cas)
+        curl_easy_setopt(c->curl, CURLOPT_CAPATH, NULL);
     if (c->tls.cert != NULL)
         curl_easy_setopt(c->curl, CURLOPT_SSLCERT, c->tls.cert);
     if (c->tls.key != NULL)

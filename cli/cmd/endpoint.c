@@ -86,6 +86,9 @@ static void find_tls(struct cli *cli, const struct args *global)
     t->key = certificate(global, "tlskey", "key.pem");
     if (t->verify)
         t->ca = certificate(global, "tlscacert", "ca.pem");
+    /* https:// alone does not ask for a private CA, so a ca.pem may belong to another daemon. */
+    t->system_cas = https && !args_set(global, "tlscacert") && !args_set(global, "tlsverify") &&
+                    *variable("DOCKER_TLS_VERIFY") == '\0';
     if (t->verify && t->ca == NULL && !https) {
         SW_CLEANUP(sw_free_ptr) char *usual = config_path("ca.pem");
         const char *dir = variable("DOCKER_CERT_PATH");

@@ -18,6 +18,7 @@ STOCK = "/usr/bin/docker"
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                                               "../../build/bin")), "swarm")
 AT = "tcp://192.168.150.1:2376"
+HTTPS = AT.replace("tcp", "https")
 SSH = "ssh://ann@node1:2222"
 FAKE_SSH = """#!/bin/sh
 case "$*" in *"-l ann -p 2222 "*"-- node1 docker system dial-stdio") ;; *) echo "unexpected: $*" >&2; exit 255 ;; esac
@@ -161,6 +162,23 @@ def test_build(remote, tmp_path):
 def test_rejected_client_is_told_the_reason(docker, who, words):
     r = docker("ps", who=who)
     assert r.returncode != 0 and any(w in r.stderr for w in words), r.stderr
+
+
+@pytest.mark.parametrize("program, options, trusted", [
+    (STOCK, ["-H", AT, "--tlsverify"], False),
+    (SWARM, ["-H", AT, "--tlsverify"], False),
+    (SWARM, ["-H", HTTPS, "--tlscacert", "ca.pem"], False),
+    (SWARM, ["-H", HTTPS], True),
+], ids=["docker", "swarm", "https-with-ca", "https-alone"])
+def test_given_ca_replaces_those_of_the_system(lab, certs, tmp_path, program, options, trusted):
+    """The system trusts the daemon's CA, and the client's ca.pem is another one."""
+    (tmp_path / "ca-certificates.crt").write_bytes((certs / "ca/ca.pem").read_bytes())
+    openssl("rehash", tmp_path)
+    r = subprocess.run(["ip", "netns", "exec", f"swl-{lab.name}-client", "unshare", "--mount", "sh", "-ec",
+                        'mount --bind "$0" /etc/ssl/certs; exec "$@"', tmp_path, program, *options, "ps"],
+                       env={"PATH": os.environ["PATH"], "DOCKER_CONFIG": str(certs / "elsewhere")},
+                       cwd=certs / "elsewhere", capture_output=True, text=True, timeout=60)
+    assert (r.returncode == 0) == trusted and ("certificate" in r.stderr) != trusted, r.stderr
 
 
 def test_client_of_the_read_only_ca_gets_the_read_only_api(docker, lab):
