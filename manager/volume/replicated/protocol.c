@@ -83,12 +83,15 @@ static bool single(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
         return false;
     if (in->wanted_standby != c->standby) {
         c->standby = in->wanted_standby;
-        return enter(c, REPLICA_STATE(SINGLE));
+        (void)enter(c, REPLICA_STATE(SINGLE));
+        /* Rule 13: this node may have a copy from before the last promotion. */
+        c->accept_outdated = c->promoted_ns != 0;
+        return true;
     }
     if (in->standby_down || !in->may_pair ||
         replica_status(c, in->standby) != REPLICA_STATUS(READY))
         return false;
-    if (in->recreate_standby && c->recreate == 0) {
+    if ((in->recreate_standby || c->accept_outdated) && c->recreate == 0) { /* rule 13 */
         c->recreate = ++c->epoch;
         return true;
     }

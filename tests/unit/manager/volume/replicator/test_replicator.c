@@ -1083,6 +1083,101 @@ static void removal_of_the_volume_deletes_a_diverged_copy(void **state)
     assert_false(has_files(1));
 }
 
+static uint32_t created_epoch(int node)
+{
+    return w.volumes[0].drbd.files[node].created;
+}
+
+/* Promotes the diverged copy on @node while a task runs on n0. */
+static void promote_diverged(int node)
+{
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", node, 0), 0);
+    w.volumes[0].drbd.kernel[0].in_use = false;
+    accept_data_of(node);
+}
+
+/* The model of DRBD has no bitmaps, so these tests check that the images are new. */
+static void standby_is_recreated_once_the_promoted_copy_is_mounted(void **state)
+{
+    uint64_t db = deploy_db();
+    const uint32_t created = created_epoch(0);
+
+    (void)state;
+    pb_free(restore_from_before_a_promotion(db));
+    assert_copy_is_kept(1, 10);
+    w.volumes[0].cannot_attach[1] = true;
+    promote_diverged(1);
+    world_run(&w, 30);
+    assert_volume("data", "single n1 n0");
+    assert_int_equal(created_epoch(0), created);
+
+    w.volumes[0].cannot_attach[1] = false;
+    world_run(&w, 30);
+    assert_volume("data", "protected n1 n0");
+    assert_true(created_epoch(0) > created);
+}
+
+static void superseded_copy_is_kept_while_the_promoted_node_is_down(void **state)
+{
+    uint64_t db = deploy_db();
+    const uint32_t created = created_epoch(0);
+
+    (void)state;
+    pb_free(restore_from_before_a_promotion(db));
+    assert_copy_is_kept(1, 10);
+    world_power(&w, 0, false);
+    promote_diverged(1);
+    world_run(&w, 10);
+    assert_int_equal(runs_on(db), 1);
+    world_power(&w, 1, false);
+    power(0, true, 30);
+    assert_int_equal(created_epoch(0), created);
+}
+
+static void superseded_copy_is_recreated_when_it_becomes_the_standby_later(void **state)
+{
+    uint64_t db = deploy_db();
+    uint32_t created;
+
+    (void)state;
+    pb_free(restore_from_before_a_promotion(db));
+    world_power(&w, 2, true);
+    assert_copy_is_kept(1, 700);
+    assert_volume("data", "protected n0 n2");
+    created = created_epoch(2);
+    world_power(&w, 2, false);
+    promote_diverged(1);
+    world_run(&w, 30);
+    assert_volume("data", "protected n1 n0");
+
+    power(0, false, 10);
+    power(2, true, 610);
+    assert_volume("data", "protected n1 n2");
+    assert_true(created_epoch(2) > created);
+}
+
+static void failover_after_a_promotion_reuses_the_images(void **state)
+{
+    uint64_t db = deploy_db();
+    uint32_t created[2];
+
+    (void)state;
+    pb_free(restore_from_before_a_promotion(db));
+    assert_copy_is_kept(1, 10);
+    promote_diverged(1);
+    world_run(&w, 30);
+    created[0] = created_epoch(0);
+    created[1] = created_epoch(1);
+    power(1, false, 10);
+    power(1, true, 30);
+    assert_volume("data", "protected n0 n1");
+    power(0, false, 10);
+    power(0, true, 30);
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(created_epoch(0), created[0]);
+    assert_int_equal(created_epoch(1), created[1]);
+}
+
 static void restored_move_of_one_volume_causes_no_writes_for_another(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = NULL;
@@ -1439,6 +1534,10 @@ int main(void)
         TEST(diverged_copy_can_be_promoted_while_the_primary_works),
         TEST(second_restore_that_finds_the_promoted_copy_keeps_the_other),
         TEST(removal_of_the_volume_deletes_a_diverged_copy),
+        TEST(standby_is_recreated_once_the_promoted_copy_is_mounted),
+        TEST(superseded_copy_is_kept_while_the_promoted_node_is_down),
+        TEST(superseded_copy_is_recreated_when_it_becomes_the_standby_later),
+        TEST(failover_after_a_promotion_reuses_the_images),
         TEST(restored_move_of_one_volume_causes_no_writes_for_another),
         TEST(volume_that_the_backup_lacks_is_adopted),
         TEST(mount_without_the_driver_waits_for_a_volume_that_the_backup_lacks),
