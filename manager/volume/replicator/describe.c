@@ -139,21 +139,6 @@ static void set_since(const struct review *w, uint64_t *since_ns, bool condition
         *since_ns = (uint64_t)w->r->now_ns;
 }
 
-static uint64_t find_diverged(const struct review *w)
-{
-    const Swarm__V1__ReplicatedVolume *record = w->record;
-    uint64_t node = record->diverged_node;
-
-    /* A new leader keeps what its predecessor knew until that node has reported. */
-    if (view_node(w->r->view, node) != NULL && replicator_reports(w->r, node) == NULL)
-        return node;
-    for (size_t it = 0; sw_map_next_key(&w->r->reports, &it, &node) != NULL;) {
-        if (replica_is_diverged(record->config, replicator_copy(w->r, node, record->id)))
-            return node;
-    }
-    return 0;
-}
-
 void describe_volume(struct review *w)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
@@ -173,7 +158,7 @@ void describe_volume(struct review *w)
     set_since(w, &record->drain_blocked_ns,
               moving_volume_is_drained(primary.node) && !volume_node_is_down(primary.node) &&
                   record->move_to == 0);
-    record->diverged_node = find_diverged(w);
+    record->diverged_node = diverged_find(w);
     set_since(w, &record->diverged_ns, record->diverged_node != 0);
     set_since(w, &record->degraded_ns, text.len > 0);
     set_since(w, &record->unavailable_ns, record->unavailable[0] != '\0' || record->frozen);

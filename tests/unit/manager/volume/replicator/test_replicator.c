@@ -1178,6 +1178,118 @@ static void failover_after_a_promotion_reuses_the_images(void **state)
     assert_int_equal(created_epoch(1), created[1]);
 }
 
+/* n1 is promoted while n0 is off, and becomes protected with n2.
+ * Return: the record from before, for pb_free(). */
+static Swarm__V1__ReplicatedVolume *promote_and_protect(void)
+{
+    Swarm__V1__ReplicatedVolume *backup;
+
+    power(1, false, 3);
+    backup = pb_clone(record("data"));
+    power(0, false, 3);
+    power(1, true, 3);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
+    accept_data_of(1);
+    world_run(&w, 620);
+    assert_volume("data", "protected n1 n2");
+    return backup;
+}
+
+/* Restores @backup while only n0 is on. Then n1 and n2 return with diverged copies. */
+static void restore_on_the_former_primary(uint64_t db, const Swarm__V1__ReplicatedVolume *backup)
+{
+    world_power(&w, 1, false);
+    world_power(&w, 2, false);
+    world_restore(&w, "data", backup);
+    accept_data_of(0);
+    power(0, true, 15);
+    assert_int_equal(runs_on(db), 0);
+    world_power(&w, 1, true);
+    power(2, true, 10);
+}
+
+static void assert_only_promotable_copy(int current, int stale)
+{
+    assert_int_equal(world_index(&w, record("data")->diverged_node), current);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", stale, 0), SW_E_CONFLICT);
+    assert_contains(request_err.msg, current == 1 ? "n1/data" : "n2/data");
+    promote_diverged(current);
+}
+
+static void diverged_standby_that_dropped_out_is_not_promoted(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = promote_and_protect();
+
+    (void)state;
+    power(2, false, 10);
+    restore_on_the_former_primary(db, backup);
+    assert_only_promotable_copy(1, 2);
+}
+
+static void diverged_primary_that_was_replaced_in_a_failover_is_not_promoted(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = promote_and_protect();
+
+    (void)state;
+    power(1, false, 10);
+    assert_volume("data", "single n2 n1");
+    restore_on_the_former_primary(db, backup);
+    assert_only_promotable_copy(2, 1);
+}
+
+static void diverged_standby_in_a_resynchronization_is_not_promoted(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = promote_and_protect();
+    struct drbd_files *standby = &w.volumes[0].drbd.files[2];
+
+    (void)state;
+    power(2, false, 10);
+    /* The standby has stored the next epoch before the primary. */
+    standby->accepted = w.volumes[0].drbd.files[1].accepted;
+    standby->accepted.epoch++;
+    standby->accepted.state = REPLICA_STATE(SYNCING);
+    standby->disk = REPLICA_DISK_INCONSISTENT;
+    restore_on_the_former_primary(db, backup);
+    assert_only_promotable_copy(1, 2);
+}
+
+static void stale_diverged_copy_is_not_promoted_after_an_election(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = promote_and_protect();
+
+    (void)state;
+    power(2, false, 10);
+    restore_on_the_former_primary(db, backup);
+    world_power(&w, 1, false);
+    world_new_leader(&w);
+    world_run(&w, 10);
+    assert_int_equal(request(REPLICATOR_PROMOTE, "data", 2, 0), SW_E_CONFLICT);
+
+    /* Without a working primary, it may be the only copy that is left. */
+    power(0, false, 10);
+    promote_diverged(2);
+}
+
+static void conflict_names_the_diverged_primary_and_its_standby_can_be_promoted(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = promote_and_protect();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 2, 0), 0);
+    world_run(&w, 20);
+    assert_volume("data", "protected n2 n1");
+    restore_on_the_former_primary(db, backup);
+    assert_int_equal(world_index(&w, record("data")->diverged_node), 2);
+    promote_diverged(1);
+    world_run(&w, 30);
+    assert_volume("data", "protected n1 n0");
+}
+
 static void restored_move_of_one_volume_causes_no_writes_for_another(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = NULL;
@@ -1538,6 +1650,11 @@ int main(void)
         TEST(superseded_copy_is_kept_while_the_promoted_node_is_down),
         TEST(superseded_copy_is_recreated_when_it_becomes_the_standby_later),
         TEST(failover_after_a_promotion_reuses_the_images),
+        TEST(diverged_standby_that_dropped_out_is_not_promoted),
+        TEST(diverged_primary_that_was_replaced_in_a_failover_is_not_promoted),
+        TEST(diverged_standby_in_a_resynchronization_is_not_promoted),
+        TEST(stale_diverged_copy_is_not_promoted_after_an_election),
+        TEST(conflict_names_the_diverged_primary_and_its_standby_can_be_promoted),
         TEST(restored_move_of_one_volume_causes_no_writes_for_another),
         TEST(volume_that_the_backup_lacks_is_adopted),
         TEST(mount_without_the_driver_waits_for_a_volume_that_the_backup_lacks),
