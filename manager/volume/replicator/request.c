@@ -260,6 +260,8 @@ static int promote(struct operation *op, struct sw_err *err)
     if (op->q->node != record->config->primary)
         replicated_volume_note_failover(record, record->config->primary);
     replica_force(record->config, op->q->node);
+    /* A diverged copy may have been resized without this record, and its standby needs that size. */
+    record->size_bytes = SW_MAX(record->size_bytes, copy->image_bytes);
     record->restored_ns = view_cluster(op->view)->restored_ns;
     record->move_to = 0;
     describe_hostnames(op->view, record, replicated_volume_find(op->view, op->name));

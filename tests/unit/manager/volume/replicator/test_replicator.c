@@ -1290,6 +1290,23 @@ static void conflict_names_the_diverged_primary_and_its_standby_can_be_promoted(
     assert_volume("data", "protected n1 n0");
 }
 
+static void diverged_copy_that_was_resized_gets_a_standby_after_its_promotion(void **state)
+{
+    uint64_t db = deploy_db();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = promote_and_protect();
+
+    (void)state;
+    assert_int_equal(request(REPLICATOR_RESIZE, "data", -1, 20 * GIB), 0);
+    world_run(&w, 5);
+    w.volumes[0].file_system_bytes = 10 * GIB; /* that of n0 */
+    restore_on_the_former_primary(db, backup);
+    promote_diverged(1);
+    w.volumes[0].file_system_bytes = 20 * GIB;
+    world_run(&w, 30);
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(record("data")->size_bytes, 20 * GIB);
+}
+
 static void restored_move_of_one_volume_causes_no_writes_for_another(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ReplicatedVolume *backup = NULL;
@@ -1655,6 +1672,7 @@ int main(void)
         TEST(diverged_standby_in_a_resynchronization_is_not_promoted),
         TEST(stale_diverged_copy_is_not_promoted_after_an_election),
         TEST(conflict_names_the_diverged_primary_and_its_standby_can_be_promoted),
+        TEST(diverged_copy_that_was_resized_gets_a_standby_after_its_promotion),
         TEST(restored_move_of_one_volume_causes_no_writes_for_another),
         TEST(volume_that_the_backup_lacks_is_adopted),
         TEST(mount_without_the_driver_waits_for_a_volume_that_the_backup_lacks),
