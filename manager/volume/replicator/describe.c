@@ -158,7 +158,7 @@ void describe_volume(struct review *w)
     set_since(w, &record->drain_blocked_ns,
               moving_volume_is_drained(primary.node) && !volume_node_is_down(primary.node) &&
                   record->move_to == 0);
-    record->diverged_node = diverged_find(w);
+    record->diverged_node = divergence_find(w);
     set_since(w, &record->diverged_ns, record->diverged_node != 0);
     set_since(w, &record->degraded_ns, text.len > 0);
     set_since(w, &record->unavailable_ns, record->unavailable[0] != '\0' || record->frozen);

@@ -132,14 +132,14 @@ void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume
 const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, const char *name,
                                                    bool include_replaced);
 
-/* ---- diverged.c ---- */
+/* ---- divergence.c ---- */
 
-/** diverged_find() - the node with a diverged copy, preferably one that has the latest writes since its
+/** divergence_find() - the node with a diverged copy, preferably one that has the latest writes since its
  * promotion; 0 if there is none. */
-uint64_t diverged_find(const struct review *w);
-/** diverged_check_current() - @node must exist. Return: SW_E_CONFLICT if its copy has diverged and may be
+uint64_t divergence_find(const struct review *w);
+/** divergence_check_current() - @node must exist. Return: SW_E_CONFLICT if its copy has diverged and may be
  * stale or partly synchronized; otherwise 0. */
-int diverged_check_current(const struct review *w, uint64_t node, struct sw_err *err);
+int divergence_check_current(const struct review *w, uint64_t node, struct sw_err *err);
 
 /* ---- describe.c ---- */
 

@@ -249,7 +249,7 @@ static int promote(struct operation *op, struct sw_err *err)
                           op->name, record->primary_hostname);
     if (copy == NULL || copy->image_bytes == 0 || record->config->state <= REPLICA_STATE(CREATING))
         return sw_err_set(err, SW_E_NOT_FOUND, "%s has no copy of volume %s", hostname, op->name);
-    if (primary_works(op) && diverged_check_current(&op->w, op->q->node, err) < 0)
+    if (primary_works(op) && divergence_check_current(&op->w, op->q->node, err) < 0)
         return err->code;
     if (copy->inconsistent)
         return sw_err_set(err, SW_E_PRECONDITION,

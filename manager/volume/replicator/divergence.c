@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * diverged.c - which of several diverged copies has the latest writes.
+ * divergence.c - which of several diverged copies has the latest writes.
  *
  * The primary and the standby of a promoted volume diverge together (rule 12 of the protocol). Both
  * are detached, so their reports have no disk state, and only their stored configurations show
@@ -52,7 +52,7 @@ static bool awaits_report(const struct review *w)
     return view_node(w->r->view, node) != NULL && replicator_reports(w->r, node) == NULL;
 }
 
-uint64_t diverged_find(const struct review *w)
+uint64_t divergence_find(const struct review *w)
 {
     enum rank best_rank = NOT_DIVERGED;
     uint64_t best = 0;
@@ -71,11 +71,11 @@ uint64_t diverged_find(const struct review *w)
     return best;
 }
 
-int diverged_check_current(const struct review *w, uint64_t node, struct sw_err *err)
+int divergence_check_current(const struct review *w, uint64_t node, struct sw_err *err)
 {
     const enum rank rank = rank_of(w, replicator_copy(w->r, node, w->record->id));
     const char *hostname = volume_node_name(view_node(w->r->view, node));
-    const uint64_t best = diverged_find(w);
+    const uint64_t best = divergence_find(w);
     const struct view_node *other = view_node(w->r->view, best);
 
     if (rank == NOT_DIVERGED || (rank != STALE && !awaits_report(w)))
