@@ -7,6 +7,8 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
+#define OWN_LEADER_MS 3000 /* enough for this node's manager to record its new address */
+
 void session_keep_managers(struct session *s, const char *const *list, size_t n)
 {
     struct sw_strs copy = { 0 };
@@ -45,6 +47,13 @@ static bool lacks_own_manager(const struct session *s, const Swarm__V1__SessionI
     return true;
 }
 
+/* If a manager that refuses the session names this node as the leader, and the session still does not
+ * come up, the leader may be a second machine with this identity. Only that one can refuse this one. */
+static bool doubts_own_leadership(const struct session *s, const Swarm__V1__SessionInfo *info)
+{
+    return info->node_key == 0 && session_down_ms(s) >= OWN_LEADER_MS;
+}
+
 void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *info)
 {
     const char *list[64];
@@ -52,11 +61,14 @@ void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *inf
     int leader = -1;
 
     for (size_t i = 0; i < info->n_managers && n < SW_ARRAY_LEN(list); i++) {
-        const char *address = session_manager_address(s, info->managers[i]);
+        const Swarm__V1__ManagerPeer *m = info->managers[i];
+        const char *address = m->leader && m->addr[0] != '\0' && doubts_own_leadership(s, info)
+                                  ? m->addr
+                                  : session_manager_address(s, m);
 
         if (address[0] == '\0')
             continue;
-        if (info->managers[i]->leader)
+        if (m->leader)
             leader = (int)n;
         list[n++] = address;
     }

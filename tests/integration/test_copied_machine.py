@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A machine that starts with a copy of a node's disk is refused, and does not disturb that node."""
 import json
+import os
+import signal
 import subprocess
 from typing import Any, Iterator
 
@@ -59,6 +61,18 @@ def start_refused(lab: Lab, node: int) -> None:
     assert "swarm leave" in info(lab, node)["Error"]
 
 
+def make_leader(lab: Lab, node: int, instead_of: int) -> None:
+    """A leader hands over to another manager when it is stopped."""
+    for _ in range(10):
+        if wait_for("a leader", lambda: lab.leader((node,))) == node:
+            wait_for("both sessions", lambda: ready(lab) == ["node1", "node3"])
+            return
+        pid = wait_for("its manager", lambda: lab.manager_pid(instead_of))
+        os.kill(pid, signal.SIGTERM)
+        wait_for("a new manager", lambda: lab.manager_pid(instead_of) not in (None, pid))
+    raise AssertionError(f"node{node} does not become the leader")
+
+
 def test_copy_of_a_worker_is_refused_and_can_join_as_a_new_node(lab: Lab) -> None:
     join(lab, 2, "Worker")
     lab.create("one", Placement={"Constraints": ["node.role==worker"]})
@@ -105,11 +119,13 @@ def test_refused_worker_takes_over_only_on_request(lab: Lab) -> None:
 
 
 @pytest.mark.slow
-def test_copy_of_a_manager_takes_no_part_in_raft(lab: Lab) -> None:
+@pytest.mark.parametrize("leader", [1, COPY], ids=["follower", "leader"])
+def test_copy_of_a_manager_takes_no_part_in_raft(lab: Lab, leader: int) -> None:
     join(lab, 2, "Manager")
     copy_disk(lab, 2)
-    start_connected(lab, COPY)  # the original has not moved, so its manager runs until the leader refuses it
-    start_refused(lab, 2)
+    start_connected(lab, COPY)
+    make_leader(lab, leader, instead_of=1 if leader == COPY else COPY)
+    start_refused(lab, 2)  # the original has not moved, so its manager runs until the leader refuses it
     with pytest.raises(ApiError, match="same node identity"):
         lab.nodes(2)
     wait_for("its Raft port to close", lambda: ":2377" not in lab.run("exec", 2, "--", "ss", "-ltn"))
