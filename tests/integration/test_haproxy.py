@@ -228,7 +228,7 @@ def test_upload(rig, size):
     with open(rig.folder / "sparse", "w") as f:
         f.truncate(size)
     for version in "--http1.1", "--http2":
-        command = [*CURL, version, "-T", f.name, "https://a.test/./up", "--path-as-is"]
+        command = [*CURL, "--max-time", "600", version, "-T", f.name, "https://a.test/./up", "--path-as-is"]
         seen = json.loads(subprocess.check_output(command))
         assert (seen["size"], seen["path"]) == (size, "/up")
 

@@ -10,6 +10,7 @@ import pytest
 from conftest import LAB, make_lab, wait_for
 from mock_registry import Odd
 from registries import layer
+from steps import step
 
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(LAB), "../../build/bin")), "swarm")
 SLEEP = ("/busybox", "sleep", "1000")
@@ -96,6 +97,7 @@ def test_doctor_names_the_only_copy(lab, image):
     assert NAME in [name.split("@")[0] for name in node["Images"]]
 
 
+@step()
 def test_prune_without_a_leader_keeps_it_after_a_restart(lab, archive, image):
     index = f"/var/lib/swarm-lab/{lab.name}/3/image/index.json"
     wait_for("the mark", lambda: [i for i in json.loads(lab.run("exec", 3, "--", "cat", index))["images"]
@@ -114,6 +116,7 @@ def test_prune_without_a_leader_keeps_it_after_a_restart(lab, archive, image):
 
 
 @pytest.mark.slow
+@step(test_prune_without_a_leader_keeps_it_after_a_restart)
 def test_error_of_a_task_names_the_holder_that_is_down(lab, image):
     lab.run("kill", 3, "all")
     try:
@@ -127,6 +130,7 @@ def test_error_of_a_task_names_the_holder_that_is_down(lab, image):
         lab.run("start", 3)
 
 
+@step()
 def test_image_is_copied_and_survives_a_prune_on_all_nodes(lab, image):
     set_availability(lab, 2, "active")
     wait_for("the copy", lambda: image in ids(lab, 2), 60)
@@ -136,6 +140,7 @@ def test_image_is_copied_and_survives_a_prune_on_all_nodes(lab, image):
 
 
 @pytest.mark.slow
+@step(test_image_is_copied_and_survives_a_prune_on_all_nodes)
 def test_image_is_copied_again_when_a_holder_dies(lab, image):
     set_availability(lab, 1, "active")
     lab.run("kill", 3, "all")
