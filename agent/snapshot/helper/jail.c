@@ -48,6 +48,13 @@ static const char ssh_config[] = "BatchMode yes\n"
                                  "ConnectTimeout 20\n"
                                  "ServerAliveInterval 30\n";
 
+/* restic loses what ssh has written to standard error if ssh exits before restic reads it, and with it
+ * the reason for a failed login. So ssh writes to a copy of restic's own standard error. */
+#define SSH_STDERR_FD 3
+#define SSH_WRAPPER   "wrappers/ssh"
+static const char ssh_wrapper[] = "#!/bin/sh\n"
+                                  "PATH=/usr/bin:/bin exec ssh \"$@\" 2>&3\n";
+
 /* In addition to sw_calls_network_client. restic signals a lock's process to see whether it exists. */
 static const struct sw_calls restic_calls[] = {
     { .names = "open openat access stat lstat readlink statfs pwrite64 fsync fdatasync ftruncate "
@@ -122,8 +129,11 @@ static int write_configuration(const json_t *key, const struct sw_privileges *us
             return err->code;
     }
     if (write_file("etc/passwd", passwd, user->uid, err) < 0 ||
-        write_file("etc/nsswitch.conf", "passwd: files\nhosts: files dns\n", user->uid, err) < 0)
+        write_file("etc/nsswitch.conf", "passwd: files\nhosts: files dns\n", user->uid, err) < 0 ||
+        write_file(SSH_WRAPPER, ssh_wrapper, user->uid, err) < 0)
         return err->code;
+    if (chmod(SSH_WRAPPER, 0500) < 0)
+        return sw_err_errno(err, errno, "chmod " SSH_WRAPPER);
     return write_file("etc/ssh/ssh_config", ssh_config, user->uid, err);
 }
 
@@ -190,7 +200,7 @@ static void build_environment(const json_t *key, rlim_t memory_bytes, struct sw_
     const json_t *value;
     const char *name;
 
-    sw_strs_add(env, "PATH=/usr/bin:/bin");
+    sw_strs_add(env, "PATH=/wrappers:/usr/bin:/bin");
     sw_strs_add(env, "HOME=/");
     sw_strs_take(env, sw_asprintf("GOMEMLIMIT=%llu", (unsigned long long)memory_bytes / 2));
     sw_strs_take(env, repository_variable(key));
@@ -265,6 +275,7 @@ int jail_exec(const struct operation *op, const char *const *args, pid_t parent,
         sw_confine_privileges(&user, err) < 0 || sw_confine_calls(tables, EPERM, err) < 0)
         return err->code;
     (void)umask(027);
+    (void)dup2(STDERR_FILENO, SSH_STDERR_FD);
     (void)execve("/restic", argv.v, env.v);
     return sw_err_errno(err, errno, "execute %s", op->restic);
 }
