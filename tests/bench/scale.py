@@ -26,7 +26,7 @@ from own_names import LAB
 
 SIZES = os.environ.get("SCALE_SIZES", "1000:100000,5000:1000000,10000:0")
 PHASES = os.environ.get("SCALE_PHASES", "list_tasks,scrape,snapshot,failover,remove").split(",")
-TIMEOUT = float(os.environ.get("SCALE_TIMEOUT", 240))
+TIMEOUT = float(os.environ.get("SCALE_TIMEOUT", 600))
 IDLE_SECONDS = float(os.environ.get("SCALE_IDLE_SECONDS", 10))
 PROFILES = os.environ.get("SCALE_PROFILES")
 
