@@ -68,6 +68,7 @@ static const struct sw_calls restic_calls[] = {
     { .names = "arch_prctl set_tid_address getrlimit setrlimit prlimit64 sigaltstack mincore "
                "select pselect6 "
                "getrusage time alarm" },
+    { .names = "fcntl", .when = { SW_ARG_IS(1, F_DUPFD) } }, /* the shell of ssh_wrapper */
     { .names = "clone", .when = { { 0, CLONE_NEWUSER, 0 } } },
     { 0 },
 };
