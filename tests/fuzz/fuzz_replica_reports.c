@@ -1,6 +1,7 @@
 // uses: sim_model manager_volume_replicator
 /* SPDX-License-Identifier: Apache-2.0
- * A worker's reports of its replicated volumes. They must never give a volume one node in both roles. */
+ * Workers' reports of their replicated volumes. They must never give a volume one node in both roles, or make the
+ * leader write without end. One worker reports all copies, and then another takes over the last one. */
 #include <assert.h>
 
 #include "manager/volume/replicator/replicator.h"
@@ -29,12 +30,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct sw_err err;
     struct model m;
     struct txn *x;
-    uint64_t node;
+    uint64_t node, other;
 
     if (pb_unpack(&swarm__v1__replica_reports__descriptor, data, size, &reports, &err) < 0)
         return 0;
     model_init(&m, 1);
     node = model_node(&m, "worker", 1, 1);
+    other = model_node(&m, "other", 1, 1);
     m.arg = replicator_new(m.view, &m.rnd);
     m.step = step;
     m.watch = watch;
@@ -45,7 +47,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     model_commit(&m, x);
     replicator_report(m.arg, node, reports);
     model_advance(&m, MODEL_S(3));
+    if (reports->n_copies > 1) {
+        Swarm__V1__ReplicaReports first = *reports, last = *reports;
+
+        first.n_copies--;
+        last.n_copies = 1;
+        last.copies += first.n_copies;
+        replicator_report(m.arg, node, &first);
+        replicator_report(m.arg, other, &last);
+        model_advance(&m, MODEL_S(3));
+    }
     pb_free(replicator_orders(m.arg, node));
+    pb_free(replicator_orders(m.arg, other));
     replicator_free(m.arg);
     model_fini(&m);
     return 0;

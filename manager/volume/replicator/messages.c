@@ -129,10 +129,10 @@ static bool is_valid(const Swarm__V1__ReplicaReport *copy)
     return strlen(copy->id) == ID_CHARS && strspn(copy->id, "0123456789abcdef") == ID_CHARS &&
            replicated_volume_check_name(copy->name, &err) == 0 &&
            copy->image_bytes <= REPLICATED_MAX_BYTES && copy->total_bytes <= REPLICATED_MAX_BYTES &&
-           copy->used_bytes <= REPLICATED_MAX_BYTES && c != NULL && c->epoch < INT64_MAX &&
-           c->promoted_ns <= c->confirmed_ns && c->confirmed_ns < INT64_MAX &&
-           c->state > REPLICA_STATE(PENDING) && c->state < REPLICA_STATE(REMOVING) &&
-           c->primary != 0 && c->primary != c->standby;
+           copy->used_bytes <= REPLICATED_MAX_BYTES && c != NULL && c->epoch != 0 &&
+           c->epoch < INT64_MAX && c->promoted_ns <= c->confirmed_ns &&
+           c->confirmed_ns < INT64_MAX && c->state > REPLICA_STATE(PENDING) &&
+           c->state < REPLICA_STATE(REMOVING) && c->primary != 0 && c->primary != c->standby;
 }
 
 static void set_text(char **field, const char *untrusted)

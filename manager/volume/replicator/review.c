@@ -171,7 +171,8 @@ static void adopt_orphan(struct review *w)
     if (holds_is_held(w->r->view, HOLD_TASKS))
         return;
     pb_set_string(&w->record->id, orphan->id);
-    w->record->config->epoch = w->record->config->confirmed_ns = 0;
+    /* Any valid report is newer than this, so confirm() takes the copy's configuration. */
+    w->record->config->epoch = w->record->config->confirmed_ns = w->record->config->promoted_ns = 0;
     w->record->size_bytes = orphan->image_bytes;
     w->record->restored_ns = UNCONFIRMED;
 }
@@ -261,6 +262,24 @@ static const Swarm__V1__ReplicaReport *report_in_role(const struct review *w, ui
                : NULL;
 }
 
+/* A volume never returns to CREATING, so such a record and a copy with data contradict each other.
+ * Creating the volume again would only make adopt_orphan() take that copy once more. */
+static bool may_create_again(struct review *w)
+{
+    const Swarm__V1__ReplicaReports *reports;
+
+    for (size_t it = 0; (reports = sw_map_next(&w->r->reports, &it)) != NULL;) {
+        for (size_t i = 0; i < reports->n_copies; i++) {
+            const Swarm__V1__ReplicaReport *copy = reports->copies[i];
+
+            if (strcmp(copy->id, w->record->id) == 0 && copy->image_bytes != 0 &&
+                copy->accepted->state > REPLICA_STATE(CREATING))
+                return false;
+        }
+    }
+    return plan_all_reported(w);
+}
+
 static void confirm(struct review *w)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
@@ -280,7 +299,7 @@ static void confirm(struct review *w)
     (void)follow_rejoin(w, &c->standby);
     in = (struct replica_input){ .primary = report_in_role(w, c->primary),
                                  .standby = report_in_role(w, c->standby) };
-    if (!replica_confirm(c, &in, c->state <= REPLICA_STATE(CREATING) && plan_all_reported(w)))
+    if (!replica_confirm(c, &in, c->state <= REPLICA_STATE(CREATING) && may_create_again(w)))
         return;
     c->confirmed_ns = SW_MAX(c->confirmed_ns + 1, (uint64_t)w->r->now_ns);
     record->restored_ns = view_cluster(w->r->view)->restored_ns;
