@@ -23,13 +23,15 @@ static void try_next_manager(struct session *s)
     sw_timer_start(&s->search.timer, 1 + (uint64_t)(NEXT_MS * sw_random_unit()));
 }
 
+/* A leader with this node's identity may have been dialed at the local or the reported address. */
 static bool names_other_leader(const struct session *s, const Swarm__V1__SessionInfo *info)
 {
     for (size_t i = 0; i < info->n_managers; i++) {
         const char *address = session_manager_address(s, info->managers[i]);
 
         if (info->managers[i]->leader)
-            return address[0] != '\0' && strcmp(address, s->search.silent) != 0;
+            return address[0] != '\0' && strcmp(address, s->search.silent) != 0 &&
+                   strcmp(info->managers[i]->addr, s->search.silent) != 0;
     }
     return false;
 }
