@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/client/ssh.h"
+#include "common/base/alloc.h"
 
 static bool is_member(const struct group *group)
 {
@@ -19,6 +20,17 @@ static bool is_member(const struct group *group)
         if (strcmp(*name, user->pw_name) == 0)
             return true;
     return false;
+}
+
+/* sg takes a name, and a local group and one from LDAP may share it.
+ * Return: NULL unless the name of group @gid resolves to @gid. */
+static const struct group *group_for_sg(gid_t gid)
+{
+    const struct group *group = getgrgid(gid);
+    SW_CLEANUP(sw_free_ptr) char *name = group != NULL ? sw_strdup(group->gr_name) : NULL;
+
+    group = name != NULL ? getgrnam(name) : NULL;
+    return group != NULL && group->gr_gid == gid ? group : NULL;
 }
 
 void socket_group_exec_dial(const char *path)
@@ -32,7 +44,7 @@ void socket_group_exec_dial(const char *path)
     if (access(path, W_OK) == 0 || stat(path, &st) < 0 || st.st_gid == getegid())
         return;
     /* sg would ask anybody else for the group's password. */
-    group = getgrgid(st.st_gid);
+    group = group_for_sg(st.st_gid);
     if (group == NULL || !is_member(group) || realpath("/proc/self/exe", program) == NULL)
         return;
     sw_buf_puts(&command, "exec ");
