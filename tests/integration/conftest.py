@@ -92,8 +92,8 @@ class Lab:
         self.run("up", n, *(["--managers", managers] if managers else []),
                  *([] if join else ["--no-join"]), timeout=120)
 
-    def down(self):
-        self.run("down", timeout=120)
+    def down(self, timeout=120):
+        self.run("down", timeout=timeout)
 
     def forward(self, node, target):
         """A port of this machine's loopback that leads to that port of the node."""

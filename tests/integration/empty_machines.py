@@ -151,8 +151,8 @@ def make_package(folder, version, broken=False):
 class Machines:
     """The last node is a laptop: it has the client and no sshd. All machines see the folder share as /mnt/share."""
 
-    def __init__(self, lab, count, share):
-        self.lab, self.laptop, self.share = lab, count, share
+    def __init__(self, lab, count, share, timeout=180):
+        self.lab, self.laptop, self.share, self.timeout = lab, count, share, timeout
         share.chmod(0o755)
         shutil.copy(server_programs(), share / "programs.tar")
         shutil.copy(BIN / "swarm", share)
@@ -174,7 +174,7 @@ class Machines:
         """Returns the script's standard output and error. It has no terminal."""
         with tempfile.TemporaryFile("w+") as output:  # a daemon would keep a pipe open
             done = subprocess.run(self.command(node, script), env=self.lab.env, stdin=subprocess.DEVNULL, stdout=output,
-                                  stderr=output, timeout=180, start_new_session=True)
+                                  stderr=output, timeout=self.timeout, start_new_session=True)
             output.seek(0)
             text = output.read()
         assert done.returncode == status, f"node{node}# {script}\nexit status {done.returncode}\n{text}"

@@ -11,6 +11,7 @@ from tutorial_steps import FIRST_WITH_DRBD, Reader, sections, web_server
 
 pytestmark = pytest.mark.slow
 LAPTOP = 6
+TIMEOUT_S = 900  # a backup, a restore and the cleanup each handle five images with a Debian root
 # The machines have no package source, but they see the host's HAProxy and restic.
 PACKAGE = ("Package: $p\nStatus: install ok installed\nVersion: 1\nArchitecture: all\n"
            "Maintainer: none\nDescription: of the host\n")
@@ -20,7 +21,7 @@ PACKAGE = ("Package: $p\nStatus: install ok installed\nVersion: 1\nArchitecture:
 def machines(tmp_path):
     lab = make_lab("tutorial", LAPTOP, join=False, images=())
     try:
-        made = Machines(lab, LAPTOP, tmp_path)
+        made = Machines(lab, LAPTOP, tmp_path, TIMEOUT_S)
         for i in range(1, LAPTOP):
             made.trust(i)
             made.sh(i, "cd /var/lib/dpkg; "
@@ -28,7 +29,7 @@ def machines(tmp_path):
         made.client("rm /usr/local/bin/swarm")
         yield made
     finally:
-        lab.down()
+        lab.down(TIMEOUT_S)
 
 
 @pytest.fixture
