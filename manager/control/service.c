@@ -520,10 +520,10 @@ static int requested_spec(const struct update *u, const struct view_object *o,
                           Swarm__V1__ServiceSpec **out, struct sw_err *err)
 {
     const Swarm__V1__Service *s = o->msg;
-    int r;
+    int r = proxy_service_protect(s, err);
 
-    if (proxy_service_protect(s, err) < 0)
-        return err->code;
+    if (r < 0)
+        return r;
     if (u->to != 0)
         return spec_history_find(s, u->to, out, err);
     r = control_spec_version(o, u->version, s->spec_base, err);

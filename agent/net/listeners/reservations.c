@@ -88,6 +88,7 @@ static bool reserve(struct bindings *list, struct binding b, int64_t now_s)
     size_t at = list->n;
 
     for (size_t i = 0; i < same.n; i++)
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): v is NULL only if n is 0 */
         if (sw_ip_equal(same.v[i].addr, b.addr))
             return false;
     if (same.n >= RESERVATIONS_PER_PORT)
