@@ -65,15 +65,51 @@ static int unpack(const ProtobufCMessageDescriptor *desc, const void *data, size
     return 0;
 }
 
+/* protobuf-c accepts field number 0 in an overlong tag, but can't decode what it then encodes. */
+static bool has_field_zero(const ProtobufCMessage *m)
+{
+    for (unsigned i = 0; i < m->n_unknown_fields; i++) {
+        if (m->unknown_fields[i].tag == 0)
+            return true;
+    }
+    for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
+        const void *member = (const char *)m + f->offset;
+        const void *quantifier = (const char *)m + f->quantifier_offset;
+        const ProtobufCMessage *const *inner = member;
+        size_t n = 1;
+
+        if (f->type != PROTOBUF_C_TYPE_MESSAGE || ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+                                                   *(const uint32_t *)quantifier != f->id))
+            continue;
+        if (f->label == PROTOBUF_C_LABEL_REPEATED) {
+            n = *(const size_t *)quantifier;
+            inner = *(const ProtobufCMessage *const *const *)member;
+        }
+        for (size_t k = 0; k < n; k++) {
+            if (inner[k] != NULL && has_field_zero(inner[k]))
+                return true;
+        }
+    }
+    return false;
+}
+
 int pb_unpack(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
               struct sw_err *err)
 {
     const size_t budget_bytes = ((size_t)BUDGET_BASE_MIB << 20) + BUDGET_FACTOR * len;
+    ProtobufCMessage *m = NULL;
 
-    if (unpack(desc, data, len, budget_bytes, out, err) == 0)
-        return 0;
-    err->code = SW_E_PROTOCOL;
-    return err->code;
+    if (unpack(desc, data, len, budget_bytes, &m, err) < 0) {
+        err->code = SW_E_PROTOCOL;
+        return err->code;
+    }
+    if (has_field_zero(m)) {
+        pb_free(m);
+        return sw_err_set(err, SW_E_PROTOCOL, "malformed %s: field number 0", desc->name);
+    }
+    *(void **)out = m;
+    return 0;
 }
 
 int pb_unpack_exact(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,

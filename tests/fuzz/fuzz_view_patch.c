@@ -33,7 +33,7 @@ static Swarm__V1__Node *node(const uint8_t *data, size_t size)
 
     n->meta = meta(NODE);
     if (pb_unpack(&swarm__v1__node_description__descriptor, data, size, &said, &err) == 0)
-        n->description = pb_clone(said); /* like the leader; fails for field number 0 */
+        n->description = pb_clone(said); /* like the leader */
     if (n->description == NULL)
         n->description = pb_new(&swarm__v1__node_description__descriptor);
     for (size_t i = 0; i < n->description->n_images; i++)

@@ -11,6 +11,7 @@
 
 #include "proto/pb.h"
 #include "swarm/v1/objects.pb-c.h"
+#include "swarm/v1/store.pb-c.h"
 #include "tests/lib/test_heap.h"
 
 #define SPEC (&swarm__v1__container_spec__descriptor)
@@ -89,6 +90,23 @@ static void failed_allocation_is_an_error(void **state)
     assert_int_equal(pb_unpack_exact(SPEC, "", 0, &spec, &err), -ENOMEM);
 }
 
+static void field_number_zero_is_refused_at_any_depth(void **state)
+{
+    static const uint8_t top[] = { 0x80, 0x00, 0x3a };
+    /* changes { node { 0: 58 } } */
+    uint8_t nested[] = { 0, 5, 0x5a, 3, 0x80, 0x00, 0x3a };
+    const ProtobufCMessageDescriptor *desc = &swarm__v1__transaction__descriptor;
+    Swarm__V1__Transaction *txn = NULL;
+
+    (void)state;
+    nested[0] =
+        (uint8_t)(protobuf_c_message_descriptor_get_field_by_name(desc, "changes")->id << 3 | 2);
+    assert_int_equal(pb_unpack(desc, top, sizeof(top), &txn, &err), SW_E_PROTOCOL);
+    assert_int_equal(pb_unpack(desc, nested, sizeof(nested), &txn, &err), SW_E_PROTOCOL);
+    assert_string_equal(err.msg, "malformed swarm.v1.Transaction: field number 0");
+    assert_null(txn);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -96,6 +114,7 @@ int main(void)
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(as_many_short_messages_are_accepted, setup, teardown),
         cmocka_unit_test_setup_teardown(failed_allocation_is_an_error, setup, teardown),
+        cmocka_unit_test_setup_teardown(field_number_zero_is_refused_at_any_depth, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
