@@ -109,6 +109,12 @@ def test_a_machine_that_cannot_be_added_is_left_unchanged(lab, machines):
     with background(machines, 5, "exec socat -d -d TCP-LISTEN:7946 /dev/null"):
         wait_for("the listener", lambda: machines.sh(5, "ss -Hltn sport = :7946"))
         assert refusal(f"root@{lab.ip(5)}") == f"root@{lab.ip(5)}: port 7946/tcp is in use by socat"
+        machines.sh(5, "rm /usr/sbin/haproxy")
+        for output in (machines.client(f"swarm node add --replication root@{lab.ip(5)}", status=1),
+                       machines.client(f"swarm node add --label swarm.https=true root@{lab.ip(5)}", status=1),
+                       machines.client(f"swarm init --replication root@{lab.ip(5)}", status=1),
+                       machines.sh(5, "sh /mnt/share/install --replication --init /mnt/share/current/*.deb", status=1)):
+            assert "is in use by socat" in output and "installing" not in output
     machines.sh(5, "cd /usr/local/bin; printf '#!/bin/sh\\necho glibc 2.31\\n' >getconf; chmod +x getconf")
     assert "is too old" in refusal(f"root@{lab.ip(5)}")
     machines.sh(5, "rm /usr/local/bin/getconf")

@@ -41,7 +41,7 @@ static int install(struct setup *s, struct machine *m, const struct facts *facts
         if (args_int(args, "data-path-port") == 0)
             strv_add(&ports, "4789/udp");
     }
-    if (setup_check(m, facts, &ports, err) < 0)
+    if (setup_check(m, facts, &ports, err) < 0 || setup_install_replication(m, args, err) < 0)
         return err->code;
     return setup_install(s, m, facts, &plan, err);
 }
@@ -100,14 +100,17 @@ static int prepare(const struct args *args, struct setup *s, struct machine *m,
 {
     int membership = facts_may_init(facts, err);
 
-    if (membership < 0 || setup_install_replication(m, args, err) < 0)
+    if (membership < 0)
         return err->code;
-    if (membership == FACTS_MEMBER)
+    if (membership == FACTS_MEMBER) {
         machine_say(m,
                     "the machine is already a manager; its version and settings are not changed");
-    else if (install(s, m, facts, args, err) < 0 ||
-             (forwarded != NULL && create_swarm(m, forwarded, err) < 0))
+        if (setup_install_replication(m, args, err) < 0)
+            return err->code;
+    } else if (install(s, m, facts, args, err) < 0 ||
+               (forwarded != NULL && create_swarm(m, forwarded, err) < 0)) {
         return err->code;
+    }
     if (*machine_user(m) == '\0')
         return 0;
     return machine_step(m, MACHINE_WORDS("allow-user", machine_user(m)), NULL, NULL, err);

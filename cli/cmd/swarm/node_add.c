@@ -79,6 +79,14 @@ static int check_connection(struct add *a, struct machine *m, const json_t *lead
     return r;
 }
 
+static int install_optional_programs(struct add *a, struct machine *m, struct sw_err *err)
+{
+    if (setup_install_replication(m, a->args, err) < 0)
+        return err->code;
+    node_programs_install(a->cli, m, a->manager, args_list(a->args, "label"));
+    return 0;
+}
+
 static int install(struct add *a, struct machine *m, const struct facts *facts,
                    const json_t *leader, struct sw_err *err)
 {
@@ -99,7 +107,8 @@ static int install(struct add *a, struct machine *m, const struct facts *facts,
     }
     if (data_port > 0)
         strv_take(&ports, cli_printf("%lld/udp", (long long)data_port));
-    if (setup_check(m, facts, &ports, err) < 0 || check_connection(a, m, leader, err) < 0)
+    if (setup_check(m, facts, &ports, err) < 0 || check_connection(a, m, leader, err) < 0 ||
+        install_optional_programs(a, m, err) < 0)
         return err->code;
     return setup_install(a->setup, m, facts, &plan, err);
 }
@@ -139,7 +148,7 @@ static int make_member(struct add *a, struct machine *m, struct facts *facts, st
         machine_say(m,
                     "the machine is already a member; its version and addresses are not changed");
     if (r != 0)
-        return r < 0 ? r : 0;
+        return r < 0 ? r : install_optional_programs(a, m, err);
     leader = find_leader(nodes);
     address = js_str(leader, "ManagerStatus.Addr");
     if (*address == '\0')
@@ -160,10 +169,7 @@ static int add_machine(struct add *a, const char *destination, struct sw_err *er
     int r;
 
     if (setup_connect(a->setup, destination, &m, &facts, err) < 0 ||
-        setup_install_replication(m, a->args, err) < 0)
-        return err->code;
-    node_programs_install(a->cli, m, a->manager, args_list(a->args, "label"));
-    if (make_member(a, m, &facts, err) < 0 ||
+        make_member(a, m, &facts, err) < 0 ||
         setup_label_node(a->cli, facts.node, destination, args_list(a->args, "label"), a->manager,
                          err) < 0)
         return err->code;
