@@ -26,6 +26,8 @@ def test_restore_installs_the_hosts_and_continues_with_one_more(lab, machines):
     restore = f"cd /mnt/share/current; swarm snapshot restore --key-file ../recovery.key ann@{lab.ip(1)}"
     assert "has not finished" in machines.client(f"{restore} --map node3=node2", status=1)
     assert "Nothing is held" in machines.client(f"{restore} ann@{lab.ip(2)} --map node3=node2 --take-over")
+    assert [machines.sh(i, "grep -c Accepted /var/log/sshd") for i in (1, 2)] == ["2\n", "1\n"]  # once per command
+    assert machines.client("ls /tmp") == ""
     task, = lab.wait_running("db", 1)
     assert pathlib.Path(inside(task, "/data/file")).read_text() == "rows\n"
     nodes = test_ssh_install.nodes(lab)

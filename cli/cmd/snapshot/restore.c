@@ -9,12 +9,15 @@
 #include "cli/cmd/swarm/setup.h"
 #include "cli/cmd/swarm/swarm.h"
 #include "cli/provision/destination.h"
+#include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/io/hostport.h"
 
 #define POLL_US      100000
 #define JOIN_WAIT_NS (3600 * SW_NS_PER_S) /* for machines that the user joins by hand */
+#define BASE_FDS     64
+#define LOGIN_FDS    3 /* the pipes to its ssh */
 
 static int check_mapping(const char *value, struct sw_err *err)
 {
@@ -67,8 +70,9 @@ struct restore {
     struct setup setup;
     char *first_host; /* NULL: the current daemon */
     struct strv other_hosts;
-    struct machine *machine; /* of @first_host */
-    json_t *status;          /* GET /restore; NULL until the cluster exists */
+    struct machine *machine;         /* of @first_host */
+    struct machine **other_machines; /* of @other_hosts; NULL until they are added */
+    json_t *status;                  /* GET /restore; NULL until the cluster exists */
 };
 
 static void restore_fini(struct restore *r)
@@ -76,6 +80,9 @@ static void restore_fini(struct restore *r)
     json_decref(r->source.key);
     json_decref(r->source.manifest);
     json_decref(r->status);
+    for (size_t i = 0; r->other_machines != NULL && i < r->other_hosts.n; i++)
+        machine_free(r->other_machines[i]);
+    sw_free(r->other_machines);
     machine_free(r->machine);
     setup_fini(&r->setup);
     strv_fini(&r->other_hosts);
@@ -262,6 +269,25 @@ static int wait_for_nodes(struct restore *r, size_t count, int64_t timeout_ns, s
     return err->code;
 }
 
+/* The logins stay open, because only the plan tells which programs each machine needs. */
+static int add_other_hosts(struct restore *r, struct sw_err *err)
+{
+    if (r->other_hosts.n == 0)
+        return 0;
+    sw_fd_allow(BASE_FDS + LOGIN_FDS * (unsigned)r->other_hosts.n);
+    r->other_machines = cli_alloc(r->other_hosts.n * sizeof(struct machine *));
+    return node_add_machines(r->cli, r->args, &r->setup, &r->other_hosts, r->other_machines, err);
+}
+
+/* Return: borrowed; NULL unless the command names @host. */
+static struct machine *find_machine(const struct restore *r, const char *host)
+{
+    for (size_t i = 0; i < r->other_hosts.n; i++)
+        if (strcmp(host, r->other_hosts.v[i]) == 0)
+            return r->other_machines[i];
+    return r->first_host != NULL && strcmp(host, r->first_host) == 0 ? r->machine : NULL;
+}
+
 static int add_machines(struct restore *r, struct sw_err *err)
 {
     const size_t count = args_uint(r->args, "nodes");
@@ -269,7 +295,7 @@ static int add_machines(struct restore *r, struct sw_err *err)
 
     if (r->machine != NULL &&
         (init_remote_finish(r->cli, &r->setup, r->first_host, r->machine, err) < 0 ||
-         node_add_machines(r->cli, r->args, &r->setup, &r->other_hosts, err) < 0))
+         add_other_hosts(r, err) < 0))
         return err->code;
     if (cli_get(r->cli, "/info", &info, err) < 0)
         return err->code;
@@ -333,20 +359,16 @@ static void install_programs_on(struct restore *r, const json_t *node)
         { js_bool(r->status, "Replication"), "install-replication",
           "drbd-utils for replicated volumes" },
     };
-    const bool by_ssh = r->first_host != NULL &&
-                        (strcmp(host, r->first_host) == 0 || strv_has(&r->other_hosts, host));
-    SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
-    struct facts facts;
+    struct machine *m = find_machine(r, host);
     struct sw_err err;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(programs); i++) {
         if (!programs[i].needed)
             continue;
-        if (!by_ssh)
+        if (m == NULL)
             restore_say(stdout, "Make sure that %s has %s.", js_str(node, "Description.Hostname"),
                         programs[i].what);
-        else if ((m == NULL && setup_connect(&r->setup, host, &m, &facts, &err) < 0) ||
-                 machine_step(m, MACHINE_WORDS(programs[i].step), NULL, NULL, &err) < 0)
+        else if (machine_step(m, MACHINE_WORDS(programs[i].step), NULL, NULL, &err) < 0)
             restore_say(stderr, "WARNING: %s needs %s: %s", host, programs[i].what, err.msg);
     }
 }

@@ -158,7 +158,8 @@ static int make_member(struct add *a, struct machine *m, struct facts *facts, st
     return machine_facts(m, facts, err);
 }
 
-static int add_machine(struct add *a, const char *destination, struct sw_err *err)
+static int add_machine(struct add *a, const char *destination, struct machine **login,
+                       struct sw_err *err)
 {
     SW_CLEANUP(machine_free_ptr) struct machine *m = NULL;
     json_auto_t *node = NULL;
@@ -181,11 +182,13 @@ static int add_machine(struct add *a, const char *destination, struct sw_err *er
         return err->code;
     printf("Node %s (%s) is a %s of the swarm.\n", js_str(node, "Description.Hostname"), facts.node,
            js_str(node, "Spec.Role"));
+    if (login != NULL)
+        *login = sw_steal(m);
     return 0;
 }
 
 int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
-                      const struct strv *destinations, struct sw_err *err)
+                      const struct strv *destinations, struct machine **logins, struct sw_err *err)
 {
     SW_CLEANUP(add_fini)
     struct add a = { .cli = cli, .args = args, .setup = s, .manager = args_bool(args, "manager") };
@@ -199,7 +202,7 @@ int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
     if (strcmp(js_str(a.info, "DefaultRuntime"), "swarm-shim") != 0)
         return sw_err_set(err, SW_E_UNSUPPORTED, "the daemon at %s is not swarmd", cli->host);
     for (size_t i = 0; i < destinations->n; i++)
-        if (add_machine(&a, destinations->v[i], err) < 0)
+        if (add_machine(&a, destinations->v[i], logins != NULL ? &logins[i] : NULL, err) < 0)
             return sw_err_wrap(err, "%s", destinations->v[i]);
     return 0;
 }
@@ -218,5 +221,5 @@ int node_add_run(struct cli *cli, const struct args *args, struct sw_err *err)
     }
     if (swarm_check_availability(args, err) < 0 || setup_init(&s, args, err) < 0)
         return err->code;
-    return node_add_machines(cli, args, &s, &destinations, err);
+    return node_add_machines(cli, args, &s, &destinations, NULL, err);
 }

@@ -111,9 +111,11 @@ int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *
 /** init_remote_finish() - the machine has become a manager: wait for it, and select a context for it. */
 int init_remote_finish(struct cli *cli, const struct setup *s, const char *destination,
                        struct machine *m, struct sw_err *err);
-/** node_add_machines() - "node add" for the parsed @destinations. */
+/** node_add_machines() - "node add" for the parsed @destinations.
+ * @logins: NULL to log out of each machine when it is added. Otherwise it has an element for each
+ *          destination: returned, also after an error; release each with machine_free() */
 int node_add_machines(struct cli *cli, const struct args *args, struct setup *s,
-                      const struct strv *destinations, struct sw_err *err);
+                      const struct strv *destinations, struct machine **logins, struct sw_err *err);
 
 /* The commands; see struct command. */
 
