@@ -76,6 +76,19 @@ def test_stack_deploy_builds_a_project_of_the_laptop_for_all_nodes(lab, machines
 
 
 @step(test_the_five_commands_of_the_first_page)
+def test_node_add_gives_the_user_access_only_with_the_manager_option(lab, machines):
+    listing = f"swarm -H ssh://ann@{lab.ip(3)}/run/swarm/swarm.sock node ls"
+    add = f"swarm node add ann@{lab.ip(3)}"
+    machines.sh(3, "gpasswd --members '' swarm-users; ln -s /bin/false /usr/local/bin/usermod")
+    assert "warning: cannot add ann" in machines.client(f"{add} --manager")
+    machines.sh(3, "rm /usr/local/bin/usermod")
+    machines.client(add)
+    assert "permission denied" in machines.client(listing, status=1)
+    assert "added ann to the group swarm-users" in machines.client(f"{add} --manager")
+    assert "node1" in machines.client(listing)
+
+
+@step(test_the_five_commands_of_the_first_page)
 def test_node_add_installs_haproxy_on_a_manager_of_a_swarm_with_https(lab, machines):
     """The machine's own HAProxy is moved into a package, which a local repository offers only later."""
     machines.sh(2, """mkdir -p /tmp/repo/p/DEBIAN /tmp/repo/p/usr/sbin; cd /tmp/repo; mv /usr/sbin/haproxy p/usr/sbin

@@ -34,4 +34,5 @@ def test_restore_installs_the_hosts_and_continues_with_one_more(lab, machines):
     assert task["NodeID"] == nodes["node2"]["ID"]
     assert {name: (n["Spec"]["Role"], n["Spec"]["Labels"]["swarm.ssh"]) for name, n in nodes.items()} == {
         f"node{i}": ("manager", f"ann@{lab.ip(i)}") for i in (1, 2)}
+    assert "db" in machines.client(f"swarm -H ssh://ann@{lab.ip(2)}/run/swarm/swarm.sock service ls")
     assert machines.client("swarm context show") == f"{lab.ip(1)}\n"

@@ -341,8 +341,8 @@ static bool replaces_any(const json_t *status, const json_t *node, const char *p
     return false;
 }
 
-/* A failure is only a warning, because the data and the other services do not depend on these programs. */
-static void install_programs_on(struct restore *r, const json_t *node)
+/* A failure is only a warning, because the data and the other services do not depend on these steps. */
+static void prepare_for_role(struct restore *r, const json_t *node)
 {
     const char *host = js_text(json_object_get(js_get(node, "Spec.Labels"), DESTINATION_LABEL));
     const bool manager =
@@ -371,16 +371,18 @@ static void install_programs_on(struct restore *r, const json_t *node)
         else if (machine_step(m, MACHINE_WORDS(programs[i].step), NULL, NULL, &err) < 0)
             restore_say(stderr, "WARNING: %s needs %s: %s", host, programs[i].what, err.msg);
     }
+    if (manager && m != NULL)
+        setup_allow_user_or_warn(m);
 }
 
-static int install_programs(struct restore *r, struct sw_err *err)
+static int prepare_for_roles(struct restore *r, struct sw_err *err)
 {
     json_auto_t *nodes = NULL;
 
     if (cli_get(r->cli, "/nodes", &nodes, err) < 0)
         return err->code;
     for (size_t i = 0; i < json_array_size(nodes); i++)
-        install_programs_on(r, json_array_get(nodes, i));
+        prepare_for_role(r, json_array_get(nodes, i));
     return 0;
 }
 
@@ -455,7 +457,7 @@ int snapshot_run_restore(struct cli *cli, const struct args *args, struct sw_err
         restore_say(stdout, "Backup %s was already restored here. No data was changed.",
                     js_str(r.status, "BackupID"));
     } else if (restore_state(&r, err) < 0 || add_machines(&r, err) < 0 || make_plan(&r, err) < 0 ||
-               install_programs(&r, err) < 0 || restore_send_data(&r.source, r.status, err) < 0 ||
+               prepare_for_roles(&r, err) < 0 || restore_send_data(&r.source, r.status, err) < 0 ||
                finish(&r, err) < 0) {
         if (r.status != NULL)
             restore_say(stderr, "The restore has not finished. Repeat the command to continue it.");

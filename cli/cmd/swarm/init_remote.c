@@ -111,9 +111,7 @@ static int prepare(const struct args *args, struct setup *s, struct machine *m,
                (forwarded != NULL && create_swarm(m, forwarded, err) < 0)) {
         return err->code;
     }
-    if (*machine_user(m) == '\0')
-        return 0;
-    return machine_step(m, MACHINE_WORDS("allow-user", machine_user(m)), NULL, NULL, err);
+    return setup_allow_user(m, err);
 }
 
 int init_remote_prepare(struct cli *cli, const struct args *args, struct setup *s,

@@ -39,8 +39,8 @@ const struct option node_add_options[] = {
 const char node_add_more[] =
     "Logs in to each machine by SSH, checks it, installs swarmd, joins it to the swarm,\n"
     "and waits until the node is Ready and its data path works. The user must be root\n"
-    "or be allowed to use sudo. ~/.ssh/config applies. After a failure, the command\n"
-    "can be repeated.\n"
+    "or be allowed to use sudo, and with --manager is added to the group swarm-users.\n"
+    "~/.ssh/config applies. After a failure, the command can be repeated.\n"
     "\n"
     "Without --package or --release, it installs the manager's version: from the release\n"
     "directory that this client came from, the current directory, the build directory,\n"
@@ -174,6 +174,8 @@ static int add_machine(struct add *a, const char *destination, struct machine **
         setup_label_node(a->cli, facts.node, destination, args_list(a->args, "label"), a->manager,
                          err) < 0)
         return err->code;
+    if (a->manager)
+        setup_allow_user_or_warn(m);
     wait.machine = m;
     r = node_wait(a->cli, &wait, err);
     /* Also after success, because a node becomes Ready without the port for image transfers. */

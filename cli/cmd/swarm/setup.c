@@ -153,6 +153,21 @@ int setup_install_replication(struct machine *m, const struct args *args, struct
     return machine_step(m, MACHINE_WORDS("install-replication"), NULL, NULL, err);
 }
 
+int setup_allow_user(struct machine *m, struct sw_err *err)
+{
+    if (*machine_user(m) == '\0')
+        return 0;
+    return machine_step(m, MACHINE_WORDS("allow-user", machine_user(m)), NULL, NULL, err);
+}
+
+void setup_allow_user_or_warn(struct machine *m)
+{
+    struct sw_err err;
+
+    if (setup_allow_user(m, &err) < 0)
+        machine_say(m, "warning: %s", err.msg);
+}
+
 int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
                   const struct setup_plan *plan, struct sw_err *err)
 {

@@ -60,6 +60,14 @@ int setup_install(struct setup *s, struct machine *m, const struct facts *facts,
  * Return: as machine_step(). */
 int setup_install_replication(struct machine *m, const struct args *args, struct sw_err *err);
 
+/** setup_allow_user() - let the user who is logged in to @m use its API socket.
+ * Return: as machine_step(). */
+int setup_allow_user(struct machine *m, struct sw_err *err);
+
+/** setup_allow_user_or_warn() - the same for a further manager, whose API the command itself does not
+ * need. */
+void setup_allow_user_or_warn(struct machine *m);
+
 /** setup_label_node() - record @destination (may be NULL) on the node @id, and set @labels ("key=value").
  * @promote: also make it a manager
  * Return: 0; the API's error. */
