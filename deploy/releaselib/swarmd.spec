@@ -24,7 +24,7 @@ Requires(post): systemd
 Requires(preun): coreutils, systemd
 Requires(postun): systemd
 Recommends: ca-certificates, iproute, nftables, tzdata
-Suggests: git-core, haproxy, openssh-clients, restic
+Suggests: drbd-utils, git-core, haproxy >= 2.6, openssh-clients, restic
 
 %description
 Managers replicate the cluster's state with Raft and schedule services as tasks;

@@ -99,6 +99,23 @@ def test_machine_with_dnf_gets_the_rpm(lab, machines):
 
 
 @step(test_machine_with_dnf_gets_the_rpm)
+def test_machine_with_dnf_gets_haproxy(lab, machines):
+    work = machines.share / "haproxy"
+    work.mkdir()
+    (work / "spec").write_text(SPEC.partition("%install")[0].replace("swarmd", "haproxy").format(version="2.6")
+                               + "%install\ninstall -Dt %buildroot/usr/sbin /usr/sbin/haproxy\n%files\n/usr/sbin/*\n")
+    run("rpmbuild", "-bb", f"--define=_topdir {work}", work / "spec")
+    run("createrepo_c", work / "RPMS")
+    add = f"swarm node add --label swarm.https=true root@{lab.ip(3)}"
+    machines.sh(3, "rm /usr/sbin/haproxy")
+    assert "WARNING: dnf could not install haproxy" in machines.client(add)
+    machines.sh(3, """mkdir -p /etc/yum.repos.d
+        printf '%s\\n' [test] baseurl=file:///mnt/share/haproxy/RPMS gpgcheck=0 >/etc/yum.repos.d/test.repo""")
+    assert "warning" not in machines.client(add).lower()
+    assert "HAProxy version" in machines.sh(3, "haproxy -v")
+
+
+@step(test_machine_with_dnf_gets_the_rpm)
 def test_add_keeps_the_version_of_the_manager_when_the_release_is_newer(lab, machines):
     publish(machines, later_version(1))
     add = f"swarm node add --accept-host-key root@{lab.ip(4)}"

@@ -104,3 +104,17 @@ def test_node_add_installs_haproxy_on_a_manager_of_a_swarm_with_https(lab, machi
     assert "installing haproxy" in machines.client(add)
     wait_for("its proxy", lambda: re.search("node2 +serving", machines.client("swarm https status")), 60)
     machines.client("swarm https disable")
+
+
+@pytest.mark.parametrize("name, program, prints, status, message", [
+    ("haproxy", "haproxy", "HAProxy version 2.4.24-0ubuntu0.22.04.1 2023/10/31", 0,
+     "warning: haproxy 2.4.24 is too old for HTTPS"),
+    ("haproxy", "haproxy", "HAProxy version 2.6.0 2022/05/31", 0, ""),
+    ("restic", "restic", "restic 0.9.6 compiled with go1.18.1", 0, "warning: restic 0.9.6 is too old for backups"),
+    ("restic", "restic", "restic 0.14.0 compiled with go1.19.8", 0, ""),
+    ("replication", "uname", "5.15.0-91-generic", 1, "error: Linux 5.15.0-91-generic is too old"),
+])
+def test_script_reports_versions_that_are_too_old(machines, name, program, prints, status, message):
+    output = machines.sh(1, f"""cd $(mktemp -d -p .); printf '#!/bin/sh\\necho {prints}\\n' >{program}; chmod +x *
+        PATH=$PWD:$PATH sh /mnt/share/install --step install-{name}""", status)
+    assert output.rpartition(": ")[0] == message
