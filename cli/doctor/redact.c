@@ -27,8 +27,9 @@ static const char foreign_words[] =
     "couldn't resolve ssl issuer assertion kib mib gib";
 
 /* After one of these, the text behind the next colon is the output of a user's program. */
-static const char *const output_markers[] = { "probe exited with", "last output",
-                                              "failed with status" };
+static const char *const output_markers[] = { "probe exited with",  "last output",
+                                              "failed with status", "ended with status",
+                                              "ended with signal",  "did not finish within" };
 
 static const char *const id_keys[] = { "container=", "image=",   "network=", "node=",
                                        "raft=",      "service=", "task=" };

@@ -40,6 +40,9 @@ static void unknown_and_quoted_words_are_removed(void **state)
     check("exec: \"open the secret\": not found", "exec: \"***\": not found");
     check("error=\"open 'secret' failed\"", "error=\"open '***' failed\"");
     check("the last probe exited with 1: secret 1234", "the last probe exited with 1: ***");
+    check("the hook ended with status 1: secret 1234", "the hook ended with status 1: ***");
+    check("the hook ended with signal 9: secret 1234", "the hook ended with signal 9: ***");
+    check("the hook did not finish within 9 s: 1234", "the hook did not finish within 9 s: ***");
 }
 
 /* @text: JSON with single quotation marks */
