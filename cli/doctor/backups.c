@@ -11,15 +11,9 @@ void judge_backups(struct judge *j)
                                             "Scheduled backups are failing",
                                             .inspect = "swarm snapshot status",
                                             .on_manager = true };
-    static const struct finding unknown = { SEVERITY_UNCHECKED, "backups",
-                                            "The state of backups is unknown",
-                                            .inspect = "swarm snapshot status",
-                                            .on_manager = true };
 
     if (js_get(j->facts, "Backups.Problem") != NULL)
         report_add(j, &failing, NULL, "%s", js_str(j->facts, "Backups.Problem"));
-    if (js_get(j->facts, "BackupsError") != NULL)
-        report_add(j, &unknown, NULL, "%s", js_str(j->facts, "BackupsError"));
 }
 
 static int64_t time_s(const json_t *object, const char *path)

@@ -180,6 +180,36 @@ static void judge_node(struct judge *j, const json_t *node)
     judge_missing_parts(j, node);
 }
 
+/* ---- the swarm ---- */
+
+static void judge_failed_requests(struct judge *j)
+{
+    static const struct {
+        const char *fact;
+        const char *check;
+        const char *summary;
+        const char *inspect;
+    } requests[] = {
+        { "Services", "volumes", "The volumes and scheduled runs of the services",
+          "swarm service ls" },
+        { "ReplicatedVolumes", "volumes", "The replicated volumes", "swarm volume ls --all-nodes" },
+        { "HTTPS", "https", "The HTTPS proxies and routes", "swarm https status" },
+        { "Routes", "https", "The routes", "swarm route ls" },
+        { "Backups", "backups", "The scheduled backups", "swarm snapshot status" },
+        { "Addresses", "addresses", "The floating addresses", "swarm address ls" },
+        { "Restore", "restore", "The holds of a restored cluster", SHOW_LOG },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(requests); i++) {
+        const json_t *error = js_get(js_get(j->facts, "Errors"), requests[i].fact);
+        const struct finding f = { SEVERITY_UNCHECKED, requests[i].check, requests[i].summary,
+                                   .inspect = requests[i].inspect };
+
+        if (error != NULL)
+            report_add(j, &f, NULL, "%s", js_text(error));
+    }
+}
+
 json_t *doctor_judge(const json_t *facts)
 {
     json_auto_t *by_id = json_object();
@@ -206,6 +236,7 @@ json_t *doctor_judge(const json_t *facts)
     judge_https(&j);
     judge_backups(&j);
     judge_recovery(&j);
+    judge_failed_requests(&j);
     json_array_foreach(j.nodes, i, node) judge_node(&j, node);
     return report_finish(&j);
 }

@@ -56,14 +56,9 @@ void judge_volumes(struct judge *j)
         .inspect = "swarm volume moves",
         .on_manager = true
     };
-    static const struct finding unknown = { SEVERITY_UNCHECKED, "volumes",
-                                            "The volumes and scheduled runs of the services",
-                                            .inspect = "swarm service ls" };
     json_t *item;
     size_t i;
 
-    if (js_get(j->facts, "ServicesError") != NULL)
-        report_add(j, &unknown, NULL, "%s", js_str(j->facts, "ServicesError"));
     json_array_foreach(js_get(j->facts, "Services"), i, item) judge_service(j, item);
     json_array_foreach(js_get(j->facts, "ReplicatedVolumes"), i, item) judge_replicated(j, item);
     json_array_foreach(j->nodes, i, item)

@@ -4,6 +4,7 @@ causes several faults at once."""
 import http.server
 import json
 import os
+import re
 import shutil
 import socketserver
 import subprocess
@@ -137,29 +138,75 @@ def test_startup_checks_run_without_a_daemon(tmp_path):
     assert "ERROR [daemon] swarmd is not running" in r.stdout and "WARNING [disk] The disk is nearly full" in r.stdout
 
 
-def test_large_swarm_is_asked_in_batches(tmp_path):
-    """A mock manager has 500 nodes of an earlier version."""
-    nodes = [{"ID": f"id{i}", "Description": {"Hostname": f"node{i}"}, "Status": {"State": "ready"}}
-             for i in range(500)]
-    batches = []
-
-    class Manager(http.server.BaseHTTPRequestHandler):
+def run_with_mock(tmp_path, respond, *args):
+    """Runs doctor against a mock daemon. respond(path, body) returns a JSON value, an HTTP error status, or None to
+    close the connection."""
+    class Daemon(http.server.BaseHTTPRequestHandler):
         def answer(self):
-            value = nodes if self.path.endswith("/nodes") else {"Swarm": {"ControlAvailable": True}}
-            if self.command == "POST":
-                batches.append(json.loads(self.rfile.read(int(self.headers["Content-Length"])))["Nodes"])
-                value = {"Nodes": [{"ID": n["ID"], "Reason": "unsupported"} for n in batches[-1]]}
-            self.send_response_only(200)
+            body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
+            value = respond(re.sub(r"^/v[\d.]+|\?.*", "", self.path), body)
+            if value is None:
+                return
+            status, value = (value, {"message": "failed"}) if isinstance(value, int) else (200, value)
+            self.send_response_only(status)
             self.end_headers()
             if self.command != "HEAD":
                 self.wfile.write(json.dumps(value).encode())
 
         do_HEAD = do_GET = do_POST = answer
 
-    with socketserver.UnixStreamServer(str(tmp_path / "s"), Manager) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        r = subprocess.run([SWARM, "-H", f"unix://{tmp_path}/s", "doctor"], text=True, capture_output=True, timeout=60)
+    (tmp_path / "s").unlink(missing_ok=True)
+    with socketserver.UnixStreamServer(str(tmp_path / "s"), Daemon) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        r = subprocess.run([SWARM, "-H", f"unix://{tmp_path}/s", "doctor", *args], text=True, capture_output=True,
+                           timeout=60)
         server.shutdown()
+    return r
+
+
+def mock_outcome(tmp_path, responses):
+    """Returns the exit status, the unchecked topics, and what the fault report lists as missing."""
+    def respond(path, _):
+        defaults = {"/info": {"Swarm": {"ControlAvailable": True}}, "/https": {"Enabled": True}}
+        return (defaults | responses).get(path, [])
+
+    r = run_with_mock(tmp_path, respond, "--format", "json")
+    report = json.loads(run_with_mock(tmp_path, respond, "--report", "-").stdout)
+    return r.returncode, [u["Check"] for u in json.loads(r.stdout)["Unchecked"]], [m["What"] for m in report["Missing"]]
+
+
+OPTIONAL_ROUTES = [("/https", "https", "HTTPS"), ("/routes", "https", "Routes"), ("/restore", "restore", "Restore"),
+                   ("/snapshots/schedule", "backups", "Backups"), ("/addresses", "addresses", "Addresses"),
+                   ("/replicated-volumes", "volumes", "ReplicatedVolumes")]
+
+
+@pytest.mark.parametrize("path, check, member", OPTIONAL_ROUTES)
+def test_failed_request_is_reported_unless_the_route_is_absent(tmp_path, path, check, member):
+    for failure in 503, None:
+        assert mock_outcome(tmp_path, {path: failure}) == (2, [check], [member])
+    for absent in 404, 501:
+        assert mock_outcome(tmp_path, {path: absent}) == (0, [], [])
+
+
+def test_worker_is_not_asked_for_the_cluster_state(tmp_path):
+    worker = {"/info": {"Swarm": {"ControlAvailable": False}}}
+    refusals = {path: 503 for path, _, _ in OPTIONAL_ROUTES}
+    assert mock_outcome(tmp_path, worker | refusals) == mock_outcome(tmp_path, worker)
+
+
+def test_large_swarm_is_asked_in_batches(tmp_path):
+    """A mock manager has 500 nodes of an earlier version."""
+    nodes = [{"ID": f"id{i}", "Description": {"Hostname": f"node{i}"}, "Status": {"State": "ready"}}
+             for i in range(500)]
+    batches = []
+
+    def respond(path, body):
+        if path == "/nodes/diagnose":
+            batches.append(body["Nodes"])
+            return {"Nodes": [{"ID": n["ID"], "Reason": "unsupported"} for n in body["Nodes"]]}
+        return nodes if path == "/nodes" else {"Swarm": {"ControlAvailable": True}}
+
+    r = run_with_mock(tmp_path, respond)
     assert [len(b) for b in batches] == [64] * 7 + [52]
     assert r.returncode == 2 and r.stdout.count("NOT CHECKED") == 1 and "node7 and 492 more" in r.stdout, r.stdout
 

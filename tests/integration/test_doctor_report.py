@@ -88,8 +88,9 @@ def test_report_has_all_nodes_and_no_marker(lab):
 
 
 def test_read_only_socket_gives_no_log(lab):
-    got = report(lab, dict.fromkeys(["node1", "node2", "Containers", "Volumes"], "failed"),
-                 lab.sock(1).replace("swarm.sock", "read-only.sock"))
+    refused = ["node1", "node2", "Containers", "Volumes", "HTTPS", "Backups", "ReplicatedVolumes", "Addresses",
+               "Restore"]
+    got = report(lab, dict.fromkeys(refused, "failed"), lab.sock(1).replace("swarm.sock", "read-only.sock"))
     assert "Details" not in str(got)
 
 

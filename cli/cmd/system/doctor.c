@@ -102,11 +102,14 @@ static void collect_without_daemon(const struct cli *cli, json_t *facts, const s
 
 /* ---- one node ---- */
 
+static bool is_absent_route(const struct sw_err *err)
+{
+    return err->code == SW_E_NOT_FOUND || err->code == SW_E_UNSUPPORTED;
+}
+
 static void set_error(json_t *node, const struct sw_err *err)
 {
-    bool unknown_route = err->code == SW_E_NOT_FOUND || err->code == SW_E_UNSUPPORTED;
-
-    js_set_str(node, "Reason", unknown_route ? "unsupported" : "failed");
+    js_set_str(node, "Reason", is_absent_route(err) ? "unsupported" : "failed");
     js_set_str(node, "Error", err->msg);
 }
 
@@ -217,26 +220,26 @@ static void collect_node_failure(struct client *c, json_t *facts, bool one_node)
     path = cli_printf("/nodes/failure/impact%s%s", id[0] != '\0' ? "?node=" : "", id);
     if (client_call(c, "GET", path, NULL, &answer, &err) == 0)
         js_set(facts, "NodeFailure", answer);
-    else if (err.code == SW_E_NOT_FOUND || err.code == SW_E_UNSUPPORTED)
+    else if (is_absent_route(&err))
         js_set_str(facts, "NodeFailure.Error", "the leader runs an earlier version");
     else
         js_set_str(facts, "NodeFailure.Error", err.msg);
 }
 
-/* An earlier leader has neither route. */
-static void collect_https(struct client *c, json_t *facts)
+/* A route is absent if the leader runs an earlier version, if backups are not scheduled, or if the
+ * cluster was not restored. None of these is an error. */
+static void collect_optional(struct client *c, json_t *facts, const char *name, const char *path)
 {
     json_t *answer = NULL;
     struct sw_err err;
 
-    if (client_call(c, "GET", "/https", NULL, &answer, &err) == 0)
-        js_set(facts, "HTTPS", answer);
-    if (js_bool(facts, "HTTPS.Enabled") &&
-        client_call(c, "GET", "/routes", NULL, &answer, &err) == 0)
-        js_set(facts, "Routes", answer);
+    if (client_call(c, "GET", path, NULL, &answer, &err) == 0)
+        js_set(facts, name, answer);
+    else if (!is_absent_route(&err))
+        js_put(js_obj(facts, "Errors"), name, err.msg);
 }
 
-static void collect_services(struct client *c, json_t *facts)
+static void collect_cluster_state(struct client *c, json_t *facts)
 {
     json_t *services = NULL;
     struct sw_err err;
@@ -244,32 +247,14 @@ static void collect_services(struct client *c, json_t *facts)
     if (client_call(c, "GET", "/services?status=true", NULL, &services, &err) == 0)
         js_set(facts, "Services", services);
     else
-        js_set_str(facts, "ServicesError", err.msg);
-}
-
-/* An earlier leader has none of these routes, and a cluster that was not restored lacks the last. */
-static void collect_recovery(struct client *c, json_t *facts)
-{
-    json_t *answer = NULL;
-    struct sw_err err;
-
-    if (client_call(c, "GET", "/replicated-volumes", NULL, &answer, &err) == 0)
-        js_set(facts, "ReplicatedVolumes", answer);
-    if (client_call(c, "GET", "/addresses", NULL, &answer, &err) == 0)
-        js_set(facts, "Addresses", answer);
-    if (client_call(c, "GET", "/restore", NULL, &answer, &err) == 0)
-        js_set(facts, "Restore", answer);
-}
-
-static void collect_backups(struct client *c, json_t *facts)
-{
-    json_t *status = NULL;
-    struct sw_err err;
-
-    if (client_call(c, "GET", "/snapshots/schedule", NULL, &status, &err) == 0)
-        js_set(facts, "Backups", status);
-    else if (err.code != SW_E_NOT_FOUND)
-        js_set_str(facts, "BackupsError", err.msg);
+        js_set_str(facts, "Errors.Services", err.msg);
+    collect_optional(c, facts, "HTTPS", "/https");
+    if (js_bool(facts, "HTTPS.Enabled"))
+        collect_optional(c, facts, "Routes", "/routes");
+    collect_optional(c, facts, "Backups", "/snapshots/schedule");
+    collect_optional(c, facts, "ReplicatedVolumes", "/replicated-volumes");
+    collect_optional(c, facts, "Addresses", "/addresses");
+    collect_optional(c, facts, "Restore", "/restore");
 }
 
 /* A manager's /info has an error of its own only while it knows no leader. Other errors, which come
@@ -327,13 +312,8 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
         js_set(facts, "Nodes", nodes);
         if (collect_nodes(cli, &args->pos, details, nodes, err) < 0)
             return err->code;
-        if (args->pos.n == 0) {
-            collect_services(c, facts);
-            collect_https(c, facts);
-            collect_backups(c, facts);
-        }
-        if (args->pos.n == 0)
-            collect_recovery(c, facts);
+        if (args->pos.n == 0 || details)
+            collect_cluster_state(c, facts);
         if (!details)
             collect_node_failure(c, facts, args->pos.n == 1);
         return 0;

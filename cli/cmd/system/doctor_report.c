@@ -19,8 +19,6 @@ static void collect_list(struct client *c, json_t *facts, const char *name, cons
     json_auto_t *answer = NULL;
     struct sw_err err;
 
-    if (js_get(facts, name) != NULL)
-        return;
     if (client_call(c, "GET", path, NULL, &answer, &err) < 0)
         js_put(js_obj(facts, "Errors"), name, err.msg);
     else
@@ -95,10 +93,8 @@ static void collect(struct client *c, bool is_local, json_t *facts)
     js_set_str(facts, "Client.Time", now);
     if (own != NULL && js_bool(facts, "Daemon.Remote")) /* its URL may contain a password */
         js_set_str(own, "Description.Hostname", "remote host");
-    if (has_cluster) {
-        collect_list(c, facts, "Services", "/services?status=true");
+    if (has_cluster)
         collect_list(c, facts, "Tasks", "/tasks");
-    }
     if (js_get(facts, "Daemon") == NULL) {
         collect_list(c, facts, "Networks", "/networks");
         collect_list(c, facts, "Containers", "/containers/json?all=1");

@@ -419,7 +419,7 @@ static void diverged_and_awaited_volumes_and_blocked_drains_are_findings(void **
     expect("Findings", "error volumes: swarm service why db\n"
                        "error volumes: swarm service why queue\n"
                        "warning volumes node4: swarm volume moves");
-    js_set_str(facts, "ServicesError", "timeout");
+    js_set_str(facts, "Errors.Services", "timeout");
     expect("Unchecked", "unchecked volumes: swarm service ls");
 }
 
