@@ -59,7 +59,39 @@ static const struct {
       "IPAM.Config.Gateway Options.encrypted",
       "" },
     { "Containers", "Id Names Image Created State Status Ports HostConfig.NetworkMode", "" },
-    { "Volumes", "Name Driver", "" },
+    { "Volumes", "Name Driver Status.Role Status.Peer", "" },
+    { "ReplicatedVolumes",
+      "Name ID State Epoch Size Used Capacity Services Frozen NearlyFull Resizing SyncedPercent "
+      "ConvertingTo MovingTo.NodeID MovingTo.Hostname",
+      "Unavailable Degraded MoveError" },
+    { "ReplicatedVolumes.Primary", "NodeID Hostname", "Error" },
+    { "ReplicatedVolumes.Standby", "NodeID Hostname", "Error" },
+    { "VolumeMoves",
+      "ID Stage Volumes Services Source.Hostname Target.Hostname Drain MaxPause Size StartedAt "
+      "UpdatedAt PausedAt ResumedAt",
+      "Error Progress" },
+    { "VolumeRestores", "ID Stage Node StartedAt Volumes.Name Volumes.SavedAt Volumes.Kept",
+      "Backup Notes Error" },
+    { "Backups", "State Cron Keep Timeout NodeID Hostname NextRunAt LastCompleteAt ProblemSince",
+      "Problem" },
+    { "Backups.LastBackup", "ID State CreatedAt Duration", "" },
+    { "Backups.Volumes", "Name NodeID Hostname SavedAt ByLabel", "Error Excluded" },
+    { "Restore", "BackupID Finished Generation Held", "Problem" },
+    { "Restore.Nodes", "NodeID Hostname Manager Target.NodeID Target.Hostname", "" },
+    { "Restore.Volumes", "Name NodeID Generation TargetName Target.NodeID Target.Hostname", "" },
+    { "Restore.Missing", "Name Hostname", "Reason" },
+    { "Addresses",
+      "Address State Interface Hook CreatedAt UpdatedAt Holder.NodeID Holder.Hostname "
+      "Standbys.NodeID Standbys.Hostname",
+      "Problem" },
+    { "Addresses.Failures", "NodeID Hostname", "Error" },
+    { "HTTPS", "Enabled HostIPs TrustedProxies AccessLog", "Warnings" },
+    { "HTTPS.Proxies", "NodeID Hostname State", "Error" },
+    /* The names of routes and certificates are left out, because they come from labels. */
+    { "Routes", "ServiceID ServiceName TLS Port ServingTasks DesiredTasks ExpiresAt Cause",
+      "Problem" },
+    { "Certificates", "State Source NotBefore NotAfter RenewAt NextAttemptAt Failures",
+      "LastError Problem" },
 };
 
 /* The values below these members, at any depth of the facts, are also removed from messages. */

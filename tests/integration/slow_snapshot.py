@@ -108,6 +108,8 @@ def test_s3(lab, each_restic, tmp_path):
                 "--auth-key=tester,s3cr3t", tmp_path):
         assert "m1staken" not in refusal(lab, *args, stdin=env + "m1staken")
         back_up_and_verify(lab, *args, stdin=env + "s3cr3t")
+    report = swarm(lab, "doctor", "--report", "-").stdout
+    assert "LastBackup" in report and not any(key in report for key in ("tester", "s3cr3t", "m1staken", "SWMKEY"))
 
 
 def test_sftp(lab, each_restic, tmp_path):

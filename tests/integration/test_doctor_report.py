@@ -59,6 +59,7 @@ def test_report_has_all_nodes_and_no_marker(lab):
         swarm node update --label-add MARKkey=MARKlabel node2
         swarm network create -d overlay --label a=MARKlabel -o a=MARKoption net
         swarm volume create --label a=MARKlabel -o type=tmpfs -o device=MARKdevice -o o=password=MARKoption share
+        swarm volume create -d replicated -o size=32M --label a=MARKlabel data
         swarm alert add hook http://127.0.0.1:1/MARKurl?token=MARKtoken
         swarm create --name alone -e A=MARKenv -l a=MARKlabel busybox:1 echo MARKargument
         swarm run -v share:/share busybox:1 true || true
@@ -85,11 +86,12 @@ def test_report_has_all_nodes_and_no_marker(lab):
     assert "join refused: *** error=***" in log(got["Nodes"][1])
     assert {s["Spec"]["Name"] for s in got["Services"]} == {"probe", "command", "mount"}
     assert "the last probe exited with 1: ***" in str(got["Tasks"]) and "/alone" in str(got["Containers"])
+    assert [(v["Name"], v["Size"]) for v in got["ReplicatedVolumes"]] == [("data", 32 << 20)]
 
 
 def test_read_only_socket_gives_no_log(lab):
     refused = ["node1", "node2", "Containers", "Volumes", "HTTPS", "Backups", "ReplicatedVolumes", "Addresses",
-               "Restore"]
+               "Restore", "Certificates", "VolumeMoves", "VolumeRestores"]
     got = report(lab, dict.fromkeys(refused, "failed"), lab.sock(1).replace("swarm.sock", "read-only.sock"))
     assert "Details" not in str(got)
 

@@ -202,6 +202,8 @@ def test_dns_01_at_cloudflare_with_a_wildcard_cnames_and_paging(c):
     wait_for("the removal of the records", lambda: cloudflare.records == others)
     assert any("page=2" in target for _, target in cloudflare.calls)
     assert TOKEN not in c.lab.log(1)
+    report = c.swarm("doctor", "--report", "-")
+    assert '"LastError"' in report and not any(text in report for text in (TOKEN, "wrong-token", "cf.test"))
 
 
 def test_dns_01_with_a_hook(c):

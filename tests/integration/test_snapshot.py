@@ -133,6 +133,8 @@ def test_the_password_is_in_no_file_log_or_status(lab):
     folders = [lab.api("GET", "/info", node=i)["DockerRootDir"] for i in (1, 2)] + [f"/run/swarm-lab/{lab.name}"]
     assert subprocess.run(["grep", "-rlsF", PASSWORD, *folders], stdout=subprocess.PIPE, timeout=60).stdout == b""
     assert PASSWORD not in json.dumps(status(lab))
+    report = swarm(lab, "doctor", "--report", "-", "node1").stdout
+    assert PASSWORD not in report and json.loads(report)["Backups"]["LastBackup"] == status(lab)["LastBackup"]
     assert "not a swarm manager" in swarm(lab, "snapshot", "key", node=2, check=False).stderr
     assert not Path(folders[1], "snapshot").exists()
     wait_for("the audit record",

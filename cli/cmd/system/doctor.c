@@ -239,7 +239,7 @@ static void collect_optional(struct client *c, json_t *facts, const char *name, 
         js_put(js_obj(facts, "Errors"), name, err.msg);
 }
 
-static void collect_cluster_state(struct client *c, json_t *facts)
+static void collect_cluster_state(struct client *c, bool details, json_t *facts)
 {
     json_t *services = NULL;
     struct sw_err err;
@@ -255,6 +255,11 @@ static void collect_cluster_state(struct client *c, json_t *facts)
     collect_optional(c, facts, "ReplicatedVolumes", "/replicated-volumes");
     collect_optional(c, facts, "Addresses", "/addresses");
     collect_optional(c, facts, "Restore", "/restore");
+    if (!details)
+        return;
+    collect_optional(c, facts, "Certificates", "/certificates");
+    collect_optional(c, facts, "VolumeMoves", "/nodes/volumes/moves");
+    collect_optional(c, facts, "VolumeRestores", "/nodes/volumes/restores");
 }
 
 /* A manager's /info has an error of its own only while it knows no leader. Other errors, which come
@@ -313,7 +318,7 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
         if (collect_nodes(cli, &args->pos, details, nodes, err) < 0)
             return err->code;
         if (args->pos.n == 0 || details)
-            collect_cluster_state(c, facts);
+            collect_cluster_state(c, details, facts);
         if (!details)
             collect_node_failure(c, facts, args->pos.n == 1);
         return 0;

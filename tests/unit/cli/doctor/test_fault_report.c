@@ -9,6 +9,7 @@
 
 #include "cli/doctor/fault_report.h"
 #include "cli/doctor/redact.h"
+#include "common/base/macro.h"
 
 /* @expected: NULL if @text is to be kept */
 static void check(const char *text, const char *expected)
@@ -46,15 +47,22 @@ static void unknown_and_quoted_words_are_removed(void **state)
 }
 
 /* @text: JSON with single quotation marks */
-static json_t *report_of(const char *text)
+static json_t *parse(const char *text)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = cli_strdup(text);
-    json_auto_t *facts = NULL;
+    json_t *facts;
 
     for (char *c = copy; (c = strchr(c, '\'')) != NULL;)
         *c = '"';
     facts = json_loads(copy, 0, NULL);
     assert_non_null(facts);
+    return facts;
+}
+
+static json_t *report_of(const char *text)
+{
+    json_auto_t *facts = parse(text);
+
     return fault_report_new(facts);
 }
 
@@ -68,6 +76,82 @@ static void unlisted_fields_and_values_of_variables_are_left_out(void **state)
     (void)state;
     assert_string_equal(text,
                         "[{\"ID\":\"t\",\"Status\":{\"Err\":\"invalid *** or *** at 4712\"}}]");
+}
+
+static void state_of_volumes_backups_addresses_and_https_is_kept(void **state)
+{
+    static const char *const members[] = {
+        "'ReplicatedVolumes':[{'Name':'db','Epoch':3,'Primary':{'Hostname':'n1'}}]",
+        "'ReplicatedVolumes':[{'Standby':{'Hostname':'n2'},'Degraded':'n2 is down'}]",
+        "'Volumes':[{'Name':'db','Status':{'Role':'standby','Peer':'n1'}}]",
+        "'VolumeMoves':[{'Stage':'copying','Target':{'Hostname':'n2'}}]",
+        "'VolumeRestores':[{'Stage':'failed','Volumes':[{'Name':'db'}]}]",
+        "'Backups':{'LastBackup':{'CreatedAt':'2026-01-02T03:04:05Z'}}",
+        "'Restore':{'Held':['backups'],'Missing':[{'Name':'db'}]}",
+        "'Addresses':[{'Address':'192.0.2.1','Holder':{'Hostname':'n1'}}]",
+        "'HTTPS':{'Enabled':true,'Proxies':[{'State':'failed'}]}",
+        "'Routes':[{'ServiceName':'web','Port':80,'Cause':'tasks'}]",
+        "'Certificates':[{'NotAfter':'2026-01-02T03:04:05Z','Failures':2}]",
+    };
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(members); i++) {
+        SW_CLEANUP(sw_free_ptr) char *text = cli_printf("{%s}", members[i]);
+        json_auto_t *facts = parse(text);
+        json_auto_t *report = report_of(text);
+        const char *name = json_object_iter_key(json_object_iter(facts));
+
+        if (!json_equal(js_get(report, name), js_get(facts, name)))
+            fail_msg("%s differs in the report", name);
+    }
+}
+
+/* Each @ is replaced by a credential: in messages, in settings, and in fields that the API might
+ * gain. */
+static void credentials_are_left_out(void **state)
+{
+    static const char *const credentials[] = {
+        "AKIAIOSFODNN7EXAMPLE",                     /* S3 access key ID */
+        "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", /* S3 secret key */
+        "SWMKEY-1-cGFzc3dvcmQgb2YgdGhlIHRlc3Q",     /* repository password */
+        "Xq7example_token-0123456789abcdefghijklm", /* DNS API token */
+        "0123456789abcdef0123456789abcdef",         /* DRBD shared secret */
+    };
+    static const char facts[] =
+        "{'Nodes':[{'Selected':true,'Facts':{'Details':{'Log':["
+        "'drbdsetup --shared-secret=@','secret=@ error=@','Authorization: Bearer @']}}}],"
+        "'ReplicatedVolumes':[{'Secret':'@','Unavailable':'@','Degraded':'@','MoveError':'@',"
+        "'Primary':{'Secret':'@','Error':'@'},'Standby':{'Error':'--shared-secret=@'}}],"
+        "'Volumes':[{'Status':{'Secret':'@'}}],"
+        "'VolumeMoves':[{'Error':'@','Progress':{'Waiting':'@'}}],"
+        "'VolumeRestores':[{'Requested':['@'],'Backup':'@','Notes':['@'],'Error':'@'}],"
+        "'Backups':{'Repository':'rest:https://host/@','Variables':{'RESTIC_PASSWORD':'@'},"
+        "'Problem':'invalid key @','Volumes':[{'Error':'@','Excluded':'@'}]},"
+        "'Restore':{'Problem':'@','Missing':[{'Reason':'@'}]},"
+        "'Addresses':[{'Constraints':['@'],'Problem':'@','Failures':[{'Error':'@'}]}],"
+        "'HTTPS':{'ACME':{'URL':'@','EABKeyID':'@','DNS':'cloudflare:@'},'Directory':'@',"
+        "'Warnings':['@'],'Proxies':[{'State':'failed','Error':'@'}]},"
+        "'Routes':[{'Name':'@','Label':'@','Redirect':'@','Problem':'@'}],"
+        "'Certificates':[{'Name':'@','LastError':'invalid token @','Problem':'@'}],"
+        "'Errors':{'Backups':'@'}}";
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(credentials); i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf input = SW_BUF_INIT;
+        SW_CLEANUP(sw_free_ptr) char *text = NULL;
+        json_auto_t *report = NULL;
+
+        for (const char *c = facts; *c != '\0'; c++) {
+            if (*c == '@')
+                sw_buf_puts(&input, credentials[i]);
+            else
+                sw_buf_putc(&input, *c);
+        }
+        report = report_of(sw_buf_str(&input));
+        text = json_dumps(report, JSON_COMPACT);
+        assert_null(strstr(text, credentials[i]));
+        assert_string_equal(js_str(report, "Backups.Problem"), "invalid key ***");
+    }
 }
 
 static void nodes_without_a_log_are_named(void **state)
@@ -97,6 +181,8 @@ int main(void)
         cmocka_unit_test(own_messages_stay_readable),
         cmocka_unit_test(unknown_and_quoted_words_are_removed),
         cmocka_unit_test(unlisted_fields_and_values_of_variables_are_left_out),
+        cmocka_unit_test(state_of_volumes_backups_addresses_and_https_is_kept),
+        cmocka_unit_test(credentials_are_left_out),
         cmocka_unit_test(nodes_without_a_log_are_named),
     };
 
