@@ -30,6 +30,7 @@ static const char *const files[] = {
     "/proc/uptime",
     "/proc/loadavg",
     "/proc/meminfo",
+    "/proc/drbd",
     "/proc/pressure/cpu",
     "/proc/pressure/io",
     "/proc/pressure/memory",
