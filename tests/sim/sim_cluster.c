@@ -14,10 +14,38 @@
 #include "common/base/parse.h"
 #include "tests/sim/world.h"
 
+static size_t count_tasks_to_drain(const struct view *v)
+{
+    size_t n = 0;
+
+    sw_list_each(l, view_list(v, VIEW_TASK))
+    {
+        const struct view_task *vt = view_as_task(sw_list_entry(l, struct view_object, link));
+
+        n += vt->t->desired == TASK_STATE(RUNNING) && vt->node != NULL &&
+             vt->node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
+    }
+    return n;
+}
+
+/* A drain waits five minutes for each replacement that cannot start, so it gets more time for as long
+ * as it makes progress. */
+static void run_until_rest(struct world *w)
+{
+    const int64_t period_ns = MODEL_S(900); /* long enough for the slowest rolling update */
+    int64_t end_ns = w->m.now_ns;
+    size_t before;
+
+    do {
+        before = count_tasks_to_drain(w->m.view);
+        end_ns += period_ns;
+        world_run(w, end_ns, UINT64_MAX / 2);
+    } while (count_tasks_to_drain(w->m.view) < before);
+}
+
 static void run(uint64_t seed, uint64_t steps, bool verbose)
 {
     static struct world w;
-    int64_t end;
 
     if (verbose)
         setvbuf(stdout, NULL, _IONBF, 0);
@@ -25,8 +53,7 @@ static void run(uint64_t seed, uint64_t steps, bool verbose)
     world_init(&w, seed, verbose);
     world_run(&w, INT64_MAX / 2, steps);
     action_make_peace(&w);
-    end = w.m.now_ns + MODEL_S(900); /* long enough for the slowest rolling update */
-    world_run(&w, end, UINT64_MAX / 2);
+    run_until_rest(&w);
     oracle_quiescent(w.oracle);
     if (verbose)
         printf("seed %lu: %lu actions, %lu rounds, %lu leaders, %lu conflicts, %lu transactions\n",
