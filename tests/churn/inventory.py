@@ -20,7 +20,9 @@ ALLOWED_GROWTH = {
     "threads": 4,  # started on demand
     "files": 3,
     "neighbours cached entries": 6000,  # several for each of the last addresses of ended tasks
-    "nftables cached entries": 1500,
+    # The anti-spoofing elements of about 300 ended containers (ANTISPOOF_SPARE), about 12 for each.
+    "overlay nftables cached entries": 3600,
+    "nftables cached entries": 150,  # 3 for each spare chain (BALANCER_SPARE_PICKERS), in two families
 }
 
 
