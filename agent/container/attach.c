@@ -193,6 +193,7 @@ void ctr_attach_fini(struct ctr_attach *a)
     sw_free(a->lines);
     sw_free(a->hosts);
     sw_free(a->link_sysctls);
+    sw_free(a->user_sysctls);
     sw_buf_fini(&a->avoid);
     sw_free(a->nets);
     sw_free(a->ports);

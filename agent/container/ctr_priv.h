@@ -212,6 +212,7 @@ struct ctr_attach {
     const char **hosts; /* the configured extra hosts, followed by @lines */
     char **lines;
     char *link_sysctls;
+    char *user_sysctls;
     struct sw_buf avoid; /* array of struct sw_ip */
 };
 /** ctr_attach_spec() - describe the configured networks and ports. */

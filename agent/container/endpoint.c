@@ -61,11 +61,28 @@ static enum net_ip6 ip6_of(const Swarm__V1__ContainerSpec *c)
     return result;
 }
 
+/* Return: returned; see net_attach.user_sysctls. */
+static char *sysctl_paths(const Swarm__V1__ContainerSpec *c)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+
+    if (c->n_sysctls == 0)
+        return NULL;
+    sw_buf_putc(&b, ',');
+    for (size_t i = 0; i < c->n_sysctls; i++)
+        sw_buf_printf(&b, "%s,", c->sysctls[i]->key);
+    for (size_t i = 0; i < b.len; i++)
+        if (b.data[i] == '.')
+            b.data[i] = '/';
+    return sw_allocated(sw_buf_steal(&b));
+}
+
 void ctr_endpoint_sysctls(const Swarm__V1__ContainerSpec *c, struct ctr_attach *out)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
 
     out->a.ip6 = ip6_of(c);
+    out->a.user_sysctls = out->user_sysctls = sysctl_paths(c);
     for (size_t i = 0; i < c->n_sysctls; i++)
         if (sw_link_sysctl_is_key(c->sysctls[i]->key))
             sw_buf_printf(&b, "%s%s=%s", b.len > 0 ? "," : "", c->sysctls[i]->key,

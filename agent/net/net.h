@@ -325,6 +325,7 @@ struct net_attach {
     struct net_endpoint egress_endpoint; /* as in struct net_attachment, for the egress link */
     const char *egress_sysctls;
     const char *link_sysctls; /* "net.ipv4.conf.eth0.rp_filter=2,..."; NULL: none */
+    const char *user_sysctls; /* the keys of --sysctl: ",net/core/somaxconn,...,"; NULL: none */
     enum net_ip6 ip6;
     /* The static addresses of other containers, which may be stopped. Local networks allocate one of
      * them only if no other address is free. */

@@ -54,6 +54,7 @@ void net_spec_free(struct net_attach *a)
     sw_free((void *)(uintptr_t)a->mesh_ports);
     sw_free((void *)(uintptr_t)a->egress_sysctls);
     sw_free((void *)(uintptr_t)a->link_sysctls);
+    sw_free((void *)(uintptr_t)a->user_sysctls);
     sw_free((void *)(uintptr_t)a->avoid);
     list_free(a->dns.servers, a->dns.n_servers);
     list_free(a->dns.search, a->dns.n_search);
@@ -84,6 +85,7 @@ static void link_settings_copy(struct net_attach *to, const struct net_attach *f
     to->https_proxy = from->https_proxy;
     to->egress_sysctls = sw_strdup(from->egress_sysctls);
     to->link_sysctls = sw_strdup(from->link_sysctls);
+    to->user_sysctls = sw_strdup(from->user_sysctls);
     if (from->n_avoid > 0)
         to->avoid = sw_memdup(from->avoid, from->n_avoid * sizeof(*from->avoid));
     to->n_avoid = from->n_avoid;

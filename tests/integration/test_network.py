@@ -228,3 +228,14 @@ def test_the_vip_and_the_address_of_tasks_are_stable_json(lab):
     s = lab.service("web")
     assert json.dumps(s["Endpoint"]["VirtualIPs"])
     assert {p["PublishedPort"] for p in s["Endpoint"]["Ports"]} == {8081}
+
+
+@pytest.mark.parametrize("sysctl, expected", [
+    ("net.core.somaxconn=99", "0 0 2147483647"),
+    ("net.ipv4.ip_unprivileged_port_start=1024", "1024 0 2147483647"),
+    ("net.ipv4.ping_group_range=5 6", "0 5 6"),
+])
+def test_sysctl_of_the_user_replaces_the_default(lab, sysctl, expected):
+    output = lab.docker("run", "--rm", "--pull=never", "--sysctl", sysctl, "busybox:1",
+                        "sh", "-c", "cd /proc/sys/net/ipv4; cat ip_unprivileged_port_start ping_group_range")
+    assert output.stdout.split() == expected.split()

@@ -265,7 +265,7 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
 static int cont_inside(struct kern *k, struct kern_cont *c, const struct kern_spec *s,
                        struct sw_err *err)
 {
-    int r = inside_sysctls(cont_on_mesh(c), err);
+    int r = inside_sysctls(s->a, cont_on_mesh(c), err);
 
     if (r == 0 && s->adopt)
         r = readopt_links(k, c, err);

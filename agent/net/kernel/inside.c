@@ -30,15 +30,25 @@
 
 /* -------------------------------------------------------------------------------- preparation */
 
-int inside_sysctls(bool mesh, struct sw_err *err)
+/* The shim has already written the user's sysctls, which take precedence. */
+static void default_sysctl(const struct net_attach *a, const char *path, const char *value)
+{
+    struct sw_err ignored;
+    char item[128];
+
+    (void)snprintf(item, sizeof(item), ",%s,", path);
+    if (a->user_sysctls == NULL || strstr(a->user_sysctls, item) == NULL)
+        (void)ns_sysctl(path, value, &ignored);
+}
+
+int inside_sysctls(const struct net_attach *a, bool mesh, struct sw_err *err)
 {
     struct sw_err ignored;
     int r = 0;
 
-    (void)ns_sysctl("net/ipv4/ip_unprivileged_port_start", "0", &ignored);
+    default_sysctl(a, "net/ipv4/ip_unprivileged_port_start", "0");
     /* In a user namespace, both ends of the range must be mapped. */
-    (void)ns_sysctl("net/ipv4/ping_group_range", sw_in_user_ns() ? "0 65535" : "0 2147483647",
-                    &ignored);
+    default_sysctl(a, "net/ipv4/ping_group_range", sw_in_user_ns() ? "0 65535" : "0 2147483647");
     if (!mesh)
         return 0;
     /* Clients come in by the ingress interface although the default route is elsewhere. */

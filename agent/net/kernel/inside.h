@@ -9,7 +9,7 @@
 
 /** inside_sysctls() - before the interfaces are made. @mesh: one of them is on the ingress network.
  * Return: 0 or -errno. */
-int inside_sysctls(bool mesh, struct sw_err *err);
+int inside_sysctls(const struct net_attach *a, bool mesh, struct sw_err *err);
 
 /** inside_links() - loopback, addresses, routes, and the sysctls of @a for new interfaces; safe to
  * repeat. Return: 0; SW_E_INVALID for an unknown sysctl; -errno. */
