@@ -87,8 +87,8 @@ def answers(lab):
 
 
 def connect(address, timeout):
-    """Binds first, which makes the source port unique. A task cannot tell apart two connections that come from the same
-    address and port through different nodes."""
+    """Binds first, which makes the source port unique. A task of an earlier version cannot tell apart two
+    connections from the same address and port through different nodes."""
     return socket.create_connection(address, timeout, source_address=("0.0.0.0", 0))
 
 

@@ -144,6 +144,60 @@ def test_udp_flow_uses_the_proxy_only_while_the_program_has_no_ipv6_socket(lab):
             assert udp_source(client, four, size) == PROXY
 
 
+@contextlib.contextmanager
+def connections_from_one_port(lab, listener, hosts):
+    """Yields a (client, server) for each node address in hosts. A load balancer's kernel reuses ports like this."""
+    with contextlib.ExitStack() as stack:
+        pairs, port = [], 0
+        for host in hosts:
+            client = stack.enter_context(open_socket(lab.outer, host, TCP))
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            client.bind(("", port))
+            port = client.getsockname()[1]
+            client.connect((host, 8000))
+            server = stack.enter_context(listener.accept()[0])
+            server.settimeout(TIMEOUT)
+            pairs.append((client, server))
+        yield pairs
+
+
+@pytest.mark.parametrize("prefix, bound, source", [
+    ("192.168.150.", "0.0.0.0", "192.168.150.250"), ("fd00:150::", "::", CLIENT), ("fd00:150::", "0.0.0.0", PROXY),
+], ids=["ipv4", "ipv6", "proxy"])
+def test_one_source_port_can_be_used_through_two_nodes(lab, prefix, bound, source):
+    hosts = f"{prefix}2", f"{prefix}1"
+    with listen(lab, bound) as listener, connections_from_one_port(lab, listener, hosts) as pairs:
+        for client, server in pairs * 2:
+            assert server.getpeername()[0] == source
+            transfer(client, server)
+            transfer(server, client)
+        assert source == PROXY or pairs[0][1].getpeername()[1] == pairs[0][0].getsockname()[1]
+
+
+def test_connection_with_a_replaced_source_port_learns_the_path_mtu(lab):
+    route = "192.168.150.250 dev eth0 mtu lock 1000"
+    with listen(lab, "0.0.0.0") as listener, connections_from_one_port(lab, listener, map(lab.ip, (2, 1))) as pairs:
+        client, server = pairs[1]
+        lab.run("exec", 1, "--", "ip", "route", "add", *route.split())
+        try:
+            transfer(server, client)
+            assert server.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG) < 1000
+        finally:
+            lab.run("exec", 1, "--", "ip", "route", "del", *route.split())
+            lab.run("exec", 2, "--", "nsenter", "-n", "-t", pid_of(lab.task), "ip", "route", "flush", "cache")
+
+
+def test_connections_from_one_source_port_survive_a_restart_of_swarmd(lab):
+    with listen(lab, "0.0.0.0") as listener, connections_from_one_port(lab, listener, map(lab.ip, (2, 1))) as pairs:
+        sessions = lab.log(2).count("session with the leader is up")
+        lab.run("kill", 2, "swarmd")
+        lab.run("start", 2)
+        wait_for("its session", lambda: lab.log(2).count("session with the leader is up") > sessions, 60)
+        for client, server in pairs:
+            transfer(server, client)
+            transfer(client, server)
+
+
 def test_proxy_reaches_the_same_sockets_as_an_ipv4_client(lab):
     with listen(lab, lab.task["NetworksAttachments"][0]["Addresses"][0].split("/")[0]) as own:
         assert tcp_source(lab.outer, own) == PROXY

@@ -271,7 +271,11 @@ static int cont_inside(struct kern *k, struct kern_cont *c, const struct kern_sp
         r = readopt_links(k, c, err);
     c->has_table = s->adopt || s->a->again;
     c->has_own_dnat = s->adopt;
-    return r == 0 ? attach_inside(k, c, s->a, s->adopt, err) : r;
+    if (r == 0)
+        r = attach_inside(k, c, s->a, s->adopt, err);
+    if (r == 0 && !s->adopt)
+        inside_zones(k, c, s->a);
+    return r;
 }
 
 static int cont_publish(struct kern *k, struct kern_cont *c, struct sw_err *err)

@@ -7,6 +7,7 @@
 #include <linux/rtnetlink.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/utsname.h>
 
 #include "agent/net/kernel/ip6.h"
 #include "agent/net/kernel/kern_priv.h"
@@ -322,15 +323,56 @@ static int inside_apply(struct kern *k, struct kern_cont *c, const struct kern_p
     return r;
 }
 
-int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err)
+static const struct kern_port *find_mesh_port(const struct kern_cont *c)
 {
-    const struct kern_port *mesh = NULL;
-    int r;
-
     for (size_t i = 0; i < c->n_ports; i++)
         if (c->ports[i].net->t->ingress)
-            mesh = &c->ports[i];
-    r = inside_apply(k, c, mesh, true, err);
+            return &c->ports[i];
+    return NULL;
+}
+
+static void zone_sysctls(const struct net_attach *a)
+{
+    struct utsname system;
+    struct sw_err ignored;
+
+    /* An entry in TIME_WAIT keeps its source port from being used through other nodes, so with 120 s a
+     * client would run out of ports at 500 connections per second. The entry must still outlast the
+     * retransmission of a response to a client that has sent its FIN. */
+    default_sysctl(a, "net/netfilter/nf_conntrack_tcp_timeout_time_wait", "15");
+    /* NAT skips a segment outside the window, which would then reach the other connection's socket. */
+    default_sysctl(a, "net/netfilter/nf_conntrack_tcp_be_liberal", "1");
+    /* Earlier kernels deliver a packet to the socket that they found before NAT changed its port. The
+     * setting also applies to IPv6. */
+    if (uname(&system) < 0 || strverscmp(system.release, "6.7") < 0)
+        (void)ns_sysctl("net/ipv4/ip_early_demux", "0", &ignored);
+}
+
+void inside_zones(struct kern *k, const struct kern_cont *c, const struct net_attach *a)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    const struct kern_port *mesh = find_mesh_port(c);
+    struct nft_ctx *ctx;
+    struct sw_err err;
+
+    if (mesh == NULL)
+        return;
+    rules_return_zones(&b, mesh->inner_name);
+    ctx = nft_open();
+    if (kern_nft(k, ctx, &b, &err) == 0)
+        zone_sysctls(a);
+    else
+        log_warn("cannot set up conntrack zones: a client cannot use one source port through two "
+                 "nodes container=%.12s error=%s",
+                 c->id, err.msg);
+    nft_close(ctx);
+}
+
+int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err)
+{
+    const struct kern_port *mesh = find_mesh_port(c);
+    int r = inside_apply(k, c, mesh, true, err);
+
     if (mesh != NULL && sw_in_user_ns())
         r = r < 0 ? r : return_routes_install(k, mesh, err);
     else if (r < 0 && r != -ENOMEM && mesh != NULL && inside_apply(k, c, mesh, false, err) == 0)

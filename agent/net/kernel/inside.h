@@ -16,6 +16,10 @@ int inside_sysctls(const struct net_attach *a, bool mesh, struct sw_err *err);
 int inside_links(struct kern *k, struct kern_cont *c, const struct net_attach *a,
                  struct sw_err *err);
 
+/** inside_zones() - install rules_return_zones() if the container is on the ingress network. A failure
+ * is only logged, because most clients do not depend on them. */
+void inside_zones(struct kern *k, const struct kern_cont *c, const struct net_attach *a);
+
 /** inside_rules() - replace the container's rules, except those of the resolver. Return: 0 or
  * -errno, after which it is dirty. */
 int inside_rules(struct kern *k, struct kern_cont *c, struct sw_err *err);

@@ -65,6 +65,10 @@ void rules_return_link(struct sw_buf *b, const char *ifname);
 /** rules_return_routed() - the alternative to rules_return_link() for a task that has a route to each
  * node: replies get the rules_mark() of their node. */
 void rules_return_routed(struct sw_buf *b, const char *ifname);
+/** rules_return_zones() - track the TCP connections of each entry node in a conntrack zone of their
+ * own. If a client uses one source port through two nodes, the task sees another port for the second
+ * connection. Only for a new container: established connections would lose their entries. */
+void rules_return_zones(struct sw_buf *b, const char *ifname);
 
 /* ------------------------------------------------------------------- in the overlay namespace */
 

@@ -13,6 +13,7 @@
 
 #define N "netdev swarm "
 #define R "inet swarm_return "
+#define Z "inet swarm_zones "
 
 /* Earlier versions had a mark with this prefix, a routing rule and a route for each node. A TCP
  * socket that they accepted still has such a mark, and its rule and route stay in place. */
@@ -79,6 +80,27 @@ void rules_return_routed(struct sw_buf *b, const char *ifname)
                   "meta mark set meta mark | 0x%x\n"
                   "add rule " R "toward meta mark 0x%x meta mark set ct mark\n",
                   ifname, RULES_RETURN_MARK, RULES_RETURN_MARK);
+}
+
+/* The zone is the last two bytes of the source MAC. Replies have no zone, so NAT in the input hook makes
+ * their tuples unique, for which its chain needs no rule. An ICMP error about a reply needs the zone
+ * of its connection: @th,136,8 and @th,112,8 are the protocol of the packet that it quotes. */
+void rules_return_zones(struct sw_buf *b, const char *ifname)
+{
+    static const char *const matches[] = {
+        "meta l4proto tcp", "meta l4proto icmp @th,0,8 3 @th,136,8 6", /* destination unreachable */
+        "meta l4proto icmp @th,0,8 11 @th,136,8 6",                    /* time exceeded */
+        "meta l4proto icmpv6 @th,0,8 1-4 @th,112,8 6",                 /* all errors */
+    };
+
+    sw_buf_puts(b, "add table " Z "\n"
+                   "add chain " Z "track { type filter hook prerouting priority -300 ; }\n"
+                   "flush chain " Z "track\n"
+                   "add chain " Z "unique_port { type nat hook input priority 100 ; }\n");
+    sw_buf_printf(b, "add rule " Z "track iifname != \"%s\" accept\n", ifname);
+    for (size_t i = 0; i < SW_ARRAY_LEN(matches); i++)
+        sw_buf_printf(b, "add rule " Z "track %s ct original zone set @ll,80,16 accept\n",
+                      matches[i]);
 }
 
 /* tcp_fwmark_accept is on in these namespaces: a connection's socket takes the mark of its first

@@ -13,6 +13,7 @@ def case(machines):
     build = machines.packages.programs or f"{files.TOP}/build"
     for system in DEBIAN_12_LAB, DEBIAN_13_LAB:
         m = lab_tests.boot(machines, system, {name: f"{build}/tests/{name}" for name in ("nft_driver", *UNIT_TESTS)})
+        lab_tests.run(m, ["integration/test_mesh_ipv6.py", "-k source_port"])  # early demux differs before Linux 6.7
         lab_tests.run(m, ["security/test_net.py"])
         m.sh("/opt/swarm/tests/unit/agent/net/nft/test_compare.py /files/nft_driver", 1800)
         for name in UNIT_TESTS:
