@@ -10,6 +10,7 @@
 #include "common/base/macro.h"
 #include "manager/scheduler/constraint.h"
 #include "manager/view/exclusive.h"
+#include "manager/view/spec_compare.h"
 #include "manager/view/update/attempt.h"
 #include "proto/pb.h"
 #include "tests/sim/oracle.h"
@@ -300,6 +301,15 @@ static int64_t monitor_of(const Swarm__V1__UpdateConfig *c)
     return c != NULL && c->delay_ns >= monitor ? c->delay_ns + MODEL_S(1) : monitor;
 }
 
+static bool ended_early(const Swarm__V1__Task *t, int64_t monitor_ns)
+{
+    Swarm__V1__TaskState s = status_state(t);
+
+    return (s == TASK_STATE(FAILED) || s == TASK_STATE(REJECTED) || s == TASK_STATE(COMPLETE)) &&
+           (t->status->running_ns == 0 ||
+            t->status->applied_ns <= t->status->running_ns + (uint64_t)monitor_ns);
+}
+
 static void check_failure_ratio(struct oracle *o, const Swarm__V1__Service *before,
                                 const Swarm__V1__Service *after)
 {
@@ -317,15 +327,11 @@ static void check_failure_ratio(struct oracle *o, const Swarm__V1__Service *befo
     sw_list_each(l, &vs->tasks)
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
-        Swarm__V1__TaskState s = status_state(t);
         bool early;
 
         if (!update_attempt_created(before, t))
             continue;
-        early =
-            (s == TASK_STATE(FAILED) || s == TASK_STATE(REJECTED) || s == TASK_STATE(COMPLETE)) &&
-            (t->status->running_ns == 0 ||
-             t->status->applied_ns <= t->status->running_ns + (uint64_t)monitor);
+        early = ended_early(t, monitor);
         failed += early;
         if (!t->moved) /* otherwise its slot has been counted */
             made += early || t->spec_version == before->spec_version; /* others may be outdated */
@@ -382,8 +388,20 @@ static void record_failure(struct oracle *o, const struct view_task *vt)
     }
 }
 
+/* True if the update of @s created @vt before a change that replaces no task, such as scaling. */
+static bool is_carried_over(const Swarm__V1__Service *s, const struct view_task *vt)
+{
+    const Swarm__V1__EndpointSpec *endpoint = NULL;
+    const Swarm__V1__TaskSpec *spec = view_task_spec(vt, &endpoint);
+
+    return vt->t->spec_version != s->spec_version && update_attempt_created(s, vt->t) &&
+           spec != NULL && spec_same_task(spec, s->spec->task) &&
+           spec_same_endpoint(endpoint, s->spec->endpoint);
+}
+
 /* All that failed must have been counted, also what is deleted since. */
-static void check_completed(struct oracle *o, const Swarm__V1__Service *s)
+static void check_completed(struct oracle *o, const Swarm__V1__Service *before,
+                            const Swarm__V1__Service *s)
 {
     const Swarm__V1__UpdateConfig *c = s->spec->update;
     const struct view_service *vs = view_service(o->w->m.view, s->meta->key);
@@ -413,6 +431,16 @@ static void check_completed(struct oracle *o, const Swarm__V1__Service *s)
         failed += m->failed_index != 0 &&
                   (o->w->decided_index == 0 || m->failed_index <= o->w->decided_index);
     }
+    sw_list_each(l, &vs->tasks)
+    {
+        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
+
+        if (!is_carried_over(before, vt))
+            continue;
+        made++;
+        failed += ended_early(vt->t, monitor_of(c)) &&
+                  (o->w->decided_index == 0 || vt->t->meta->version <= o->w->decided_index);
+    }
     if (made > 0 && (double)failed / made > (c != NULL ? c->max_failure_ratio : 0))
         oracle_fail(o->w, "O8: update of service %lu completed with %u failures of %u",
                     ul(s->meta->key), failed, made);
@@ -441,7 +469,7 @@ static void check_update(struct oracle *o, const Swarm__V1__Service *a, const Sw
         check_failure_ratio(o, a, b);
     if (was == SWARM__V1__UPDATE_STATUS__STATE__UPDATING &&
         is == SWARM__V1__UPDATE_STATUS__STATE__COMPLETED)
-        check_completed(o, b);
+        check_completed(o, a, b);
     if (was == SWARM__V1__UPDATE_STATUS__STATE__UPDATING &&
         is == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED &&
         strstr(b->update_status->message, "manually") == NULL) {
