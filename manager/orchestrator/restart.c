@@ -56,8 +56,7 @@ static uint64_t restarts_so_far(const struct slot_eval *v, const struct entry *l
     return n;
 }
 
-/* False if the task was told to stop, or ended because its node or machine stopped. */
-static bool ended_by_itself(const Swarm__V1__Task *t)
+bool restart_ended_by_itself(const Swarm__V1__Task *t)
 {
     Swarm__V1__TaskState s = status_state(t);
 
@@ -69,7 +68,7 @@ static bool ended_by_itself(const Swarm__V1__Task *t)
  * a job may have completed first, so only the report counts for it. */
 static bool lost_its_lease(const struct entry *e, bool job)
 {
-    if (ended_by_itself(e->t) || !exclusive_task(e->vt))
+    if (restart_ended_by_itself(e->t) || !exclusive_task(e->vt))
         return false;
     return e->t->status->lease_expired || (!job && e->t->lease == NULL);
 }
@@ -84,7 +83,7 @@ bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest)
         return lost_its_lease(newest, job);
     if (completed && (job || p->condition == SWARM__V1__RESTART_POLICY__CONDITION__ON_FAILURE))
         return false;
-    return p->max_attempts == 0 || !ended_by_itself(newest->t) ||
+    return p->max_attempts == 0 || !restart_ended_by_itself(newest->t) ||
            restarts_so_far(v, newest, p->window_ns) < p->max_attempts;
 }
 
@@ -109,7 +108,7 @@ static int64_t delay_of(const struct slot_eval *v, const struct entry *e)
 {
     const Swarm__V1__RestartPolicy *p = policy_of(e);
 
-    if (!ended_by_itself(e->t) || slot_node_lost(v->x, e->t))
+    if (!restart_ended_by_itself(e->t) || slot_node_lost(v->x, e->t))
         return 0;
     return back_off(v, e->t, p->delay_ns != NULL ? p->delay_ns->value : ORCH_RESTART_DELAY_NS);
 }
@@ -130,7 +129,7 @@ void restart_or_end(struct slot_eval *v, const struct entry *newest, const struc
     /* A global task that was stopped because its node became ineligible, or was orphaned, is
      * recreated when the node returns and the old task has stopped. That is not a restart and
      * counts towards no limit. */
-    bool returning = global && !ended_by_itself(newest->t);
+    bool returning = global && !restart_ended_by_itself(newest->t);
     uint64_t before = beside != NULL ? beside->vt->o->key : newest->vt->o->key;
     struct task_plan plan = {
         .slot = global ? 0 : v->slot->id,
@@ -139,7 +138,7 @@ void restart_or_end(struct slot_eval *v, const struct entry *newest, const struc
         .start_after_ns = delay > 0 ? step_later(v->x->now_ns, delay) : 0,
         .desired =
             delay > 0 || !all_over(v) ? SWARM__V1__TASK_STATE__TASK_READY : slot_running(v->svc),
-        .moved = !ended_by_itself(newest->t),
+        .moved = !restart_ended_by_itself(newest->t),
     };
 
     if (returning ? !slot_is_over(v->x, newest->t) : !restart_is_allowed(v, newest))

@@ -118,6 +118,9 @@ void relation_prune_history(struct orch_step *x, struct svc *s);
 void restart_or_end(struct slot_eval *v, const struct entry *newest, const struct entry *beside);
 /** restart_is_allowed() - condition, attempts and window, counted from the tasks in the slot. */
 bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest);
+/** restart_ended_by_itself() - false if @t has not ended, was told to stop, or ended because its node
+ * or machine stopped. */
+bool restart_ended_by_itself(const Swarm__V1__Task *t);
 
 /* ---- succeed.c ------------------------------------------------------------------------------- */
 /** succeed_may_stop() - true if @next has progressed far enough for @old to be stopped. */

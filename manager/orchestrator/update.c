@@ -14,7 +14,8 @@
  * An update fails if too many of its tasks do, or if it exceeds swarm.update.deadline. With
  * swarm.update.pause-after it is held: until it is promoted, only so many slots get the current
  * specification. These are counted by their tasks' specification, not by Task.by_update, because
- * scaling the service gives it a new version.
+ * scaling the service gives it a new version. If none of them finds a node while an outdated slot
+ * runs, the two slots exchange their specifications (move_pending_canary()).
  *
  * succeed.c decides how a slot's new task takes over. The old task keeps running until then, so an
  * update to an image that does not exist takes nothing down.
@@ -652,6 +653,85 @@ static void start_slots(struct orch_step *x, struct svc *s)
         cache_dirty_svc(x->o, s);
 }
 
+/* Return: an outdated slot whose task serves, and that task's version in @version; or NULL. */
+static struct slot *find_serving_slot(struct orch_step *x, struct svc *s, uint64_t *version)
+{
+    sw_list_each(l, &s->outdated)
+    {
+        SW_CLEANUP(sw_free_ptr) struct entry *e = NULL;
+        struct slot *slot = sw_list_entry(l, struct slot, outdated);
+        uint32_t n = slot->unplaced ? 0 : slot_entries(x, slot, &e);
+        const struct entry *old = predecessor(e, n);
+        const struct version *v = old != NULL ? cache_version(s, old->t->spec_version) : NULL;
+        enum view_kind kind;
+
+        step_spend(x, 1);
+        /* It must be possible to create a task of that version; see update_restart_version(). */
+        if (v != NULL && v->relation == RELATION_OUTDATED && slot_task_serves(x, old->t) &&
+            rollout_missing(x->view, view_task_spec(old->vt, NULL), &kind) == NULL) {
+            *version = v->version;
+            return slot;
+        }
+    }
+    return NULL;
+}
+
+/* Replaces the canary of @slot with a task of the earlier @version.
+ * Return: false if the slot must keep its canary. */
+static bool revert_canary(struct orch_step *x, struct slot *slot, uint64_t version)
+{
+    SW_CLEANUP(sw_free_ptr) struct entry *e = NULL;
+    uint32_t n = slot_entries(x, slot, &e);
+    struct entry *canary = n > 0 ? &e[n - 1] : NULL;
+    struct task_plan plan = { .spec_version = version,
+                              .desired = SWARM__V1__TASK_STATE__TASK_READY,
+                              .moved = true };
+
+    if (canary == NULL || !status_wanted(canary->t) || !succeed_is_stuck(canary) ||
+        slot_node_lost(x, canary->t))
+        return false;
+    for (const struct entry *old = e; old < canary; old++) {
+        if (relation_is_clean(x, slot->svc, old->vt) &&
+            (status_wanted(old->t) || update_attempt_created(slot->svc->msg, old->t)))
+            return false; /* the specification has reached a node; see is_current() */
+        if (old->vt->o->key == canary->t->replaces && restart_ended_by_itself(old->t))
+            return false; /* the new task would bypass the restart policy */
+    }
+    plan.slot = canary->t->slot;
+    plan.node = slot->svc->mode == SVC_GLOBAL ? slot->id : 0;
+    plan.replaces = canary->t->replaces;
+    task_create(x, slot->svc, &plan);
+    slot_desire(x, canary, SWARM__V1__TASK_STATE__TASK_SHUTDOWN);
+    return true;
+}
+
+/* A canary that was chosen while no replica ran may never get a node, because an outdated task whose
+ * node has returned holds the resources. An additional canary would exceed swarm.update.pause-after
+ * once both have a node, so the first one is reverted in the same transaction. */
+static void move_pending_canary(struct orch_step *x, struct svc *s)
+{
+    uint64_t version = 0;
+    struct slot *target;
+
+    if (s->n_progress[PROGRESS_UNPLACED] == 0 || s->n_progress[PROGRESS_STARTING] > 0 ||
+        s->n_progress[PROGRESS_STARTED] > 0 || count_busy(x, s) > 0)
+        return;
+    target = find_serving_slot(x, s, &version);
+    if (target == NULL)
+        return;
+    sw_list_each(l, &s->slots)
+    {
+        struct slot *slot = sw_list_entry(l, struct slot, order);
+
+        step_spend(x, 1);
+        if (slot->current && slot->progress == PROGRESS_UNPLACED &&
+            revert_canary(x, slot, version)) {
+            start_slot(x, target);
+            return;
+        }
+    }
+}
+
 void update_step(struct orch_step *x, struct svc *s)
 {
     update_state state = state_of(s);
@@ -679,8 +759,14 @@ void update_step(struct orch_step *x, struct svc *s)
         (void)set_status(x, s, STATE(UPDATING), "update in progress");
     else if (active && s->msg->update_status->started_ns == 0) /* see rollout_promote() */
         (void)set_status(x, s, state, s->msg->update_status->message);
-    if (active && slots_to_start(s) == 0 && !is_unfinished(s))
+    if (active && slots_to_start(s) == 0 && !is_unfinished(s)) {
         finish(x, s);
-    else if (!enforce_deadline(x, s))
+        return;
+    }
+    if (enforce_deadline(x, s))
+        return;
+    if (slots_to_start(s) > 0)
         start_slots(x, s);
+    else if (active)
+        move_pending_canary(x, s);
 }

@@ -260,6 +260,48 @@ static void pending_canary_gets_a_node_before_the_outdated_tasks(void **state)
     }
 }
 
+static void pending_canary_moves_to_a_replica_whose_node_returns(void **state)
+{
+    struct fixture *f = *state;
+
+    for (unsigned i = 0; i < 4; i++) {
+        Swarm__V1__Service *s;
+        uint64_t nodes[2];
+        uint64_t web;
+
+        set_nodes(f, "aapp");
+        web = with_host_port(f, 2);
+        for (unsigned k = 0; k < 2; k++)
+            nodes[k] = model_task(&f->m, model_in_slot(&f->m, web, k + 1))->node;
+        if (i >= 2) {
+            model_node_availability(&f->m, nodes[1 - i % 2], AVAILABILITY(DRAIN));
+            model_run(&f->m);
+        }
+        for (unsigned k = 0; k < 2; k++)
+            model_node_state(&f->m, nodes[k], NODE_STATE(DOWN));
+        model_run(&f->m);
+        s = model_edit(&f->m, web);
+        build_image(s, "nginx:2");
+        build_label(s, "swarm.update.pause-after", "1");
+        model_update(&f->m, s);
+        model_settle(&f->m);
+
+        model_node_state(&f->m, nodes[i % 2], NODE_STATE(READY));
+        (void)run_for(f, web, 30);
+        assert_int_equal(fresh(f, web, TASK_STATE(RUNNING)), 1);
+        assert_true(get(f, web)->update_status->awaits_promotion);
+
+        /* The other replica does not become a second canary. */
+        set_nodes(f, "aaaa");
+        (void)run_for(f, web, 30);
+        assert_int_equal(running(f, web), 2);
+        assert_int_equal(fresh(f, web, TASK_STATE(NEW)), 1);
+        model_delete(&f->m, web);
+        model_node_state(&f->m, nodes[1 - i % 2], NODE_STATE(READY));
+        model_run(&f->m);
+    }
+}
+
 static void added_replica_without_a_node_is_not_the_canary(void **state)
 {
     struct fixture *f = *state;
@@ -401,6 +443,7 @@ int main(void)
         T(drain_ignores_the_failed_task_of_an_update_that_was_rolled_back),
         T(update_and_canary_pass_a_slot_without_a_node),
         T(pending_canary_gets_a_node_before_the_outdated_tasks),
+        T(pending_canary_moves_to_a_replica_whose_node_returns),
         T(added_replica_without_a_node_is_not_the_canary),
         T(update_monitors_the_replacement_of_a_task_that_lost_its_node),
         T(update_waits_for_a_task_that_restarts_after_a_reboot),
