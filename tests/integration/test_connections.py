@@ -17,7 +17,7 @@ from conftest import make_lab, wait_for
 from inside import Netns, ask
 
 SECOND = 10**9
-POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin"))
+POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin"), default="/usr/bin")  # the VMs import this module without it
 # The programs and their libraries come from this machine, which saves building an image for each.
 DEBIAN = [{"Type": "bind", "Source": os.path.realpath(p), "Target": p, "ReadOnly": True}
           for p in ("/usr", "/lib", "/lib64") if os.path.exists(p)]
