@@ -14,7 +14,7 @@
 struct inspect_volume { /* that a pending task waits for */
     uint64_t
         node; /* the key of the node that has it; a constant above; 0: the task does not wait */
-    char name[256];
+    char name[256]; /* empty unless it is a local volume */
 };
 
 struct inspect_query {

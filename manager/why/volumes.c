@@ -31,7 +31,7 @@ void why_volume_advice(const struct view *v, const struct inspect_volume *awaite
     const char *choice = NULL;
     size_t n = 0;
 
-    if (awaited->node == 0 || moving_volume_find(v, awaited->name, 0) != NULL)
+    if (awaited->name[0] == '\0' || moving_volume_find(v, awaited->name, 0) != NULL)
         return;
     advise_on_node(node, awaited->name, out);
     for (size_t i = 0; record != NULL && i < record->n_copies; i++) {

@@ -7,7 +7,7 @@
 #include "manager/scheduler/inspect.h"
 
 /** why_volume_advice() - append a note as in notes.h to @out. Nothing is appended if the task waits
- * for no volume, or for one that is being moved. */
+ * for no local volume, or for one that is being moved. */
 void why_volume_advice(const struct view *v, const struct inspect_volume *awaited,
                        struct sw_buf *out);
 

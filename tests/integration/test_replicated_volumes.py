@@ -53,6 +53,29 @@ def test_failed_conversion_keeps_the_task_and_its_data(lab):
     assert file.read_text() == "kept"
 
 
+def test_changing_the_driver_in_a_stack_file_gives_no_advice_that_loses_data(lab):
+    def deploy(volume):
+        text = ("services: {db: {image: 'busybox:1', command: sleep 900, init: true, volumes: ['data:/data']}}\n"
+                f"volumes: {{data: {volume}}}\n")
+        return swarm(lab, "stack", "deploy", "--resolve-image", "never", "-c", "-", "book", stdin=text).stderr
+
+    deploy("{}")
+    task = lab.wait_running("book_db", 1)[0]
+    pathlib.Path(inside(task, "/data/file")).write_text("kept")
+    locate = f"/nodes/volumes/locate?name={task['NodeID']}/book_data"
+    wait_for("the volume", lambda: lab.api("GET", locate)["Reported"])
+    for size in ("64M", "128M"):
+        warnings = deploy(f"{{driver: replicated, driver_opts: {{size: {size}}}}}")
+        assert "swarm volume convert book_data replicated" in warnings and "remove" not in warnings
+    wait_error(lab, "book_db", "swarm volume convert book_data replicated")
+    why = swarm(lab, "service", "why", "book_db").stdout
+    assert "volume convert" in why and "volume import" not in why and "remove" not in why
+    assert "WARNING" not in deploy("{}")
+    wait_for("the removal of the pending task", lambda: [t["ID"] for t in lab.tasks("book_db")] == [task["ID"]])
+    assert pathlib.Path(inside(task, "/data/file")).read_text() == "kept"
+    swarm(lab, "stack", "rm", "book")
+
+
 def test_task_waits_instead_of_using_a_local_volume(lab, tmp_path):
     stack = tmp_path / "stack.yml"
     stack.write_text("version: '3.8'\nservices: {db: {image: 'busybox:1', volumes: ['data:/data']}}\n"

@@ -71,6 +71,11 @@ static const json_t *deployed_volume(const struct deploy *d, const char *name)
     return NULL;
 }
 
+static bool is_replicated(const json_t *volume_options)
+{
+    return strcmp(js_str(volume_options, "DriverConfig.Name"), "replicated") == 0;
+}
+
 /* Each node has its own volume. Only the one on this manager can be inspected, so the others are
  * assumed to have the options of the deployed services. The options are not shown, because they may
  * contain a password. */
@@ -90,11 +95,14 @@ static int check_volume(struct deploy *d, const json_t *mount, struct stack_conf
 
     if (r < 0 && r != SW_E_NOT_FOUND)
         return r;
+    /* Such a volume can be converted and resized, and the manager says when that is needed. */
+    if (is_replicated(js_get(mount, "VolumeOptions")) || is_replicated(deployed))
+        changed = local_differs = false;
     if (changed && (!known || local_differs))
         report(d, &out->warnings, "volume", name,
                cli_strdup("exists with other driver_opts and cannot be changed. Give it another "
                           "\"name\", or remove the stack and then the volume on every node that "
-                          "has it"));
+                          "has it. In both cases, its files are not copied to the new volume"));
     else if (local_differs && json_object_size(options) > 0)
         report(
             d, &out->warnings, "volume", name,

@@ -98,7 +98,7 @@ static void explain_missing(const struct view *v, const char *name, struct sw_bu
     if (holder != NULL)
         sw_buf_printf(why,
                       "%s has a volume of that name that is not replicated; run \"swarm volume "
-                      "convert %s replicated\", or remove it",
+                      "convert %s replicated\", or keep its current driver",
                       volume_node_name(holder), name);
     else if (unlisted != NULL)
         sw_buf_printf(why,
