@@ -54,6 +54,9 @@ def volumes(listing):
     (["{}/new"], "# credentials\nA='b", "-:2: "),
     (["--keep", "0", "{}/new"], "", "from 1 to 1000"),
     (["--cron", "nightly", "{}/new"], "", "invalid schedule"),
+    (["-o", "{}/missing/key", "{}/new"], "", "missing/key: No such file"),
+    (["-o", "", "{}/new"], "", "key file is empty"),
+    (["--rm", "-o", "{}/new"], "", "cannot be combined"),
     (["{}"], "", "neither empty nor a restic repository"),
     (["{}/unmounted/new"], "", "No such file"),
     (["{}/repository"], "RESTIC_PASSWORD=another", "another password"),
@@ -85,6 +88,22 @@ def test_a_failed_change_does_not_empty_the_key_file(lab):
         r = subprocess.run([SWARM, "-H", "unix://" + lab.sock(1), "snapshot", "schedule", "relative/path"],
                            stdout=out, timeout=60)
     assert (r.returncode, file.read_text()) == (1, key)
+
+
+@step(test_the_setup_prints_the_key_and_names_the_excluded_volumes)
+def test_the_output_option_never_loses_a_key(lab, tmp_path):
+    file, key = tmp_path / "key", swarm(lab, "snapshot", "key").stdout
+    assert swarm(lab, "snapshot", "key", "-o", file).stdout == "" and file.read_text() == key
+    for other in ("first", "second"):
+        file.write_text(other)
+        assert swarm(lab, "snapshot", "schedule", "-o", file, "relative/path", check=False).returncode == 1
+        assert file.read_text() == other
+        assert f"is kept as {file}." in swarm(lab, "snapshot", "schedule", "-o", file, "--keep", 1).stderr
+    assert swarm(lab, "snapshot", "schedule", "-o", file).stdout == ""
+    assert {f.name: f.read_text() for f in tmp_path.iterdir()} == {"key": key, "key.1": "first", "key.2": "second"}
+    assert {f.stat().st_mode & 0o777 for f in tmp_path.iterdir()} == {0o600}
+    (tmp_path / "link").symlink_to(file)
+    assert "symbolic link" in swarm(lab, "snapshot", "key", "-o", tmp_path / "link", check=False).stderr
 
 
 @step(test_the_setup_prints_the_key_and_names_the_excluded_volumes)

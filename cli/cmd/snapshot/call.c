@@ -115,7 +115,9 @@ int snapshot_key_read(const char *path, json_t **out, struct sw_err *err)
         return sw_err_wrap(err, "read the recovery key");
     if (*snapshot_key_get(key, SNAPSHOT_KEY_REPOSITORY) == '\0')
         return sw_err_set(err, SW_E_INVALID,
-                          "%s is not a recovery key: it has no " SNAPSHOT_KEY_REPOSITORY, path);
+                          "%s is not a recovery key: it has no " SNAPSHOT_KEY_REPOSITORY
+                          ". While the cluster exists, \"swarm snapshot key\" prints the key",
+                          path);
     if (snapshot_key_check(key, err) < 0)
         return sw_err_wrap(err, "%s", path);
     *out = json_incref(key);

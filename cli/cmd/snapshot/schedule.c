@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/snapshot/schedule.h"
 
-#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/cmd/common.h"
+#include "cli/cmd/key_file.h"
 #include "cli/cmd/snapshot/call.h"
 #include "common/base/base64.h"
 #include "common/base/text.h"
@@ -14,6 +14,11 @@
 #include "common/snapshot/key.h"
 
 #define FILE_MAX_BYTES (SNAPSHOT_KEY_VALUE_MAX / 2)
+#define OPTION_KEY_OUTPUT                                                                          \
+    {                                                                                              \
+        "output", 'o', OPT_STRING, "file", "Write the recovery key to a file, instead of STDOUT",  \
+            NULL, NULL, false                                                                      \
+    }
 
 const struct option snapshot_schedule_options[] = {
     { "cacert", 0, OPT_STRING, "file", "CA certificate of the S3 or REST server", NULL, NULL,
@@ -25,6 +30,7 @@ const struct option snapshot_schedule_options[] = {
     { "keep", 0, OPT_INT, NULL, "Number of backups to keep", "14", NULL, false },
     { "off", 0, OPT_BOOL, NULL, "Suspend scheduled backups", NULL, NULL, false },
     { "on", 0, OPT_BOOL, NULL, "Resume scheduled backups", NULL, NULL, false },
+    OPTION_KEY_OUTPUT,
     { "rm", 0, OPT_BOOL, NULL, "Remove the schedule and the credentials, but not the backups", NULL,
       NULL, false },
     { "ssh-key", 0, OPT_STRING, "file", "Private key for SFTP, without a passphrase", NULL, NULL,
@@ -35,6 +41,7 @@ const struct option snapshot_schedule_options[] = {
       "5m", NULL, false },
     OPTION_END,
 };
+const struct option snapshot_key_options[] = { OPTION_KEY_OUTPUT, OPTION_END };
 
 static void print_field(FILE *to, const char *label, const char *value)
 {
@@ -59,6 +66,8 @@ static void print_status(FILE *to, const json_t *s)
     if (js_get(s, "LastBackup") != NULL)
         fprintf(to, "Last backup:  %s, %s, %s\n", js_str(s, "LastBackup.ID"),
                 js_str(s, "LastBackup.State"), ago);
+    else if (strcmp(js_str(s, "State"), "held") == 0)
+        print_field(to, "Last backup:", "none; backups are held since the restore");
     else
         print_field(to, "Last backup:", "none; \"swarm snapshot create\" makes one now");
     print_field(to, "Problem:", js_str(s, "Problem"));
@@ -94,18 +103,27 @@ int snapshot_run_status(struct cli *cli, const struct args *args, struct sw_err 
     return 0;
 }
 
-int snapshot_run_key(struct cli *cli, const struct args *args, struct sw_err *err)
+static const char *key_path(const struct args *args)
+{
+    return args_set(args, "output") ? args_str(args, "output") : "-";
+}
+
+static int write_key(struct cli *cli, struct output_file *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_auto_t *key = NULL;
 
-    (void)args;
     if (cli_get(cli, "/snapshots/key", &key, err) < 0 || snapshot_key_check(key, err) < 0)
         return err->code;
     snapshot_key_format(key, &text);
-    if (fputs(sw_buf_str(&text), stdout) < 0 || fflush(stdout) != 0)
-        return sw_err_errno(err, errno, "print the recovery key");
-    return 0;
+    return key_file_commit(out, sw_buf_str(&text), err);
+}
+
+int snapshot_run_key(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(output_file_fini) struct output_file out = { 0 };
+
+    return key_file_open(&out, key_path(args), err) < 0 ? err->code : write_key(cli, &out, err);
 }
 
 /* OpenSSH refuses a key with CR LF line endings or without a final newline. */
@@ -160,14 +178,16 @@ static int build_request(const struct args *args, json_t *body, struct sw_err *e
 }
 
 /* Only the key goes to standard output, so that it can be redirected to a file. */
-static int update(struct cli *cli, struct client *c, json_t *body, struct sw_err *err)
+static int update(struct cli *cli, struct client *c, const struct args *args, json_t *body,
+                  struct sw_err *err)
 {
+    SW_CLEANUP(output_file_fini) struct output_file out = { 0 };
     json_auto_t *info = NULL;
     json_auto_t *status = NULL;
     const json_t *warning;
     size_t i;
 
-    if (cli_get(cli, "/info", &info, err) < 0)
+    if (key_file_open(&out, key_path(args), err) < 0 || cli_get(cli, "/info", &info, err) < 0)
         return err->code;
     js_set_str(body, "NodeID", js_str(info, "Swarm.NodeID"));
     if (snapshot_call(c, "schedule", body, NULL, &status, err) < 0)
@@ -177,7 +197,7 @@ static int update(struct cli *cli, struct client *c, json_t *body, struct sw_err
     {
         print_field(stderr, "Warning:", js_text(warning));
     }
-    if (js_get(body, "Variables") == NULL) {
+    if (js_get(body, "Variables") == NULL && !args_set(args, "output")) {
         fprintf(
             stderr,
             "\nThe recovery key is unchanged and was not printed: see \"swarm snapshot key\".\n");
@@ -186,7 +206,10 @@ static int update(struct cli *cli, struct client *c, json_t *body, struct sw_err
     fprintf(
         stderr,
         "\nStore the recovery key outside the cluster. The backups cannot be read without it.\n");
-    return snapshot_run_key(cli, NULL, err);
+    if (write_key(cli, &out, err) < 0)
+        return sw_err_wrap(
+            err, "the schedule is set, but its key was not saved (run \"swarm snapshot key\")");
+    return 0;
 }
 
 static int change_schedule(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -196,10 +219,13 @@ static int change_schedule(struct cli *cli, const struct args *args, struct sw_e
 
     if (build_request(args, body, err) < 0 || cli_client(cli, &c, err) < 0)
         return err->code;
-    if (!args_bool(args, "rm"))
-        return json_object_size(body) > 0 ? update(cli, c, body, err)
-                                          : snapshot_run_status(cli, args, err);
-    if (json_object_size(body) > 0)
+    if (!args_bool(args, "rm")) {
+        if (json_object_size(body) > 0)
+            return update(cli, c, args, body, err);
+        return args_set(args, "output") ? snapshot_run_key(cli, args, err)
+                                        : snapshot_run_status(cli, args, err);
+    }
+    if (json_object_size(body) > 0 || args_set(args, "output"))
         return sw_err_set(err, SW_E_INVALID, "--rm cannot be combined with other arguments");
     if (client_call(c, "DELETE", "/snapshots/schedule", NULL, NULL, err) < 0)
         return err->code;
@@ -223,7 +249,8 @@ int snapshot_run_schedule(struct cli *cli, const struct args *args, struct sw_er
     int r = change_schedule(cli, args, err);
 
     /* With "> recovery.key", the shell has already truncated what may be the user's only copy. */
-    if (r < 0 && prints_key && stdout_is_empty_file() && snapshot_run_key(cli, NULL, &no_key) == 0)
+    if (r < 0 && prints_key && !args_set(args, "output") && stdout_is_empty_file() &&
+        snapshot_run_key(cli, args, &no_key) == 0)
         fprintf(stderr, "The output file has the recovery key that is still in use.\n");
     return r;
 }

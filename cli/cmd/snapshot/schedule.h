@@ -6,12 +6,13 @@
 #include "cli/cmd/command.h"
 
 extern const struct option snapshot_schedule_options[];
+extern const struct option snapshot_key_options[];
 
 /** snapshot_run_schedule() - set up, change or turn off the schedule; without arguments, show it. */
 int snapshot_run_schedule(struct cli *cli, const struct args *args, struct sw_err *err);
 /** snapshot_run_status() - show the schedule and the outcome of the last run. */
 int snapshot_run_status(struct cli *cli, const struct args *args, struct sw_err *err);
-/** snapshot_run_key() - print the recovery key. */
+/** snapshot_run_key() - print or save the recovery key. */
 int snapshot_run_key(struct cli *cli, const struct args *args, struct sw_err *err);
 
 #endif

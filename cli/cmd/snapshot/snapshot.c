@@ -167,7 +167,11 @@ const struct command cmd_snapshot[] = {
       .options = inspect_options,
       .max = 1,
       .run = snapshot_inspect },
-    { .name = "key", .usage = "", .summary = "Print the recovery key", .run = snapshot_run_key },
+    { .name = "key",
+      .usage = "[OPTIONS]",
+      .summary = "Print the recovery key",
+      .options = snapshot_key_options,
+      .run = snapshot_run_key },
     { .name = "ls",
       .aliases = "list",
       .usage = "[OPTIONS]",
@@ -203,7 +207,7 @@ const struct command cmd_snapshot[] = {
       .run = snapshot_run_schedule,
       .more = "REPOSITORY is s3:https://HOST/BUCKET, sftp:USER@HOST:PATH, rest:https://HOST/PATH,\n"
               "or the absolute path of a directory on this manager. If a repository or\n"
-              "credentials are given, the recovery key is printed to STDOUT.\n"
+              "credentials are given, the recovery key is printed, or saved with --output.\n"
               "Settings that are not given keep their values." },
     { .name = "status",
       .usage = "[OPTIONS]",
