@@ -73,6 +73,15 @@ def test_clients_return_before_the_first_run_and_updates_start_none(lab, tmp_pat
     assert lab.tasks("yearly") == [] and lab.tasks("books_report") == []
 
 
+def test_constraints_that_no_node_meets_cause_a_warning_before_the_first_run(lab):
+    r = swarm(lab, "service", "create", "--no-resolve-image", "--name", "unplaced", "--mode", "replicated-job",
+              "--cron", f"0 0 1 {distant_month()} *", "--constraint", "node.labels.dumps==true", "busybox:1", "true")
+    assert "no node meets the constraints (node.labels.dumps==true)" in r.stderr
+    swarm(lab, "node", "update", "--label-add", "dumps=true", "node1")
+    assert "constraints" not in swarm(lab, "service", "update", "--env-add", "A=1", "unplaced").stderr
+    swarm(lab, "service", "rm", "unplaced")
+
+
 def test_job_with_an_invalid_schedule_does_not_run_until_it_is_corrected(lab, tmp_path):
     file = tmp_path / "stack.yml"
     for text, line, message in ((STACK % "0 25 * * *", 8, 'swarm.cron: invalid hour "25"'),

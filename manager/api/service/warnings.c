@@ -19,7 +19,9 @@
 #include "manager/control/volume_warnings.h"
 #include "manager/exclusive/labels.h"
 #include "manager/https/policy/labels.h"
+#include "manager/scheduler/constraint.h"
 #include "manager/scheduler/preference.h"
+#include "manager/view/cron_job.h"
 #include "manager/view/problems.h"
 #include "manager/view/rollout.h"
 #include "manager/view/service_labels.h"
@@ -135,6 +137,32 @@ static void warn_of_labels(const struct view *v, const Swarm__V1__ServiceSpec *s
                                  cron.zone_key, cron.zone_name, sw_cron_group.if_invalid));
 }
 
+/* Other services have a pending task at once, but a scheduled job has none until its first run. */
+static void warn_of_job_constraints(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                                    struct sw_strs *out)
+{
+    SW_CLEANUP(constraint_fini) struct constraint_set set = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf list = SW_BUF_INIT;
+    const Swarm__V1__Placement *p = spec->task->placement;
+    struct sw_err ignored;
+    struct cron_job job;
+
+    if (p == NULL || p->n_constraints == 0 || !cron_job_read(spec, &job) ||
+        constraint_parse(p->constraints, p->n_constraints, &set, &ignored) < 0)
+        return;
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        if (constraint_match(&set, sw_list_entry(l, struct view_object, link)->msg))
+            return;
+    }
+    for (size_t i = 0; i < p->n_constraints; i++)
+        sw_buf_printf(&list, "%s%s", i > 0 ? ", " : "", p->constraints[i]);
+    sw_strs_take(
+        out,
+        sw_asprintf("no node meets the constraints (%.1000s), so the job cannot run until one does",
+                    sw_buf_str(&list)));
+}
+
 /* Return: the service that has the name of @spec; NULL if there is none, or @spec is NULL. */
 static const struct view_service *service_of(const struct api *a,
                                              const Swarm__V1__ServiceSpec *spec)
@@ -175,6 +203,7 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     host_ip_warn(a->view, spec, was, &found);
     label_settings_drop_cycles(a->view, spec, was, &found);
     warn_of_labels(a->view, spec, was, &found);
+    warn_of_job_constraints(a->view, spec, &found);
     templates_warn(a->view, spec, &found);
     replicated_mounts_resolve(a->view, spec, was, &found);
     volume_warn_of_level(a->view, spec->task->container, &found);
