@@ -141,7 +141,8 @@ int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err)
     return fail(c, err, SW_E_UNAVAILABLE,
                 cli_printf("Cannot connect to the swarm daemon at %s. Is swarmd running?\n"
                            "Start it with 'systemctl start swarmd', or name another daemon with "
-                           "--host or SWARM_HOST.",
+                           "--host or SWARM_HOST.\nTo create a cluster on another machine, run "
+                           "'swarm init USER@HOST'.",
                            c->host));
 }
 

@@ -309,3 +309,4 @@ def test_nobody_answers(pair):
     r = subprocess.run([SWARM, "-H", "unix:///nonexistent.sock", "node", "ls"], text=True, capture_output=True)
     assert r.returncode == 1
     assert r.stderr.startswith("Cannot connect to the swarm daemon at unix:///nonexistent.sock. Is swarmd running?")
+    assert r.stderr.endswith("run 'swarm init USER@HOST'.\n")

@@ -118,7 +118,10 @@ static int wait_for_proxies(struct cli *cli, const struct args *args, struct sw_
     if (print_status(s, args, err) < 0)
         return err->code;
     if (count_proxies(s, "serving") + count_proxies(s, "updating") == 0)
-        return sw_err_set(err, SW_E_UNAVAILABLE, "HTTPS is enabled, but no proxy is running yet");
+        return sw_err_set(
+            err, SW_E_UNAVAILABLE,
+            "HTTPS is enabled, but no proxy is running yet. Failed proxies are retried "
+            "within 30 seconds; see \"swarm https status\"");
     return 0;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/cmd/endpoint.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/cmd/snapshot/restore_data.h"
 #include "cli/cmd/swarm/setup.h"
@@ -466,6 +467,12 @@ int snapshot_run_restore(struct cli *cli, const struct args *args, struct sw_err
         restore_say(stdout, "Backup %s is restored, and the services are starting.",
                     js_str(r.status, "BackupID"));
     }
+    if (r.first_host != NULL && !js_bool(r.status, "Finished") &&
+        endpoint_host_variable() == NULL && cmd_getenv(NULL, "DOCKER_CONTEXT") == NULL)
+        restore_say(
+            stdout,
+            "The current context is the restored cluster; \"%s context ls\" lists the others.",
+            cli->program);
     return args_bool(args, "take-over") ? release(cli, &(struct strv){ 0 }, err)
                                         : show_holds(cli, err);
 }
