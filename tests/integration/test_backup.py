@@ -81,6 +81,24 @@ def test_failed_backup_keeps_the_previous_file(lab):
 
 
 @step(test_follower_writes_a_backup_under_load)
+def test_save_key_never_loses_a_key(lab, tmp_path):
+    key, backup = tmp_path / "key", tmp_path / "backup"
+    assert "another for the backup" in swarm(lab, 1, "backup", "--save-key", key, "-", ok=False)
+    assert b"SWMKEY" not in swarm(lab, 1, "backup", "--save-key", key, backup)
+    first = key.read_text()
+    assert KEY.match(first) and key.stat().st_mode & 0o77 == 0
+    assert "not a swarm manager" in swarm(lab, 3, "backup", "--save-key", key, backup, ok=False)
+    assert "its own key" in swarm(lab, 1, "backup", "--save-key", key, f"{tmp_path}/./key", ok=False)
+    assert "nowhere/backup" in swarm(lab, 1, "backup", "--save-key", key, "nowhere/backup", ok=False)
+    assert key.read_text() == first
+    swarm(lab, 1, "backup", "--save-key", key, backup)
+    assert (tmp_path / "key.1").read_text() == first != key.read_text()
+    second = key.read_text()
+    assert "would replace a key" in swarm(lab, 1, "backup", "--save-key", key, tmp_path / "key.2", ok=False)
+    assert (tmp_path / "key.2").read_text() == second
+
+
+@step(test_follower_writes_a_backup_under_load)
 def test_restore_of_a_damaged_or_foreign_file_changes_nothing(lab):
     good, key = (lab.folder / "good").read_bytes(), KEY.search((lab.folder / "key").read_text()).group()
     state = f"/var/lib/swarm-lab/{lab.name}/4"
@@ -131,6 +149,8 @@ def test_restore_on_a_new_machine_keeps_the_surviving_worker(lab):
 @step(test_restore_on_a_new_machine_keeps_the_surviving_worker)
 def test_restore_with_autolock_and_no_surviving_node(lab):
     key = swarm(lab, 4, "update", "--autolock")
+    assert "omit --save-key" in swarm(lab, 4, "backup", "--save-key", "unlock", "locked", ok=False)
+    assert not (lab.folder / "unlock").exists()
     data, then = swarm(lab, 4, "backup", "-"), objects(lab, 4)
     for node in (3, 4):
         lab.run("kill", node, "all")

@@ -380,6 +380,8 @@ static const struct option join_options[] = {
 static const struct option backup_options[] = {
     { "key-file", 0, OPT_STRING, "file", "Encrypt with the key (SWMKEY-1-...) in this file", NULL,
       NULL, false },
+    { "save-key", 0, OPT_STRING, "file", "Write the key to this file instead of printing it", NULL,
+      NULL, false },
     OPTION_END,
 };
 static const struct option restore_options[] = {
@@ -432,7 +434,8 @@ const struct command cmd_swarm[] = {
       .usage = "[OPTIONS] FILE|-",
       .summary = "Back up the state of the swarm to an encrypted file",
       .more = "Without --key-file, the backup is encrypted with the unlock key or, if autolock\n"
-              "is off, with a new key that is printed. Images and volumes are not included.\n"
+              "is off, with a new key that is printed or saved with --save-key.\n"
+              "Images and volumes are not included.\n"
               "For scheduled backups that include them, see \"swarm snapshot --help\".",
       .options = backup_options,
       .min = 1,

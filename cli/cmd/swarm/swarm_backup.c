@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/cmd/key_file.h"
 #include "cli/cmd/output_file.h"
 #include "cli/cmd/swarm/key_input.h"
 #include "cli/cmd/swarm/swarm.h"
@@ -17,6 +18,7 @@
 struct backup {
     char key[SW_UNLOCK_KEY_CHARS + 1];
     enum { KEY_GIVEN, KEY_OF_SWARM, KEY_NEW } origin;
+    struct output_file key_output; /* opened only for --save-key */
     struct sw_buf file;
     size_t sent;
     struct sw_buf answer;
@@ -25,6 +27,7 @@ struct backup {
 static void backup_fini(struct backup *b)
 {
     sw_wipe(b->key, sizeof(b->key));
+    output_file_fini(&b->key_output);
     sw_buf_fini(&b->file);
     sw_buf_fini(&b->answer);
 }
@@ -131,8 +134,28 @@ static int print_key(FILE *to, const struct backup *b, struct sw_err *err)
     return fflush(to) != 0 ? sw_err_errno(err, errno, "print the key") : 0;
 }
 
+static int save_key(const char *backup_path, struct backup *b, struct sw_err *err)
+{
+    const bool existed = access(backup_path, F_OK) == 0;
+    char line[sizeof(b->key) + 1];
+    int r;
+
+    (void)snprintf(line, sizeof(line), "%s\n", b->key);
+    r = key_file_commit(&b->key_output, line, err);
+    sw_wipe(line, sizeof(line));
+    if (r < 0)
+        return r;
+    /* check_target() cannot compare files that do not exist yet. */
+    if (!existed && access(backup_path, F_OK) == 0)
+        return sw_err_set(err, SW_E_INVALID, "%s: the backup would replace a key", backup_path);
+    printf("The key is in %s. Store it separately from the backup, which cannot be restored "
+           "without it.\n",
+           b->key_output.path);
+    return 0;
+}
+
 /* An existing file at @path is replaced only after the new backup has been read back and verified,
- * and its key has been printed. */
+ * and its key has been printed or saved. */
 static int write_file(const char *path, struct backup *b, struct sw_err *err)
 {
     SW_CLEANUP(output_file_fini) struct output_file f = { 0 };
@@ -145,7 +168,8 @@ static int write_file(const char *path, struct backup *b, struct sw_err *err)
     (void)posix_fadvise(f.fd, 0, 0, POSIX_FADV_DONTNEED);
     if (lseek(f.fd, 0, SEEK_SET) < 0)
         return sw_err_errno(err, errno, "read %s", path);
-    if (read_and_check(f.fd, path, b, err) < 0 || print_key(stdout, b, err) < 0)
+    if (read_and_check(f.fd, path, b, err) < 0 ||
+        (b->key_output.path != NULL ? save_key(path, b, err) : print_key(stdout, b, err)) < 0)
         return err->code;
     return output_file_commit(&f, err);
 }
@@ -181,6 +205,25 @@ static int check_target(const char *path, const char *key_file, struct sw_err *e
     return 0;
 }
 
+static int open_key_output(const char *key_path, const char *backup_path, struct backup *b,
+                           struct sw_err *err)
+{
+    if (b->origin == KEY_GIVEN)
+        return sw_err_set(err, SW_E_INVALID, "--save-key and --key-file cannot be combined");
+    /* An unlock key on a manager's disk would defeat autolock. */
+    if (b->origin == KEY_OF_SWARM)
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "with autolock, the backup is encrypted with the unlock key: omit --save-key");
+    if (strcmp(key_path, "-") == 0 || strcmp(backup_path, "-") == 0 ||
+        strcmp(key_path, backup_path) == 0)
+        return sw_err_set(err, SW_E_INVALID,
+                          "--save-key needs one file for the key and another for the backup");
+    if (check_target(backup_path, key_path, err) < 0)
+        return err->code;
+    return key_file_open(&b->key_output, key_path, err);
+}
+
 int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(backup_fini) struct backup b = { 0 };
@@ -188,7 +231,10 @@ int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *er
     const char *path = args->pos.v[0];
 
     if (sw_crypto_init(err) < 0 || check_target(path, key_file, err) < 0 ||
-        choose_key(cli, key_file, &b, err) < 0 || request(cli, "/swarm/backup", &b, err) < 0)
+        choose_key(cli, key_file, &b, err) < 0 ||
+        (args_set(args, "save-key") &&
+         open_key_output(args_str(args, "save-key"), path, &b, err) < 0) ||
+        request(cli, "/swarm/backup", &b, err) < 0)
         return err->code;
     if (strcmp(path, "-") == 0)
         return write_output(&b, err);
