@@ -70,6 +70,7 @@ def test_changing_the_driver_in_a_stack_file_gives_no_advice_that_loses_data(lab
     wait_error(lab, "book_db", "swarm volume convert book_data replicated")
     why = swarm(lab, "service", "why", "book_db").stdout
     assert "volume convert" in why and "volume import" not in why and "remove" not in why
+    assert "book_db: waiting for replicated volume book_data" in swarm(lab, "doctor", check=False).stdout
     assert "WARNING" not in deploy("{}")
     wait_for("the removal of the pending task", lambda: [t["ID"] for t in lab.tasks("book_db")] == [task["ID"]])
     assert pathlib.Path(inside(task, "/data/file")).read_text() == "kept"

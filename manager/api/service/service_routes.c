@@ -7,6 +7,7 @@
 #include "common/base/time.h"
 #include "common/http/peer.h"
 #include "common/json/member.h"
+#include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
 #include "manager/api/service/warnings.h"
@@ -69,6 +70,15 @@ static bool matches(const struct docker_filters *f, const struct view_service *s
            docker_filters_match(f, "mode", mode_name(s->s->spec));
 }
 
+/* Planned waits, such as for a move or for the creation of a replicated volume, do not count. */
+static bool waits_for_volume(const Swarm__V1__Task *t)
+{
+    return inspect_waits_for_volume(t) ||
+           (status_state(t) == SWARM__V1__TASK_STATE__TASK_PENDING && status_wanted(t) &&
+            strncmp(t->status->err, SW_TASK_WAIT_REPLICA, strlen(SW_TASK_WAIT_REPLICA)) == 0 &&
+            strstr(t->status->err, ": " SW_TASK_REPLICA_PLANNED) == NULL);
+}
+
 static void count_task(struct task_counts *c, const struct view_task *t)
 {
     const Swarm__V1__JobStatus *job = t->service->s->job_status;
@@ -81,7 +91,7 @@ static void count_task(struct task_counts *c, const struct view_task *t)
     c->desired += wanted && state <= SWARM__V1__TASK_STATE__TASK_RUNNING;
     c->completed += state == SWARM__V1__TASK_STATE__TASK_COMPLETE && job != NULL &&
                     t->t->job_iteration == job->iteration;
-    if (c->waiting_task == 0 && inspect_waits_for_volume(t->t))
+    if (c->waiting_task == 0 && waits_for_volume(t->t))
         c->waiting_task = t->o->key;
 }
 
@@ -109,7 +119,7 @@ static void add_volume_status(const struct service_list *l, const struct view_se
     const struct view_task *t = view_task(v, l->counts.waiting_task);
     struct diverged d = diverged_find(&l->diverged, v, s, NULL, 0);
 
-    if (t != NULL && inspect_waits_for_volume(t->t))
+    if (t != NULL && waits_for_volume(t->t))
         (void)json_object_set_new(status, "VolumeWait", why_text(t->t->status->err));
     if (d.n_copies == 0)
         return;
