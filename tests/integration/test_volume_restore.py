@@ -95,6 +95,21 @@ def test_restore_in_place_under_a_new_name_and_on_another_node(lab):
     assert value.read_text() == "later"
 
 
+def test_restore_waits_until_the_task_is_healthy(lab):
+    value = service(lab, "slow", "--health-cmd=test -e /data/ready", "--health-interval=100ms",
+                    "--health-retries=9999", command=(
+                        "sh", "-c", "cd /data; sleep 1; test -e damaged || touch ready; exec sleep 9999"))
+    value.with_name("ready").unlink()
+    snapshots.create(lab)
+    for node in WORKER, 3:
+        output = restore(lab, f"--node=node{node}", "slow")
+        assert [lab.number_of(t["NodeID"]) for t in lab.running("slow")] == [node]
+        assert "slow.1: waiting for the task to run" in output
+    (files(lab, "slow", 3) / "ready").rename(files(lab, "slow", 3) / "damaged")
+    snapshots.create(lab)
+    assert "the restore succeeded, but task slow.1 is not running" in refusal(lab, "--wait-timeout=1s", "slow")
+
+
 @pytest.mark.slow
 def test_failure_of_the_command_after_the_copy_is_a_problem_but_keeps_the_backup(lab):
     value = service(lab, "hooked", "--label=swarm.backup.after=cat /data/unlock")

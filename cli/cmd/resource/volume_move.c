@@ -8,6 +8,7 @@
 #include "cli/cmd/common.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/resource/volume_replicated.h"
+#include "cli/cmd/resource/volume_tasks.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/render/progress.h"
@@ -18,6 +19,7 @@
 #define POLL_US            100000
 #define REQUEST_TIMEOUT_MS 30000
 #define OUTAGE_NS          (120 * SW_NS_PER_S) /* how long the swarm may be unreachable */
+#define TASKS_TIMEOUT_NS   (30 * SW_NS_PER_S)  /* as the leader waits in a move of a local volume */
 #define BAR_CELLS          20
 
 /* ---- text ------------------------------------------------------------------------------------ */
@@ -262,9 +264,20 @@ static int cancel(struct cli *cli, const char *what, struct sw_err *err)
     return 0;
 }
 
+/* The exit status says only whether the volume was moved. */
+static int wait_for_tasks(struct volume_tasks *tasks, struct cli *cli, int64_t timeout_ns)
+{
+    struct sw_err err;
+
+    if (volume_tasks_wait(tasks, cli, "", timeout_ns, "move", &err) < 0)
+        escape_printf(stderr, "WARNING: %s\n", err.msg);
+    return 0;
+}
+
 int volume_move_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *node = NULL;
+    SW_CLEANUP(volume_tasks_fini) struct volume_tasks tasks = { 0 };
     json_auto_t *body = json_object();
     json_auto_t *answer = NULL;
     struct client *c = NULL;
@@ -283,15 +296,20 @@ int volume_move_run(struct cli *cli, const struct args *args, struct sw_err *err
         return sw_err_set(err, SW_E_INVALID, "--max-pause must be positive");
     if (names_self(cli, args->pos.v[1], &node, err) < 0)
         return err->code;
+    volume_tasks_record(&tasks, cli, args, 1);
     if (volume_is_replicated(cli, args->pos.v[0]))
-        return volume_replicated_move(cli, args, node, err);
+        return volume_replicated_move(cli, args, node, err) < 0
+                   ? err->code
+                   : wait_for_tasks(&tasks, cli, TASKS_TIMEOUT_NS);
     js_set_str(body, "Volume", args->pos.v[0]);
     js_set_str(body, "Node", node);
     js_set_int(body, "MaxPause", args_ns(args, "max-pause"));
     if (cli_client(cli, &c, err) < 0 || client_call(c, "POST", MOVES_PATH, body, &answer, err) < 0)
         return err->code;
     if (!args_bool(args, "detach"))
-        return follow(c, js_str(answer, "ID"), args_bool(args, "quiet"), err);
+        return follow(c, js_str(answer, "ID"), args_bool(args, "quiet"), err) < 0
+                   ? err->code
+                   : wait_for_tasks(&tasks, cli, 0);
     printf("%s\n", js_str(answer, "ID"));
     return 0;
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/cmd/resource/volume_copy.h"
+#include "cli/cmd/resource/volume_tasks.h"
 #include "cli/cmd/system/all_nodes.h"
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
@@ -288,6 +289,7 @@ int volume_convert_run(struct cli *cli, const struct args *args, struct sw_err *
                             .is_done = to_local ? is_gone : is_mounted,
                             .failure = conversion_failure };
     const char *former = to_local ? "replicated" : "local";
+    SW_CLEANUP(volume_tasks_fini) struct volume_tasks tasks = { 0 };
     json_auto_t *undo = json_pack("{s:s}", "Driver", former);
     json_auto_t *body = json_object();
     struct sw_err ignored;
@@ -295,11 +297,12 @@ int volume_convert_run(struct cli *cli, const struct args *args, struct sw_err *
     js_set_str(body, "Driver", args->pos.v[1]);
     if (args_set(args, "size"))
         js_set_str(body, "Size", args_str(args, "size"));
+    volume_tasks_record(&tasks, cli, args, 1);
     if ((!to_local && describe_local(cli, op.name, body, err) < 0) ||
         post(cli, op.name, "/convert", body, err) < 0)
         return err->code;
     if (follow(cli, args, &op, err) == 0)
-        return 0;
+        return volume_tasks_wait(&tasks, cli, "", VOLUME_TASKS_TIMEOUT_NS, "conversion", err);
     if (!op.has_failed)
         return err->code;
     if (post(cli, op.name, "/convert", undo, &ignored) == 0)

@@ -7,6 +7,7 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/names.h"
+#include "cli/cmd/resource/volume_tasks.h"
 #include "cli/render/escape.h"
 #include "cli/render/progress.h"
 #include "common/base/macro.h"
@@ -77,8 +78,10 @@ static void on_interrupt(int signal)
     _exit(128 + signal);
 }
 
-/* Requests fail while the managers elect a leader, and the restore goes on regardless. */
-static int follow(struct client *c, const char *id, const struct args *args, struct sw_err *err)
+/* Requests fail while the managers elect a leader, and the restore goes on regardless.
+ * @out: returned; the restore, which has ended. */
+static int follow(struct client *c, const char *id, const struct args *args, json_t **out,
+                  struct sw_err *err)
 {
     SW_CLEANUP(progress_fini) struct progress p = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
@@ -103,8 +106,10 @@ static int follow(struct client *c, const char *id, const struct args *args, str
         progress_put(&p, args->pos.v[0], activity_of(restore),
                      js_int(restore, "Progress.progressDetail.current"),
                      js_int(restore, "Progress.progressDetail.total"));
-        if (has_ended(restore))
-            return report(restore, err);
+        if (has_ended(restore)) {
+            *out = sw_steal(restore);
+            return 0;
+        }
     }
 }
 
@@ -148,6 +153,8 @@ static int check_options(const struct args *args, struct sw_err *err)
         if (args_set(args, with_value[i]) && args_str(args, with_value[i])[0] == '\0')
             return sw_err_set(err, SW_E_INVALID, "--%s must not be empty", with_value[i]);
     }
+    if (args_set(args, "wait-timeout") && args_ns(args, "wait-timeout") <= 0)
+        return sw_err_set(err, SW_E_INVALID, "--wait-timeout must be positive");
     if (any && args_bool(args, "cancel"))
         return sw_err_set(err, SW_E_INVALID, "--cancel takes only a volume or the ID of a restore");
     return 0;
@@ -157,6 +164,8 @@ int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *
 {
     json_auto_t *body = json_pack("{s:[],s:b}", "Volumes", "Only", args_bool(args, "only"));
     SW_CLEANUP(sw_free_ptr) char *node = NULL;
+    SW_CLEANUP(volume_tasks_fini) struct volume_tasks tasks = { 0 };
+    json_auto_t *restore = NULL;
     json_auto_t *answer = NULL;
     struct client *c = NULL;
 
@@ -173,13 +182,21 @@ int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *
     js_set_str(body, "Backup", args_str(args, "at"));
     js_set_str(body, "Name", args_str(args, "name"));
     js_set_str(body, "Node", node);
+    if (!args_set(args, "name"))
+        volume_tasks_record(&tasks, cli, args, args->pos.n);
     if (cli_client(cli, &c, err) < 0 ||
         client_call(c, "POST", RESTORES_PATH, body, &answer, err) < 0)
         return err->code;
-    if (!args_bool(args, "detach"))
-        return follow(c, js_str(answer, "ID"), args, err);
-    printf("%s\n", js_str(answer, "ID"));
-    return 0;
+    if (args_bool(args, "detach")) {
+        printf("%s\n", js_str(answer, "ID"));
+        return 0;
+    }
+    if (follow(c, js_str(answer, "ID"), args, &restore, err) < 0 || report(restore, err) < 0)
+        return err->code;
+    return volume_tasks_wait(&tasks, cli, js_str(restore, "NodeID"),
+                             args_set(args, "wait-timeout") ? args_ns(args, "wait-timeout")
+                                                            : VOLUME_TASKS_TIMEOUT_NS,
+                             "restore", err);
 }
 
 static json_t *row_of(const json_t *restore)
@@ -249,6 +266,8 @@ const struct option volume_restore_options[] = {
     { "only", 0, OPT_BOOL, NULL, "Allow other volumes of the same containers to keep newer data",
       NULL, NULL, false },
     { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    { "wait-timeout", 0, OPT_DURATION, NULL, "How long to wait for the tasks to run again", "2m",
+      NULL, false },
     OPTION_END,
 };
 

@@ -21,6 +21,8 @@
 #include "manager/api/api_priv.h"
 #include "manager/view/spec_compare.h"
 #include "manager/view/status.h"
+#include "manager/volume/local_volume.h"
+#include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
 #define CURRENT_SLOTS 16
@@ -178,6 +180,20 @@ void api_task_name(const struct view_task *t, char out[API_TASK_NAME_MAX])
                        t->node != NULL ? t->node->o->id : "", t->o->id);
 }
 
+/* An extension: Docker has this filter only for containers. */
+static bool volume_matches(struct task_list *l, const struct view_task *t)
+{
+    size_t n;
+    const char *const *names = docker_filters_get(l->list.filters, "volume", &n);
+
+    l->list.work += n * API_WORK_OBJECT;
+    for (size_t i = 0; i < n; i++) {
+        if (local_volume_is_mounted_by(t, names[i]) || replicated_task_mount(t, names[i]) != NULL)
+            return true;
+    }
+    return n == 0;
+}
+
 static bool name_matches(const struct task_list *l, const struct view_task *t)
 {
     char name[API_TASK_NAME_MAX];
@@ -196,7 +212,8 @@ static bool matches(struct task_list *l, const struct view_task *t)
            owners_have(&l->nodes, t->t->node) &&
            (l->states == 0 || (l->states & state_bit((int)api_task_desired(t))) != 0) &&
            docker_filters_labels(f, "label", api_label, view_task_service(t)) &&
-           name_matches(l, t) && (!l->check_current || is_current(l, t) == l->want_current);
+           name_matches(l, t) && volume_matches(l, t) &&
+           (!l->check_current || is_current(l, t) == l->want_current);
 }
 
 /* False if no task of the service can match "label" and "name". */
@@ -405,8 +422,10 @@ static size_t estimate(const struct task_list *l)
 
 static void list(struct http_request *req, void *arg)
 {
-    static const char *const keys[] = { "id",    "name",    "service",     "node", "desired-state",
-                                        "label", "runtime", "_up-to-date", NULL };
+    static const char *const keys[] = { "id",      "name",          "service",
+                                        "node",    "desired-state", "label",
+                                        "runtime", "_up-to-date",   "volume",
+                                        NULL };
     static const struct api_list_ops ops = { sizeof(struct task_list), keys, step, fini };
     struct task_list *l = api_enter(arg, req) ? api_list_new(arg, req, &ops) : NULL;
     struct sw_err err;

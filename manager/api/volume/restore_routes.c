@@ -25,6 +25,7 @@ static json_t *restore_json(const struct api *a, const Swarm__V1__Resource *stor
     const Swarm__V1__VolumeRestore *r = volume_restore_of(a->view, stored);
     const bool waits =
         r->stage == RESTORE_STAGE(PLANNING) && stored != volume_restore_next(a->view);
+    const struct view_node *node = view_node(a->view, r->node);
     json_t *volumes = json_array();
     json_t *j;
 
@@ -42,6 +43,8 @@ static json_t *restore_json(const struct api *a, const Swarm__V1__Resource *stor
                   "Node", why_text(r->hostname), "Volumes", volumes, "Notes",
                   texts_json(r->notes, r->n_notes), "Error", why_text(r->error), "Progress",
                   volume_restores_progress(a->volume_restores, stored->meta->key));
+    if (node != NULL)
+        (void)json_object_set_new(j, "NodeID", json_string(node->o->id));
     api_set_time(j, "StartedAt", (uint64_t)r->started_ns);
     return j;
 }

@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/resource/volume_tasks.h"
+
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/cmd/common.h"
+#include "cli/render/escape.h"
+#include "cli/render/gojson.h"
+#include "cli/render/progress.h"
+#include "common/base/time.h"
+
+#define POLL_US 250000
+
+static bool has(const json_t *task, const char *path, const char *value)
+{
+    return strcmp(js_str(task, path), value) == 0;
+}
+
+static bool is_wanted(const json_t *task)
+{
+    return !has(task, "DesiredState", "shutdown");
+}
+
+static bool is_running(const json_t *task)
+{
+    return is_wanted(task) && has(task, "Status.State", "running");
+}
+
+/* A task that failed is shut down in the transaction that creates its replacement, if it gets one. */
+static bool has_failed_permanently(const json_t *task)
+{
+    return !is_wanted(task) &&
+           (has(task, "Status.State", "failed") || has(task, "Status.State", "rejected"));
+}
+
+static char *slot_name(const char *service, const json_t *task)
+{
+    return js_int(task, "Slot") != 0
+               ? cli_printf("%s.%lld", service, (long long)js_int(task, "Slot"))
+               : cli_printf("%s.%s", service, js_str(task, "NodeID"));
+}
+
+/* @out: returned; the newest task of each slot, with the keys of volume_tasks.slots. */
+static int list_slots(const struct volume_tasks *t, struct cli *cli, json_t **out,
+                      struct sw_err *err)
+{
+    json_auto_t *tasks = NULL;
+    json_t *task;
+    size_t i;
+
+    if (cli_get(cli, sw_buf_str(&t->url), &tasks, err) < 0)
+        return err->code;
+    *out = json_object();
+    json_array_foreach(tasks, i, task)
+    {
+        SW_CLEANUP(sw_free_ptr) char *key = slot_name(js_str(task, "ServiceID"), task);
+        const json_t *other = json_object_get(*out, key);
+
+        if (js_get(task, "JobIteration") != NULL || has(task, "DesiredState", "remove"))
+            continue;
+        if (other == NULL || (is_wanted(task) != is_wanted(other)
+                                  ? is_wanted(task)
+                                  : cmd_time(task, "CreatedAt") > cmd_time(other, "CreatedAt")))
+            (void)json_object_set_new(*out, key, escape_json(task));
+    }
+    return 0;
+}
+
+void volume_tasks_record(struct volume_tasks *t, struct cli *cli, const struct args *args, size_t n)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *filters = json_object();
+    json_auto_t *slots = NULL;
+    struct sw_err ignored;
+    const char *key;
+    json_t *task;
+
+    if (args_bool(args, "detach"))
+        return;
+    for (size_t i = 0; i < n; i++) {
+        const char *slash = strrchr(args->pos.v[i], '/');
+
+        js_append_str(js_arr(filters, "volume"), slash != NULL ? slash + 1 : args->pos.v[i]);
+    }
+    gojson_compact(&text, filters, false);
+    sw_buf_puts(&t->url, "/tasks");
+    url_query(&t->url, "filters", sw_buf_str(&text));
+    t->quiet = args_bool(args, "quiet");
+    t->slots = json_object();
+    if (list_slots(t, cli, &slots, &ignored) == SW_E_INVALID) /* an older leader lacks the filter */
+        sw_buf_clear(&t->url);
+    json_object_foreach(slots, key, task)
+    {
+        if (is_running(task))
+            js_put(t->slots, key, "");
+    }
+}
+
+/* Return: borrowed from @t. */
+static const char *service_name(struct volume_tasks *t, struct cli *cli, const char *key,
+                                const json_t *task)
+{
+    const char *id = js_str(task, "ServiceID");
+    json_auto_t *service = NULL;
+    struct sw_err ignored;
+
+    if (*js_text(json_object_get(t->slots, key)) == '\0')
+        js_put(t->slots, key,
+               cmd_get(cli, "/services/", id, &service, &ignored) == 0
+                   ? js_str(service, "Spec.Name")
+                   : id);
+    return js_text(json_object_get(t->slots, key));
+}
+
+/* Return: 0 if all tasks run; SW_E_PRECONDITION if one will not; otherwise another error. */
+static int check(struct volume_tasks *t, struct cli *cli, const char *node_id, struct progress *p,
+                 struct sw_err *err)
+{
+    json_auto_t *slots = NULL;
+    const char *key;
+    json_t *task;
+    int r = 0;
+
+    if (list_slots(t, cli, &slots, err) < 0)
+        return sw_err_wrap(err, "the tasks cannot be listed");
+    json_object_foreach(slots, key, task)
+    {
+        const json_t *known = json_object_get(t->slots, key);
+        const char *error = js_str(task, "Status.Err");
+        SW_CLEANUP(sw_free_ptr) char *name = NULL;
+        const char *service;
+
+        if (known == NULL && !(*node_id != '\0' && has(task, "NodeID", node_id) && is_wanted(task)))
+            continue;
+        if (is_running(task) && *js_text(known) == '\0') /* it has no progress line to update */
+            continue;
+        service = service_name(t, cli, key, task);
+        name = slot_name(service, task);
+        progress_put(p, name, is_running(task) ? "running" : "waiting for the task to run", 0, 0);
+        if (!is_running(task) && r != SW_E_PRECONDITION)
+            r = sw_err_set(
+                err, has_failed_permanently(task) ? SW_E_PRECONDITION : SW_E_UNAVAILABLE,
+                "task %s is not running (see \"%s service why %s\"): its state is %s%s%s", name,
+                cli->program, service, js_str(task, "Status.State"), *error != '\0' ? ": " : "",
+                error);
+    }
+    return r;
+}
+
+int volume_tasks_wait(struct volume_tasks *t, struct cli *cli, const char *node_id,
+                      int64_t timeout_ns, const char *operation, struct sw_err *err)
+{
+    SW_CLEANUP(progress_fini) struct progress p = { 0 };
+    const int64_t began_ns = sw_mono_ns();
+    struct sw_err why;
+
+    if (t->url.len == 0 || (json_object_size(t->slots) == 0 && *node_id == '\0'))
+        return 0;
+    (void)fflush(stdout);
+    (void)signal(SIGINT, SIG_DFL); /* the callers' handlers say that the operation continues */
+    progress_init(&p, stdout, t->quiet || timeout_ns == 0);
+    p.once = true;
+    for (; check(t, cli, node_id, &p, &why) < 0; (void)usleep(POLL_US)) {
+        if (why.code == SW_E_PRECONDITION || sw_mono_ns() - began_ns >= timeout_ns)
+            return sw_err_set(err, SW_E_PRECONDITION, "the %s succeeded, but %s", operation,
+                              why.msg);
+    }
+    return 0;
+}
+
+void volume_tasks_fini(struct volume_tasks *t)
+{
+    sw_buf_fini(&t->url);
+    json_decref(t->slots);
+}
