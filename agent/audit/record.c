@@ -19,6 +19,7 @@ static const char *const unlogged_posts[] = {
     "/session",           "/configs/*/compare",   "/nodes/df",
     "/nodes/volumes",     "/nodes/diagnose",      "/nodes/*/ping",
     "/services/preview",  "/snapshots/list",      "/snapshots/local/list",
+    "/snapshots/probe",
 };
 
 /* GET routes that return data or keys. Here '*' matches any text. */

@@ -1,9 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/doctor/backups.h"
 
+#include <string.h>
+
+#include "cli/base/text.h"
 #include "common/base/time.h"
 
 #define SHOWN_MAX 10
+
+static void judge_restic(struct judge *j, const json_t *node)
+{
+    static const struct finding unusable = {
+        SEVERITY_WARNING, "backups", "A manager cannot run restic",
+        .advice = "Backups fail whenever this manager has to make them. On Fedora and RHEL (with "
+                  "EPEL), use \"dnf install restic\". If the package is older than 0.14, get "
+                  "restic from https://restic.net.",
+        .fix = "apt-get update && apt-get install -y restic"
+    };
+    static const struct finding unknown = { SEVERITY_UNCHECKED, "backups",
+                                            "Whether a manager can run restic",
+                                            .inspect = "restic version" };
+    SW_CLEANUP(sw_free_ptr) char *prefix = cli_printf("on %s: ", node_name(node));
+    const char *error = js_str(node, "Restic.Error");
+
+    if (text_prefix(error, prefix)) /* the report names the node itself */
+        error += strlen(prefix);
+    if (js_get(node, "Restic") != NULL)
+        report_add(j, js_bool(node, "Restic.Unusable") ? &unusable : &unknown, node, "%s", error);
+}
 
 void judge_backups(struct judge *j)
 {
@@ -14,6 +38,8 @@ void judge_backups(struct judge *j)
 
     if (js_get(j->facts, "Backups.Problem") != NULL)
         report_add(j, &failing, NULL, "%s", js_str(j->facts, "Backups.Problem"));
+    for (size_t i = 0; i < json_array_size(j->nodes); i++)
+        judge_restic(j, json_array_get(j->nodes, i));
 }
 
 static int64_t time_s(const json_t *object, const char *path)

@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import threading
@@ -175,6 +176,18 @@ def test_restore_survives_its_client_and_a_kill(lab, victim, during):
     assert (kept / "_data/value").read_text() == "broken"
     for node in range(1, WORKER + 1):
         wait_connected(lab, node)
+
+
+def test_doctor_reports_a_manager_without_restic(lab):
+    follower, restic = lab.leader() % 3 + 1, shutil.which("restic")
+    lab.run("exec", follower, "--", "mount", "--bind", "/dev/null", restic)  # in the node's mount namespace
+    try:
+        r = swarm(lab, "doctor", check=False)
+    finally:
+        lab.run("exec", follower, "--", "umount", restic)
+    assert re.findall(r"- (.*): restic is not installed", r.stdout) == [f"node{follower}"], r.stdout
+    assert r.returncode == 1 and "apt-get install -y restic" in r.stdout
+    assert "restic" not in swarm(lab, "doctor", check=False).stdout
 
 
 @pytest.mark.slow

@@ -26,6 +26,7 @@ int setup_probe(struct operation *op, json_t **result, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
     (void)result;
+    op->timeout_ns = SW_MIN(op->timeout_ns, TIMEOUT_NS);
     if (restic_run(op, RESTIC_ARGS("version"), &text, err) < 0)
         return err->code;
     if (strncmp(sw_buf_str(&text), prefix, strlen(prefix)) == 0 &&

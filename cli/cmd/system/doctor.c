@@ -3,6 +3,7 @@
  * A request that fails is a fact like any other, so only invalid arguments end the command early. */
 #include "cli/cmd/system/doctor.h"
 
+#include <errno.h>
 #include <libgen.h>
 #include <limits.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/natural.h"
+#include "cli/cmd/snapshot/call.h"
 #include "cli/cmd/system/doctor_report.h"
 #include "cli/doctor/doctor.h"
 #include "cli/render/gojson.h"
@@ -239,6 +241,29 @@ static void collect_optional(struct client *c, json_t *facts, const char *name, 
         js_put(js_obj(facts, "Errors"), name, err.msg);
 }
 
+/* Any manager may become the leader and run restic, unless the repository is a directory on one of
+ * them. A node without facts did not answer, which is reported already. */
+static void collect_restic(struct client *c, json_t *facts)
+{
+    const char *only = js_str(facts, "Backups.NodeID");
+    json_t *node;
+    size_t i;
+
+    json_array_foreach(js_get(facts, "Nodes"), i, node)
+    {
+        json_auto_t *body = json_pack("{s:s}", "NodeID", js_str(node, "ID"));
+        struct sw_err err;
+
+        if (js_get(node, "ManagerStatus") == NULL || js_get(node, "Facts") == NULL ||
+            (*only != '\0' && strcmp(only, js_str(node, "ID")) != 0))
+            continue;
+        if (snapshot_call(c, "probe", body, NULL, NULL, &err) == 0 || is_absent_route(&err))
+            continue;
+        js_set_str(node, "Restic.Error", err.msg);
+        js_set_bool(node, "Restic.Unusable", err.code == SW_E_PRECONDITION || err.code == -EIO);
+    }
+}
+
 static void collect_cluster_state(struct client *c, bool details, json_t *facts)
 {
     json_t *services = NULL;
@@ -252,6 +277,8 @@ static void collect_cluster_state(struct client *c, bool details, json_t *facts)
     if (js_bool(facts, "HTTPS.Enabled"))
         collect_optional(c, facts, "Routes", "/routes");
     collect_optional(c, facts, "Backups", "/snapshots/schedule");
+    if (js_get(facts, "Backups") != NULL)
+        collect_restic(c, facts);
     collect_optional(c, facts, "ReplicatedVolumes", "/replicated-volumes");
     collect_optional(c, facts, "Addresses", "/addresses");
     collect_optional(c, facts, "Restore", "/restore");

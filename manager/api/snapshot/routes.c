@@ -145,6 +145,11 @@ static int start_operation(const struct api *a, struct http_request *req, struct
         (strcmp(o.operation, "remove") == 0 && snapshots_check_writable(a->view, err) < 0))
         return err->code;
     o.body = body;
+    if (strcmp(o.operation, "probe") == 0) {
+        o.node = view_as_node(view_by_id(a->view, VIEW_NODE, manifest_str(body, "NodeID")));
+        if (o.node == NULL)
+            return sw_err_set(err, SW_E_INVALID, "NodeID is not the ID of a node");
+    }
     if (api_snapshot_job(a, &job, &o, err) < 0)
         return err->code;
     if (*manifest_str(body, "ID") != '\0')
@@ -171,6 +176,7 @@ const struct http_route api_snapshot_routes[] = {
     { "GET", "/snapshots/nodes/{id}", get_node, HTTP_BODY_WHOLE, 0 },
     { "GET", "/snapshots/lost-volumes", get_lost_volumes, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/create", create, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/snapshots/probe", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/list", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/manifest", run_operation, HTTP_BODY_WHOLE, 0 },
     { "POST", "/snapshots/verify", run_operation, HTTP_BODY_WHOLE, 0 },
