@@ -122,6 +122,27 @@ def test_failure_of_the_command_after_the_copy_is_a_problem_but_keeps_the_backup
     assert not snapshots.status(lab).get("Problem")
 
 
+def test_backup_status_follows_a_moved_volume(lab):
+    def listed():
+        return {f"{v['Hostname']}/{v['Name']}": v.get("SavedAt") or v.get("Excluded")
+                for v in snapshots.status(lab)["Volumes"] if v["Name"].startswith("moved")}
+
+    value = service(lab, "moved")
+    snapshots.create(lab)
+    saved = listed()["node4/moved"]
+    value.write_text("broken")
+    assert swarm(lab, "volume", "move", "moved", "node2").stderr == ""
+    kept, = re.findall(r"swarm volume rm (node2/\S+)", restore(lab, "moved"))
+    assert (files(lab, "moved", 2) / "value").read_text() == "saved"
+    reason = 'it holds the files that "swarm volume restore" replaced'
+    wait_for("the kept volume", lambda: kept in listed())
+    assert listed() == {"node2/moved": saved, kept: reason}
+    snapshots.create(lab)
+    assert listed()[kept] == reason
+    swarm(lab, "volume", "rm", kept)
+    wait_for("the removal", lambda: kept not in listed())
+
+
 @contextlib.contextmanager
 def stalled_download(lab):
     """Yields a function that waits until restic is blocked while it reads the volume."""

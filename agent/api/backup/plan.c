@@ -44,7 +44,9 @@ static void classify(struct plan *p, const char *name, Swarm__V1__Label *const *
         exclude(p, name, "options",
                 "it has driver options, so its files are not stored on the node");
     else if (writers_mode(&p->writers, name, labels, n_labels) == SW_BACKUP_OFF)
-        exclude(p, name, "label", "the label " SW_LABEL_BACKUP " is \"off\"");
+        exclude(p, name, "label",
+                sw_backup_is_replaced(name) ? SW_BACKUP_REPLACED_REASON
+                                            : "the label " SW_LABEL_BACKUP " is \"off\"");
     else if (p->policy.code != 0)
         exclude(p, name, "policy", p->policy.msg);
     else if (missing)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/service/backup.h"
 
+#include <string.h>
+
 #include "common/rules/settings/settings.h"
 
 /* The last two choices exist because parsers of YAML 1.1 turn "on" and "off" into booleans. */
@@ -10,4 +12,16 @@ enum sw_backup_mode sw_backup_mode(const char *value)
                                                    SW_BACKUP_ON, SW_BACKUP_OFF };
 
     return choices[sw_setting_value(SW_LABEL_BACKUP, value)];
+}
+
+bool sw_backup_is_replaced(const char *name)
+{
+    static const char form[] = ".replaced-00000000-000000";
+    const char *suffix = strrchr(name, '.');
+
+    for (size_t i = 0; suffix != NULL && i < sizeof(form); i++) {
+        if (form[i] != (suffix[i] >= '0' && suffix[i] <= '9' ? '0' : suffix[i]))
+            return false;
+    }
+    return suffix != NULL;
 }

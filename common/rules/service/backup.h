@@ -3,15 +3,22 @@
 #ifndef SWARM_COMMON_RULES_SERVICE_BACKUP_H
 #define SWARM_COMMON_RULES_SERVICE_BACKUP_H
 
+#include <stdbool.h>
+
 #define SW_LABEL_BACKUP           "swarm.backup"
 #define SW_LABEL_BACKUP_BEFORE    "swarm.backup.before"
 #define SW_LABEL_BACKUP_AFTER     "swarm.backup.after"
 #define SW_LABEL_BACKUP_TIMEOUT   "swarm.backup.timeout"
 #define SW_LABEL_BACKUP_MAX_PAUSE "swarm.backup.max-pause"
 
+/* "volume restore" keeps the former files as NAME.replaced-DATE-TIME, with SW_LABEL_BACKUP "off". */
+#define SW_BACKUP_REPLACED_REASON "it holds the files that \"swarm volume restore\" replaced"
+
 enum sw_backup_mode { SW_BACKUP_ON, SW_BACKUP_LIVE, SW_BACKUP_OFF }; /* the safest one first */
 
 /** sw_backup_mode() - convert the @value of SW_LABEL_BACKUP. NULL and invalid values mean "on". */
 enum sw_backup_mode sw_backup_mode(const char *value);
+/** sw_backup_is_replaced() - true if the volume @name has the form NAME.replaced-DATE-TIME. */
+bool sw_backup_is_replaced(const char *name);
 
 #endif

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/snapshot/policy/status.h"
 
+#include <string.h>
+
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/time.h"
 #include "common/rules/calendar/schedule.h"
+#include "common/rules/service/backup.h"
 #include "manager/view/resource/holds.h"
 #include "manager/view/resource/resource.h"
+#include "manager/volume/local_volume.h"
 #include "proto/pb.h"
 
 #define MINUTE_NS        (60 * SW_NS_PER_S)
@@ -119,16 +123,68 @@ Swarm__V1__SnapshotVolume *snapshot_node_add(Swarm__V1__SnapshotNode *node, cons
     return volume;
 }
 
+static const Swarm__V1__SnapshotNode *stored_volumes(const struct view *v, const char *node_id)
+{
+    return resource_get(v, RESOURCE_BACKUP_VOLUME, node_id, &swarm__v1__snapshot_node__descriptor);
+}
+
+/* A move keeps the volume's identity. Return: 0 if no node had it at the last backup. */
+static int64_t saved_before_move_ns(const struct view *v, const Swarm__V1__NodeVolume *moved)
+{
+    int64_t saved_ns = 0;
+
+    resource_each(r, v, RESOURCE_BACKUP_VOLUME)
+    {
+        const Swarm__V1__SnapshotNode *node = stored_volumes(v, r->name);
+
+        for (size_t i = 0; node != NULL && i < node->n_volumes; i++) {
+            if (node->volumes[i]->copy_id == moved->identity->id &&
+                strcmp(node->volumes[i]->name, moved->name) == 0)
+                saved_ns = SW_MAX(saved_ns, node->volumes[i]->saved_ns);
+        }
+    }
+    return saved_ns;
+}
+
+/* Nodes do not report replicated volumes, and one without a copy_id may not have been reported yet.
+ * An error stays, because it explains why the last backup is partial. */
+static bool may_drop(const struct view *v, const struct view_node *node,
+                     const Swarm__V1__SnapshotVolume *volume)
+{
+    return (volume->copy_id != 0 || sw_backup_is_replaced(volume->name)) &&
+           volume->error[0] == '\0' && local_volume_list_is_complete(node) &&
+           resource_find(v, RESOURCE_REPLICATED_VOLUME, volume->name) == NULL;
+}
+
+static void drop_unreported(const struct view *v, const struct view_node *node,
+                            Swarm__V1__SnapshotNode *all)
+{
+    const Swarm__V1__NodeDescription *d = node->n->description;
+    SW_CLEANUP(sw_map_fini) struct sw_map reported = { 0 };
+    size_t n = 0;
+
+    for (size_t i = 0; d != NULL && i < d->n_volumes; i++)
+        sw_strmap_set(&reported, d->volumes[i]->name, d->volumes[i]);
+    for (size_t i = 0; i < all->n_volumes; i++) {
+        if (sw_strmap_get(&reported, all->volumes[i]->name) == NULL &&
+            may_drop(v, node, all->volumes[i]))
+            pb_free(all->volumes[i]);
+        else
+            all->volumes[n++] = all->volumes[i];
+    }
+    all->n_volumes = n;
+}
+
 Swarm__V1__SnapshotNode *snapshot_node_volumes(const struct view *v, const struct view_node *node)
 {
-    const Swarm__V1__SnapshotNode *stored =
-        resource_get(v, RESOURCE_BACKUP_VOLUME, node->o->id, &swarm__v1__snapshot_node__descriptor);
+    const Swarm__V1__SnapshotNode *stored = stored_volumes(v, node->o->id);
     const Swarm__V1__NodeDescription *d =
         snapshot_schedule(v) != NULL ? node->n->description : NULL;
     Swarm__V1__SnapshotNode *all =
         stored != NULL ? pb_clone(stored) : pb_new(&swarm__v1__snapshot_node__descriptor);
     SW_CLEANUP(sw_map_fini) struct sw_map by_name = { 0 };
 
+    drop_unreported(v, node, all);
     for (size_t i = 0; i < all->n_volumes; i++)
         sw_strmap_set(&by_name, all->volumes[i]->name, all->volumes[i]);
     for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
@@ -142,10 +198,15 @@ Swarm__V1__SnapshotNode *snapshot_node_volumes(const struct view *v, const struc
                 pb_set_string(&volume->excluded, "it belongs to a volume plugin");
             else if (reported->mounted)
                 pb_set_string(&volume->excluded, "its driver options mount other storage");
+            else if (sw_backup_is_replaced(reported->name)) /* nodes do not report labels */
+                pb_set_string(&volume->excluded, SW_BACKUP_REPLACED_REASON);
         } else if (volume->copy_id != 0 && reported->identity != NULL &&
                    reported->identity->id != volume->copy_id) {
             volume->saved_ns = 0; /* the backup is of an earlier volume with this name */
         }
+        if (volume->saved_ns == 0 && volume->excluded[0] == '\0' && reported->identity != NULL &&
+            reported->identity->move != 0)
+            volume->saved_ns = saved_before_move_ns(v, reported);
     }
     return all;
 }

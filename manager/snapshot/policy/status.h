@@ -24,7 +24,8 @@ int64_t snapshot_failure(const Swarm__V1__SnapshotStatus *status, struct sw_buf 
 int64_t snapshot_problem(const struct view *v, int64_t now_ns, struct sw_buf *text);
 
 /** snapshot_node_volumes() - the stored records of the volumes of @node, and new ones for those that it
- * has reported since. It is empty without a schedule. Release with pb_free(). */
+ * has reported since. Saved volumes that were removed or moved away are left out.
+ * It is empty without a schedule. Release with pb_free(). */
 Swarm__V1__SnapshotNode *snapshot_node_volumes(const struct view *v, const struct view_node *node);
 /** snapshot_node_add() - append a volume to @node. Return: it, borrowed from @node. */
 Swarm__V1__SnapshotVolume *snapshot_node_add(Swarm__V1__SnapshotNode *node, const char *name);
