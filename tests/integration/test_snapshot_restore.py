@@ -49,8 +49,11 @@ def deploy(lab, folder):
            command=("busybox:1", "true"))
     swarm(lab, "address", "add", "--detach", V4)
     swarm(lab, "alert", "add", "mock", f"http://{HOST}:9000/")
-    for name, replicas in ("db", 1), ("shard", 2), ("cache", 1), ("nas", 1):
+    create(lab, "idle", "--mount", "source=idle,target=/data")
+    for name, replicas in ("db", 1), ("shard", 2), ("cache", 1), ("nas", 1), ("idle", 1):
         lab.wait_running(name, replicas)
+    swarm(lab, "service", "scale", "--detach", "idle=0")
+    wait_for("the end of the task", lambda: not lab.tasks("idle"))
     wait_for("the job", lambda: lab.tasks("migration")[0]["Status"]["State"] == "complete")
 
 
@@ -132,6 +135,12 @@ def test_repeated_restore_brings_services_back_with_their_data(lab):
     wait_pending(lab, "shard", f"was restored as shard-from-node{second}")
     assert [read(t) for t in wait_for("shard.1", lambda: lab.running("shard", NEW))] == [f"shard of node{first}"]
     assert "No data was changed" in restore(lab).stdout
+
+
+@step(test_repeated_restore_brings_services_back_with_their_data)
+def test_restored_volume_has_no_last_use_until_a_task_runs(lab):
+    rows = swarm(lab, "volume", "ls", "--all-nodes", "--format", "{{.Name}}:{{.State}}:{{.LastUsed}}", node=NEW).stdout
+    assert {"idle:current:", "db:current:now"} <= set(rows.splitlines()), rows
 
 
 @step(test_repeated_restore_brings_services_back_with_their_data)

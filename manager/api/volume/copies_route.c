@@ -5,6 +5,7 @@
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
 #include "manager/volume/record.h"
+#include "manager/volume/restored.h"
 #include "manager/why/text.h"
 
 #define WORK_OF_COPY (64 * API_WORK_OBJECT) /* its last use is found among the node's tasks */
@@ -39,7 +40,8 @@ static json_t *copy_json(const struct view *v, const Swarm__V1__Volume *record,
                               json_string(node != NULL ? volume_copy_state(copy) : "lost"));
     (void)json_object_set_new(j, "Services", services);
     (void)json_object_set_new(j, "InUse", json_boolean(used_ns == now_ns));
-    if (used_ns > 0)
+    /* Until a task runs with a restored copy, its stored time is a marker and not a real use. */
+    if (used_ns > (volume_restored_is_unused(v, copy) ? (int64_t)copy->used_ns : 0))
         api_set_time(j, "LastUsedAt", (uint64_t)used_ns);
     return j;
 }
