@@ -142,7 +142,8 @@ def test_rest_server_with_tls_and_a_password(lab, each_restic, tmp_path):
         assert "certificate" in message and "s3cr3t" not in message
         schedule(lab, rest.url, "--cacert", files / "ca.pem",
                  RESTIC_REST_USERNAME="ann", RESTIC_REST_PASSWORD="s3cr3t/@$x")
-        assert "401" in refusal(lab, "--env-file", "-", stdin="RESTIC_REST_PASSWORD=mistaken")
+        message = refusal(lab, "--env-file", "-", stdin="RESTIC_REST_PASSWORD=mistaken")
+        assert "401" in message and "check the REST server's user name and password" in message
         assert create(lab) == backups(lab)[0]["ID"]
 
 

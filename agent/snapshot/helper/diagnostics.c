@@ -24,6 +24,7 @@ static void end_line(struct diagnostics *d)
         d->code = -EBUSY;
     if (strstr(text, "wrong password") != NULL)
         d->code = SW_E_PERMISSION;
+    d->unauthorized |= strstr(text, "401 Unauthorized") != NULL;
     d->incomplete |=
         strstr(text, "could not load snapshot") != NULL || strstr(text, "Ignoring \"") != NULL;
     d->retrying |= strstr(text, "retrying after") != NULL;
@@ -85,6 +86,9 @@ int diagnostics_error(struct diagnostics *d, const json_t *key, const char *summ
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
     end_line(d);
+    /* The hint comes first, because a long message is truncated. */
+    if (d->unauthorized && snapshot_key_backend(key) == SNAPSHOT_REST)
+        sw_buf_puts(&text, " (check the REST server's user name and password)");
     add_redacted(&text, key, d->fatal);
     if (d->fatal[0] == '\0' || strstr(d->first, "retrying after") == NULL)
         add_redacted(&text, key, d->first);

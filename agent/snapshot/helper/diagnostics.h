@@ -17,8 +17,9 @@ struct diagnostics {                 /* initialize with zeros */
     size_t len;
     char first[DIAGNOSTICS_LINE_MAX]; /* often the cause, such as a message of ssh */
     char fatal[DIAGNOSTICS_LINE_MAX];
-    bool retrying;   /* a request has failed and is repeated; the owner may reset it */
-    bool incomplete; /* a snapshot was skipped */
+    bool retrying;     /* a request has failed and is repeated; the owner may reset it */
+    bool incomplete;   /* a snapshot was skipped */
+    bool unauthorized; /* the server responded with status 401 */
     int code;
 };
 
