@@ -84,8 +84,8 @@ static bool single(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
     if (in->wanted_standby != c->standby) {
         c->standby = in->wanted_standby;
         (void)enter(c, REPLICA_STATE(SINGLE));
-        /* Rule 13: this node may have a copy from before the last promotion. */
-        c->accept_outdated = c->promoted_ns != 0;
+        /* Rule 13: this node may have an old copy, for which the primary has no bitmap. */
+        c->accept_outdated = true;
         return true;
     }
     if (in->standby_down || !in->may_pair ||

@@ -1156,6 +1156,25 @@ static void superseded_copy_is_recreated_when_it_becomes_the_standby_later(void 
     assert_true(created_epoch(2) > created);
 }
 
+/* The primary's only bitmap then describes the node that was to replace it. */
+static void replaced_standby_gets_a_whole_copy_when_it_is_chosen_again(void **state)
+{
+    uint32_t created;
+
+    (void)state;
+    (void)deploy_db();
+    created = created_epoch(1);
+    power(1, false, 10);
+    assert_int_equal(request(REPLICATOR_MOVE, "data", 2, 0), 0);
+    for (int i = 0; i < 100 && record("data")->config->state != REPLICA_STATE(SYNCING); i++)
+        world_tick(&w);
+    assert_volume("data", "syncing n0 n2");
+    world_power(&w, 2, false);
+    power(1, true, 700);
+    assert_volume("data", "protected n0 n1");
+    assert_true(created_epoch(1) > created);
+}
+
 static void failover_after_a_promotion_reuses_the_images(void **state)
 {
     uint64_t db = deploy_db();
@@ -1666,6 +1685,7 @@ int main(void)
         TEST(standby_is_recreated_once_the_promoted_copy_is_mounted),
         TEST(superseded_copy_is_kept_while_the_promoted_node_is_down),
         TEST(superseded_copy_is_recreated_when_it_becomes_the_standby_later),
+        TEST(replaced_standby_gets_a_whole_copy_when_it_is_chosen_again),
         TEST(failover_after_a_promotion_reuses_the_images),
         TEST(diverged_standby_that_dropped_out_is_not_promoted),
         TEST(diverged_primary_that_was_replaced_in_a_failover_is_not_promoted),

@@ -379,13 +379,17 @@ static void tick(struct world *w, int n)
         run_tasks(w, n);
 }
 
+void world_tick(struct world *w)
+{
+    for (int n = 0; n < DRBD_NODES; n++) {
+        if (!w->nodes[n].off)
+            tick(w, n);
+    }
+    model_advance(&w->m, MODEL_S(1) / TICKS_PER_S);
+}
+
 void world_run(struct world *w, unsigned seconds)
 {
-    for (unsigned i = 0; i < seconds * TICKS_PER_S; i++) {
-        for (int n = 0; n < DRBD_NODES; n++) {
-            if (!w->nodes[n].off)
-                tick(w, n);
-        }
-        model_advance(&w->m, MODEL_S(1) / TICKS_PER_S);
-    }
+    for (unsigned i = 0; i < seconds * TICKS_PER_S; i++)
+        world_tick(w);
 }

@@ -46,6 +46,8 @@ struct world {
 /** world_init() - a cluster of DRBD_NODES nodes without volumes; release with world_fini(). */
 void world_init(struct world *w, uint64_t seed);
 void world_fini(struct world *w);
+/** world_tick() - run for a quarter of a second. */
+void world_tick(struct world *w);
 void world_run(struct world *w, unsigned seconds);
 void world_new_leader(struct world *w);
 /** world_restore() - put back @record (NULL: none) for the volume @name, as a restore of the store does. */
