@@ -48,6 +48,7 @@ static void fit(const void *arg, const struct volume_question *q, uint64_t node,
         out->excluded = out->refusal = out->refusal_if_active =
             failover ? FORMER_PRIMARY : NOT_PRIMARY;
         out->is_apart = filter_allows(f, i) && !failover;
+        out->has_failed_over = filter_allows(f, i) && failover;
         return;
     }
     if (refusal == FILTERS)

@@ -402,6 +402,17 @@ static bool was_last_written_before_restore(const struct placement *p, const str
     return n->was_written && restored_ns != 0 && epoch <= restored_ns / SW_NS_PER_MS;
 }
 
+/* The node may be up with a failed disk. The wait then begins with the task that the failover has caused. */
+static enum volume_verdict judge_failed_over(const struct placement *p, struct volume_need *n,
+                                             const struct volume_fit *fit)
+{
+    const struct view_node *node = view_node(p->q->view, n->node);
+
+    if (volume_node_is_down(node))
+        return judge_down(p, n, node);
+    return judge_unavailable(p, n, fit->excluded, (int64_t)p->q->task->t->meta->created_ns);
+}
+
 static enum volume_verdict judge_excluded(const struct placement *p, struct volume_need *n,
                                           const struct volume_fit *fit)
 {
@@ -409,6 +420,8 @@ static enum volume_verdict judge_excluded(const struct placement *p, struct volu
 
     if (may_have_own_copy(p, n))
         return VOLUME_ANYWHERE;
+    if (fit->has_failed_over && n->must_exist)
+        return judge_failed_over(p, n, fit);
     n->why = fit->excluded;
     n->advice = fit->is_apart ? "run \"swarm volume move\"" : ADVICE_MOVE;
     if (wait_ns == SW_LOST_VOLUME_WAIT) {

@@ -13,6 +13,8 @@ struct volume_fit {
     const char *excluded; /* by the task's constraints or platforms; NULL: it is not */
     bool allowed_later;   /* if excluded: the service's current specification allows the node */
     bool is_apart; /* if excluded: only by a replicated volume, and not because of a failover */
+    bool
+        has_failed_over; /* if excluded: only because a replicated volume has failed over from it */
     const char *displaced;         /* other slots have used up the service's limit there; or NULL */
     const char *refusal;           /* why it cannot take the task now; NULL: it can */
     const char *refusal_if_active; /* likewise, whatever its state and availability */

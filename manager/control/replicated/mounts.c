@@ -173,8 +173,8 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
         sw_strs_add(warnings, err.msg);
     if (local_volume_any(spec->task))
         sw_strs_add(warnings,
-                    "the service also has a local volume, whose data stays behind when its "
-                    "replicated volumes fail over");
+                    "the service also has a local volume, which does not fail over: the label "
+                    "swarm.lost-volume says how long its tasks wait for that node");
 }
 
 void replicated_mounts_warn_removal(const struct view *v, uint64_t node, struct sw_strs *out)

@@ -171,6 +171,14 @@ bool replicated_task_is_at_primary(const struct view *v, const struct view_task 
     return false;
 }
 
+static bool may_return_to(const Swarm__V1__ReplicatedVolume *record, uint64_t node)
+{
+    const Swarm__V1__ReplicaConfig *c = record->config;
+
+    return record->move_to == node || (c->standby == node && (c->state == REPLICA_STATE(SYNCING) ||
+                                                              replicated_volume_is_paired(record)));
+}
+
 bool replicated_task_fails_over(const struct view *v, const struct view_task *t, uint64_t node)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
@@ -179,7 +187,7 @@ bool replicated_task_fails_over(const struct view *v, const struct view_task *t,
     for (size_t i = 0; i < names.n; i++) {
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, names.v[i]);
 
-        if (record != NULL && record->move_to != node &&
+        if (record != NULL && !may_return_to(record, node) &&
             replicated_volume_has_failed_on(record, node))
             return true;
     }

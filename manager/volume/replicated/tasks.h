@@ -31,8 +31,8 @@ bool replicated_task_node(const struct view *v, const struct view_task *t, uint6
 /** replicated_task_is_at_primary() - true if @t has a replicated volume whose primary is its node. Such
  * a task stays on a drained node until the roles are swapped. */
 bool replicated_task_is_at_primary(const struct view *v, const struct view_task *t);
-/** replicated_task_fails_over() - true if a volume of @t has failed over from @node, and is not being moved
- * back there. */
+/** replicated_task_fails_over() - true if a volume of @t has failed over from @node, and is neither being
+ * moved back there nor connected to it. */
 bool replicated_task_fails_over(const struct view *v, const struct view_task *t, uint64_t node);
 /** replicated_task_needs_image() - true if @t runs and would fail over to @node, which may therefore get its
  * image and the registry credentials for it. */

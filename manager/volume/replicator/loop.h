@@ -132,6 +132,12 @@ void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume
 const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, const char *name,
                                                    bool include_replaced);
 
+/* ---- failback.c ---- */
+
+/** failback_update() - prune the record's failed_primaries, and start a move to one of them if a task waits for
+ * a local volume there. Call it after plan_fill(), which follows only moves that are stored. */
+void failback_update(struct review *w);
+
 /* ---- divergence.c ---- */
 
 /** divergence_find() - the node with a diverged copy, preferably one that has the latest writes since its

@@ -313,17 +313,6 @@ static void confirm(struct review *w)
 
 /* ---- one volume ------------------------------------------------------------------------------ */
 
-static void update_failed_primaries(const struct view *v, Swarm__V1__ReplicatedVolume *record)
-{
-    for (size_t i = record->n_failed_primaries; i-- > 0;) {
-        uint64_t node = record->failed_primaries[i];
-
-        if (view_node(v, node) == NULL ||
-            (replicated_volume_is_paired(record) && !volume_node_is_down(view_node(v, node))))
-            record->failed_primaries[i] = record->failed_primaries[--record->n_failed_primaries];
-    }
-}
-
 static void update_usable_bytes(Swarm__V1__ReplicatedVolume *record, const struct replica_input *in)
 {
     if (in->primary == NULL || in->primary->image_bytes == 0)
@@ -348,9 +337,9 @@ static void advance(struct review *w)
         return;
     }
     update_former(w->r, record);
-    update_failed_primaries(w->r->view, record);
     update_usable_bytes(record, &in);
     plan_fill(w, &in);
+    failback_update(w);
     /* Its READY may be from before the primary grew, and DRBD refuses a peer that is too small. */
     if (c->state == REPLICA_STATE(SINGLE) && in.standby != NULL)
         in.may_pair &= in.standby->image_bytes >= record->usable_bytes;

@@ -426,6 +426,8 @@ static void job_follows_a_failover(void **state)
 
 /* ---- local volumes of the same task ---- */
 
+#define LOST_VOLUME_S 600 /* the default of swarm.lost-volume */
+
 static uint64_t deploy_db_with_a_local_volume(void)
 {
     Swarm__V1__Service *s = service_with("db", "data");
@@ -439,26 +441,68 @@ static uint64_t deploy_db_with_a_local_volume(void)
     return db;
 }
 
-static void local_volume_beside_a_replicated_one_does_not_prevent_a_failover(void **state)
+static void failover_waits_for_a_local_volume_as_long_as_its_policy_says(void **state)
 {
     uint64_t db = deploy_db_with_a_local_volume();
 
     (void)state;
+    power(0, false, 30);
+    assert_volume("data", "single n1 n0");
+    assert_contains(task(db)->status->err, "waiting for volume files: it is on n0, which is down");
+    world_run(&w, LOST_VOLUME_S);
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void failover_leaves_a_local_volume_at_once_if_the_label_allows_it(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+    Swarm__V1__Service *s = model_edit(&w.m, db);
+
+    (void)state;
+    build_label(s, "swarm.lost-volume", "new");
+    model_update(&w.m, s);
     power(0, false, 5);
     assert_int_equal(runs_on(db), 1);
 }
 
-static void local_volume_does_not_prevent_a_failover_from_a_node_that_is_up(void **state)
+static void volume_returns_to_the_node_of_the_local_volume(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    power(0, false, 30);
+    world_new_leader(&w);
+    power(0, true, 20);
+    assert_volume("data", "protected n0 n1");
+    assert_int_equal(runs_on(db), 0);
+    assert_int_equal(record("data")->n_failed_primaries, 0);
+}
+
+static void volume_does_not_return_once_the_task_has_left_its_local_volume(void **state)
+{
+    uint64_t db = deploy_db_with_a_local_volume();
+
+    (void)state;
+    world_power(&w, 2, false);
+    power(0, false, LOST_VOLUME_S + 30);
+    power(0, true, 60);
+    assert_volume("data", "protected n1 n0");
+    assert_int_equal(runs_on(db), 1);
+}
+
+static void failover_from_a_node_that_is_up_waits_for_a_local_volume(void **state)
 {
     uint64_t db = deploy_db_with_a_local_volume();
 
     (void)state;
     world_fail_disk(&w, 0);
-    world_run(&w, 15);
+    world_run(&w, 30);
+    assert_contains(task(db)->status->err, "is no longer the primary");
+    world_run(&w, LOST_VOLUME_S);
     assert_int_equal(runs_on(db), 1);
 }
 
-static void local_volume_does_not_prevent_a_failover_of_only_one_volume(void **state)
+static void group_follows_a_failover_of_one_volume_despite_a_local_volume(void **state)
 {
     uint64_t db = deploy_db_with_a_local_volume();
     Swarm__V1__Service *s = model_edit(&w.m, db);
@@ -472,6 +516,8 @@ static void local_volume_does_not_prevent_a_failover_of_only_one_volume(void **s
     drbd_fail_disk(&w.volumes[0].drbd, 0);
     world_run(&w, 30);
     assert_volume("data", "single n1 n0");
+    assert_int_equal(runs_on(db), -1);
+    world_run(&w, LOST_VOLUME_S);
     assert_int_equal(runs_on(db), 1);
 }
 
@@ -486,6 +532,8 @@ static void promotion_leaves_local_volumes_like_a_failover(void **state)
     assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
     w.volumes[0].drbd.files[1].complete = true; /* the loss is accepted */
     world_run(&w, 5);
+    assert_int_equal(runs_on(db), -1);
+    world_run(&w, LOST_VOLUME_S);
     assert_int_equal(runs_on(db), 1);
 }
 
@@ -1541,7 +1589,7 @@ static void restore_of_a_lost_volume_leaves_local_volumes_like_a_failover(void *
 
     (void)state;
     assert_int_equal(activate(r), 0);
-    world_run(&w, 5);
+    world_run(&w, LOST_VOLUME_S);
     assert_int_equal(runs_on(db), 2);
 }
 
@@ -1651,9 +1699,12 @@ int main(void)
         TEST(group_moves_as_soon_as_the_obstacle_of_one_volume_is_gone),
         TEST(move_waits_for_a_running_job),
         TEST(job_follows_a_failover),
-        TEST(local_volume_beside_a_replicated_one_does_not_prevent_a_failover),
-        TEST(local_volume_does_not_prevent_a_failover_from_a_node_that_is_up),
-        TEST(local_volume_does_not_prevent_a_failover_of_only_one_volume),
+        TEST(failover_waits_for_a_local_volume_as_long_as_its_policy_says),
+        TEST(failover_leaves_a_local_volume_at_once_if_the_label_allows_it),
+        TEST(volume_returns_to_the_node_of_the_local_volume),
+        TEST(volume_does_not_return_once_the_task_has_left_its_local_volume),
+        TEST(failover_from_a_node_that_is_up_waits_for_a_local_volume),
+        TEST(group_follows_a_failover_of_one_volume_despite_a_local_volume),
         TEST(promotion_leaves_local_volumes_like_a_failover),
         TEST(drain_leaves_a_local_volume_only_if_the_label_allows_it),
         TEST(drained_volume_follows_the_local_one),
