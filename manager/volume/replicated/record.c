@@ -32,6 +32,14 @@ const Swarm__V1__ReplicatedVolume *replicated_volume_find(const struct view *v, 
     return replicated_volume_of(v, resource_find(v, RESOURCE_REPLICATED_VOLUME, name));
 }
 
+const Swarm__V1__ReplicatedVolume *replicated_volume_find_removed(const struct view *v,
+                                                                  const char *id)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("/%s", id);
+
+    return replicated_volume_of(v, resource_find(v, RESOURCE_REPLICATED_VOLUME, name));
+}
+
 bool replicated_volumes_exist(const struct view *v)
 {
     return resource_after(v, RESOURCE_REPLICATED_VOLUME, 0) != NULL;

@@ -22,6 +22,9 @@ const Swarm__V1__ReplicatedVolume *replicated_volume_of(const struct view *v,
                                                         const Swarm__V1__Resource *r);
 /** replicated_volume_find() - the record of the volume @name, or NULL. */
 const Swarm__V1__ReplicatedVolume *replicated_volume_find(const struct view *v, const char *name);
+/** replicated_volume_find_removed() - the REMOVING record that deletes the copies with @id, or NULL. */
+const Swarm__V1__ReplicatedVolume *replicated_volume_find_removed(const struct view *v,
+                                                                  const char *id);
 /** replicated_volumes_exist() - true if the cluster has a record. */
 bool replicated_volumes_exist(const struct view *v);
 /** replicated_volumes_count() - the number of records. It reads all of them. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * divergence.c - which of several diverged copies has the latest writes.
+ * divergence.c - which of several diverged copies has the latest writes, and what a removal does with them.
  *
  * The primary and the standby of a promoted volume diverge together (rule 12 of the protocol). Both
  * are detached, so their reports have no disk state, and only their stored configurations show
@@ -91,4 +91,20 @@ int divergence_check_current(const struct review *w, uint64_t node, struct sw_er
                       "the diverged copy on %s may be stale or partly synchronized: start the node "
                       "that was its primary, or promote the primary on %s",
                       hostname, w->record->primary_hostname);
+}
+
+void divergence_keep_copies(struct review *w, struct txn *x)
+{
+    Swarm__V1__ReplicatedVolume *record = w->record;
+    uint64_t kept = 0;
+
+    for (size_t i = record->n_former; i-- > 0;) {
+        if (replica_is_diverged(record->config,
+                                replicator_copy(w->r, record->former[i], record->id))) {
+            kept = record->former[i];
+            record->former[i] = record->former[--record->n_former];
+        }
+    }
+    if (kept != 0) /* the marker finds the other nodes itself */
+        replicated_volume_mark_replaced(w->r->view, record->id, &kept, 1, x);
 }

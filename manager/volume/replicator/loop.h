@@ -124,7 +124,8 @@ void review_fini(struct review *w);
 /** review_new_record() - a PENDING record, for pb_free(). @size_bytes: 0 for the default. */
 Swarm__V1__ReplicatedVolume *review_new_record(const struct view *v, uint64_t size_bytes,
                                                Swarm__V1__Label *const *labels, size_t n_labels);
-/** review_retire() - add a REMOVING record to @x, which makes the nodes delete the copies of @record. */
+/** review_retire() - add a REMOVING record to @x, which makes the nodes delete the copies of @record,
+ * except for diverged ones. */
 void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume *record,
                    struct txn *x);
 /** review_find_orphan() - the newest copy with the name or id @name that belongs to no record, or NULL.
@@ -146,6 +147,9 @@ uint64_t divergence_find(const struct review *w);
 /** divergence_check_current() - @node must exist. Return: SW_E_CONFLICT if its copy has diverged and may be
  * stale or partly synchronized; otherwise 0. */
 int divergence_check_current(const struct review *w, uint64_t node, struct sw_err *err);
+/** divergence_keep_copies() - for a REMOVING record: stop waiting for the nodes with a diverged copy, and mark
+ * those copies as replaced in @x. They are then orphans that no new volume adopts. */
+void divergence_keep_copies(struct review *w, struct txn *x);
 
 /* ---- describe.c ---- */
 

@@ -189,9 +189,9 @@ const Swarm__V1__ReplicaReport *replicator_copy(const struct replicator *r, uint
 bool replicator_is_orphan(const struct replicator *r, const Swarm__V1__ReplicaReport *copy)
 {
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(r->view, copy->name);
-    char removed[ID_CHARS + 2];
+    const Swarm__V1__ReplicatedVolume *removed = replicated_volume_find_removed(r->view, copy->id);
 
-    (void)snprintf(removed, sizeof(removed), "/%s", copy->id);
     return copy->image_bytes != 0 && (record == NULL || strcmp(record->id, copy->id) != 0) &&
-           resource_find(r->view, RESOURCE_REPLICATED_VOLUME, removed) == NULL;
+           (removed == NULL || (replica_is_diverged(removed->config, copy) &&
+                                replicated_volume_is_replaced(r->view, copy->id)));
 }

@@ -40,7 +40,8 @@ const Swarm__V1__ReplicaReports *replicator_reports(const struct replicator *r, 
 /** replicator_copy() - likewise for its copy of the volume with @id. It has `accepted`. */
 const Swarm__V1__ReplicaReport *replicator_copy(const struct replicator *r, uint64_t node,
                                                 const char *id);
-/** replicator_is_orphan() - true if no record has the id of @copy, as after the restore of an older store. */
+/** replicator_is_orphan() - true if no record has the id of @copy, as after the restore of an older store,
+ * or if it is a diverged copy of a removed volume. */
 bool replicator_is_orphan(const struct replicator *r, const Swarm__V1__ReplicaReport *copy);
 /** replicator_services() - add the names of the services that use the volume @name to @out, sorted. */
 void replicator_services(struct replicator *r, const char *name, struct sw_strs *out);

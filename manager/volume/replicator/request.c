@@ -368,11 +368,17 @@ static bool remove_orphan(const struct operation *op)
     const Swarm__V1__ReplicaReport *orphan = review_find_orphan(op->w.r, op->name, true);
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ReplicatedVolume *record = review_new_record(op->view, 0, NULL, 0);
+    const Swarm__V1__ReplicatedVolume *removed;
     struct sw_err ignored;
 
     if (orphan == NULL || level_use(op->view, &replicated_volume_feature, op->x, &ignored) < 0)
         return false;
     pb_set_string(&record->id, orphan->id);
+    record->config->promoted_ns = INT64_MAX; /* diverged copies are deleted too */
+    /* An earlier removal may still wait for nodes that are down. */
+    removed = replicated_volume_find_removed(op->view, orphan->id);
+    for (size_t i = 0; removed != NULL && i < removed->n_former; i++)
+        key_set_add(&record->former, &record->n_former, removed->former[i]);
     review_retire(op->w.r, record, op->x);
     return true;
 }

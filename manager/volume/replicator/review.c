@@ -129,11 +129,12 @@ void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume
     removed->port = record->port;
     removed->config->state = REPLICA_STATE(REMOVING);
     removed->config->epoch = INT64_MAX;
-    removed->config->promoted_ns = INT64_MAX; /* diverged copies are deleted too */
+    /* A node refuses the order if its copy has diverged from this promotion. */
+    removed->config->promoted_ns = record->config->promoted_ns;
     for (size_t i = 0; i < record->n_former; i++)
         key_set_add(&removed->former, &removed->n_former, record->former[i]);
     add_former(removed, record->config);
-    (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, name, removed);
+    resource_put(x, r->view, RESOURCE_REPLICATED_VOLUME, name, removed);
 }
 
 /* ---- copies that the record does not know ---------------------------------------------------- */
@@ -441,6 +442,8 @@ bool review_volume(struct replicator *r, struct tracked_volume *volume, struct t
     w.record = pb_clone(before);
     if (before->config->state == REPLICA_STATE(REMOVING)) {
         update_former(r, w.record);
+        if (!replicated_volume_is_marker(stored))
+            divergence_keep_copies(&w, x);
         if (w.record->n_former == 0) {
             resource_delete(x, stored);
             return true;

@@ -1117,18 +1117,76 @@ static void second_restore_that_finds_the_promoted_copy_keeps_the_other(void **s
     assert_contains(record("data")->degraded, "n0 has a diverged copy");
 }
 
-static void removal_of_the_volume_deletes_a_diverged_copy(void **state)
+static bool is_orphan(int node)
+{
+    const Swarm__V1__ReplicaReport *copy =
+        replicator_copy(w.replicator, w.nodes[node].key, w.volumes[0].id);
+
+    return copy != NULL && replicator_is_orphan(w.replicator, copy);
+}
+
+static void remove_volume_of(uint64_t service)
+{
+    model_delete(&w.m, service);
+    world_run(&w, 10);
+    assert_int_equal(request(REPLICATOR_REMOVE, "data", -1, 0), 0);
+    world_run(&w, 10);
+}
+
+static void assert_orphan_is_deleted_only_by_its_id(int node)
+{
+    assert_true(has_files(node) && is_orphan(node));
+    assert_int_equal(request(REPLICATOR_REMOVE, w.volumes[0].id, -1, 0), 0);
+    world_run(&w, 10);
+    assert_false(has_files(node));
+}
+
+static void removal_of_the_volume_keeps_a_diverged_copy_that_was_away(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    pb_free(restore_from_before_a_promotion(db));
+    remove_volume_of(db);
+    assert_false(has_files(0));
+    assert_copy_is_kept(1, 30);
+    assert_null(record("data"));
+    assert_int_equal(request(REPLICATOR_CREATE, "data", -1, 0), 0);
+    world_run(&w, 10);
+    assert_string_not_equal(record("data")->id, w.volumes[0].id);
+    assert_orphan_is_deleted_only_by_its_id(1);
+}
+
+static void diverged_copy_is_an_orphan_while_the_removal_waits_for_another_node(void **state)
 {
     uint64_t db = deploy_db();
 
     (void)state;
     pb_free(restore_from_before_a_promotion(db));
     assert_copy_is_kept(1, 10);
-    model_delete(&w.m, db);
+    world_power(&w, 0, false);
+    remove_volume_of(db);
+    assert_orphan_is_deleted_only_by_its_id(1);
+    power(0, true, 10);
+    assert_false(has_files(0));
+    assert_int_equal(replicated_volumes_count(w.m.view), 0);
+}
+
+static void conversion_to_a_local_volume_keeps_a_diverged_copy(void **state)
+{
+    uint64_t db = deploy_db();
+
+    (void)state;
+    pb_free(restore_from_before_a_promotion(db));
+    assert_copy_is_kept(1, 10);
+    assert_int_equal(request(REPLICATOR_TO_LOCAL, "data", -1, 0), 0);
+    set_replicated(db, false);
+    world_run(&w, 5);
+    world_list_local(&w, 0, "data");
     world_run(&w, 10);
-    assert_int_equal(request(REPLICATOR_REMOVE, "data", -1, 0), 0);
-    world_run(&w, 10);
-    assert_false(has_files(1));
+    assert_null(record("data"));
+    assert_false(has_files(0));
+    assert_orphan_is_deleted_only_by_its_id(1);
 }
 
 static uint32_t created_epoch(int node)
@@ -1732,7 +1790,9 @@ int main(void)
         TEST(promoted_copy_is_kept_after_a_restore_until_the_primary_is_chosen),
         TEST(diverged_copy_can_be_promoted_while_the_primary_works),
         TEST(second_restore_that_finds_the_promoted_copy_keeps_the_other),
-        TEST(removal_of_the_volume_deletes_a_diverged_copy),
+        TEST(removal_of_the_volume_keeps_a_diverged_copy_that_was_away),
+        TEST(diverged_copy_is_an_orphan_while_the_removal_waits_for_another_node),
+        TEST(conversion_to_a_local_volume_keeps_a_diverged_copy),
         TEST(standby_is_recreated_once_the_promoted_copy_is_mounted),
         TEST(superseded_copy_is_kept_while_the_promoted_node_is_down),
         TEST(superseded_copy_is_recreated_when_it_becomes_the_standby_later),
