@@ -63,7 +63,7 @@ static const struct {
     { "ReplicatedVolumes",
       "Name ID State Epoch Size Used Capacity Services Frozen NearlyFull Resizing SyncedPercent "
       "ConvertingTo MovingTo.NodeID MovingTo.Hostname",
-      "Unavailable Degraded MoveError" },
+      "Unavailable Degraded MoveError ConversionError" },
     { "ReplicatedVolumes.Primary", "NodeID Hostname", "Error" },
     { "ReplicatedVolumes.Standby", "NodeID Hostname", "Error" },
     { "VolumeMoves",

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * manager_replicas.c - connects the control loop for replicated volumes with the nodes' sessions. */
+#include "manager/control/replicated/volume.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/topic.h"
 #include "manager/volume/replicator/replicator.h"
@@ -34,4 +35,5 @@ void manager_replicas_init(struct manager *m)
 
     dispatcher_set_topic(m->dispatcher, SW_TOPIC_REPLICATED_VOLUMES, &topic);
     replicator_watch_orders(driver_replicator(m->driver), on_orders_changed, m);
+    replicator_set_converter(driver_replicator(m->driver), control_convert_services);
 }

@@ -8,6 +8,7 @@
 #include "manager/problems/object_state.h"
 #include "manager/problems/waits.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/conversion.h"
 #include "manager/volume/replicated/record.h"
 
 #define FAILOVER_MS 15000 /* a failover or a short resynchronization needs nobody */
@@ -50,6 +51,9 @@ void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
     if (blocked_ms != 0 && resource_problem_is_due(s, blocked_ms + FAILOVER_MS))
         resource_problem_add(s, "unmoved", r->name, blocked_ms, record->move_error);
     add_conflict(s, r->name, record);
+    if (replicated_conversion_volume(r) != NULL)
+        resource_problem_add(s, "unconverted", replicated_conversion_volume(r),
+                             state_ms(record->conversion_failed_ns), record->conversion_error);
     if (record->nearly_full_ns != 0)
         resource_problem_add(s, "full", r->name, state_ms(record->nearly_full_ns),
                              "enlarge it with \"swarm volume resize\"");

@@ -277,6 +277,8 @@ static bool is_gone(const json_t *volume)
 
 static const char *conversion_failure(const json_t *volume)
 {
+    if (js_get(volume, "ConversionError") != NULL)
+        return js_str(volume, "ConversionError");
     if (is_in(volume, "pending") && strcmp(unavailability(volume), SW_TASK_REPLICA_CREATING) != 0)
         return unavailability(volume);
     return js_get(volume, "ConvertingTo") != NULL ? primary_failure(volume) : "";
@@ -307,7 +309,7 @@ int volume_convert_run(struct cli *cli, const struct args *args, struct sw_err *
         return err->code;
     if (post(cli, op.name, "/convert", undo, &ignored) == 0)
         return sw_err_wrap(err, "volume %s stays %s", op.name, former);
-    return sw_err_wrap(err, "the conversion is retried until you run \"%s volume convert %s %s\"",
+    return sw_err_wrap(err, "to cancel the conversion now, run \"%s volume convert %s %s\"",
                        cli->program, op.name, former);
 }
 

@@ -47,6 +47,7 @@ static const struct kind {
     { "unavailable", "volume-unavailable", "Volume", "is not available" },
     { "degraded", "volume-degraded", "Volume", "has only one current copy" },
     { "unmoved", "volume-not-drained", "Volume", "cannot leave its drained node" },
+    { "unconverted", "volume-not-converted", "Volume", "was not converted" },
     { "conflict", "volume-conflict", "Volume", "has a diverged copy" },
     { "full", "volume-full", "Volume", "is nearly full" },
     { "address", "address-failing", "Address", "has a problem" },

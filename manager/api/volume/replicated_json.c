@@ -4,6 +4,7 @@
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/conversion.h"
 #include "manager/why/text.h"
 
 static json_t *node_json(const struct view_node *node, const char *hostname)
@@ -69,6 +70,7 @@ json_t *replicated_status_json(const struct view *v, struct replicator *r,
     set_text(o, "Unavailable", record->unavailable);
     set_text(o, "Degraded", record->degraded);
     set_text(o, "MoveError", record->move_error);
+    set_text(o, "ConversionError", replicated_conversion_failure(v, stored->name));
     set_text(o, "ConvertingTo",
              record->from_local      ? REPLICATED_DRIVER
              : record->to_local != 0 ? "local"

@@ -8,6 +8,7 @@
 #include "manager/api/volume/replicated_json.h"
 #include "manager/control/replicated/mounts.h"
 #include "manager/control/replicated/volume.h"
+#include "manager/volume/replicated/conversion.h"
 #include "proto/pb.h"
 
 #define BODY_MAX_BYTES (4u << 10) /* the labels are part of every order */
@@ -56,10 +57,12 @@ static const Swarm__V1__Resource *find(const struct api *a, struct http_request 
 {
     const char *name = http_arg(req, "name");
     const Swarm__V1__Resource *stored = resource_find(a->view, RESOURCE_REPLICATED_VOLUME, name);
+    const char *failure = replicated_conversion_failure(a->view, name);
 
     if (is_listed(stored))
         return stored;
-    http_reply_error(req, 404, "get %.200s: no such volume", name);
+    http_reply_error(req, 404, "get %.200s: no such volume%s%s", name,
+                     failure[0] != '\0' ? "; " : "", failure);
     return NULL;
 }
 

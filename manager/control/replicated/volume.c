@@ -152,12 +152,15 @@ int control_convert_services(const struct view *v, const char *name, bool replic
 {
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
+        if (check_service(view_as_service(sw_list_entry(l, struct view_object, link)), name,
+                          replicated, err) < 0)
+            return err->code;
+    }
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
         const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-        int r = check_service(s, name, replicated, err);
 
-        if (r < 0)
-            return r;
-        if (r > 0)
+        if (check_service(s, name, replicated, err) > 0)
             convert_service(s, name, replicated, x);
         else if (can_convert(s->s->previous_spec, name, replicated) ||
                  can_convert(working_spec(s->s), name, replicated))

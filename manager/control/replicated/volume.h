@@ -14,7 +14,7 @@ int control_replicated_volume(struct control *c, struct replicator *r,
                               struct sw_err *err);
 
 /** control_convert_services() - add to @x that the mounts of the volume @name become replicated or local,
- * also in the targets of rollbacks. Return: 0; SW_E_PRECONDITION. */
+ * also in the targets of rollbacks. Return: 0; SW_E_PRECONDITION, with @x unchanged. */
 int control_convert_services(const struct view *v, const char *name, bool replicated, struct txn *x,
                              struct sw_err *err);
 

@@ -28,8 +28,9 @@ struct tracked_volume {
     unsigned pair_attempts; /* in quick succession */
     int64_t move_after_ns;  /* the end of the delay after a failed move */
     int64_t describe_after_ns;
-    uint64_t detached_pairing; /* the last pairing in which the primary reported DETACHED */
-    uint64_t failed_node;      /* the last choice for a copy */
+    int64_t conversion_failing_ns; /* since when its conversion fails; 0: it does not */
+    uint64_t detached_pairing;     /* the last pairing in which the primary reported DETACHED */
+    uint64_t failed_node;          /* the last choice for a copy */
     char name[];
 };
 
@@ -39,8 +40,9 @@ struct replicator {
     struct scheduler *scheduler; /* NULL unless it is started */
     void (*orders_changed)(void *arg, uint64_t node);
     void *arg;
-    struct sw_map volumes; /* name of the resource -> struct tracked_volume */
-    struct sw_map reports; /* node key -> ReplicaReports */
+    replicator_converter *convert; /* or NULL */
+    struct sw_map volumes;         /* name of the resource -> struct tracked_volume */
+    struct sw_map reports;         /* node key -> ReplicaReports */
     struct sw_list dirty;
     struct sw_list waiting; /* examined again at @tick_ns */
     int64_t tick_ns;
@@ -132,6 +134,15 @@ void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume
  * @include_replaced: also consider those of replicated_volume_mark_replaced(). */
 const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, const char *name,
                                                    bool include_replaced);
+
+/* ---- conversion.c ---- */
+
+/** conversion_cancel_if_failing() - Return: true if the cancellation was added to @x, with all changes of the
+ * record @stored. */
+bool conversion_cancel_if_failing(struct review *w, const Swarm__V1__Resource *stored,
+                                  struct txn *x);
+/** conversion_failure_is_recent() - true if the record holds the reason for a cancellation that is still shown. */
+bool conversion_failure_is_recent(const struct review *w);
 
 /* ---- failback.c ---- */
 

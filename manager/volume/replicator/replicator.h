@@ -17,6 +17,12 @@ void replicator_free(struct replicator *r);
 void replicator_watch_orders(struct replicator *r, void (*changed)(void *arg, uint64_t node),
                              void *arg);
 
+/* Adds to @x that all mounts of the volume @name become replicated or local. On failure, @x is unchanged. */
+typedef int replicator_converter(const struct view *v, const char *name, bool replicated,
+                                 struct txn *x, struct sw_err *err);
+/** replicator_set_converter() - without one, a failing conversion is retried instead of being canceled. */
+void replicator_set_converter(struct replicator *r, replicator_converter *convert);
+
 /** replicator_start() - this manager leads, and has committed Cluster.restored_ns if it was restored.
  * Until then, all orders have `hold` set. @scheduler is borrowed until replicator_stop(). */
 void replicator_start(struct replicator *r, struct scheduler *scheduler);

@@ -7,6 +7,7 @@
 #include "manager/scheduler/inspect.h"
 #include "manager/volume/moving_volume.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/conversion.h"
 #include "manager/volume/replicated/tasks.h"
 #include "manager/volume/replicator/loop.h"
 #include "proto/pb.h"
@@ -296,8 +297,9 @@ static int from_local(struct operation *op, struct sw_err *err)
 
     if (op->w.record != NULL) {
         op->w.record->to_local = 0;
-        op->w.record->from_local |=
-            local != NULL && op->w.record->config->state == REPLICA_STATE(PENDING);
+        if (!op->w.record->from_local && local != NULL &&
+            op->w.record->config->state == REPLICA_STATE(PENDING))
+            op->w.record->from_local = op->w.record->conversion_requested = true;
         return 0;
     }
     if (local == NULL)
@@ -315,7 +317,7 @@ static int from_local(struct operation *op, struct sw_err *err)
     if (check_unique(op, holder->o->key, err) < 0 || add_record(op, size, err) < 0)
         return err->code;
     assert(op->w.record != NULL);
-    op->w.record->from_local = true;
+    op->w.record->from_local = op->w.record->conversion_requested = true;
     /* Nodes report only once there is a volume. The tasks are not stopped before this one has. */
     if (replicator_reports(op->w.r, holder->o->key) == NULL &&
         choose_is_ready(op->view, holder->o->key))
@@ -412,6 +414,9 @@ int replicator_request(struct replicator *r, const struct replicator_request *q,
     rc = actions[q->action](&op, err);
     if (rc == 0 && op.w.record != NULL)
         resource_put(x, r->view, RESOURCE_REPLICATED_VOLUME, op.name, op.w.record);
+    if (rc == 0 && (q->action == REPLICATOR_FROM_LOCAL || q->action == REPLICATOR_TO_LOCAL ||
+                    q->action == REPLICATOR_REMOVE))
+        replicated_conversion_clear_failure(r->view, op.name, x);
     review_fini(&op.w);
     return rc;
 }

@@ -417,6 +417,7 @@ static void update(struct review *w, const Swarm__V1__ReplicatedVolume *before)
     else
         confirm(w);
     record->from_local &= record->config->state <= REPLICA_STATE(CREATING);
+    record->conversion_requested &= record->from_local;
     fill_identity(w);
     describe_hostnames(w->r->view, record, before);
     if (!pb_equal(record, before)) {
@@ -440,6 +441,8 @@ bool review_volume(struct replicator *r, struct tracked_volume *volume, struct t
     if (before == NULL)
         return create_for_orphan(r, volume, x) || create_for_task(r, volume, x);
     w.record = pb_clone(before);
+    if (conversion_failure_is_recent(&w) || conversion_cancel_if_failing(&w, stored, x))
+        return true;
     if (before->config->state == REPLICA_STATE(REMOVING)) {
         update_former(r, w.record);
         if (!replicated_volume_is_marker(stored))

@@ -4,3 +4,5 @@ swarm_test(test_replicator_random SOURCES test_replicator_random.c fixture.c wor
            USES sim_model sim_drbd manager_volume_replicator)
 swarm_test(test_replicator_reports SOURCES test_replicator_reports.c fixture.c world.c
            USES sim_model sim_drbd manager_volume_replicator)
+swarm_test(test_replicator_conversion SOURCES test_replicator_conversion.c fixture.c world.c
+           USES sim_model sim_drbd manager_volume_replicator manager_control manager_problems)

@@ -247,6 +247,11 @@ static bool is_failing(const struct world *w, int n, const struct world_volume *
            drbd_facts(&v->drbd, n).image_bytes < o->usable_bytes;
 }
 
+static bool fails_to_copy(const struct world *w, int n, enum replica_step step)
+{
+    return w->nodes[n].copy_error != NULL && (step == REPLICA_FORMAT || step == REPLICA_COPY_OUT);
+}
+
 static void run_step(struct world *w, int n, struct world_volume *v)
 {
     const Swarm__V1__ReplicaOrder *o = order_of(w, n, v);
@@ -259,7 +264,7 @@ static void run_step(struct world *w, int n, struct world_volume *v)
 
     if (k->broken || (!w->nodes[n].isolated && !w->nodes[k->peer].isolated))
         (void)drbd_progress(&v->drbd, n);
-    if (v->cannot_attach[n] && d.step == REPLICA_UP)
+    if ((v->cannot_attach[n] && d.step == REPLICA_UP) || fails_to_copy(w, n, d.step))
         return;
     if (!is_failing(w, n, v, d.step))
         drbd_run(&v->drbd, n, &d, o,
@@ -312,6 +317,8 @@ static void send_reports(struct world *w, int n)
         r.copied_out = v->copied_out;
         r.total_bytes = f.mounted ? 100 : 0;
         r.used_bytes = w->used_percent;
+        if (fails_to_copy(w, n, decide(w, n, v).step))
+            r.error = (char *)(uintptr_t)w->nodes[n].copy_error;
         if (f.accepted != 0)
             pb_add(&all->n_copies, &all->copies, pb_clone(&r));
     }

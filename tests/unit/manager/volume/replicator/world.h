@@ -29,6 +29,7 @@ struct world_node {
     bool disk_failed; /* it can neither attach nor store an order */
     bool disk_full;   /* its images can't grow */
     const char *unsupported;
+    const char *copy_error; /* copying the files of a conversion fails with it; or NULL */
     uint64_t free_bytes;
 };
 
