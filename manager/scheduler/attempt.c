@@ -13,6 +13,7 @@
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/tasks.h"
 #include "proto/pb.h"
 
@@ -257,8 +258,9 @@ static bool waits_for_replica(struct attempt *a, const struct view_task *vt, uin
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
 
     *primary = 0;
-    if ((!replicated_mounts_any(a->spec->task) && !local_volume_any(a->spec->task)) ||
-        replicated_task_node(a->f.view, vt, primary, &why))
+    if (!replicated_mount_explain_invalid(a->f.view, vt, &why) &&
+        ((!replicated_mounts_any(a->spec->task) && !local_volume_any(a->spec->task)) ||
+         replicated_task_node(a->f.view, vt, primary, &why)))
         return false;
     explain(a, vt, sw_buf_str(&why), SIZE_MAX);
     keep_waiting(a, vt, 0);

@@ -125,8 +125,10 @@ def test_volume_commands(lab):
 def test_unsupported_mounts_get_a_warning(lab):
     assert "global service" in create(lab, "each", "source=each,volume-driver=replicated", "--mode", "global")
     assert "valid name" in create(lab, "bytask", "source=v{{.Task.ID}},volume-driver=replicated")
-    wait_error(lab, "bytask", "missing plugin")
-    swarm(lab, "service", "rm", "each", "bytask")
+    wait_error(lab, "bytask", "needs a valid name")
+    assert "copies" in create(lab, "option", "source=opt,volume-driver=replicated,volume-opt=copies=3")
+    wait_error(lab, "option", 'invalid option "copies"')
+    swarm(lab, "service", "rm", "each", "bytask", "option")
 
 
 @pytest.mark.slow

@@ -6,66 +6,13 @@
 #include "common/base/alloc.h"
 #include "common/rules/limit.h"
 #include "common/rules/plugin_name.h"
-#include "manager/view/description.h"
 #include "manager/view/node_index.h"
 #include "manager/volume/record.h"
+#include "manager/volume/replicated/mount.h"
 #include "manager/volume/replicated/tasks.h"
 #include "manager/volume/replicator/request.h"
 
 #define WARNINGS_MAX 16
-
-static bool names_driver(const Swarm__V1__Mount *m)
-{
-    return strcmp(m->volume_driver, REPLICATED_DRIVER) == 0;
-}
-
-static bool plugin_exists(const struct view *v)
-{
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-
-        if (description_has_volume_plugin(n->description, REPLICATED_DRIVER))
-            return true;
-        for (size_t i = 0; n->description != NULL && i < n->description->n_volumes; i++) {
-            if (sw_plugin_name_equal(n->description->volumes[i]->driver, REPLICATED_DRIVER))
-                return true;
-        }
-    }
-    return false;
-}
-
-static bool is_global(const Swarm__V1__ServiceSpec *spec)
-{
-    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
-           spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
-}
-
-/* The name must be valid for every slot, and a new service has no id yet. */
-static bool has_lasting_name(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
-{
-    SW_CLEANUP(sw_free_ptr)
-    char *name =
-        replicated_mount_name(m, spec->annotations, "0000000000000000000000000", UINT32_MAX);
-
-    return name != NULL;
-}
-
-static int check_mount(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m,
-                       struct sw_err *err)
-{
-    uint64_t size;
-
-    if (is_global(spec))
-        return sw_err_set(err, SW_E_INVALID, "a global service can't use a replicated volume");
-    if (!has_lasting_name(spec, m))
-        return sw_err_set(
-            err, SW_E_INVALID,
-            "a replicated volume needs a valid name that does not depend on the task's "
-            "ID or node");
-    return replicated_volume_parse_options(m->volume_driver_opts, m->n_volume_driver_opts, &size,
-                                           err);
-}
 
 /* Return: the mount of @was with the source of @m and the driver "replicated", or NULL. */
 static const Swarm__V1__Mount *earlier_mount(const Swarm__V1__ServiceSpec *was,
@@ -74,7 +21,8 @@ static const Swarm__V1__Mount *earlier_mount(const Swarm__V1__ServiceSpec *was,
     const Swarm__V1__ContainerSpec *c = was != NULL ? was->task->container : NULL;
 
     for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
-        if (names_driver(c->mounts[i]) && strcmp(c->mounts[i]->source, m->source) == 0)
+        if (replicated_mount_names_driver(c->mounts[i]) &&
+            strcmp(c->mounts[i]->source, m->source) == 0)
             return c->mounts[i];
     }
     return NULL;
@@ -90,23 +38,25 @@ static int classify(const struct view *v, const Swarm__V1__ServiceSpec *spec,
 
     if (m->type != SWARM__V1__MOUNT__TYPE__VOLUME)
         return 0;
-    if (!names_driver(m)) { /* as in Docker, a name alone means the volume that exists */
+    if (!replicated_mount_names_driver(
+            m)) { /* as in Docker, a name alone means the volume that exists */
         if (record == NULL || record->to_local != 0 || m->n_volume_driver_opts > 0 ||
             sw_driver_is_plugin(m->volume_driver))
             return 0;
-        return check_mount(spec, m, err) < 0 ? err->code : 1;
+        return replicated_mount_check(spec, m, err) < 0 ? err->code : 1;
     }
     earlier = earlier_mount(was, m);
     if (record == NULL && (earlier == NULL || !earlier->replicated)) {
-        if (plugin_exists(v))
+        if (replicated_mount_plugin_exists(v))
             return 0;
         /* The plugin may only be stopped, and an empty volume must not take the place of its data. */
-        if (earlier != NULL && check_mount(was, earlier, err) == 0)
+        if (earlier != NULL && replicated_mount_check(was, earlier, err) == 0)
             return sw_err_set(err, SW_E_CONFLICT,
                               "this service uses a plugin named \"replicated\"; for the built-in "
                               "driver, create the volume first");
     }
-    if (check_mount(spec, m, err) < 0 || level_check(v, &replicated_volume_feature, err) < 0)
+    if (replicated_mount_check(spec, m, err) < 0 ||
+        level_check(v, &replicated_volume_feature, err) < 0)
         return err->code;
     return 1;
 }

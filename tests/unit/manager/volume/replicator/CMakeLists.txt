@@ -6,3 +6,5 @@ swarm_test(test_replicator_reports SOURCES test_replicator_reports.c fixture.c w
            USES sim_model sim_drbd manager_volume_replicator)
 swarm_test(test_replicator_conversion SOURCES test_replicator_conversion.c fixture.c world.c
            USES sim_model sim_drbd manager_volume_replicator manager_control manager_problems)
+swarm_test(test_replicator_policy SOURCES test_replicator_policy.c fixture.c world.c
+           USES sim_model sim_drbd manager_volume_replicator manager_control)

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/volume/replicated/mount.h"
+
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/rules/plugin_name.h"
+#include "common/rules/task_status.h"
+#include "manager/view/description.h"
+#include "manager/volume/replicated/tasks.h"
+
+bool replicated_mount_names_driver(const Swarm__V1__Mount *m)
+{
+    return strcmp(m->volume_driver, REPLICATED_DRIVER) == 0;
+}
+
+bool replicated_mount_plugin_exists(const struct view *v)
+{
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (description_has_volume_plugin(n->description, REPLICATED_DRIVER))
+            return true;
+        for (size_t i = 0; n->description != NULL && i < n->description->n_volumes; i++) {
+            if (sw_plugin_name_equal(n->description->volumes[i]->driver, REPLICATED_DRIVER))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool is_global(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL ||
+           spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+}
+
+/* The name must be valid for every slot, and a new service has no id yet. */
+static bool has_lasting_name(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *name =
+        replicated_mount_name(m, spec->annotations, "0000000000000000000000000", UINT32_MAX);
+
+    return name != NULL;
+}
+
+int replicated_mount_check(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m,
+                           struct sw_err *err)
+{
+    uint64_t size;
+
+    if (is_global(spec))
+        return sw_err_set(err, SW_E_INVALID, "a global service can't use a replicated volume");
+    if (!has_lasting_name(spec, m))
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "a replicated volume needs a valid name that does not depend on the task's "
+            "ID or node");
+    return replicated_volume_parse_options(m->volume_driver_opts, m->n_volume_driver_opts, &size,
+                                           err);
+}
+
+bool replicated_mount_explain_invalid(const struct view *v, const struct view_task *t,
+                                      struct sw_buf *why)
+{
+    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+    struct sw_err err;
+
+    for (size_t i = 0; t->service != NULL && c != NULL && i < c->n_mounts; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+
+        if (m->replicated || m->type != SWARM__V1__MOUNT__TYPE__VOLUME ||
+            !replicated_mount_names_driver(m) ||
+            replicated_mount_check(t->service->s->spec, m, &err) == 0)
+            continue;
+        if (replicated_mount_plugin_exists(v))
+            return false;
+        sw_buf_printf(why, SW_TASK_WAIT_REPLICA "%.200s: %s",
+                      m->source[0] != '\0' ? m->source : m->target, err.msg);
+        return true;
+    }
+    return false;
+}

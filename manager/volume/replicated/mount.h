@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * mount.h - which mounts can be replicated volumes. Pure. */
+#ifndef SWARM_MANAGER_VOLUME_REPLICATED_MOUNT_H
+#define SWARM_MANAGER_VOLUME_REPLICATED_MOUNT_H
+
+#include "common/base/buf.h"
+#include "manager/view/view.h"
+
+/** replicated_mount_names_driver() - true if @m has the driver "replicated", which may also be a plugin. */
+bool replicated_mount_names_driver(const Swarm__V1__Mount *m);
+/** replicated_mount_plugin_exists() - true if a node has a volume plugin of that name. It reads all nodes. */
+bool replicated_mount_plugin_exists(const struct view *v);
+/** replicated_mount_check() - Return: 0 if @m can be a replicated volume in @spec; SW_E_INVALID. */
+int replicated_mount_check(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__Mount *m,
+                           struct sw_err *err);
+/** replicated_mount_explain_invalid() - true if @t has a mount with that driver which is invalid, and which no
+ * plugin can serve. The text for the task's status is then appended to @why. */
+bool replicated_mount_explain_invalid(const struct view *v, const struct view_task *t,
+                                      struct sw_buf *why);
+
+#endif
