@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/rules/limit.h"
 #include "common/rules/plugin_name.h"
+#include "manager/scheduler/constraint.h"
 #include "manager/view/node_index.h"
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/mount.h"
@@ -13,6 +14,11 @@
 #include "manager/volume/replicator/request.h"
 
 #define WARNINGS_MAX 16
+
+static bool is_job(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
+}
 
 /* Return: the mount of @was with the source of @m and the driver "replicated", or NULL. */
 static const Swarm__V1__Mount *earlier_mount(const Swarm__V1__ServiceSpec *was,
@@ -82,6 +88,60 @@ static void warn_of_volume(const struct view *v, const Swarm__V1__Mount *m, stru
                              m->source, (unsigned long long)(record->size_bytes >> 20)));
 }
 
+static bool is_mounted_by_service(const struct view *v, const char *name)
+{
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
+
+        if (is_job(s->s->spec) || !replicated_mounts_any(s->s->spec->task))
+            continue;
+        for (size_t i = 0; i < s->s->spec->task->container->n_mounts; i++) {
+            const Swarm__V1__Mount *m = s->s->spec->task->container->mounts[i];
+
+            if (m->replicated && strcmp(m->source, name) == 0)
+                return true;
+        }
+        sw_list_each(k, &s->tasks)
+        {
+            if (replicated_task_mount(sw_list_entry(k, struct view_task, of_service), name) != NULL)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A job does not move the volume of a service. */
+static void warn_of_job(const struct view *v, const Swarm__V1__ServiceSpec *spec,
+                        struct sw_strs *out)
+{
+    SW_CLEANUP(constraint_fini) struct constraint_set set = { 0 };
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+    const Swarm__V1__Placement *p = spec->task->placement;
+    const struct view_node *first = NULL;
+    struct sw_err ignored;
+
+    if (p != NULL && constraint_parse(p->constraints, p->n_constraints, &set, &ignored) < 0)
+        return;
+    for (size_t i = 0; i < c->n_mounts && out->n < WARNINGS_MAX; i++) {
+        const char *name = c->mounts[i]->source;
+        const Swarm__V1__ReplicatedVolume *record =
+            c->mounts[i]->replicated ? replicated_volume_find(v, name) : NULL;
+        const struct view_node *n = record != NULL ? view_node(v, record->config->primary) : NULL;
+
+        if (n == NULL || !is_mounted_by_service(v, name))
+            continue;
+        first = first != NULL ? first : n;
+        if (n != first || !constraint_match(&set, n->n))
+            sw_strs_take(out,
+                         sw_asprintf("volume %s stays with its service on %s, which %s, so the "
+                                     "job waits until you run \"swarm volume move\"",
+                                     name, volume_node_name(n),
+                                     n != first ? "lacks the job's other volumes"
+                                                : "the job's constraints exclude"));
+    }
+}
+
 void replicated_mounts_warn_managers(const struct view *v, struct sw_strs *out)
 {
     size_t n = 0;
@@ -118,6 +178,8 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
     }
     if (warnings == NULL || !replicated_mounts_any(spec->task))
         return;
+    if (is_job(spec))
+        warn_of_job(v, spec, warnings);
     replicated_mounts_warn_managers(v, warnings);
     if (replicated_volume_check_network(v, &err) < 0)
         sw_strs_add(warnings, err.msg);

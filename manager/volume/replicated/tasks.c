@@ -111,9 +111,9 @@ static void explain_missing(const struct view *v, const char *name, struct sw_bu
         sw_buf_puts(why, SW_TASK_REPLICA_CREATING);
 }
 
-/* Return: why no task can be placed for @record, or NULL. @node: that of the task's other volumes, or 0. */
-static const char *obstacle(const struct view *v, const Swarm__V1__ReplicatedVolume *record,
-                            uint64_t node)
+/* Return: why @t can't be placed for @record, or NULL. @node: that of the task's other volumes, or 0. */
+static const char *obstacle(const struct view *v, const struct view_task *t,
+                            const Swarm__V1__ReplicatedVolume *record, uint64_t node)
 {
     if (record->unavailable[0] != '\0')
         return record->unavailable;
@@ -121,9 +121,12 @@ static const char *obstacle(const struct view *v, const Swarm__V1__ReplicatedVol
     if (record->config->state <= REPLICA_STATE(CREATING) || record->to_local != 0 ||
         !replicated_volume_is_confirmed(v, record) || view_node(v, record->config->primary) == NULL)
         return "it is not ready";
-    if (node != 0 && node != record->config->primary)
-        return "it is not on the same node as the task's other volumes yet";
-    return NULL;
+    if (node == 0 || node == record->config->primary)
+        return NULL;
+    if (t->service != NULL && t->service->s->job_status != NULL)
+        return "it is not on the same node as the job's other volumes, and those that services use "
+               "move only with \"swarm volume move\"";
+    return "it is not on the same node as the task's other volumes yet";
 }
 
 bool replicated_task_node(const struct view *v, const struct view_task *t, uint64_t *node,
@@ -144,7 +147,7 @@ bool replicated_task_node(const struct view *v, const struct view_task *t, uint6
     replicated_task_volumes(t, &names);
     for (size_t i = 0; i < names.n; i++) {
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(v, names.v[i]);
-        const char *reason = record != NULL ? obstacle(v, record, *node) : "";
+        const char *reason = record != NULL ? obstacle(v, t, record, *node) : "";
 
         if (reason != NULL) {
             sw_buf_printf(why, SW_TASK_WAIT_REPLICA "%s: %s", names.v[i], reason);

@@ -15,11 +15,12 @@
 /* The bits of a node's rank, least important first. */
 enum preference {
     HAS_OLD_COPY = 1,
-    IN_OTHER_ZONE = 2,
-    HAS_ROOM_FOR_TASKS = 4,
-    HAS_LOCAL_VOLUME = 8,
-    HOLDS_GROUP = 16,
-    HAS_NOT_FAILED = 32,
+    SUITS_JOBS = 2,
+    IN_OTHER_ZONE = 4,
+    HAS_ROOM_FOR_TASKS = 8,
+    HAS_LOCAL_VOLUME = 16,
+    HOLDS_GROUP = 32,
+    HAS_NOT_FAILED = 64,
 };
 
 bool choose_is_ready(const struct view *v, uint64_t node)
@@ -30,13 +31,18 @@ bool choose_is_ready(const struct view *v, uint64_t node)
            n->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
 }
 
-bool choose_allows(const struct review *w, uint64_t node)
+static bool all_allow(const struct review *w, const struct key_set *services, uint64_t node)
 {
-    for (size_t i = 0; i < w->group.services.n; i++) {
-        if (!inspect_allows(w->r->scheduler, w->r->view, w->group.services.v[i], node))
+    for (size_t i = 0; i < services->n; i++) {
+        if (!inspect_allows(w->r->scheduler, w->r->view, services->v[i], node))
             return false;
     }
     return true;
+}
+
+bool choose_allows(const struct review *w, uint64_t node)
+{
+    return all_allow(w, &w->group.services, node);
 }
 
 static uint64_t unallocated_bytes(const struct replicator *r,
@@ -224,6 +230,7 @@ static uint64_t rank(const struct review *w, const struct view_node *n,
     bits |= has_local_volume(w, node) ? HAS_LOCAL_VOLUME : 0;
     bits |= choose_check_room(w, node, &err) == 0 ? HAS_ROOM_FOR_TASKS : 0;
     bits |= other != NULL && zone_differs(w, n, other) ? IN_OTHER_ZONE : 0;
+    bits |= all_allow(w, &w->group.jobs, node) ? SUITS_JOBS : 0;
     bits |= replicator_copy(w->r, node, w->record->id) != NULL ? HAS_OLD_COPY : 0;
     replicated_volume_each(stored, w->r->view)
     {

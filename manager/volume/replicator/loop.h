@@ -52,11 +52,13 @@ struct replicator {
     struct volume_unreported unreported;
 };
 
-/* Volumes that must have the same primary, because tasks mount them together. */
+/* Volumes that must have the same primary, because tasks mount them together. A job adapts to the services
+ * that use its volumes: a volume of the job alone has theirs in its group, but not the reverse. */
 struct volume_group {
-    struct sw_strs names; /* sorted */
-    struct key_set services;
-    bool has_pending_task;
+    struct sw_strs names;    /* sorted */
+    struct key_set services; /* whose placement counts: jobs only if there are no others */
+    struct key_set jobs;
+    bool has_pending_task; /* of one of @services */
     bool has_placed_task;
     bool has_running_job;
 };
@@ -85,6 +87,8 @@ void users_add_task(struct replicator *r, const struct view_task *t);
 void users_add_service(struct replicator *r, const struct view_service *s);
 /** users_refresh() - drop the tasks that have ended, and the services that no longer mount @volume. */
 void users_refresh(struct replicator *r, struct tracked_volume *volume);
+/** users_has_service() - true if a service that is not a job uses the volume @name. */
+bool users_has_service(struct replicator *r, const char *name);
 /** users_group() - fill the zeroed @out with the group of @name. Release with volume_group_fini(). */
 void users_group(struct replicator *r, const char *name, struct volume_group *out);
 void volume_group_fini(struct volume_group *g);

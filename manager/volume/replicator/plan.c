@@ -62,7 +62,7 @@ static uint64_t group_move_to(const struct review *w)
 }
 
 /* The node where the group is to come together: the target of a move, or else the primary of a volume
- * that can't swap its roles, or else that of the first volume. Return: 0 if none is placed. */
+ * that a service uses, that can't swap its roles, or that comes first. Return: 0 if none is placed. */
 static uint64_t group_primary(const struct review *w)
 {
     uint64_t best = group_move_to(w);
@@ -76,7 +76,8 @@ static uint64_t group_primary(const struct review *w)
 
         if (m == NULL)
             continue;
-        rank = 4 * choose_is_ready(w->r->view, m->config->primary) +
+        rank = 8 * users_has_service(w->r, w->group.names.v[i]) +
+               4 * choose_is_ready(w->r->view, m->config->primary) +
                2 * !replicated_volume_is_paired(m) + (m->move_error[0] != '\0');
         if (rank > best_rank) {
             best = m->config->primary;

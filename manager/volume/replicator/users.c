@@ -82,48 +82,101 @@ void users_refresh(struct replicator *r, struct tracked_volume *volume)
     }
 }
 
-/* Adds the users of @volume to @g, and their other volumes to @found. */
-static void add_users(struct replicator *r, struct tracked_volume *volume, struct volume_group *g,
-                      struct sw_strs *found)
+static bool is_job(const struct view_service *s)
 {
+    return s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB;
+}
+
+bool users_has_service(struct replicator *r, const char *name)
+{
+    struct tracked_volume *volume = sw_strmap_get(&r->volumes, name);
+
+    if (volume == NULL)
+        return false;
     users_refresh(r, volume);
     for (size_t i = 0; i < volume->services.n; i++) {
-        key_set_add(&g->services.v, &g->services.n, volume->services.v[i]);
-        volumes_of_service(view_service(r->view, volume->services.v[i]), found);
+        if (!is_job(view_service(r->view, volume->services.v[i])))
+            return true;
     }
     for (size_t i = 0; i < volume->tasks.n; i++) {
         const struct view_task *t = view_task(r->view, volume->tasks.v[i]);
 
-        g->has_placed_task |= t->node != NULL;
+        if (t->service != NULL && !is_job(t->service))
+            return true;
+    }
+    return false;
+}
+
+struct group_search {
+    struct volume_group *g;
+    struct sw_strs found;
+    bool follows_jobs; /* the other volumes of jobs belong to the group */
+    bool has_pending_job;
+};
+
+/* Return: true if the other volumes of @s belong to the group. */
+static bool add_service(struct group_search *q, const struct view_service *s)
+{
+    struct key_set *set = is_job(s) ? &q->g->jobs : &q->g->services;
+
+    key_set_add(&set->v, &set->n, s->o->key);
+    return !is_job(s) || q->follows_jobs;
+}
+
+static void add_users(struct replicator *r, struct tracked_volume *volume, struct group_search *q)
+{
+    users_refresh(r, volume);
+    for (size_t i = 0; i < volume->services.n; i++) {
+        const struct view_service *s = view_service(r->view, volume->services.v[i]);
+
+        if (add_service(q, s))
+            volumes_of_service(s, &q->found);
+    }
+    for (size_t i = 0; i < volume->tasks.n; i++) {
+        const struct view_task *t = view_task(r->view, volume->tasks.v[i]);
+
+        q->g->has_placed_task |= t->node != NULL;
         if (t->service == NULL || !status_wanted(t->t))
             continue;
-        g->has_pending_task |= t->t->node == 0;
-        g->has_running_job |= t->node != NULL && t->service->s->job_status != NULL;
-        key_set_add(&g->services.v, &g->services.n, t->t->service);
-        replicated_task_volumes(t, found);
+        q->g->has_pending_task |= t->t->node == 0 && !is_job(t->service);
+        q->has_pending_job |= t->t->node == 0 && is_job(t->service);
+        q->g->has_running_job |= t->node != NULL && is_job(t->service);
+        if (add_service(q, t->service))
+            replicated_task_volumes(t, &q->found);
     }
 }
 
 void users_group(struct replicator *r, const char *name, struct volume_group *out)
 {
-    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_find(r->view, name);
+    /* No task is stopped if a new volume is created beside the other volumes of a job. */
+    struct group_search q = { .g = out,
+                              .follows_jobs = record == NULL || record->config->primary == 0 ||
+                                              !users_has_service(r, name) };
 
-    sw_strs_add(&found, name);
-    for (size_t i = 0; i < found.n; i++) {
-        struct tracked_volume *volume = sw_strmap_get(&r->volumes, found.v[i]);
+    sw_strs_add(&q.found, name);
+    for (size_t i = 0; i < q.found.n; i++) {
+        struct tracked_volume *volume = sw_strmap_get(&r->volumes, q.found.v[i]);
 
-        if (sw_strs_has(&out->names, found.v[i]))
+        if (sw_strs_has(&out->names, q.found.v[i]))
             continue;
-        sw_strs_insert(&out->names, found.v[i]);
+        sw_strs_insert(&out->names, q.found.v[i]);
         if (volume != NULL)
-            add_users(r, volume, out, &found);
+            add_users(r, volume, &q);
     }
+    sw_strs_fini(&q.found);
+    if (out->services.n > 0)
+        return;
+    out->has_pending_task = q.has_pending_job;
+    for (size_t i = 0; i < out->jobs.n; i++)
+        key_set_add(&out->services.v, &out->services.n, out->jobs.v[i]);
 }
 
 void volume_group_fini(struct volume_group *g)
 {
     sw_strs_fini(&g->names);
     sw_free(g->services.v);
+    sw_free(g->jobs.v);
 }
 
 void replicator_services(struct replicator *r, const char *name, struct sw_strs *out)
