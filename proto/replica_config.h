@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * replica_config.h - the comparison of two ReplicaConfigs that the leader and the nodes both make. */
+ * replica_config.h - what the leader and the nodes both conclude from a ReplicaConfig. */
 #ifndef SWARM_PROTO_REPLICA_CONFIG_H
 #define SWARM_PROTO_REPLICA_CONFIG_H
 
@@ -13,6 +13,26 @@ static inline bool replica_has_diverged(uint64_t promoted_ns, uint64_t confirmed
                                         const Swarm__V1__ReplicaConfig *c)
 {
     return promoted_ns != c->promoted_ns && confirmed_ns > c->promoted_ns;
+}
+
+/* Of more marked blocks than this, no samples are taken. They are not all being written. */
+#define REPLICA_SAMPLES_MAX 256
+
+/** replica_without_proofs() - a copy of @c in which the fields after proof_epoch are cleared. */
+static inline Swarm__V1__ReplicaConfig replica_without_proofs(const Swarm__V1__ReplicaConfig *c)
+{
+    Swarm__V1__ReplicaConfig out = *c;
+
+    out.proven = out.doubted = out.compare = out.keep_image = false;
+    out.min_paired = out.min_closed = out.basis = out.verify = out.keep = 0;
+    return out;
+}
+
+/** replica_in_effect() - a copy of @c without the fields that an older leader has left unchanged. It
+ * borrows the unknown fields of @c. */
+static inline Swarm__V1__ReplicaConfig replica_in_effect(const Swarm__V1__ReplicaConfig *c)
+{
+    return c->proof_epoch == c->epoch ? *c : replica_without_proofs(c);
 }
 
 #endif

@@ -14,8 +14,9 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define RETRY_FIRST_MS  250
-#define RETRY_DOUBLINGS 5u
+#define RETRY_FIRST_MS   250
+#define RETRY_DOUBLINGS  5u
+#define RETRY_DAMAGED_MS 600000 /* each attempt reads the whole file system */
 
 static bool is_fs_step(enum replica_step step)
 {
@@ -30,6 +31,11 @@ static bool has_unsaved_results(const struct volume_copy *c)
 bool copy_is_busy(const struct volume_copy *c)
 {
     return c->fs_job != NULL || has_unsaved_results(c);
+}
+
+bool copy_is_damaged(const struct volume_copy *c)
+{
+    return c->failure.step == REPLICA_MOUNT && c->failure.err.code == SW_E_CORRUPT;
 }
 
 static const char *name_of(const struct volume_copy *c)
@@ -61,6 +67,8 @@ static void record_failure(struct volume_copy *c, enum replica_step step, const 
     f->retry_ms =
         uv_now(c->all->o.loop) + ((uint64_t)RETRY_FIRST_MS << SW_MIN(f->count, RETRY_DOUBLINGS));
     f->count++;
+    if (copy_is_damaged(c))
+        f->retry_ms += RETRY_DAMAGED_MS;
 }
 
 static int record_success(struct volume_copy *c, const struct replica_job *j, struct sw_err *err)
@@ -80,7 +88,16 @@ static int record_success(struct volume_copy *c, const struct replica_job *j, st
     if (step == REPLICA_FORMAT)
         c->unsaved = (struct copy_results){ .formatted = true, .copied_in = j->record->copied_in };
     if (step == REPLICA_MOUNT || step == REPLICA_RESIZE)
-        note.file_system_bytes = j->file_system_bytes;
+        note.file_system_bytes = j->file_system.bytes;
+    if (step == REPLICA_MOUNT)
+        note.fs_errors = j->file_system.errors;
+    if (step == REPLICA_VERIFY)
+        note.verify = j->order->config->verify;
+    if (step == REPLICA_EXAMINE) {
+        note.examined = j->order->config->epoch;
+        note.generation = j->generation;
+        note.parent = j->parent;
+    }
     while (step == REPLICA_MOUNT && note.mount_id == 0)
         sw_random(&note.mount_id, sizeof(note.mount_id));
     note.sealed |= step == REPLICA_SEAL;
@@ -92,6 +109,8 @@ static void end_step(struct volume_copy *c, const struct replica_job *j,
 {
     struct sw_err err;
 
+    if (j->repair) /* also after a failure; the next change of the note stores it */
+        c->note.repaired = j->order->repair;
     if (failed != NULL || record_success(c, j, &err) < 0)
         record_failure(c, j->decision.step, failed != NULL ? failed : &err);
     else if (c->failure.step == j->decision.step)
@@ -165,9 +184,12 @@ static int prepare_note(struct volume_copy *c, const struct replica_decision *d,
         assert(c->order != NULL); /* without an order, the copy is only taken down */
         note.connection = d->connection;
         note.sealed = false;
+        note.verify = 0;
         note.port = c->order->port;
     } else if (d->step == REPLICA_MOUNT) {
         note.mount_id = 0;
+    } else if (d->step == REPLICA_STOP_VERIFY) {
+        note.verify = 0;
     }
     return set_note(c, &note, err);
 }
@@ -213,6 +235,10 @@ static void start_step(struct volume_copy *c, const struct replica_decision *d)
     j->bundles = sw_asprintf("%s/containers", o->state_dir);
     j->cgroup_parent = sw_strdup(o->cgroup_parent);
     j->image_bytes = c->image_bytes;
+    j->repair = d->step == REPLICA_MOUNT && c->order != NULL && c->order->repair != 0 &&
+                c->order->repair != c->note.repaired;
+    if (!fs)
+        c->device_step = d->step;
     if (c->failure.step != d->step)
         log_info("replication step volume=%s step=%s epoch=%llu", name_of(c),
                  replica_step_name(d->step),
@@ -238,10 +264,14 @@ static struct replica_facts facts_of(const struct volume_copy *c, const struct d
         .confirmed_ns = r->order != NULL ? r->order->config->confirmed_ns : 0,
         .created = r->created,
         .paired = r->paired,
+        .closed = r->closed,
+        .kept = r->kept,
         .formatted = r->formatted,
         .copied_out = r->copied_out,
         .connection = c->note.connection,
         .sealed = c->note.sealed,
+        .verify = c->note.verify,
+        .examined = c->note.examined,
         .image_bytes = r->created != 0 ? c->image_bytes : 0,
         .up = s->exists,
         .primary = s->primary,
@@ -249,7 +279,9 @@ static struct replica_facts facts_of(const struct volume_copy *c, const struct d
         .link = s->link,
         .disk = s->disk,
         .peer_disk = s->peer_disk,
+        .verifying = s->verifying,
         .mounted = c->mounted,
+        .fs_error = c->mounted && c->fs_error,
         .file_system_bytes = c->note.file_system_bytes,
         .in_use = s->primary && copy_is_in_use(c),
         .busy = copy_is_busy(c),
@@ -267,6 +299,16 @@ static struct replica_decision decide(const struct volume_copy *c, const struct 
     if (d.step == REPLICA_ACCEPT && c->failure.step != REPLICA_WAIT && f->primary &&
         (c->order->node != c->order->config->primary || f->disk == REPLICA_DISK_NONE))
         return replica_decide(NULL, f);
+    /* Likewise a copy is taken down even if it cannot close its pairing. */
+    if (d.step == REPLICA_CLOSE && c->failure.step == REPLICA_CLOSE) {
+        struct replica_facts closed = *f;
+        struct replica_decision next;
+
+        closed.closed = f->paired;
+        next = replica_decide(c->order, &closed);
+        if (next.step == REPLICA_DOWN)
+            return next;
+    }
     /* The previous swarmd ended before it had checked the mount. No container has got it. */
     if (f->mounted && c->note.mount_id == 0 && !f->busy && (d.usable || d.step == REPLICA_COPY_OUT))
         return (struct replica_decision){ .step = REPLICA_MOUNT };
@@ -280,8 +322,10 @@ void copy_advance(struct volume_copy *c, const struct drbd_status *s)
 
     if (c->device_job != NULL || (s->changing && c->report != NULL))
         return;
-    if (c->fs_job == NULL) /* the lookup could make an unmount fail */
+    if (c->fs_job == NULL) { /* the lookup could make an unmount fail */
         c->mounted = s->exists && drbd_fs_is_mounted(&c->device);
+        c->fs_error = c->mounted && drbd_fs_has_error(&c->device, c->note.fs_errors);
+    }
     f = facts_of(c, s);
     d = s->changing ? (struct replica_decision){ .step = REPLICA_WAIT } : decide(c, &f);
     if (d.step == REPLICA_WAIT && !f.busy)
@@ -318,6 +362,7 @@ struct volume_copy *copy_load(struct replication *all, const char *id)
     if (replica_record_load(&c->device, &c->record, &err) < 0)
         log_warn("cannot load the record of a replicated volume: %s", err.msg);
     c->note = replica_note_load(&c->device);
+    watch_init(c);
     c->path = sw_asprintf("%s/" DRBD_FILES, c->device.run_dir);
     replica_image_size(&c->device, &c->image_bytes);
     /* The previous swarmd may have grown only the files. */
@@ -332,6 +377,7 @@ void copy_free(struct volume_copy *c)
 {
     sw_work_abandon(c->device_job);
     sw_work_abandon(c->fs_job);
+    watch_fini(c);
     copy_unpublish(c);
     volume_staging_free(c->staging);
     sw_list_del(&c->link);

@@ -153,6 +153,30 @@ int replica_record_store(const struct drbd_device *d, Swarm__V1__ReplicaRecord *
     return n != sizeof(s) ? sw_err_errno(err, n < 0 ? errno : EIO, "write '%s'", path) : 0;
 }
 
+/* ---- the position: two numbers in little endian, which one sector's write replaces together ---- */
+
+struct replica_position replica_position_load(const struct drbd_device *d)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/position", d->dir);
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_CLOEXEC);
+    uint64_t numbers[2];
+
+    if (fd < 0 || read(fd, numbers, sizeof(numbers)) != sizeof(numbers))
+        return (struct replica_position){ 0 };
+    return (struct replica_position){ le64toh(numbers[0]), le64toh(numbers[1]) };
+}
+
+int replica_position_store(const struct drbd_device *d, struct replica_position position,
+                           struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/position", d->dir);
+    SW_CLEANUP(sw_close_ptr) int fd = open(path, O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
+    const uint64_t numbers[2] = { htole64(position.pairing), htole64(position.kib) };
+    const ssize_t n = fd < 0 ? -1 : write(fd, numbers, sizeof(numbers));
+
+    return n != sizeof(numbers) ? sw_err_errno(err, n < 0 ? errno : EIO, "write '%s'", path) : 0;
+}
+
 /* ---- the note ---- */
 
 Swarm__V1__ReplicaNote replica_note_load(struct drbd_device *d)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * files.h - the record and the note of a copy. These functions block, and may run on any thread. */
+ * files.h - the record, the position and the note of a copy. These functions block, and may run on any thread. */
 #ifndef SWARM_AGENT_REPLICATION_FILES_H
 #define SWARM_AGENT_REPLICATION_FILES_H
 
@@ -25,6 +25,19 @@ int replica_record_load(const struct drbd_device *d, Swarm__V1__ReplicaRecord **
  * first call needs free space. Return: 0; -errno, after which either version may be on the disk. */
 int replica_record_store(const struct drbd_device *d, Swarm__V1__ReplicaRecord *record,
                          struct sw_err *err);
+
+/* How much the connection of a pairing had carried. The disk has at least the writes that were acknowledged
+ * until then. */
+struct replica_position {
+    uint64_t pairing; /* 0: unknown */
+    uint64_t kib;
+};
+
+/** replica_position_load() - Return: zeros if none is stored, or it is unreadable. */
+struct replica_position replica_position_load(const struct drbd_device *d);
+/** replica_position_store() - overwrite it in place, durably. Return: 0; -errno. */
+int replica_position_store(const struct drbd_device *d, struct replica_position position,
+                           struct sw_err *err);
 
 /** replica_note_load() - read the note, and set the minor and the port of @d from it. Return: the note,
  * which is empty if there is none. It needs no release. */

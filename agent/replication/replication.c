@@ -81,6 +81,7 @@ static bool advance_copies(struct replication *all, const char *text)
             c->note.minor != 0 ? drbd_status_find(text, c->note.minor) : (struct drbd_status){ 0 };
 
         copy_advance(c, &s);
+        watch_copy(c, &s);
         if (c->order != NULL || s.exists || c->device_job != NULL || copy_is_busy(c))
             active = true;
         else if (c->record->order == NULL && c->note.minor == 0)

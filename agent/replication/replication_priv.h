@@ -6,6 +6,7 @@
 #include "agent/replication/drbd/status.h"
 #include "agent/replication/replication.h"
 #include "agent/replication/step.h"
+#include "agent/replication/watch/watch.h"
 #include "agent/volume/replicated.h"
 #include "common/io/timer.h"
 #include "common/io/work.h"
@@ -18,6 +19,7 @@ struct replication {
     bool foreign_devices; /* other software uses DRBD */
     int lock;             /* drbd_device.lock; -1: not opened yet */
     bool locked;
+    uint64_t written_ms; /* loop time at which a volume was last seen to be written */
 
     /* report.c */
     struct sw_work *probe;
@@ -52,14 +54,17 @@ struct volume_copy {
     Swarm__V1__ReplicaNote note;
     uint64_t image_bytes;
     bool mounted;
+    bool fs_error;
     bool usable;
 
-    struct sw_work *device_job; /* nothing is observed while it runs */
-    struct sw_work *fs_job;     /* it may block until a later device job */
+    struct sw_work *device_job;    /* nothing is observed while it runs */
+    enum replica_step device_step; /* of that job */
+    struct sw_work *fs_job;        /* it may block until a later device job */
     bool fs_job_is_void; /* the device was abandoned meanwhile, so its success means nothing */
     struct copy_results unsaved;
     struct copy_failure failure;
     Swarm__V1__ReplicaReport *report; /* of the last observation; NULL: nothing to report */
+    struct copy_watch watch;
 
     /* volume.c */
     struct volume_replica volume;
@@ -85,6 +90,8 @@ void copy_set_order(struct volume_copy *c, const Swarm__V1__ReplicaOrder *order)
 void copy_advance(struct volume_copy *c, const struct drbd_status *s);
 /** copy_is_busy() - whether a file system step is running or its result is not stored yet. */
 bool copy_is_busy(const struct volume_copy *c);
+/** copy_is_damaged() - whether the last attempt to mount it has found that it needs a repair. */
+bool copy_is_damaged(const struct volume_copy *c);
 
 /* volume.c */
 /** copy_publish() - update the entry in agent/volume. Call it whenever c->order is replaced. */

@@ -6,6 +6,7 @@
 
 #include "agent/container/ctr.h"
 #include "agent/replication/drbd/filesystem.h"
+#include "agent/replication/drbd/metadata.h"
 #include "agent/replication/replication_priv.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
@@ -91,18 +92,40 @@ int replication_check_supported(const struct replication *all, struct sw_err *er
 
 static void set_usage(const struct volume_copy *c, Swarm__V1__ReplicaReport *r)
 {
-    uint64_t used, total;
+    struct drbd_fs_usage u;
 
     if (c->report != NULL) {
         r->used_bytes = c->report->used_bytes;
         r->total_bytes = c->report->total_bytes;
+        r->inodes_percent = c->report->inodes_percent;
     }
-    if (c->fs_job != NULL || !drbd_fs_usage(&c->device, &used, &total))
+    if (c->fs_job != NULL || !drbd_fs_usage(&c->device, &u))
         return;
-    if (total != r->total_bytes ||
-        SW_MAX(used, r->used_bytes) - SW_MIN(used, r->used_bytes) > total / USAGE_STEPS) {
-        r->used_bytes = used;
-        r->total_bytes = total;
+    if (u.total_bytes != r->total_bytes ||
+        SW_MAX(u.used_bytes, r->used_bytes) - SW_MIN(u.used_bytes, r->used_bytes) >
+            u.total_bytes / USAGE_STEPS) {
+        r->used_bytes = u.used_bytes;
+        r->total_bytes = u.total_bytes;
+    }
+    r->inodes_percent = u.inodes_percent;
+}
+
+static void set_proofs(const struct volume_copy *c, const struct drbd_status *s,
+                       Swarm__V1__ReplicaReport *r)
+{
+    r->proves = true;
+    r->paired = c->record->paired;
+    r->closed = c->record->closed;
+    if (r->status == SWARM__V1__REPLICA_REPORT__STATUS__EXAMINED) {
+        r->generation = c->note.generation;
+        r->parent = c->note.parent;
+        r->position_kib =
+            c->watch.position.seen.pairing == r->paired ? c->watch.position.seen.kib : 0;
+    }
+    /* A comparison that ends early also ends the connection or a disk, and so this status. */
+    if (r->status == SWARM__V1__REPLICA_REPORT__STATUS__READY && r->connected) {
+        r->verified = s->verifying ? 0 : c->note.verify;
+        r->marked_blocks = s->marked_kib * 1024 / DRBD_BLOCK_BYTES;
     }
 }
 
@@ -112,10 +135,10 @@ static int check_obstacles(const struct volume_copy *c, const struct replica_fac
 {
     const char *standalone = NULL, *active = NULL;
 
-    if (f->mounted && !f->busy && drbd_fs_is_read_only(&c->device))
+    if (f->fs_error)
         return sw_err_set(err, SW_E_CORRUPT,
-                          "its file system is read-only after an error; move the volume or reboot "
-                          "the node to have it checked");
+                          "its file system has had an error, and is checked once its tasks have "
+                          "stopped");
     if (c->order != NULL && c->order->from_local && f->in_use)
         (void)ctr_table_volume_holders(c->all->o.ctr_table, c->order->name, &standalone, &active);
     if (standalone != NULL && standalone == active)
@@ -128,7 +151,8 @@ void copy_update_report(struct volume_copy *c, const struct drbd_status *s,
                         const struct replica_facts *f, Swarm__V1__ReplicaReport__Status status)
 {
     const Swarm__V1__ReplicaOrder *stored = c->record->order;
-    const bool failing = c->failure.step != REPLICA_WAIT && c->failure.count > SILENT_FAILURES;
+    const bool failing = copy_is_damaged(c) ||
+                         (c->failure.step != REPLICA_WAIT && c->failure.count > SILENT_FAILURES);
     Swarm__V1__ReplicaReport r = SWARM__V1__REPLICA_REPORT__INIT;
     struct sw_err obstacle;
 
@@ -147,6 +171,10 @@ void copy_update_report(struct volume_copy *c, const struct drbd_status *s,
     r.file_system_bytes = f->file_system_bytes;
     r.in_use = f->mounted && f->in_use;
     r.synced_percent = s->synced_percent;
+    r.fs_error = f->fs_error;
+    r.damaged = copy_is_damaged(c);
+    r.repaired = c->note.repaired;
+    set_proofs(c, s, &r);
     if (failing)
         r.error = c->failure.err.msg;
     else if (check_obstacles(c, f, &obstacle) < 0)
@@ -165,10 +193,14 @@ void replication_report(struct replication *all)
 
     sw_list_each(l, &all->copies)
     {
-        const struct volume_copy *c = copy_of(l);
+        struct volume_copy *c = copy_of(l);
+        Swarm__V1__ReplicaReport r;
 
-        if (c->report != NULL)
-            pb_add(&reports->n_copies, &reports->copies, pb_clone(c->report));
+        if (c->report == NULL)
+            continue;
+        r = *c->report;
+        watch_add_to_report(&c->watch, &r);
+        pb_add(&reports->n_copies, &reports->copies, pb_clone(&r));
     }
     if (replication_check_supported(all, &err) < 0)
         pb_set_string(&reports->unsupported, err.msg);

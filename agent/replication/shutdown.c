@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/io/work.h"
 #include "common/log/log.h"
+#include "proto/pb.h"
 
 #define POLL_US 200000
 
@@ -81,12 +82,29 @@ struct replication_shutdown *replication_shutdown_begin(const char *state_dir, c
     return s;
 }
 
+/* As REPLICA_CLOSE. Without it, all blocks are compared after the reboot. */
+static void close_pairing(struct drbd_device *d)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ReplicaRecord *record = pb_new(&swarm__v1__replica_record__descriptor);
+    const struct drbd_status s = status_of(d);
+    struct sw_err err;
+
+    if (s.disk == REPLICA_DISK_NONE || replica_record_load(d, &record, &err) < 0 ||
+        record->paired == record->closed || record->paired != replica_note_load(d).connection)
+        return;
+    record->closed = record->paired;
+    if (replica_record_store(d, record, &err) < 0)
+        log_warn("cannot store the record of a replicated volume: %s", err.msg);
+}
+
 /* The disconnect comes before "down", which would tell the peer that it may continue alone. */
-static int take_down(const struct drbd_device *d, struct sw_err *err)
+static int take_down(struct drbd_device *d, struct sw_err *err)
 {
     if (drbd_fs_unmount(d, err) < 0 || drbd_setup(d, "secondary", NULL, err) < 0 ||
         drbd_disconnect(d, err) < 0)
         return err->code;
+    close_pairing(d);
     return drbd_down(d, err);
 }
 

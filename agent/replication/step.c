@@ -7,8 +7,9 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "agent/replication/drbd/filesystem.h"
 #include "agent/replication/drbd/image.h"
+#include "agent/replication/drbd/metadata.h"
+#include "agent/replication/marked.h"
 #include "agent/sandbox/stop_all.h"
 #include "common/base/macro.h"
 #include "common/io/remove.h"
@@ -43,9 +44,10 @@ static int create(struct replica_job *j, struct sw_err *err)
 {
     Swarm__V1__ReplicaRecord *r = j->record;
 
-    r->created = r->paired = r->copied_in = 0;
+    r->created = r->paired = r->closed = r->copied_in = 0;
     r->formatted = false;
-    if (store(j, err) < 0 || drbd_create(&j->device, j->order->size_bytes, err) < 0)
+    if (store(j, err) < 0 ||
+        drbd_create(&j->device, j->order->size_bytes, j->decision.keep_image, err) < 0)
         return err->code;
     r->created = j->order->config->epoch;
     if (replica_record_store(&j->device, r, err) == 0)
@@ -74,7 +76,8 @@ static int connect_peer(struct replica_job *j, struct sw_err *err)
     j->record->paired = j->decision.paired;
     if (store(j, err) < 0)
         return err->code;
-    return drbd_connect(&j->device, j->order->secret, j->decision.discard, err);
+    return drbd_connect(&j->device, j->order->secret, j->decision.discard, j->decision.checksums,
+                        err);
 }
 
 static int skip_sync(struct replica_job *j, struct sw_err *err)
@@ -90,6 +93,41 @@ static int seal(struct replica_job *j, struct sw_err *err)
 static int disconnect(struct replica_job *j, struct sw_err *err)
 {
     return drbd_disconnect(&j->device, err);
+}
+
+static int close_pairing(struct replica_job *j, struct sw_err *err)
+{
+    j->record->closed = j->record->paired;
+    return store(j, err);
+}
+
+static int examine(struct replica_job *j, struct sw_err *err)
+{
+    if (drbd_read_generation(j->device.dir, &j->generation, &j->parent, err) < 0)
+        return err->code;
+    return close_pairing(j, err);
+}
+
+static int verify(struct replica_job *j, struct sw_err *err)
+{
+    return drbd_verify(&j->device, err);
+}
+
+static int stop_verify(struct replica_job *j, struct sw_err *err)
+{
+    return drbd_verify_stop(&j->device, err);
+}
+
+static int keep(struct replica_job *j, struct sw_err *err)
+{
+    j->record->kept = j->order->config->keep;
+    return marked_keep(j->device.dir, j->record->kept, err) < 0 ? err->code : store(j, err);
+}
+
+static int discard(struct replica_job *j, struct sw_err *err)
+{
+    j->record->kept = 0;
+    return marked_discard(j->device.dir, err) < 0 ? err->code : store(j, err);
 }
 
 static int resume(struct replica_job *j, struct sw_err *err)
@@ -160,7 +198,7 @@ static int format(struct replica_job *j, struct sw_err *err)
 
 static int mount_volume(struct replica_job *j, struct sw_err *err)
 {
-    return drbd_fs_mount(&j->device, &j->file_system_bytes, err);
+    return drbd_fs_mount(&j->device, j->repair, &j->file_system, err);
 }
 
 static int unmount(struct replica_job *j, struct sw_err *err)
@@ -170,7 +208,7 @@ static int unmount(struct replica_job *j, struct sw_err *err)
 
 static int resize(struct replica_job *j, struct sw_err *err)
 {
-    j->file_system_bytes = j->order->usable_bytes;
+    j->file_system.bytes = j->order->usable_bytes;
     if (drbd_resize(&j->device, j->decision.force, err) < 0)
         return err->code;
     return drbd_fs_grow(&j->device, j->order->usable_bytes, err);
@@ -194,6 +232,12 @@ static const struct {
     [REPLICA_SKIP_SYNC] = { "skip-sync", skip_sync },
     [REPLICA_SEAL] = { "seal", seal },
     [REPLICA_DISCONNECT] = { "disconnect", disconnect },
+    [REPLICA_CLOSE] = { "close", close_pairing },
+    [REPLICA_EXAMINE] = { "examine", examine },
+    [REPLICA_VERIFY] = { "verify", verify },
+    [REPLICA_STOP_VERIFY] = { "stop-verify", stop_verify },
+    [REPLICA_KEEP] = { "keep-blocks", keep },
+    [REPLICA_DISCARD] = { "discard-blocks", discard },
     [REPLICA_RESUME] = { "resume", resume },
     [REPLICA_PROMOTE] = { "promote", promote },
     [REPLICA_DEMOTE] = { "demote", demote },

@@ -4,6 +4,7 @@
 #define SWARM_AGENT_REPLICATION_STEP_H
 
 #include "agent/replication/decision/decision.h"
+#include "agent/replication/drbd/filesystem.h"
 #include "agent/replication/files.h"
 
 /* It owns all its members, so that its thread may outlive the copy. */
@@ -14,11 +15,13 @@ struct replica_job {
     Swarm__V1__ReplicaRecord *record; /* what the step stores, if it stores one */
     char *bundles, *cgroup_parent;    /* see container_stop_all() */
     char *files;                      /* the directory to copy from, copy to or sync; or NULL */
+    bool repair;                      /* REPLICA_MOUNT: see drbd_fs_mount() */
 
     /* Results, also of a step that has failed. */
     bool stored; /* @record is on the disk */
     uint64_t image_bytes;
-    uint64_t file_system_bytes;
+    struct drbd_fs_mounted file_system;
+    uint64_t generation, parent; /* see drbd_read_generation() */
 };
 
 /** replica_step_name() - static; for messages. */

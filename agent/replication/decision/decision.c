@@ -40,6 +40,20 @@ static bool is_intact(const Swarm__V1__ReplicaOrder *o, const struct replica_fac
     return f->up && !is_diskless(f) && f->connection == o->config->pairing;
 }
 
+/* Rule 14: the disk has been attached since the pairing began, and the pairing can write no more. */
+static bool must_close(const struct replica_facts *f)
+{
+    return f->up && !is_diskless(f) && f->link == REPLICA_STANDALONE && f->paired != 0 &&
+           f->connection == f->paired && f->closed != f->paired;
+}
+
+/* Rule 15: it lacks something that it has reported. */
+static bool is_set_back(const Swarm__V1__ReplicaOrder *o, const struct replica_facts *f)
+{
+    return is_primary(o) && f->image_bytes != 0 &&
+           (f->paired < o->config->min_paired || f->closed < o->config->min_closed);
+}
+
 /* ---- sequences that several states share ----------------------------------------------------- */
 
 static struct replica_decision take_down(const struct replica_facts *f)
@@ -50,6 +64,8 @@ static struct replica_decision take_down(const struct replica_facts *f)
         return run(REPLICA_ABANDON);
     if (f->primary)
         return run(f->mounted ? REPLICA_UNMOUNT : REPLICA_DEMOTE);
+    if (must_close(f))
+        return run(REPLICA_CLOSE);
     /* Rule 6: an orderly "down" would let the peer continue alone. */
     return run(f->link != REPLICA_STANDALONE ? REPLICA_DISCONNECT : REPLICA_DOWN);
 }
@@ -71,6 +87,8 @@ static struct replica_decision ask_to_continue_alone(const struct replica_facts 
 {
     if (f->link != REPLICA_STANDALONE)
         return run(REPLICA_DISCONNECT);
+    if (must_close(f))
+        return run(REPLICA_CLOSE);
     return f->disk == REPLICA_DISK_UP_TO_DATE ? report(STATUS(CURRENT)) : give_up(f);
 }
 
@@ -78,6 +96,7 @@ static struct replica_decision pair(const Swarm__V1__ReplicaOrder *o, bool disca
 {
     return (struct replica_decision){ .step = REPLICA_CONNECT,
                                       .discard = discard,
+                                      .checksums = o->config->compare,
                                       .paired = o->config->pairing,
                                       .connection = o->config->pairing };
 }
@@ -107,6 +126,8 @@ static struct replica_decision serve(const Swarm__V1__ReplicaOrder *o,
 {
     if (!f->mounted)
         return run(REPLICA_MOUNT);
+    if (f->fs_error) /* the next mount checks it */
+        return run(f->in_use ? REPLICA_WAIT : REPLICA_UNMOUNT);
     if (o->to_local != 0 && f->copied_out != o->to_local && !f->in_use)
         return run(REPLICA_COPY_OUT);
     return report(STATUS(READY));
@@ -118,8 +139,9 @@ static struct replica_decision grow(const Swarm__V1__ReplicaOrder *o, const stru
 {
     if (d.step == REPLICA_WAIT && f->image_bytes < o->size_bytes) {
         d.step = REPLICA_GROW_IMAGE;
-    } else if (d.step == REPLICA_WAIT && f->mounted && f->file_system_bytes < o->usable_bytes) {
-        d.step = REPLICA_RESIZE;
+    } else if (d.step == REPLICA_WAIT && f->mounted && !f->fs_error &&
+               f->file_system_bytes < o->usable_bytes) {
+        d.step = f->verifying ? REPLICA_STOP_VERIFY : REPLICA_RESIZE; /* DRBD cannot do both */
         d.force = o->config->state == STATE(SINGLE);
     }
     return d;
@@ -129,12 +151,16 @@ static struct replica_decision grow(const Swarm__V1__ReplicaOrder *o, const stru
 static struct replica_decision prepare_copy(const Swarm__V1__ReplicaOrder *o,
                                             const struct replica_facts *f)
 {
-    if (f->image_bytes != 0 && f->created < o->config->recreate)
-        return delete_copy(f);
-    if (is_diskless(f) || (f->up && f->image_bytes == 0))
+    const bool is_new = f->image_bytes != 0 && f->created >= o->config->recreate;
+
+    if (is_diskless(f) || (f->up && !is_new))
         return take_down(f);
-    if (f->image_bytes == 0)
-        return run(REPLICA_CREATE);
+    /* A resize assumes zeros in the part of an image that the primary does not use yet. */
+    if (!is_new)
+        return (struct replica_decision){ .step = REPLICA_CREATE,
+                                          .keep_image = o->config->keep_image &&
+                                                        f->image_bytes != 0 &&
+                                                        f->image_bytes <= o->usable_bytes };
     return f->up ? report(STATUS(READY)) : run(REPLICA_UP);
 }
 
@@ -174,6 +200,8 @@ static struct replica_decision single_primary(const Swarm__V1__ReplicaOrder *o,
 
     if (is_diskless(f))
         return take_down(f);
+    if (is_set_back(o, f))
+        return report(STATUS(SET_BACK));
     if (!f->up)
         return f->image_bytes != 0 ? run(REPLICA_UP) : report(STATUS(UNUSABLE));
     if (f->link != REPLICA_STANDALONE)
@@ -191,6 +219,10 @@ static struct replica_decision single_standby(const Swarm__V1__ReplicaOrder *o,
     /* REPLICA_UP grows the image if the primary has grown alone. */
     if (f->primary || f->link != REPLICA_STANDALONE || (f->up && f->image_bytes < o->usable_bytes))
         return take_down(f);
+    if (must_close(f))
+        return run(REPLICA_CLOSE);
+    if (f->kept < o->config->keep && f->image_bytes != 0 && f->created < o->config->keep)
+        return run(REPLICA_KEEP); /* rule 17 */
     return prepare_copy(o, f);
 }
 
@@ -198,7 +230,8 @@ static struct replica_decision syncing_primary(const Swarm__V1__ReplicaOrder *o,
                                                const struct replica_facts *f)
 {
     if (f->paired != o->config->pairing) {
-        if (f->image_bytes == 0)
+        /* After a restart, its disk may be from before a pairing that has taken place. */
+        if (f->image_bytes == 0 || !f->up || is_set_back(o, f))
             return give_up(f);
         /* Nothing here leads back to pair(), so the report stays true for this epoch. */
         if (!f->primary || !f->mounted || is_diskless(f) || o->config->disconnect)
@@ -207,7 +240,7 @@ static struct replica_decision syncing_primary(const Swarm__V1__ReplicaOrder *o,
     }
     if (!is_intact(o, f))
         return give_up(f);
-    if (o->config->disconnect || !f->mounted || pairing_has_failed(f))
+    if (o->config->disconnect || !f->mounted || f->fs_error || pairing_has_failed(f))
         return ask_to_continue_alone(f);
     return seal(f);
 }
@@ -219,6 +252,8 @@ static struct replica_decision syncing_standby(const Swarm__V1__ReplicaOrder *o,
     if (f->paired == o->config->pairing)
         return is_intact(o, f) && f->link != REPLICA_STANDALONE ? run(REPLICA_WAIT) : give_up(f);
     if (!f->up || is_diskless(f))
+        return give_up(f);
+    if (f->closed != o->config->basis && f->created <= o->config->basis) /* rule 14 */
         return give_up(f);
     return f->disk > REPLICA_DISK_OUTDATED ? run(REPLICA_OUTDATE) : pair(o, true);
 }
@@ -241,22 +276,30 @@ static struct replica_decision protected_copy(const Swarm__V1__ReplicaOrder *o,
     /* Without --force, DRBD refuses the promotion if the connection has broken since. */
     if (is_primary(o))
         d = f->primary ? serve(o, f) : promote(false);
-    return grow(o, f, d);
+    d = grow(o, f, d);
+    if (is_primary(o) && d.step == REPLICA_WAIT && d.status == STATUS(READY) && !f->verifying &&
+        o->config->verify != 0 && f->verify != o->config->verify)
+        d.step = REPLICA_VERIFY;
+    return d;
 }
 
-/* Rule 8: both connect as secondaries and discard nothing. DRBD's generation identifiers show
- * whether one of them has continued without the other's disk. */
+/* Rule 8. With an older node, both connect as secondaries and discard nothing. DRBD's generation
+ * identifiers show whether one of them has continued without the other's disk. */
 static struct replica_decision recovering(const Swarm__V1__ReplicaOrder *o,
                                           const struct replica_facts *f)
 {
     if (f->primary || is_diskless(f))
         return take_down(f);
+    if (is_set_back(o, f))
+        return report(STATUS(SET_BACK));
     if (!f->up)
         return f->image_bytes != 0 ? run(REPLICA_UP) : report(STATUS(UNUSABLE));
     if (f->link != REPLICA_STANDALONE && f->connection != o->config->epoch)
         return run(REPLICA_DISCONNECT);
     if (!is_primary(o) && (f->paired != o->config->pairing || f->disk <= REPLICA_DISK_OUTDATED))
         return report(STATUS(STALE));
+    if (o->config->compare) /* rule 16: a connection would overwrite one copy at once */
+        return f->examined == o->config->epoch ? report(STATUS(EXAMINED)) : run(REPLICA_EXAMINE);
     if (f->connection != o->config->epoch)
         return (struct replica_decision){ .step = REPLICA_CONNECT,
                                           .paired = f->paired,
@@ -302,7 +345,7 @@ static bool is_usable(const Swarm__V1__ReplicaOrder *o, const struct replica_fac
 
     return (state == STATE(SINGLE) || state == STATE(SYNCING) || state == STATE(PROTECTED)) &&
            is_primary(o) && o->config->epoch == f->accepted && o->to_local == 0 && f->mounted &&
-           !f->busy && !f->suspended && f->disk == REPLICA_DISK_UP_TO_DATE;
+           !f->fs_error && !f->busy && !f->suspended && f->disk == REPLICA_DISK_UP_TO_DATE;
 }
 
 static bool needs_idle_device(enum replica_step step)
@@ -311,17 +354,30 @@ static bool needs_idle_device(enum replica_step step)
            step == REPLICA_UP || step == REPLICA_CREATE || step == REPLICA_DELETE;
 }
 
+static struct replica_decision decide(const Swarm__V1__ReplicaOrder *order,
+                                      const struct replica_facts *f)
+{
+    Swarm__V1__ReplicaConfig config = replica_in_effect(order->config);
+    Swarm__V1__ReplicaOrder o = *order;
+    struct replica_decision d;
+
+    o.config = &config;
+    d = follow_order(&o, f);
+    if (d.step == REPLICA_CONNECT && o.peer_addr == 0)
+        d.step = REPLICA_WAIT;
+    if (d.step == REPLICA_WAIT && d.status == STATUS(READY) && f->kept != 0 &&
+        f->kept <= o.discarded)
+        d.step = REPLICA_DISCARD;
+    d.usable = d.status != STATUS(DETACHED) && is_usable(&o, f);
+    return d;
+}
+
 struct replica_decision replica_decide(const Swarm__V1__ReplicaOrder *order,
                                        const struct replica_facts *f)
 {
-    struct replica_decision d = order != NULL ? follow_order(order, f) : take_down(f);
+    struct replica_decision d = order != NULL ? decide(order, f) : take_down(f);
 
     if (f->busy && needs_idle_device(d.step))
         d.step = REPLICA_WAIT;
-    if (order == NULL)
-        return d;
-    if (d.step == REPLICA_CONNECT && order->peer_addr == 0)
-        d.step = REPLICA_WAIT;
-    d.usable = d.status != STATUS(DETACHED) && is_usable(order, f);
     return d;
 }

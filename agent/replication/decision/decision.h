@@ -34,12 +34,16 @@ struct replica_facts {
     uint64_t confirmed_ns; /* likewise */
     uint64_t created;      /* the epoch in which REPLICA_CREATE finished */
     uint64_t paired;       /* see REPLICA_CONNECT */
-    bool formatted;        /* REPLICA_FORMAT has finished */
-    uint64_t copied_out;   /* the ReplicaOrder.to_local for which REPLICA_COPY_OUT has finished */
+    uint64_t closed;       /* the value of @paired at the last REPLICA_CLOSE or REPLICA_EXAMINE */
+    uint64_t kept;  /* the ReplicaConfig.keep of the last REPLICA_KEEP; 0 after REPLICA_DISCARD */
+    bool formatted; /* REPLICA_FORMAT has finished */
+    uint64_t copied_out; /* the ReplicaOrder.to_local for which REPLICA_COPY_OUT has finished */
 
     /* Stored in /run, and cleared before REPLICA_UP. */
     uint64_t connection; /* see REPLICA_CONNECT */
     bool sealed;         /* REPLICA_SEAL has finished for that connection */
+    uint64_t verify;     /* the ReplicaConfig.verify that REPLICA_VERIFY has begun on it */
+    uint64_t examined;   /* the epoch in which REPLICA_EXAMINE has finished */
 
     /* Observed. */
     uint64_t image_bytes; /* 0 if a file is missing or REPLICA_CREATE has not finished */
@@ -49,7 +53,9 @@ struct replica_facts {
     enum replica_link link;
     enum replica_disk disk;
     enum replica_disk peer_disk;
+    bool verifying; /* DRBD is comparing the copies */
     bool mounted;
+    bool fs_error;              /* since it was mounted */
     uint64_t file_system_bytes; /* if mounted: the device size that it was made or resized for */
     bool in_use;                /* something uses the mount, or with from_local the local volume */
     bool busy;                  /* a file system step is running */
@@ -58,14 +64,20 @@ struct replica_facts {
 enum replica_step {
     REPLICA_WAIT,
     REPLICA_ACCEPT, /* store the order durably */
-    REPLICA_CREATE,
+    REPLICA_CREATE, /* also clears `paired`, `closed` and `formatted` */
     REPLICA_UP, /* first grow the image to ReplicaOrder.size_bytes, or at least to usable_bytes */
     REPLICA_OUTDATE,
-    /* First store the decision's @paired and @connection and clear `sealed`, then connect. */
+    /* First store the decision's @paired and @connection and clear `sealed` and `verify`, then connect. */
     REPLICA_CONNECT,
     REPLICA_SKIP_SYNC,
     REPLICA_SEAL,       /* replace the secret, so that no other connection can follow this one */
     REPLICA_DISCONNECT, /* with --force */
+    REPLICA_CLOSE,      /* store `paired` as `closed` */
+    REPLICA_EXAMINE,    /* the same, and read DRBD's generation identifiers */
+    REPLICA_VERIFY, /* begin to compare all blocks; those that differ are marked in both bitmaps */
+    REPLICA_STOP_VERIFY, /* first clear `verify` */
+    REPLICA_KEEP,        /* copy the marked blocks to a file */
+    REPLICA_DISCARD,     /* delete those files */
     REPLICA_RESUME,
     REPLICA_PROMOTE,
     REPLICA_DEMOTE,
@@ -87,6 +99,8 @@ struct replica_decision {
     enum replica_step step;
     bool force;          /* REPLICA_PROMOTE: --force; REPLICA_RESIZE: without the peer */
     bool discard;        /* REPLICA_CONNECT: --discard-my-data */
+    bool checksums;      /* REPLICA_CONNECT: a resynchronization sends only blocks that differ */
+    bool keep_image;     /* REPLICA_CREATE: replace only the metadata */
     uint64_t paired;     /* REPLICA_CONNECT */
     uint64_t connection; /* REPLICA_CONNECT */
     /* To be reported together with the stored order that the facts were taken from. */

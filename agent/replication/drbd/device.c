@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/net/replication/links.h"
+#include "agent/replication/decision/pace.h"
 #include "agent/replication/drbd/image.h"
 #include "agent/replication/drbd/program.h"
 #include "agent/replication/drbd/status.h"
@@ -131,11 +132,12 @@ static int remove_image(const struct drbd_device *d, const char *name, struct sw
     return sw_file_remove(path, err);
 }
 
-int drbd_create(const struct drbd_device *d, uint64_t bytes, struct sw_err *err)
+int drbd_create(const struct drbd_device *d, uint64_t bytes, bool keep_image, struct sw_err *err)
 {
     SW_CLEANUP(drbd_loop_close) struct drbd_loop meta = { .fd = -1 };
 
-    if (remove_image(d, DRBD_META_IMAGE, err) < 0 || remove_image(d, DRBD_DATA_IMAGE, err) < 0 ||
+    if (remove_image(d, DRBD_META_IMAGE, err) < 0 ||
+        (!keep_image && remove_image(d, DRBD_DATA_IMAGE, err) < 0) ||
         drbd_images_reserve(d->dir, bytes, true, err) < 0 ||
         drbd_loop_open(&meta, d->dir, DRBD_META_IMAGE, err) < 0 ||
         change_metadata(d, &meta, "create-md", err) < 0)
@@ -153,10 +155,38 @@ static int limit_dirty_pages(const struct drbd_device *d, struct sw_err *err)
     return drbd_sysfs_write(path, "10", err);
 }
 
+/* DRBD requests blocks every 100 ms, and fewer once 50 ms of the rate are still outstanding. That bounds the
+ * queue when the path becomes slower, until the rate is set again. */
+struct rate_options {
+    struct word first, limit, outstanding;
+};
+
+static struct rate_options rate_options(uint32_t kib)
+{
+    struct rate_options o;
+
+    (void)snprintf(o.first.s, sizeof(o.first.s), "--resync-rate=%u", kib);
+    (void)snprintf(o.limit.s, sizeof(o.limit.s), "--c-max-rate=%u", kib);
+    (void)snprintf(o.outstanding.s, sizeof(o.outstanding.s), "--c-fill-target=%u",
+                   kib * 2 / 20); /* in sectors */
+    return o;
+}
+
+int drbd_set_rate(const struct drbd_device *d, uint32_t kib, struct sw_err *err)
+{
+    const struct rate_options rate = rate_options(kib);
+    const struct word minor = minor_of(d);
+
+    return program_run(PROGRAM_ARGS("drbdsetup", "disk-options", minor.s, "--c-plan-ahead=1",
+                                    rate.first.s, rate.limit.s, rate.outstanding.s),
+                       -1, COMMAND_S, 0, err);
+}
+
 int drbd_up(const struct drbd_device *d, struct sw_err *err)
 {
     SW_CLEANUP(drbd_loop_close) struct drbd_loop data = { .fd = -1 };
     SW_CLEANUP(drbd_loop_close) struct drbd_loop meta = { .fd = -1 };
+    const struct rate_options rate = rate_options(PACE_FIRST_KIB);
     const struct word minor = minor_of(d);
 
     /* A primary that loses its peer suspends I/O and calls this helper. The exit status 0 means that
@@ -172,7 +202,8 @@ int drbd_up(const struct drbd_device *d, struct sw_err *err)
     return run(d,
                PROGRAM_ARGS("drbdsetup", "attach", minor.s, data.path, meta.path, "flexible",
                             "--fencing=resource-and-stonith", "--on-io-error=detach",
-                            "--c-plan-ahead=0", "--resync-rate=50M", "--c-min-rate=20M"),
+                            "--c-plan-ahead=1", "--c-min-rate=0", rate.first.s, rate.limit.s,
+                            rate.outstanding.s),
                err);
 }
 
@@ -196,18 +227,25 @@ int drbd_resize(const struct drbd_device *d, bool alone, struct sw_err *err)
 /* A dead peer is noticed after 3 s of silence and a ping of 2 s. The timeouts are in tenths of a second.
  * DRBD also drops a peer that has not confirmed a write within --ko-count times --timeout. That includes
  * the time in the send buffer, which TCP would grow to 4 MiB. The limit is 42 s, as by default, so a
- * standby stays connected down to about 50 KB/s. */
-int drbd_connect(const struct drbd_device *d, const char *secret, bool discard, struct sw_err *err)
+ * standby stays connected down to about 50 KB/s.
+ * A resynchronization requests at most half of --max-buffers pages every 100 ms, here 320 MiB/s. */
+int drbd_connect(const struct drbd_device *d, const char *secret, bool discard, bool checksums,
+                 struct sw_err *err)
 {
     const struct word local = address_of(d, NET_REPLICATION_LOCAL);
     const struct word remote = address_of(d, NET_REPLICATION_REMOTE);
     const struct word option = secret_option(secret);
+    const char *optional[2] = { NULL, NULL };
 
+    if (discard)
+        optional[0] = "--discard-my-data";
+    if (checksums)
+        optional[discard] = "--csums-alg=sha256";
     return run(d,
                PROGRAM_ARGS("drbdsetup", "connect", d->resource, local.s, remote.s, "--protocol=C",
                             "--timeout=25", "--ping-int=3", "--ping-timeout=20", "--connect-int=3",
-                            "--ko-count=17", "--sndbuf-size=1M", "--cram-hmac-alg=sha256", option.s,
-                            discard ? "--discard-my-data" : NULL),
+                            "--ko-count=17", "--sndbuf-size=1M", "--max-buffers=16384",
+                            "--cram-hmac-alg=sha256", option.s, optional[0], optional[1]),
                err);
 }
 
@@ -228,6 +266,20 @@ int drbd_seal(const struct drbd_device *d, struct sw_err *err)
     sw_random(random, sizeof(random));
     sw_hex(random, sizeof(random), secret);
     return change_connection(d, "net-options", secret_option(secret).s, err);
+}
+
+/* The peer adopts the algorithm. Without --start, DRBD would continue an interrupted comparison. */
+int drbd_verify(const struct drbd_device *d, struct sw_err *err)
+{
+    if (change_connection(d, "net-options", "--verify-alg=sha256", err) < 0)
+        return err->code;
+    return drbd_setup(d, "verify", "--start=0", err);
+}
+
+/* A running comparison takes the new last sector. If it has just ended, this compares one block. */
+int drbd_verify_stop(const struct drbd_device *d, struct sw_err *err)
+{
+    return drbd_setup(d, "verify", "--stop=0", err);
 }
 
 static bool is_standalone(const struct drbd_device *d)

@@ -15,6 +15,8 @@
 #include "agent/replication/drbd/program.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
+#include "common/base/macro.h"
+#include "common/base/parse.h"
 #include "common/io/file.h"
 
 #define PROGRAM_S   (24 * 3600) /* their work grows with the volume */
@@ -49,24 +51,36 @@ bool drbd_fs_is_mounted(const struct drbd_device *d)
     return stat(at, &st) == 0 && st.st_dev == makedev(DRBD_MAJOR, d->minor);
 }
 
-bool drbd_fs_usage(const struct drbd_device *d, uint64_t *used_bytes, uint64_t *total_bytes)
+bool drbd_fs_usage(const struct drbd_device *d, struct drbd_fs_usage *out)
 {
     SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);
     struct statvfs fs;
 
     if (statvfs(at, &fs) < 0)
         return false;
-    *used_bytes = (fs.f_blocks - fs.f_bfree) * fs.f_frsize;
-    *total_bytes = *used_bytes + fs.f_bavail * fs.f_frsize;
+    out->used_bytes = (fs.f_blocks - fs.f_bfree) * fs.f_frsize;
+    out->total_bytes = out->used_bytes + fs.f_bavail * fs.f_frsize;
+    out->inodes_percent = (unsigned)((fs.f_files - fs.f_ffree) * 100 / SW_MAX(fs.f_files, 1u));
     return true;
 }
 
-bool drbd_fs_is_read_only(const struct drbd_device *d)
+static uint64_t count_errors(const struct drbd_device *d)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/sys/fs/ext4/drbd%u/errors_count", d->minor);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err ignored;
+
+    return sw_file_read(path, BLOCK_BYTES, &text, &ignored) == 0 ? sw_uint_or(sw_buf_str(&text), 0)
+                                                                 : 0;
+}
+
+/* After an error, recent kernels refuse writes without setting ST_RDONLY. */
+bool drbd_fs_has_error(const struct drbd_device *d, uint64_t errors)
 {
     SW_CLEANUP(sw_free_ptr) char *at = path_of(d, DRBD_MOUNT_POINT);
     struct statvfs fs;
 
-    return statvfs(at, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0;
+    return count_errors(d) > errors || (statvfs(at, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0);
 }
 
 /* ---- mounting ---- */
@@ -104,24 +118,37 @@ static uint64_t file_system_bytes(const struct drbd_device *d)
     return ((uint64_t)le32toh(super[0x150 / 4]) << 32 | le32toh(super[0x4 / 4])) * BLOCK_BYTES;
 }
 
-int drbd_fs_mount(const struct drbd_device *d, uint64_t *bytes, struct sw_err *err)
+static int check(const struct drbd_device *d, bool repair, struct sw_err *err)
 {
+    enum { CORRECTED = 3, UNCORRECTED = 4 }; /* e2fsck(8) */
     SW_CLEANUP(sw_free_ptr) char *device = device_path(d);
-    SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
-    const int corrected = 3; /* e2fsck(8) */
-    struct sw_err ignored;
+    int status = 0;
 
-    if (drbd_fs_unmount(d, err) < 0 ||
-        program_run(PROGRAM_ARGS("e2fsck", "-p", device), -1, PROGRAM_S, corrected, err) < 0 ||
-        mount_device(d, err) < 0)
+    if (program_run_status(PROGRAM_ARGS("e2fsck", repair ? "-fy" : "-p", device), -1, PROGRAM_S,
+                           CORRECTED, &status, err) == 0)
+        return 0;
+    if (status & UNCORRECTED)
+        err->code = SW_E_CORRUPT;
+    return err->code;
+}
+
+int drbd_fs_mount(const struct drbd_device *d, bool repair, struct drbd_fs_mounted *out,
+                  struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *files = path_of(d, DRBD_FILES);
+    struct sw_err ignored;
+    uint64_t errors;
+
+    if (drbd_fs_unmount(d, err) < 0 || check(d, repair, err) < 0 || mount_device(d, err) < 0)
         return err->code;
+    errors = count_errors(d);
     /* With a symbolic link, the other node could give a task any directory of this one. */
     if (run(PROGRAM_ARGS("test", "!", "-L", files, "-a", "-d", files), err) < 0) {
         (void)drbd_fs_unmount(d, &ignored);
         return sw_err_set(err, SW_E_CORRUPT, "the file system has no directory _data");
     }
     (void)remove_staging(d, &ignored); /* of an import that was interrupted */
-    *bytes = file_system_bytes(d);
+    *out = (struct drbd_fs_mounted){ file_system_bytes(d), errors };
     return 0;
 }
 

@@ -14,18 +14,31 @@
 #define DRBD_MOUNT_POINT "mnt"
 #define DRBD_FILES       DRBD_MOUNT_POINT "/_data"
 
-/** drbd_fs_is_mounted(), drbd_fs_is_read_only(), drbd_fs_usage() - these do no I/O, so the event loop
- * may call them. */
-bool drbd_fs_is_read_only(const struct drbd_device *d);
+struct drbd_fs_usage {
+    uint64_t used_bytes, total_bytes;
+    unsigned inodes_percent;
+};
+
+struct drbd_fs_mounted {
+    uint64_t bytes;  /* the size of the file system; 0 if unknown */
+    uint64_t errors; /* that its superblock has recorded so far */
+};
+
+/** drbd_fs_is_mounted(), drbd_fs_has_error(), drbd_fs_usage() - these do no I/O, so the event loop may
+ * call them. @errors: from drbd_fs_mount(). */
 bool drbd_fs_is_mounted(const struct drbd_device *d);
-bool drbd_fs_usage(const struct drbd_device *d, uint64_t *used_bytes, uint64_t *total_bytes);
+bool drbd_fs_has_error(const struct drbd_device *d, uint64_t errors);
+bool drbd_fs_usage(const struct drbd_device *d, struct drbd_fs_usage *out);
 
 /** drbd_fs_format() - create a file system of @bytes, with the files of the directory @from unless that
  * is NULL. It is synced and not mounted afterwards. */
 int drbd_fs_format(const struct drbd_device *d, uint64_t bytes, const char *from,
                    struct sw_err *err);
-/** drbd_fs_mount() - replay the journal and mount. @bytes: the size of the file system; 0 if unknown. */
-int drbd_fs_mount(const struct drbd_device *d, uint64_t *bytes, struct sw_err *err);
+/** drbd_fs_mount() - replay the journal, check the file system if it has had an error, and mount it.
+ * @repair: check all of it, and make also those corrections that can lose files. Without it, the need for
+ * one is SW_E_CORRUPT. */
+int drbd_fs_mount(const struct drbd_device *d, bool repair, struct drbd_fs_mounted *out,
+                  struct sw_err *err);
 /** drbd_fs_unmount() - does nothing if it is not mounted. */
 int drbd_fs_unmount(const struct drbd_device *d, struct sw_err *err);
 /** drbd_fs_grow() - grow the mounted file system to @bytes. */

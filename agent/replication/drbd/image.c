@@ -143,21 +143,50 @@ int drbd_loop_open(struct drbd_loop *loop, const char *dir, const char *name, st
     /* With buffered I/O, writing back one dirty page would create another, which can deadlock. */
     if (ioctl(loop->fd, LOOP_GET_STATUS64, &info) < 0 || !(info.lo_flags & LO_FLAGS_DIRECT_IO))
         return sw_err_set(err, SW_E_UNSUPPORTED, "'%s' does not support direct I/O", path);
+    /* A page that changes while it is written would differ between the copies. DRBD asks for stable pages,
+     * but since Linux 6.11 attaching replaces that setting by the disk's. */
+    (void)snprintf(attribute, sizeof(attribute), "/sys/block/loop%d/queue/stable_writes", number);
+    if (drbd_sysfs_write(attribute, "1", err) < 0)
+        return err->code;
     /* fstrim would give the reserved space away. DRBD inherits this limit. */
     (void)snprintf(attribute, sizeof(attribute), "/sys/block/loop%d/queue/discard_max_bytes",
                    number);
     return drbd_sysfs_write(attribute, "0", err);
 }
 
-int drbd_loops_grow(unsigned minor, struct sw_err *err)
+static int list_loops(unsigned minor, struct sw_strs *names, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/sys/block/drbd%u/slaves", minor);
     SW_CLEANUP(sw_close_ptr) int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
-    const int r = dir < 0 ? -errno : sw_dir_names(dir, &names);
+    const int r = dir < 0 ? -errno : sw_dir_names(dir, names);
 
-    if (r < 0 && r != -ENOENT)
-        return sw_err_errno(err, -r, "read '%s'", path);
+    return r < 0 && r != -ENOENT ? sw_err_errno(err, -r, "read '%s'", path) : 0;
+}
+
+bool drbd_loops_are_busy(unsigned minor)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    struct sw_err ignored;
+
+    (void)list_loops(minor, &names, &ignored);
+    for (size_t i = 0; i < names.n; i++) {
+        SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/sys/block/%s/inflight", names.v[i]);
+        SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+        /* The numbers of reads and of writes. */
+        if (sw_file_read(path, BLOCK_BYTES, &text, &ignored) == 0 &&
+            strpbrk(sw_buf_str(&text), "123456789") != NULL)
+            return true;
+    }
+    return false;
+}
+
+int drbd_loops_grow(unsigned minor, struct sw_err *err)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+
+    if (list_loops(minor, &names, err) < 0)
+        return err->code;
     for (size_t i = 0; i < names.n; i++) {
         SW_CLEANUP(sw_free_ptr) char *device = sw_asprintf("/dev/%s", names.v[i]);
         SW_CLEANUP(sw_close_ptr) int fd = open(device, O_RDONLY | O_CLOEXEC);

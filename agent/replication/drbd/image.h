@@ -36,6 +36,9 @@ void drbd_loop_close(struct drbd_loop *loop); /* also after a failure */
  * their files. Return: 0; -errno. */
 int drbd_loops_grow(unsigned minor, struct sw_err *err);
 
+/** drbd_loops_are_busy() - whether one of those has a request in progress. It does not block. */
+bool drbd_loops_are_busy(unsigned minor);
+
 /** drbd_sysfs_write() - write @value to an attribute. Return: 0; -errno. */
 int drbd_sysfs_write(const char *path, const char *value, struct sw_err *err);
 

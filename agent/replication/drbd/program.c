@@ -86,6 +86,14 @@ static const char *end_as_one_line(int output, char text[OUTPUT_BYTES])
 int program_run(const char *const *args, int input, unsigned timeout_s, int max_ok,
                 struct sw_err *err)
 {
+    int ignored;
+
+    return program_run_status(args, input, timeout_s, max_ok, &ignored, err);
+}
+
+int program_run_status(const char *const *args, int input, unsigned timeout_s, int max_ok,
+                       int *exit_status, struct sw_err *err)
+{
     SW_CLEANUP(sw_close_ptr) int output = memfd_create("output", MFD_CLOEXEC);
     char path[PATH_BYTES], text[OUTPUT_BYTES];
     int status = 0;
@@ -106,6 +114,8 @@ int program_run(const char *const *args, int input, unsigned timeout_s, int max_
      * not do so after a later one. */
     if (TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0)
         return sw_err_errno(err, errno, "wait for %s", args[0]);
+    if (WIFEXITED(status))
+        *exit_status = WEXITSTATUS(status);
     if (WIFEXITED(status) && WEXITSTATUS(status) <= max_ok)
         return 0;
     if (!in_time)

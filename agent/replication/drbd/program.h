@@ -24,5 +24,8 @@ bool program_exists(const char *name);
  */
 int program_run(const char *const *args, int input, unsigned timeout_s, int max_ok,
                 struct sw_err *err);
+/** program_run_status() - the same, and set @exit_status if the program has exited, also with an error. */
+int program_run_status(const char *const *args, int input, unsigned timeout_s, int max_ok,
+                       int *exit_status, struct sw_err *err);
 
 #endif

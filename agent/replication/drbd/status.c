@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * status.c - a device has these lines, of which the last exists only during a resynchronization:
+ * status.c - a device has these lines, of which the last exists only during a resynchronization or,
+ * with "verified:", a comparison:
  *
  *   1000: cs:SyncSource ro:Primary/Secondary ds:UpToDate/Inconsistent C r-----
  *       ns:2048 nr:0 dw:0 dr:2048 al:0 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:63488
@@ -14,7 +15,7 @@
 #include "common/io/file.h"
 
 #define TEXT_MAX_BYTES ((size_t)4 << 20)
-#define LINE_BYTES     160
+#define LINE_BYTES     200
 
 int drbd_status_read(struct sw_buf *text, struct sw_err *err)
 {
@@ -78,27 +79,52 @@ static bool parse_device(const char *line, struct drbd_status *out)
     out->link = link_of(link);
     out->primary = strcmp(role, "Primary") == 0;
     out->suspended = io == 's';
+    out->syncing = strncmp(link, "Sync", strlen("Sync")) == 0;
+    out->verifying = strncmp(link, "Verify", strlen("Verify")) == 0;
     return true;
+}
+
+static uint64_t number_after(const char *line, const char *key)
+{
+    const char *at = strstr(line, key);
+
+    return at != NULL ? SW_MIN(sw_uint_or(at + strlen(key), 0), (uint64_t)1 << 48) : 0;
+}
+
+static void parse_details(const char *line, struct drbd_status *out)
+{
+    if (strstr(line, " ns:") != NULL) {
+        out->network_kib =
+            (number_after(line, " ns:") + number_after(line, " nr:")) % DRBD_COUNTER_KIB;
+        out->written_kib = number_after(line, " dw:");
+        out->read_kib = number_after(line, " dr:");
+        out->uses_disk = number_after(line, " lo:") != 0;
+        out->left_kib = out->marked_kib = number_after(line, " oos:");
+    } else if (strstr(line, "sync'ed:") != NULL) {
+        out->synced_percent = (unsigned)SW_MIN(number_after(line, "sync'ed:"), 100u);
+    } else if (strstr(line, "verified:") != NULL) {
+        out->synced_percent = (unsigned)SW_MIN(number_after(line, "verified:"), 100u);
+        out->left_unit_kib = strstr(line, ")M") != NULL ? 1024 : 1;
+        out->left_kib = number_after(line, "(") * out->left_unit_kib;
+    }
 }
 
 bool drbd_status_next(const char **text, struct drbd_status *out)
 {
-    static const char progress[] = "sync'ed:";
     bool found = false;
 
     while (**text != '\0') {
         const size_t n = strcspn(*text, "\n");
         char line[LINE_BYTES] = "";
         struct drbd_status next;
-        const char *at;
 
         memcpy(line, *text, SW_MIN(n, sizeof(line) - 1));
         if (!found)
             found = parse_device(line, out);
         else if (parse_device(line, &next))
             break;
-        else if ((at = strstr(line, progress)) != NULL)
-            out->synced_percent = (unsigned)SW_MIN(sw_uint_or(at + strlen(progress), 0), 100u);
+        else
+            parse_details(line, out);
         *text += n + ((*text)[n] == '\n');
     }
     return found;

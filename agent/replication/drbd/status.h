@@ -7,6 +7,8 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
+#define DRBD_COUNTER_KIB ((uint64_t)1 << 31)
+
 struct drbd_status {
     unsigned minor;
     bool exists;
@@ -16,7 +18,17 @@ struct drbd_status {
     enum replica_link link;
     enum replica_disk disk;
     enum replica_disk peer_disk;
-    unsigned synced_percent; /* of the resynchronization in progress */
+    bool syncing;
+    bool verifying;
+    unsigned synced_percent; /* of either */
+    uint64_t left_kib;       /* that either has yet to read */
+    uint64_t left_unit_kib;  /* how exact that is */
+    uint64_t marked_kib;     /* in the bitmap */
+    bool uses_disk;          /* a request has yet to be completed by the local disk */
+    /* These wrap around at DRBD_COUNTER_KIB. */
+    uint64_t network_kib; /* sent and received since the last "drbdsetup connect" */
+    uint64_t written_kib;
+    uint64_t read_kib;
 };
 
 /** drbd_status_read() - append /proc/drbd to @text; nothing if the module is not loaded. It does not

@@ -2,6 +2,8 @@
  * protocol.c - one function for each state. Each returns true if it has changed the configuration. */
 #include "manager/volume/replicated/protocol.h"
 
+#include <assert.h>
+
 #include "proto/replica_config.h"
 
 /* A diverged copy may have the same epoch by coincidence. */
@@ -24,27 +26,76 @@ Swarm__V1__ReplicaReport__Status replica_status(const Swarm__V1__ReplicaConfig *
     return has_stored(c, report) ? report->status : REPLICA_STATUS(WORKING);
 }
 
+bool replica_can_compare(const struct replica_input *in)
+{
+    return in->primary != NULL && in->primary->proves && in->standby != NULL && in->standby->proves;
+}
+
+bool replica_is_compared(const Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaReport *primary)
+{
+    const uint64_t verify = replica_in_effect(c).verify;
+
+    return verify != 0 && replica_status(c, primary) == REPLICA_STATUS(READY) &&
+           primary->verified == verify;
+}
+
 static bool enter(Swarm__V1__ReplicaConfig *c, Swarm__V1__ReplicaConfig__State state)
 {
     c->epoch++;
     c->state = state;
     c->disconnect = false;
     c->accept_outdated = false;
-    if (state == REPLICA_STATE(CREATING) || state == REPLICA_STATE(SYNCING))
+    c->compare = c->keep_image = false;
+    c->basis = 0;
+    if (state == REPLICA_STATE(CREATING) || state == REPLICA_STATE(SYNCING)) {
         c->pairing = c->epoch;
+        c->proven = true;
+        c->doubted = false;
+        c->keep = 0;
+    }
+    if (state == REPLICA_STATE(PROTECTED)) {
+        c->min_paired = c->pairing;
+        c->min_closed = 0;
+    } else if (state != REPLICA_STATE(SWITCHING)) {
+        c->verify = 0;
+    }
     c->recreate = state == REPLICA_STATE(CREATING) ? c->epoch : 0;
     if (state == REPLICA_STATE(PENDING))
         c->primary = c->standby = 0;
     return true;
 }
 
-static bool swap_roles(Swarm__V1__ReplicaConfig *c, Swarm__V1__ReplicaConfig__State state)
+static void swap_roles(Swarm__V1__ReplicaConfig *c)
 {
     uint64_t former = c->primary;
 
     c->primary = c->standby;
     c->standby = former;
-    return enter(c, state);
+}
+
+/* Rule 15: the copy of @report, which is the primary's by now, must stay as new as it has reported. */
+static bool continue_alone(Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaReport *report)
+{
+    c->min_closed = report->closed;
+    if (!report->proves)
+        c->min_paired = 0;
+    return enter(c, REPLICA_STATE(SINGLE));
+}
+
+static bool fail_over(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
+{
+    assert(!c->doubted); /* rule 17 */
+    swap_roles(c);
+    return continue_alone(c, in->standby);
+}
+
+/* Rule 14: a copy that closes its pairing in this state proves nothing by that. */
+static bool recover(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
+{
+    (void)enter(c, REPLICA_STATE(RECOVERING));
+    c->proven = false;
+    c->compare = replica_can_compare(in);
+    return true;
 }
 
 static bool disconnect(Swarm__V1__ReplicaConfig *c)
@@ -76,8 +127,18 @@ static bool creating(Swarm__V1__ReplicaConfig *c, const struct replica_input *in
     return false;
 }
 
+/* Rule 14: the primary's bitmap lists all that the standby lacks. */
+static bool may_sync_partly(const Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
+{
+    return c->proven && !c->accept_outdated && !in->recreate_standby &&
+           in->standby->closed == c->pairing;
+}
+
 static bool single(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
+    /* A pairing has an epoch of its own, so none has closed the one before `recreate`. */
+    const uint64_t basis = c->recreate != 0 ? c->recreate - 1 : c->pairing;
+
     /* Until the primary has mounted its copy, the other one may be all that is left. */
     if (in->primary_down || replica_status(c, in->primary) != REPLICA_STATUS(READY))
         return false;
@@ -86,16 +147,21 @@ static bool single(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
         (void)enter(c, REPLICA_STATE(SINGLE));
         /* Rule 13: this node may have an old copy, for which the primary has no bitmap. */
         c->accept_outdated = true;
+        c->keep = 0;
         return true;
     }
     if (in->standby_down || !in->may_pair ||
         replica_status(c, in->standby) != REPLICA_STATUS(READY))
         return false;
-    if ((in->recreate_standby || c->accept_outdated) && c->recreate == 0) { /* rule 13 */
+    if (c->recreate == 0 && !may_sync_partly(c, in)) {
         c->recreate = ++c->epoch;
+        c->keep_image = replica_can_compare(in) && !in->recreate_standby;
         return true;
     }
-    return enter(c, REPLICA_STATE(SYNCING));
+    (void)enter(c, REPLICA_STATE(SYNCING));
+    c->basis = basis;
+    c->compare = replica_can_compare(in);
+    return true;
 }
 
 static bool syncing(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
@@ -105,14 +171,51 @@ static bool syncing(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
     if (status == REPLICA_STATUS(READY))
         return enter(c, REPLICA_STATE(PROTECTED));
     if (status == REPLICA_STATUS(CURRENT))
-        return enter(c, REPLICA_STATE(SINGLE));
+        return continue_alone(c, in->primary);
     /* Rule 8: the resynchronization may have ended, and the primary's disk may have failed then. */
     if (status == REPLICA_STATUS(DETACHED))
-        return enter(c, REPLICA_STATE(RECOVERING));
+        return recover(c, in);
     if (in->standby_down || in->timed_out || in->wanted_standby != c->standby ||
         replica_status(c, in->standby) == REPLICA_STATUS(DETACHED))
         return disconnect(c);
     return false;
+}
+
+/* Rule 17. Both copies are READY. The resynchronization after a disconnect copies the marked blocks. */
+static bool compare_copies(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
+{
+    if (c->verify == 0) {
+        if (!replica_can_compare(in) || (c->proven && !in->wants_verify))
+            return false;
+        c->verify = ++c->epoch;
+        c->doubted = !c->proven;
+        return true;
+    }
+    if (!replica_can_compare(in) && c->keep == 0) { /* a node was downgraded */
+        c->verify = 0;
+        c->doubted = false;
+        c->epoch++;
+        return true;
+    }
+    if (in->primary->marked_blocks != 0 && c->keep == 0) {
+        c->keep = ++c->epoch;
+        c->doubted = true;
+        return true;
+    }
+    if (!replica_is_compared(c, in->primary) || (c->keep != 0 && !in->may_repair))
+        return false;
+    c->proven = true;
+    c->verify = 0;
+    if (c->keep == 0) {
+        c->doubted = false;
+        c->epoch++;
+        return true;
+    }
+    if (in->only_written) {
+        c->keep = 0;
+        c->doubted = false;
+    }
+    return disconnect(c);
 }
 
 static bool protected_pair(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
@@ -124,36 +227,62 @@ static bool protected_pair(Swarm__V1__ReplicaConfig *c, const struct replica_inp
                  !in->primary_down && !in->standby_down;
 
     if (primary == REPLICA_STATUS(CURRENT) && !in->primary_down)
-        return enter(c, REPLICA_STATE(SINGLE));
-    if (standby == REPLICA_STATUS(CURRENT) && !in->standby_down && (primary_lost || in->timed_out))
-        return swap_roles(c, REPLICA_STATE(SINGLE));
-    if (primary == REPLICA_STATUS(DETACHED) && standby == REPLICA_STATUS(DETACHED))
-        return enter(c, REPLICA_STATE(RECOVERING));
+        return continue_alone(c, in->primary);
+    if (standby == REPLICA_STATUS(CURRENT) && !c->doubted && !in->standby_down &&
+        (primary_lost || in->timed_out))
+        return fail_over(c, in);
+    if (primary == REPLICA_STATUS(DETACHED) &&
+        (standby == REPLICA_STATUS(DETACHED) || (standby == REPLICA_STATUS(CURRENT) && c->doubted)))
+        return recover(c, in);
     /* A standby that is down is no reason: its kernel may still be replicating. */
     if (primary_lost ? !in->standby_down : in->wanted_standby != c->standby)
         return disconnect(c);
     if (c->disconnect)
         return false;
     if (c->state == REPLICA_STATE(PROTECTED))
-        return ready && in->wants_switch && enter(c, REPLICA_STATE(SWITCHING));
-    if (!in->wants_switch)
+        return ready && (compare_copies(c, in) ||
+                         (in->wants_switch && !c->doubted && enter(c, REPLICA_STATE(SWITCHING))));
+    if (!in->wants_switch || c->doubted || (ready && in->primary->marked_blocks != 0))
         return enter(c, REPLICA_STATE(PROTECTED));
-    return ready && swap_roles(c, REPLICA_STATE(PROTECTED));
+    if (!ready)
+        return false;
+    swap_roles(c);
+    return enter(c, REPLICA_STATE(PROTECTED));
+}
+
+/* Rule 16, for two EXAMINED copies. */
+static bool standby_is_newer(const Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
+{
+    const Swarm__V1__ReplicaReport *primary = in->primary;
+    const Swarm__V1__ReplicaReport *standby = in->standby;
+
+    if (primary->paired != c->pairing)
+        return true;
+    if (standby->generation != primary->generation)
+        return standby->parent == primary->generation;
+    return !c->doubted && standby->position_kib > primary->position_kib;
 }
 
 static bool recovering(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
-    if (replica_status(c, in->primary) == REPLICA_STATUS(CURRENT) ||
-        replica_status(c, in->standby) == REPLICA_STATUS(STALE))
+    Swarm__V1__ReplicaReport__Status primary = replica_status(c, in->primary);
+    Swarm__V1__ReplicaReport__Status standby = replica_status(c, in->standby);
+    bool examined = primary == REPLICA_STATUS(EXAMINED) && standby == REPLICA_STATUS(EXAMINED);
+
+    if (primary == REPLICA_STATUS(CURRENT) || (examined && !standby_is_newer(c, in)))
+        return continue_alone(c, in->primary);
+    if (standby == REPLICA_STATUS(STALE))
         return enter(c, REPLICA_STATE(SINGLE));
-    if (replica_status(c, in->standby) == REPLICA_STATUS(CURRENT))
-        return swap_roles(c, REPLICA_STATE(SINGLE));
+    if (!c->doubted &&
+        (standby == REPLICA_STATUS(CURRENT) || examined ||
+         (standby == REPLICA_STATUS(EXAMINED) && primary == REPLICA_STATUS(SET_BACK))))
+        return fail_over(c, in);
     /* A node connects once in each epoch. */
     return in->timed_out && !in->primary_down && !in->standby_down &&
-           enter(c, REPLICA_STATE(RECOVERING));
+           !(c->compare && replica_can_compare(in)) && recover(c, in);
 }
 
-bool replica_advance(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
+static bool make_transition(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
     static bool (*const states[])(Swarm__V1__ReplicaConfig *, const struct replica_input *) = {
         [REPLICA_STATE(PENDING)] = pending,
@@ -171,6 +300,30 @@ bool replica_advance(Swarm__V1__ReplicaConfig *c, const struct replica_input *in
         return true;
     }
     return c->state < REPLICA_STATE(REMOVING) && states[c->state](c, in);
+}
+
+bool replica_advance(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
+{
+    Swarm__V1__ReplicaConfig next = replica_in_effect(c);
+
+    if (!make_transition(&next, in))
+        return false;
+    assert(next.epoch > c->epoch); /* rule 1 */
+    next.proof_epoch = next.epoch;
+    *c = next;
+    return true;
+}
+
+static void add_epochs(Swarm__V1__ReplicaConfig *c, uint64_t n)
+{
+    *c = replica_in_effect(c);
+    c->epoch += n;
+    c->proof_epoch = c->epoch;
+}
+
+void replica_next_epoch(Swarm__V1__ReplicaConfig *c)
+{
+    add_epochs(c, 1);
 }
 
 /* ---- after a restore (rule 9) ---------------------------------------------------------------- */
@@ -197,7 +350,7 @@ static bool has_copy(const Swarm__V1__ReplicaReport *report)
 /* Rule 11: in these states, the next restore may hear only from the primary. */
 static void skip_epochs(Swarm__V1__ReplicaConfig *c)
 {
-    c->epoch += REPLICA_EPOCH_GAP;
+    add_epochs(c, REPLICA_EPOCH_GAP);
     c->hold_standby = c->state == REPLICA_STATE(SINGLE) || c->state == REPLICA_STATE(SYNCING);
 }
 
@@ -220,6 +373,7 @@ void replica_force(Swarm__V1__ReplicaConfig *c, uint64_t node)
     if (node != c->primary)
         c->standby = c->primary;
     c->primary = node;
+    *c = replica_without_proofs(c);
     (void)enter(c, REPLICA_STATE(SINGLE));
     skip_epochs(c);
     c->accept_outdated = true;

@@ -28,6 +28,9 @@ struct replica_input {
     bool may_pair;           /* the delay after a failed resynchronization is over */
     bool recreate_standby;   /* SINGLE: give up the standby's files */
     bool wants_switch;
+    bool wants_verify;
+    bool may_repair;   /* overwrite the blocks that a comparison has marked */
+    bool only_written; /* and do not keep them, because they were only being written */
 };
 
 /** replica_status() - the status in @report (may be NULL) if it is of the epoch of @c, else WORKING. */
@@ -37,8 +40,18 @@ Swarm__V1__ReplicaReport__Status replica_status(const Swarm__V1__ReplicaConfig *
 /** replica_is_diverged() - true if the copy in @report (may be NULL) refuses @c because of rule 12. */
 bool replica_is_diverged(const Swarm__V1__ReplicaConfig *c, const Swarm__V1__ReplicaReport *report);
 
+/** replica_can_compare() - true if both nodes of @in have reported, and know proofs and comparisons. */
+bool replica_can_compare(const struct replica_input *in);
+/** replica_is_compared() - true if the comparison that @c orders has ended according to @primary, which
+ * may be NULL. */
+bool replica_is_compared(const Swarm__V1__ReplicaConfig *c,
+                         const Swarm__V1__ReplicaReport *primary);
+
 /** replica_advance() - make at most one transition. Return: true if @c has changed. */
 bool replica_advance(Swarm__V1__ReplicaConfig *c, const struct replica_input *in);
+
+/** replica_next_epoch() - give @c a new epoch, after the key of a node was replaced. */
+void replica_next_epoch(Swarm__V1__ReplicaConfig *c);
 
 /** replica_catch_up() - after a restore: replace @c by the configuration in @report, which may be from
  * any node, if that is newer. Return: true if @c has changed. */

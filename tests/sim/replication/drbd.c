@@ -1,19 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/replication/drbd.h"
 
+#include "proto/replica_config.h"
+
 #define BIT(n) ((uint8_t)(1u << (n)))
 #define ALL    (BIT(DRBD_NODES) - 1)
 
-struct packed_config config_pack(const Swarm__V1__ReplicaConfig *c)
+struct packed_config config_pack(const Swarm__V1__ReplicaConfig *config)
 {
-    return (struct packed_config){ (uint32_t)c->epoch,
-                                   (uint32_t)c->pairing,
-                                   (uint32_t)c->recreate,
-                                   (uint8_t)c->state,
-                                   (uint8_t)c->primary,
-                                   (uint8_t)c->standby,
-                                   (uint8_t)(c->disconnect | c->accept_outdated << 1 |
-                                             c->hold_standby << 2) };
+    const Swarm__V1__ReplicaConfig c = replica_in_effect(config);
+
+    return (struct packed_config){
+        .epoch = (uint32_t)c.epoch,
+        .pairing = (uint32_t)c.pairing,
+        .recreate = (uint32_t)c.recreate,
+        .min_paired = (uint32_t)c.min_paired,
+        .min_closed = (uint32_t)c.min_closed,
+        .basis = (uint32_t)c.basis,
+        .verify = (uint32_t)c.verify,
+        .keep = (uint32_t)c.keep,
+        .state = (uint8_t)c.state,
+        .primary = (uint8_t)c.primary,
+        .standby = (uint8_t)c.standby,
+        .flags = (uint8_t)(c.disconnect | c.accept_outdated << 1 | c.hold_standby << 2 |
+                           c.proven << 3 | c.doubted << 4 | c.compare << 5 | c.keep_image << 6),
+    };
 }
 
 Swarm__V1__ReplicaConfig config_unpack(const struct packed_config *p)
@@ -28,7 +39,17 @@ Swarm__V1__ReplicaConfig config_unpack(const struct packed_config *p)
     c.standby = p->standby;
     c.disconnect = p->flags & 1;
     c.accept_outdated = p->flags >> 1 & 1;
-    c.hold_standby = p->flags >> 2;
+    c.hold_standby = p->flags >> 2 & 1;
+    c.proof_epoch = c.epoch;
+    c.proven = p->flags >> 3 & 1;
+    c.doubted = p->flags >> 4 & 1;
+    c.compare = p->flags >> 5 & 1;
+    c.keep_image = p->flags >> 6 & 1;
+    c.min_paired = p->min_paired;
+    c.min_closed = p->min_closed;
+    c.basis = p->basis;
+    c.verify = p->verify;
+    c.keep = p->keep;
     return c;
 }
 
@@ -41,6 +62,10 @@ struct replica_facts drbd_facts(const struct drbd *d, int n)
         .accepted = f->accepted.epoch,
         .created = f->created,
         .paired = f->paired,
+        .closed = f->closed,
+        .kept = f->kept,
+        .verify = k->verify,
+        .examined = k->examined,
         .formatted = f->formatted,
         .connection = k->connection,
         .sealed = k->sealed,
@@ -54,6 +79,22 @@ struct replica_facts drbd_facts(const struct drbd *d, int n)
         .mounted = k->mounted,
         .in_use = k->in_use,
     };
+}
+
+void drbd_report(const struct drbd *d, int n, Swarm__V1__ReplicaReport *r)
+{
+    r->proves = true;
+    r->paired = d->files[n].paired;
+    r->closed = d->files[n].closed;
+    if (r->status == SWARM__V1__REPLICA_REPORT__STATUS__READY)
+        r->verified = d->kernel[n].verify;
+    if (r->status != SWARM__V1__REPLICA_REPORT__STATUS__EXAMINED)
+        return;
+    r->parent = d->files[n].ahead_of &
+                        BIT(d->files[n].accepted.primary + d->files[n].accepted.standby - n - 2)
+                    ? 1
+                    : 0;
+    r->generation = r->parent != 0 ? 2 + (uint64_t)n : 1;
 }
 
 static bool is_connected(const struct drbd_kernel *k)
@@ -263,6 +304,7 @@ void drbd_run(struct drbd *d, int n, const struct replica_decision *step,
         f->node = (uint8_t)order->node;
         break;
     case REPLICA_CREATE:
+        *f = (struct drbd_files){ .accepted = f->accepted, .node = f->node, .kept = f->kept };
         f->created = f->accepted.epoch;
         f->disk = REPLICA_DISK_INCONSISTENT;
         f->size_mib = (uint16_t)(order->size_bytes >> 20);
@@ -283,6 +325,7 @@ void drbd_run(struct drbd *d, int n, const struct replica_decision *step,
         f->paired = (uint32_t)step->paired;
         k->connection = (uint32_t)step->connection;
         k->sealed = false;
+        k->verify = 0;
         k->discard = step->discard;
         k->peer = (uint8_t)peer;
         k->link = REPLICA_CONNECTING;
@@ -298,6 +341,25 @@ void drbd_run(struct drbd *d, int n, const struct replica_decision *step,
         break;
     case REPLICA_DISCONNECT:
         end_connection(d, n, REPLICA_STANDALONE);
+        break;
+    case REPLICA_EXAMINE:
+        k->examined = f->accepted.epoch;
+        f->closed = f->paired;
+        break;
+    case REPLICA_CLOSE:
+        f->closed = f->paired;
+        break;
+    case REPLICA_VERIFY:
+        k->verify = is_connected(k) ? f->accepted.verify : 0;
+        break;
+    case REPLICA_STOP_VERIFY:
+        k->verify = 0;
+        break;
+    case REPLICA_KEEP:
+        f->kept = f->accepted.keep;
+        break;
+    case REPLICA_DISCARD:
+        f->kept = 0;
         break;
     case REPLICA_RESUME:
         k->suspended = false;

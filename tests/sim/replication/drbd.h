@@ -10,12 +10,13 @@
 
 struct packed_config { /* a ReplicaConfig */
     uint32_t epoch, pairing, recreate;
+    uint32_t min_paired, min_closed, basis, verify, keep;
     uint8_t state, primary, standby, flags;
 };
 
 struct drbd_files { /* what survives a power failure */
     struct packed_config accepted;
-    uint32_t created, paired;
+    uint32_t created, paired, closed, kept;
     uint16_t size_mib; /* 0: there is no image */
     uint8_t node;      /* ReplicaOrder.node of @accepted */
     uint8_t disk;      /* enum replica_disk, after the next attach */
@@ -27,7 +28,8 @@ struct drbd_files { /* what survives a power failure */
 
 struct drbd_kernel {
     uint32_t connection; /* also stands for the shared secret */
-    uint8_t peer;        /* an index */
+    uint32_t verify, examined;
+    uint8_t peer; /* an index */
     uint8_t link, disk, peer_disk;
     bool up, primary, suspended, sealed, discard, mounted, in_use;
     bool broken; /* the connection has failed, and this side has not noticed yet */
@@ -44,6 +46,8 @@ Swarm__V1__ReplicaConfig config_unpack(const struct packed_config *p);
 
 /** drbd_facts() - what the node with the index @n observes. */
 struct replica_facts drbd_facts(const struct drbd *d, int n);
+/** drbd_report() - set the fields of @r that describe the copy of @n. Its status must be set. */
+void drbd_report(const struct drbd *d, int n, Swarm__V1__ReplicaReport *r);
 /** drbd_run() - carry out @step for @order (NULL: none), whose other node has the index @peer. A step
  * that DRBD would refuse, or that would block, changes nothing. */
 void drbd_run(struct drbd *d, int n, const struct replica_decision *step,

@@ -92,7 +92,8 @@ static bool is_member(const struct packed_config *c, int n)
 
 static bool is_protected(const struct state *s)
 {
-    return !s->unconfirmed && s->config.state == REPLICA_STATE(PROTECTED) && s->config.flags == 0;
+    return !s->unconfirmed && s->config.state == REPLICA_STATE(PROTECTED) &&
+           (s->config.flags & 0x1f) == 8;
 }
 
 static bool receive_order(struct state *s, int n)
@@ -118,13 +119,20 @@ static bool receive_order(struct state *s, int n)
 static bool send_report(struct state *s, int n)
 {
     struct agent *a = &s->agents[n];
+    Swarm__V1__ReplicaReport r = { .status = decide(s, n).status };
 
     if (s->unconfirmed ? !a->has_session : !is_member(&s->config, n))
         return false;
     a->has_reported = true;
     a->reported = s->drbd.files[n].accepted;
     a->reported_image = s->drbd.files[n].size_mib != 0;
-    a->status = (uint8_t)decide(s, n).status;
+    drbd_report(&s->drbd, n, &r);
+    a->status = (uint8_t)r.status;
+    a->reported_paired = (uint32_t)r.paired;
+    a->reported_closed = (uint32_t)r.closed;
+    a->reported_verified = (uint32_t)r.verified;
+    a->reported_generation = (uint16_t)r.generation;
+    a->reported_parent = (uint16_t)r.parent;
     return true;
 }
 
@@ -190,7 +198,13 @@ static const Swarm__V1__ReplicaReport *report_of(const struct state *s, uint64_t
     r->accepted = config_unpack(&a->reported);
     r->report = (Swarm__V1__ReplicaReport){ .accepted = &r->accepted,
                                             .status = a->status,
-                                            .image_bytes = a->reported_image };
+                                            .image_bytes = a->reported_image,
+                                            .proves = true,
+                                            .paired = a->reported_paired,
+                                            .closed = a->reported_closed,
+                                            .verified = a->reported_verified,
+                                            .generation = a->reported_generation,
+                                            .parent = a->reported_parent };
     return &r->report;
 }
 
@@ -281,6 +295,8 @@ static void forget_report(struct agent *a)
     a->reported = (struct packed_config){ 0 };
     a->has_reported = a->reported_image = false;
     a->status = 0;
+    a->reported_paired = a->reported_closed = a->reported_verified = 0;
+    a->reported_generation = a->reported_parent = 0;
 }
 
 static bool restore(struct state *s, int unused)
@@ -349,13 +365,18 @@ static size_t add_epochs(uint32_t **all, size_t n, struct packed_config *c)
     all[n++] = &c->epoch;
     all[n++] = &c->pairing;
     all[n++] = &c->recreate;
+    all[n++] = &c->min_paired;
+    all[n++] = &c->min_closed;
+    all[n++] = &c->basis;
+    all[n++] = &c->verify;
+    all[n++] = &c->keep;
     return n;
 }
 
 /* Epochs are only compared, so each is replaced by its rank. That makes the number of states finite. */
 static void renumber_epochs(struct state *s)
 {
-    uint32_t *all[6 + 14 * DRBD_NODES];
+    uint32_t *all[16 + 36 * DRBD_NODES];
     size_t n = add_epochs(all, add_epochs(all, 0, &s->config), &s->backup);
     uint8_t rank[64] = { 1 };
 
@@ -366,6 +387,13 @@ static void renumber_epochs(struct state *s)
         all[n++] = &s->drbd.files[i].created;
         all[n++] = &s->drbd.files[i].paired;
         all[n++] = &s->drbd.kernel[i].connection;
+        all[n++] = &s->drbd.files[i].closed;
+        all[n++] = &s->drbd.files[i].kept;
+        all[n++] = &s->drbd.kernel[i].verify;
+        all[n++] = &s->drbd.kernel[i].examined;
+        all[n++] = &s->agents[i].reported_paired;
+        all[n++] = &s->agents[i].reported_closed;
+        all[n++] = &s->agents[i].reported_verified;
         all[n++] = &s->agents[i].paired;
         all[n++] = &s->agents[i].connection;
     }

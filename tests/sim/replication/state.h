@@ -10,6 +10,8 @@ struct agent {
     struct packed_config reported; /* the last report that has reached the leader */
     uint32_t paired,
         connection; /* with @step, @force and @discard: a decision that has yet to be run */
+    uint32_t reported_paired, reported_closed, reported_verified;
+    uint16_t reported_generation, reported_parent;
     uint8_t step;
     bool force, discard;
     uint8_t order_kind;

@@ -309,6 +309,8 @@ static void send_reports(struct world *w, int n)
         r.accepted = &accepted;
         r.node = v->drbd.files[n].node;
         r.status = decide(w, n, v).status;
+        drbd_report(&v->drbd, n, &r);
+        r.move_checked = order_of(w, n, v) != NULL && order_of(w, n, v)->moving;
         r.image_bytes = f.image_bytes;
         r.connected = f.link == REPLICA_CONNECTED;
         r.inconsistent = f.disk == REPLICA_DISK_INCONSISTENT;

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/replication/decision/pace.h"
+
+#include "common/base/macro.h"
+
+/* From half of what is left, one doubling reaches it and the next exceeds it. The path is then saturated
+ * in two intervals of 14. */
+#define HOLD_INTERVALS 12
+
+void pace_update(struct pace *p, uint64_t achieved_kib, bool written)
+{
+    uint64_t rate = p->rate_kib;
+
+    if (achieved_kib < rate * 3 / 4) {
+        /* A single interval without progress says little about the path. */
+        rate = SW_MAX(written ? achieved_kib / 2 : achieved_kib, rate / 4);
+        p->hold = written ? HOLD_INTERVALS : 0;
+    } else if (written && p->hold > 0) {
+        p->hold--;
+    } else {
+        rate *= 2;
+        p->hold = 0;
+    }
+    p->rate_kib = (uint32_t)SW_MAX(SW_MIN(rate, (uint64_t)PACE_MAX_KIB), (uint64_t)PACE_MIN_KIB);
+}
