@@ -34,6 +34,30 @@ static void add_conflict(struct resource_search *s, const char *name,
     resource_problem_add(s, "conflict", name, state_ms(record->diverged_ns), text);
 }
 
+static void add_with_advice(struct resource_search *s, const char *kind,
+                            const Swarm__V1__Resource *r, int64_t since_ms, const char *what)
+{
+    const char *advice = replicated_volume_of(s->view, r)->next_step;
+    SW_CLEANUP(sw_free_ptr)
+    char *text = sw_asprintf("%s%s%s", what, advice[0] != '\0' ? "; " : "", advice);
+
+    resource_problem_add(s, kind, r->name, since_ms, text);
+}
+
+static void add_difference(struct resource_search *s, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(s->view, r);
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    if (record->differing_blocks == 0)
+        return;
+    text =
+        sw_asprintf("%llu blocks of 4 KiB differed; the primary's replace the standby's, which are "
+                    "kept until \"swarm volume verify --discard %s\"",
+                    (unsigned long long)record->differing_blocks, r->name);
+    resource_problem_add(s, "differed", r->name, state_ms(record->differing_ns), text);
+}
+
 void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
 {
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(s->view, r);
@@ -45,12 +69,15 @@ void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
     if (stopped_ms != 0 &&
         resource_problem_is_due(s, stopped_ms +
                                        (is_planned(stopped) ? WAITS_PLANNED_MS : FAILOVER_MS)))
-        resource_problem_add(s, "unavailable", r->name, stopped_ms, stopped);
+        add_with_advice(s, "unavailable", r, stopped_ms, stopped);
     if (degraded_ms != 0 && resource_problem_is_due(s, degraded_ms + FAILOVER_MS))
         resource_problem_add(s, "degraded", r->name, degraded_ms, record->degraded);
     if (blocked_ms != 0 && resource_problem_is_due(s, blocked_ms + FAILOVER_MS))
         resource_problem_add(s, "unmoved", r->name, blocked_ms, record->move_error);
     add_conflict(s, r->name, record);
+    add_difference(s, r);
+    if (record->incident_ns != 0)
+        resource_problem_add(s, "faulty", r->name, state_ms(record->incident_ns), record->incident);
     if (replicated_conversion_volume(r) != NULL)
         resource_problem_add(s, "unconverted", replicated_conversion_volume(r),
                              state_ms(record->conversion_failed_ns), record->conversion_error);

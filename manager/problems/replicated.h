@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * replicated.h - the problems of a replicated volume: "unavailable", "degraded", "unmoved", "conflict",
- * "unconverted" and "full". Pure. */
+ * "differed", "faulty", "unconverted" and "full". Pure. */
 #ifndef SWARM_MANAGER_PROBLEMS_REPLICATED_H
 #define SWARM_MANAGER_PROBLEMS_REPLICATED_H
 

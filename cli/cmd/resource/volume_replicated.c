@@ -94,6 +94,9 @@ static char *activity_of(const json_t *volume)
     if (js_get(volume, "SyncedPercent") != NULL)
         return cli_printf("synchronizing %s: %d%%", js_str(volume, "Standby.Hostname"),
                           (int)js_int(volume, "SyncedPercent") / 10 * 10);
+    if (js_get(volume, "VerifiedPercent") != NULL)
+        return cli_printf("comparing the copies: %d%%",
+                          (int)js_int(volume, "VerifiedPercent") / 10 * 10);
     if (js_get(volume, "Unavailable") != NULL)
         return cli_strdup(js_str(volume, "Unavailable"));
     return cli_strdup(js_str(volume, js_get(volume, "Degraded") != NULL ? "Degraded" : "State"));
@@ -228,6 +231,64 @@ int volume_resize_run(struct cli *cli, const struct args *args, struct sw_err *e
     return post(cli, op.name, "/resize", body, err) < 0 ? err->code : follow(cli, args, &op, err);
 }
 
+/* ---- verify, repair -------------------------------------------------------------------------- */
+
+static bool is_verified(const json_t *volume)
+{
+    return volume != NULL && !js_bool(volume, "Verifying");
+}
+
+static const char *verify_failure(const json_t *volume)
+{
+    if (is_in(volume, "differing"))
+        return js_str(volume, "NextStep");
+    return js_str(volume, js_get(volume, "Unavailable") != NULL ? "Unavailable" : "Degraded");
+}
+
+int volume_verify_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    struct operation op = { .name = args->pos.v[0],
+                            .is_done = is_verified,
+                            .failure = verify_failure };
+    const bool discard = args_bool(args, "discard");
+    json_auto_t *volume = NULL;
+
+    if (post(cli, op.name, discard ? "/discard-blocks" : "/verify", NULL, err) < 0)
+        return err->code;
+    if (discard) {
+        escape_printf(stdout, "%s\n", op.name);
+        return 0;
+    }
+    if (follow(cli, args, &op, err) < 0)
+        return op.has_failed ? sw_err_wrap(err, "the comparison continues when it can") : err->code;
+    if (args_bool(args, "detach"))
+        return 0;
+    if (get(cli, op.name, &volume, err) < 0)
+        return err->code;
+    if (js_bool(volume, "VerifiedEqual"))
+        return 0;
+    return sw_err_set(
+        err, SW_E_CORRUPT,
+        "the copies differed in %lld blocks; those of %s are kept and replaced by the "
+        "primary's: check the data, then run \"%s volume verify --discard %s\"",
+        (long long)js_int(volume, "DifferingBlocks"), js_str(volume, "Standby.Hostname"),
+        cli->program, op.name);
+}
+
+static const char *repair_failure(const json_t *volume)
+{
+    return js_bool(volume, "Repairing") ? "" : primary_failure(volume);
+}
+
+int volume_repair_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    struct operation op = { .name = args->pos.v[0],
+                            .is_done = is_mounted,
+                            .failure = repair_failure };
+
+    return post(cli, op.name, "/repair", NULL, err) < 0 ? err->code : follow(cli, args, &op, err);
+}
+
 /* ---- convert --------------------------------------------------------------------------------- */
 
 static void describe_copy(struct cli *cli, const json_t *node, const json_t *volume, json_t *body)
@@ -315,6 +376,7 @@ int volume_convert_run(struct cli *cli, const struct args *args, struct sw_err *
 
 /* ---- waiting for two copies ------------------------------------------------------------------ */
 
+/* The copies of an unverified volume can be compared only once both of its nodes are upgraded. */
 static const json_t *first_unprotected(const json_t *volumes)
 {
     const json_t *volume;
@@ -323,7 +385,7 @@ static const json_t *first_unprotected(const json_t *volumes)
     json_array_foreach(volumes, i, volume)
     {
         if (js_get(volume, "Standby") != NULL && !is_in(volume, "protected") &&
-            !is_in(volume, "orphaned"))
+            !is_in(volume, "pinned") && !is_in(volume, "unverified") && !is_in(volume, "orphaned"))
             return volume;
     }
     return NULL;
@@ -384,6 +446,17 @@ const struct option volume_promote_options[] = {
     OPTION_QUIET_VOLUME,
     OPTION_END,
 };
+
+const struct option volume_verify_options[] = {
+    OPTION_DETACH_VOLUME,
+    { "discard", 0, OPT_BOOL, NULL, "Instead, delete the blocks that repairs have overwritten",
+      NULL, NULL, false },
+    OPTION_QUIET_VOLUME,
+    OPTION_END,
+};
+
+const struct option volume_repair_options[] = { OPTION_DETACH_VOLUME, OPTION_QUIET_VOLUME,
+                                                OPTION_END };
 
 const struct option volume_resize_options[] = { OPTION_DETACH_VOLUME, OPTION_QUIET_VOLUME,
                                                 OPTION_END };

@@ -8,11 +8,16 @@
 
 extern const struct option volume_convert_options[];
 extern const struct option volume_promote_options[];
+extern const struct option volume_repair_options[];
+extern const struct option volume_verify_options[];
 extern const struct option volume_resize_options[];
 
-/** volume_convert_run(), volume_promote_run(), volume_resize_run() - the commands of these names. */
+/** volume_convert_run(), volume_promote_run(), volume_repair_run(), volume_resize_run(),
+ * volume_verify_run() - the commands of these names. */
 int volume_convert_run(struct cli *cli, const struct args *args, struct sw_err *err);
 int volume_promote_run(struct cli *cli, const struct args *args, struct sw_err *err);
+int volume_repair_run(struct cli *cli, const struct args *args, struct sw_err *err);
+int volume_verify_run(struct cli *cli, const struct args *args, struct sw_err *err);
 int volume_resize_run(struct cli *cli, const struct args *args, struct sw_err *err);
 
 /** volume_is_replicated() - true if the leader knows a replicated volume @name. */
@@ -23,7 +28,7 @@ int volume_replicated_move(struct cli *cli, const struct args *args, const char 
 /** volume_replicated_list() - the states of all of them, with control characters escaped. @out: returned;
  * NULL if the leader is of an earlier release. */
 int volume_replicated_list(struct cli *cli, json_t **out, struct sw_err *err);
-/** volume_replicated_wait() - wait until each of them that has a standby is protected. It fails after
+/** volume_replicated_wait() - wait until each of them that has a standby has two connected copies. It fails after
  * @timeout_ns without progress. */
 int volume_replicated_wait(struct cli *cli, int64_t timeout_ns, struct sw_err *err);
 

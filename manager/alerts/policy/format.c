@@ -49,6 +49,8 @@ static const struct kind {
     { "unmoved", "volume-not-drained", "Volume", "cannot leave its drained node" },
     { "unconverted", "volume-not-converted", "Volume", "was not converted" },
     { "conflict", "volume-conflict", "Volume", "has a diverged copy" },
+    { "differed", "volume-differed", "Volume", "had copies that differed" },
+    { "faulty", "volume-primary-failed", "Volume", "had a primary that could not serve" },
     { "full", "volume-full", "Volume", "is nearly full" },
     { "address", "address-failing", "Address", "has a problem" },
     { "held", "restore-held", "The", "is not fully in service after a restore" },

@@ -6,6 +6,7 @@
 #include "manager/volume/record.h"
 #include "manager/volume/replicated/conversion.h"
 #include "manager/why/text.h"
+#include "proto/replica_config.h"
 
 static json_t *node_json(const struct view_node *node, const char *hostname)
 {
@@ -54,6 +55,26 @@ static void add_copies(json_t *o, const struct view *v, const struct replicator 
         set_number(o, "SyncedPercent", primary->synced_percent);
 }
 
+static void add_comparison(json_t *o, const struct replicator *r,
+                           const Swarm__V1__ReplicatedVolume *record)
+{
+    const Swarm__V1__ReplicaConfig c = replica_in_effect(record->config);
+    const Swarm__V1__ReplicaReport *primary = replicator_copy(r, c.primary, record->id);
+
+    (void)json_object_set_new(o, "Verifying",
+                              json_boolean(record->verify_requested || c.verify != 0));
+    if (c.verify != 0 && primary != NULL)
+        set_number(o, "VerifiedPercent",
+                   replica_is_compared(&c, primary) ? 100 : primary->synced_percent);
+    if (record->verified_ns != 0) {
+        api_set_time(o, "VerifiedAt", record->verified_ns);
+        (void)json_object_set_new(o, "VerifiedEqual",
+                                  json_boolean(record->differing_ns < record->verified_ns));
+    }
+    if (record->differing_blocks != 0)
+        set_number(o, "DifferingBlocks", record->differing_blocks);
+}
+
 json_t *replicated_status_json(const struct view *v, struct replicator *r,
                                const Swarm__V1__Resource *stored)
 {
@@ -69,6 +90,11 @@ json_t *replicated_status_json(const struct view *v, struct replicator *r,
     add_copies(o, v, r, record);
     set_text(o, "Unavailable", record->unavailable);
     set_text(o, "Degraded", record->degraded);
+    set_text(o, "Incident", record->incident);
+    set_text(o, "NextStep", record->next_step);
+    add_comparison(o, r, record);
+    if (record->repair != 0)
+        (void)json_object_set_new(o, "Repairing", json_true());
     set_text(o, "MoveError", record->move_error);
     set_text(o, "ConversionError", replicated_conversion_failure(v, stored->name));
     set_text(o, "ConvertingTo",

@@ -334,6 +334,21 @@ static void on_convert(struct http_request *req, void *arg)
     serve(arg, req, REPLICATOR_FROM_LOCAL, read_convert);
 }
 
+static void on_verify(struct http_request *req, void *arg)
+{
+    serve(arg, req, REPLICATOR_VERIFY, NULL);
+}
+
+static void on_discard(struct http_request *req, void *arg)
+{
+    serve(arg, req, REPLICATOR_DISCARD, NULL);
+}
+
+static void on_repair(struct http_request *req, void *arg)
+{
+    serve(arg, req, REPLICATOR_REPAIR, NULL);
+}
+
 const struct http_route api_replicated_routes[] = {
     { "GET", "/volumes", on_list_volumes, HTTP_BODY_WHOLE, 0 },
     { "POST", "/volumes/create", on_create, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
@@ -347,5 +362,8 @@ const struct http_route api_replicated_routes[] = {
     { "POST", "/replicated-volumes/{name}/cancel-move", on_cancel_move, HTTP_BODY_WHOLE, 0 },
     { "POST", "/replicated-volumes/{name}/promote", on_promote, HTTP_BODY_WHOLE, 0 },
     { "POST", "/replicated-volumes/{name}/convert", on_convert, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
+    { "POST", "/replicated-volumes/{name}/verify", on_verify, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/replicated-volumes/{name}/discard-blocks", on_discard, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/replicated-volumes/{name}/repair", on_repair, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_replicated_routes_n = SW_ARRAY_LEN(api_replicated_routes);

@@ -25,6 +25,8 @@ export const KINDS = {
   degraded: { is: 'has one current copy', over: 'has two copies again', glyph: 'unknown', mild: true, resource: true },
   conflict: { is: 'has a diverged copy', over: 'no longer has a diverged copy', glyph: 'paused', mild: true, resource: true },
   unconverted: { is: 'was not converted', over: 'no longer has a failed conversion', glyph: 'failed', mild: true, resource: true },
+  differed: { is: 'had copies that differed', over: 'no longer keeps overwritten blocks', glyph: 'failed', resource: true },
+  faulty: { is: 'had a primary that could not serve', over: 'has had no fault for an hour', glyph: 'paused', mild: true, resource: true },
   unmoved: { is: 'cannot leave its drained node', over: 'no longer blocks a drain', glyph: 'paused', mild: true, resource: true },
   full: { is: 'is nearly full', over: 'is no longer nearly full', glyph: 'unknown', mild: true, resource: true },
   drain: { is: 'cannot be drained', over: 'no longer has a blocked drain', glyph: 'paused', mild: true },

@@ -9,6 +9,7 @@
 #include "common/rules/task_status.h"
 #include "manager/volume/record.h"
 #include "proto/pb.h"
+#include "proto/replica_config.h"
 
 #define MIB            ((uint64_t)1 << 20)
 #define NAME_CHARS_MAX 200 /* as for a local volume */
@@ -110,17 +111,45 @@ void replicated_volume_note_failover(Swarm__V1__ReplicatedVolume *record, uint64
     record->failed_primaries[record->n_failed_primaries++] = node;
 }
 
+static bool is_down(const struct view *v, uint64_t node)
+{
+    return volume_node_is_down(view_node(v, node));
+}
+
+static const char *state_of_pair(const Swarm__V1__ReplicatedVolume *record)
+{
+    const Swarm__V1__ReplicaConfig c = replica_in_effect(record->config);
+
+    if (c.keep != 0 && c.keep == record->kept)
+        return "differing";
+    if (record->degraded_ns != 0 || c.disconnect)
+        return "degraded";
+    if (c.doubted || !c.proven)
+        return "unverified";
+    return record->pinned ? "pinned" : "protected";
+}
+
 const char *replicated_volume_state(const struct view *v, const Swarm__V1__ReplicatedVolume *record)
 {
     static const char *const names[] = { "pending",   "creating",  "single",     "syncing",
                                          "protected", "switching", "recovering", "removing" };
-    Swarm__V1__ReplicaConfig__State state = record->config->state;
+    const Swarm__V1__ReplicaConfig *c = record->config;
 
-    if (state != REPLICA_STATE(REMOVING) && !replicated_volume_is_confirmed(v, record))
+    if ((size_t)c->state >= SW_ARRAY_LEN(names))
+        return "unknown";
+    if (c->state != REPLICA_STATE(REMOVING) && !replicated_volume_is_confirmed(v, record))
         return "verifying";
-    if (state == REPLICA_STATE(PROTECTED) && record->degraded_ns != 0)
-        return "degraded";
-    return (size_t)state < SW_ARRAY_LEN(names) ? names[state] : "unknown";
+    if (c->state <= REPLICA_STATE(CREATING) || c->state == REPLICA_STATE(REMOVING) ||
+        (c->state == REPLICA_STATE(RECOVERING) && !is_down(v, c->primary) &&
+         !is_down(v, c->standby)))
+        return names[c->state];
+    if (record->damaged)
+        return "damaged";
+    if (replicated_volume_is_lost(record))
+        return "unavailable";
+    if (record->frozen)
+        return "frozen";
+    return c->state == REPLICA_STATE(PROTECTED) ? state_of_pair(record) : names[c->state];
 }
 
 int replicated_volume_check_name(const char *name, struct sw_err *err)

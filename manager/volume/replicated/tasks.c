@@ -248,6 +248,8 @@ char *replicated_task_stop_reason(const struct view *v, const struct view_task *
         if (record->config->primary != t->t->node)
             return sw_asprintf("stopped because volume %s is now on %s", names.v[i],
                                record->primary_hostname);
+        if (record->remounting)
+            return sw_asprintf("stopped to check the file system of volume %s", names.v[i]);
         if (record->config->state == REPLICA_STATE(SWITCHING))
             return sw_asprintf("stopped to move volume %s to %s", names.v[i],
                                record->standby_hostname);

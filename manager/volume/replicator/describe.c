@@ -6,6 +6,7 @@
 #include "manager/volume/record.h"
 #include "manager/volume/replicator/loop.h"
 #include "proto/pb.h"
+#include "proto/replica_config.h"
 
 #define FULL_PERCENT     90
 #define NOT_FULL_PERCENT 85
@@ -62,6 +63,10 @@ static bool add_fault(const struct side *s, struct sw_buf *out)
                       s->node != NULL ? "is down" : "was removed");
     else if (s->is_diverged)
         sw_buf_printf(out, "%s%s has a diverged copy", separator, s->hostname);
+    else if (s->copy != NULL && s->copy->disk_hangs)
+        sw_buf_printf(out, "%sthe disk of %s does not answer", separator, s->hostname);
+    else if (s->status == REPLICA_STATUS(SET_BACK))
+        sw_buf_printf(out, "%sthe disk of %s has gone back in time", separator, s->hostname);
     else if (s->status == REPLICA_STATUS(UNUSABLE))
         sw_buf_printf(out, "%sthe copy on %s is missing or incomplete", separator, s->hostname);
     else if (s->status == REPLICA_STATUS(DETACHED))
@@ -89,6 +94,14 @@ static void explain_unavailable(const struct review *w, const struct side *prima
     } else if (state == REPLICA_STATE(RECOVERING)) {
         sw_buf_printf(out, "%s and %s must compare their copies", primary->hostname,
                       standby->hostname);
+    } else if (w->record->damaged) {
+        sw_buf_puts(out, w->record->repair != 0
+                             ? "its file system is damaged, and is being repaired"
+                             : "its file system is damaged");
+    } else if (w->record->remounting && !volume_node_is_down(primary->node)) {
+        sw_buf_puts(out, "its file system has had an error, and is being checked");
+        if (primary->copy != NULL && primary->copy->fs_error)
+            return;
     } else if (state == REPLICA_STATE(SWITCHING)) {
         sw_buf_printf(out, SW_TASK_REPLICA_PLANNED "moved to %s", standby->hostname);
     } else if (w->record->to_local != 0) {
@@ -96,12 +109,12 @@ static void explain_unavailable(const struct review *w, const struct side *prima
     } else {
         /* An error does not keep tasks from a file system that is mounted. */
         bool mounted = !volume_node_is_down(primary->node) && primary->copy != NULL &&
-                       primary->copy->total_bytes != 0 &&
+                       primary->copy->total_bytes != 0 && !primary->copy->disk_hangs &&
                        primary->status == REPLICA_STATUS(WORKING);
 
         if (mounted || !add_fault(primary, out))
             return;
-        if (state != REPLICA_STATE(PROTECTED))
+        if (state != REPLICA_STATE(PROTECTED) || replica_in_effect(w->record->config).doubted)
             sw_buf_puts(out, ", and no other copy is known to be current");
         else
             (void)add_fault(standby, out);
@@ -139,6 +152,22 @@ static void set_since(const struct review *w, uint64_t *since_ns, bool condition
         *since_ns = (uint64_t)w->r->now_ns;
 }
 
+/* A new leader keeps what its predecessor knew until the primary has reported. */
+static void describe_file_system(struct review *w, const struct side *primary)
+{
+    Swarm__V1__ReplicatedVolume *record = w->record;
+    const Swarm__V1__ReplicaReport *copy = primary->copy;
+
+    if (copy == NULL)
+        return;
+    record->damaged = copy->damaged && !volume_node_is_down(primary->node);
+    record->remounting &= copy->fs_error || (copy->total_bytes == 0 && !copy->damaged);
+    if (copy->total_bytes != 0)
+        set_since(w, &record->nearly_full_ns,
+                  SW_MAX(copy->used_bytes * 100 / copy->total_bytes, copy->inodes_percent) >=
+                      (record->nearly_full_ns != 0 ? NOT_FULL_PERCENT : FULL_PERCENT));
+}
+
 void describe_volume(struct review *w)
 {
     Swarm__V1__ReplicatedVolume *record = w->record;
@@ -147,6 +176,7 @@ void describe_volume(struct review *w)
     const Swarm__V1__ReplicaReport *copy = primary.copy;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
+    describe_file_system(w, &primary);
     explain_unavailable(w, &primary, &standby, &text);
     /* A new leader keeps what its predecessor knew until the primary has reported. */
     if (text.len > 0 || primary.has_reported)
@@ -162,8 +192,7 @@ void describe_volume(struct review *w)
     set_since(w, &record->diverged_ns, record->diverged_node != 0);
     set_since(w, &record->degraded_ns, text.len > 0);
     set_since(w, &record->unavailable_ns, record->unavailable[0] != '\0' || record->frozen);
-    if (copy != NULL && copy->total_bytes != 0)
-        set_since(w, &record->nearly_full_ns,
-                  copy->used_bytes * 100 / copy->total_bytes >=
-                      (record->nearly_full_ns != 0 ? NOT_FULL_PERCENT : FULL_PERCENT));
+    record->pinned = replicated_volume_is_paired(record) && record->move_to == 0 &&
+                     !choose_allows(w, record->config->standby);
+    advice_update(w);
 }

@@ -30,7 +30,13 @@ struct tracked_volume {
     int64_t describe_after_ns;
     int64_t conversion_failing_ns; /* since when its conversion fails; 0: it does not */
     uint64_t detached_pairing;     /* the last pairing in which the primary reported DETACHED */
-    uint64_t failed_node;          /* the last choice for a copy */
+    int64_t sampled_ns;     /* since when a comparison with marked blocks has ended; 0: none has */
+    uint64_t marked_blocks; /* that it has last reported */
+    int64_t unmounted_ns;   /* since when the primary fails to mount it; 0: it does not */
+    int64_t evicted_ns; /* when the primary was taken to be down although it is up; 0: it was not */
+    unsigned start_failures; /* tasks in a row that the primary could not start */
+    uint64_t failed_task;    /* the last of them */
+    uint64_t failed_node;    /* the last choice for a copy */
     char name[];
 };
 
@@ -43,6 +49,8 @@ struct replicator {
     replicator_converter *convert; /* or NULL */
     struct sw_map volumes;         /* name of the resource -> struct tracked_volume */
     struct sw_map reports;         /* node key -> ReplicaReports */
+    struct sw_map comparing; /* node key -> the last second in which it took part in a comparison */
+    int64_t sweep_ns;        /* when all volumes are next examined */
     struct sw_list dirty;
     struct sw_list waiting; /* examined again at @tick_ns */
     int64_t tick_ns;
@@ -118,11 +126,17 @@ uint64_t choose_node(struct review *w, uint64_t other);
 void plan_fill(struct review *w, struct replica_input *in);
 /** plan_note_transition() - the record has just left the configuration @before. */
 void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *before);
+/** plan_duration() - for how long @condition has held without interruption; -1 if it does not hold. The
+ * volume is examined again while it does. */
+int64_t plan_duration(struct review *w, int64_t *since_ns, bool condition);
 /** plan_all_reported() - true if no machine may have a copy that the leader has not heard of since a
  * restore. Otherwise the reason is added to @w->why. */
 bool plan_all_reported(struct review *w);
 
 /* ---- review.c ---- */
+
+/** review_reports() - an input that has only the latest reports of the record's two nodes. */
+struct replica_input review_reports(const struct review *w);
 
 /** review_volume() - add what is due for @volume to @x. Return: true if it needs another look soon. */
 bool review_volume(struct replicator *r, struct tracked_volume *volume, struct txn *x);
@@ -153,6 +167,34 @@ bool conversion_failure_is_recent(const struct review *w);
 /** failback_update() - prune the record's failed_primaries, and start a move to one of them if a task waits for
  * a local volume there. Call it after plan_fill(), which follows only moves that are stored. */
 void failback_update(struct review *w);
+
+/* ---- eviction.c ---- */
+
+/** eviction_note_task() - count the start of the task that @c has changed, or its failure. */
+void eviction_note_task(struct replicator *r, const struct view_change *c);
+/** eviction_plan() - set @in->primary_down if the primary cannot serve the volume, and the standby can. */
+void eviction_plan(struct review *w, struct replica_input *in);
+/** eviction_plan_move() - start a move to the standby if the primary cannot start the tasks. */
+void eviction_plan_move(struct review *w, const struct replica_input *in);
+/** eviction_note_transition() - as plan_note_transition(). */
+void eviction_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *before);
+
+/* ---- upkeep.c ---- */
+
+/** upkeep_plan() - set the inputs that start a comparison and a repair, and record a difference. */
+void upkeep_plan(struct review *w, struct replica_input *in);
+/** upkeep_note_transition() - as plan_note_transition(). */
+void upkeep_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *before);
+/** upkeep_verify(), upkeep_discard(), upkeep_repair() - store the request of "volume verify", "volume verify
+ * --discard" or "volume repair" in the record. Return: 0; SW_E_PRECONDITION. */
+int upkeep_verify(struct review *w, struct sw_err *err);
+int upkeep_discard(struct review *w, struct sw_err *err);
+int upkeep_repair(struct review *w, struct sw_err *err);
+
+/* ---- advice.c ---- */
+
+/** advice_update() - set the record's next_step. Call it after the other descriptions are set. */
+void advice_update(struct review *w);
 
 /* ---- divergence.c ---- */
 

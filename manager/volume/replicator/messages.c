@@ -7,6 +7,7 @@
 #include "manager/volume/replicated/tasks.h"
 #include "manager/volume/replicator/loop.h"
 #include "proto/pb.h"
+#include "proto/replica_config.h"
 
 #define ID_CHARS   16
 #define TEXT_BYTES 300
@@ -43,6 +44,9 @@ static void fill_member(const struct view *v, Swarm__V1__ReplicaOrder *o,
         o->peer_addr = peer->n->ingress_addr;
     o->from_local = primary && record->from_local;
     o->to_local = record->to_local;
+    o->discarded = record->discarded;
+    o->repair = primary ? record->repair : 0;
+    o->moving = record->move_to != 0;
 }
 
 static void add_image(Swarm__V1__ReplicaOrders *orders, const struct view_task *t)
@@ -76,11 +80,12 @@ static void add_images(const struct replicator *r, Swarm__V1__ReplicaOrders *ord
     }
 }
 
-/* Rule 10: an old copy is kept until there are two current ones again. */
+/* Rule 10: an old copy is kept until there are two current ones again. It may also have kept blocks. */
 static bool may_delete_former(const Swarm__V1__ReplicatedVolume *record, bool hold)
 {
     return record->config->state == REPLICA_STATE(REMOVING) ||
-           (!hold && replicated_volume_is_paired(record) && record->degraded_ns == 0);
+           (!hold && replicated_volume_is_paired(record) && record->degraded_ns == 0 &&
+            record->differing_blocks == 0 && !replica_in_effect(record->config).doubted);
 }
 
 static bool is_former(const Swarm__V1__ReplicatedVolume *record, uint64_t node)
@@ -129,7 +134,8 @@ static bool is_valid(const Swarm__V1__ReplicaReport *copy)
     return strlen(copy->id) == ID_CHARS && strspn(copy->id, "0123456789abcdef") == ID_CHARS &&
            replicated_volume_check_name(copy->name, &err) == 0 &&
            copy->image_bytes <= REPLICATED_MAX_BYTES && copy->total_bytes <= REPLICATED_MAX_BYTES &&
-           copy->used_bytes <= REPLICATED_MAX_BYTES && c != NULL && c->epoch != 0 &&
+           copy->used_bytes <= REPLICATED_MAX_BYTES && copy->n_samples <= REPLICA_SAMPLES_MAX &&
+           copy->marked_blocks <= REPLICATED_MAX_BYTES && c != NULL && c->epoch != 0 &&
            c->epoch < INT64_MAX && c->promoted_ns <= c->confirmed_ns &&
            c->confirmed_ns < INT64_MAX && c->state > REPLICA_STATE(PENDING) &&
            c->state < REPLICA_STATE(REMOVING) && c->primary != 0 && c->primary != c->standby;
@@ -158,6 +164,7 @@ void replicator_report(struct replicator *r, uint64_t node,
             continue;
         copy = pb_clone(reports->copies[i]);
         set_text(&copy->error, reports->copies[i]->error);
+        set_text(&copy->move_obstacle, reports->copies[i]->move_obstacle);
         copy->synced_percent = SW_MIN(copy->synced_percent, 100u);
         pb_add(&kept->n_copies, &kept->copies, copy);
         if (!pb_equal(copy, replicator_copy(r, node, copy->id)))

@@ -9,12 +9,14 @@
 #include "manager/volume/record.h"
 #include "manager/volume/replicator/loop.h"
 #include "proto/pb.h"
+#include "proto/replica_config.h"
 
 #define REPORTS_NS      (10 * SW_NS_PER_S) /* for all nodes to say whether they can hold a copy */
 #define FROZEN_NS       (15 * SW_NS_PER_S) /* for a primary to notice a broken connection */
 #define STALLED_NS      (60 * SW_NS_PER_S)
 #define REPLACE_NS      (600 * SW_NS_PER_S) /* a reboot is shorter, and needs no full copy */
 #define MOVE_DELAY_NS   (600 * SW_NS_PER_S) /* each attempt may stop the tasks */
+#define OBSTACLE_NS     (20 * SW_NS_PER_S)  /* this attempt has not stopped them */
 #define CROWDED_NS      (10 * SW_NS_PER_S)  /* for room on the primary */
 #define LOST_MANAGER_NS (600 * SW_NS_PER_S)
 #define STABLE_NS       (300 * SW_NS_PER_S) /* a pairing that lasts this long resets the count */
@@ -22,8 +24,7 @@
 #define CREATE_ATTEMPTS 2                   /* then the volume is created without a standby */
 #define PAIR_ATTEMPTS   6                   /* then the standby or its files are replaced */
 
-/* Return: for how long @condition has held without interruption; -1 if it does not hold. */
-static int64_t duration_of(struct review *w, int64_t *since_ns, bool condition)
+int64_t plan_duration(struct review *w, int64_t *since_ns, bool condition)
 {
     if (!condition) {
         *since_ns = 0;
@@ -167,7 +168,8 @@ static void plan_creation(struct review *w, struct replica_input *in)
         sw_buf_puts(&w->why, err.msg);
         return;
     }
-    if ((duration_of(w, &w->volume->pending_ns, true) < REPORTS_NS && silent_node(w->r) != NULL) ||
+    if ((plan_duration(w, &w->volume->pending_ns, true) < REPORTS_NS &&
+         silent_node(w->r) != NULL) ||
         !in->may_pair || holds_is_held(w->r->view, HOLD_TASKS) ||
         (!w->record->from_local && !plan_all_reported(w)))
         return;
@@ -188,12 +190,15 @@ static uint64_t node_with_room(struct review *w)
                    w->record->unavailable[0] == '\0' && choose_check_room(w, c->primary, &err) < 0;
     uint64_t node = c->standby;
 
-    if (duration_of(w, &w->volume->crowded_ns, crowded) < CROWDED_NS ||
+    if (plan_duration(w, &w->volume->crowded_ns, crowded) < CROWDED_NS ||
         w->r->now_ns < w->volume->move_after_ns)
         return 0;
     if (choose_check_room(w, node, &err) < 0)
         node = choose_node(w, c->primary);
-    return choose_check(w, node, &err) == 0 && choose_check_room(w, node, &err) == 0 ? node : 0;
+    return node != w->record->evicted && choose_check(w, node, &err) == 0 &&
+                   choose_check_room(w, node, &err) == 0
+               ? node
+               : 0;
 }
 
 /* Return: the node that the primary should hand the volume to without a user's request, or 0. */
@@ -262,14 +267,32 @@ static const struct tracked_volume *delayed_member(const struct review *w)
     return NULL;
 }
 
+/* Return: 0; SW_E_PRECONDITION if one of the nodes has found that the swap of the roles would fail. */
+static int check_obstacles(const struct review *w, const struct replica_input *in,
+                           struct sw_err *err)
+{
+    const Swarm__V1__ReplicatedVolume *record = w->record;
+
+    if (in->primary != NULL && in->primary->move_obstacle[0] != '\0')
+        return sw_err_set(err, SW_E_PRECONDITION, "%s: %s", record->primary_hostname,
+                          in->primary->move_obstacle);
+    if (in->standby != NULL && in->standby->move_obstacle[0] != '\0' &&
+        record->config->standby == record->move_to)
+        return sw_err_set(err, SW_E_PRECONDITION, "%s: %s", record->standby_hostname,
+                          in->standby->move_obstacle);
+    return 0;
+}
+
 /* The group shares one delay. With delays of their own, its volumes would keep blocking each other. */
-static int64_t next_move_ns(const struct review *w)
+static int64_t next_move_ns(const struct review *w, const struct replica_input *in)
 {
     const struct tracked_volume *delayed = delayed_member(w);
     struct sw_err err;
 
     if (choose_check(w, w->record->move_to, &err) < 0)
         return w->r->now_ns + SW_NS_PER_S;
+    if (check_obstacles(w, in, &err) < 0 && w->record->config->state != REPLICA_STATE(SWITCHING))
+        return w->r->now_ns + OBSTACLE_NS;
     return delayed != NULL ? delayed->move_after_ns : w->r->now_ns + MOVE_DELAY_NS;
 }
 
@@ -278,6 +301,10 @@ static int check_move(struct review *w, const struct replica_input *in, struct s
     const Swarm__V1__ReplicatedVolume *record = w->record;
     const struct tracked_volume *delayed = delayed_member(w);
 
+    if (check_obstacles(w, in, err) < 0)
+        return err->code;
+    if (record->damaged)
+        return sw_err_set(err, SW_E_PRECONDITION, "its file system is damaged");
     if (record->config->state == REPLICA_STATE(SWITCHING) && in->timed_out)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "%s could not unmount it; a process there is using it",
@@ -298,14 +325,32 @@ static int check_move(struct review *w, const struct replica_input *in, struct s
     return choose_check(w, record->move_to, err);
 }
 
+/* An older node does not check. */
+static bool has_checked_move(const struct review *w, const Swarm__V1__ReplicatedVolume *m,
+                             uint64_t node)
+{
+    const Swarm__V1__ReplicaReport *copy = replicator_copy(w->r, node, m->id);
+
+    return copy != NULL &&
+           (!copy->proves || (copy->move_checked && copy->move_obstacle[0] == '\0'));
+}
+
+static bool can_switch(const struct review *w, const Swarm__V1__ReplicatedVolume *m,
+                       uint64_t target)
+{
+    return m->config->standby == target && replicated_volume_is_paired(m) &&
+           !replica_in_effect(m->config).doubted &&
+           (m->config->state == REPLICA_STATE(SWITCHING) ||
+            (has_checked_move(w, m, m->config->primary) && has_checked_move(w, m, target)));
+}
+
 /* The tasks stop only when all of their volumes can follow at once, and never during a job's run. */
 static bool group_can_switch(const struct review *w, uint64_t target)
 {
     for (size_t i = 0; i < w->group.names.n; i++) {
         const Swarm__V1__ReplicatedVolume *m = placed_member(w, i);
 
-        if (m != NULL && m->config->primary != target &&
-            (m->config->standby != target || !replicated_volume_is_paired(m)))
+        if (m != NULL && m->config->primary != target && !can_switch(w, m, target))
             return false;
     }
     return !w->group.has_running_job;
@@ -327,7 +372,7 @@ static void plan_move(struct review *w, struct replica_input *in)
     w->unsettled = true;
     if (check_move(w, in, &err) < 0) {
         pb_set_string(&record->move_error, err.msg);
-        w->volume->move_after_ns = next_move_ns(w);
+        w->volume->move_after_ns = next_move_ns(w, in);
         record->move_to = 0;
         return;
     }
@@ -375,10 +420,10 @@ static uint64_t wanted_standby(struct review *w, const struct replica_input *in)
     const Swarm__V1__ReplicaConfig *c = w->record->config;
     bool exists = view_node(w->r->view, c->standby) != NULL;
     bool single = c->state == REPLICA_STATE(SINGLE);
-    bool lost = duration_of(w, &w->volume->standby_lost_ns,
-                            in->standby_down || (single && c->standby != 0 &&
-                                                 replica_status(c, in->standby) !=
-                                                     REPLICA_STATUS(READY))) >= REPLACE_NS ||
+    bool lost = plan_duration(w, &w->volume->standby_lost_ns,
+                              in->standby_down || (single && c->standby != 0 &&
+                                                   replica_status(c, in->standby) !=
+                                                       REPLICA_STATUS(READY))) >= REPLACE_NS ||
                 (single && in->recreate_standby);
     uint64_t node;
 
@@ -399,15 +444,15 @@ static bool has_timed_out(struct review *w, const struct replica_input *in)
     int64_t *since_ns = &w->volume->stalled_ns;
 
     if (c->state == REPLICA_STATE(CREATING))
-        return duration_of(w, since_ns,
-                           unconnected || in->primary == NULL || is_failing(in->primary)) >=
+        return plan_duration(w, since_ns,
+                             unconnected || in->primary == NULL || is_failing(in->primary)) >=
                STALLED_NS;
     if (c->state == REPLICA_STATE(SYNCING) || c->state == REPLICA_STATE(RECOVERING))
-        return duration_of(w, since_ns, unconnected) >= STALLED_NS;
+        return plan_duration(w, since_ns, unconnected) >= STALLED_NS;
     if (replica_status(c, in->standby) == REPLICA_STATUS(CURRENT))
-        return duration_of(w, since_ns, true) >= FROZEN_NS;
-    return duration_of(w, since_ns,
-                       c->state == REPLICA_STATE(SWITCHING) && !w->group.has_placed_task) >=
+        return plan_duration(w, since_ns, true) >= FROZEN_NS;
+    return plan_duration(w, since_ns,
+                         c->state == REPLICA_STATE(SWITCHING) && !w->group.has_placed_task) >=
            STALLED_NS;
 }
 
@@ -448,9 +493,12 @@ void plan_fill(struct review *w, struct replica_input *in)
                 in->primary == NULL || is_failing(in->primary) ? c->primary : c->standby;
         return;
     }
+    eviction_plan(w, in);
+    upkeep_plan(w, in);
     in->recreate_standby = w->volume->pair_attempts >= PAIR_ATTEMPTS;
     in->wanted_standby = wanted_standby(w, in);
     plan_move(w, in);
+    eviction_plan_move(w, in);
 }
 
 void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *before)
@@ -458,11 +506,14 @@ void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *befo
     const Swarm__V1__ReplicaConfig *c = w->record->config;
     struct tracked_volume *volume = w->volume;
 
+    eviction_note_transition(w, before);
+    upkeep_note_transition(w, before);
     volume->stalled_ns = volume->pending_ns = volume->crowded_ns = 0;
     if (c->standby != before->standby)
         volume->standby_lost_ns = 0;
     if (c->state == REPLICA_STATE(PROTECTED) ||
-        (c->state == REPLICA_STATE(SINGLE) && (c->standby != before->standby || c->recreate != 0)))
+        (c->state == REPLICA_STATE(SINGLE) &&
+         (c->standby != before->standby || (c->recreate != 0 && !c->keep_image))))
         volume->pair_attempts = 0;
     if (c->state == REPLICA_STATE(PROTECTED) &&
         replicated_volume_is_member(w->record, volume->failed_node))

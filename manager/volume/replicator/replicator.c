@@ -9,6 +9,7 @@
 #include "proto/pb.h"
 
 #define TICK_NS          SW_NS_PER_S
+#define SWEEP_NS         (3600 * SW_NS_PER_S) /* finds the volumes whose comparison is due */
 #define VOLUMES_PER_STEP 32
 
 struct replicator *replicator_new(const struct view *v, const struct txn_random *random)
@@ -99,6 +100,7 @@ void replicator_stop(struct replicator *r)
         pb_free(entry);
     sw_map_fini(&r->volumes);
     sw_map_fini(&r->reports);
+    sw_map_fini(&r->comparing);
     r->scheduler = NULL;
 }
 
@@ -132,8 +134,10 @@ static void note_record(struct replicator *r, const char *name, const struct vie
 /* Volumes that look for a node or wait for a former one are examined at each tick anyway. */
 static void note_node(struct replicator *r, const struct view_change *c)
 {
-    if (c->after == NULL)
+    if (c->after == NULL) {
         pb_free(sw_map_del(&r->reports, c->key));
+        (void)sw_map_del(&r->comparing, c->key);
+    }
     replicated_volume_each(stored, r->view)
     {
         const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(r->view, stored);
@@ -145,6 +149,12 @@ static void note_node(struct replicator *r, const struct view_change *c)
             send_orders_of(r, record);
         }
     }
+}
+
+static void note_task(struct replicator *r, const struct view_change *c)
+{
+    users_add_task(r, view_task(r->view, c->key));
+    eviction_note_task(r, c);
 }
 
 void replicator_note(struct replicator *r, const struct view_change *c)
@@ -159,7 +169,7 @@ void replicator_note(struct replicator *r, const struct view_change *c)
     else if (c->kind == VIEW_SERVICE && c->after != NULL)
         users_add_service(r, view_service(r->view, c->key));
     else if (c->kind == VIEW_TASK && c->after != NULL && r->volumes.len > 0)
-        users_add_task(r, view_task(r->view, c->key));
+        note_task(r, c);
 }
 
 /* ---- a step ---------------------------------------------------------------------------------- */
@@ -186,6 +196,10 @@ int64_t replicator_step(struct replicator *r, int64_t now_ns, struct txn *x)
     struct sw_list *l;
 
     r->now_ns = now_ns;
+    if (now_ns >= r->sweep_ns && r->volumes.len > 0) {
+        r->sweep_ns = now_ns + SWEEP_NS;
+        replicated_volume_each(stored, r->view)(void) replicator_track(r, stored->name);
+    }
     if (now_ns >= r->tick_ns) {
         r->tick_ns = now_ns + TICK_NS;
         while ((l = sw_list_pop_front(&r->waiting)) != NULL)
@@ -200,5 +214,7 @@ int64_t replicator_step(struct replicator *r, int64_t now_ns, struct txn *x)
     }
     if (!sw_list_empty(&r->dirty))
         return now_ns;
-    return sw_list_empty(&r->waiting) ? 0 : r->tick_ns;
+    if (!sw_list_empty(&r->waiting))
+        return r->tick_ns;
+    return r->volumes.len > 0 ? SW_MAX(r->sweep_ns, r->tick_ns) : 0;
 }

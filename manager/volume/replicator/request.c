@@ -385,6 +385,14 @@ static bool remove_orphan(const struct operation *op)
     return true;
 }
 
+static int upkeep(struct operation *op, struct sw_err *err)
+{
+    if (op->q->action == REPLICATOR_VERIFY)
+        return upkeep_verify(&op->w, err);
+    return op->q->action == REPLICATOR_DISCARD ? upkeep_discard(&op->w, err)
+                                               : upkeep_repair(&op->w, err);
+}
+
 int replicator_request(struct replicator *r, const struct replicator_request *q, struct txn *x,
                        struct sw_err *err)
 {
@@ -392,7 +400,8 @@ int replicator_request(struct replicator *r, const struct replicator_request *q,
         [REPLICATOR_CREATE] = create,     [REPLICATOR_REMOVE] = remove_volume,
         [REPLICATOR_RESIZE] = resize,     [REPLICATOR_MOVE] = move,
         [REPLICATOR_PROMOTE] = promote,   [REPLICATOR_FROM_LOCAL] = from_local,
-        [REPLICATOR_TO_LOCAL] = to_local,
+        [REPLICATOR_TO_LOCAL] = to_local, [REPLICATOR_VERIFY] = upkeep,
+        [REPLICATOR_DISCARD] = upkeep,    [REPLICATOR_REPAIR] = upkeep,
     };
     struct operation op = { .w.r = r, .q = q, .view = r->view, .name = q->volume->name, .x = x };
     const Swarm__V1__ReplicatedVolume *stored = replicated_volume_find(r->view, op.name);

@@ -16,6 +16,9 @@ enum replicator_action {
     REPLICATOR_PROMOTE,
     REPLICATOR_FROM_LOCAL, /* each of these two cancels the other one while that is in progress */
     REPLICATOR_TO_LOCAL,
+    REPLICATOR_VERIFY,
+    REPLICATOR_DISCARD, /* the blocks that repairs have overwritten */
+    REPLICATOR_REPAIR,  /* the file system */
 };
 
 struct replicator_request {

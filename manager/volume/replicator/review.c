@@ -240,7 +240,7 @@ static bool follow_rejoin(const struct review *w, uint64_t *member)
     return false;
 }
 
-static struct replica_input reports_of(const struct review *w)
+struct replica_input review_reports(const struct review *w)
 {
     return (struct replica_input){
         .primary = replicator_copy(w->r, w->record->config->primary, w->record->id),
@@ -331,10 +331,10 @@ static void advance(struct review *w)
     Swarm__V1__ReplicatedVolume *record = w->record;
     Swarm__V1__ReplicaConfig *c = record->config;
     const Swarm__V1__ReplicaConfig before = *c;
-    struct replica_input in = reports_of(w);
+    struct replica_input in = review_reports(w);
 
     if (follow_rejoin(w, &c->primary) || follow_rejoin(w, &c->standby)) {
-        c->epoch++;
+        replica_next_epoch(c);
         return;
     }
     update_former(w->r, record);
@@ -377,7 +377,7 @@ static void fill_identity(struct review *w)
 static bool is_copied_out(const struct review *w)
 {
     const Swarm__V1__ReplicatedVolume *record = w->record;
-    const Swarm__V1__ReplicaReport *copy = reports_of(w).primary;
+    const Swarm__V1__ReplicaReport *copy = review_reports(w).primary;
 
     return record->to_local != 0 && replicated_volume_is_confirmed(w->r->view, record) &&
            copy != NULL && copy->copied_out == record->to_local &&
