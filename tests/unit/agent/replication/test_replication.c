@@ -105,6 +105,25 @@ static void resync_counts_as_connected_and_a_handshake_does_not(void **state)
     assert_int_equal(drbd_status_find(proc, 1002).link, REPLICA_CONNECTING);
 }
 
+static void comparison_has_its_progress_and_its_marked_blocks(void **state)
+{
+    const struct drbd_status s = drbd_status_find(
+        "1000: cs:VerifyS ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n"
+        "    ns:2147483000 nr:1000 dw:12 dr:34 al:1 bm:0 lo:2 pe:0 ua:0 ap:0 ep:1 wo:f oos:8\n"
+        "\t[====>...............] verified: 25.1% (7680/10240)M\n"
+        "\tfinish: 0:03:12 speed: 40,960 (40,960) want: 41,000 K/sec\n",
+        1000);
+
+    (void)state;
+    assert_true(s.verifying && s.uses_disk && !s.syncing);
+    assert_int_equal(s.synced_percent, 25);
+    assert_int_equal(s.left_kib, 7680 * 1024);
+    assert_int_equal(s.marked_kib, 8);
+    assert_int_equal(s.network_kib, 352);
+    assert_int_equal(s.written_kib + s.read_kib, 46);
+    assert_int_equal(drbd_status_find(proc, 1001).left_kib, 63488);
+}
+
 static void transient_and_truncated_states_are_not_acted_on(void **state)
 {
     (void)state;
@@ -303,6 +322,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frozen_primary_is_recognized_without_a_connection),
         cmocka_unit_test(resync_counts_as_connected_and_a_handshake_does_not),
+        cmocka_unit_test(comparison_has_its_progress_and_its_marked_blocks),
         cmocka_unit_test(transient_and_truncated_states_are_not_acted_on),
         cmocka_unit_test(id_cannot_name_another_directory),
         TEST(torn_write_leaves_the_previous_record),

@@ -8,3 +8,5 @@ swarm_test(test_replicator_conversion SOURCES test_replicator_conversion.c fixtu
            USES sim_model sim_drbd manager_volume_replicator manager_control manager_problems)
 swarm_test(test_replicator_policy SOURCES test_replicator_policy.c fixture.c world.c
            USES sim_model sim_drbd manager_volume_replicator manager_control)
+swarm_test(test_replicator_health SOURCES test_replicator_health.c fixture.c world.c
+           USES sim_model sim_drbd manager_volume_replicator)

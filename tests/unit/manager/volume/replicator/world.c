@@ -231,6 +231,7 @@ static struct replica_decision decide(const struct world *w, int n, const struct
 
     f.file_system_bytes = v->file_system_bytes;
     f.copied_out = v->copied_out;
+    f.fs_error = f.mounted && w->nodes[n].fs_error;
     f.promoted_ns = f.accepted != 0 ? v->promoted_ns[n] : 0;
     f.confirmed_ns = f.accepted != 0 ? v->confirmed_ns[n] : 0;
     return replica_decide(order_of(w, n, v), &f);
@@ -266,6 +267,9 @@ static void run_step(struct world *w, int n, struct world_volume *v)
         (void)drbd_progress(&v->drbd, n);
     if ((v->cannot_attach[n] && d.step == REPLICA_UP) || fails_to_copy(w, n, d.step))
         return;
+    if (d.step != REPLICA_WAIT && d.step == w->nodes[n].stuck)
+        return;
+    w->nodes[n].fs_error &= d.step != REPLICA_UNMOUNT;
     if (!is_failing(w, n, v, d.step))
         drbd_run(&v->drbd, n, &d, o,
                  o != NULL ? world_index(w, o->config->primary + o->config->standby - o->node) : 0);
@@ -321,6 +325,9 @@ static void send_reports(struct world *w, int n)
         r.used_bytes = w->used_percent;
         if (fails_to_copy(w, n, decide(w, n, v).step))
             r.error = (char *)(uintptr_t)w->nodes[n].copy_error;
+        r.fs_error = f.mounted && w->nodes[n].fs_error;
+        if (w->edit_report != NULL)
+            w->edit_report(n, order_of(w, n, v), &r);
         if (f.accepted != 0)
             pb_add(&all->n_copies, &all->copies, pb_clone(&r));
     }
@@ -355,6 +362,17 @@ static Swarm__V1__TaskState next_state(struct world *w, int n, const struct view
     return TASK_STATE(RUNNING);
 }
 
+static void reject(struct world *w, const struct view_task *t, const char *error)
+{
+    struct txn *x = model_begin(&w->m);
+    Swarm__V1__TaskStatus *s = txn_edit_task(x, t)->status;
+
+    s->state = TASK_STATE(REJECTED);
+    s->applied_ns = s->timestamp_ns = (uint64_t)w->m.now_ns;
+    pb_set_string(&s->err, error);
+    model_commit(&w->m, x);
+}
+
 static void run_tasks(struct world *w, int n)
 {
     bool in_use[WORLD_VOLUMES] = { false };
@@ -363,7 +381,12 @@ static void run_tasks(struct world *w, int n)
     {
         const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
 
-        if (status_state(t->t) >= TASK_STATE(ASSIGNED) && !status_ended(t->t))
+        if (status_state(t->t) < TASK_STATE(ASSIGNED) || status_ended(t->t))
+            continue;
+        if (w->nodes[n].start_error != NULL && t->t->desired == TASK_STATE(RUNNING) &&
+            status_state(t->t) < TASK_STATE(RUNNING))
+            reject(w, t, w->nodes[n].start_error);
+        else
             model_report(&w->m, t->o->key, next_state(w, n, t, in_use));
     }
     for (size_t i = 0; i < w->n_volumes; i++)

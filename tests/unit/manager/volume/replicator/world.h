@@ -29,7 +29,10 @@ struct world_node {
     bool disk_failed; /* it can neither attach nor store an order */
     bool disk_full;   /* its images can't grow */
     const char *unsupported;
-    const char *copy_error; /* copying the files of a conversion fails with it; or NULL */
+    const char *copy_error;  /* copying the files of a conversion fails with it; or NULL */
+    const char *start_error; /* it rejects each task with it; or NULL */
+    bool fs_error;           /* until it unmounts a volume */
+    enum replica_step stuck; /* a step that never ends there; REPLICA_WAIT: none */
     uint64_t free_bytes;
 };
 
@@ -42,6 +45,9 @@ struct world {
     bool marked[DRBD_NODES]; /* the node's orders are to be sent */
     unsigned delay_percent;  /* the chance that a step or a message waits for the next tick */
     unsigned used_percent;
+    /* Adds what the model of DRBD does not know to each report; or NULL. @order may be NULL. */
+    void (*edit_report)(int node, const Swarm__V1__ReplicaOrder *order,
+                        Swarm__V1__ReplicaReport *r);
 };
 
 /** world_init() - a cluster of DRBD_NODES nodes without volumes; release with world_fini(). */
