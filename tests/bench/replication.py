@@ -13,7 +13,9 @@ sys.path.append(f"{TOP}/tests/machine")
 import drbd_postgres as postgres  # noqa: E402
 import files  # noqa: E402
 import systems  # noqa: E402
-from drbd_cluster import IMAGES, Cluster, Node, cluster, wait_for  # noqa: E402
+from drbd_cluster import Cluster, Options, cluster  # noqa: E402
+from drbd_host import wait_for  # noqa: E402
+from drbd_node import IMAGES, Node  # noqa: E402
 from machines import Machines  # noqa: E402
 
 ROUNDS = 3
@@ -44,7 +46,7 @@ def measure_failover(c: Cluster) -> None:
         wait_for("the failover", lambda: runs_on(standby))
         seconds.append(time.monotonic() - began)
         c.boot()
-        c.wait_managers()
+        c.wait_ready()
     emit("replication", "failover_emulated", statistics.median(seconds), "s")
     emit("replication", "longest_failover_emulated", max(seconds), "s")
     c.swarm("service", "rm", "writer")
@@ -100,7 +102,7 @@ def measure(node: Node, folders: dict[str, str]) -> None:
 def bench_replication() -> None:
     with tempfile.TemporaryDirectory(prefix="swarm-machine-") as folder:
         machines = Machines(files.Packages([], BUILD, [], folder), systems.DEBIAN_12, folder)
-        with cluster(machines, postgres.guest_files(folder)) as c:
+        with cluster(machines, Options(postgres.guest_files(folder))) as c:
             measure_failover(c)
             node, folders = prepare(c)
             epoch = c.volume("bench")["Epoch"]

@@ -1,154 +1,171 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A swarm of three managers for the cases with replicated volumes.
+"""A swarm for the cases with replicated volumes.
 
-Two are VMs, because DRBD needs a kernel of its own, and a case may add more. The third runs no tasks, and is a node of
+The nodes with copies are VMs, because DRBD needs a kernel of its own. A further manager runs no tasks, and is a node of
 deploy/lab on this machine, so that it and the client commands need no emulation. The VMs are on the lab's switch."""
 import contextlib
+import http.client
 import json
 import os
 import socket
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
 from typing import Any, Callable, Iterable, Iterator, Optional, TypeVar
 
 import files
-from machine import Failed, Machine, same
+from drbd_host import LAB, SWITCH, THIRD, attempt, host, wait_for
+from drbd_node import Node, RestoredNode, SavedVm
+from machine import Failed, Template, same
 from machines import Machines
 
 T = TypeVar("T")
-LAB = f"machine{os.getpid()}"
-SWITCH = ("nsenter", f"--net=/run/netns/swl-{LAB}-sw")
-THIRD = "192.168.150.1"
-IMAGES = "/var/lib/swarm/replicated"
+BLOCK = 4096
 
 
-def wait_for(what: str, check: Callable[[], Optional[T]], seconds: float = 180) -> T:
-    """Repeats check() until it returns a true value without raising Failed."""
-    end, why = time.monotonic() + seconds, ""
-    while time.monotonic() < end:
-        try:
-            result = check()
-            if result:
-                return result
-        except Failed as e:
-            why = f": {e}"
-        time.sleep(0.3)
-    raise Failed(f"not within {seconds:.0f} s: {what}{why}")
+@dataclass(frozen=True)
+class Options:
+    files: dict[str, str] = field(default_factory=dict)  # as "more" of Machines.template()
+    file_systems: tuple[str, ...] = ("ext4", "ext4")  # that of the copies, for each VM
+    role: str = "manager"  # of the VMs
+    restored: bool = False  # the VMs are RestoredNodes
+    earlier: str = ""  # a package to start with instead of the current one; needs "restored"
 
 
-def host(*command: str, seconds: float = 120, text: str = "") -> str:
-    done = subprocess.run(command, input=text, capture_output=True, text=True, timeout=seconds, check=False)
-    if done.returncode != 0:
-        raise Failed(f"{' '.join(command)}\n{done.stdout[-1000:]}{done.stderr[-2000:]}")
-    return done.stdout.strip()
-
-
-class Node(Machine):
-    """A VM on the lab's switch, with a second disk for the copies."""
-    address = ""
-
-    def command(self, args: list[str]) -> list[str]:
-        return [*SWITCH, *args, "-m", "512",
-                "-qmp", f"unix:{self.disk}.qmp,server=on,wait=off",
-                "-drive", f"file={self.disk}.data,format=raw,if=none,id=data,cache=unsafe",
-                "-device", "virtio-blk-pci,drive=data",
-                "-netdev", f"tap,id=lab,ifname={self.name},script=no,downscript=no",
-                "-device", f"virtio-net-pci,netdev=lab,mac=52:54:00:00:02:{self.address.split('.')[3]}"]
-
-    def monitor(self, command: str) -> None:
-        """Runs a command of QEMU's monitor that prints nothing when it succeeds."""
-        with socket.socket(socket.AF_UNIX) as s, s.makefile("r") as lines:
-            s.settimeout(30)
-            s.connect(f"{self.disk}.qmp")
-            for request in ({"execute": "qmp_capabilities"},
-                            {"execute": "human-monitor-command", "arguments": {"command-line": command}}):
-                s.sendall(json.dumps(request).encode())
-                reply = next(r for r in map(json.loads, lines) if "return" in r or "error" in r)
-                assert reply.get("return") in ({}, ""), reply
-
-    def fail_disk(self) -> None:
-        """All I/O to the disk of the copies fails until the next boot."""
-        self.monitor("drive_del data")
-
-    def image(self, volume: str) -> str:
-        return self.sh(f"grep -lx {volume} {IMAGES}/*/name").removesuffix("name") + "data.img"
-
-    def mount_point(self, volume: str) -> str:
-        return f"/run/swarm/replicated/{self.image(volume).split('/')[-2]}/mnt"
-
-    def wait_frozen(self) -> None:
-        self.until("grep 'ro:Primary.* s-' /proc/drbd")
+_saved_vms: dict[str, SavedVm] = {}  # the clusters of one run share them
 
 
 class Cluster:
-    def __init__(self, machines: Machines) -> None:
-        self.machines = machines
+    def __init__(self, machines: Machines, options: Options) -> None:
+        self.machines, self.options = machines, options
         self.programs = f"{machines.folder}/native/usr/bin"
         self.nodes: list[Node] = []
+        self.volumes: set[str] = set()  # for report()
         self.socket = ""
+        self._template: Optional[Template] = None
+        self._saved: Optional[SavedVm] = None
+
+    # Commands
 
     def lab(self, *args: str) -> str:
         return host("env", f"LAB={LAB}", f"SWARM_BIN={self.programs}", f"{files.TOP}/deploy/lab/lab", *args)
 
+    def command(self, *args: str) -> list[str]:
+        return [f"{self.programs}/swarm", "-H", f"unix://{self.socket}", *args]
+
     def swarm(self, *args: str, seconds: float = 120, text: str = "") -> str:
-        return host(f"{self.programs}/swarm", "-H", f"unix://{self.socket}", *args, seconds=seconds, text=text)
+        return host(*self.command(*args), seconds=seconds, text=text)
+
+    def attempt(self, *args: str, seconds: float = 120) -> tuple[int, str]:
+        """Like swarm(), but returns the exit status and all output."""
+        done = attempt(*self.command(*args), seconds=seconds)
+        return done.returncode, done.stdout + done.stderr
 
     def each(self, action: Callable[[Node], T], nodes: Optional[Iterable[Node]] = None) -> list[T]:
         """Runs action for the VMs in parallel."""
         with ThreadPoolExecutor() as pool:
-            return list(pool.map(action, nodes or self.nodes))
+            return list(pool.map(action, self.nodes if nodes is None else nodes))
 
-    def start(self, more: Optional[dict[str, str]], file_systems: Iterable[str]) -> None:
-        machines = self.machines
-        if machines.installed is None:
-            machines.end(machines.with_package())
-        template = machines.template(machines.default.system, more) if more else None
+    # Nodes
+
+    def start(self) -> None:
+        machines, options = self.machines, self.options
         os.chmod(machines.folder, 0o711)  # the lab's manager may run as another user
-        host("dpkg-deb", "-x", machines.packages.current("amd64"), f"{machines.folder}/native")
+        self._unpack(options.earlier or machines.packages.current("amd64"))
         self.lab("up", "1")
         self.socket = self.lab("sock", "1")
         self.swarm("node", "update", "--availability", "pause", "node1")
-        for number, kind in enumerate(file_systems, 11):
-            node = machines.create(Node, machines.installed, None, template)
-            node.address = f"192.168.150.{number}"
-            host("truncate", "--size", "2G", f"{node.disk}.data")
-            host(f"mkfs.{kind}", "-q", f"{node.disk}.data")
-            host(*SWITCH, "ip", "tuntap", "add", node.name, "mode", "tap")
-            host(*SWITCH, "ip", "link", "set", node.name, "master", "br0", "up")
+        if options.restored:
+            self._saved = self._saved_vm()
+        else:
+            if machines.installed is None:
+                machines.end(machines.with_package())
+            self._template = machines.template(machines.default.system, options.files) if options.files else None
+        self.add_nodes(*options.file_systems)
+
+    def _unpack(self, package: str) -> None:
+        host("dpkg-deb", "-x", package, f"{self.machines.folder}/native")
+
+    def _saved_vm(self) -> SavedVm:
+        machines, earlier = self.machines, self.options.earlier
+        more = {**self.options.files, **({"earlier.deb": earlier} if earlier else {})}
+        key = repr((machines.folder, more))
+        if key not in _saved_vms:
+            template = machines.template(machines.default.system, more)
+            node = machines.create(RestoredNode, None if earlier else machines.installed, None, template)
+            node.attach(10, "ext4")
+            try:
+                _saved_vms[key] = node.save("earlier.deb" if earlier else "swarmd.deb")
+            finally:
+                machines.end(node)
+                node.data.remove()
+        return _saved_vms[key]
+
+    def _create_node(self) -> Node:
+        if not self._saved:
+            return self.machines.create(Node, self.machines.installed, None, self._template)
+        node = self.machines.create(RestoredNode, None, None, self._saved.template)
+        node.saved = self._saved
+        return node
+
+    def add_nodes(self, *file_systems: str) -> list[Node]:
+        def join(node: Node) -> None:
+            node.configure()
+            node.sh(f"swarm join --advertise-addr {node.address} --token {token} {THIRD}:2377 && sync", 300)
+
+        token = self.swarm("join-token", "-q", self.options.role)
+        new = [self._create_node() for _ in file_systems]
+        for node, file_system in zip(new, file_systems):
+            node.attach(11 + len(self.nodes), file_system)
             self.nodes.append(node)
-        self.boot()
-        self.each(self._join)
-        self.wait_managers()
+        self.boot(*new)
+        self.each(join, new)
+        self.wait_ready(*new)
+        return new
 
-    def boot(self) -> None:
-        """Boots the VMs that are off. QEMU ends with the thread that has started it, so each() cannot do this."""
-        off = [node for node in self.nodes if not node.qemu]
+    def boot(self, *nodes: Node) -> None:
+        """Boots those of the nodes that are off; by default, of all."""
+        off = [node for node in nodes or self.nodes if not node.qemu]
         for node in off:
-            node.start()
-        for node in off:
-            node.wait_up()
+            node.start()  # QEMU ends with the thread that has started it, so each() cannot do this
+        self.each(lambda node: node.wait_up(), off)
 
-    def _join(self, node: Node) -> None:
-        node.sh(f"""set -e
-printf 'auto eth1\\niface eth1 inet static\\naddress {node.address}/24\\n' >/etc/network/interfaces.d/eth1
-echo '/dev/vdc {IMAGES} auto defaults,X-mount.mkdir 0 0' >>/etc/fstab
-echo {node.name} >/etc/hostname
-ifup eth1; mount {IMAGES}; hostname {node.name}; systemctl restart swarmd
-swarm join --advertise-addr {node.address} --token {self.swarm("join-token", "-q", "manager")} {THIRD}:2377
-swarm load -i /files/web.tar; sync""", 300)
-
-    def wait_managers(self) -> None:
+    def wait_ready(self, *nodes: Node) -> None:
+        """Waits until the nodes, by default all, are ready, and reachable if they are managers."""
         def ready() -> bool:
-            states = self.swarm("node", "ls", "--format", "{{.Status}} {{.ManagerStatus}}").splitlines()
-            return sorted(states) == ["Ready Leader"] + ["Ready Reachable"] * len(self.nodes)
-        wait_for("all managers", ready)
+            lines = self.swarm("node", "ls", "--format", "{{.Hostname}} {{.Status}} {{.ManagerStatus}}").splitlines()
+            states = {name: state for name, *state in map(str.split, lines)}
+            return all(states.get(name) in (["Ready"], ["Ready", "Leader"], ["Ready", "Reachable"]) for name in names)
+
+        names = ["node1", *(node.name for node in nodes or self.nodes)]
+        wait_for(f"{' '.join(names)} are ready", ready)
+
+    def upgrade_manager(self) -> None:
+        """Replaces Options.earlier with the current package on the lab's manager."""
+        self.lab("kill", "1", "all")
+        self._unpack(self.machines.packages.current("amd64"))
+        self.lab("start", "1")
+        self.wait_ready()
+
+    # The network
 
     def partition(self, *pairs: tuple[str, str]) -> None:
         """Drops the packets between each pair of addresses at the switch, and no others."""
         rules = "".join(f"ip saddr {a} ip daddr {b} drop; ip saddr {b} ip daddr {a} drop; " for a, b in pairs)
         host(*SWITCH, "nft", "-f", "-", text="add table bridge cut\ndelete table bridge cut\n"
              f"table bridge cut {{\nchain c {{ type filter hook forward priority 0; {rules}}}\n}}\n")
+
+    def isolate(self, node: Node) -> None:
+        self.partition((node.address, THIRD), *((node.address, n.address) for n in self.nodes if n is not node))
+
+    def limit_links(self, rate: str) -> None:
+        """Limits what each VM receives. rate: as for tc(8)."""
+        for node in self.nodes:
+            host(*SWITCH, "tc", "qdisc", "add", "dev", node.name, "root", "tbf", "rate", rate, "burst", "16k",
+                 "latency", "100ms")
+
+    # Volumes
 
     def service(self, name: str, volume: str, size: str, script: str, *options: str) -> None:
         """Creates a service that runs a shell script, with a replicated volume at /data."""
@@ -157,46 +174,106 @@ swarm load -i /files/web.tar; sync""", 300)
                    "web:1", "sh", "-c", script)
 
     def volume(self, name: str) -> Any:
-        return json.loads(host("curl", "-sSf", "-m", "10", "--unix-socket", self.socket,
-                               f"http://swarm/replicated-volumes/{name}"))
+        self.volumes.add(name)
+        try:
+            with contextlib.closing(http.client.HTTPConnection("swarm")) as connection:
+                connection.sock = socket.socket(socket.AF_UNIX)
+                connection.sock.settimeout(10)
+                connection.sock.connect(self.socket)
+                connection.request("GET", f"/replicated-volumes/{name}")
+                reply = connection.getresponse()
+                body = reply.read().decode()
+        except (OSError, http.client.HTTPException) as e:
+            raise Failed(f"volume {name}: {e!r}") from None
+        if reply.status != 200:
+            raise Failed(f"volume {name}: {body}")
+        return json.loads(body)
 
-    def wait_state(self, name: str, state: str = "protected", primary: Optional[Node] = None) -> tuple[Node, Node]:
+    def roles(self, volume: Any) -> list[Node]:
+        """Returns the primary, the standby and the other VMs, for a result of volume()."""
+        order = [(volume.get(role) or {}).get("Hostname") for role in ("Primary", "Standby")]
+        return sorted(self.nodes, key=lambda n: (order + [n.name]).index(n.name))
+
+    def wait_volume(self, name: str, what: str, check: Callable[[Any], object], seconds: float = 180) -> Any:
+        """Returns the first result of volume() that passes the check."""
+        def reached() -> Any:
+            volume = self.volume(name)
+            if not check(volume):
+                raise Failed(json.dumps(volume))
+            return volume
+        return wait_for(f"volume {name} {what}", reached, seconds)
+
+    def wait_state(self, name: str, state: str = "protected", primary: Optional[Node] = None,
+                   seconds: float = 180) -> tuple[Node, Node]:
         """Returns the primary and the standby, or another VM if there is no standby."""
-        def reached() -> tuple[Node, Node]:
-            v = self.volume(name)
-            if v["State"] != state or (primary and v["Primary"]["Hostname"] != primary.name):
-                raise Failed(json.dumps(v))
-            order = [(v.get(role) or {}).get("Hostname") for role in ("Primary", "Standby")]
-            nodes = sorted(self.nodes, key=lambda n: (order + [n.name]).index(n.name))
-            return nodes[0], nodes[1]
-        return wait_for(f"volume {name} is {state}", reached)
+        volume = self.wait_volume(name, f"is {state}" + (f" on {primary.name}" if primary else ""),
+                                  lambda v: v["State"] == state and primary in (None, self.roles(v)[0]), seconds)
+        first, second, *_ = self.roles(volume)
+        return first, second
+
+    def differing_blocks(self, volume: Any) -> set[int]:
+        """Compares the two copies of a result of volume(), as a power cut would leave them.
+
+        The volume may be in use. A block that is being written differs only for a moment, so only those count that
+        differ each time."""
+        def read(node: Node) -> bytes:
+            with open(node.durable_image(volume["ID"]), "rb") as f:
+                return f.read()
+
+        differing: set[int] = set()
+        for repetition in range(5):
+            time.sleep(repetition / 2)
+            one, two = self.each(read, self.roles(volume)[:2])
+            assert min(len(one), len(two)) >= volume["Size"], (len(one), len(two), volume)
+            now = {at // BLOCK for at in range(0, len(one), BLOCK) if one[at:at + BLOCK] != two[at:at + BLOCK]}
+            differing = differing & now if repetition else now
+            if not differing:
+                break
+        return differing
 
     def compare_copies(self, name: str) -> None:
         """Both images have the same bytes, still have all their space, and are written synchronously."""
-        primary, standby = self.wait_state(name)
+        primary, standby = pair = self.wait_state(name)
+        volume = self.volume(name)
+        image = primary.image(name)
+        self.each(lambda n: n.sh(f"(($(stat -c '%b * %B >= %s' {image}))) && lsattr -l {image} | grep Synchronous_Up"),
+                  pair)
+        if primary.file_system == standby.file_system == "ext4":
+            differing = self.differing_blocks(volume)
+            assert not differing, f"{name} is protected, but {len(differing)} blocks differ: {sorted(differing)[:20]}"
+            return
+        # Only a kernel can replay the log of XFS.
         at = primary.mount_point(name)
         primary.sh(f"fsfreeze --freeze {at}", 120)
-        sums = self.each(lambda n: n.sh(
-            f"set -e -o pipefail; f={n.image(name)}; (($(stat -c '%b * %B >= %s' $f)))\n"
-            "[[ $(lsattr -l $f) = *Synchronous_Updates* ]]; dd if=$f bs=1M iflag=direct status=none | cksum",
-            300), (primary, standby))
+        sums = self.each(lambda n: n.sh(f"set -o pipefail; dd if={image} bs=1M iflag=direct status=none | cksum", 300),
+                         pair)
         primary.sh(f"fsfreeze --unfreeze {at}")
         same(sums[0], sums[1], f"the image of {name} on {primary.name}")
 
+    def report(self) -> str:
+        parts = []
+        for name in sorted(self.volumes):
+            with contextlib.suppress(Failed):
+                parts.append(json.dumps(self.volume(name)))
+        with contextlib.suppress(Failed, subprocess.SubprocessError):
+            parts.append(self.swarm("node", "ls", seconds=20))
+            parts.append(self.swarm("service", "ps", "--no-trunc", *self.swarm("service", "ls", "-q").split()))
+        with contextlib.suppress(Failed):
+            parts.append("--- node1:\n" + host("tail", "-n", "40", self.lab("log", "1")))
+        return "\n".join(parts + self.each(lambda node: f"--- {node.name}:\n{node.report()}"))
+
 
 @contextlib.contextmanager
-def cluster(machines: Machines, more: Optional[dict[str, str]] = None,
-            file_systems: Iterable[str] = ("ext4", "ext4")) -> Iterator[Cluster]:
-    """more: as for Machines.template(). file_systems: that of the copies, for each VM."""
-    c = Cluster(machines)
+def cluster(machines: Machines, options: Options = Options()) -> Iterator[Cluster]:
+    c = Cluster(machines, options)
     try:
-        c.start(more, file_systems)
+        c.start()
         yield c
-    except (Failed, AssertionError):
-        print(machines.report(), flush=True)  # the VMs end together with the lab
+    except (Failed, AssertionError, subprocess.SubprocessError):
+        print(c.report(), flush=True)  # the VMs end together with the lab
         raise
     finally:
         for node in c.nodes:
             machines.end(node)
-            os.unlink(f"{node.disk}.data")
+            node.data.remove()
         c.lab("down")

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """This machine's PostgreSQL as a service of a drbd_cluster, and clients that remember each acknowledged commit."""
 import contextlib
-import ctypes
 import glob
 import itertools
 import os
@@ -12,14 +11,14 @@ import threading
 import time
 from typing import Iterator, Optional
 
-from drbd_cluster import LAB, Cluster, Node, host, wait_for
+from drbd_cluster import Cluster
+from drbd_host import CLIENT_NETNS, connect, host, wait_for
+from drbd_node import Node
 from machine import Failed
 
 BIN = max(glob.glob("/usr/lib/postgresql/*/bin"))
-CLIENT_NETNS = f"/run/netns/swl-{LAB}-client"
 NOBODY = "65534"
 VOLUME_MIB = 64
-TCP_USER_TIMEOUT = 18  # tcp(7); the type stubs of Debian 12 lack it
 SETTINGS = """listen_addresses = '*'
 unix_socket_directories = ''
 shared_buffers = 8MB
@@ -74,8 +73,7 @@ def deploy(c: Cluster) -> None:
 
 
 class Writers:
-    """One client for each VM, which no partition affects. A client waits for a blocked commit for as long as the
-    connection lasts, so it would see an acknowledgement from a primary that has been replaced."""
+    """One client for each VM."""
 
     def __init__(self, c: Cluster, first: int = 0) -> None:
         self.numbers = itertools.count(first)
@@ -85,16 +83,8 @@ class Writers:
             threading.Thread(target=self._run, args=(node,), daemon=True).start()
 
     def _run(self, node: Node) -> None:
-        with open(CLIENT_NETNS) as namespace:
-            if ctypes.CDLL(None).setns(namespace.fileno(), 0) != 0:
-                raise OSError("cannot enter the network namespace of the lab's client")
         while not self.stop.wait(0.5):
-            with contextlib.suppress(OSError, struct.error), socket.create_connection((node.address, 5432), 2) as s:
-                s.settimeout(600)
-                s.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-                for option, value in ((socket.TCP_KEEPIDLE, 2), (socket.TCP_KEEPINTVL, 2),
-                                      (TCP_USER_TIMEOUT, 10000)):
-                    s.setsockopt(socket.IPPROTO_TCP, option, value)
+            with contextlib.suppress(OSError, struct.error), connect(node.address, 5432) as s:
                 for number in self._insert(s):
                     self.acknowledged[node].append(number)
 

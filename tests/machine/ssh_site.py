@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 from typing import Iterator
 
-from drbd_cluster import host
+from drbd_host import host
 from machine import Failed, Machine
 from machines import Machines
 

@@ -3,11 +3,12 @@
 copies again by itself, no acknowledged commit is lost, pg_amcheck finds nothing, and the images are equal. One copy is
 on ext4 and the other on XFS. SWARM_FAULTS selects faults by their names, separated by spaces."""
 import os
-import re
 import time
 
 import drbd_postgres as postgres
-from drbd_cluster import IMAGES, THIRD, cluster
+from drbd_cluster import Options, cluster
+from drbd_host import THIRD
+from drbd_node import IMAGES
 
 FAULTS = {}
 
@@ -16,10 +17,6 @@ def fault(function):
     """A fault may leave VMs switched off and the network partitioned."""
     FAULTS[function.__name__] = function
     return function
-
-
-def isolate(c, node, other):
-    c.partition((node.address, other.address), (node.address, THIRD))
 
 
 def kill(node, program):
@@ -34,20 +31,20 @@ def continues_alone(c, writers, node):
 def returns_and_receives_at_most(c, node, mib):
     c.boot()
     c.wait_state("pgdata")
-    kib = int(re.findall(r"Began resync as SyncTarget \(will sync (\d+) KB", node.sh("dmesg"))[0])
+    _, kib = node.last_resync()
     print(f"resynchronized {kib} KiB of {postgres.VOLUME_MIB} MiB")
     assert 0 < kib <= mib << 10, kib
 
 
 @fault
 def primary_isolated(c, writers, primary, standby):
-    isolate(c, primary, standby)
+    c.isolate(primary)
     continues_alone(c, writers, standby)
 
 
 @fault
 def standby_isolated(c, writers, primary, standby):
-    isolate(c, standby, primary)
+    c.isolate(standby)
     continues_alone(c, writers, primary)
 
 
@@ -136,7 +133,7 @@ def failover_with_full_disks(c, writers, primary, standby):
 
 @fault
 def power_cut_of_primary(c, writers, primary, standby):
-    """DRBD also resynchronizes the extents of 4 MiB that a former primary had written to."""
+    """After a power cut, all blocks are compared by checksum, and the chunks of up to 1 MiB that differ are sent."""
     primary.cut_power()
     continues_alone(c, writers, standby)
     returns_and_receives_at_most(c, primary, postgres.VOLUME_MIB - 8)
@@ -146,7 +143,7 @@ def power_cut_of_primary(c, writers, primary, standby):
 def power_cut_of_standby(c, writers, primary, standby):
     standby.cut_power()
     continues_alone(c, writers, primary)
-    returns_and_receives_at_most(c, standby, postgres.VOLUME_MIB // 8)
+    returns_and_receives_at_most(c, standby, postgres.VOLUME_MIB // 2)
 
 
 @fault
@@ -167,21 +164,21 @@ def only_the_stale_copy_is_left(c, writers, primary, standby):
 
 @fault
 def disk_of_primary_fails(c, writers, primary, standby):
-    primary.fail_disk()
+    primary.data.fails = True
     continues_alone(c, writers, standby)
     primary.cut_power()
 
 
 @fault
 def disk_of_standby_fails(c, writers, primary, standby):
-    standby.fail_disk()
+    standby.data.fails = True
     continues_alone(c, writers, primary)
     standby.cut_power()
 
 
 @fault
 def reboot_while_frozen(c, writers, primary, standby):
-    isolate(c, primary, standby)
+    c.isolate(primary)
     primary.wait_frozen()
     primary.shut_down("reboot", 80)  # before systemd's timeout of 90 s
     continues_alone(c, writers, standby)
@@ -196,7 +193,7 @@ def reboot_of_primary(c, writers, primary, standby):
 def recover(c, writers):
     c.partition()
     c.boot()
-    c.wait_managers()
+    c.wait_ready()
     writers.wait_commits()
     primary, _ = c.wait_state("pgdata")
     writers.check(primary)
@@ -214,7 +211,7 @@ def run(c, writers, names):
 
 
 def case(machines):
-    with cluster(machines, postgres.guest_files(machines.folder), ("ext4", "xfs")) as c:
+    with cluster(machines, Options(postgres.guest_files(machines.folder), ("ext4", "xfs"))) as c:
         postgres.deploy(c)
         writers = postgres.Writers(c)
         try:

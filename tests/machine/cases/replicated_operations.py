@@ -3,7 +3,9 @@
 back, and keeps its files. ufw is active on one VM. Only the two copies can use the connection, which is encrypted."""
 import subprocess
 
-from drbd_cluster import IMAGES, SWITCH, cluster, host, wait_for
+from drbd_cluster import cluster
+from drbd_host import SWITCH, host, wait_for
+from drbd_node import IMAGES
 from machine import same
 
 LIST = "stat -c '%n %a %u %h %Y' a b link && cat a"
@@ -144,6 +146,7 @@ def purge(c):
     c.service("last", "last", "16M", TASK)
     primary, _ = c.wait_state("last")
     primary.until("swarm ps | grep last")
+    c.compare_copies("last")
     primary.sh("dpkg --purge swarmd", 300)
     same(primary.run("grep cs: /proc/drbd; grep drbd /proc/mounts; losetup; iptables -S | grep -F 127.82")[1], "")
 

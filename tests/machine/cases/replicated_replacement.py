@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three VMs in two zones. A standby that stays off is replaced by the third VM after ten minutes, and its copy is
 deleted when it returns. "node upgrade" waits while there is one copy, and later upgrades the primary under writes."""
-from drbd_cluster import IMAGES, cluster, wait_for
+from drbd_cluster import Options, cluster
+from drbd_host import wait_for
+from drbd_node import IMAGES
 from machine import same
 
 TASK = "n=0; while echo $n >>/data/records && sync /data/records; do n=$((n + 1)); sleep 1; done"
@@ -28,7 +30,7 @@ def check(c):
     wait_for("another standby", lambda: c.volume("records")["Standby"]["Hostname"] == spare.name, 660)
     c.compare_copies("records")
     c.boot()
-    c.wait_managers()
+    c.wait_ready()
     standby.until(f"! grep -sx records {IMAGES}/*/name", 120)
 
     primary.sh(f"swarm node upgrade {PACKAGE}", 900)
@@ -40,5 +42,5 @@ def check(c):
 
 
 def case(machines):
-    with cluster(machines, file_systems=("ext4",) * 3) as c:
+    with cluster(machines, Options(file_systems=("ext4",) * 3)) as c:
         check(c)

@@ -16,7 +16,7 @@ import types
 
 import files
 import ssh_site
-from drbd_cluster import host, wait_for
+from drbd_host import host, wait_for
 from machine import Failed
 
 sys.path.append(f"{files.TOP}/tests/integration")
