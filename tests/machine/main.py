@@ -7,7 +7,7 @@ usage: run [OPTION...] [CASE...]
   --system NAME       debian12 (default) or debian13, for the cases that do not choose their systems
   --build DIR         package the programs in this build directory
   --deb FILE          use this package; may be given once for each architecture
-  --earlier-deb FILE  use this package of commit 7a342ee or 17b1dbc instead of building it; may be repeated
+  --earlier-deb FILE  use this package of commit 7a342ee, 17b1dbc or 3719a29 instead of building it; may be repeated
   --junit FILE        write a report
   --shell             open a shell in a new VM with the package installed, instead of running cases"""
 import argparse

@@ -1,0 +1,596 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Copies that must not be trusted, the comparison of copies, primaries that cannot serve, and the states of a volume.
+
+Each scenario below has a cluster of its own, and ends with two equal copies that have every acknowledged commit. If one
+fails, the others still run. SWARM_SCENARIOS selects scenarios by their names, separated by spaces."""
+import contextlib
+import json
+import os
+import statistics
+import subprocess
+import time
+import traceback
+
+from drbd_cluster import BLOCK
+from drbd_host import host, wait_for
+from drbd_ledger import APPEND, METHODS, OVERWRITE, SERVICE, VOLUME, ledger
+from drbd_node import IMAGES, STATE
+from machine import Failed, same
+
+SCENARIOS = {}
+
+
+def scenario(function):
+    """A scenario deploys the ledger. It may leave VMs switched off and the network partitioned."""
+    SCENARIOS[function.__name__] = function
+    return function
+
+
+def container(node):
+    return node.sh(f"swarm ps -q -f name={SERVICE} | grep .")
+
+
+def findings(c, name=VOLUME):
+    """Returns the findings of "doctor" that mention a name, as text."""
+    found = json.loads(c.attempt("doctor", "--format", "json")[1])["Findings"]
+    return [text for text in map(json.dumps, found) if name in text]
+
+
+def stays(c, seconds, check):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        volume = c.volume(VOLUME)
+        assert check(volume), volume
+        time.sleep(0.3)
+
+
+def keeps_its_roles(c, seconds):
+    epoch = c.volume(VOLUME)["Epoch"]
+    stays(c, seconds, lambda v: v["Epoch"] == epoch and "MovingTo" not in v)
+
+
+def wait_synced(c, percent):
+    c.wait_volume(VOLUME, f"is {percent} % synchronized", lambda v: v.get("SyncedPercent", 0) >= percent)
+
+
+def snapshot_before_commits(db, node):
+    """Returns a snapshot that lacks at least four seconds of commits. A copy stores its position once a second."""
+    path = f"{node.disk}.snapshot"
+    node.data.snapshot(path)
+    db.wait_commits(count=40)
+    return path
+
+
+# Flushes
+
+@scenario
+def commit_is_flushed_on_both_disks(c, db):
+    """While flushes are slow, a commit is on the disk as soon as it is acknowledged. DRBD does not wait for the standby
+    to carry out a flush without data, so this depends on the images' attribute S. The control removes it."""
+    def lost_by(node, method):
+        node.data.flush_seconds = 0.25
+        db.commit(primary, method)
+        lost = db.lost(node)
+        node.data.flush_seconds = 0
+        return lost
+
+    primary, standby = db.deploy("16M")
+    with db.paused():
+        for node in primary, standby:
+            for method in (*METHODS, OVERWRITE, OVERWRITE):
+                assert not lost_by(node, method), f"{node.name} has not flushed a commit of method {method}"
+        standby.sh(f"chattr -S {standby.image(VOLUME)}")
+        # A commit that shares a transaction of the journal is flushed anyway.
+        assert any(lost_by(standby, OVERWRITE) for _ in range(3)), "the check does not notice a missing flush"
+        standby.sh(f"chattr +S {standby.image(VOLUME)}; sync")
+
+
+@scenario
+def pages_are_stable_during_writes(c, db):
+    primary, _ = db.deploy("16M")
+    same(primary.sh(f"cat /sys/block/{os.path.basename(primary.device(VOLUME))}/queue/stable_writes"), "1")
+
+
+@scenario
+def both_lose_power(c, db):
+    primary, standby = db.deploy("16M")
+    primary.qemu.kill()
+    standby.cut_power()
+    primary.cut_power()
+    db.check_disk(primary)
+    db.check_disk(standby)
+    c.boot(standby)
+    c.wait_state(VOLUME, "unavailable")
+    c.wait_volume(VOLUME, "names the next step", lambda v: "volume promote" in v.get("NextStep", ""), 60)
+
+
+# Copies that are reused
+
+@scenario
+def former_standby_returns(c, db):
+    """The standby is away, and its replacement fails during the sync. DRBD's only bitmap then lacks the blocks that the
+    replacement has received."""
+    primary, standby = db.deploy("24M", "--constraint", "node.labels.excluded!=true")
+    spare, = c.add_nodes("ext4")
+    standby.shut_down()
+    db.wait_commits(primary, 24)
+    with db.paused():
+        db.write_random(primary, 12)
+        c.limit_links("8mbit")
+        c.swarm("node", "update", "--label-add", "excluded=true", standby.name)
+        wait_synced(c, 40)
+        spare.cut_power()
+        c.boot(standby)
+        c.swarm("node", "update", "--label-rm", "excluded", standby.name)
+        c.swarm("node", "update", "--label-add", "excluded=true", spare.name)
+        assert c.wait_state(VOLUME, seconds=300) == (primary, standby)
+        c.compare_copies(VOLUME)
+    primary.cut_power()
+    db.wait_commits(standby)
+
+
+@scenario
+def standby_restored_from_snapshot(c, db):
+    primary, standby = db.deploy("16M")
+    snapshot = snapshot_before_commits(db, standby)
+    with db.paused():
+        standby.cut_power()
+        standby.data.set_back(snapshot)
+        c.wait_state(VOLUME, "single", primary)
+        c.boot()
+        c.compare_copies(VOLUME)
+    primary.cut_power()
+    db.wait_commits(standby)
+
+
+@scenario
+def standby_restored_after_a_shutdown(c, db):
+    """Both the snapshot and the state that it replaces are from an orderly shutdown."""
+    primary, standby = db.deploy("16M")
+    standby.shut_down()
+    snapshot = snapshot_before_commits(db, standby)
+    c.boot()
+    c.wait_state(VOLUME)
+    db.wait_commits(count=40)
+    with db.paused():
+        standby.shut_down()
+        standby.data.set_back(snapshot)
+        c.wait_state(VOLUME, "single", primary)
+        c.boot()
+        c.compare_copies(VOLUME)
+
+
+@scenario
+def primary_restored_from_snapshot(c, db):
+    primary, standby = db.deploy("16M")
+    snapshot = snapshot_before_commits(db, primary)
+    primary.cut_power()
+    primary.data.set_back(snapshot)
+    c.boot()
+    db.wait_commits(standby)
+
+
+def restore_while_both_are_off(c, db, older, newer):
+    snapshot = snapshot_before_commits(db, older)
+    newer.qemu.kill()
+    older.cut_power()
+    newer.cut_power()
+    older.data.set_back(snapshot)
+    c.boot(older)
+    c.wait_ready(older)
+    c.boot(newer)
+    db.wait_commits(newer)
+
+
+@scenario
+def primary_restored_while_both_are_off(c, db):
+    primary, standby = db.deploy("16M")
+    restore_while_both_are_off(c, db, primary, standby)
+
+
+@scenario
+def standby_restored_while_both_are_off(c, db):
+    primary, standby = db.deploy("16M")
+    restore_while_both_are_off(c, db, standby, primary)
+
+
+@scenario
+def rebooted_standby_gets_only_the_changes(c, db):
+    primary, standby = db.deploy("64M")
+    db.write_random(primary, 8)
+    standby.shut_down("reboot")
+    db.wait_commits(primary, 24)
+    c.boot()
+    c.wait_state(VOLUME)
+    examined, _ = standby.last_resync()
+    assert 0 < examined < 8 << 10, f"{examined} KiB were examined"
+
+
+@scenario
+def standby_gets_only_differing_chunks_after_a_power_cut(c, db):
+    primary, standby = db.deploy("64M")
+    db.write_random(primary, 24)
+    standby.cut_power()
+    db.wait_commits(primary, 24)
+    c.boot()
+    c.wait_state(VOLUME)
+    examined, received = standby.last_resync()
+    assert examined >= 64 << 10 and 0 < received < 20 << 10, (examined, received)
+
+
+# The rate of a resync
+
+def resync(c, db, primary, standby, mib):
+    """Returns the seconds that a resync of random data takes, and the commits during it."""
+    standby.shut_down()
+    db.wait_commits(primary)
+    db.write_random(primary, mib)
+    c.boot()
+    primary.until("grep cs:SyncSource /proc/drbd", 120)
+    first, began = len(db.commits), time.monotonic()
+    c.wait_state(VOLUME, seconds=600)
+    seconds, commits = time.monotonic() - began, db.commits[first:]
+    assert standby.last_resync()[1] >= mib << 10
+    return seconds, commits
+
+
+@scenario
+def resync_on_a_slow_link(c, db):
+    primary, standby = db.deploy("48M")
+    c.limit_links("8mbit")
+    before = statistics.median(commit.seconds for commit in db.wait_commits(count=60))
+    seconds, commits = resync(c, db, primary, standby, 24)
+    assert len(commits) >= 20, f"{len(commits)} commits in {seconds:.0f} s"
+    during = statistics.median(commit.seconds for commit in commits)
+    print(f"24 MiB in {seconds:.0f} s; median commit {during * 1000:.0f} ms, and {before * 1000:.0f} ms before")
+    assert during <= 3 * before
+
+
+@scenario
+def resync_on_an_unlimited_link(c, db):
+    """The emulated CPUs limit the rate, so it is compared with that of replicated writes."""
+    primary, standby = db.deploy("96M")
+    began = time.monotonic()
+    db.write_random(primary, 64)
+    written = time.monotonic() - began
+    seconds, commits = resync(c, db, primary, standby, 64)
+    print(f"64 MiB in {seconds:.0f} s with {len(commits)} commits; writing them to both copies took {written:.0f} s")
+    assert commits and seconds <= 2 * written + 10
+
+
+# Comparing the copies
+
+def verify(c, status):
+    got, output = c.attempt("volume", "verify", VOLUME, seconds=600)
+    same(got, status, f"volume verify: {output}\nexit status")
+
+
+def corrupt_standby(db, primary, standby):
+    """Overwrites three blocks of a file in the standby's image. Returns their numbers."""
+    db.write_random(primary, 1)
+    image = db.checked_image(primary)
+    blocks = sorted(int(host("debugfs", "-R", f"bmap /_data/random {n}", image)) for n in (0, 1, 200))
+    for block in blocks:
+        standby.sh(f"yes corrupt | dd of={standby.image(VOLUME)} bs={BLOCK} seek={block} count=1 iflag=fullblock "
+                   "oflag=direct conv=notrunc,fsync")
+    return blocks
+
+
+def is_corrupt(node, path, block):
+    return node.run(f"cmp -n {BLOCK} -i {block * BLOCK}:0 {path} <(yes corrupt)")[0] == 0
+
+
+@scenario
+def verify_under_load(c, db):
+    """Besides the commits, a process keeps changing pages while they are written."""
+    primary, _ = db.deploy("32M")
+    dd = f"dd if=/dev/urandom of={primary.mount_point(VOLUME)}/_data/busy bs=4k count=64 conv=notrunc status=none"
+    primary.sh(f"systemd-run --unit load sh -c 'while {dd}; do sync -d {primary.mount_point(VOLUME)}/_data/busy & "
+               f"{dd}; wait; done'")
+    epoch, times = c.volume(VOLUME)["Epoch"], set()
+    for _ in range(3):
+        verify(c, 0)
+        volume = c.volume(VOLUME)
+        assert volume["State"] == "protected" and not volume.get("DifferingBlocks"), volume
+        times.add(volume["VerifiedAt"])
+    assert len(times) == 3 and c.volume(VOLUME)["Epoch"] == epoch, times
+    same(findings(c), [])
+    primary.sh("systemctl is-active load && systemctl stop load")
+
+
+@scenario
+def verify_repairs_a_corrupt_standby(c, db):
+    primary, standby = db.deploy("16M")
+    task, blocks = container(primary), corrupt_standby(db, primary, standby)
+    same(c.differing_blocks(c.volume(VOLUME)), set(blocks))
+    verify(c, 1)
+    assert db.check() == (primary, standby)
+    same(container(primary), task)
+    same(c.volume(VOLUME)["DifferingBlocks"], len(blocks))
+
+    kept = f"{IMAGES}/{db.volume_id}/kept"
+    image = standby.sh(f"ls {kept}/*.img")
+    assert set(blocks) <= set(map(int, standby.sh(f"cat {kept}/*.blocks").split()))
+    assert all(is_corrupt(standby, image, block) for block in blocks)
+    wait_for("the problem", lambda: findings(c), 60)
+    c.swarm("volume", "verify", "--discard", VOLUME)
+    standby.until(f"test ! -e {image}")
+    wait_for("the end of the problem", lambda: not findings(c), 60)
+    assert not c.volume(VOLUME).get("DifferingBlocks")
+    verify(c, 0)
+
+
+@scenario
+def resize_during_verify(c, db):
+    primary, standby = db.deploy("128M")
+    before = c.volume(VOLUME)["Capacity"]
+    # The standby then reads too slowly for the comparison to end before the resize begins.
+    standby.data.read_seconds = 0.2
+    with subprocess.Popen(c.command("volume", "verify", VOLUME), stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True) as client:
+        try:
+            primary.until("grep cs:Verify /proc/drbd")
+            c.wait_volume(VOLUME, "is being compared", lambda v: v.get("Verifying"), 30)
+            c.swarm("volume", "resize", VOLUME, "160M")
+            standby.data.read_seconds = 0
+            output = client.communicate(timeout=300)[0]
+        finally:
+            client.kill()
+    assert client.returncode == 0, output
+    c.wait_volume(VOLUME, "has grown", lambda v: v.get("Capacity", 0) > before + (24 << 20))
+    verify(c, 0)
+
+
+# A primary that cannot serve
+
+def raise_file_system_error(primary):
+    primary.sh(f"echo test >/sys/fs/ext4/{os.path.basename(primary.device(VOLUME))}/trigger_fs_error")
+
+
+def damage_file_system(c, primary):
+    """Gives a file the blocks of the group descriptors, which "e2fsck -p" refuses to repair."""
+    at, device = primary.mount_point(VOLUME), primary.device(VOLUME)
+    primary.sh(f"""set -e; echo one >{at}/_data/one; echo two >{at}/_data/two; fsfreeze --freeze {at}
+debugfs -w -R 'sif /_data/one block[0] 0' {device}; debugfs -w -R 'sif /_data/two block[5] 1' {device}
+fsfreeze --unfreeze {at}""")
+    raise_file_system_error(primary)
+    c.wait_state(VOLUME, "damaged")
+
+
+@scenario
+def file_system_error(c, db):
+    primary, _ = db.deploy("16M")
+    task = container(primary)
+    raise_file_system_error(primary)
+    c.wait_volume(VOLUME, "reports the incident", lambda v: v.get("Incident"), 120)
+    wait_for("a new task", lambda: container(primary) != task)
+    # Overwrites may succeed on a file system that is in error.
+    assert APPEND in {commit.number % len(METHODS) for commit in db.wait_commits(primary, 16)}
+
+
+@scenario
+def damaged_file_system(c, db):
+    primary, _ = db.deploy("16M")
+    damage_file_system(c, primary)
+    assert "volume repair" in c.volume(VOLUME)["NextStep"]
+    wait_for("the problem", lambda: findings(c), 60)
+    c.swarm("volume", "repair", VOLUME, seconds=300)
+    assert c.volume(VOLUME)["State"] != "damaged"
+
+
+@scenario
+def damaged_primary_repairs_no_standby(c, db):
+    primary, standby = db.deploy("16M")
+    blocks = corrupt_standby(db, primary, standby)
+    damage_file_system(c, primary)
+    with contextlib.suppress(subprocess.TimeoutExpired):  # it may wait for the repair of the file system
+        assert c.attempt("volume", "verify", VOLUME, seconds=70)[0] != 0
+    keeps_its_roles(c, 15)
+    assert set(blocks) <= c.differing_blocks(c.volume(VOLUME))
+    c.swarm("volume", "repair", VOLUME, seconds=300)
+    c.attempt("volume", "verify", VOLUME, seconds=600)  # the comparison above may have ended meanwhile
+
+
+@scenario
+def disk_hangs(c, db):
+    primary, standby = db.deploy("16M")
+    primary.data.hangs = True
+    db.wait_commits(standby, seconds=120)
+    primary.data.hangs = False
+    late = len(db.commits)
+    assert db.check() == (standby, primary)
+    assert all(commit.node is standby for commit in db.commits[late:]), "the former primary acknowledged a commit"
+
+
+@scenario
+def disk_of_standby_hangs(c, db):
+    primary, standby = db.deploy("16M")
+    standby.data.hangs = True
+    db.wait_commits(primary, 16, seconds=120)
+    standby.data.hangs = False
+
+
+@scenario
+def disk_fails(c, db):
+    """The first error is that of a write."""
+    primary, standby = db.deploy("16M")
+    primary.data.fails = True
+    db.wait_commits(standby)
+    primary.cut_power()
+
+
+@scenario
+def disk_fails_a_read(c, db):
+    """From Linux 6.4 on, DRBD may dereference a null pointer when its disk fails a read."""
+    primary, standby = db.deploy("16M")
+    db.write_random(primary, 1)
+    path = f"{primary.mount_point(VOLUME)}/_data/random"
+    with db.paused():
+        primary.sh("sync")
+        primary.data.fails = True
+        with contextlib.suppress(Failed):  # the kernel may panic
+            primary.run(f"dd if={path} of=/dev/null bs=4k count=1 iflag=direct &", 10)
+        c.wait_volume(VOLUME, "fails over", lambda v: c.roles(v)[0] is standby)
+    db.wait_commits(standby)
+    primary.cut_power()
+
+
+@scenario
+def root_disk_of_primary_full(c, db):
+    """The task ends while a log takes all free space of its node. The volume has its reserved space."""
+    primary, standby = db.deploy("16M")
+    pid = primary.sh(f"swarm inspect -f '{{{{.State.Pid}}}}' {container(primary)}")
+    primary.sh(f"""cd {STATE}; fallocate -l $(($(stat -f -c '%f * %S' .) - 12000000)) fill1; fallocate -l 99M fill2
+dd if=/dev/zero of=fill3 bs=4k; sync
+systemd-run --unit log bash -c 'while :; do printf %4096s >>{STATE}/fill4 || sleep 0.2; done 2>/dev/null'
+kill -KILL {pid}""", 200)
+    db.wait_commits(standby)
+    c.wait_volume(VOLUME, "reports the incident", lambda v: v.get("Incident"), 30)
+    primary.sh(f"systemctl stop log; rm {STATE}/fill?")
+    c.wait_state(VOLUME, primary=standby)
+    keeps_its_roles(c, 20)
+
+
+@scenario
+def crashing_application_causes_no_swap(c, db):
+    def failed_tasks():
+        return {line for line in c.swarm("service", "ps", "--format", "{{.ID}} {{.Error}}", SERVICE).splitlines()
+                if "non-zero exit" in line}
+
+    primary, _ = db.deploy("16M")
+    epoch, failed = c.volume(VOLUME)["Epoch"], set()
+    c.swarm("service", "update", "--detach", "--args", "false", SERVICE)
+    wait_for("six failed tasks", lambda: failed.update(failed_tasks()) or len(failed) >= 6, 300)
+    c.swarm("service", "update", "--detach", "--args", "/ledger", SERVICE)
+    db.wait_commits(primary)
+    same(c.volume(VOLUME)["Epoch"], epoch, "epoch")
+
+
+@scenario
+def task_that_starts_nowhere_causes_no_swap_back(c, db):
+    def observe():
+        tasks.update(c.swarm("service", "ps", "-q", SERVICE).split())
+        now = c.roles(c.volume(VOLUME))[0]
+        if now is not primaries[-1]:
+            primaries.append(now)
+        return len(tasks) >= 12
+
+    tasks, primaries = set(), [db.deploy("16M")[0]]
+    mount = "type=bind,source=/missing,target=/missing"
+    c.swarm("service", "update", "--detach", "--mount-add", mount, SERVICE)
+    wait_for("twelve tasks", observe, 400)
+    assert len(primaries) <= 2, [node.name for node in primaries]
+    c.swarm("service", "update", "--detach", "--mount-rm", "/missing", SERVICE)
+
+
+# Nothing stops a running service needlessly
+
+@scenario
+def job_pinned_to_the_standby(c, db):
+    primary, standby = db.deploy("16M")
+    task = container(primary)
+    status, output = c.attempt(
+        "service", "create", "--detach", "--no-resolve-image", "--name", "nightly", "--mode", "replicated-job",
+        "--label", "swarm.cron=0 0 29 2 *", "--constraint", f"node.hostname=={standby.name}",
+        "--mount", f"source={VOLUME},target=/data,readonly", "web:1", "true")
+    keeps_its_roles(c, 20)
+    same(container(primary), task)
+    assert status == 0 and VOLUME in output, f"no warning: {output}"
+    c.swarm("service", "rm", "nightly")
+
+
+@scenario
+def device_held_open(c, db):
+    """Another process, such as multipathd, has the device open during a move and a drain."""
+    primary, standby = db.deploy("16M")
+    task = container(primary)
+    primary.sh(f"cp /bin/sleep /run/holder; mount -o remount,exec /run; "
+               f"systemd-run --unit holder -p StandardInput=file:{primary.device(VOLUME)} /run/holder 900")
+    status, output = c.attempt("volume", "move", VOLUME, standby.name)
+    assert status != 0 and "holder" in output, output
+    c.swarm("node", "update", "--availability", "drain", primary.name)
+    db.wait_commits(primary, 100)
+    assert "holder" in c.volume(VOLUME).get("MoveError", "")
+    same(container(primary), task)
+    primary.sh("systemctl stop holder")
+    c.swarm("node", "update", "--availability", "active", primary.name)
+
+
+# Space
+
+@scenario
+def inodes_run_out(c, db):
+    primary, _ = db.deploy("16M")
+    folder = f"{primary.mount_point(VOLUME)}/_data/many"
+    primary.sh(f"mkdir {folder} && cd {folder} && seq $(($(stat -f -c %d .) - 40)) | xargs touch", 300)
+    volume = c.wait_volume(VOLUME, "is nearly full", lambda v: v["NearlyFull"], 60)
+    assert volume["Used"] < 0.8 * volume["Capacity"], volume
+    primary.sh(f"rm -r {folder}", 300)
+    c.wait_volume(VOLUME, "has room again", lambda v: not v["NearlyFull"], 60)
+
+
+@scenario
+def takes_the_whole_disk(c, db):
+    """A new volume avoids the node on which it would leave no reserve. If that is so on all nodes, the user is told."""
+    def create(name, mib):
+        status, output = c.attempt("volume", "create", "-d", "replicated", "-o", f"size={mib}M", name)
+        assert status == 0, output
+        return c.wait_state(name), output.replace(name, "", 1).strip()
+
+    def free_mib(node):
+        return int(node.sh(f"df -m --output=avail {STATE} | tail -n 1"))
+
+    pair = db.deploy("16M")
+    spare, = c.add_nodes("ext4")  # it has the fewest copies
+    spare.sh(f"fallocate -l {free_mib(spare) - 40}M {STATE}/fill")
+    time.sleep(15)  # nodes report their free space periodically
+    same({node.name for node in create("small", 32)[0]}, {node.name for node in pair})
+    _, warning = create("whole", min(map(free_mib, pair)) - 8)
+    wait_for("a warning or a problem", lambda: warning or findings(c, "whole"), 60)
+    c.swarm("volume", "rm", "small", "whole")
+
+
+# States
+
+@scenario
+def only_current_copy_is_down(c, db):
+    primary, standby = db.deploy("16M")
+    standby.cut_power()
+    db.wait_commits(primary)
+    primary.cut_power()
+    c.boot(standby)
+    c.wait_state(VOLUME, "unavailable")
+    c.wait_volume(VOLUME, "names its node", lambda v: primary.name in v.get("NextStep", ""), 60)
+    wait_for("the problem", lambda: findings(c), 60)
+
+
+@scenario
+def pinned_to_the_primary(c, db):
+    primary, _ = db.deploy("16M")
+    constraint = f"node.hostname=={primary.name}"
+    c.swarm("service", "update", "--detach", "--constraint-add", constraint, SERVICE)
+    c.wait_state(VOLUME, "pinned", primary)
+    assert c.volume(VOLUME)["NextStep"]
+    c.swarm("service", "update", "--detach", "--constraint-rm", constraint, SERVICE)
+
+
+def play(machines, function):
+    with ledger(machines) as db:
+        function(db.c, db)
+        db.c.partition()
+        db.c.boot()
+        db.check()
+
+
+def case(machines):
+    names, failed = os.environ.get("SWARM_SCENARIOS", "").split() or list(SCENARIOS), []
+    assert set(names) <= set(SCENARIOS), f"the scenarios are: {' '.join(SCENARIOS)}"
+    for name in names:
+        began = time.monotonic()
+        try:
+            play(machines, SCENARIOS[name])
+        except Exception:
+            print(traceback.format_exc())
+            failed.append(name)
+        print(f"{name}: {'FAILED' if name in failed else 'passed'} ({time.monotonic() - began:.0f} s)", flush=True)
+    assert not failed, " ".join(failed)

@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The package of commit 3719a29 calls a volume protected although its standby was set back to a snapshot. After the
+upgrade, the volume is not called protected until its copies have been compared and are equal."""
+from drbd_ledger import SERVICE, VOLUME, ledger
+from machine import same
+
+EARLIER = "3719a29"
+CONTAINER = f"swarm ps -q -f name={SERVICE} | grep ."
+
+
+def make_standby_stale(c, db, primary, standby):
+    snapshot = f"{standby.disk}.snapshot"
+    standby.data.snapshot(snapshot)
+    db.wait_commits(count=40)
+    db.write_random(primary, 2)
+    standby.cut_power()
+    standby.data.set_back(snapshot)
+    c.wait_state(VOLUME, "single")
+    c.boot()
+    c.wait_state(VOLUME)
+    assert len(c.differing_blocks(c.volume(VOLUME))) >= 512, "the earlier package has synchronized the standby"
+
+
+def case(machines):
+    with ledger(machines, earlier=machines.packages.earlier(EARLIER)) as db:
+        c = db.c
+        primary, standby = db.deploy("16M")
+        make_standby_stale(c, db, primary, standby)
+        container = primary.sh(CONTAINER)
+
+        c.upgrade_manager()
+        c.wait_state(VOLUME, "unverified", seconds=60)
+        for node in standby, primary:
+            assert c.volume(VOLUME)["State"] != "protected"
+            node.sh("dpkg -i /files/swarmd.deb", 600)
+        c.wait_state(VOLUME, primary=primary, seconds=400)
+        c.compare_copies(VOLUME)
+        same(primary.sh(CONTAINER), container)
+
+        db.check()
+        primary.cut_power()
+        db.wait_commits(standby)
+        db.check_disk(standby)
