@@ -62,7 +62,7 @@ static const struct {
     { "Volumes", "Name Driver Status.Role Status.Peer", "" },
     { "ReplicatedVolumes",
       "Name ID State Epoch Size Used Capacity Services Frozen NearlyFull Resizing SyncedPercent "
-      "ConvertingTo MovingTo.NodeID MovingTo.Hostname",
+      "LowDiskSpace ConvertingTo MovingTo.NodeID MovingTo.Hostname",
       "Unavailable Degraded MoveError ConversionError" },
     { "ReplicatedVolumes.Primary", "NodeID Hostname", "Error" },
     { "ReplicatedVolumes.Standby", "NodeID Hostname", "Error" },

@@ -33,6 +33,11 @@ static void judge_replicated(struct judge *j, const json_t *volume)
     static const struct finding full = { SEVERITY_WARNING, "volumes",
                                          "A replicated volume is nearly full",
                                          .advice = "Enlarge it with \"swarm volume resize\"." };
+    static const struct finding low = {
+        SEVERITY_WARNING, "volumes", "A node with a replicated volume has little free disk space",
+        .advice = "Free some space on the volume's nodes, or move the volume.",
+        .inspect = "swarm volume ls --all-nodes"
+    };
     const char *name = js_str(volume, "Name");
 
     if (js_bool(volume, "Frozen"))
@@ -43,6 +48,8 @@ static void judge_replicated(struct judge *j, const json_t *volume)
         report_add(j, &degraded, NULL, "%s: %s", name, js_str(volume, "Degraded"));
     if (js_bool(volume, "NearlyFull"))
         report_add(j, &full, NULL, "%s", name);
+    if (js_bool(volume, "LowDiskSpace"))
+        report_add(j, &low, NULL, "%s", name);
 }
 
 void judge_volumes(struct judge *j)

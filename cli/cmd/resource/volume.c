@@ -71,6 +71,7 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
     if (cli_client(cli, &c, err) < 0 ||
         client_call(c, "POST", "/volumes/create", b, &answer, err) < 0)
         return err->code;
+    cmd_warnings(answer);
     printf("%s\n", js_str(answer, "Name"));
     return 0;
 }

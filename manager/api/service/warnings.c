@@ -206,6 +206,7 @@ json_t *api_service_warnings(const struct api *a, const Swarm__V1__ServiceSpec *
     warn_of_job_constraints(a->view, spec, &found);
     templates_warn(a->view, spec, &found);
     replicated_mounts_resolve(a->view, spec, was, &found);
+    replicated_mounts_warn_reserve(a->view, a->o.replicator, spec, &found);
     volume_warn_of_level(a->view, spec->task->container, &found);
     volume_warn_options(a->view, spec, was, &found);
     volume_preview_warn(

@@ -239,32 +239,31 @@ static int read_convert(const struct api *a, json_t *body, struct replicator_req
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
-/* Docker's response repeats the request. */
-static void reply_created(struct http_request *req, const char *name)
+/* Docker's response repeats the request. Warnings is an extension. */
+static json_t *created_json(json_t *body, const char *name, const struct sw_strs *warnings)
 {
-    json_auto_t *body = NULL;
-    struct sw_err ignored;
-
-    (void)http_body_json(req, false, &body, &ignored);
-    http_reply_json(req, 201,
-                    json_pack("{s:s,s:O?,s:s,s:s,s:O?,s:s}", "Driver", REPLICATED_DRIVER, "Labels",
-                              docker_json_get(body, "Labels"), "Mountpoint", "", "Name", name,
-                              "Options", docker_json_get(body, "DriverOpts"), "Scope", "global"));
+    return json_pack("{s:s,s:O?,s:s,s:s,s:O?,s:s,s:o*}", "Driver", REPLICATED_DRIVER, "Labels",
+                     docker_json_get(body, "Labels"), "Mountpoint", "", "Name", name, "Options",
+                     docker_json_get(body, "DriverOpts"), "Scope", "global", "Warnings",
+                     warnings->n > 0 ? api_warnings_json(warnings) : NULL);
 }
 
 static struct api_write *new_write(struct api *a, struct http_request *req,
-                                   enum replicator_action action)
+                                   const struct replicator_request *q, json_t *body)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
     struct api_write *w;
 
-    if (action == REPLICATOR_CREATE || action == REPLICATOR_REMOVE)
-        return api_write_new(a, req,
-                             action == REPLICATOR_CREATE ? reply_created : api_ok_no_content);
+    if (q->action == REPLICATOR_REMOVE)
+        return api_write_new(a, req, api_ok_no_content);
     w = api_write_new(a, req, api_ok_warnings);
-    if (action == REPLICATOR_FROM_LOCAL)
+    if (q->action == REPLICATOR_FROM_LOCAL)
         replicated_mounts_warn_managers(a->view, &warnings);
-    api_write_warn(w, api_warnings_json(&warnings));
+    replicator_request_warn(a->o.replicator, q, &warnings);
+    if (q->action == REPLICATOR_CREATE)
+        api_write_created(w, created_json(body, q->volume->name, &warnings));
+    else
+        api_write_warn(w, api_warnings_json(&warnings));
     return w;
 }
 
@@ -289,7 +288,7 @@ static void serve(struct api *a, struct http_request *req, enum replicator_actio
         return;
     }
     http_set_object_name(req, volume->name);
-    w = new_write(a, req, q.action);
+    w = new_write(a, req, &q, body);
     if (control_replicated_volume(a->control, a->o.replicator, &q, api_done, w, &err) == 0)
         return;
     if (action == REPLICATOR_REMOVE && err.code == SW_E_NOT_FOUND &&

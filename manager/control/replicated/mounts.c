@@ -189,6 +189,25 @@ void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spe
                     "swarm.lost-volume says how long its tasks wait for that node");
 }
 
+void replicated_mounts_warn_reserve(const struct view *v, struct replicator *r,
+                                    const Swarm__V1__ServiceSpec *spec, struct sw_strs *out)
+{
+    const Swarm__V1__ContainerSpec *c = spec->task->container;
+
+    for (size_t i = 0; i < c->n_mounts && out->n < WARNINGS_MAX; i++) {
+        const Swarm__V1__Mount *m = c->mounts[i];
+        SW_CLEANUP(sw_free_ptr)
+        char *name = m->replicated ? replicated_mount_name(m, spec->annotations, "ID", 1) : NULL;
+        uint64_t size;
+        struct sw_err ignored;
+
+        if (name != NULL && replicated_volume_find(v, name) == NULL &&
+            replicated_volume_parse_options(m->volume_driver_opts, m->n_volume_driver_opts, &size,
+                                            &ignored) == 0)
+            replicator_warn_of_reserve(r, name, size, spec->task->placement, out);
+    }
+}
+
 void replicated_mounts_warn_removal(const struct view *v, uint64_t node, struct sw_strs *out)
 {
     replicated_volume_each(r, v)

@@ -10,10 +10,16 @@
 #include "common/base/strs.h"
 #include "manager/view/view.h"
 
+struct replicator;
+
 /** replicated_mounts_resolve() - set Mount.replicated in @spec, which has a container.
  * @was: the specification that it replaces, or NULL. @warnings may be NULL. */
 void replicated_mounts_resolve(const struct view *v, Swarm__V1__ServiceSpec *spec,
                                const Swarm__V1__ServiceSpec *was, struct sw_strs *warnings);
+/** replicated_mounts_warn_reserve() - add the warnings of replicator_warn_of_reserve() for the volumes that the
+ * resolved @spec would create. */
+void replicated_mounts_warn_reserve(const struct view *v, struct replicator *r,
+                                    const Swarm__V1__ServiceSpec *spec, struct sw_strs *out);
 /** replicated_mounts_warn_removal() - add a line to @out for each volume whose only current copy is on @node. */
 void replicated_mounts_warn_removal(const struct view *v, uint64_t node, struct sw_strs *out);
 /** replicated_mounts_warn_managers() - add a line to @out if there are too few managers for a failover. */

@@ -18,9 +18,10 @@ enum preference {
     SUITS_JOBS = 2,
     IN_OTHER_ZONE = 4,
     HAS_ROOM_FOR_TASKS = 8,
-    HAS_LOCAL_VOLUME = 16,
-    HOLDS_GROUP = 32,
-    HAS_NOT_FAILED = 64,
+    KEEPS_RESERVE = 16,
+    HAS_LOCAL_VOLUME = 32,
+    HOLDS_GROUP = 64,
+    HAS_NOT_FAILED = 128,
 };
 
 bool choose_is_ready(const struct view *v, uint64_t node)
@@ -53,8 +54,7 @@ static uint64_t unallocated_bytes(const struct replicator *r,
     return record->size_bytes - SW_MIN(record->size_bytes, copy != NULL ? copy->image_bytes : 0);
 }
 
-/* The whole group must fit, beside the images that the node has yet to create for other volumes. */
-static uint64_t needed_bytes(const struct review *w, uint64_t node)
+uint64_t choose_needed_bytes(const struct review *w, uint64_t node)
 {
     uint64_t bytes = unallocated_bytes(w->r, w->record, node);
 
@@ -105,9 +105,10 @@ int choose_check(const struct review *w, uint64_t node, struct sw_err *err)
     if (reports->unsupported[0] != '\0')
         return sw_err_set(err, SW_E_PRECONDITION, "%s: %s", volume_node_name(n),
                           reports->unsupported);
-    if (reports->free_bytes < needed_bytes(w, node))
+    if (reports->free_bytes < choose_needed_bytes(w, node))
         return sw_err_set(err, SW_E_PRECONDITION, "%s has less than %llu MiB of free disk space",
-                          volume_node_name(n), (unsigned long long)(needed_bytes(w, node) >> 20));
+                          volume_node_name(n),
+                          (unsigned long long)(choose_needed_bytes(w, node) >> 20));
     return 0;
 }
 
@@ -228,6 +229,7 @@ static uint64_t rank(const struct review *w, const struct view_node *n,
     bits |= node != w->volume->failed_node ? HAS_NOT_FAILED : 0;
     bits |= holds_group(w, node) ? HOLDS_GROUP : 0;
     bits |= has_local_volume(w, node) ? HAS_LOCAL_VOLUME : 0;
+    bits |= reserve_is_kept(w, node) ? KEEPS_RESERVE : 0;
     bits |= choose_check_room(w, node, &err) == 0 ? HAS_ROOM_FOR_TASKS : 0;
     bits |= other != NULL && zone_differs(w, n, other) ? IN_OTHER_ZONE : 0;
     bits |= all_allow(w, &w->group.jobs, node) ? SUITS_JOBS : 0;

@@ -107,6 +107,8 @@ void volume_group_fini(struct volume_group *g);
 bool choose_is_ready(const struct view *v, uint64_t node);
 /** choose_allows() - true if the constraints of all services in the group allow @node. */
 bool choose_allows(const struct review *w, uint64_t node);
+/** choose_needed_bytes() - what @node has yet to allocate for the whole group, and for its other volumes. */
+uint64_t choose_needed_bytes(const struct review *w, uint64_t node);
 /** choose_check() - Return: 0 if @node can take a copy and run its tasks; SW_E_PRECONDITION, with a text
  * that starts with the hostname. */
 int choose_check(const struct review *w, uint64_t node, struct sw_err *err);
@@ -152,6 +154,11 @@ void review_retire(const struct replicator *r, const Swarm__V1__ReplicatedVolume
  * @include_replaced: also consider those of replicated_volume_mark_replaced(). */
 const Swarm__V1__ReplicaReport *review_find_orphan(const struct replicator *r, const char *name,
                                                    bool include_replaced);
+
+/* ---- reserve.c ---- */
+
+/** reserve_is_kept() - false if @node is known to have too little disk space left once it has the copy. */
+bool reserve_is_kept(const struct review *w, uint64_t node);
 
 /* ---- conversion.c ---- */
 

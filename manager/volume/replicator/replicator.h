@@ -51,5 +51,12 @@ const Swarm__V1__ReplicaReport *replicator_copy(const struct replicator *r, uint
 bool replicator_is_orphan(const struct replicator *r, const Swarm__V1__ReplicaReport *copy);
 /** replicator_services() - add the names of the services that use the volume @name to @out, sorted. */
 void replicator_services(struct replicator *r, const char *name, struct sw_strs *out);
+/** replicator_lacks_reserve() - true if @node has reported less free disk space than any node should keep. */
+bool replicator_lacks_reserve(const struct replicator *r, uint64_t node);
+/** replicator_warn_of_reserve() - add a line to @out for each node on which the volume @name would leave too
+ * little disk space. @size_bytes: 0 for its present or the default size. @placement limits the nodes of a new
+ * volume, and may be NULL. Nodes report their space only while the cluster has a replicated volume. */
+void replicator_warn_of_reserve(struct replicator *r, const char *name, uint64_t size_bytes,
+                                const Swarm__V1__Placement *placement, struct sw_strs *out);
 
 #endif

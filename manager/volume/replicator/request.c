@@ -429,3 +429,21 @@ int replicator_request(struct replicator *r, const struct replicator_request *q,
     review_fini(&op.w);
     return rc;
 }
+
+void replicator_request_warn(struct replicator *r, const struct replicator_request *q,
+                             struct sw_strs *out)
+{
+    struct operation op = { .q = q, .view = r->view, .name = q->volume->name };
+    const bool exists = replicated_volume_find(r->view, op.name) != NULL;
+    struct sw_err ignored;
+
+    if (r->scheduler == NULL || replicated_volume_check_name(op.name, &ignored) < 0)
+        return;
+    if (q->action == REPLICATOR_FROM_LOCAL && !exists) {
+        op.w.volume = replicator_track(r, op.name);
+        users_refresh(r, op.w.volume);
+        replicator_warn_of_reserve(r, op.name, size_for_conversion(&op), NULL, out);
+    } else if (q->action == (exists ? REPLICATOR_RESIZE : REPLICATOR_CREATE)) {
+        replicator_warn_of_reserve(r, op.name, q->size_bytes, NULL, out);
+    }
+}

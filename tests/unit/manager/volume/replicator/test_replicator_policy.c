@@ -197,6 +197,83 @@ static void new_volume_prefers_a_primary_that_its_job_allows(void **state)
     assert_true(replicated_volume_is_paired(record("data")));
 }
 
+/* ---- disk space ---- */
+
+/* Nodes report only once there is a volume. This one is on n0 and n1. */
+static void set_free_gib(uint64_t n0, uint64_t n1, uint64_t n2)
+{
+    assert_int_equal(request(REPLICATOR_CREATE, "first", -1, GIB), 0);
+    world_run(&w, 10);
+    w.nodes[0].free_bytes = n0 * GIB;
+    w.nodes[1].free_bytes = n1 * GIB;
+    w.nodes[2].free_bytes = n2 * GIB;
+    world_run(&w, 1);
+}
+
+/* Return: the number of warnings. request_err.msg gets the first one. */
+static size_t warn(enum replicator_action action, const char *name, uint64_t size)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Annotations *a = pb_new(&swarm__v1__annotations__descriptor);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+    const struct replicator_request q = { .action = action, .volume = a, .size_bytes = size };
+
+    pb_set_string(&a->name, name);
+    replicator_request_warn(w.replicator, &q, &warnings);
+    (void)snprintf(request_err.msg, sizeof(request_err.msg), "%s",
+                   warnings.n > 0 ? warnings.v[0] : "");
+    return warnings.n;
+}
+
+static void nodes_that_keep_a_reserve_are_preferred_to_one_with_fewer_copies(void **state)
+{
+    (void)state;
+    set_free_gib(100, 100, 52);
+    assert_int_equal(warn(REPLICATOR_CREATE, "data", 50 * GIB), 0);
+    assert_int_equal(request(REPLICATOR_CREATE, "data", -1, 50 * GIB), 0);
+    world_run(&w, 10);
+    assert_string_equal(summary("data"), "protected n1 n0");
+}
+
+static void volume_that_takes_the_whole_disk_is_created_with_a_warning(void **state)
+{
+    (void)state;
+    set_free_gib(100, 10, 5);
+    assert_int_equal(warn(REPLICATOR_CREATE, "data", 10 * GIB - (3 << 20)), 1);
+    assert_contains(request_err.msg, "volume data leaves only 3 MiB of free disk space on n1");
+    assert_int_equal(request(REPLICATOR_CREATE, "data", -1, 10 * GIB - (3 << 20)), 0);
+    world_run(&w, 10);
+    assert_string_equal(summary("data"), "protected n0 n1");
+}
+
+static void resize_and_conversion_warn_of_the_nodes_that_they_must_use(void **state)
+{
+    (void)state;
+    set_free_gib(100, 10, 100);
+    assert_int_equal(warn(REPLICATOR_RESIZE, "first", 5 * GIB), 0);
+    assert_int_equal(warn(REPLICATOR_RESIZE, "first", 11 * GIB), 1);
+    assert_contains(request_err.msg, "0 MiB of free disk space on n1");
+    assert_int_equal(warn(REPLICATOR_CREATE, "data", 0), 0);
+    world_list_local(&w, 1, "data");
+    assert_int_equal(warn(REPLICATOR_FROM_LOCAL, "data", 0), 1);
+    assert_contains(request_err.msg, "on n1");
+}
+
+static void service_is_warned_of_the_nodes_that_its_constraints_allow(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Service *s = service_with("db", "data");
+    SW_CLEANUP(sw_strs_fini) struct sw_strs warnings = { 0 };
+
+    (void)state;
+    set_free_gib(100, 21, 100);
+    set_option(s, "size", "20G");
+    replicated_mounts_warn_reserve(w.m.view, w.replicator, s->spec, &warnings);
+    assert_int_equal(warnings.n, 0);
+    build_constraint(s, "node.hostname != n2");
+    replicated_mounts_warn_reserve(w.m.view, w.replicator, s->spec, &warnings);
+    assert_int_equal(warnings.n, 1);
+    assert_contains(warnings.v[0], "1024 MiB of free disk space on n1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -209,6 +286,10 @@ int main(void)
         TEST(own_volume_of_a_job_follows_that_of_the_service),
         TEST(job_does_not_bring_two_services_together),
         TEST(new_volume_prefers_a_primary_that_its_job_allows),
+        TEST(nodes_that_keep_a_reserve_are_preferred_to_one_with_fewer_copies),
+        TEST(volume_that_takes_the_whole_disk_is_created_with_a_warning),
+        TEST(resize_and_conversion_warn_of_the_nodes_that_they_must_use),
+        TEST(service_is_warned_of_the_nodes_that_its_constraints_allow),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
