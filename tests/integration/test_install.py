@@ -105,7 +105,9 @@ UNITS = {
                        "Requires=swarm-node.service"),
     # An OOM kill in one container must not stop the others, and one container must not use up their task limit.
     "swarm-node.service": ("RemainAfterExit=yes", "ExecStop=/usr/bin/swarmd --stop-all", "Delegate=yes",
-                           "OOMPolicy=continue", "TasksMax=infinity"),
+                           "OOMPolicy=continue", "TasksMax=infinity",
+                           "After=drbd-graceful-shutdown.service drbd-graceful-disconnect.service "
+                           "drbd-graceful-down.service"),
 }
 
 
