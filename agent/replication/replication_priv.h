@@ -4,6 +4,7 @@
 #define SWARM_AGENT_REPLICATION_REPLICATION_PRIV_H
 
 #include "agent/replication/drbd/status.h"
+#include "agent/replication/kernels.h"
 #include "agent/replication/replication.h"
 #include "agent/replication/step.h"
 #include "agent/replication/watch/watch.h"
@@ -27,6 +28,7 @@ struct replication {
     bool probed;
     struct sw_err unsupported; /* the result of the last probe; its code is 0 after a success */
     uint64_t free_bytes;
+    struct kernel_release kernel_without_drbd;
     Swarm__V1__ReplicaReports *sent; /* NULL: the leader needs a report */
 };
 

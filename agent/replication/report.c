@@ -21,6 +21,7 @@
 struct probe {
     char *dir;
     uint64_t free_bytes;
+    struct kernel_release kernel_without_drbd;
 };
 
 static int probe_run(void *data, struct sw_err *err)
@@ -32,6 +33,7 @@ static int probe_run(void *data, struct sw_err *err)
         return err->code;
     if (statvfs(p->dir, &disk) == 0 && !(disk.f_flag & ST_RDONLY))
         p->free_bytes = disk.f_bavail * disk.f_frsize / FREE_STEP_BYTES * FREE_STEP_BYTES;
+    p->kernel_without_drbd = kernels_newest_without_drbd("");
     return drbd_check_support(p->dir, err);
 }
 
@@ -48,6 +50,8 @@ static void on_probed(void *arg, void *data, const struct sw_err *failed)
     all->probe = NULL;
     all->probed = true;
     all->free_bytes = data != NULL ? ((const struct probe *)data)->free_bytes : 0;
+    if (data != NULL)
+        all->kernel_without_drbd = ((const struct probe *)data)->kernel_without_drbd;
     all->unsupported = failed != NULL ? *failed : (struct sw_err){ 0 };
     if (failed == NULL && all->o.check_policy(all->o.arg, &all->unsupported) == 0)
         all->unsupported.code = 0;
@@ -205,6 +209,7 @@ void replication_report(struct replication *all)
     if (replication_check_supported(all, &err) < 0)
         pb_set_string(&reports->unsupported, err.msg);
     reports->free_bytes = all->free_bytes;
+    kernels_update_problem(&all->kernel_without_drbd, reports->n_copies > 0);
     if (pb_equal(reports, all->sent))
         return;
     all->o.report(all->o.arg, reports);

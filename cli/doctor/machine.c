@@ -153,6 +153,8 @@ static const struct remedy of_problems[] = {
       .finding = { SEVERITY_WARNING, "nodes", "The ingress network overlaps a network of the node",
                    .inspect = "ip route" } },
     { "memory-cgroup", .finding = MEMORY_CGROUP },
+    { "drbd-module", .finding = { SEVERITY_WARNING, "kernel", "The newest kernel has no DRBD",
+                                  .inspect = "ls /lib/modules/*/kernel/drivers/block/drbd" } },
     { "image-list", .finding = { SEVERITY_WARNING, "disk", "The node has too many images",
                                  .advice = PRUNE_ADVICE, .fix = PRUNE } },
     { "volume-list", .finding = { SEVERITY_WARNING, "disk", "The node has too many volumes",
