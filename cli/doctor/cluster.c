@@ -164,8 +164,15 @@ static void judge_down(struct judge *j, const json_t *node, bool *suspected)
                   "\"swarm node rm\", after \"swarm node demote\" if it is a manager.",
         .fix = "systemctl start swarmd"
     };
+    static const struct finding awaited = {
+        SEVERITY_ERROR, "nodes", "A node is down, and a replicated volume waits for it",
+        .advice = "Start the machine and check its network. Removing the node does not make the "
+                  "volume available: if it is gone for good, use \"swarm volume promote\" or "
+                  "\"swarm volume restore\".",
+        .fix = "systemctl start swarmd"
+    };
     bool autolock = js_bool(j->facts, "Info.Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers");
-    const struct finding *f = &silent;
+    const struct finding *f = replicated_waits_for_node(j, node) ? &awaited : &silent;
 
     if (ports_saw(j, node, false, "open"))
         f = &running;

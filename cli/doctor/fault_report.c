@@ -62,8 +62,8 @@ static const struct {
     { "Volumes", "Name Driver Status.Role Status.Peer", "" },
     { "ReplicatedVolumes",
       "Name ID State Epoch Size Used Capacity Services Frozen NearlyFull Resizing SyncedPercent "
-      "LowDiskSpace ConvertingTo MovingTo.NodeID MovingTo.Hostname",
-      "Unavailable Degraded MoveError ConversionError" },
+      "DifferingBlocks LowDiskSpace ConvertingTo MovingTo.NodeID MovingTo.Hostname",
+      "Unavailable Degraded MoveError ConversionError NextStep Incident" },
     { "ReplicatedVolumes.Primary", "NodeID Hostname", "Error" },
     { "ReplicatedVolumes.Standby", "NodeID Hostname", "Error" },
     { "VolumeMoves",

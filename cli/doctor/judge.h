@@ -67,6 +67,15 @@ void firewall_open(struct strv *commands, const json_t *node, const char *hook, 
 /** judge_forwarding() - check that @node forwards the traffic of containers. */
 void judge_forwarding(struct judge *j, const json_t *node);
 
+/* ---- replicated.c ---- */
+
+/** judge_replicated() - check @volume, an element of the facts' "ReplicatedVolumes". */
+void judge_replicated(struct judge *j, const json_t *volume);
+/** replicated_explains_wait() - true if the status @wait of a task names a volume that is reported as not working. */
+bool replicated_explains_wait(const struct judge *j, const char *wait);
+/** replicated_waits_for_node() - true if @node has a copy of a volume that is unavailable or frozen. */
+bool replicated_waits_for_node(const struct judge *j, const json_t *node);
+
 /* ---- the other checks, one per file ---- */
 
 void judge_machine(struct judge *j, const json_t *node);  /* the startup checks of swarmd */

@@ -5,6 +5,7 @@
 static void judge_service(struct judge *j, const json_t *service)
 {
     const char *name = js_str(service, "Spec.Name");
+    const char *wait = js_str(service, "ServiceStatus.VolumeWait");
     SW_CLEANUP(sw_free_ptr)
     char *why = cli_printf("swarm service why %s", is_word(name) ? name : "SERVICE");
     const struct finding diverged = {
@@ -18,38 +19,8 @@ static void judge_service(struct judge *j, const json_t *service)
     if (!is_equal(service, "ServiceStatus.VolumeDiverged", ""))
         report_add(j, &diverged, NULL, "%s: %s", name,
                    js_str(service, "ServiceStatus.VolumeDiverged"));
-    if (!is_equal(service, "ServiceStatus.VolumeWait", ""))
-        report_add(j, &waiting, NULL, "%s: %s", name, js_str(service, "ServiceStatus.VolumeWait"));
-}
-
-static void judge_replicated(struct judge *j, const json_t *volume)
-{
-    static const struct finding unavailable = { SEVERITY_ERROR, "volumes",
-                                                "A replicated volume is not available",
-                                                .inspect = "swarm volume ls --all-nodes" };
-    static const struct finding degraded = { SEVERITY_WARNING, "volumes",
-                                             "A replicated volume has only one current copy",
-                                             .inspect = "swarm volume ls --all-nodes" };
-    static const struct finding full = { SEVERITY_WARNING, "volumes",
-                                         "A replicated volume is nearly full",
-                                         .advice = "Enlarge it with \"swarm volume resize\"." };
-    static const struct finding low = {
-        SEVERITY_WARNING, "volumes", "A node with a replicated volume has little free disk space",
-        .advice = "Free some space on the volume's nodes, or move the volume.",
-        .inspect = "swarm volume ls --all-nodes"
-    };
-    const char *name = js_str(volume, "Name");
-
-    if (js_bool(volume, "Frozen"))
-        report_add(j, &unavailable, NULL, "%s: its writes are frozen", name);
-    else if (!is_equal(volume, "Unavailable", ""))
-        report_add(j, &unavailable, NULL, "%s: %s", name, js_str(volume, "Unavailable"));
-    else if (!is_equal(volume, "Degraded", ""))
-        report_add(j, &degraded, NULL, "%s: %s", name, js_str(volume, "Degraded"));
-    if (js_bool(volume, "NearlyFull"))
-        report_add(j, &full, NULL, "%s", name);
-    if (js_bool(volume, "LowDiskSpace"))
-        report_add(j, &low, NULL, "%s", name);
+    if (wait[0] != '\0' && !replicated_explains_wait(j, wait))
+        report_add(j, &waiting, NULL, "%s: %s", name, wait);
 }
 
 void judge_volumes(struct judge *j)

@@ -423,6 +423,68 @@ static void diverged_and_awaited_volumes_and_blocked_drains_are_findings(void **
     expect("Unchecked", "unchecked volumes: swarm service ls");
 }
 
+static void expect_member(size_t finding, const char *member, const char *expected)
+{
+    assert_string_equal(js_str(json_array_get(js_get(report, "Findings"), finding), member),
+                        expected);
+}
+
+static void unavailable_volume_is_reported_once_with_its_next_step(void **state)
+{
+    (void)state;
+    js_set(facts, "Services",
+           parse("[{'Spec':{'Name':'db'},'ServiceStatus':{'VolumeWait':'waiting for replicated "
+                 "volume data: x'}}]"));
+    js_set(facts, "ReplicatedVolumes",
+           parse("[{'Name':'data','State':'unavailable','Unavailable':'x','Degraded':'y','NextStep'"
+                 ":'z'}]"));
+    expect("Findings", "error volumes: swarm volume inspect data");
+    expect_member(0, "Detail", "data: x; z");
+    js_set(facts, "ReplicatedVolumes", parse("[{'Name':'data','State':'protected'}]"));
+    expect("Findings", "error volumes: swarm service why db");
+}
+
+static void node_that_a_volume_waits_for_is_not_to_be_removed(void **state)
+{
+    (void)state;
+    take_down(4, "timeout");
+    js_set(
+        facts, "ReplicatedVolumes",
+        parse(
+            "[{'Name':'data','State':'recovering','Unavailable':'x','Standby':{'NodeID':'id4'}}]"));
+    expect("Findings", "error nodes node4: systemctl start swarmd\n"
+                       "error volumes: swarm volume inspect data");
+    expect_member(0, "Summary", "A node is down, and a replicated volume waits for it");
+    js_set(facts, "ReplicatedVolumes", parse("[{'Name':'data','Standby':{'NodeID':'id4'}}]"));
+    expect("Findings", "error nodes node4: systemctl start swarmd");
+    expect_member(0, "Summary", "A node is down");
+}
+
+static void each_condition_of_a_replicated_volume_is_one_finding(void **state)
+{
+    static const char *const cases[][3] = {
+        { "'State':'frozen'", "error", "a: its writes are frozen" },
+        { "'State':'damaged','NextStep':'z'", "error", "a: its file system is damaged; z" },
+        { "'State':'differing','DifferingBlocks':3,'NextStep':'z'", "error", "a: z" },
+        { "'State':'unverified'", "warning", "a" },
+        { "'State':'pinned','NextStep':'z'", "warning", "a: z" },
+        { "'State':'single','Degraded':'y'", "warning", "a: y" },
+        { "'State':'protected','DifferingBlocks':3", "warning", "a: 3 blocks" },
+        { "'State':'protected','Incident':'x'", "warning", "a: x" },
+        { "'State':'protected','LowDiskSpace':true", "warning", "a" },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        js_set(facts, "ReplicatedVolumes", parse("[{'Name':'a',%s}]", cases[i][0]));
+        json_decref(report);
+        report = doctor_judge(facts);
+        assert_int_equal(js_len(report, "Findings"), 1);
+        expect_member(0, "Severity", cases[i][1]);
+        expect_member(0, "Detail", cases[i][2]);
+    }
+}
+
 static void failed_and_skipped_runs_are_findings(void **state)
 {
     (void)state;
@@ -598,6 +660,9 @@ int main(void)
         TEST(two_managers_are_a_warning),
         TEST(diverged_and_awaited_volumes_and_blocked_drains_are_findings),
         TEST(old_node_is_unchecked_but_its_problems_are_shown),
+        TEST(unavailable_volume_is_reported_once_with_its_next_step),
+        TEST(node_that_a_volume_waits_for_is_not_to_be_removed),
+        TEST(each_condition_of_a_replicated_volume_is_one_finding),
         TEST(failed_and_skipped_runs_are_findings),
         TEST(part_that_failed_is_not_called_healthy),
         TEST(own_manager_that_is_locked_or_silent_is_found_without_a_leader),
