@@ -225,7 +225,7 @@ static json_t *replicated_row(const json_t *volume, const json_t *copy, const ch
                                         json_array_get(js_get(volume, "Services"), i), "Running",
                                         true));
     sw_buf_printf(&state, "%s%s", role, js_str(volume, "State"));
-    if (js_get(volume, "SyncedPercent") != NULL)
+    if (js_get(volume, "SyncedPercent") != NULL && strcmp(js_str(volume, "State"), "syncing") == 0)
         sw_buf_printf(&state, " %d%%", (int)js_int(volume, "SyncedPercent"));
     row = volume_row(node, listed, NULL);
     js_set_str(row, "State", sw_buf_str(&state));

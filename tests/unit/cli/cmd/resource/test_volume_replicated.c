@@ -16,6 +16,7 @@ int __wrap_usleep(unsigned us);
 int64_t __wrap_sw_mono_ns(void);
 
 static int64_t now_ns;
+static const char *final_state = "protected";
 
 /* The next value is an error, or how far the standby is synchronized. */
 int __wrap_cli_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err)
@@ -26,7 +27,7 @@ int __wrap_cli_get(struct cli *cli, const char *path, json_t **out, struct sw_er
     if (percent < 0)
         return sw_err_set(err, percent, "%s failed", path);
     *out = json_pack("[{s:s,s:s},{s:s,s:s,s:i,s:{s:s}}]", "Name", "alone", "State", "single",
-                     "Name", "db", "State", percent < 100 ? "syncing" : "protected",
+                     "Name", "db", "State", percent < 100 ? "syncing" : final_state,
                      "SyncedPercent", percent, "Standby", "Hostname", "node2");
     return 0;
 }
@@ -74,12 +75,26 @@ static void earlier_leader_causes_no_wait(void **state)
     assert_int_equal(volume_replicated_wait(NULL, TIMEOUT_NS, &err), 0);
 }
 
+static void unverified_and_pinned_volumes_cause_no_wait(void **state)
+{
+    struct sw_err err;
+
+    (void)state;
+    will_return_count(__wrap_cli_get, 100, 2);
+    final_state = "unverified";
+    assert_int_equal(volume_replicated_wait(NULL, TIMEOUT_NS, &err), 0);
+    final_state = "pinned";
+    assert_int_equal(volume_replicated_wait(NULL, TIMEOUT_NS, &err), 0);
+    final_state = "protected";
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(wait_outlasts_an_election_and_a_long_resynchronization),
         cmocka_unit_test(wait_fails_without_progress),
         cmocka_unit_test(earlier_leader_causes_no_wait),
+        cmocka_unit_test(unverified_and_pinned_volumes_cause_no_wait),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
