@@ -13,8 +13,27 @@ static const struct sw_metric metrics[] = {
     { "swarm_replicated_volume_size_bytes", SW_METRIC_GAUGE, "Size of the volume." },
 };
 
+static void write_states(const struct view *v, struct sw_buf *out)
+{
+    static const struct sw_metric metric = { "swarm_replicated_volume_state", SW_METRIC_GAUGE,
+                                             "1 for the state that the volume is in." };
+
+    sw_metric_header(out, &metric);
+    replicated_volume_each(r, v)
+    {
+        const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
+
+        if (record->config->state != REPLICA_STATE(REMOVING))
+            sw_metric_sample(out, &metric,
+                             SW_METRIC_LABELS({ "volume", r->name },
+                                              { "state", replicated_volume_state(v, record) }),
+                             1);
+    }
+}
+
 void replicated_metrics_write(const struct view *v, struct sw_buf *out)
 {
+    write_states(v, out);
     for (size_t i = 0; i < SW_ARRAY_LEN(metrics); i++) {
         sw_metric_header(out, &metrics[i]);
         replicated_volume_each(r, v)
