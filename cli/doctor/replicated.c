@@ -125,6 +125,10 @@ void judge_replicated(struct judge *j, const json_t *volume)
     };
     static const struct finding incident = { SEVERITY_WARNING,
                                              .summary = "A replicated volume has had a failure" };
+    static const struct finding unconverted = {
+        SEVERITY_WARNING, .summary = "A volume was not converted",
+        .advice = "Remove the cause, and run \"swarm volume convert\" again.", .inspect = LIST
+    };
     static const struct finding full = { SEVERITY_WARNING,
                                          .summary = "A replicated volume is nearly full",
                                          .advice = "Enlarge it with \"swarm volume resize\"." };
@@ -140,6 +144,8 @@ void judge_replicated(struct judge *j, const json_t *volume)
         add(j, kept, volume, blocks);
     if (!is_equal(volume, "Incident", ""))
         add(j, incident, volume, js_str(volume, "Incident"));
+    if (!is_equal(volume, "ConversionError", ""))
+        add(j, unconverted, volume, js_str(volume, "ConversionError"));
     if (js_bool(volume, "NearlyFull"))
         add(j, full, volume, "");
     if (js_bool(volume, "LowDiskSpace"))

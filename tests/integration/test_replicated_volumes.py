@@ -157,3 +157,22 @@ def test_plugin_named_replicated_keeps_working(lab, tmp_path):
         assert not {"first", "second"} & {v["Name"] for v in lab.api("GET", "/replicated-volumes")}
         swarm(lab, "service", "rm", "plugged")
         wait_for("the unmount", lambda: not plugin.mounts)
+
+
+@pytest.mark.slow
+def test_leader_cancels_a_conversion_for_which_no_client_waits():
+    """In a new cluster the request is accepted, because no node has said yet that it lacks DRBD."""
+    lab = make_lab("replconv", 1, managers=1)
+    try:
+        create(lab, "old", "source=files")
+        task = lab.wait_running("old", 1)[0]
+        pathlib.Path(inside(task, "/data/file")).write_text("kept")
+        wait_for("the volume", lambda: lab.api("GET", f"/nodes/volumes/locate?name={task['NodeID']}/files")["Reported"])
+        swarm(lab, "volume", "convert", "--detach", "files", "replicated")
+        assert status(lab, "files")["ConvertingTo"] == "replicated"
+        wait_for("the cancellation", lambda: lab.api("GET", "/replicated-volumes") == [], timeout=60)
+        wait_for("one task", lambda: [t["DesiredState"] for t in lab.tasks("old")].count("running") == 1)
+        assert pathlib.Path(inside(lab.wait_running("old", 1)[0], "/data/file")).read_text() == "kept"
+        assert "the volume stays local: node1: " in swarm(lab, "doctor", check=False).stdout
+    finally:
+        lab.down()

@@ -279,7 +279,7 @@ static void collect_cluster_state(struct client *c, bool details, json_t *facts)
     collect_optional(c, facts, "Backups", "/snapshots/schedule");
     if (js_get(facts, "Backups") != NULL)
         collect_restic(c, facts);
-    collect_optional(c, facts, "ReplicatedVolumes", "/replicated-volumes");
+    collect_optional(c, facts, "ReplicatedVolumes", "/replicated-volumes?unconverted=1");
     collect_optional(c, facts, "Addresses", "/addresses");
     collect_optional(c, facts, "Restore", "/restore");
     if (!details)

@@ -9,6 +9,7 @@
 #include "manager/control/replicated/mounts.h"
 #include "manager/control/replicated/volume.h"
 #include "manager/volume/replicated/conversion.h"
+#include "manager/why/text.h"
 #include "proto/pb.h"
 
 #define BODY_MAX_BYTES (4u << 10) /* the labels are part of every order */
@@ -34,6 +35,19 @@ static void add_orphans(const struct api *a, json_t *list)
     }
 }
 
+static void add_unconverted(const struct view *v, json_t *list)
+{
+    replicated_volume_each(stored, v)
+    {
+        const char *name = replicated_conversion_volume(stored);
+
+        if (name != NULL && replicated_volume_find(v, name) == NULL)
+            (void)json_array_append_new(
+                list, json_pack("{s:s,s:s,s:o}", "Name", name, "State", "local", "ConversionError",
+                                why_text(replicated_conversion_failure(v, name))));
+    }
+}
+
 static void on_list(struct http_request *req, void *arg)
 {
     struct api *a = arg;
@@ -49,6 +63,8 @@ static void on_list(struct http_request *req, void *arg)
                                         replicated_status_json(a->view, a->o.replicator, stored));
     }
     add_orphans(a, list);
+    if (http_query_bool(req, "unconverted", false))
+        add_unconverted(a->view, list);
     http_reply_json(req, 200, list);
 }
 

@@ -471,6 +471,7 @@ static void each_condition_of_a_replicated_volume_is_one_finding(void **state)
         { "'State':'single','Degraded':'y'", "warning", "a: y" },
         { "'State':'protected','DifferingBlocks':3", "warning", "a: 3 blocks" },
         { "'State':'protected','Incident':'x'", "warning", "a: x" },
+        { "'State':'local','ConversionError':'x'", "warning", "a: x" },
         { "'State':'protected','LowDiskSpace':true", "warning", "a" },
     };
 
