@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/metrics/replicated.h"
 
+#include <string.h>
+
 #include "manager/volume/replicated/record.h"
 
 static const struct sw_metric metrics[] = {
@@ -40,8 +42,9 @@ void replicated_metrics_write(const struct view *v, struct sw_buf *out)
         {
             const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(v, r);
             const uint64_t values[SW_ARRAY_LEN(metrics)] = {
-                replicated_volume_is_paired(record) && record->degraded[0] == '\0',
-                record->unavailable[0] == '\0' && !record->frozen,
+                replicated_volume_is_paired(record) && record->degraded[0] == '\0' &&
+                    strcmp(replicated_volume_state(v, record), "differing") != 0,
+                record->unavailable[0] == '\0' && !record->frozen && !record->damaged,
                 record->nearly_full_ns != 0,
                 record->size_bytes,
             };
