@@ -1,4 +1,4 @@
-swarm_library(cli_doctor USES cli_base)
+swarm_library(cli_doctor USES swarm_rules cli_base)
 
 # The script runs in every build, because any source file may have a new message.
 set(words ${CMAKE_CURRENT_BINARY_DIR}/redact_words.c)
