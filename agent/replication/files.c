@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "agent/replication/drbd/image.h"
+#include "agent/replication/drbd/status.h"
 #include "common/crypto/secret.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
@@ -153,17 +154,35 @@ int replica_record_store(const struct drbd_device *d, Swarm__V1__ReplicaRecord *
     return n != sizeof(s) ? sw_err_errno(err, n < 0 ? errno : EIO, "write '%s'", path) : 0;
 }
 
-/* ---- the position: two numbers in little endian, which one sector's write replaces together ---- */
+/* ---- the position: numbers in little endian, which one sector's write replaces together ---- */
+
+void replica_position_advance(struct replica_position *position, uint64_t pairing,
+                              uint64_t network_kib)
+{
+    uint64_t added_kib;
+
+    if (position->pairing != pairing)
+        *position = (struct replica_position){ .pairing = pairing };
+    added_kib = (network_kib - position->kib[0]) % DRBD_COUNTER_KIB;
+    if (added_kib == 0)
+        return;
+    memmove(position->kib + 1, position->kib, sizeof(position->kib) - sizeof(position->kib[0]));
+    position->kib[0] += added_kib;
+}
 
 struct replica_position replica_position_load(const struct drbd_device *d)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/position", d->dir);
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    uint64_t numbers[2];
+    struct replica_position position = { 0 };
+    uint64_t numbers[1 + REPLICA_POSITIONS];
 
     if (fd < 0 || read(fd, numbers, sizeof(numbers)) != sizeof(numbers))
-        return (struct replica_position){ 0 };
-    return (struct replica_position){ le64toh(numbers[0]), le64toh(numbers[1]) };
+        return position;
+    position.pairing = le64toh(numbers[0]);
+    for (size_t i = 0; i < REPLICA_POSITIONS; i++)
+        position.kib[i] = le64toh(numbers[1 + i]);
+    return position;
 }
 
 int replica_position_store(const struct drbd_device *d, struct replica_position position,
@@ -171,9 +190,12 @@ int replica_position_store(const struct drbd_device *d, struct replica_position 
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/position", d->dir);
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
-    const uint64_t numbers[2] = { htole64(position.pairing), htole64(position.kib) };
-    const ssize_t n = fd < 0 ? -1 : write(fd, numbers, sizeof(numbers));
+    uint64_t numbers[1 + REPLICA_POSITIONS] = { htole64(position.pairing) };
+    ssize_t n;
 
+    for (size_t i = 0; i < REPLICA_POSITIONS; i++)
+        numbers[1 + i] = htole64(position.kib[i]);
+    n = fd < 0 ? -1 : write(fd, numbers, sizeof(numbers));
     return n != sizeof(numbers) ? sw_err_errno(err, n < 0 ? errno : EIO, "write '%s'", path) : 0;
 }
 

@@ -26,12 +26,18 @@ int replica_record_load(const struct drbd_device *d, Swarm__V1__ReplicaRecord **
 int replica_record_store(const struct drbd_device *d, Swarm__V1__ReplicaRecord *record,
                          struct sw_err *err);
 
+#define REPLICA_POSITIONS 4
+
 /* How much the connection of a pairing had carried. The disk has at least the writes that were acknowledged
  * until then. */
 struct replica_position {
-    uint64_t pairing; /* 0: unknown */
-    uint64_t kib;
+    uint64_t pairing;                /* 0: unknown */
+    uint64_t kib[REPLICA_POSITIONS]; /* the latest different values, the newest first */
 };
+
+/** replica_position_advance() - update @position from drbd_status.network_kib. It does no I/O. */
+void replica_position_advance(struct replica_position *position, uint64_t pairing,
+                              uint64_t network_kib);
 
 /** replica_position_load() - Return: zeros if none is stored, or it is unreadable. */
 struct replica_position replica_position_load(const struct drbd_device *d);

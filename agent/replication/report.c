@@ -123,8 +123,10 @@ static void set_proofs(const struct volume_copy *c, const struct drbd_status *s,
     if (r->status == SWARM__V1__REPLICA_REPORT__STATUS__EXAMINED) {
         r->generation = c->note.generation;
         r->parent = c->note.parent;
-        r->position_kib =
-            c->watch.position.seen.pairing == r->paired ? c->watch.position.seen.kib : 0;
+        if (c->watch.position.seen.pairing == r->paired) {
+            r->position_kib = c->watch.position.seen.kib[0];
+            r->earlier_kib = c->watch.position.seen.kib[REPLICA_POSITIONS - 1];
+        }
     }
     /* A comparison that ends early also ends the connection or a disk, and so this status. */
     if (r->status == SWARM__V1__REPLICA_REPORT__STATUS__READY && r->connected) {
@@ -177,6 +179,7 @@ void copy_update_report(struct volume_copy *c, const struct drbd_status *s,
     r.synced_percent = s->synced_percent;
     r.fs_error = f->fs_error;
     r.damaged = copy_is_damaged(c);
+    r.mount_fails = failing && c->failure.step == REPLICA_MOUNT;
     r.repaired = c->note.repaired;
     set_proofs(c, s, &r);
     if (failing)

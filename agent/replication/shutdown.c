@@ -88,11 +88,17 @@ static void close_pairing(struct drbd_device *d)
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ReplicaRecord *record = pb_new(&swarm__v1__replica_record__descriptor);
     const struct drbd_status s = status_of(d);
+    struct replica_position position = replica_position_load(d);
     struct sw_err err;
 
     if (s.disk == REPLICA_DISK_NONE || replica_record_load(d, &record, &err) < 0 ||
         record->paired == record->closed || record->paired != replica_note_load(d).connection)
         return;
+    /* The containers have written while they stopped, and swarmd has not seen that. */
+    if (position.pairing == record->paired) {
+        replica_position_advance(&position, record->paired, s.network_kib);
+        (void)replica_position_store(d, position, &err);
+    }
     record->closed = record->paired;
     if (replica_record_store(d, record, &err) < 0)
         log_warn("cannot store the record of a replicated volume: %s", err.msg);

@@ -37,10 +37,8 @@ void watch_position(struct volume_copy *c, const struct drbd_status *s)
     /* Until it has connected, the counter may be that of the previous pairing. */
     if (w->seen.pairing != pairing && s->link != REPLICA_CONNECTED)
         return;
-    if (w->seen.pairing != pairing)
-        w->seen = (struct replica_position){ .pairing = pairing };
-    w->seen.kib += (s->network_kib - w->seen.kib) % DRBD_COUNTER_KIB;
-    if (w->job != NULL || (w->stored.pairing == pairing && w->stored.kib == w->seen.kib))
+    replica_position_advance(&w->seen, pairing, s->network_kib);
+    if (w->job != NULL || (w->stored.pairing == pairing && w->stored.kib[0] == w->seen.kib[0]))
         return;
     j = sw_malloc(sizeof(*j));
     *j = (struct position_job){ c->device, w->seen };

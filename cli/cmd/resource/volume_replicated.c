@@ -277,7 +277,11 @@ int volume_verify_run(struct cli *cli, const struct args *args, struct sw_err *e
 
 static const char *repair_failure(const json_t *volume)
 {
-    return js_bool(volume, "Repairing") ? "" : primary_failure(volume);
+    if (js_bool(volume, "Repairing"))
+        return "";
+    return primary_failure(volume)[0] == '\0' && is_in(volume, "unavailable")
+               ? unavailability(volume)
+               : primary_failure(volume);
 }
 
 int volume_repair_run(struct cli *cli, const struct args *args, struct sw_err *err)

@@ -94,7 +94,9 @@ static bool recover(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
     (void)enter(c, REPLICA_STATE(RECOVERING));
     c->proven = false;
-    c->compare = replica_can_compare(in);
+    /* A node that has not reported is taken to know this, because DRBD's choice cannot be undone. */
+    c->compare = (in->primary == NULL || in->primary->proves) &&
+                 (in->standby == NULL || in->standby->proves);
     return true;
 }
 
@@ -130,7 +132,7 @@ static bool creating(Swarm__V1__ReplicaConfig *c, const struct replica_input *in
 /* Rule 14: the primary's bitmap lists all that the standby lacks. */
 static bool may_sync_partly(const Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
-    return c->proven && !c->accept_outdated && !in->recreate_standby &&
+    return c->proven && !c->accept_outdated && !in->recreate_standby && replica_can_compare(in) &&
            in->standby->closed == c->pairing;
 }
 
@@ -184,8 +186,15 @@ static bool syncing(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 /* Rule 17. Both copies are READY. The resynchronization after a disconnect copies the marked blocks. */
 static bool compare_copies(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
+    const bool marked = in->primary->marked_blocks != 0;
+
+    if (c->verify == 0 && marked && !replica_can_compare(in)) {
+        c->proven = false;
+        c->doubted = true;
+        return disconnect(c);
+    }
     if (c->verify == 0) {
-        if (!replica_can_compare(in) || (c->proven && !in->wants_verify))
+        if (!replica_can_compare(in) || (c->proven && !in->wants_verify && !marked))
             return false;
         c->verify = ++c->epoch;
         c->doubted = !c->proven;
@@ -197,7 +206,7 @@ static bool compare_copies(Swarm__V1__ReplicaConfig *c, const struct replica_inp
         c->epoch++;
         return true;
     }
-    if (in->primary->marked_blocks != 0 && c->keep == 0) {
+    if (marked && c->keep == 0) {
         c->keep = ++c->epoch;
         c->doubted = true;
         return true;
@@ -260,7 +269,8 @@ static bool standby_is_newer(const Swarm__V1__ReplicaConfig *c, const struct rep
         return true;
     if (standby->generation != primary->generation)
         return standby->parent == primary->generation;
-    return !c->doubted && standby->position_kib > primary->position_kib;
+    /* A doubted standby cannot take over, so the lag of a stored position must not count against the primary. */
+    return (c->doubted ? standby->earlier_kib : standby->position_kib) > primary->position_kib;
 }
 
 static bool recovering(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)

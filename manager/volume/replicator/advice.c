@@ -69,8 +69,8 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
         sw_buf_puts(out,
                     "the standby has the latest writes, but may differ in older ones; to use it, ");
         add_last_resort(w, c->standby, out);
-    } else if (in->primary != NULL && (in->primary->disk_hangs || in->primary->error[0] != '\0') &&
-               !record->remounting) {
+    } else if (in->primary != NULL && (in->primary->disk_hangs ||
+                                       (in->primary->error[0] != '\0' && !in->primary->in_use))) {
         sw_buf_printf(out, "check the disk and the journal of %s; if its copy is lost, ",
                       record->primary_hostname);
         add_last_resort(w, c->standby, out);

@@ -100,7 +100,7 @@ static void explain_unavailable(const struct review *w, const struct side *prima
                              : "its file system is damaged");
     } else if (w->record->remounting && !volume_node_is_down(primary->node)) {
         sw_buf_puts(out, "its file system has had an error, and is being checked");
-        if (primary->copy != NULL && primary->copy->fs_error)
+        if (primary->copy != NULL && primary->copy->in_use)
             return;
     } else if (state == REPLICA_STATE(SWITCHING)) {
         sw_buf_printf(out, SW_TASK_REPLICA_PLANNED "moved to %s", standby->hostname);

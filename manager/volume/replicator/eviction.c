@@ -117,19 +117,33 @@ static void forget_what_is_over(struct review *w)
     w->unsettled |= since_ns != 0 || record->incident_ns != 0;
 }
 
+/* The other volumes of a group only follow the one that has evicted a node. */
+static bool was_evicted(const struct review *w, uint64_t node)
+{
+    for (size_t i = 0; i < w->group.names.n; i++) {
+        const Swarm__V1__ReplicatedVolume *m =
+            replicated_volume_find(w->r->view, w->group.names.v[i]);
+
+        if (m != NULL && m->evicted == node)
+            return true;
+    }
+    return false;
+}
+
 /* Return: why the standby must not take over, as a text that follows its hostname; or NULL. */
 static const char *obstacle(const struct review *w, const struct replica_input *in)
 {
     const Swarm__V1__ReplicaConfig c = replica_in_effect(w->record->config);
     const char *local;
+    struct sw_err ignored;
 
     if (!replicated_volume_is_paired(w->record) || in->standby_down || !c.proven || c.doubted ||
         replica_status(&c, in->standby) != REPLICA_STATUS(READY) || in->standby->disk_hangs)
         return "is not known to have a current copy";
-    if (w->record->evicted == c.standby)
+    if (was_evicted(w, c.standby))
         return "has failed before";
-    if (!choose_allows(w, c.standby))
-        return "is ruled out by the placement of a service";
+    if (choose_check(w, c.standby, &ignored) < 0) /* the volume would be moved back */
+        return "is drained, paused or ruled out by the placement of a service";
     if (choose_local_data(w, &local) == c.primary)
         return "lacks a local volume of the tasks";
     return NULL;
@@ -138,8 +152,9 @@ static const char *obstacle(const struct review *w, const struct replica_input *
 /* Return: why the primary cannot use its copy, or NULL. A damaged file system is so on both nodes. */
 static const char *fault_of(struct review *w, const Swarm__V1__ReplicaReport *copy)
 {
-    const bool fails = copy != NULL && copy->total_bytes == 0 && copy->error[0] != '\0' &&
-                       !copy->damaged && replicated_volume_is_paired(w->record);
+    const bool fails =
+        copy != NULL && (copy->total_bytes == 0 || (copy->fs_error && !copy->in_use)) &&
+        copy->error[0] != '\0' && !copy->damaged && replicated_volume_is_paired(w->record);
 
     if (plan_duration(w, &w->volume->unmounted_ns, fails) >= MOUNT_NS && copy != NULL)
         return copy->error;
@@ -179,15 +194,13 @@ void eviction_plan_move(struct review *w, const struct replica_input *in)
     const struct view_task *failed = view_task(w->r->view, w->volume->failed_task);
     const char *error = failed != NULL ? failed->t->status->err : "see \"swarm service ps\"";
     const char *why;
-    struct sw_err err;
 
     if (w->volume->start_failures < START_FAILURES || record->move_to != 0 || in->primary_down ||
         record->to_local != 0 || w->volume->tasks.n == 0 || running_since_ns(w) != 0)
         return;
     w->unsettled = true;
     why = obstacle(w, in);
-    if (why == NULL && (w->r->now_ns < w->volume->move_after_ns ||
-                        choose_check(w, record->config->standby, &err) < 0))
+    if (why == NULL && w->r->now_ns < w->volume->move_after_ns)
         why = "cannot take over now";
     if (why != NULL) {
         note_incident(

@@ -513,7 +513,8 @@ void plan_note_transition(struct review *w, const Swarm__V1__ReplicaConfig *befo
         volume->standby_lost_ns = 0;
     if (c->state == REPLICA_STATE(PROTECTED) ||
         (c->state == REPLICA_STATE(SINGLE) &&
-         (c->standby != before->standby || (c->recreate != 0 && !c->keep_image))))
+         (c->standby != before->standby ||
+          (c->recreate != 0 && volume->pair_attempts >= PAIR_ATTEMPTS))))
         volume->pair_attempts = 0;
     if (c->state == REPLICA_STATE(PROTECTED) &&
         replicated_volume_is_member(w->record, volume->failed_node))

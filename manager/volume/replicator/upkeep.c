@@ -95,8 +95,8 @@ void upkeep_plan(struct review *w, struct replica_input *in)
     const bool has_marks = c.keep != 0 && replica_is_compared(&c, in->primary);
     const int64_t waited_ns = plan_duration(w, &w->volume->sampled_ns, has_marks);
 
-    if (w->record->repair != 0 && in->primary != NULL &&
-        (in->primary->repaired == w->record->repair || in->primary->total_bytes != 0))
+    if (in->primary_down || (in->primary != NULL && (in->primary->repaired == w->record->repair ||
+                                                     !in->primary->mount_fails)))
         w->record->repair = 0;
     if (!replicated_volume_is_paired(w->record))
         return;
@@ -167,10 +167,9 @@ int upkeep_repair(struct review *w, struct sw_err *err)
                           w->volume->name);
     if (!copy->proves)
         return sw_err_set(err, SW_E_PRECONDITION, "upgrade %s first", record->primary_hostname);
-    if (copy->total_bytes != 0 || copy->error[0] == '\0')
-        return sw_err_set(err, SW_E_PRECONDITION, "volume %s is %s, and no damage is known",
-                          w->volume->name,
-                          copy->total_bytes != 0 ? "mounted" : "not being mounted");
+    if (!copy->mount_fails)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "no damage of the file system of volume %s is known", w->volume->name);
     if (record->repair == 0)
         record->repair = SW_MAX((uint64_t)w->r->now_ns, copy->repaired + 1);
     return 0;

@@ -129,15 +129,22 @@ static void bitmap_that_is_too_short_is_an_error(void **state)
     assert_int_equal(marked_keep(device.dir, 7, &err), -EIO);
 }
 
-static void position_is_unknown_until_it_is_stored(void **state)
+static void position_survives_a_restart_and_the_wrap_of_the_counter(void **state)
 {
+    struct replica_position position = replica_position_load(&device);
+
     (void)state;
-    assert_int_equal(replica_position_load(&device).pairing, 0);
-    assert_int_equal(
-        replica_position_store(&device, (struct replica_position){ 5, (uint64_t)1 << 40 }, &err),
-        0);
-    assert_int_equal(replica_position_load(&device).pairing, 5);
-    assert_int_equal(replica_position_load(&device).kib, (uint64_t)1 << 40);
+    assert_int_equal(position.pairing, 0);
+    replica_position_advance(&position, 5, 0x7ffffff0);
+    assert_int_equal(replica_position_store(&device, position, &err), 0);
+    position = replica_position_load(&device);
+    replica_position_advance(&position, 5, 0x10);
+    replica_position_advance(&position, 5, 0x10);
+    assert_int_equal(position.kib[0], 0x80000010);
+    assert_int_equal(position.kib[1], 0x7ffffff0);
+    replica_position_advance(&position, 6, 8);
+    assert_int_equal(position.kib[0], 8);
+    assert_int_equal(position.kib[1], 0);
 }
 
 static void other_process_with_a_file_of_the_volume_is_named(void **state)
@@ -172,7 +179,7 @@ int main(void)
         TEST(digest_changes_only_with_its_block),
         TEST(marked_blocks_are_kept_at_their_offsets_until_they_are_discarded),
         TEST(bitmap_that_is_too_short_is_an_error),
-        TEST(position_is_unknown_until_it_is_stored),
+        TEST(position_survives_a_restart_and_the_wrap_of_the_counter),
         TEST(other_process_with_a_file_of_the_volume_is_named),
     };
 

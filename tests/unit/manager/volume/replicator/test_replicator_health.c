@@ -24,6 +24,8 @@ static struct { /* what the nodes add to their reports */
     uint64_t marked, marked_pairing;
     uint64_t samples[2][2];
     unsigned inodes_percent;
+    uint64_t position_kib[DRBD_NODES];
+    bool marks_without_order;
 } faults;
 
 static void edit_report(int n, const Swarm__V1__ReplicaOrder *order, Swarm__V1__ReplicaReport *r)
@@ -32,12 +34,17 @@ static void edit_report(int n, const Swarm__V1__ReplicaOrder *order, Swarm__V1__
 
     r->proves = !faults.is_old[n];
     r->closed = r->proves ? r->closed : 0;
+    r->position_kib = faults.position_kib[n];
+    r->earlier_kib = r->position_kib - SW_MIN(r->position_kib, 100u);
     r->disk_hangs = faults.hangs[n];
+    if (r->fs_error)
+        r->error = (char *)(uintptr_t) "its file system has had an error";
     r->inodes_percent = faults.inodes_percent;
     r->verified = faults.is_slow ? 0 : r->verified;
     if (faults.obstacle[n] != NULL)
         r->move_obstacle = (char *)(uintptr_t)faults.obstacle[n];
-    if (r->accepted->verify != 0 && r->accepted->pairing == faults.marked_pairing) {
+    if ((r->accepted->verify != 0 || faults.marks_without_order) &&
+        r->accepted->pairing == faults.marked_pairing) {
         r->marked_blocks = faults.marked;
         r->samples = faults.samples[n];
         r->n_samples = faults.marked <= 2 ? faults.marked : 0;
@@ -46,6 +53,7 @@ static void edit_report(int n, const Swarm__V1__ReplicaOrder *order, Swarm__V1__
         r->total_bytes != 0)
         return;
     r->error = (char *)(uintptr_t)error;
+    r->mount_fails = true;
     r->damaged = faults.is_damaged;
     if (order->repair != 0 && faults.is_repairable) {
         faults.is_damaged = false;
@@ -290,6 +298,44 @@ static void damaged_primary_repairs_no_standby(void **state)
     assert_int_equal(record("data")->config->pairing, faults.marked_pairing);
 }
 
+static void unverified_standby_that_is_far_ahead_is_not_overwritten(void **state)
+{
+    const uint32_t before = created(1);
+
+    (void)state;
+    faults.is_slow = true;
+    let_an_older_leader_write();
+    world_run(&w, 5);
+    faults.position_kib[0] = 1000;
+    faults.position_kib[1] = 5000;
+    power(0, false, 10);
+    power(0, true, 120);
+    assert_state("recovering n0 n1");
+    assert_int_equal(created(1), before);
+    assert_has(record("data")->next_step, "swarm volume promote --accept-data-loss n1/data");
+}
+
+static void marks_of_a_comparison_that_nobody_ordered_are_repaired(void **state)
+{
+    (void)state;
+    faults.marks_without_order = true;
+    faults.marked = 1000;
+    faults.marked_pairing = record("data")->config->pairing;
+    world_run(&w, 10);
+    assert_state("protected n0 n1");
+    assert_int_equal(record("data")->differing_blocks, 1000);
+}
+
+static void older_standby_that_never_synchronizes_is_replaced(void **state)
+{
+    (void)state;
+    faults.is_old[1] = true;
+    w.nodes[1].stuck = REPLICA_CONNECT;
+    drbd_break_link(&w.volumes[0].drbd, 1);
+    world_run(&w, 590);
+    assert_state("protected n0 n2");
+}
+
 /* ---- a primary that cannot serve ---- */
 
 static void file_system_error_stops_the_tasks_for_a_remount(void **state)
@@ -436,6 +482,40 @@ static void drain_stops_no_task_while_a_process_holds_the_device(void **state)
     assert_int_equal(runs_on(db), 1);
 }
 
+static void drained_standby_does_not_take_over_from_a_primary_that_is_up(void **state)
+{
+    (void)state;
+    model_node_availability(&w.m, w.nodes[1].key, DRAIN);
+    hang(0, true);
+    assert_state("unavailable n0 n1");
+}
+
+static void volumes_of_a_group_do_not_evict_each_node_in_turn(void **state)
+{
+    Swarm__V1__Service *s = service_with("both", "data");
+    uint64_t epoch;
+
+    (void)state;
+    (void)add_mount(s, "wal", true);
+    w.nodes[0].start_error = w.nodes[1].start_error = "bind source path does not exist";
+    crash();
+    (void)model_create(&w.m, VIEW_SERVICE, s);
+    world_run(&w, 120);
+    assert_state("protected n1 n0");
+    epoch = record("data")->config->epoch;
+    world_run(&w, 900);
+    assert_int_equal(record("data")->config->epoch, epoch);
+}
+
+static void primary_that_cannot_unmount_after_an_error_fails_over(void **state)
+{
+    (void)state;
+    w.nodes[0].fs_error = true;
+    w.nodes[0].stuck = REPLICA_UNMOUNT;
+    world_run(&w, 90);
+    assert_int_equal(runs_on(db), 1);
+}
+
 /* ---- states ---- */
 
 static void both_nodes_are_named_after_both_lost_power(void **state)
@@ -491,6 +571,9 @@ int main(void)
         DEPLOYED(blocks_that_were_being_written_are_no_difference),
         DEPLOYED(repair_waits_for_room_to_keep_the_blocks),
         DEPLOYED(damaged_primary_repairs_no_standby),
+        DEPLOYED(unverified_standby_that_is_far_ahead_is_not_overwritten),
+        DEPLOYED(marks_of_a_comparison_that_nobody_ordered_are_repaired),
+        DEPLOYED(older_standby_that_never_synchronizes_is_replaced),
         DEPLOYED(file_system_error_stops_the_tasks_for_a_remount),
         DEPLOYED(damaged_file_system_waits_for_a_repair),
         DEPLOYED(hanging_disk_fails_over_but_not_back),
@@ -499,6 +582,9 @@ int main(void)
         DEPLOYED(crashes_and_errors_of_the_specification_move_nothing),
         DEPLOYED(rejected_tasks_of_another_service_do_not_stop_a_running_one),
         DEPLOYED(drain_stops_no_task_while_a_process_holds_the_device),
+        DEPLOYED(drained_standby_does_not_take_over_from_a_primary_that_is_up),
+        DEPLOYED(volumes_of_a_group_do_not_evict_each_node_in_turn),
+        DEPLOYED(primary_that_cannot_unmount_after_an_error_fails_over),
         DEPLOYED(both_nodes_are_named_after_both_lost_power),
         DEPLOYED(service_that_is_pinned_to_the_primary_is_not_protected),
         DEPLOYED(volume_without_free_inodes_is_nearly_full),
