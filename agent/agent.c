@@ -38,6 +38,7 @@
 #include "agent/registry/registry.h"
 #include "agent/replication/replication.h"
 #include "agent/sandbox/container.h"
+#include "agent/sandbox/core/cgroup.h"
 #include "agent/session/content.h"
 #include "agent/session/session.h"
 #include "agent/socket/holder.h"
@@ -256,6 +257,20 @@ static void on_program_started(void *arg, int pid)
     container_host_shelter(a->host, pid);
 }
 
+static void on_netd_process(void *arg, int pid)
+{
+    const struct agent *a = arg;
+
+    container_host_prioritize(a->host, CGROUP_NETD, pid);
+}
+
+static void on_manager_started(void *arg, int pid)
+{
+    const struct agent *a = arg;
+
+    container_host_prioritize(a->host, CGROUP_MANAGER, pid);
+}
+
 static void release_api(void *arg)
 {
     struct agent *a = arg;
@@ -335,7 +350,7 @@ static int build_member(struct agent *a, struct sw_err *err)
                                       .acme_method = acme_method(&a->acme),
                                       .webhook_method =
                                           webhook_request_method(&a->webhook_requests),
-                                      .on_manager_started = on_program_started,
+                                      .on_manager_started = on_manager_started,
                                       .arg = a };
 
     a->swarm = (struct image_swarm){ .loop = a->loop,
@@ -471,7 +486,7 @@ static int build_net(struct agent *a, struct sw_err *err)
     char netd[512];
     struct net_options o = { .state_dir = a->o.state_dir, .run_dir = a->o.run_dir };
     struct net_callbacks cb = {
-        a, on_data_keys, on_epoch_installed, on_program_started, describe_again, announce
+        a, on_data_keys, on_epoch_installed, on_netd_process, describe_again, announce
     };
 
     (void)snprintf(netd, sizeof(netd), "%s/swarm-netd", a->o.libexec_dir);

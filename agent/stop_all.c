@@ -13,6 +13,7 @@
 #include "agent/plugin/managed/managed.h"
 #include "agent/plugin/plugin.h"
 #include "agent/replication/shutdown.h"
+#include "agent/sandbox/core/cgroup.h"
 #include "agent/sandbox/stop_all.h"
 #include "agent/socket/holder.h"
 #include "agent/volume/plugin/plugin_volume.h"
@@ -119,6 +120,7 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
     char *manager = sw_asprintf("%s/manager/manager-control.sock", o->run_dir);
     SW_CLEANUP(sw_free_ptr) char *netd = sw_asprintf("%s/netd.sock", o->run_dir);
     struct replication_shutdown *replicas;
+    struct cgroup parent;
     struct sw_err later;
     int r;
 
@@ -135,6 +137,8 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
         log_warn("cannot stop the plugins: %s", later.msg);
     end_listener(manager, "swarm-manager");
     end_listener(netd, "swarm-netd");
+    if (cgroup_init(&parent, CGROUP_ROOT, o->cgroup_parent, "", &later) == 0)
+        cgroup_remove_own(&parent);
     if (remove_networks(o, &later) < 0 && r >= 0) {
         *err = later;
         r = later.code;

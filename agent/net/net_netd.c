@@ -82,8 +82,8 @@ static int process_start(struct net *net, struct sw_err *err)
     pid = sw_helper_pid(net->netd.process);
     net->netd_starts++;
     log_info("swarm-netd started pid=%d", pid);
-    if (net->cb.on_netd_started != NULL)
-        net->cb.on_netd_started(net->cb.arg, pid);
+    if (net->cb.on_netd_process != NULL)
+        net->cb.on_netd_process(net->cb.arg, pid);
     return 0;
 }
 
@@ -105,14 +105,17 @@ static void netd_on_up(void *ctx, const Swarm__V1__NetdHelloReply *hello)
 {
     struct net *net = ctx;
     struct net_netd *d = &net->netd;
+    const int pid = netd_client_pid(d->client); /* 0 if it is in another PID namespace */
 
     sw_timer_stop(&d->restart.timer);
     d->up = true;
     d->round++;
     sw_restart_started(&d->restart);
     d->workers = hello->workers;
-    log_info("swarm-netd connected pid=%d workers=%u cipher=\"%s\"",
-             (int)netd_client_pid(d->client), d->workers, hello->cipher);
+    log_info("swarm-netd connected pid=%d workers=%u cipher=\"%s\"", pid, d->workers,
+             hello->cipher);
+    if (d->process == NULL && pid > 0 && net->cb.on_netd_process != NULL)
+        net->cb.on_netd_process(net->cb.arg, pid);
     net_tell_all(net, hello);
 }
 

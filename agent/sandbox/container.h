@@ -296,6 +296,9 @@ void container_host_free(struct container_host *host);
 /** container_host_shelter() - move @pid, a helper process that outlives swarmd, out of the cgroup
  * of swarmd's systemd unit (see cgroup_shelter()). Blocks for a few milliseconds. */
 void container_host_shelter(const struct container_host *host, pid_t pid);
+/** container_host_prioritize() - the same for a daemon that must not wait for the CPU behind
+ * containers: it gets the cgroup @name (see cgroup_prioritize()). A failure is logged. */
+void container_host_prioritize(const struct container_host *host, const char *name, pid_t pid);
 
 /** container_host_check() - check that swarm-shim can be started and that a cgroup can be created.
  * Blocks for about a millisecond. Return: 0; -errno. */

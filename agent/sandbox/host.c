@@ -180,6 +180,18 @@ void container_host_shelter(const struct container_host *h, pid_t pid)
         log_debug("process stays in the cgroup of swarmd pid=%d error=%d", (int)pid, r);
 }
 
+void container_host_prioritize(const struct container_host *h, const char *name, pid_t pid)
+{
+    struct cgroup cg;
+    struct sw_err err;
+
+    if (host_cgroup(h, "", &cg, &err) < 0)
+        return;
+    (void)snprintf(cg.id, sizeof(cg.id), "%s", name);
+    if (cgroup_prioritize(&cg, pid, &err) < 0)
+        log_warn("cannot raise the CPU weight of swarm-%s: %s", name, err.msg);
+}
+
 int container_host_check(struct container_host *h, struct sw_err *err)
 {
     const struct container_resources no_limits = { 0 };

@@ -324,23 +324,46 @@ int cgroup_create(const struct cgroup *cg, const struct container_resources *lim
     return r;
 }
 
+/* Move all threads of @pid in one hierarchy, and create the group if it is missing. */
+static int move_process(const struct cgroup *cg, enum cgroup_controller c, pid_t pid)
+{
+    int r = 0;
+
+    /* another process may be creating the group too */
+    for (int tries = 0; tries < 3; tries++) {
+        r = cgroup_writef(cg, c, "cgroup.procs", "%d", (int)pid);
+        if (r != -ENOENT && r != -ENODEV)
+            break;
+        (void)make_dir(cg, c);
+    }
+    return r;
+}
+
 int cgroup_shelter(const struct cgroup *cg, pid_t pid)
 {
     static const enum cgroup_controller watched[] = { CGROUP_SYSTEMD, CGROUP_UNIFIED };
     int r = 0;
 
-    for (size_t i = cg->version == 2 ? 1 : 0; r >= 0 && i < SW_ARRAY_LEN(watched); i++) {
-        if (!cgroup_has(cg, watched[i]))
-            continue;
-        /* another process may be creating the group too */
-        for (int tries = 0; tries < 3; tries++) {
-            r = cgroup_writef(cg, watched[i], "cgroup.procs", "%d", (int)pid);
-            if (r != -ENOENT && r != -ENODEV)
-                break;
-            (void)make_dir(cg, watched[i]);
-        }
-    }
+    for (size_t i = cg->version == 2 ? 1 : 0; r >= 0 && i < SW_ARRAY_LEN(watched); i++)
+        if (cgroup_has(cg, watched[i]))
+            r = move_process(cg, watched[i], pid);
     return r;
+}
+
+int cgroup_prioritize(const struct cgroup *cg, pid_t pid, struct sw_err *err)
+{
+    int r = cgroup_shelter(cg, pid);
+
+    if (r == 0 && cg->version == 1 && cgroup_has(cg, CGROUP_CPU))
+        r = move_process(cg, CGROUP_CPU, pid);
+    if (r < 0)
+        return sw_err_errno(err, -r, "move it to the cgroup %s/%s", cg->parent, cg->id);
+    /* The defaults are 100 and 1024. */
+    r = cg->version == 2 ? cgroup_write(cg, CGROUP_UNIFIED, "cpu.weight", "10000")
+                         : cgroup_write(cg, CGROUP_CPU, "cpu.shares", "102400");
+    if (r == -ENOENT)
+        return sw_err_set(err, r, "the cgroup %s has no cpu controller", cg->parent);
+    return r < 0 ? sw_err_errno(err, -r, "set the weight of %s/%s", cg->parent, cg->id) : 0;
 }
 
 bool cgroup_has_memory(const struct cgroup *cg)
@@ -510,19 +533,25 @@ int cgroup_pids(const struct cgroup *cg, pid_t **out, size_t *n, struct sw_err *
     return 0;
 }
 
+void cgroup_remove_own(const struct cgroup *cg)
+{
+    static const char *const ids[] = { CGROUP_SHELTER, CGROUP_NETD, CGROUP_MANAGER, CGROUP_PIN };
+    struct cgroup child = *cg;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(ids); i++) {
+        (void)snprintf(child.id, sizeof(child.id), "%s", ids[i]);
+        (void)cgroup_remove(&child);
+    }
+}
+
 int cgroup_remove(const struct cgroup *cg)
 {
     int one;
     char path[CGROUP_PATH_MAX];
-    struct cgroup child = *cg;
     int r = 0;
 
-    if (cg->id[0] == '\0') {
-        (void)snprintf(child.id, sizeof(child.id), CGROUP_SHELTER);
-        (void)cgroup_remove(&child);
-        (void)snprintf(child.id, sizeof(child.id), CGROUP_PIN);
-        (void)cgroup_remove(&child);
-    }
+    if (cg->id[0] == '\0')
+        cgroup_remove_own(cg);
     for (unsigned i = 0; i < CGROUP_CONTROLLERS; i++) {
         if (cg->version == 2 ? i != CGROUP_UNIFIED : !cgroup_has(cg, (enum cgroup_controller)i))
             continue;

@@ -83,6 +83,18 @@ int cgroup_shelter(const struct cgroup *cg, pid_t pid);
 #define CGROUP_SHELTER "programs" /* ID of that group, a sibling of the containers' */
 
 /**
+ * cgroup_prioritize() - like cgroup_shelter(), and give @cg 100 times the default CPU weight
+ *
+ * A weight counts only among siblings, so @cg must have the containers' parent. With version 1 the
+ * process is also moved in the hierarchy of the cpu controller.
+ *
+ * Return: 0 or -errno. Without that controller the result is -ENOENT, but the process is sheltered.
+ */
+int cgroup_prioritize(const struct cgroup *cg, pid_t pid, struct sw_err *err);
+#define CGROUP_NETD    "netd" /* IDs of such groups, for swarm-netd and swarm-manager */
+#define CGROUP_MANAGER "manager"
+
+/**
  * cgroup_v2_pin_controllers() - keep the controllers enabled for the children of @parent
  *
  * systemd forgets the cgroup of a unit without a main process. When it sets the cgroup up again, as
@@ -130,6 +142,8 @@ void cgroup_thaw_if_marked(const struct cgroup *cg, int bundle);
 int cgroup_kill(const struct cgroup *cg);
 /** cgroup_remove() - remove the directories; 0 when there are none. -EBUSY while processes live. */
 int cgroup_remove(const struct cgroup *cg);
+/** cgroup_remove_own() - remove the empty children of @cg's parent that belong to no container. */
+void cgroup_remove_own(const struct cgroup *cg);
 /** cgroup_exists() - is any directory of it there? */
 bool cgroup_exists(const struct cgroup *cg);
 

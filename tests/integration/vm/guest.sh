@@ -112,8 +112,8 @@ overlays_work_without_ipv6() {
     done
 }
 
-# The cgroup "programs" holds the swarm daemons and is not a container.
-containers() { find $CG/swarm -mindepth 1 -maxdepth 1 -type d ! -name programs; }
+# The cgroups that are left out hold swarm's own processes.
+containers() { find $CG/swarm -mindepth 1 -maxdepth 1 -type d ! -name programs ! -name netd ! -name manager; }
 has_containers() { [ "$(containers | wc -l)" = "$1" ]; }
 
 scales() {

@@ -158,6 +158,27 @@ static void helper_process_moves_to_the_programs_cgroup(void **state)
     assert_false(cgroup_exists(&cg));
 }
 
+static void v2_prioritized_group_has_100_times_the_default_weight(void **state)
+{
+    struct fake *f = *state;
+
+    assert_int_equal(cgroup_prioritize(&f->cg, 4711, &f->err), 0);
+    expect(f, "swarm/" ID, "cgroup.procs", "4711");
+    expect(f, "swarm/" ID, "cpu.weight", "10000");
+}
+
+static void v2_process_is_moved_even_without_the_cpu_controller(void **state)
+{
+    struct fake *f = *state;
+    char path[256];
+
+    (void)snprintf(path, sizeof(path), "%s/swarm/" ID "/cpu.weight", f->root);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(cgroup_prioritize(&f->cg, 4711, &f->err), -ENOENT);
+    assert_string_equal(f->err.msg, "the cgroup swarm has no cpu controller");
+    expect(f, "swarm/" ID, "cgroup.procs", "4711");
+}
+
 static void v2_limits_have_the_kernels_form(void **state)
 {
     struct fake *f = *state;
@@ -566,6 +587,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(v2_missing_controllers_are_reported_and_not_fatal,
                                         fake_setup, fake_teardown),
         cmocka_unit_test(helper_process_moves_to_the_programs_cgroup),
+        cmocka_unit_test_setup_teardown(v2_prioritized_group_has_100_times_the_default_weight,
+                                        fake_setup, fake_teardown),
+        cmocka_unit_test_setup_teardown(v2_process_is_moved_even_without_the_cpu_controller,
+                                        fake_setup, fake_teardown),
         cmocka_unit_test_setup_teardown(v2_limits_have_the_kernels_form, fake_setup, fake_teardown),
         cmocka_unit_test_setup_teardown(v2_cpu_shares_map_to_weights, fake_setup, fake_teardown),
         cmocka_unit_test_setup_teardown(v2_pin_is_a_child_with_the_controllers_enabled, fake_setup,
