@@ -1,24 +1,29 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Benchmarks new connections and requests through the routing mesh and through a VIP, with wrk and Debian's nginx."""
+"""Benchmarks the routing mesh and a VIP with wrk and Debian's nginx: rates, added latency and CPU time."""
 import os
+import random
 import re
-import statistics
+import resource
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from typing import NamedTuple
 
-from engines import DOCKERD, Docker, emit
+from engines import DOCKERD, Docker
+from rounds import emit_median, emit_pairs
+from usage import cpu_seconds_by_name
 
 from conftest import Lab, wait_for
 
-ROUNDS = int(os.environ.get("INGRESS_ROUNDS", 3))
-SECONDS = int(os.environ.get("INGRESS_SECONDS", 3))
+ROUNDS = int(os.environ.get("INGRESS_ROUNDS", 30))
+SECONDS = float(os.environ.get("INGRESS_SECONDS", 0.25))
 PORT = 8081
 TEMP_PATHS = "".join(f"{p}_temp_path /tmp; " for p in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-NGINX = ["sh", "-c", "echo root:x:0: >/etc/group; echo 'daemon off; user root root; pid /tmp/pid; events {} http { "
-         f"access_log off; keepalive_requests 1000000; {TEMP_PATHS} server {{ listen 80; return 200 hello; }} }}' "
+NGINX = ["sh", "-c", "echo root:x:0: >/etc/group; head -c 1048576 /dev/zero >/tmp/large; "
+         "echo 'daemon off; user root root; pid /tmp/pid; events {} http { "
+         f"access_log off; keepalive_requests 1000000; sendfile on; {TEMP_PATHS} "
+         "server { listen 80; location / { return 200 hello; } location = /large { root /tmp; } } }' "
          ">/tmp/conf; exec /usr/sbin/nginx -e stderr -c /tmp/conf"]
 # nginx and its libraries come from this machine.
 MOUNTS = [{"Type": "bind", "Source": os.path.realpath(p), "Target": p, "ReadOnly": True}
@@ -29,17 +34,45 @@ class Route(NamedTuple):
     netns: str  # the path of the client's network namespace
     url: str
 
-    def run(self, *command: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(["nsenter", f"--net={self.netns}", *command, self.url], capture_output=True, text=True,
-                              stdin=subprocess.DEVNULL, timeout=SECONDS + 30)
+    def run(self, *command: str, path: str = "") -> str:
+        return subprocess.run(["nsenter", f"--net={self.netns}", *command, self.url + path], capture_output=True,
+                              text=True, stdin=subprocess.DEVNULL, timeout=SECONDS + 30).stdout
 
 
-def rate(route: Route, keep_alive: bool) -> float:
-    """Completed requests a second. Errors are reported, because the rate alone would hide them."""
-    out = route.run("wrk", "-t1", "-c16", f"-d{SECONDS}s", *([] if keep_alive else ["-H", "Connection: close"])).stdout
+def wrk(route: Route, *options: str, path: str = "") -> str:
+    """Runs one turn. Errors are reported, because the rate alone would hide them."""
+    # wrk takes only whole seconds, but it also prints its results after SIGINT.
+    out = route.run("timeout", "--foreground", "-sINT", str(SECONDS), "wrk", "-t1", "-d1h", *options, path=path)
     for line in re.findall(r"Socket errors.*|Non-2xx.*", out):
         print(f"bench: {route.url}: {line}", file=sys.stderr)
-    return float(out.split("Requests/sec:")[1].split()[0])
+    return out
+
+
+def rate(route: Route, *options: str) -> float:
+    return float(wrk(route, *options).split("Requests/sec:")[1].split()[0])
+
+
+def cpu_seconds() -> float:
+    """Of wrk and of all that serves it. The kernel forwards a packet in the process that sends it, or in ksoftirqd."""
+    children = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return children.ru_utime + children.ru_stime + cpu_seconds_by_name("nginx", "swarm-netd", "ksoftirqd/")
+
+
+def cores_per_gbit(route: Route) -> float:
+    before = cpu_seconds()
+    out = wrk(route, "-c4", path="large")
+    seconds = cpu_seconds() - before
+    (amount, prefix), = re.findall(r"([\d.]+)([KMG])B read", out)
+    return seconds / (float(amount) * 1024 ** ("KMG".index(prefix) + 1) * 8 / 1e9)
+
+
+METRICS: dict[str, tuple[str, Callable[[Route], float]]] = {
+    "requests": ("1/s", lambda route: rate(route, "-c16")),
+    "latency": ("us", lambda route: 1e6 / rate(route, "-c1")),
+    "cpu": ("cores/Gbps", cores_per_gbit),
+    # Last, because the closed connections stay in the conntrack table.
+    "connections": ("1/s", lambda route: rate(route, "-c16", "-H", "Connection: close")),
+}
 
 
 @contextmanager
@@ -106,12 +139,14 @@ def bench_ingress() -> None:
             routes[Docker.NAME] = stack.enter_context(docker_route())
             comparisons.append(("mesh_local", Docker.NAME))
         for name, route in routes.items():
-            wait_for(name, lambda: route.run("curl", "-s", "-m", "2").stdout == "hello", 30)
-        for metric, keep_alive in (("requests", True), ("connections", False)):
-            rates: dict[str, list[float]] = {name: [] for name in routes}
+            wait_for(name, lambda: route.run("curl", "-s", "-m", "2") == "hello", 30)
+        for metric, (unit, measure) in METRICS.items():
+            values: dict[str, list[float]] = {name: [] for name in routes}
             for _ in range(ROUNDS):
-                for name, route in routes.items():
-                    rates[name].append(rate(route, keep_alive))
+                for name in random.sample(list(routes), len(routes)):  # no route always follows the same one
+                    values[name].append(measure(routes[name]))
             for name, peer in comparisons:
-                emit("ingress", f"{metric}_{name}", statistics.median(rates[name]), "1/s", peer,
-                     statistics.median(rates[peer]))
+                emit_pairs("ingress", f"{metric}_{name}", unit, values[name], peer, values[peer])
+                if metric in ("latency", "cpu"):
+                    emit_median("ingress", f"added_{metric}_{name}", unit,
+                                [a - b for a, b in zip(values[name], values[peer])], peer)

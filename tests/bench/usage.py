@@ -2,6 +2,8 @@
 """What processes and lab nodes have used so far: processor time, memory and network bytes."""
 from __future__ import annotations
 
+import contextlib
+import os
 import time
 
 CPUCLOCK_SCHED = 2
@@ -10,6 +12,16 @@ CPUCLOCK_SCHED = 2
 def cpu_seconds(pid: int) -> float:
     """Of all threads, including those that have ended. The clock id is that of clock_getcpuclockid(3)."""
     return time.clock_gettime((~pid << 3) | CPUCLOCK_SCHED)
+
+
+def cpu_seconds_by_name(*prefixes: str) -> float:
+    """Of all running processes whose names start with one of the prefixes."""
+    total = 0.0
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError), open(f"/proc/{pid}/comm") as f:
+            if f.read().startswith(prefixes):
+                total += cpu_seconds(int(pid))
+    return total
 
 
 def memory_bytes(pid: int, field: str = "VmRSS") -> int:
