@@ -183,7 +183,7 @@ class Schedule:
             return
         self.end_faults()
         if until == "resync":
-            percent = self.random.choice((0, 1, 30))
+            percent = self.random.choice((0, 30, 50))
             self.wait(lambda v: (v["State"] == "syncing" and v.get("SyncedPercent", 0) >= percent) or
                       (v["Epoch"] == self.compared_epoch and "MovingTo" not in v and self.is_still_protected(v)), 60)
         else:
