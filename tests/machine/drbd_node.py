@@ -12,7 +12,7 @@ from typing import Optional
 
 from drbd_disk import VolatileDisk
 from drbd_host import SWITCH, attempt, host, wait_for
-from machine import Failed, Machine, Template
+from machine import KERNEL, Failed, Machine, Template
 
 STATE = "/var/lib/swarm"
 IMAGES = f"{STATE}/replicated"
@@ -42,7 +42,8 @@ class Node(Machine):
         host(*SWITCH, "ip", "link", "set", self.name, "master", "br0", "up")
 
     def command(self, args: list[str]) -> list[str]:
-        return [*SWITCH, *args, "-m", "512",
+        # The kernel's autogroups share the CPUs among sessions. On a busy host, a VM in ours would miss DRBD's pings.
+        return ["setsid", *SWITCH, *args, "-m", "512",
                 "-drive", f"file=nbd+unix:///?socket={self.data.socket},format=raw,if=none,id=data,cache=writeback",
                 "-device", "virtio-blk-pci,drive=data",
                 "-netdev", f"tap,id=lab,ifname={self.name},script=no,downscript=no",
@@ -124,6 +125,8 @@ class RestoredNode(Node):
     configured = False
 
     def command(self, args: list[str]) -> list[str]:
+        # Each start of swarmd would compile its AppArmor profile, which takes seconds in emulation.
+        args = [f"{word} apparmor=0" if word.endswith(KERNEL) else word for word in args]
         return [*super().command(args), "-qmp", f"unix:{self.disk}.qmp,server=on,wait=off",
                 "-chardev", f"file,id=journal,path={self.disk}.journal,append=on",
                 "-device", "virtserialport,chardev=journal,name=journal",
