@@ -273,6 +273,14 @@ static bool standby_is_newer(const Swarm__V1__ReplicaConfig *c, const struct rep
     return (c->doubted ? standby->earlier_kib : standby->position_kib) > primary->position_kib;
 }
 
+/* Rule 16, for a standby that seems newer. The primary has not seen the end of the resynchronization.
+ * Either it was set back, or it has continued in the same generation and its position lags. */
+static bool is_ambiguous(const Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
+{
+    return c->min_paired != c->pairing && in->primary->parent != 0 &&
+           in->primary->generation == in->standby->generation;
+}
+
 static bool recovering(Swarm__V1__ReplicaConfig *c, const struct replica_input *in)
 {
     Swarm__V1__ReplicaReport__Status primary = replica_status(c, in->primary);
@@ -284,7 +292,7 @@ static bool recovering(Swarm__V1__ReplicaConfig *c, const struct replica_input *
     if (standby == REPLICA_STATUS(STALE))
         return enter(c, REPLICA_STATE(SINGLE));
     if (!c->doubted &&
-        (standby == REPLICA_STATUS(CURRENT) || examined ||
+        (standby == REPLICA_STATUS(CURRENT) || (examined && !is_ambiguous(c, in)) ||
          (standby == REPLICA_STATUS(EXAMINED) && primary == REPLICA_STATUS(SET_BACK))))
         return fail_over(c, in);
     /* A node connects once in each epoch. */
