@@ -251,6 +251,9 @@ static bool protected_pair(Swarm__V1__ReplicaConfig *c, const struct replica_inp
     if (c->state == REPLICA_STATE(PROTECTED))
         return ready && (compare_copies(c, in) ||
                          (in->wants_switch && !c->doubted && enter(c, REPLICA_STATE(SWITCHING))));
+    /* Rule 17: the connection could end before the next report of the marked blocks. */
+    if (ready && c->verify != 0 && in->primary->marked_blocks != 0 && !c->doubted)
+        return compare_copies(c, in);
     if (!in->wants_switch || c->doubted || (ready && in->primary->marked_blocks != 0))
         return enter(c, REPLICA_STATE(PROTECTED));
     if (!ready)
