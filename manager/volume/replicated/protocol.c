@@ -202,7 +202,7 @@ static bool compare_copies(Swarm__V1__ReplicaConfig *c, const struct replica_inp
     }
     if (!replica_can_compare(in) && c->keep == 0) { /* a node was downgraded */
         c->verify = 0;
-        c->doubted = false;
+        c->proven = c->doubted = false;
         c->epoch++;
         return true;
     }
