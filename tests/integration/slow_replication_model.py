@@ -6,8 +6,35 @@ import subprocess
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
+def check(options):
+    subprocess.run([ROOT / "build/tests/check_replication", *options.split()], check=True, timeout=1800)
+
+
+def test_two_faults_violate_no_guarantee():
+    check("--faults 2")
+
+
 def test_restore_with_a_fault_violates_no_guarantee():
-    subprocess.run([ROOT / "build/tests/check_replication", "--faults", "1", "--restore"], check=True, timeout=1800)
+    check("--faults 1 --restore")
+
+
+def test_set_back_with_a_fault_violates_no_guarantee():
+    check("--faults 1 --set-backs 1 --paired")
+
+
+def test_repair_with_a_fault_violates_no_guarantee():
+    check("--faults 1 --corruptions 1 --comparisons 1 --paired")
+
+
+def test_older_release_with_a_fault_violates_no_guarantee():
+    check("--faults 1 --downgrades 1 --paired")
+
+
+def test_random_walks_violate_no_guarantee():
+    check("--faults 6 --replacements 3 --walks 20000")
+    check("--faults 4 --set-backs 3 --walks 20000")
+    check("--faults 4 --replacements 2 --set-backs 2 --corruptions 1 --comparisons 3 --downgrades 3 --restore"
+          " --walks 20000")
 
 
 def test_each_safety_rule_is_needed():

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
- * check.c - a breadth-first search of all states of state.h, so a counterexample is a shortest one.
+ * check.c - a breadth-first search of all states of state.h, so a counterexample is a shortest one. Random
+ * walks reach more faults than that search can.
  *
  * Visited states are kept as 64-bit hashes. With 10^8 states, the chance that one is skipped is below
  * 1 in 3000. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/parse.h"
 #include "tests/sim/replication/state.h"
 
 #define RECOVERY_EVENTS_MAX 400
+#define WALK_EVENTS         400
 
 struct hashes { /* open addressing; 0 is a free slot */
     uint64_t *slots;
@@ -30,23 +34,33 @@ struct level {
 struct search {
     struct state initial;
     struct hashes visited;
-    struct hashes recovering; /* states from which the volume becomes healthy */
+    struct hashes recovering; /* states from which the volume becomes healthy or rightly waits */
     struct origin *origins;   /* of each visited state, in the order of discovery */
     struct level next;
+    size_t walked; /* events of all random walks */
 };
 
+static uint64_t mix(uint64_t h, uint64_t word)
+{
+    h = (h ^ word) * 0x9e3779b97f4a7c15;
+    h = (h ^ h >> 32) * 0xbf58476d1ce4e5b9;
+    return (h ^ h >> 29) + 1;
+}
+
+/* The processor computes the four lanes in parallel. */
 static uint64_t hash_of(const struct state *s)
 {
-    uint64_t words[(sizeof(*s) + 7) / 8] = { 0 };
-    uint64_t h = 0;
+    uint64_t words[(sizeof(*s) + 31) / 32 * 4] = { 0 };
+    uint64_t a = 1, b = 2, c = 3, d = 4;
 
     memcpy(words, s, sizeof(*s));
-    for (size_t i = 0; i < sizeof(words) / 8; i++) {
-        h = (h ^ words[i]) * 0x9e3779b97f4a7c15;
-        h = (h ^ h >> 32) * 0xbf58476d1ce4e5b9;
-        h = (h ^ h >> 29) + 1;
+    for (size_t i = 0; i < SW_ARRAY_LEN(words); i += 4) {
+        a = mix(a, words[i]);
+        b = mix(b, words[i + 1]);
+        c = mix(c, words[i + 2]);
+        d = mix(d, words[i + 3]);
     }
-    return h != 0 ? h : 1;
+    return SW_MAX(mix(mix(mix(mix(0, a), b), c), d), (uint64_t)1);
 }
 
 static uint64_t *slot_of(const struct hashes *set, uint64_t h)
@@ -88,30 +102,52 @@ static void *grow(void *array, size_t n, size_t size)
 static bool recovers(struct search *search, struct state s)
 {
     uint64_t path[RECOVERY_EVENTS_MAX];
+    const char *violation = NULL;
     size_t n = 0;
 
-    s.faults_left = 0;
+    state_end_faults(&s);
     while (!state_is_healthy(&s)) {
         path[n] = hash_of(&s);
         if (search->recovering.n > 0 && *slot_of(&search->recovering, path[n]) != 0)
             break;
-        if (++n == RECOVERY_EVENTS_MAX || !state_recover(&s))
+        if (++n == RECOVERY_EVENTS_MAX)
             return false;
+        if (state_recover(&s, &violation) && violation == NULL)
+            continue;
+        if (violation != NULL || !state_needs_promotion(&s))
+            return false;
+        break;
     }
     while (n > 0)
         (void)insert(&search->recovering, path[--n]);
     return true;
 }
 
+static struct state print_event(struct state s, unsigned event)
+{
+    const char *violation;
+    struct state next;
+
+    (void)state_apply(&next, &s, event, &violation);
+    state_print(&next, event);
+    return next;
+}
+
 static struct state print_path(const struct search *search, struct origin last)
 {
-    struct state s =
-        last.parent != 0 ? print_path(search, search->origins[last.parent]) : search->initial;
-    const char *violation;
+    return print_event(last.parent != 0 ? print_path(search, search->origins[last.parent])
+                                        : search->initial,
+                       last.event);
+}
 
-    (void)state_apply(&s, last.event, &violation);
-    state_print(&s, last.event);
-    return s;
+/* @violation: NULL if the volume does not recover from @s. */
+static void print_violation(struct state s, const char *violation)
+{
+    state_end_faults(&s);
+    for (int i = 0;
+         violation == NULL && i < RECOVERY_EVENTS_MAX / 4 && state_recover(&s, &violation); i++)
+        state_print(&s, state_events());
+    printf("violation: %s\n", violation != NULL ? violation : "the volume does not recover");
 }
 
 static bool visit(struct search *search, const struct state *s, struct origin origin)
@@ -133,16 +169,14 @@ static bool expand(struct search *search, const struct state *from, uint32_t num
     for (unsigned event = 0; event < state_events(); event++) {
         const struct origin origin = { number, event };
         const char *violation = NULL;
-        struct state s = *from;
+        struct state s;
 
-        if (!state_apply(&s, event, &violation))
+        if (!state_allows(from, event) || !state_apply(&s, from, event, &violation))
             continue;
         if (violation == NULL && (!visit(search, &s, origin) || !liveness || recovers(search, s)))
             continue;
         (void)print_path(search, origin);
-        for (int i = 0; violation == NULL && i < RECOVERY_EVENTS_MAX / 8 && state_recover(&s); i++)
-            state_print(&s, state_events());
-        printf("violation: %s\n", violation != NULL ? violation : "the volume does not recover");
+        print_violation(s, violation);
         return false;
     }
     return true;
@@ -164,27 +198,143 @@ static bool explore(struct search *search, bool liveness)
     return ok;
 }
 
+/* ---- random walks ---------------------------------------------------------------------------- */
+
+/* A linear congruential generator, so that a seed means the same with every C library. */
+static unsigned random_below(uint64_t *seed, unsigned limit)
+{
+    *seed = *seed * 6364136223846793005u + 1442695040888963407u;
+    return (unsigned)(*seed >> 33) % limit;
+}
+
+/* Return: one of the events in the set @events, after it has happened; state_events() if none can. */
+static unsigned apply_any(struct state *s, uint64_t events, uint64_t *seed, const char **violation)
+{
+    unsigned candidates[64], n = 0;
+    struct state next;
+
+    for (unsigned event = 0; event < state_events(); event++) {
+        if (events >> event & 1)
+            candidates[n++] = event;
+    }
+    while (n > 0) {
+        const unsigned i = random_below(seed, n), event = candidates[i];
+
+        if (state_allows(s, event) && state_apply(&next, s, event, violation)) {
+            *s = next;
+            return event;
+        }
+        candidates[i] = candidates[--n];
+    }
+    return state_events();
+}
+
+/* Each walk has its own rate of faults. Some routine events are slow for a while, which delays a node or
+ * its messages. Return: false after printing a counterexample. */
+static bool walk(struct search *search, uint64_t seed, bool liveness)
+{
+    const unsigned rarity = 4u << random_below(&seed, 4);
+    const uint64_t routine = ((uint64_t)1 << STATE_ROUTINE_EVENTS) - 1;
+    const char *violation = NULL;
+    struct state s = search->initial;
+    unsigned path[WALK_EVENTS];
+    uint64_t slow = 0;
+    size_t n = 0;
+
+    while (n < WALK_EVENTS && violation == NULL) {
+        unsigned event = state_events();
+
+        if (n % 16 == 0)
+            slow = random_below(&seed, 1u << 30) & random_below(&seed, 1u << 30);
+        if (random_below(&seed, s.drbd.has_data ? rarity : 64) == 0)
+            event = apply_any(&s, ~routine, &seed, &violation);
+        if (event == state_events())
+            event = apply_any(&s, routine & ~slow, &seed, &violation);
+        if (event == state_events() && random_below(&seed, 8) != 0)
+            event = apply_any(&s, routine & slow, &seed, &violation);
+        if (event == state_events())
+            event = apply_any(&s, UINT64_MAX, &seed, &violation);
+        if (event == state_events())
+            break;
+        path[n++] = event;
+    }
+    search->walked += n;
+    if (violation == NULL && (!liveness || recovers(search, s)))
+        return true;
+    s = search->initial;
+    for (size_t i = 0; i < n; i++)
+        s = print_event(s, path[i]);
+    print_violation(s, violation);
+    return false;
+}
+
+/* ---- options --------------------------------------------------------------------------------- */
+
+struct options {
+    uint64_t limits[EVENT_KINDS];
+    uint64_t walks, seed;
+    bool paired, safety;
+};
+
+static bool parse_options(char **argv, struct options *o)
+{
+    const struct {
+        const char *name;
+        uint64_t *value, max;
+    } numbers[] = {
+        { "--faults", &o->limits[EVENT_FAULT], 99 },
+        { "--replacements", &o->limits[EVENT_REPLACEMENT], 99 },
+        { "--set-backs", &o->limits[EVENT_SET_BACK], 99 },
+        { "--corruptions", &o->limits[EVENT_CORRUPTION], 99 },
+        { "--comparisons", &o->limits[EVENT_COMPARISON], 99 },
+        { "--downgrades", &o->limits[EVENT_DOWNGRADE], 99 },
+        { "--walks", &o->walks, UINT32_MAX },
+        { "--seed", &o->seed, UINT32_MAX },
+    };
+
+    for (; *argv != NULL; argv++) {
+        size_t i = 0;
+
+        while (i < SW_ARRAY_LEN(numbers) && strcmp(*argv, numbers[i].name) != 0)
+            i++;
+        if (strcmp(*argv, "--restore") == 0)
+            o->limits[EVENT_RESTORE] = 1;
+        else if (strcmp(*argv, "--paired") == 0)
+            o->paired = true;
+        else if (strcmp(*argv, "--safety") == 0)
+            o->safety = true;
+        else if (i == SW_ARRAY_LEN(numbers) || *++argv == NULL ||
+                 sw_uint_parse(*argv, numbers[i].max, numbers[i].value) < 0)
+            return false;
+    }
+    return true;
+}
+
 int main(int argc, char **argv)
 {
+    struct options o = { .limits[EVENT_FAULT] = 2 };
     struct search search = { 0 };
-    bool restores = false;
-    bool liveness = true;
-    uint64_t faults = 2;
-    bool ok;
+    bool ok = true;
 
-    for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--restore") == 0) {
-            restores = true;
-        } else if (strcmp(argv[i], "--safety") == 0) {
-            liveness = false;
-        } else if (strcmp(argv[i], "--faults") != 0 || sw_uint_parse(argv[++i], 99, &faults) < 0) {
-            fprintf(stderr, "usage: check_replication [--faults N] [--restore] [--safety]\n");
-            return 2;
-        }
+    if (argc < 1 || !parse_options(argv + 1, &o)) {
+        fprintf(stderr, "usage: check_replication [--faults N] [--restore] [--replacements N] "
+                        "[--set-backs N]\n    [--corruptions N] [--comparisons N] [--downgrades N] "
+                        "[--walks N [--seed N]] [--paired] [--safety]\n");
+        return 2;
     }
-    search.initial = state_initial((unsigned)faults, restores);
-    ok = explore(&search, liveness);
-    printf("%zu states\n", search.visited.n);
+    for (int kind = 0; kind < EVENT_KINDS; kind++)
+        search.initial.left[kind] = (uint8_t)o.limits[kind];
+    search.initial.starts_paired = o.paired || o.limits[EVENT_RESTORE] > 0;
+    if (o.walks == 0) {
+        ok = explore(&search, !o.safety);
+        printf("%zu states\n", search.visited.n);
+    } else {
+        const uint64_t end = o.seed + o.walks;
+
+        while (ok && o.seed < end)
+            ok = walk(&search, o.seed++ * 0x9e3779b97f4a7c15, !o.safety);
+        printf("%zu events, last seed %" PRIu64 "\n", search.walked, o.seed - 1);
+    }
     sw_free(search.visited.slots);
     sw_free(search.recovering.slots);
     sw_free(search.origins);

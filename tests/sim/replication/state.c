@@ -6,20 +6,15 @@
  * events, so each acts on information of any age. */
 #include "tests/sim/replication/state.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/macro.h"
 #include "manager/volume/replicated/protocol.h"
+#include "proto/replica_config.h"
 
 enum { ORDER_NONE, ORDER_HOLD, ORDER_GIVEN };
-enum { BACKUP_NONE, BACKUP_DUE, BACKUP_TAKEN };
-
-struct state state_initial(unsigned faults, bool restores)
-{
-    return (struct state){ .faults_left = (uint8_t)faults,
-                           .backup_kind = restores ? BACKUP_DUE : BACKUP_NONE };
-}
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
@@ -31,6 +26,8 @@ struct order {
 static const Swarm__V1__ReplicaOrder *order_of(const struct state *s, int n, struct order *o)
 {
     o->config = config_unpack(&s->agents[n].order);
+    if (s->agents[n].is_older)
+        o->config = replica_without_proofs(&o->config);
     o->order = (Swarm__V1__ReplicaOrder){ .config = &o->config,
                                           .node = (uint64_t)n + 1,
                                           .hold = s->agents[n].order_kind == ORDER_HOLD,
@@ -41,9 +38,11 @@ static const Swarm__V1__ReplicaOrder *order_of(const struct state *s, int n, str
 
 static struct replica_decision decide(const struct state *s, int n)
 {
-    const struct replica_facts facts = drbd_facts(&s->drbd, n);
+    struct replica_facts facts = drbd_facts(&s->drbd, n);
     struct order o;
 
+    if (s->agents[n].is_older) /* so it never stores that */
+        facts.closed = facts.paired;
     return replica_decide(order_of(s, n, &o), &facts);
 }
 
@@ -56,11 +55,15 @@ static void set_step(struct agent *a, struct replica_decision d)
     a->connection = (uint32_t)d.connection;
 }
 
-/* No event between the decision and one of the other steps can change what the step does. */
-static bool can_race(enum replica_step step)
+/* Return: false if no event between the decision and @step can change what that does. Without a
+ * connection, only a failed disk could. */
+static bool can_race(const struct state *s, int n, enum replica_step step)
 {
+    if (s->drbd.kernel[n].link == REPLICA_STANDALONE && s->left[EVENT_FAULT] == 0)
+        return false;
     return step != REPLICA_ACCEPT && step != REPLICA_CREATE && step != REPLICA_UP &&
-           step != REPLICA_DELETE;
+           step != REPLICA_DELETE && step != REPLICA_CLOSE && step != REPLICA_EXAMINE &&
+           step != REPLICA_KEEP && step != REPLICA_OUTDATE;
 }
 
 static bool work(struct state *s, int n)
@@ -75,12 +78,16 @@ static bool work(struct state *s, int n)
 
     if (d.step == REPLICA_WAIT) {
         d = decide(s, n);
-        if (can_race(d.step)) {
+        if (d.step == REPLICA_WAIT)
+            return false;
+        if (can_race(s, n, d.step)) {
             set_step(a, d);
-            return d.step != REPLICA_WAIT;
+            return true;
         }
     }
     drbd_run(&s->drbd, n, &d, order_of(s, n, &o), a->order.primary + a->order.standby - n - 2);
+    if (d.step == REPLICA_ACCEPT) /* an older node also stores the fields that it does not know */
+        s->drbd.files[n].accepted = a->order;
     set_step(a, (struct replica_decision){ 0 });
     return true;
 }
@@ -93,7 +100,12 @@ static bool is_member(const struct packed_config *c, int n)
 static bool is_protected(const struct state *s)
 {
     return !s->unconfirmed && s->config.state == REPLICA_STATE(PROTECTED) &&
-           (s->config.flags & 0x1f) == 8;
+           !(s->config.flags & (CONFIG_DISCONNECT | CONFIG_ACCEPT_OUTDATED | CONFIG_HOLD_STANDBY));
+}
+
+static bool is_proven(const struct state *s)
+{
+    return is_protected(s) && (s->config.flags & (CONFIG_PROVEN | CONFIG_DOUBTED)) == CONFIG_PROVEN;
 }
 
 static bool receive_order(struct state *s, int n)
@@ -102,6 +114,9 @@ static bool receive_order(struct state *s, int n)
 
     if (a->step != REPLICA_WAIT)
         return false;
+    if (a->has_old_report)
+        a->report = (struct packed_report){ 0 };
+    a->has_old_report = false;
     a->has_session = s->unconfirmed;
     a->order = (struct packed_config){ 0 };
     a->order_kind = ORDER_NONE;
@@ -119,20 +134,28 @@ static bool receive_order(struct state *s, int n)
 static bool send_report(struct state *s, int n)
 {
     struct agent *a = &s->agents[n];
-    Swarm__V1__ReplicaReport r = { .status = decide(s, n).status };
+    Swarm__V1__ReplicaReport r = { 0 };
 
     if (s->unconfirmed ? !a->has_session : !is_member(&s->config, n))
         return false;
-    a->has_reported = true;
-    a->reported = s->drbd.files[n].accepted;
-    a->reported_image = s->drbd.files[n].size_mib != 0;
-    drbd_report(&s->drbd, n, &r);
-    a->status = (uint8_t)r.status;
-    a->reported_paired = (uint32_t)r.paired;
-    a->reported_closed = (uint32_t)r.closed;
-    a->reported_verified = (uint32_t)r.verified;
-    a->reported_generation = (uint16_t)r.generation;
-    a->reported_parent = (uint16_t)r.parent;
+    r.status = decide(s, n).status;
+    if (r.status == REPLICA_STATUS(WORKING) && !a->report.is_present && !s->unconfirmed &&
+        !a->is_older)
+        return false; /* it would be forgotten at once */
+    if (!a->is_older)
+        drbd_report(&s->drbd, n, &r);
+    a->report = (struct packed_report){ .accepted = s->drbd.files[n].accepted,
+                                        .paired = (uint32_t)r.paired,
+                                        .closed = (uint32_t)r.closed,
+                                        .verified = (uint32_t)r.verified,
+                                        .generation = (uint16_t)r.generation,
+                                        .parent = (uint16_t)r.parent,
+                                        .status = (uint8_t)r.status,
+                                        .position = (uint8_t)r.position_kib,
+                                        .marked_blocks = (uint8_t)r.marked_blocks,
+                                        .has_image = s->drbd.files[n].size_mib != 0,
+                                        .proves = r.proves,
+                                        .is_present = true };
     return true;
 }
 
@@ -177,8 +200,88 @@ static bool replay_order(struct state *s, int n)
 {
     s->agents[n].order = s->backup;
     s->agents[n].order_kind = ORDER_GIVEN;
-    return s->backup_kind == BACKUP_TAKEN && is_member(&s->backup, n) &&
-           s->agents[n].step == REPLICA_WAIT && s->drbd.files[n].accepted.epoch > s->backup.epoch;
+    return s->has_backup && is_member(&s->backup, n) && s->agents[n].step == REPLICA_WAIT &&
+           s->drbd.files[n].accepted.epoch > s->backup.epoch;
+}
+
+/* ---- disks that change by themselves, and older releases ------------------------------------- */
+
+static bool snapshot(struct state *s, int n)
+{
+    if (s->snapshot_node != 0 || s->drbd.files[n].size_mib == 0)
+        return false;
+    drbd_snapshot(&s->drbd, n);
+    s->snapshot_node = (uint8_t)(n + 1);
+    return true;
+}
+
+/* Return: true if the protocol could continue on a copy that has every acknowledged write. */
+static bool has_complete_member(const struct state *s)
+{
+    const struct packed_config *c = &s->config;
+
+    return (c->primary != 0 && drbd_is_complete(&s->drbd, c->primary - 1)) ||
+           (c->standby != 0 && drbd_is_complete(&s->drbd, c->standby - 1));
+}
+
+static bool set_back(struct state *s, int unused)
+{
+    const int n = s->snapshot_node - 1;
+
+    (void)unused;
+    if (n < 0)
+        return false;
+    drbd_set_back(&s->drbd, n);
+    set_step(&s->agents[n], (struct replica_decision){ 0 });
+    (void)shut_down(s, n);
+    s->agents[n].was_set_back = true;
+    s->agents[n].has_old_report = s->agents[n].report.status == REPLICA_STATUS(EXAMINED) ||
+                                  s->config.state == REPLICA_STATE(CREATING);
+    s->snapshot_node = s->differing_node = 0;
+    s->drbd.may_lose |= !has_complete_member(s);
+    return true;
+}
+
+/* The position matters only here, so this is where it turns out to have been stored late. */
+static bool lag(struct state *s, int n)
+{
+    if (s->drbd.files[n].position == 0 || decide(s, n).step != REPLICA_EXAMINE)
+        return false;
+    s->drbd.files[n].position = 0;
+    s->agents[n].position_lags = true;
+    return true;
+}
+
+static bool corrupt(struct state *s, int n)
+{
+    s->drbd.files[n].blocks[BLOCK_ONCE] |= CONTENTS_CORRUPT;
+    return is_member(&s->config, n) && s->drbd.has_data && s->drbd.files[n].size_mib != 0;
+}
+
+static bool downgrade(struct state *s, int n)
+{
+    s->agents[n].is_older = true;
+    return s->agents[n].step == REPLICA_WAIT;
+}
+
+static bool upgrade(struct state *s, int n)
+{
+    s->agents[n].is_older = false;
+    return s->agents[n].step == REPLICA_WAIT;
+}
+
+static bool set_older_leader(struct state *s, int is_older)
+{
+    s->leader_is_older = is_older;
+    return true;
+}
+
+static bool has_older(const struct state *s)
+{
+    const struct packed_config *c = &s->config;
+
+    return s->leader_is_older || (c->primary != 0 && s->agents[c->primary - 1].is_older) ||
+           (c->standby != 0 && s->agents[c->standby - 1].is_older);
 }
 
 /* ---- the leader ------------------------------------------------------------------------------ */
@@ -191,21 +294,33 @@ struct report {
 static const Swarm__V1__ReplicaReport *report_of(const struct state *s, uint64_t key,
                                                  struct report *r)
 {
-    const struct agent *a = key != 0 ? &s->agents[key - 1] : NULL;
+    const struct packed_report *p = key != 0 ? &s->agents[key - 1].report : NULL;
 
-    if (a == NULL || a->reported.epoch == 0)
+    if (p == NULL || p->accepted.epoch == 0)
         return NULL;
-    r->accepted = config_unpack(&a->reported);
+    r->accepted = config_unpack(&p->accepted);
     r->report = (Swarm__V1__ReplicaReport){ .accepted = &r->accepted,
-                                            .status = a->status,
-                                            .image_bytes = a->reported_image,
-                                            .proves = true,
-                                            .paired = a->reported_paired,
-                                            .closed = a->reported_closed,
-                                            .verified = a->reported_verified,
-                                            .generation = a->reported_generation,
-                                            .parent = a->reported_parent };
+                                            .status = p->status,
+                                            .image_bytes = p->has_image,
+                                            .proves = p->proves && !s->leader_is_older,
+                                            .paired = p->paired,
+                                            .closed = p->closed,
+                                            .verified = p->verified,
+                                            .marked_blocks = p->marked_blocks,
+                                            .generation = p->generation,
+                                            .parent = p->parent,
+                                            .position_kib = p->position };
+    /* The primary's position lags by less than the standby's earlier one does. */
+    if (s->config.primary == 0 || !s->agents[s->config.primary - 1].position_lags)
+        r->report.earlier_kib = p->position;
     return &r->report;
+}
+
+static void store_config(struct state *s, Swarm__V1__ReplicaConfig *c)
+{
+    if (s->leader_is_older)
+        c->proof_epoch = 0;
+    s->config = config_pack(c);
 }
 
 static bool confirm(struct state *s)
@@ -216,14 +331,14 @@ static bool confirm(struct state *s)
     struct report r[2];
 
     for (unsigned n = 0; n < DRBD_NODES; n++) {
-        all_reported &= s->agents[n].has_reported;
+        all_reported &= s->agents[n].report.is_present;
         if (report_of(s, n + 1, r) != NULL)
             (void)replica_catch_up(&c, &r->report);
     }
     in.primary = report_of(s, c.primary, &r[0]);
     in.standby = report_of(s, c.standby, &r[1]);
     s->unconfirmed = !replica_confirm(&c, &in, all_reported);
-    s->config = config_pack(&c);
+    store_config(s, &c);
     return true;
 }
 
@@ -235,14 +350,36 @@ enum input {
     OTHER_STANDBY,
     NO_STANDBY,
     RECREATE,
-    SWITCH
+    SWITCH,
+    VERIFY
 };
+
+/* An older leader needs no proof for a partial resynchronization, also with a replaced standby. */
+static void assume_proofs(Swarm__V1__ReplicaConfig *c, struct report r[2])
+{
+    *c = replica_without_proofs(c);
+    c->proven = true;
+    c->accept_outdated = false;
+    r[0].report.proves = r[1].report.proves = c->state == REPLICA_STATE(SINGLE);
+    r[1].report.closed = c->pairing;
+}
+
+static void note_difference(struct state *s, const Swarm__V1__ReplicaConfig *next)
+{
+    const struct packed_report *primary = &s->agents[s->config.primary - 1].report;
+
+    if (next->state == REPLICA_STATE(PROTECTED) && s->config.verify != 0 && !next->disconnect &&
+        primary->marked_blocks != 0)
+        s->differing_node = s->config.standby;
+}
 
 static bool lead(struct state *s, int input)
 {
     Swarm__V1__ReplicaConfig c = config_unpack(&s->config);
     uint64_t primary = c.primary != 0 ? c.primary : 1;
-    uint64_t standby = c.standby != 0 ? c.standby : primary % DRBD_NODES + 1;
+    uint64_t standby = s->wanted_standby != 0 ? s->wanted_standby
+                       : c.standby != 0       ? c.standby
+                                              : primary % DRBD_NODES + 1;
     struct report r[2];
     const struct replica_input in = {
         .primary = report_of(s, c.primary, &r[0]),
@@ -255,16 +392,36 @@ static bool lead(struct state *s, int input)
                           : input == OTHER_STANDBY ? 1 + 2 + 3 - primary - standby
                                                    : standby,
         .may_pair = true,
-        .recreate_standby = input == RECREATE,
+        .recreate_standby = input == RECREATE || s->drbd.refused,
+        .wants_verify = input == VERIFY,
+        .may_repair = true,
         .wants_switch = (input == SWITCH) != (c.state == REPLICA_STATE(SWITCHING)),
     };
 
     if (s->unconfirmed)
         return input == NOTHING && confirm(s);
-    if (!replica_advance(&c, &in))
+    if (s->leader_is_older)
+        assume_proofs(&c, r);
+    if (!replica_advance(&c, &in) || (input == VERIFY && c.verify != c.epoch))
         return false;
-    s->config = config_pack(&c);
+    if (s->config.primary != 0)
+        note_difference(s, &c);
+    if (c.recreate == c.epoch)
+        s->drbd.refused = false;
+    if (s->wanted_standby == c.standby || s->wanted_standby == c.primary)
+        s->wanted_standby = 0;
+    store_config(s, &c);
     return true;
+}
+
+/* Unlike OTHER_STANDBY, the wish stays until the standby is replaced. */
+static bool replace_standby(struct state *s, int unused)
+{
+    (void)unused;
+    if (s->config.standby == 0 || s->wanted_standby != 0)
+        return false;
+    s->wanted_standby = (uint8_t)(1 + 2 + 3 - s->config.primary - s->config.standby);
+    return lead(s, NOTHING);
 }
 
 /* The fault that has ended the connection also pays for the choice of the standby. */
@@ -272,7 +429,7 @@ static bool fail_over(struct state *s, int unused)
 {
     (void)unused;
     return s->config.standby != 0 &&
-           s->agents[s->config.standby - 1].status == REPLICA_STATUS(CURRENT) &&
+           s->agents[s->config.standby - 1].report.status == REPLICA_STATUS(CURRENT) &&
            lead(s, PRIMARY_DOWN);
 }
 
@@ -280,214 +437,315 @@ static bool fail_over(struct state *s, int unused)
 static bool create_alone(struct state *s, int unused)
 {
     (void)unused;
-    return s->config.epoch == 0 && s->backup_kind == BACKUP_NONE && lead(s, NO_STANDBY);
+    return lead(s, NO_STANDBY);
 }
 
 static bool back_up(struct state *s, int unused)
 {
     (void)unused;
+    if (s->has_backup)
+        return false;
     s->backup = s->config;
-    return s->backup_kind++ == BACKUP_DUE;
-}
-
-static void forget_report(struct agent *a)
-{
-    a->reported = (struct packed_config){ 0 };
-    a->has_reported = a->reported_image = false;
-    a->status = 0;
-    a->reported_paired = a->reported_closed = a->reported_verified = 0;
-    a->reported_generation = a->reported_parent = 0;
+    s->has_backup = true;
+    return true;
 }
 
 static bool restore(struct state *s, int unused)
 {
     (void)unused;
-    if (s->backup_kind != BACKUP_TAKEN)
+    if (!s->has_backup)
         return false;
     s->config = s->backup;
     s->backup = (struct packed_config){ 0 };
-    s->backup_kind = BACKUP_NONE;
+    s->has_backup = false;
+    s->wanted_standby = s->differing_node = 0;
     s->unconfirmed = true;
     for (int n = 0; n < DRBD_NODES; n++)
-        forget_report(&s->agents[n]);
+        s->agents[n].report = (struct packed_report){ 0 };
     return true;
+}
+
+/* ---- the guarantees -------------------------------------------------------------------------- */
+
+/* README.md gives the reasons. set_back() has excused the loss of the only complete copy. */
+static void excuse_losses(struct state *s)
+{
+    s->lacks_proofs |= has_older(s) || s->unconfirmed;
+    for (int n = 0; n < DRBD_NODES; n++) {
+        const bool lags = s->agents[(n + 1) % DRBD_NODES].position_lags ||
+                          s->agents[(n + 2) % DRBD_NODES].position_lags ||
+                          (s->agents[n].position_lags && (s->config.flags & CONFIG_DOUBTED));
+
+        s->drbd.may_lose |= s->agents[n].was_set_back && (lags || s->lacks_proofs);
+    }
+}
+
+static bool is_replicating(const struct state *s)
+{
+    const int n = s->config.primary - 1;
+    const struct drbd_kernel *k = &s->drbd.kernel[n];
+
+    return drbd_is_connected(&s->drbd, n) && k->disk == REPLICA_DISK_UP_TO_DATE &&
+           k->disk == k->peer_disk;
+}
+
+static bool has_detected_block(const struct state *s, int key)
+{
+    return s->drbd.files[key - 1].blocks[BLOCK_ONCE] & CONTENTS_DETECTED;
+}
+
+/* Corruption counts once a comparison has read it and has ended. */
+static const char *check_equality(struct state *s)
+{
+    const struct packed_config *c = &s->config;
+    unsigned ignored = CONTENTS_DETECTED;
+
+    if (!is_proven(s) || !is_replicating(s))
+        return NULL;
+    if (c->verify != 0 || !(has_detected_block(s, c->primary) || has_detected_block(s, c->standby)))
+        ignored |= CONTENTS_CORRUPT;
+    if (drbd_differing(&s->drbd, c->primary - 1, c->standby - 1, ignored) != 0)
+        return "the copies of a protected volume differ";
+    if (!drbd_is_complete(&s->drbd, c->primary - 1))
+        return NULL;
+    s->drbd.may_lose = s->lacks_proofs = false;
+    for (struct agent *a = s->agents; a < s->agents + DRBD_NODES; a++)
+        a->was_set_back = a->position_lags = false;
+    return NULL;
+}
+
+static const char *check_repair(struct state *s)
+{
+    const int key = s->differing_node;
+
+    if (key != 0 && (!is_member(&s->config, key - 1) || s->lacks_proofs))
+        s->differing_node = 0;
+    if (s->differing_node == 0)
+        return NULL;
+    if (s->config.primary == key)
+        return "a standby that is known to differ takes over";
+    if (s->config.state != REPLICA_STATE(SYNCING))
+        return NULL;
+    s->differing_node = 0;
+    return s->drbd.files[key - 1].kept == 0 ? "a repair does not keep the blocks" : NULL;
+}
+
+/* Forgetting the other reports saves states. A new leader does not have them either. */
+static bool counts(const struct state *s, int n)
+{
+    const Swarm__V1__ReplicaConfig c = config_unpack(&s->config);
+    struct report r;
+
+    return !s->agents[n].report.proves ||
+           replica_status(&c, report_of(s, (uint64_t)n + 1, &r)) != REPLICA_STATUS(WORKING);
+}
+
+/* A task starts as soon as it may, and writes after every event. */
+static const char *finish_event(struct state *s)
+{
+    const char *violation;
+    int copies;
+
+    for (int n = 0; n < DRBD_NODES; n++) {
+        struct drbd_kernel *k = &s->drbd.kernel[n];
+        struct agent *a = &s->agents[n];
+
+        k->in_use = k->mounted && a->order.state != REPLICA_STATE(SWITCHING) &&
+                    (k->in_use || decide(s, n).usable);
+        if (s->unconfirmed)
+            continue;
+        a->has_session = false;
+        if (a->report.is_present && !counts(s, n))
+            a->report = (struct packed_report){ 0 };
+    }
+    excuse_losses(s);
+    violation = drbd_write(&s->drbd, &copies);
+    if (violation == NULL && copies == 1 && is_protected(s) && !s->disk_has_failed)
+        violation = "a protected volume acknowledges a write that is on one disk";
+    if (violation == NULL)
+        violation = check_equality(s);
+    if (violation == NULL)
+        violation = check_repair(s);
+    state_renumber(s);
+    return violation;
+}
+
+bool state_needs_promotion(const struct state *s)
+{
+    const struct packed_config *c = &s->config;
+    const struct agent *primary = &s->agents[c->primary != 0 ? c->primary - 1 : 0];
+
+    if (c->state == REPLICA_STATE(RECOVERING) && (c->flags & CONFIG_DOUBTED))
+        return primary->was_set_back || !drbd_is_complete(&s->drbd, c->primary - 1);
+    if (c->state ==
+        REPLICA_STATE(RECOVERING)) /* before it has seen the end of a resynchronization */
+        return c->min_paired != c->pairing && (primary->was_set_back || primary->position_lags) &&
+               primary->report.status == REPLICA_STATUS(EXAMINED) && primary->report.parent != 0 &&
+               primary->report.generation == s->agents[c->standby - 1].report.generation;
+    if (c->state != REPLICA_STATE(SINGLE))
+        return false;
+    if (primary->report.status == REPLICA_STATUS(UNUSABLE))
+        return primary->was_set_back || s->drbd.may_lose;
+    return primary->report.status == REPLICA_STATUS(SET_BACK) && primary->was_set_back;
+}
+
+bool state_is_healthy(const struct state *s)
+{
+    const struct drbd_kernel *k;
+
+    if (!is_protected(s))
+        return false;
+    k = &s->drbd.kernel[s->config.primary - 1];
+    return k->in_use && !k->suspended && is_replicating(s) &&
+           (has_older(s) || (is_proven(s) && s->config.verify == 0));
 }
 
 /* ---- events ---------------------------------------------------------------------------------- */
 
-#define EACH_NODE(apply, is_fault)                                                                 \
-    { #apply " 1", apply, 0, is_fault }, { #apply " 2", apply, 1, is_fault },                      \
+#define EACH_NODE(apply, kind)                                                                     \
+    { #apply " 1", apply, 0, kind }, { #apply " 2", apply, 1, kind },                              \
     {                                                                                              \
-#apply " 3", apply, 2, is_fault                                                            \
+#apply " 3", apply, 2, kind                                                                \
     }
-#define LEADER(input)                                                                              \
+#define LEADER(input, kind)                                                                        \
     {                                                                                              \
-        "lead " #input, lead, input, (input) != NOTHING                                            \
+        "lead " #input, lead, input, kind                                                          \
     }
 
-/* state_recover() prefers the earlier ones. */
+/* The routine events come first. state_recover() prefers the earlier ones. */
 static const struct event {
     const char *name;
     bool (*apply)(struct state *s, int argument);
     int argument;
-    bool is_fault;
+    enum event_kind kind;
 } events[] = {
-    EACH_NODE(kernel, false),
-    EACH_NODE(receive_order, false),
-    EACH_NODE(send_report, false),
-    LEADER(NOTHING),
-    EACH_NODE(work, false),
-    LEADER(TIMEOUT),
-    LEADER(PRIMARY_DOWN),
-    LEADER(STANDBY_DOWN),
-    LEADER(OTHER_STANDBY),
-    LEADER(NO_STANDBY),
-    LEADER(RECREATE),
-    LEADER(SWITCH),
-    { "fail_over", fail_over, 0, false },
-    { "create_alone", create_alone, 0, false },
-    { "back_up", back_up, 0, false },
-    { "restore", restore, 0, false },
-    EACH_NODE(break_link, true),
-    EACH_NODE(fail_disk, true),
-    EACH_NODE(cut_power, true),
-    EACH_NODE(shut_down, true),
-    EACH_NODE(replay_order, true),
+    EACH_NODE(kernel, EVENT_FREE),
+    EACH_NODE(receive_order, EVENT_FREE),
+    EACH_NODE(send_report, EVENT_FREE),
+    LEADER(NOTHING, EVENT_FREE),
+    EACH_NODE(work, EVENT_FREE),
+    LEADER(TIMEOUT, EVENT_FAULT),
+    LEADER(PRIMARY_DOWN, EVENT_FAULT),
+    LEADER(STANDBY_DOWN, EVENT_FAULT),
+    LEADER(OTHER_STANDBY, EVENT_FAULT),
+    LEADER(NO_STANDBY, EVENT_FAULT),
+    LEADER(RECREATE, EVENT_FAULT),
+    LEADER(SWITCH, EVENT_FAULT),
+    { "fail_over", fail_over, 0, EVENT_FREE },
+    { "create_alone", create_alone, 0, EVENT_FREE },
+    EACH_NODE(break_link, EVENT_FAULT),
+    EACH_NODE(fail_disk, EVENT_FAULT),
+    EACH_NODE(cut_power, EVENT_FAULT),
+    EACH_NODE(shut_down, EVENT_FAULT),
+    EACH_NODE(replay_order, EVENT_FAULT),
+    EACH_NODE(lag, EVENT_FREE),
+    { "back_up", back_up, 0, EVENT_FREE },
+    { "restore", restore, 0, EVENT_RESTORE },
+    { "replace_standby", replace_standby, 0, EVENT_REPLACEMENT },
+    EACH_NODE(snapshot, EVENT_FREE),
+    { "set_back", set_back, 0, EVENT_SET_BACK },
+    EACH_NODE(corrupt, EVENT_CORRUPTION),
+    LEADER(VERIFY, EVENT_COMPARISON),
+    EACH_NODE(downgrade, EVENT_DOWNGRADE),
+    EACH_NODE(upgrade, EVENT_FREE),
+    { "downgrade leader", set_older_leader, true, EVENT_DOWNGRADE },
+    { "upgrade leader", set_older_leader, false, EVENT_FREE },
 };
+
+static_assert(SW_ARRAY_LEN(events) <= 64, "a set of events is a uint64_t");
 
 unsigned state_events(void)
 {
     return SW_ARRAY_LEN(events);
 }
 
-static size_t add_epochs(uint32_t **all, size_t n, struct packed_config *c)
+bool state_allows(const struct state *s, unsigned event)
 {
-    all[n++] = &c->epoch;
-    all[n++] = &c->pairing;
-    all[n++] = &c->recreate;
-    all[n++] = &c->min_paired;
-    all[n++] = &c->min_closed;
-    all[n++] = &c->basis;
-    all[n++] = &c->verify;
-    all[n++] = &c->keep;
-    return n;
+    const struct event *e = &events[event];
+
+    if (e->kind != EVENT_FREE)
+        return s->left[e->kind] > 0;
+    if (e->apply == snapshot || e->apply == back_up)
+        return s->left[e->apply == snapshot ? EVENT_SET_BACK : EVENT_RESTORE] > 0;
+    if (e->apply == upgrade || e->apply == set_older_leader)
+        return e->apply == upgrade ? s->agents[e->argument].is_older : s->leader_is_older;
+    if (e->apply == create_alone)
+        return s->config.epoch == 0 && !s->starts_paired;
+    if (e->apply == lag)
+        return s->agents[e->argument].order.state == REPLICA_STATE(RECOVERING);
+    return true;
 }
 
-/* Epochs are only compared, so each is replaced by its rank. That makes the number of states finite. */
-static void renumber_epochs(struct state *s)
+static bool happen(struct state *s, const struct state *before, const struct event *e,
+                   const char **violation)
 {
-    uint32_t *all[16 + 36 * DRBD_NODES];
-    size_t n = add_epochs(all, add_epochs(all, 0, &s->config), &s->backup);
-    uint8_t rank[64] = { 1 };
-
-    for (int i = 0; i < DRBD_NODES; i++) {
-        n = add_epochs(all, n, &s->drbd.files[i].accepted);
-        n = add_epochs(all, n, &s->agents[i].order);
-        n = add_epochs(all, n, &s->agents[i].reported);
-        all[n++] = &s->drbd.files[i].created;
-        all[n++] = &s->drbd.files[i].paired;
-        all[n++] = &s->drbd.kernel[i].connection;
-        all[n++] = &s->drbd.files[i].closed;
-        all[n++] = &s->drbd.files[i].kept;
-        all[n++] = &s->drbd.kernel[i].verify;
-        all[n++] = &s->drbd.kernel[i].examined;
-        all[n++] = &s->agents[i].reported_paired;
-        all[n++] = &s->agents[i].reported_closed;
-        all[n++] = &s->agents[i].reported_verified;
-        all[n++] = &s->agents[i].paired;
-        all[n++] = &s->agents[i].connection;
-    }
-    s->config.epoch = SW_MIN(s->config.epoch, (uint32_t)sizeof(rank) - 1);
-    for (size_t i = 0; i < n; i++)
-        rank[*all[i]] = 1;
-    for (size_t i = 1; i < sizeof(rank); i++)
-        rank[i] += rank[i - 1];
-    for (size_t i = 0; i < n; i++)
-        *all[i] = rank[*all[i]] - 1u;
+    *s = *before;
+    if (!e->apply(s, e->argument) || memcmp(s, before, sizeof(*s)) == 0)
+        return false;
+    *violation = finish_event(s);
+    return memcmp(s, before, sizeof(*s)) != 0 || *violation != NULL;
 }
 
-/* A task starts as soon as it may, and writes after every event. Fewer writes could only hide a loss. */
-static const char *finish_event(struct state *s)
+bool state_apply(struct state *next, const struct state *s, unsigned event, const char **violation)
 {
-    const Swarm__V1__ReplicaConfig c = config_unpack(&s->config);
-    const char *violation;
-    struct report r;
-    int copies;
-
-    for (int n = 0; n < DRBD_NODES; n++) {
-        struct drbd_kernel *k = &s->drbd.kernel[n];
-
-        k->in_use = k->mounted && s->agents[n].order.state != REPLICA_STATE(SWITCHING) &&
-                    (k->in_use || decide(s, n).usable);
-        if (s->unconfirmed)
-            continue;
-        s->agents[n].has_session = false;
-        if (replica_status(&c, report_of(s, (uint64_t)n + 1, &r)) == REPLICA_STATUS(WORKING))
-            forget_report(&s->agents[n]);
-    }
-    renumber_epochs(s);
-    violation = drbd_write(&s->drbd, &copies);
-    if (violation == NULL && copies == 1 && is_protected(s) && !s->disk_has_failed)
-        return "a protected volume acknowledges a write that is on one disk";
-    return violation;
+    if (!happen(next, s, &events[event], violation))
+        return false;
+    next->left[events[event].kind] -= events[event].kind != EVENT_FREE;
+    return true;
 }
 
-static bool happen(struct state *s, const struct event *e, const char **violation)
+void state_end_faults(struct state *s)
+{
+    memset(s->left, 0, sizeof(s->left));
+    s->drbd.files[DRBD_NODES] = (struct drbd_files){ 0 };
+    s->backup = (struct packed_config){ 0 };
+    s->snapshot_node = 0;
+    s->has_backup = false;
+    state_renumber(s);
+}
+
+/* The event after the routine ones, a timeout, is the last resort. */
+bool state_recover(struct state *s, const char **violation)
 {
     const struct state before = *s;
 
-    if (!e->apply(s, e->argument) || memcmp(s, &before, sizeof(before)) == 0)
-        return false;
-    *violation = finish_event(s);
-    return memcmp(s, &before, sizeof(before)) != 0 || *violation != NULL;
-}
-
-bool state_apply(struct state *s, unsigned event, const char **violation)
-{
-    if (events[event].is_fault && s->faults_left-- == 0)
-        return false;
-    return happen(s, &events[event], violation);
-}
-
-bool state_recover(struct state *s)
-{
-    for (const struct event *e = events;; e++) {
-        struct state next = *s;
-        const char *violation;
-
-        if (happen(&next, e, &violation)) {
-            *s = next;
-            return violation == NULL;
-        }
-        if (e->is_fault) /* the timeout was the last resort */
-            return false;
+    for (unsigned event = 0; event <= STATE_ROUTINE_EVENTS; event++) {
+        if (happen(s, &before, &events[event], violation))
+            return true;
     }
+    *s = before;
+    return false;
 }
 
-bool state_is_healthy(const struct state *s)
+static char block_letter(uint8_t contents)
 {
-    struct drbd d = s->drbd;
-    int copies;
-
-    return is_protected(s) && drbd_write(&d, &copies) == NULL && copies == 2;
+    if (contents & CONTENTS_CORRUPT)
+        return 'c';
+    return (contents & VERSION_MASK) == VERSION_LATEST ? '+' : '-';
 }
 
 void state_print(const struct state *s, unsigned event)
 {
-    printf("%-20s %s%s%s %u>%u", event < state_events() ? events[event].name : "",
-           swarm__v1__replica_config__state__descriptor.values[s->config.state].name,
-           s->config.flags & 1 ? "+disconnect" : "", s->unconfirmed ? "?" : "", s->config.primary,
-           s->config.standby);
+    const struct packed_config *c = &s->config;
+
+    printf("%-20s %s%s%s%s%s%s %u>%u", event < state_events() ? events[event].name : "",
+           swarm__v1__replica_config__state__descriptor.values[c->state].name,
+           c->flags & CONFIG_DISCONNECT ? "+disconnect" : "", c->verify != 0 ? "+verify" : "",
+           c->flags & CONFIG_PROVEN ? "" : "+unproven", c->flags & CONFIG_DOUBTED ? "+doubted" : "",
+           s->unconfirmed ? "?" : "", c->primary, c->standby);
     for (int n = 0; n < DRBD_NODES; n++) {
         const struct drbd_kernel *k = &s->drbd.kernel[n];
+        const struct drbd_files *f = &s->drbd.files[n];
 
-        printf(" | %s %c%c%c%s%s%s next=%u",
+        printf(" | %s %c%c%c%s%s ",
                !k->up       ? "down"
                : k->primary ? "primary"
                             : "secondary",
                "-IOCU"[k->disk], k -> broken ? 'x' : " .="[k->link], "-IOCU"[k->peer_disk],
-               k -> suspended ? " frozen" : "", k->in_use ? " task" : "",
-               s->drbd.files[n].complete ? " complete" : "", s->agents[n].step);
+               k -> suspended ? " frozen" : "", k->in_use ? " task" : "");
+        for (int block = 0; block < DRBD_BLOCKS; block++)
+            printf("%c%s", block_letter(f->blocks[block]), f->bitmap >> block & 1 ? "*" : "");
+        printf(" %x:%x next=%u", f->uuids.current, f->uuids.bitmap, s->agents[n].step);
     }
     printf("\n");
 }

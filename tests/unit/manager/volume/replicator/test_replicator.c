@@ -250,7 +250,7 @@ static void stale_copy_is_used_only_after_a_promotion(void **state)
     assert_contains(task(db)->status->err, "n0 is down, and no other copy is known to be current");
     assert_int_equal(request(REPLICATOR_PROMOTE, "data", 2, 0), SW_E_NOT_FOUND);
     assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
-    w.volumes[0].drbd.files[1].complete = true; /* the loss is accepted */
+    drbd_accept_loss(&w.volumes[0].drbd, 1);
     world_run(&w, 5);
     assert_int_equal(runs_on(db), 1);
     power(0, true, 5);
@@ -530,7 +530,7 @@ static void promotion_leaves_local_volumes_like_a_failover(void **state)
     power(0, false, 3);
     power(1, true, 3);
     assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
-    w.volumes[0].drbd.files[1].complete = true; /* the loss is accepted */
+    drbd_accept_loss(&w.volumes[0].drbd, 1);
     world_run(&w, 5);
     assert_int_equal(runs_on(db), -1);
     world_run(&w, LOST_VOLUME_S);
@@ -797,7 +797,7 @@ static void copy_that_missed_a_resize_is_promoted_on_a_full_disk(void **state)
     w.nodes[1].disk_full = true;
     power(1, true, 3);
     assert_int_equal(request(REPLICATOR_PROMOTE, "data", 1, 0), 0);
-    w.volumes[0].drbd.files[1].complete = true; /* the loss is accepted */
+    drbd_accept_loss(&w.volumes[0].drbd, 1);
     w.volumes[0].file_system_bytes = 10 * GIB;
     world_run(&w, 5);
     assert_int_equal(runs_on(db), 1);
@@ -1019,7 +1019,7 @@ static void standby_gets_no_epoch_that_the_next_restore_would_miss(void **state)
 /* The model knows only one history, so a test says which copy the tasks may use. */
 static void accept_data_of(int node)
 {
-    w.volumes[0].drbd.files[node].complete = true;
+    drbd_accept_loss(&w.volumes[0].drbd, node);
 }
 
 /* n1 is promoted and takes writes, and is switched off. Then the record from before is restored, and n0
