@@ -18,6 +18,7 @@
 struct pace {
     uint32_t rate_kib; /* the limit to set; initialize with PACE_FIRST_KIB */
     unsigned hold;     /* intervals until the next attempt to go faster */
+    uint64_t last_kib; /* achieved before the rate was doubled; 0: it was not */
 };
 
 /** pace_update() - set the rate for the next interval.

@@ -155,7 +155,7 @@ static int limit_dirty_pages(const struct drbd_device *d, struct sw_err *err)
     return drbd_sysfs_write(path, "10", err);
 }
 
-/* DRBD requests blocks every 100 ms, and fewer once 50 ms of the rate are still outstanding. That bounds the
+/* DRBD requests blocks every 100 ms, and fewer once 200 ms of the rate are still outstanding. That bounds the
  * queue when the path becomes slower, until the rate is set again. */
 struct rate_options {
     struct word first, limit, outstanding;
@@ -168,7 +168,7 @@ static struct rate_options rate_options(uint32_t kib)
     (void)snprintf(o.first.s, sizeof(o.first.s), "--resync-rate=%u", kib);
     (void)snprintf(o.limit.s, sizeof(o.limit.s), "--c-max-rate=%u", kib);
     (void)snprintf(o.outstanding.s, sizeof(o.outstanding.s), "--c-fill-target=%u",
-                   kib * 2 / 20); /* in sectors */
+                   kib * 2 / 5); /* in sectors */
     return o;
 }
 
