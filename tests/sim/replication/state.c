@@ -229,14 +229,13 @@ static bool set_back(struct state *s, int unused)
     const int n = s->snapshot_node - 1;
 
     (void)unused;
-    if (n < 0)
+    if (n < 0 || s->config.state <= REPLICA_STATE(CREATING))
         return false;
     drbd_set_back(&s->drbd, n);
     set_step(&s->agents[n], (struct replica_decision){ 0 });
     (void)shut_down(s, n);
     s->agents[n].was_set_back = true;
-    s->agents[n].has_old_report = s->agents[n].report.status == REPLICA_STATUS(EXAMINED) ||
-                                  s->config.state == REPLICA_STATE(CREATING);
+    s->agents[n].has_old_report = s->agents[n].report.status == REPLICA_STATUS(EXAMINED);
     s->snapshot_node = s->differing_node = 0;
     s->drbd.may_lose |= !has_complete_member(s);
     return true;
