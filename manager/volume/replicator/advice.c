@@ -65,9 +65,14 @@ static void advise_on_unavailable(const struct review *w, const struct replica_i
     } else if (status == REPLICA_STATUS(SET_BACK) || status == REPLICA_STATUS(UNUSABLE)) {
         sw_buf_printf(out, "give %s its latest disk back, or ", record->primary_hostname);
         add_last_resort(w, c->standby, out);
-    } else if (status == REPLICA_STATUS(EXAMINED) && replica_in_effect(c).doubted) {
-        sw_buf_puts(out,
-                    "the standby has the latest writes, but may differ in older ones; to use it, ");
+    } else if (status == REPLICA_STATUS(EXAMINED) &&
+               replica_status(c, in->standby) == REPLICA_STATUS(EXAMINED)) {
+        sw_buf_printf(out,
+                      "neither copy is known to be the better one; if the disk of %s has neither "
+                      "failed nor been set back, ",
+                      record->primary_hostname);
+        add_last_resort(w, c->primary, out);
+        sw_buf_puts(out, "; otherwise ");
         add_last_resort(w, c->standby, out);
     } else if (in->primary != NULL && (in->primary->disk_hangs ||
                                        (in->primary->error[0] != '\0' && !in->primary->in_use))) {
