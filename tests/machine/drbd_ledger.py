@@ -42,7 +42,7 @@ def is_stored(number: int, contents: dict[str, bytes]) -> bool:
 
 
 class Ledger:
-    """Each VM has a client, which commits ten times a second while that VM runs the task."""
+    """Each VM has a client, which commits up to four times a second while that VM runs the task."""
 
     def __init__(self, c: Cluster) -> None:
         self.c, self.volume_id = c, ""
@@ -76,7 +76,7 @@ class Ledger:
     def _run_client(self, node: Node) -> None:
         while not self._closed.wait(0.5):
             with contextlib.suppress(OSError), connect(node.address, PORT) as s:
-                while not self._closed.wait(0.1):
+                while not self._closed.wait(0.25):
                     if not self._paused.is_set():
                         self._commit(s, node, next(self._numbers))
 

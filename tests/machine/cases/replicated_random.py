@@ -16,7 +16,7 @@ from machine import Failed
 OVERLAP_MAX = 4  # faults without a recovery; the leader waits longer after each sync that is interrupted
 SNAPSHOTS = 3  # kept of each disk
 # A copy stores its position once a second, so the nodes cannot order two copies that differ by less.
-SNAPSHOT_AGE_COMMITS = 30
+SNAPSHOT_AGE_COMMITS = 20
 ROLES = ("primary", "standby", "spare")
 
 

@@ -30,10 +30,10 @@ def container(node):
     return node.sh(f"swarm ps -q -f name={SERVICE} | grep .")
 
 
-def findings(c, name=VOLUME):
-    """Returns the findings of "doctor" that mention a name, as text."""
+def findings(c, name=VOLUME, ignore="little free disk space"):
+    """Returns the findings of "doctor" that mention a name, as text. The VMs' disks are always below the reserve."""
     found = json.loads(c.attempt("doctor", "--format", "json")[1])["Findings"]
-    return [text for text in map(json.dumps, found) if name in text]
+    return [text for text in map(json.dumps, found) if name in text and not (ignore and ignore in text)]
 
 
 def stays(c, seconds, check):
@@ -58,7 +58,7 @@ def snapshot_before_commits(db, node):
     """Returns a snapshot that lacks at least four seconds of commits. A copy stores its position once a second."""
     path = f"{node.disk}.snapshot"
     node.data.snapshot(path)
-    db.wait_commits(count=40)
+    db.wait_commits(count=20)
     return path
 
 
@@ -239,7 +239,7 @@ def resync(c, db, primary, standby, mib):
 def resync_on_a_slow_link(c, db):
     primary, standby = db.deploy("48M")
     c.limit_links("8mbit")
-    before = statistics.median(commit.seconds for commit in db.wait_commits(count=60))
+    before = statistics.median(commit.seconds for commit in db.wait_commits(count=40))
     seconds, commits = resync(c, db, primary, standby, 24)
     assert len(commits) >= 20, f"{len(commits)} commits in {seconds:.0f} s"
     during = statistics.median(commit.seconds for commit in commits)
@@ -510,7 +510,7 @@ def device_held_open(c, db):
     status, output = c.attempt("volume", "move", VOLUME, standby.name)
     assert status != 0 and "holder" in output, output
     c.swarm("node", "update", "--availability", "drain", primary.name)
-    db.wait_commits(primary, 100)
+    db.wait_commits(primary, 50)
     assert "holder" in c.volume(VOLUME).get("MoveError", "")
     same(container(primary), task)
     primary.sh("systemctl stop holder")
@@ -547,7 +547,7 @@ def takes_the_whole_disk(c, db):
     time.sleep(15)  # nodes report their free space periodically
     same({node.name for node in create("small", 32)[0]}, {node.name for node in pair})
     _, warning = create("whole", min(map(free_mib, pair)) - 8)
-    wait_for("a warning or a problem", lambda: warning or findings(c, "whole"), 60)
+    wait_for("a warning or a problem", lambda: warning or findings(c, "whole", ignore=""), 60)
     c.swarm("volume", "rm", "small", "whole")
 
 
