@@ -2,6 +2,7 @@
 """Round trips and throughput between containers on two lab nodes, beside containers that use all processor time."""
 import json
 import os
+import re
 import statistics
 from pathlib import Path
 
@@ -43,9 +44,13 @@ def set_up(lab: Lab) -> None:
 
 def turn(lab: Lab, network: str) -> dict[tuple[str, str], float]:
     client = ("exec", f"{network}-client")
-    results = {}
+    pings = lab.docker(*client, "/usr/bin/ping", "-n", "-c300", "-i0.002", f"{network}-echo").stdout
+    round_trips = {"busy_ping": [float(ms) * 1000 for ms in re.findall(r"time=([\d.]+)", pings)]}
     for metric, pause in PAUSES.items():
-        times = [float(word) for word in lab.docker(*client, *PYTHON, f"{network}-echo", "1", pause).stdout.split()]
+        output = lab.docker(*client, *PYTHON, f"{network}-echo", "1", pause).stdout
+        round_trips[metric] = [float(word) for word in output.split()]
+    results = {}
+    for metric, times in round_trips.items():
         results[f"{metric}_mean", "us"] = statistics.mean(times)
         results[f"{metric}_p99", "us"] = statistics.quantiles(times, n=100, method="inclusive")[-1]
     iperf = json.loads(lab.docker(*client, "/usr/bin/iperf3", "-J", "-t1", "-c", f"{network}-iperf").stdout)
