@@ -244,8 +244,10 @@ static bool walk(struct search *search, uint64_t seed, bool liveness)
     while (n < WALK_EVENTS && violation == NULL) {
         unsigned event = state_events();
 
-        if (n % 16 == 0)
-            slow = random_below(&seed, 1u << 30) & random_below(&seed, 1u << 30);
+        if (n % 16 == 0) { /* each bit with a chance of 1 in 4 */
+            slow = random_below(&seed, 1u << 30);
+            slow &= random_below(&seed, 1u << 30);
+        }
         if (random_below(&seed, s.drbd.has_data ? rarity : 64) == 0)
             event = apply_any(&s, ~routine, &seed, &violation);
         if (event == state_events())
