@@ -112,7 +112,7 @@ overlays_work_without_ipv6() {
     done
 }
 
-# The cgroups that are left out hold swarm's own processes.
+# The cgroups "programs", "netd" and "manager" contain the swarm daemons and are not containers.
 containers() { find $CG/swarm -mindepth 1 -maxdepth 1 -type d ! -name programs ! -name netd ! -name manager; }
 has_containers() { [ "$(containers | wc -l)" = "$1" ]; }
 

@@ -84,6 +84,7 @@ struct drbd {
     uint8_t unused;
 };
 
+/** config_pack(), config_unpack() - convert a configuration. Fields that are not in effect are dropped. */
 struct packed_config config_pack(const Swarm__V1__ReplicaConfig *c);
 Swarm__V1__ReplicaConfig config_unpack(const struct packed_config *p);
 
@@ -99,6 +100,7 @@ void drbd_run(struct drbd *d, int n, const struct replica_decision *step,
  * the copies. Return: false if it has nothing to do. */
 bool drbd_progress(struct drbd *d, int n);
 
+/** drbd_break_link(), drbd_fail_disk(), drbd_cut_power() - the faults of the node with the index @n. */
 void drbd_break_link(struct drbd *d, int n);
 void drbd_fail_disk(struct drbd *d, int n);
 void drbd_cut_power(struct drbd *d, int n);
