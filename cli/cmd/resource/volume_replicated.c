@@ -251,8 +251,10 @@ int volume_verify_run(struct cli *cli, const struct args *args, struct sw_err *e
                             .is_done = is_verified,
                             .failure = verify_failure };
     const bool discard = args_bool(args, "discard");
+    json_auto_t *before = NULL;
     json_auto_t *volume = NULL;
 
+    (void)get(cli, op.name, &before, err); /* the request below reports the same errors */
     if (post(cli, op.name, discard ? "/discard-blocks" : "/verify", NULL, err) < 0)
         return err->code;
     if (discard) {
@@ -265,7 +267,9 @@ int volume_verify_run(struct cli *cli, const struct args *args, struct sw_err *e
         return 0;
     if (get(cli, op.name, &volume, err) < 0)
         return err->code;
-    if (js_bool(volume, "VerifiedEqual"))
+    /* A comparison that was interrupted is repeated after the repair, and then finds nothing. */
+    if (js_bool(volume, "VerifiedEqual") &&
+        js_int(volume, "DifferingBlocks") <= js_int(before, "DifferingBlocks"))
         return 0;
     return sw_err_set(
         err, SW_E_CORRUPT,
