@@ -21,7 +21,8 @@ enum sw_level {
     SW_LEVEL_PLUGINS = 9, /* volume plugins, manual and time-limited job runs; see the manual */
     /* scheduled backups, HTTPS, floating addresses and replicated volumes; see the manual */
     SW_LEVEL_AVAILABILITY = 10,
-    SW_LEVEL_OWN = SW_LEVEL_AVAILABILITY,
+    SW_LEVEL_HEARTBEAT = 11, /* webhooks of the type "heartbeat"; see the manual */
+    SW_LEVEL_OWN = SW_LEVEL_HEARTBEAT,
 };
 
 #endif
