@@ -14,7 +14,12 @@ const Swarm__V1__NodeProblem *node_problem_at(const Swarm__V1__Node *n, size_t i
     if (i < reported)
         return n->description->problems[i];
     i -= reported;
-    return n->status != NULL && i < n->status->n_problems ? n->status->problems[i] : NULL;
+    if (n->status == NULL)
+        return NULL;
+    if (i < n->status->n_problems)
+        return n->status->problems[i];
+    i -= n->status->n_problems;
+    return i < n->status->n_observed ? n->status->observed[i] : NULL;
 }
 
 bool node_problem_prevents_tasks(const Swarm__V1__NodeProblem *p)

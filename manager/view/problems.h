@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  * problems.h - the problems of a node, and the tasks that they keep away from it. Pure.
  *
- * A problem has one of two sources. The node reports those that it finds in its description
- * (agent/problem), and the allocator records those that only the leader knows in the node's status.
- * Each source removes its own problems when their cause is gone. Readers use the functions here,
- * which treat both lists as one. A problem never stops a running task. */
+ * A problem has one of three sources. The node reports those that it finds in its description
+ * (agent/problem). The allocator records its own in NodeStatus.problems, and what the leader observes
+ * of the node's clock and manager is in NodeStatus.observed. Each source removes its own problems
+ * when their cause is gone. Readers use the functions here, which treat the lists as one. A problem
+ * never stops a running task. */
 #ifndef SWARM_MANAGER_VIEW_PROBLEMS_H
 #define SWARM_MANAGER_VIEW_PROBLEMS_H
 
