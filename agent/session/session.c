@@ -195,11 +195,24 @@ static void on_beat(void *arg)
         leader_search_arm(s, silence_ms(s));
     }
     usage_sample(&s->usage, &beat.used_nano_cpus, &beat.used_memory_bytes);
+    if (s->disks != NULL && !s->disks_sent) {
+        beat.n_file_systems = s->disks->n_file_systems;
+        beat.file_systems = s->disks->file_systems;
+        s->disks_sent = true;
+    }
+    beat.time_ns = (uint64_t)sw_now_ns();
     send_up(s, &up);
     table_receiver_tick(&s->tables);
     request_failed_tables(s);
     if (s->state == UP)
         sw_timer_start(&s->beat, next_ms);
+}
+
+void session_set_file_systems(struct session *s, const Swarm__V1__NodeUsage *usage)
+{
+    pb_free(s->disks);
+    s->disks = pb_clone(usage);
+    s->disks_sent = false;
 }
 
 void session_tell_names(struct session *s, Swarm__V1__ImageNames *(*names)(void *arg), void *arg)
@@ -291,6 +304,7 @@ static void become_up(struct session *s)
     s->state = UP;
     sw_backoff_reset(&s->backoff);
     (void)snprintf(s->tried_leader, sizeof(s->tried_leader), "%s", s->search.silent);
+    s->disks_sent = false;
     on_beat(s);
     if (s->keys_late)
         send_keys(s);
@@ -686,6 +700,7 @@ void session_free(struct session *s)
     sw_turn_fini(&s->slice);
     table_receiver_reset(&s->tables);
     sw_strs_fini(&s->managers);
+    pb_free(s->disks);
     pb_free(s->keys);
     sw_free(s);
 }

@@ -109,6 +109,9 @@ void session_report_topic(struct session *s, Swarm__V1__TopicMessage *message);
 /** session_tell_names() - while this node is a manager, send the image names from @names() with
  * each node description. The session releases the result, which may be NULL, with pb_free(). */
 void session_tell_names(struct session *s, Swarm__V1__ImageNames *(*names)(void *arg), void *arg);
+/** session_set_file_systems() - send the file systems of @usage, which is copied, with the next
+ * heartbeat and with the first one of each later session. */
+void session_set_file_systems(struct session *s, const Swarm__V1__NodeUsage *usage);
 /** session_describe() - the description changed: send it. */
 void session_describe(struct session *s);
 /** session_data_keys() - public halves of the overlay's keys, signed. Kept for later sessions. */

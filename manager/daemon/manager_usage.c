@@ -3,31 +3,34 @@
  *
  * Nodes say it with each heartbeat, to the leader; it is no replicated state. A manager whose page
  * is open asks the leader now and then (itself, when it leads). */
-#include <errno.h>
-
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
-static void show(void *arg, uint64_t node, int64_t nano_cpus, int64_t memory_bytes)
+/* Beyond this, nodes are sent without their file systems, so that the reply fits into a message. */
+#define FILE_SYSTEMS_BYTES_MAX (SW_RPC_MESSAGE_MAX / 4)
+
+struct collection {
+    Swarm__V1__UsageReply *reply;
+    size_t bytes;
+};
+
+static void show(void *arg, const Swarm__V1__NodeUsage *usage)
 {
-    visualizer_set_usage(((struct manager *)arg)->visualizer, node, nano_cpus, memory_bytes);
+    visualizer_set_usage(((struct manager *)arg)->visualizer, usage);
 }
 
-static void add(void *arg, uint64_t node, int64_t nano_cpus, int64_t memory_bytes)
+static void add(void *arg, const Swarm__V1__NodeUsage *usage)
 {
-    Swarm__V1__UsageReply *reply = arg;
-    Swarm__V1__NodeUsage *u = pb_new(&swarm__v1__node_usage__descriptor);
+    struct collection *c = arg;
+    Swarm__V1__NodeUsage part = *usage;
 
-    if (u == NULL)
-        return; /* one fewer this time */
-    u->node = node;
-    u->nano_cpus = nano_cpus;
-    u->memory_bytes = memory_bytes;
-    if (pb_add(&reply->n_nodes, &reply->nodes, u) < 0)
-        pb_free(u);
+    c->bytes += protobuf_c_message_get_packed_size(&usage->base);
+    if (c->bytes > FILE_SYSTEMS_BYTES_MAX)
+        part.n_file_systems = 0;
+    pb_add(&c->reply->n_nodes, &c->reply->nodes, pb_clone(&part));
 }
 
 void manager_on_usage(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
@@ -35,16 +38,10 @@ void manager_on_usage(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len,
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__UsageReply *reply = pb_new(&swarm__v1__usage_reply__descriptor);
     struct manager *m = arg;
-    struct sw_err err;
 
     (void)bytes;
     (void)len;
-    if (reply == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "tell the nodes' usage");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
-    dispatcher_usage(m->dispatcher, add, reply);
+    dispatcher_usage(m->dispatcher, add, &(struct collection){ .reply = reply });
     sw_rpc_reply_msg(s, &reply->base);
 }
 
@@ -57,7 +54,7 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *fail
         pb_unpack(&swarm__v1__usage_reply__descriptor, bytes, len, &reply, &err) < 0)
         return; /* the next one will do */
     for (size_t i = 0; i < reply->n_nodes; i++)
-        show(arg, reply->nodes[i]->node, reply->nodes[i]->nano_cpus, reply->nodes[i]->memory_bytes);
+        show(arg, reply->nodes[i]);
 }
 
 void manager_poll_usage(void *arg)

@@ -135,8 +135,7 @@ static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
         return;
     }
     if (up->what_case == SWARM__V1__NODE_UP__WHAT_HEARTBEAT && up->heartbeat != NULL) {
-        s->used_cpus = up->heartbeat->used_nano_cpus;
-        s->used_memory = up->heartbeat->used_memory_bytes;
+        session_note_usage(s, up->heartbeat);
         lease_on_heartbeat(s, up->heartbeat);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_STATUS && up->status != NULL) {
         for (size_t i = 0; i < up->status->n_tasks; i++)

@@ -50,6 +50,7 @@ void session_detach(struct session *s)
     s->up = false;
     outbox_clear(s);
     task_usage_clear(&s->usage);
+    pb_free(sw_steal(s->used));
 }
 
 void session_close(struct session *s, const struct sw_err *err)

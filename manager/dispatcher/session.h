@@ -39,11 +39,12 @@ struct session {
     struct write_limit reboots; /* see reboot.h */
     /* monotonic time after which @said is written even if nothing waits for it */
     int64_t describe_ns;
-    bool describing;   /* the transaction in progress has a new description */
-    bool put_off;      /* @request or @said is deferred by the rate limit */
-    bool warned;       /* an oversized report has been logged */
-    int64_t used_cpus; /* billionths, as the last heartbeat said */
-    int64_t used_memory;
+    bool describing;            /* the transaction in progress has a new description */
+    bool put_off;               /* @request or @said is deferred by the rate limit */
+    bool warned;                /* an oversized report has been logged */
+    Swarm__V1__NodeUsage *used; /* NULL until the first heartbeat of this stream */
+    enum dispatcher_clock clock;
+    int64_t clock_ns; /* if MEASURED: the node's wall clock minus our monotonic clock */
     struct outbox out;
     struct drain_session drain;
     struct task_usage usage;
@@ -84,6 +85,9 @@ void session_close(struct session *s, const struct sw_err *err);
 void session_fill_topics(struct session *s, const Swarm__V1__Node *n, Swarm__V1__SessionDown *down);
 /* session_on_topic() - topic.c: pass a report to its feature. A malformed one closes the session. */
 void session_on_topic(struct session *s, const Swarm__V1__TopicMessage *m);
+
+/* session_note_usage() - usage.c: record the usage and the time in @heartbeat, which is borrowed. */
+void session_note_usage(struct session *s, const Swarm__V1__Heartbeat *heartbeat);
 
 /* register.c: what a session writes about its node. */
 void register_node(struct session *s); /* READY, address, description, keys */

@@ -14,6 +14,7 @@
 #include "manager/visualizer/history.h"
 #include "manager/visualizer/state.h"
 #include "manager/visualizer/volumes.h"
+#include "proto/pb.h"
 
 #define DUMP_OBJECTS 8192 /* examined in one slice */
 #define RETRY_MS     1000 /* delay after an allocation failure */
@@ -38,7 +39,7 @@ struct feed {
     uint64_t restored_index;
     int64_t restored_ms;
     bool output;
-    struct sw_map usage; /* node key -> struct state_usage, owned */
+    struct sw_map usage; /* node key -> NodeUsage, owned */
     uint64_t self;
     uint64_t leader;
     int64_t leader_ms; /* when @leader last changed */
@@ -333,7 +334,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
         changes_add(f->changes, v, c, now_ms);
     dirty(f, c->key);
     if (c->kind == VIEW_NODE && c->after == NULL)
-        sw_free(sw_map_del(&f->usage, c->key));
+        pb_free(sw_map_del(&f->usage, c->key));
 }
 
 static void on_commit(void *arg, const struct view *v)
@@ -387,27 +388,32 @@ static bool moved(int64_t was, int64_t is, int64_t of)
     return (was == 0) != (is == 0) || by > of / 100;
 }
 
-void feed_set_usage(struct feed *f, uint64_t node, int64_t nano_cpus, int64_t memory_bytes)
+/* The nodes themselves leave out small changes. */
+static bool same_file_systems(const Swarm__V1__NodeUsage *a, const Swarm__V1__NodeUsage *b)
 {
-    const struct view_node *n = view_node(f->o.view, node);
+    bool same = a->n_file_systems == b->n_file_systems;
+
+    for (size_t i = 0; same && i < a->n_file_systems; i++)
+        same = pb_equal(a->file_systems[i], b->file_systems[i]);
+    return same;
+}
+
+void feed_set_usage(struct feed *f, const Swarm__V1__NodeUsage *usage)
+{
+    const struct view_node *n = view_node(f->o.view, usage->node);
     const Swarm__V1__Resources *r =
         n != NULL && n->n->description != NULL ? n->n->description->resources : NULL;
-    struct state_usage *u = sw_map_get(&f->usage, node);
+    Swarm__V1__NodeUsage *was = sw_map_get(&f->usage, usage->node);
 
     if (r == NULL)
         return; /* not a node any more, or one that did not describe itself */
-    if (u == NULL) {
-        u = sw_calloc(1, sizeof(*u));
-        if (u == NULL || sw_map_put(&f->usage, node, u) < 0) {
-            sw_free(u);
-            return;
-        }
-    }
-    if (!moved(u->nano_cpus, nano_cpus, r->nano_cpus) &&
-        !moved(u->memory_bytes, memory_bytes, r->memory_bytes))
+    if (was != NULL && !moved(was->nano_cpus, usage->nano_cpus, r->nano_cpus) &&
+        !moved(was->memory_bytes, usage->memory_bytes, r->memory_bytes) &&
+        same_file_systems(was, usage))
         return;
-    *u = (struct state_usage){ nano_cpus, memory_bytes };
-    dirty(f, node);
+    sw_map_set(&f->usage, usage->node, pb_clone(usage));
+    pb_free(was);
+    dirty(f, usage->node);
     f->o.changed(f->o.arg);
 }
 
@@ -618,7 +624,7 @@ void feed_free(struct feed *f)
         return;
     view_unobserve(&f->observer);
     while ((u = sw_map_next(&f->usage, &it)) != NULL)
-        sw_free(u);
+        pb_free(u);
     sw_map_fini(&f->usage);
     sw_map_fini(&f->is_dirty);
     changes_free(f->changes);

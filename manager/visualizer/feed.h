@@ -34,6 +34,7 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "manager/view/cursor.h"
+#include "swarm/v1/dispatcher.pb-c.h"
 
 #define FEED_TASKS_MAX 4000
 #define FEED_DIRTY_MAX 1000
@@ -61,8 +62,9 @@ void feed_free(struct feed *f);
 
 /** feed_set_raft() - Raft ids of this manager and of the leader, 0: unknown. */
 void feed_set_raft(struct feed *f, uint64_t self, uint64_t leader);
-/** feed_set_usage() - what a node uses now; told when it moved by a hundredth of what it has. */
-void feed_set_usage(struct feed *f, uint64_t node, int64_t nano_cpus, int64_t memory_bytes);
+/** feed_set_usage() - what a node uses now; told when it moved by a hundredth of what it has, or
+ * when a file system has changed. @usage is copied. */
+void feed_set_usage(struct feed *f, const Swarm__V1__NodeUsage *usage);
 /** feed_set_output() - choose whether tasks include their last lines of output. The default is
  * no. */
 void feed_set_output(struct feed *f, bool output);

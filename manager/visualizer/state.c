@@ -92,7 +92,25 @@ static json_t *object(const Swarm__V1__Meta *meta)
     return j;
 }
 
-json_t *state_node(const Swarm__V1__Node *n, const struct state_usage *used)
+static json_t *disks_json(const Swarm__V1__NodeUsage *used)
+{
+    json_t *disks = json_array();
+
+    for (size_t i = 0; i < used->n_file_systems; i++) {
+        const Swarm__V1__FileSystemUsage *fs = used->file_systems[i];
+        json_t *j = json_object();
+
+        text_put(j, "path", fs->mount_point, STATE_IMAGE_MAX);
+        state_put_int(j, "size", (int64_t)fs->size_bytes);
+        state_put_int(j, "free", (int64_t)fs->available_bytes);
+        state_put_int(j, "inodes", (int64_t)fs->inodes);
+        state_put_int(j, "freeInodes", (int64_t)fs->available_inodes);
+        (void)json_array_append_new(disks, j);
+    }
+    return disks;
+}
+
+json_t *state_node(const Swarm__V1__Node *n, const Swarm__V1__NodeUsage *used)
 {
     const Swarm__V1__NodeDescription *d = n->description;
     const Swarm__V1__Resources *r = d != NULL ? d->resources : NULL;
@@ -117,6 +135,8 @@ json_t *state_node(const Swarm__V1__Node *n, const struct state_usage *used)
     if (used != NULL) {
         state_put_int(j, "usedCpus", used->nano_cpus);
         state_put_int(j, "usedMemory", used->memory_bytes);
+        if (used->n_file_systems > 0)
+            (void)json_object_set_new(j, "disks", disks_json(used));
     }
     return j;
 }

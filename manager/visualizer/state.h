@@ -6,7 +6,8 @@
  *
  *   node     key id name role("manager"|"worker") raft availability("active"|"pause"|"drain")
  *            state("unknown"|"down"|"ready"|"disconnected") message addr since cpus memory
- *            usedCpus usedMemory
+ *            usedCpus usedMemory disks
+ *   disk     path size (0: it cannot be measured) free inodes freeInodes
  *   service  key id name mode("replicated"|"global"|"replicated-job"|"global-job") replicas image
  *            ports["80→8080/tcp"] update("updating"|"paused"|...) updateMessage
  *            specs (during an update: the spec versions that are up to date)
@@ -23,18 +24,14 @@
 
 #include "manager/problems/object_state.h"
 #include "manager/view/view.h"
+#include "swarm/v1/dispatcher.pb-c.h"
 
 #define STATE_IMAGE_MAX  256
 #define STATE_OUTPUT_MAX 1024
 
-/* What a node reported last; zeros: nothing known. */
-struct state_usage {
-    int64_t nano_cpus;
-    int64_t memory_bytes;
-};
-
 /* All return: json_decref(); NULL when memory is gone. */
-json_t *state_node(const Swarm__V1__Node *n, const struct state_usage *used);
+json_t *state_node(const Swarm__V1__Node *n,
+                   const Swarm__V1__NodeUsage *used); /* @used may be NULL */
 json_t *state_service(const Swarm__V1__Service *s);
 /* @t may already have been deleted from @v. With @output, its last lines of output are included. */
 json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output);

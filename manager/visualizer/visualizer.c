@@ -368,11 +368,10 @@ void visualizer_set_raft(struct visualizer *v, uint64_t self, uint64_t leader)
         feed_set_raft(v->feed, self, leader);
 }
 
-void visualizer_set_usage(struct visualizer *v, uint64_t node, int64_t nano_cpus,
-                          int64_t memory_bytes)
+void visualizer_set_usage(struct visualizer *v, const Swarm__V1__NodeUsage *usage)
 {
     if (v != NULL)
-        feed_set_usage(v->feed, node, nano_cpus, memory_bytes);
+        feed_set_usage(v->feed, usage);
 }
 
 uint16_t visualizer_port(const struct visualizer *v)

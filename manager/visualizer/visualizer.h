@@ -12,6 +12,7 @@
 
 #include "common/base/err.h"
 #include "manager/view/view.h"
+#include "swarm/v1/dispatcher.pb-c.h"
 #include "swarm/v1/local.pb-c.h"
 
 #define VISUALIZER_POLL_MS 5000
@@ -66,9 +67,8 @@ void visualizer_keep_history(struct visualizer *v, const struct visualizer_stora
 
 /** visualizer_set_raft() - Raft ids of this manager and of the leader, 0: unknown. NULL is fine. */
 void visualizer_set_raft(struct visualizer *v, uint64_t self, uint64_t leader);
-/** visualizer_set_usage() - what a node uses, in billionths of a CPU and bytes. NULL is fine. */
-void visualizer_set_usage(struct visualizer *v, uint64_t node, int64_t nano_cpus,
-                          int64_t memory_bytes);
+/** visualizer_set_usage() - what a node uses; @usage is copied. @v may be NULL. */
+void visualizer_set_usage(struct visualizer *v, const Swarm__V1__NodeUsage *usage);
 uint16_t visualizer_port(const struct visualizer *v);
 void visualizer_free(struct visualizer *v); /* NULL is fine */
 

@@ -281,17 +281,32 @@ static void a_new_leader_is_told(void **state)
 static void usage_is_told_when_it_moved(void **state)
 {
     struct fixture *f = *state;
+    Swarm__V1__NodeUsage usage = SWARM__V1__NODE_USAGE__INIT;
+    Swarm__V1__FileSystemUsage fs = SWARM__V1__FILE_SYSTEM_USAGE__INIT;
     json_t *j;
 
-    feed_set_usage(f->feed, f->node, 1000000000, 1 << 30);
+    usage.node = f->node;
+    usage.nano_cpus = 1000000000;
+    feed_set_usage(f->feed, &usage);
     j = change(f);
     assert_int_equal(count(j, "nodes"), 1);
     assert_int_equal(number(json_array_get(json_object_get(j, "nodes"), 0), "usedCpus"),
                      1000000000);
     json_decref(j);
-    feed_set_usage(f->feed, f->node, 1010000000, 1 << 30); /* a four hundredth */
+    usage.nano_cpus = 1010000000; /* a four hundredth */
+    feed_set_usage(f->feed, &usage);
     silent(f);
-    feed_set_usage(f->feed, 999999, 1, 1); /* no such node */
+    fs.size_bytes = 500;
+    usage.file_systems = (Swarm__V1__FileSystemUsage *[]){ &fs };
+    usage.n_file_systems = 1;
+    feed_set_usage(f->feed, &usage);
+    j = change(f);
+    assert_int_equal(count(json_array_get(json_object_get(j, "nodes"), 0), "disks"), 1);
+    json_decref(j);
+    feed_set_usage(f->feed, &usage);
+    silent(f);
+    usage.node = 999999; /* no such node */
+    feed_set_usage(f->feed, &usage);
     silent(f);
 }
 
