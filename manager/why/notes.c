@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/why/notes.h"
 
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/rules/service/depends_on.h"
 #include "manager/autoscaler/policy.h"
 #include "manager/orchestrator/dependency.h"
 #include "manager/scheduler/policy/move_plan.h"
 #include "manager/view/cron_job.h"
 #include "manager/view/status.h"
+
+#define LONG_DELAY_NS (10 * SW_NS_PER_S) /* a shorter restart delay needs no advice */
 
 static void explain_allocation(const struct view *v, const struct view_service *s, int64_t now_ns,
                                struct sw_buf *out)
@@ -77,8 +82,53 @@ static void explain_restart_policy(const struct view *v, const struct view_servi
                     p->max_attempts != 0 ? ", and only after a failure" : " only after a failure");
 }
 
+static void advise_on_dependencies(const struct view *v, const struct view_service *s,
+                                   int64_t now_ns, struct sw_buf *out)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf waits = SW_BUF_INIT;
+
+    dependency_explain(v, s, now_ns, &waits);
+    if (waits.len > 0)
+        sw_buf_printf(out,
+                      "to start the task now without its dependencies, run \"swarm service update "
+                      "--label-rm " SW_LABEL_DEPENDS_ON " %s\"",
+                      s->s->spec->annotations->name);
+}
+
+static void advise_on_delay(const struct view *v, const struct view_service *s, int64_t now_ns,
+                            struct sw_buf *out)
+{
+    const Swarm__V1__ServiceSpec *spec = s->s->spec;
+
+    (void)v;
+    if (spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED &&
+        spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_GLOBAL)
+        return;
+    sw_list_each(l, &s->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+
+        if (t->desired != SWARM__V1__TASK_STATE__TASK_READY || status_ended(t) ||
+            (int64_t)t->start_after_ns < now_ns + LONG_DELAY_NS)
+            continue;
+        sw_buf_printf(out,
+                      "to end the restart delay now, run \"swarm service restart %s\", which "
+                      "replaces all tasks",
+                      spec->annotations->name);
+        return;
+    }
+}
+
 service_note *const service_notes[] = {
-    explain_stop,           explain_allocation, explain_update,
-    explain_restart_policy, dependency_explain, autoscale_explain,
-    cron_job_explain,       move_plan_explain,  NULL, /* the end */
+    explain_stop,
+    explain_allocation,
+    explain_update,
+    explain_restart_policy,
+    advise_on_delay,
+    dependency_explain,
+    advise_on_dependencies,
+    autoscale_explain,
+    cron_job_explain,
+    move_plan_explain,
+    NULL, /* the end */
 };

@@ -120,6 +120,10 @@ static void add_volume_notes(const struct why_report *r, const struct view_servi
     why_volume_advice(r->view, &r->query.volume, &text);
     if (text.len > 0)
         (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
+    sw_buf_clear(&text);
+    why_volume_start_now(r->view, s, &r->query.volume, &text);
+    if (text.len > 0)
+        (void)json_array_append_new(notes, why_text(sw_buf_str(&text)));
 }
 
 static void write_notes(struct why_report *r, const struct view_service *s, int64_t now_ns)

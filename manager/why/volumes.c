@@ -3,6 +3,7 @@
 
 #include "manager/problems/diverged.h"
 #include "manager/volume/moving_volume.h"
+#include "manager/volume/policy.h"
 #include "manager/volume/record.h"
 
 #define COPIES_NAMED_MAX 5
@@ -57,4 +58,21 @@ void why_volume_advice(const struct view *v, const struct inspect_volume *awaite
         sw_buf_printf(
             out, "; to continue from a backup, run \"swarm volume import --use -i FILE NODE/%s\"",
             awaited->name);
+}
+
+/* These are the cases in which the label takes effect: a task still waits for a node that is full,
+ * paused or disconnected. */
+void why_volume_start_now(const struct view *v, const struct view_service *s,
+                          const struct inspect_volume *awaited, struct sw_buf *out)
+{
+    const struct view_node *node = view_node(v, awaited->node);
+
+    if (awaited->name[0] == '\0' || moving_volume_find(v, awaited->name, 0) != NULL ||
+        (node != NULL && !volume_node_is_down(node) && !moving_volume_is_drained(node)) ||
+        volume_policy_wait_ns(v, s->s->spec, NULL, NULL) == 0)
+        return;
+    sw_buf_printf(out,
+                  "to start the task now without its data, run \"swarm service update "
+                  "--label-add " SW_LABEL_LOST_VOLUME "=new %s\", and restore the label afterwards",
+                  s->s->spec->annotations->name);
 }

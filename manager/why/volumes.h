@@ -10,5 +10,9 @@
  * for no local volume, or for one that is being moved. */
 void why_volume_advice(const struct view *v, const struct inspect_volume *awaited,
                        struct sw_buf *out);
+/** why_volume_start_now() - likewise, a note on how to end that wait of a task of @s at once, at the
+ * cost of its data. Nothing is appended if that is not possible. */
+void why_volume_start_now(const struct view *v, const struct view_service *s,
+                          const struct inspect_volume *awaited, struct sw_buf *out);
 
 #endif

@@ -231,6 +231,19 @@ static void waiting_task_names_the_node_and_the_other_copies(void **state)
     expect_why(db, "swarm volume use n1/data");
 }
 
+static void advice_on_starting_without_the_data_ends_the_wait(void **state)
+{
+    uint64_t db = create("db", "data", NULL);
+
+    (void)state;
+    model_node_state(&m, n[0], NODE_STATE(DOWN));
+    run();
+    expect_why(db, "swarm service update --label-add swarm.lost-volume=new db");
+    set_label(db, "swarm.lost-volume", "new");
+    run();
+    assert_int_equal(task(db)->t->node, n[1]);
+}
+
 static void why_knows_that_a_new_leader_waits_again(void **state)
 {
     uint64_t db = create("db", "data", NULL);
@@ -338,6 +351,7 @@ int main(void)
         T(lost_copy_is_a_problem_while_the_service_follows_the_volume),
         T(advice_for_separate_copies_keeps_the_other_service_on_its_data),
         T(waiting_task_names_the_node_and_the_other_copies),
+        T(advice_on_starting_without_the_data_ends_the_wait),
         T(why_knows_that_a_new_leader_waits_again),
         T(blocked_drain_shows_the_present_reason),
         T(suggested_command_omits_a_hostname_with_shell_syntax),
