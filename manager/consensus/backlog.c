@@ -3,7 +3,10 @@
  *
  * When the budget of a turn is used up, libraft stops after the current entry, and a later turn
  * continues (compat.h). Barriers, membership changes and snapshots therefore keep their order, and
- * the state machine is always at raft.last_applied. */
+ * the state machine is always at raft.last_applied.
+ *
+ * Raft does not store the commit index, so a member that restarts without a quorum would have only its
+ * snapshot. What it had applied before is committed, however, and becomes its first backlog. */
 #include "manager/consensus/core.h"
 
 #define ENTRY_COST 512 /* bytes added to each entry's length */
@@ -78,6 +81,14 @@ void cons_apply_resume(struct consensus *c)
 {
     if (c->backlog.commit_index > c->raft.last_applied)
         sw_turn_ask(&c->backlog.turn);
+}
+
+void cons_apply_replay(struct consensus *c)
+{
+    if (c->dir.applied_index >= c->log.next_index) /* the record is not from this log */
+        c->dir.applied_index = 0;
+    c->backlog.replay_index = c->dir.applied_index;
+    c->backlog.commit_index = SW_MAX(c->backlog.commit_index, c->backlog.replay_index);
 }
 
 void cons_apply_init(struct consensus *c)

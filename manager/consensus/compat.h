@@ -69,7 +69,8 @@ uint64_t cons_compat_commit_index(const struct consensus *c);
 uint64_t cons_compat_configuration_index(const struct consensus *c);
 /** cons_compat_limit_apply() - end the current run of applies after the entry at @index. */
 void cons_compat_limit_apply(struct consensus *c, uint64_t index);
-/** cons_compat_continue_apply() - start another run. It may do nothing while there is no leader. */
+/** cons_compat_continue_apply() - start another run. Beyond c->backlog.replay_index, it may do nothing
+ * while there is no leader. */
 void cons_compat_continue_apply(struct consensus *c);
 
 /* ---- the leader's knowledge of a follower; false or 0 on other members ----------------------- */

@@ -76,7 +76,8 @@ static void prepare_connections(struct consensus *c)
 
 static void check_disk_space(struct consensus *c)
 {
-    bool low = cons_dir_is_low(&c->dir);
+    struct cons_dir_space space = cons_dir_space(&c->dir);
+    bool low = space.low;
 
     if (low && !c->disk_low)
         log_error("the disk of this manager is nearly full, so it cannot be the leader dir=%s",
@@ -84,6 +85,18 @@ static void check_disk_space(struct consensus *c)
     if (!low && c->disk_low)
         log_info("the disk of this manager has enough free space again dir=%s", c->dir.path);
     c->disk_low = low;
+    c->progress.disk_full = space.full;
+    c->progress.read_only = space.read_only;
+}
+
+static void check_commits(struct consensus *c)
+{
+    uint64_t index = cons_apply_committed(c);
+
+    if (!c->leading || index != c->progress.commit_index || index + 1 >= c->log.next_index)
+        c->progress.committed_ms = cons_now(c);
+    c->progress.commit_index = index;
+    c->progress.commit_wait_ms = cons_now(c) - c->progress.committed_ms;
 }
 
 void cons_tick(struct consensus *c)
@@ -92,6 +105,7 @@ void cons_tick(struct consensus *c)
         return;
     if (c->has_dir && c->ticks++ % DISK_CHECK_TICKS == 0)
         check_disk_space(c);
+    check_commits(c);
     prepare_connections(c);
     if (cons_failure_tick(c) && cons_guard_may_tick(c))
         c->tick(&c->io);
@@ -447,6 +461,8 @@ static int start_raft(struct consensus *c, struct sw_err *err)
         (void)cons_dir_explain(code, raft_errmsg(&c->raft), c->o.dir == NULL ? "" : c->o.dir, err);
         return err->code;
     }
+    cons_apply_replay(c);
+    c->progress.committed_ms = cons_now(c);
     c->started = true;
     c->members_changed = true;
     cons_kick(c);

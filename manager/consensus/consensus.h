@@ -439,8 +439,15 @@ struct consensus_status {
     uint64_t last_index;                        /* last entry in the log */
     uint64_t commit_index;
     uint64_t applied_index;
+    uint64_t
+        replay_index; /* applied before the start, and again even without a leader; 0: unknown */
     uint64_t snapshot_index; /* of the last snapshot taken or installed since the start */
     unsigned election_ms;    /* the current election timeout */
+    uint64_t write_wait_ms;  /* since a log write last completed, while one is pending; else 0 */
+    uint64_t commit_wait_ms; /* on the leader, the same for commits */
+    bool disk_low;           /* less is free than reserve_bytes, so proposals are refused */
+    bool disk_full;          /* no space or no inode is left for a new file */
+    bool read_only;          /* the file system is */
     unsigned n_members;
     unsigned n_voters;
     uint64_t guard_hits[12]; /* [n - 1]: how often guard Gn stepped in */

@@ -104,6 +104,7 @@ struct cons_reads {         /* read.c */
 
 struct cons_backlog {      /* backlog.c */
     uint64_t commit_index; /* the real one, if libraft's has been lowered */
+    uint64_t replay_index; /* applied before the start, and thus committed; 0: unknown */
     struct sw_turn turn;   /* renews the budget and continues */
     size_t spent_bytes;    /* since then */
     bool in_turn;          /* @turn is running */
@@ -126,6 +127,15 @@ struct cons_failure { /* failure.c; times are loop times */
     uint64_t handed_over_by; /* the leader that sent TimeoutNow */
     uint64_t lost_leader;    /* the previous leader, unless it handed over */
     uint64_t lost_ms;
+};
+
+struct cons_progress {     /* for consensus_status(); times are loop times */
+    uint64_t written_ms;   /* when a write last completed, or began while none was pending */
+    uint64_t commit_index; /* at the last tick */
+    uint64_t committed_ms; /* the last tick at which it had risen, or no entry was waiting */
+    uint64_t commit_wait_ms;
+    bool disk_full;
+    bool read_only;
 };
 
 struct cons_disk { /* a test's replacement for libraft's disk half and worker threads */
@@ -158,6 +168,7 @@ struct consensus {
     struct cons_reads reads;
     struct cons_backlog backlog;
     struct cons_failure failure;
+    struct cons_progress progress;
     struct cons_change change;
     struct cons_transfer transfer;
     struct cons_snapshots snap;
@@ -276,6 +287,8 @@ void cons_apply_charge(struct consensus *c, size_t bytes);
 void cons_apply_postpone(struct consensus *c);
 /** cons_apply_settle() - call it whenever libraft returns; cons_react() does. */
 void cons_apply_settle(struct consensus *c);
+/** cons_apply_replay() - after the start: apply again what was applied before it, leader or not. */
+void cons_apply_replay(struct consensus *c);
 /** cons_apply_resume() - if there is a backlog, apply its next part in a later turn. */
 void cons_apply_resume(struct consensus *c);
 

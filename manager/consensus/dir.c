@@ -23,9 +23,12 @@
 #include "manager/consensus/entry.h"
 
 #define MARK_MAGIC 0x3130304b52414d53ull /* "SMARK001" */
-#define MARK_SIZE  32
+#define MARK_SIZE  32 /* of a record: the magic number, two words, and a hash of them */
+
+#define APPLIED_MAGIC 0x3130304c50504153ull /* "SAPPL001" */
 
 #define SEGMENTS_BYTES (3u * 8u << 20) /* libraft writes one and prepares two, 8 MB each */
+#define FULL_BYTES     (1u << 20) /* a file system that refuses writes may still report a few blocks */
 
 /* statfs(2); the names are in linux/magic.h, not all of them in Debian 12's. */
 #define FS_NFS   0x6969
@@ -148,9 +151,14 @@ static int check_member(struct cons_dir *d, uint64_t member, struct sw_err *err)
     return 0;
 }
 
+static bool is_record(const uint8_t b[MARK_SIZE], uint64_t magic)
+{
+    return cons_get_u64(b) == magic && cons_get_u64(b + 24) == cons_chain_next(magic, 0, b, 24);
+}
+
 static int load_mark(struct cons_dir *d, struct sw_err *err)
 {
-    uint8_t b[MARK_SIZE];
+    uint8_t b[2 * MARK_SIZE] = { 0 };
     ssize_t n;
 
     d->mark_fd = open_in(d, "mark", err);
@@ -159,8 +167,9 @@ static int load_mark(struct cons_dir *d, struct sw_err *err)
     n = pread(d->mark_fd, b, sizeof(b), 0);
     if (n < 0)
         return sw_err_errno(err, errno, "read %s/mark", d->path);
-    if (n == sizeof(b) && cons_get_u64(b) == MARK_MAGIC &&
-        cons_get_u64(b + 24) == cons_chain_next(MARK_MAGIC, 0, b, 24)) {
+    if (is_record(b + MARK_SIZE, APPLIED_MAGIC))
+        d->applied_index = cons_get_u64(b + MARK_SIZE + 8);
+    if (is_record(b, MARK_MAGIC)) {
         d->mark_index = cons_get_u64(b + 8);
         d->mark_term = cons_get_u64(b + 16);
     } else if (n > 0) {
@@ -264,26 +273,47 @@ void cons_dir_release_reserve(struct cons_dir *d)
         log_warn("cannot release reserved disk space file=%s error=%s", path, strerror(errno));
 }
 
-bool cons_dir_is_low(const struct cons_dir *d)
+struct cons_dir_space cons_dir_space(const struct cons_dir *d)
 {
     struct statvfs v;
+    uint64_t free_bytes;
 
     if (d->reserve_bytes == 0 || statvfs(d->path, &v) < 0)
-        return false;
-    return (uint64_t)v.f_bavail * v.f_frsize < d->reserve_bytes;
+        return (struct cons_dir_space){ 0 };
+    free_bytes = (uint64_t)v.f_bavail * v.f_frsize;
+    return (struct cons_dir_space){
+        .low = free_bytes < d->reserve_bytes,
+        .full = free_bytes < FULL_BYTES || (v.f_files != 0 && v.f_favail == 0),
+        .read_only = (v.f_flag & ST_RDONLY) != 0,
+    };
+}
+
+static int write_record(const struct cons_dir *d, off_t at, uint64_t magic, uint64_t index,
+                        uint64_t term)
+{
+    uint8_t b[MARK_SIZE];
+
+    cons_put_u64(b, magic);
+    cons_put_u64(b + 8, index);
+    cons_put_u64(b + 16, term);
+    cons_put_u64(b + 24, cons_chain_next(magic, 0, b, 24));
+    return pwrite(d->mark_fd, b, sizeof(b), at) == sizeof(b) ? 0 : -errno;
 }
 
 static int write_mark(struct cons_dir *d, uint64_t index, uint64_t term)
 {
-    uint8_t b[MARK_SIZE];
-
-    cons_put_u64(b, MARK_MAGIC);
-    cons_put_u64(b + 8, index);
-    cons_put_u64(b + 16, term);
-    cons_put_u64(b + 24, cons_chain_next(MARK_MAGIC, 0, b, 24));
     d->mark_index = index;
     d->mark_term = term;
-    return pwrite(d->mark_fd, b, sizeof(b), 0) == sizeof(b) ? 0 : -errno;
+    return write_record(d, 0, MARK_MAGIC, index, term);
+}
+
+/* Without the first record, the file would begin with zeros, which are reported as damage. */
+void cons_dir_mark_applied(struct cons_dir *d, uint64_t index)
+{
+    if (index <= d->applied_index || d->mark_index == 0)
+        return;
+    d->applied_index = index;
+    (void)write_record(d, MARK_SIZE, APPLIED_MAGIC, index, 0);
 }
 
 void cons_dir_mark(struct cons_dir *d, uint64_t index, uint64_t term)

@@ -3,7 +3,8 @@
  *
  *   lock     flock()ed while open: libraft itself takes none, and two processes destroy the log
  *   member   "<member id>\n", so that a directory is not opened as somebody else
- *   mark     the last entry known to be stored; compared at start with what was loaded
+ *   mark     the last entry known to be stored; compared at start with what was loaded. A second
+ *            record has the last entry that was applied; earlier builds neither read nor change it
  *   reserve  disk space given back when the disk is full
  *   log/     libraft's segments, snapshots, term and vote
  *
@@ -26,6 +27,7 @@ struct cons_dir {
     int mark_fd;
     uint64_t mark_index;
     uint64_t mark_term;
+    uint64_t applied_index; /* in this run or an earlier one; 0: unknown */
     size_t reserve_bytes;
 };
 
@@ -47,12 +49,20 @@ bool cons_dir_is_used(const char *path);
 int cons_dir_reserve(struct cons_dir *d, size_t bytes, struct sw_err *err);
 /** cons_dir_release_reserve() - the disk is full: give it back. */
 void cons_dir_release_reserve(struct cons_dir *d);
-/** cons_dir_is_low() - is less space left than would be set aside? */
-bool cons_dir_is_low(const struct cons_dir *d);
+
+struct cons_dir_space { /* all false if the file system cannot be examined */
+    bool low;           /* less space is left than would be set aside */
+    bool full;          /* no space or no inode is left for a new file */
+    bool read_only;
+};
+struct cons_dir_space cons_dir_space(const struct cons_dir *d);
 
 /** cons_dir_mark() - entries up to @index are stored. Survives the process, not the machine:
  * a mark lost with the power only weakens the check. */
 void cons_dir_mark(struct cons_dir *d, uint64_t index, uint64_t term);
+/** cons_dir_mark_applied() - entries up to @index were committed, stored and applied. Not durable
+ * either: a lost record only makes the next start apply less. */
+void cons_dir_mark_applied(struct cons_dir *d, uint64_t index);
 /** cons_dir_mark_lower() - the log is about to be cut to @index; durable before it returns.
  * Return: 0, negative errno. */
 int cons_dir_mark_lower(struct cons_dir *d, uint64_t index, struct sw_err *err);

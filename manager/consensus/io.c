@@ -245,6 +245,7 @@ static void on_written(struct raft_io_append *req, int status)
     struct consensus *c = w->c;
 
     cons_failure_on_write(c, w->started_ms);
+    c->progress.written_ms = cons_now(c);
     c->guard.writes--;
     c->guard.cut = c->guard.cut && w->cuts != c->log.cuts;
     if (c->closing)
@@ -293,7 +294,8 @@ static int io_append(struct raft_io *io, struct raft_io_append *req,
     w->cuts = c->log.cuts;
     w->started_ms = cons_now(c);
     w->req.data = w;
-    c->guard.writes++;
+    if (c->guard.writes++ == 0)
+        c->progress.written_ms = w->started_ms;
     r = c->disk->append(c->disk, &w->req, entries, n, on_written);
     if (r != 0) {
         c->guard.writes--;

@@ -116,6 +116,8 @@ void cons_react(struct consensus *c)
     cons_apply_settle(c);
     if (!cons_is_usable(c))
         return;
+    if (c->has_dir)
+        cons_dir_mark_applied(&c->dir, SW_MIN(cons_apply_index(c), (uint64_t)c->raft.last_stored));
     if (c->reacting) {
         cons_kick(c);
         return;

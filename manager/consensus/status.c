@@ -71,7 +71,14 @@ void consensus_status(const struct consensus *c, struct consensus_status *out)
     out->commit_index = cons_apply_committed(c);
     out->election_ms = c->raft.election_timeout;
     out->applied_index = c->raft.last_applied;
+    out->replay_index = c->backlog.replay_index;
     out->snapshot_index = c->snap.last_index;
+    if (c->guard.writes > 0)
+        out->write_wait_ms = c->disk->time(c->disk) - c->progress.written_ms;
+    out->commit_wait_ms = c->progress.commit_wait_ms;
+    out->disk_low = c->disk_low;
+    out->disk_full = c->progress.disk_full;
+    out->read_only = c->progress.read_only;
     out->n_members = conf->n;
     out->n_voters = cons_conf_voters(conf);
     memcpy(out->guard_hits, c->guard.hits, sizeof(out->guard_hits));

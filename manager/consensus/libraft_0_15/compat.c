@@ -134,12 +134,12 @@ static void continue_as_leader(struct consensus *c)
         r->leader_state.progress[i] = saved;
 }
 
-static void continue_as_follower(struct consensus *c)
+static void continue_as_follower(struct consensus *c, raft_id leader, const char *address)
 {
     struct raft *r = &c->raft;
     struct raft_message m = { .type = RAFT_IO_APPEND_ENTRIES,
-                              .server_id = r->follower_state.current_leader.id,
-                              .server_address = r->follower_state.current_leader.address };
+                              .server_id = leader,
+                              .server_address = address };
     raft_time timer = r->election_timer_start;
 
     m.append_entries.term = r->current_term;
@@ -150,7 +150,22 @@ static void continue_as_follower(struct consensus *c)
     r->election_timer_start = timer;
 }
 
-/* Without a leader nothing happens, and the next one's first message continues. */
+/* The heartbeat names this member as its sender, and libraft is then made to forget that. A candidate
+ * becomes a follower, which is always safe, and campaigns again at its next timeout. */
+static void continue_without_leader(struct consensus *c)
+{
+    struct raft *r = &c->raft;
+
+    continue_as_follower(c, r->id, r->address);
+    if (r->state != RAFT_FOLLOWER)
+        return;
+    raft_free(r->follower_state.current_leader.address);
+    r->follower_state.current_leader.address = NULL;
+    r->follower_state.current_leader.id = 0;
+}
+
+/* Only the replay after a start goes on without a leader, because it interrupts a campaign. Any other
+ * backlog continues with the next leader's first message. */
 void cons_compat_continue_apply(struct consensus *c)
 {
     const struct raft *r = &c->raft;
@@ -158,7 +173,10 @@ void cons_compat_continue_apply(struct consensus *c)
     if (r->state == RAFT_LEADER)
         continue_as_leader(c);
     else if (r->state == RAFT_FOLLOWER && r->follower_state.current_leader.id != 0)
-        continue_as_follower(c);
+        continue_as_follower(c, r->follower_state.current_leader.id,
+                             r->follower_state.current_leader.address);
+    else if (r->last_applied < c->backlog.replay_index)
+        continue_without_leader(c);
 }
 
 /* ---- followers ------------------------------------------------------------------------------- */

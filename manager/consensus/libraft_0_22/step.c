@@ -250,6 +250,7 @@ void cons_compat_limit_apply(struct consensus *c, uint64_t index)
 
 void cons_compat_continue_apply(struct consensus *c)
 {
+    c->raft.commit_index = SW_MAX(c->raft.commit_index, (raft_index)c->backlog.replay_index);
     cons_driver_apply(c);
 }
 

@@ -399,6 +399,67 @@ static void a_received_snapshot_does_not_complete_a_request(void **state)
     assert_true(f->cl.n[2].m.snapshots > 0);
 }
 
+static bool has_applied_count(struct cluster *cl, void *arg)
+{
+    return cl->n[0].m.count >= *(uint64_t *)arg;
+}
+
+static bool is_candidate(struct cluster *cl, void *arg)
+{
+    struct consensus_status st;
+
+    (void)arg;
+    consensus_status(cl->n[0].c, &st);
+    return st.role == CONSENSUS_CANDIDATE;
+}
+
+/* With @slow, its election timeout passes before the member has applied anything. */
+static void restart_without_quorum(struct fixture *f, bool slow)
+{
+    static uint8_t data[8192];
+    struct consensus_status st;
+    struct tally t = { 0 };
+    uint64_t count = 20;
+    uint64_t hash;
+
+    cluster_grow(&f->cl, 3);
+    for (uint64_t i = 0; i < count; i++)
+        assert_int_equal(cluster_propose(&f->cl, 0, data, sizeof(data), NULL), 0);
+    hash = f->cl.n[0].m.hash;
+    cluster_isolate(&f->cl, 0, true);
+    assert_int_equal(consensus_propose(f->cl.n[0].c, "lost", 4, on_tally, &t, &f->err), 0);
+    assert_true(cluster_until(&f->cl, tally_one, &t, 10000));
+    cluster_close(&f->cl, 0);
+    assert_int_equal(cluster_open(&f->cl, 0, false, &f->err), 0);
+    if (slow) {
+        f->cl.n[0].m.slices = UINT_MAX;
+        assert_false(
+            cluster_until(&f->cl, has_applied_count, &count, 3 * f->cl.n[0].o.election_ms));
+        f->cl.n[0].m.slices = f->cl.n[0].m.slices_done = 0;
+    }
+    assert_true(cluster_until(&f->cl, has_applied_count, &count, 10000));
+    assert_true(cluster_until(&f->cl, is_candidate, NULL, 10000));
+    consensus_status(f->cl.n[0].c, &st);
+    assert_int_equal(st.leader, 0);
+    assert_int_equal(st.applied_index, st.replay_index);
+    assert_int_equal(st.last_index, st.replay_index + 1);
+    assert_int_equal(f->cl.n[0].m.hash, hash);
+
+    cluster_isolate(&f->cl, 0, false);
+    assert_true(cluster_leader(&f->cl, 10000) >= 0);
+    assert_true(cluster_caught_up(&f->cl, 10000));
+}
+
+static void restart_without_quorum_applies_only_what_was_committed(void **state)
+{
+    restart_without_quorum(*state, false);
+}
+
+static void replay_continues_after_the_election_timeout(void **state)
+{
+    restart_without_quorum(*state, true);
+}
+
 static void a_failed_snapshot_is_tried_again(void **state)
 {
     struct fixture *f = *state;
@@ -617,6 +678,8 @@ int main(void)
         T(entries_are_committed_while_a_snapshot_is_built),
         T(a_second_request_gets_a_snapshot_that_begins_after_it),
         T(a_received_snapshot_does_not_complete_a_request),
+        T(restart_without_quorum_applies_only_what_was_committed),
+        T(replay_continues_after_the_election_timeout),
         T(a_failed_snapshot_is_tried_again),
         T(closing_abandons_a_snapshot_that_is_being_built),
         T(the_log_before_a_snapshot_is_limited_in_bytes),
