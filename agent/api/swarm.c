@@ -156,6 +156,7 @@ static const struct http_route routes[] = {
     { "*", "/nodes/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/services", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/services/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "GET", "/stacks/{name}/logs", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/tasks", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/tasks/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/https", api_proxy, HTTP_BODY_STREAM, 0 },

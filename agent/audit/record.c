@@ -28,7 +28,7 @@ static const char *const logged_gets[] = {
     "/containers/*/logs",    "/services/*/logs",     "/tasks/*/logs",
     "/images/get",           "/images/*/get",        "/swarm", /* the join tokens */
     "/swarm/unlockkey",      "/swarm/backup",        "/plugins/*/logs",
-    "/snapshots/key",
+    "/snapshots/key",        "/stacks/*/logs",
 };
 
 /* Query parameters that name an object or choose an action. All others may hold secrets: buildargs,

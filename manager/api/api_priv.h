@@ -18,6 +18,7 @@
 #define API_NO_LEADER_TEXT                                                                         \
     "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too "   \
     "few managers are online. Make sure more than half of the managers are online."
+#define API_NOT_LOADED_TEXT "this manager has not loaded the cluster's state yet"
 
 struct api {
     struct api_options o;
@@ -73,12 +74,14 @@ void api_ok_network(struct http_request *req, const char *id); /* 201 {"Id", "Wa
 void api_ok_warnings(struct http_request *req, const char *id);
 
 enum api_lock api_lock_state(const struct api *a);
+bool api_is_loaded(const struct api *a);
 /** api_enter() - first line of every handler. Return: true if this manager leads and its view is
  * confirmed to be current. Otherwise the request has been taken over, and the handler may be run
  * again later. */
 bool api_enter(struct api *a, struct http_request *req);
 /** api_enter_reading() - like api_enter(), for reads that must work without a leader. This manager
- * then answers at once from its own state, with a Warning header that it may be stale. */
+ * then answers from its own state as soon as that is loaded, with a Warning header that it may be
+ * stale. */
 bool api_enter_reading(struct api *a, struct http_request *req);
 /** api_find() - view_find() of the request's {id}; answers 404 itself. NULL: answered. */
 struct view_object *api_find(struct api *a, struct http_request *req, enum view_kind kind);
@@ -127,6 +130,7 @@ const char *api_task_state(int state);
  * follows a service gets the logs of later tasks, too. */
 void api_logs(struct api *a, struct http_request *req, const struct view_object *of,
               const struct docker_log_query *r);
+http_handler api_on_stack_logs; /* GET /stacks/{name}/logs; its arg is the struct api */
 /** api_logs_init() - before the first api_logs(): observes the view until api_logs_fini(). */
 void api_logs_init(struct api *a);
 void api_logs_fini(struct api *a);

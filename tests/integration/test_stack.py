@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""depends_on, "stack diff", "stack deploy --build", and changes of networks and volumes that a deploy cannot apply."""
+"""depends_on, "stack diff", "stack logs", "stack deploy --build", and changes of networks and volumes that a deploy
+cannot apply."""
+import subprocess
+
 import pytest
 
 from conftest import make_lab, wait_for
+from earlier import TODAYS
 from task_files import swarm, wait_content
 
 ORDERED = """x-task: &task {image: "busybox:1", stop_grace_period: 0s, volumes: ["%s:/shared"]}
@@ -37,6 +41,18 @@ services:
     deploy:
       update_config: {monitor: 1ms}
       restart_policy: {condition: none}
+"""
+
+TALK = """x-task: &task {image: "busybox:1", stop_grace_period: 0s}
+services:
+  db: {<<: *task, command: sh -c 'echo first; touch /shared/db; sleep 100000', volumes: ["%s:/shared"]}
+  front:
+    <<: *task
+    command: sh -c 'until test -e /shared/db; do sleep 0.1; done; echo second; sleep 100000'
+    volumes: ["%s:/shared"]
+    tty: true
+  missing: {<<: *task, command: /missing, deploy: {restart_policy: {delay: 1h}}}
+  unbound: {<<: *task, volumes: ["%s/missing:/shared"], deploy: {restart_policy: {condition: none}}}
 """
 
 SHOP = """x-task: &task {image: "busybox:1", command: sleep 100000, stop_grace_period: 0s}
@@ -96,7 +112,8 @@ def test_tasks_start_in_the_order_of_depends_on_after_the_client_has_exited(lab,
     lab.wait_running("order_sidecar", 1)
     wait_reason(lab, "order_migrate", "waiting for service order_db to become healthy")
     wait_reason(lab, "order_app", "waiting for service order_db to become healthy")
-    assert "waiting for service order_db" in swarm(lab, "service", "why", "order_app").stdout
+    why = swarm(lab, "service", "why", "order_app").stdout
+    assert "waiting for service order_db" in why and "--label-rm swarm.depends-on order_app" in why
     (tmp_path / "healthy").touch()
     lab.wait_running("order_migrate", 1)
     wait_reason(lab, "order_app", "waiting for service order_migrate to complete")
@@ -251,3 +268,38 @@ def test_tables_escape_control_characters(lab):
     assert "a\\xc2\\x9bb" in swarm(lab, "service", "history", "escapes").stdout
     assert "a\\xc2\\x9bb\\x0a\\x1b" in swarm(lab, "stack", "ls").stdout
     swarm(lab, "service", "rm", "escapes")
+
+
+def test_logs_of_a_stack_are_merged_without_warnings_for_tasks_that_never_ran(lab, tmp_path):
+    def failures(service):
+        return [t for t in lab.tasks(service) if t["Status"]["State"] in ("failed", "rejected")]
+
+    def lines(text):
+        return [(line.split(".")[0], line.split("| ")[1]) for line in text.splitlines()]
+
+    text = TALK % ((tmp_path,) * 3)
+    stack(lab, "deploy", "talk", text)
+    wait_for("the failures", lambda: failures("talk_missing") and failures("talk_unbound"))
+    wait_for("both lines", lambda: "second" in swarm(lab, "stack", "logs", "talk").stdout)
+    r = swarm(lab, "stack", "logs", "talk")
+    assert (lines(r.stdout), r.stderr) == ([("talk_db", "first"), ("talk_front", "second")], "")
+    assert len({line.index("|") for line in r.stdout.splitlines()}) == 1
+    for service in ("talk_missing", "talk_unbound"):
+        assert swarm(lab, "service", "logs", service).stderr == ""
+    assert "nothing found in stack: other" in swarm(lab, "stack", "logs", "other", check=False).stderr
+
+    wait_for("the advice", lambda: "swarm service restart" in swarm(lab, "service", "why", "talk_missing").stdout)
+    swarm(lab, "service", "restart", "--detach", "talk_missing")
+    wait_for("another attempt", lambda: len(failures("talk_missing")) > 1)
+
+    out = tmp_path / "out"
+    command = [f"{TODAYS}/swarm", "-H", f"unix://{lab.sock(1)}", "stack", "logs", "--follow", "talk"]
+    with out.open("w") as f, subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=f) as follower:
+        try:
+            wait_for("the earlier lines", lambda: "second" in out.read_text())
+            stack(lab, "deploy", "talk", text + "  late: {<<: *task, command: sh -c 'echo third; sleep 100000'}\n")
+            wait_for("the new service", lambda: ("talk_late", "third") in lines(out.read_text()))
+            swarm(lab, "stack", "rm", "talk")
+            assert follower.wait(30) == 0
+        finally:
+            follower.kill()

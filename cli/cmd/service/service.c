@@ -88,7 +88,7 @@ static const struct option rollback_options[] = {
     { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
     OPTION_END,
 };
-static const struct option logs_options[] = {
+const struct option service_logs_options[] = {
     { "details", 0, OPT_BOOL, NULL, "Show extra details provided to logs", NULL, NULL, false },
     { "follow", 'f', OPT_BOOL, NULL, "Follow log output", NULL, NULL, false },
     { "no-resolve", 0, OPT_BOOL, NULL, "Do not map IDs to Names in output", NULL, NULL, false },
@@ -149,7 +149,7 @@ const struct command cmd_service[] = {
     { .name = "logs",
       .usage = "[OPTIONS] SERVICE|TASK",
       .summary = "Fetch the logs of a service or task",
-      .options = logs_options,
+      .options = service_logs_options,
       .min = 1,
       .max = 1,
       .run = service_run_logs },

@@ -121,6 +121,11 @@ int service_run_job(struct cli *cli, const struct args *args, struct sw_err *err
 int service_run_runs(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_ps(struct cli *cli, const struct args *args, struct sw_err *err);
 int service_run_logs(struct cli *cli, const struct args *args, struct sw_err *err);
+extern const struct option service_logs_options[];
+/** service_print_stack_logs() - the logs of the stack that @args names, with service_logs_options.
+ * @services: those that it has now, which decide the width of the prefixes. */
+int service_print_stack_logs(struct cli *cli, const struct args *args, const json_t *services,
+                             struct sw_err *err);
 void service_pretty(struct cli *cli, struct sw_buf *out, const json_t *service);
 
 extern const struct option service_create_options[];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * service logs. Each line begins with who said it, as attributes; they become
+ * service logs and stack logs. Each line begins with who said it, as attributes; they become
  * "web.1.sfnhq1d4v0a7@node1    | " in front of the text. */
 #include <string.h>
 
@@ -9,6 +9,7 @@
 #include "cli/cmd/names.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/since.h"
+#include "common/base/macro.h"
 #include "common/base/time.h"
 
 struct logs {
@@ -18,6 +19,7 @@ struct logs {
     struct frames frames;
     json_t *speakers; /* attributes -> formatted name */
     size_t pad;       /* digits of the largest slot */
+    size_t name_pad;  /* length of the longest service name of a stack */
     bool tty;
 };
 
@@ -28,6 +30,11 @@ static size_t digits(int64_t n)
     for (; n >= 10; n /= 10)
         d++;
     return d;
+}
+
+static size_t shortfall(size_t len, size_t width)
+{
+    return width > len ? width - len : 0;
 }
 
 /* "a=b,c=d" split into the three ids and the rest. */
@@ -75,18 +82,19 @@ static char *speaker(struct logs *l, const struct origin *o)
     bool ids = !args_bool(l->args, "no-task-ids");
     json_auto_t *task = NULL;
     struct sw_err err;
-    size_t slot_digits;
+    const char *service;
+    size_t spaces;
     char *text;
 
     if (json_object_get(l->speakers, key) != NULL)
         return cli_strdup(json_string_value(json_object_get(l->speakers, key)));
     if (cmd_get(l->cli, "/tasks/", o->task, &task, &err) < 0)
         task = NULL; /* gone meanwhile: slot 0 */
-    slot_digits = digits(js_int(task, "Slot"));
-    text = cli_printf("%s.%lld%s%s@%s%*s", names_service(&l->names, o->service),
-                      (long long)js_int(task, "Slot"), ids ? "." : "", ids ? short_id : "",
-                      names_node(&l->names, o->node),
-                      (int)(l->pad > slot_digits ? l->pad - slot_digits : 0), "");
+    service = names_service(&l->names, o->service);
+    spaces =
+        shortfall(digits(js_int(task, "Slot")), l->pad) + shortfall(strlen(service), l->name_pad);
+    text = cli_printf("%s.%lld%s%s@%s%*s", service, (long long)js_int(task, "Slot"), ids ? "." : "",
+                      ids ? short_id : "", names_node(&l->names, o->node), (int)spaces, "");
     json_object_set_new(l->speakers, key, js_string(text));
     return text;
 }
@@ -192,30 +200,59 @@ static int build_query(struct sw_buf *url, const struct args *args, struct sw_er
     return 0;
 }
 
-int service_run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
+/* @url has the path, and gets the query. */
+static int print_logs(struct logs *l, struct sw_buf *url, struct sw_err *err)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    struct client_stream s = { .method = "GET", .upload_fd = -1, .on_data = on_data };
-    struct logs l = { .cli = cli, .args = args };
+    struct client_stream s = { .method = "GET", .upload_fd = -1, .on_data = on_data, .arg = l };
     struct client *side = NULL; /* names are asked for while the stream is open */
     struct client *c = NULL;
     int r;
 
-    if (find(&l, args->pos.v[0], &url, err) < 0 || build_query(&url, args, err) < 0)
+    if (build_query(url, l->args, err) < 0)
         return err->code;
-    if (l.tty && !args_bool(args, "raw"))
+    if (l->tty && !args_bool(l->args, "raw"))
         return sw_err_set(err, SW_E_INVALID, "tty service logs only supported with --raw");
-    if (cli_client(cli, &c, err) < 0 || client_clone(&side, c, err) < 0)
+    if (cli_client(l->cli, &c, err) < 0 || client_clone(&side, c, err) < 0)
         return err->code;
-    l.speakers = json_object();
-    l.frames = (struct frames){ .on_frame = on_frame, .arg = &l };
-    names_init(&l.names, cli, args_bool(args, "no-resolve"));
-    s.path = sw_buf_str(&url);
-    s.arg = &l;
+    l->speakers = json_object();
+    l->frames = (struct frames){ .on_frame = on_frame, .arg = l };
+    names_init(&l->names, l->cli, args_bool(l->args, "no-resolve"));
+    s.path = sw_buf_str(url);
     r = client_stream(side, &s, err);
-    names_fini(&l.names);
-    frames_fini(&l.frames);
-    json_decref(l.speakers);
+    names_fini(&l->names);
+    frames_fini(&l->frames);
+    json_decref(l->speakers);
     client_free(side);
+    return r;
+}
+
+int service_run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    struct logs l = { .cli = cli, .args = args };
+
+    return find(&l, args->pos.v[0], &url, err) < 0 ? err->code : print_logs(&l, &url, err);
+}
+
+int service_print_stack_logs(struct cli *cli, const struct args *args, const json_t *services,
+                             struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    struct logs l = { .cli = cli, .args = args };
+    int r;
+
+    for (size_t i = 0; i < json_array_size(services); i++) {
+        const json_t *s = json_array_get(services, i);
+
+        l.pad = SW_MAX(l.pad, digits(js_int(s, "Spec.Mode.Replicated.Replicas")));
+        l.name_pad = SW_MAX(l.name_pad,
+                            strlen(js_str(s, args_bool(args, "no-resolve") ? "ID" : "Spec.Name")));
+    }
+    url_path(&url, "/stacks/", args->pos.v[0], "/logs");
+    r = print_logs(&l, &url, err);
+    if (r == SW_E_NOT_FOUND && strstr(err->msg, ": page not found") != NULL)
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "this manager or the leader must be upgraded to merge the logs of a "
+                          "stack; use \"swarm service logs\" until then");
     return r;
 }

@@ -91,6 +91,20 @@ static int run_services(struct cli *cli, const struct args *args, struct sw_err 
     return services_print(services, args, err);
 }
 
+static int run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    const char *stack = args->pos.v[0];
+    json_auto_t *filters = NULL;
+    json_auto_t *services = NULL;
+
+    if (stack_filter(NULL, stack, &filters, err) < 0 ||
+        cmd_list(cli, "/services", filters, &services, err) < 0)
+        return err->code;
+    if (json_array_size(services) == 0)
+        return sw_err_set(err, SW_E_NOT_FOUND, "nothing found in stack: %s", stack);
+    return service_print_stack_logs(cli, args, services, err);
+}
+
 static int run_config(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
@@ -182,6 +196,13 @@ const struct command cmd_stack[] = {
       .min = 1,
       .max = 1,
       .run = stack_run_diff },
+    { .name = "logs",
+      .usage = "[OPTIONS] STACK",
+      .summary = "Fetch the logs of all services in the stack",
+      .options = service_logs_options,
+      .min = 1,
+      .max = 1,
+      .run = run_logs },
     { .name = "ls",
       .aliases = "list",
       .usage = "[OPTIONS]",

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * logs.c - logs of services and tasks: one stream to the node of each task, merged by timestamp.
+ * logs.c - logs of stacks, services and tasks: one stream to the node of each task, merged by
+ * timestamp.
  *
  * Each line becomes one frame of Docker's multiplexed stream: {stream,0,0,0,length}, then the
- * timestamp and the details that were asked for, then the text. A task with a terminal is sent raw.
+ * timestamp and the details that were asked for, then the text. A task with a terminal is sent raw,
+ * except in the logs of a stack.
  * A node that is not connected, or fails, costs its part of the logs and one line on stderr.
  *
  * How it works. Each task is a source, which first reads the lines that exist already (its backlog)
@@ -20,7 +22,8 @@
  * bytes, lines are sent before further tasks are visited, which happens in the order of creation.
  *
  * A client that follows a service also gets the logs of later tasks. That ends with the service,
- * with the client, or when this manager is no longer the leader. */
+ * with the client, or when this manager is no longer the leader. One that follows a stack also gets
+ * those of later services, until the stack has none left. */
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -31,6 +34,7 @@
 #include "common/base/time.h"
 #include "common/io/timer.h"
 #include "common/io/turn.h"
+#include "common/rules/label.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/service/log_order.h"
 #include "manager/view/status.h"
@@ -73,19 +77,24 @@ struct source {
     bool late;     /* its node has not answered within PATIENCE_MS */
     bool awaited;  /* counted in merge.n_awaited */
     bool warned;
+    bool never_ran;   /* as far as is known, so a missing log is no loss */
     char *attributes; /* from the node, followed by @details; NULL if none have come */
     char details[192];
 };
 
 struct merge {
-    struct sw_list link; /* api.follows; of itself alone when @service is 0 */
+    struct sw_list link; /* in api.follows if the client follows a service or a stack */
     struct api *a;
-    uint64_t service; /* whose next tasks are waited for; 0: none */
+    uint64_t service;  /* 0 for a task or a stack */
+    char *stack;       /* NULL for a task or a service */
+    bool waits;        /* for later tasks */
+    bool lost_service; /* a service has been removed, which may have been the last one */
     struct http_request *req;
     struct sw_list sources;
     struct log_order order;
     struct docker_log_query r;
-    struct view_cursor tasks; /* open while there are tasks that have not been visited */
+    struct view_cursor services; /* of a stack: open while some have not been visited */
+    struct view_cursor tasks; /* open while the current service has tasks that were not visited */
     uint64_t end_key;         /* tasks from this key on are left to on_change() */
     struct sw_turn turn;
     struct sw_timer patience; /* runs while lines wait for an awaited source */
@@ -122,7 +131,7 @@ static void warn(struct source *s, const char *reason)
     const struct view_node *n = view_node(s->m->a->view, s->node);
     char text[SW_ERR_MSG_MAX + 256];
 
-    if (s->warned)
+    if (s->warned || s->never_ran)
         return;
     s->warned = true;
     (void)snprintf(text, sizeof(text),
@@ -372,6 +381,30 @@ static bool service_has_tty(const Swarm__V1__Service *s)
     return spec_has_tty(s->spec->task);
 }
 
+static bool is_in_stack(const struct view_object *service, const char *stack)
+{
+    const char *name = view_label(view_annotations(VIEW_SERVICE, service->msg), SW_LABEL_STACK);
+
+    return name != NULL && strcmp(name, stack) == 0;
+}
+
+static bool stack_exists(const struct view *v, const char *stack)
+{
+    sw_list_each(l, view_list(v, VIEW_SERVICE))
+    {
+        if (is_in_stack(sw_list_entry(l, struct view_object, link), stack))
+            return true;
+    }
+    return false;
+}
+
+/* Its node is asked nevertheless, because it may have started the task without being able to report
+ * that. */
+static bool never_ran(const Swarm__V1__Task *t)
+{
+    return status_ended(t) && t->status->container_id[0] == '\0';
+}
+
 /* @is_new: the task has started after the request, so all its lines are wanted. */
 static void add_source(struct merge *m, const struct view_task *t, bool is_new)
 {
@@ -387,7 +420,8 @@ static void add_source(struct merge *m, const struct view_task *t, bool is_new)
     s->node = t->node->o->key;
     s->since_ns = m->r.since_ns;
     s->tail = is_new ? -1 : m->r.tail;
-    s->tty = has_tty(t);
+    s->tty = m->stack == NULL && has_tty(t);
+    s->never_ran = never_ran(t->t);
     s->followed = followed;
     s->state = is_new || (followed && s->tail == 0) ? FOLLOWING : BACKLOG;
     (void)snprintf(s->details, sizeof(s->details),
@@ -421,29 +455,58 @@ static void visit(struct merge *m, const struct view_task *t)
         add_source(m, t, false);
 }
 
+static bool is_visiting(const struct merge *m)
+{
+    return m->tasks.view != NULL || m->services.view != NULL;
+}
+
 static bool can_visit(struct merge *m)
 {
     size_t bytes = m->order.bytes + m->order.n * sizeof(struct source);
 
     m->crowded = bytes >= (m->crowded ? QUEUED_MAX / 2 : QUEUED_MAX);
-    return m->tasks.view != NULL && m->n_backlogs < BACKLOGS_MAX && !m->crowded && !m->paused;
+    return is_visiting(m) && m->n_backlogs < BACKLOGS_MAX && !m->crowded && !m->paused;
+}
+
+static void visit_next_task(struct merge *m)
+{
+    const struct view_object *o = view_cursor_next(&m->tasks);
+
+    if (o != NULL && o->key < m->end_key)
+        visit(m, view_as_task(o));
+    else
+        view_cursor_close(&m->tasks);
+}
+
+static void visit_next_service(struct merge *m)
+{
+    const struct view_object *o = view_cursor_next(&m->services);
+
+    if (o == NULL)
+        view_cursor_close(&m->services);
+    else if (is_in_stack(o, m->stack))
+        view_cursor_open_tasks(&m->tasks, m->a->view, o->key);
 }
 
 static void visit_some(struct merge *m)
 {
     for (unsigned n = 0; n < TASKS_PER_TURN && can_visit(m); n++) {
-        const struct view_object *o = view_cursor_next(&m->tasks);
-
-        if (o != NULL && o->key < m->end_key)
-            visit(m, view_as_task(o));
+        if (m->tasks.view != NULL)
+            visit_next_task(m);
         else
-            view_cursor_close(&m->tasks);
+            visit_next_service(m);
     }
 }
 
-static bool will_visit(const struct merge *m, uint64_t task)
+static bool will_visit(const struct merge *m, const struct view_task *t)
 {
-    return m->tasks.view != NULL && task > m->tasks.key && task < m->end_key;
+    uint64_t service = t->service->o->key;
+
+    if (t->o->key >= m->end_key)
+        return false;
+    if (m->services.view != NULL && service > m->services.key)
+        return true;
+    return m->tasks.view != NULL && service == m->tasks.owner && t->o->key > m->tasks.key;
 }
 
 /* ---- merging --------------------------------------------------------------------------------- */
@@ -477,7 +540,9 @@ static void merge_free(struct merge *m)
     log_order_fini(&m->order);
     sw_list_each_safe(l, &m->sources) source_free(sw_list_entry(l, struct source, link));
     sw_list_del(&m->link);
+    view_cursor_close(&m->services);
     view_cursor_close(&m->tasks);
+    sw_free(m->stack);
     sw_turn_fini(&m->turn);
     sw_timer_fini(&m->patience);
     sw_timer_fini(&m->resume);
@@ -486,14 +551,17 @@ static void merge_free(struct merge *m)
 
 static bool is_finished(const struct merge *m)
 {
-    return m->tasks.view == NULL && sw_list_empty(&m->sources) &&
-           (m->service == 0 || !m->a->o.is_leader(m->a->o.arg));
+    return !is_visiting(m) && sw_list_empty(&m->sources) &&
+           (!m->waits || !m->a->o.is_leader(m->a->o.arg));
 }
 
 static void on_turn(void *arg)
 {
     struct merge *m = arg;
 
+    if (m->lost_service)
+        m->waits = m->stack != NULL && stack_exists(m->a->view, m->stack);
+    m->lost_service = false;
     visit_some(m);
     for (unsigned n = 0; n < LINES_PER_TURN && can_send(m); n++)
         send_line(m);
@@ -522,7 +590,12 @@ static void on_client_gone(struct http_request *req, void *arg)
     http_abort(req);
 }
 
-/* ---- following a service --------------------------------------------------------------------- */
+/* ---- following a service or a stack ---------------------------------------------------------- */
+
+static bool is_followed(const struct merge *m, const struct view_service *s)
+{
+    return m->stack != NULL ? is_in_stack(s->o, m->stack) : s->o->key == m->service;
+}
 
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
@@ -535,10 +608,11 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     {
         struct merge *m = sw_list_entry(l, struct merge, link);
 
-        if (c->kind == VIEW_SERVICE && c->after == NULL && c->key == m->service) {
-            m->service = 0;
+        if (c->kind == VIEW_SERVICE && c->after == NULL &&
+            (m->stack != NULL || c->key == m->service)) {
+            m->lost_service = true;
             sw_turn_ask(&m->turn);
-        } else if (starts && t->service->o->key == m->service && !will_visit(m, c->key)) {
+        } else if (starts && is_followed(m, t->service) && !will_visit(m, t)) {
             add_source(m, t, true);
         }
     }
@@ -567,43 +641,70 @@ void api_logs_fini(struct api *a)
     view_unobserve(&a->observer);
 }
 
-static struct merge *merge_new(struct api *a)
+/* Begins the response. The caller then says which tasks to visit. */
+static struct merge *merge_start(struct api *a, struct http_request *req,
+                                 const struct docker_log_query *r, bool tty)
 {
     struct merge *m = sw_calloc(1, sizeof(*m));
 
     m->a = a;
+    m->req = req;
+    m->r = *r;
+    m->end_key = view_next_key(a->view);
     sw_list_init(&m->link);
     sw_list_init(&m->sources);
     sw_turn_init(&m->turn, a->o.loop, on_turn, m);
     sw_timer_init(&m->patience, a->o.loop, on_patience, m);
     sw_timer_init(&m->resume, a->o.loop, on_resume, m);
+    docker_log_start(req, tty);
+    http_on_close(req, on_client_gone, m);
+    http_on_drain(req, on_drain, m);
+    sw_turn_ask(&m->turn);
     return m;
+}
+
+static void follow_if_asked(struct merge *m)
+{
+    m->waits = m->r.follow;
+    if (m->waits)
+        sw_list_push_back(&m->a->follows, &m->link);
 }
 
 void api_logs(struct api *a, struct http_request *req, const struct view_object *of,
               const struct docker_log_query *r)
 {
     const struct view_task *t = view_as_task(of);
-    struct merge *m = merge_new(a);
+    struct merge *m = merge_start(a, req, r, t != NULL ? has_tty(t) : service_has_tty(of->msg));
 
-    if (m == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
-    m->req = req;
-    m->r = *r;
-    docker_log_start(req, t != NULL ? has_tty(t) : service_has_tty(of->msg));
-    http_on_close(req, on_client_gone, m);
-    http_on_drain(req, on_drain, m);
-    sw_turn_ask(&m->turn);
     if (t != NULL) {
         visit(m, t);
         return;
     }
-    if (r->follow) {
-        m->service = of->key;
-        sw_list_push_back(&a->follows, &m->link);
-    }
-    m->end_key = view_next_key(a->view);
+    m->service = of->key;
+    follow_if_asked(m);
     view_cursor_open_tasks(&m->tasks, a->view, of->key);
+}
+
+void api_on_stack_logs(struct http_request *req, void *arg)
+{
+    const char *stack = http_arg(req, "name");
+    struct docker_log_query r;
+    struct api *a = arg;
+    struct sw_err err;
+    struct merge *m;
+
+    if (!api_enter(a, req))
+        return;
+    if (!stack_exists(a->view, stack)) {
+        http_reply_error(req, 404, "nothing found in stack: %s", stack);
+        return;
+    }
+    if (docker_log_query(req, &r, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    m = merge_start(a, req, &r, false);
+    m->stack = sw_strdup(stack);
+    follow_if_asked(m);
+    view_cursor_open(&m->services, a->view, VIEW_SERVICE);
 }

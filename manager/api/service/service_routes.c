@@ -513,6 +513,7 @@ const struct http_route api_service_routes[] = {
     { "DELETE", "/services/{id}", remove_service, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/why", why, HTTP_BODY_WHOLE, 0 },
     { "GET", "/services/{id}/logs", service_logs, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/stacks/{name}/logs", api_on_stack_logs, HTTP_BODY_WHOLE, 0 },
     { "GET", "/tasks/{id}/logs", task_logs, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_service_routes_n = SW_ARRAY_LEN(api_service_routes);

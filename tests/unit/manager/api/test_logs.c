@@ -9,6 +9,7 @@
 
 #include "common/base/macro.h"
 #include "common/http/exchange.h"
+#include "common/rules/label.h"
 #include "manager/api/api.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
@@ -355,6 +356,84 @@ static void followed_log_continues_after_a_clock_was_set_back(void **state)
     assert_null(t.req);
 }
 
+static uint64_t create_in_stack(const char *name, const char *stack, uint64_t replicas)
+{
+    Swarm__V1__Service *s = build_service(name, replicas);
+    uint64_t key;
+
+    build_label(s, SW_LABEL_STACK, stack);
+    key = model_create(&f.m, VIEW_SERVICE, s);
+    model_run(&f.m);
+    return key;
+}
+
+static void lines_of_a_stack_are_merged_by_time(void **state)
+{
+    (void)state;
+    (void)model_node(&f.m, "b", 4000000000, 1 << 30);
+    (void)create_in_stack("shop_web", "shop", 2);
+    (void)create_in_stack("blog_web", "blog", 1);
+    (void)create_in_stack("shop_db", "shop", 1);
+    ask_held("/stacks/shop/logs?stdout=1", 1);
+    assert_int_equal(t.n_held, 3);
+    for (uint64_t i = 0; i < 3; i++) {
+        send_line(t.held[i], 3 - i);
+        send_line(t.held[i], 6 - i);
+        sw_rpc_stream_end(t.held[i]);
+        turns();
+    }
+    assert_null(t.req);
+    expect_lines(6);
+}
+
+static void followed_stack_gains_services_and_ends_with_its_last_one(void **state)
+{
+    uint64_t web = create_in_stack("shop_web", "shop", 0);
+    uint64_t db;
+
+    (void)state;
+    ask_held("/stacks/shop/logs?stdout=1&follow=1", 1);
+    (void)create_in_stack("blog_web", "blog", 1);
+    db = create_in_stack("shop_db", "shop", 1);
+    turns();
+    assert_int_equal(t.n_held, 1);
+    send_line(t.held[0], 1);
+    sw_rpc_stream_end(t.held[0]);
+    model_delete(&f.m, db);
+    turns();
+    assert_non_null(t.req);
+    model_delete(&f.m, web);
+    turns();
+    assert_null(t.req);
+    expect_lines(1);
+}
+
+static void only_a_task_that_ran_causes_a_warning(void **state)
+{
+    static const struct http_exchange_ops ops = { on_start, on_write, on_read, on_end };
+    struct http_exchange_head head = { .method = "GET", .target = "/services/web/logs?stdout=1" };
+    Swarm__V1__TaskStatus *status;
+    struct sw_err err;
+
+    (void)state;
+    t.hold = true;
+    (void)model_node(&f.m, "a", 4000000000, 1 << 30);
+    (void)model_create(&f.m, VIEW_SERVICE, build_service("web", 1));
+    model_run(&f.m);
+    status = ((Swarm__V1__Task *)view_after(f.m.view, VIEW_TASK, 0)->msg)->status;
+    status->state = SWARM__V1__TASK_STATE__TASK_FAILED;
+    for (int ran = 0; ran <= 1; ran++) {
+        pb_set_string(&status->container_id, ran ? "0123" : "");
+        assert_int_equal(http_exchange_new(&t.req, t.router, &head, &ops, &t, &err), 0);
+        turns();
+        (void)sw_err_set(&err, SW_E_NOT_FOUND, "no log");
+        sw_rpc_stream_fail(t.held[ran], &err);
+        turns();
+        assert_null(t.req);
+        assert_int_equal(t.text.len > 0, ran);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -365,6 +444,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_slow_reader_gets_every_line, setup, teardown),
         cmocka_unit_test_setup_teardown(logs_of_many_tasks_are_read_a_few_at_a_time, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(lines_of_a_stack_are_merged_by_time, setup, teardown),
+        cmocka_unit_test_setup_teardown(followed_stack_gains_services_and_ends_with_its_last_one,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(only_a_task_that_ran_causes_a_warning, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
