@@ -186,11 +186,29 @@ bool api_enter(struct api *a, struct http_request *req)
     return false;
 }
 
+bool api_is_loaded(const struct api *a)
+{
+    return a->o.is_loaded == NULL || a->o.is_loaded(a->o.arg);
+}
+
+bool api_await_state(struct api *a, struct http_request *req)
+{
+    if (api_is_loaded(a))
+        return true;
+    if (api_lock_state(a) == API_LOCKED)
+        http_reply_error(req, 503, "%s", SW_LOCKED_TEXT);
+    else if (a->waiting == NULL)
+        http_reply_error(req, 503, "this manager is stopping");
+    else
+        api_wait_status(a->waiting, req, 503, API_NOT_LOADED_TEXT);
+    return false;
+}
+
 bool api_enter_reading(struct api *a, struct http_request *req)
 {
     if (a->o.is_leader(a->o.arg) || a->o.has_leader(a->o.arg))
         return api_enter(a, req);
-    if (http_refuse(req))
+    if (http_refuse(req) || !api_await_state(a, req))
         return false;
     http_set_header(req, "Warning", DOCKER_STALE_WARNING);
     return true;

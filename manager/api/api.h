@@ -16,6 +16,7 @@
 #include "manager/control/control.h"
 #include "manager/view/view.h"
 
+struct alerts;
 struct replicator;
 struct json_t;
 struct snapshots;
@@ -39,6 +40,9 @@ struct api_options {
     bool (*is_leader)(void *arg);
     /** has_leader() - does anybody lead, as far as is known here? */
     bool (*has_leader)(void *arg);
+    /** is_loaded() - false while the view is older than what this manager had applied before it was
+     * started, or has yet to catch up after a join. If the callback is NULL, it is always loaded. */
+    bool (*is_loaded)(void *arg);
     /** leader_conn() - the connection to the leader, borrowed. Return: NULL with @err if there is
      * none now. */
     struct sw_rpc_conn *(*leader_conn)(void *arg, struct sw_err *err);
@@ -63,6 +67,7 @@ struct api_options {
     /** unpublished_images() - image_copies_unpublished() of the dispatcher. */
     struct json_t *(*unpublished_images)(void *arg);
     struct snapshots *snapshots; /* borrowed */
+    const struct alerts *alerts; /* borrowed; may be NULL */
     /** webhook_conn() - a connection to a swarmd that can post an alert; NULL if there is none.
      * @attempts: how often the message has failed so far */
     struct sw_rpc_conn *(*webhook_conn)(void *arg, uint32_t attempts);
@@ -92,6 +97,10 @@ void api_free(struct api *a);
  * earlier leader has not answered yet are started again.
  */
 void api_leader_found(struct api *a);
+/** api_await_state() - call it before answering from this manager's own view.
+ * Return: true if the view is loaded. Otherwise @req has been taken over: its handler runs again when
+ * it is, or the request is answered with status 503. */
+bool api_await_state(struct api *a, struct http_request *req);
 /** api_put_off() - @req found no leader, and certainly nothing of it was done: it waits for one. */
 void api_put_off(struct api *a, struct http_request *req, const struct sw_err *err);
 /** api_stop() - no more waiting: answers those that wait, and fails lists in progress. */

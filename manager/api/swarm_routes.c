@@ -200,11 +200,21 @@ static json_t *info_json(const struct api *a)
     return o;
 }
 
+/* This must not wait, and a count from a view that is not loaded would be wrong. swarmd replaces 0
+ * managers with those that it knows. */
+static json_t *loading_info_json(const struct api *a)
+{
+    return json_pack("{s:s,s:b,s:i,s:s}", "LocalNodeState", "active", "ControlAvailable", 1,
+                     "Managers", 0, "Error",
+                     a->o.has_leader(a->o.arg) ? API_NOT_LOADED_TEXT : API_NO_LEADER_TEXT);
+}
+
 static void info(struct http_request *req, void *arg)
 {
     const struct api *a = arg;
     json_t *o = api_lock_state(a) == API_LOCKED ? json_pack("{s:s}", "LocalNodeState", "locked")
-                                                : info_json(a);
+                : api_is_loaded(a)              ? info_json(a)
+                                                : loading_info_json(a);
 
     http_reply_json(req, 200, json_pack("{s:o}", "Swarm", o));
 }

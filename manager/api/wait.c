@@ -20,6 +20,7 @@ struct waiter {
     struct api_waiting *w;
     struct http_request *req;
     int64_t deadline_ns;
+    int status; /* of the answer at the deadline */
     char reason[256];
 };
 
@@ -75,7 +76,7 @@ static void on_timer(void *arg)
 
         if (x->deadline_ns > sw_mono_ns())
             break;
-        refuse(x, 500);
+        refuse(x, x->status);
     }
     api_wait_over(w);
 }
@@ -124,17 +125,24 @@ static void insert(struct api_waiting *w, struct waiter *x)
 
 void api_wait(struct api_waiting *w, struct http_request *req, const char *reason)
 {
+    api_wait_status(w, req, 500, reason);
+}
+
+void api_wait_status(struct api_waiting *w, struct http_request *req, int status,
+                     const char *reason)
+{
     int64_t deadline_ns = http_begun_ns(req) + w->ms * INT64_C(1000000);
     struct waiter *x = NULL;
 
     if (w->n < API_WAIT_MAX && deadline_ns > sw_mono_ns())
         x = sw_calloc(1, sizeof(*x));
     if (x == NULL) {
-        http_reply_error(req, 500, "%s", reason);
+        http_reply_error(req, status, "%s", reason);
         return;
     }
     x->w = w;
     x->req = req;
+    x->status = status;
     x->deadline_ns = deadline_ns;
     (void)snprintf(x->reason, sizeof(x->reason), "%s", reason);
     insert(w, x);

@@ -28,6 +28,9 @@ void api_waiting_free(struct api_waiting *w);
  * For requests of which certainly nothing was done: they are started from the beginning.
  */
 void api_wait(struct api_waiting *w, struct http_request *req, const char *reason);
+/** api_wait_status() - the same, with another HTTP @status for that answer. */
+void api_wait_status(struct api_waiting *w, struct http_request *req, int status,
+                     const char *reason);
 /** api_wait_over() - start all of them again; those for which it is too early wait on, each with
  * the deadline it had. */
 void api_wait_over(struct api_waiting *w);

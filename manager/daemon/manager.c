@@ -284,6 +284,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .replicator = driver_replicator(m->driver),
                              .is_leader = is_leader,
                              .has_leader = has_leader,
+                             .is_loaded = manager_is_loaded,
                              .leader_conn = leader_conn,
                              .read_barrier = read_barrier,
                              .reachability = reachability,

@@ -237,6 +237,8 @@ void manager_keep_members(struct manager *m);
 void manager_tell_address(struct manager *m, const Swarm__V1__Node *n);
 /* manager_is_current() - is it? Notices when it has become so. */
 bool manager_is_current(struct manager *m);
+/* manager_is_loaded() - is_loaded() of struct api_options; @arg is the manager. */
+bool manager_is_loaded(void *arg);
 
 /* manager_session.c */
 void manager_on_session(struct sw_rpc_stream *stream, void *arg);

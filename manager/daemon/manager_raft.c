@@ -249,6 +249,22 @@ bool manager_is_current(struct manager *m)
     return true;
 }
 
+/* The end of the log may be uncommitted, so without a leader the store may never become current. */
+bool manager_is_loaded(void *arg)
+{
+    struct manager *m = arg;
+    struct consensus_status st;
+
+    if (m->leading || manager_is_current(m))
+        return true;
+    if (m->consensus == NULL || m->file == NULL)
+        return false;
+    consensus_status(m->consensus, &st);
+    return st.replay_index != 0 &&
+           manager_members_is_current(m->view, m->file, &m->identity->cert.node_id,
+                                      st.applied_index, st.replay_index);
+}
+
 size_t manager_raft_members(const struct manager *m, uint64_t ids[CONSENSUS_MEMBERS_MAX])
 {
     struct consensus_member members[CONSENSUS_MEMBERS_MAX];

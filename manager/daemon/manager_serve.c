@@ -430,6 +430,7 @@ static void on_visualizer(struct manager *m)
                                     .address = m->file->visualizer_addr,
                                     .setup = m->setup->visualizer,
                                     .poll = manager_poll_usage,
+                                    .is_loaded = manager_is_loaded,
                                     .arg = m };
     struct sw_err err;
 

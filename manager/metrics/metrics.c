@@ -145,7 +145,7 @@ static void on_targets(struct http_request *req, void *arg)
     struct targets *t;
     struct sw_id id;
 
-    if (refuse_while_starting(m, req))
+    if (refuse_while_starting(m, req) || !api_await_state(m->o.api, req))
         return;
     id = m->o.self(m->o.arg);
     self = view_node_by_id(m->o.view, id.b);

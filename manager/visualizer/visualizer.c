@@ -56,7 +56,8 @@ struct visualizer {
     struct why *why;
     struct sw_timer poll; /* runs while somebody watches */
     void (*on_poll)(void *arg);
-    void *poll_arg;
+    bool (*is_loaded)(void *arg);
+    void *poll_arg; /* of both callbacks */
     int64_t pushed_ms;
     bool unjudged; /* a change is waiting for the judge timer */
     uint16_t port;
@@ -116,11 +117,22 @@ static bool admit(const struct visualizer *v, struct http_request *req)
     return true;
 }
 
+/* Like admit(), for requests that read the view. */
+static bool admit_reading(const struct visualizer *v, struct http_request *req)
+{
+    if (!admit(v, req))
+        return false;
+    if (v->is_loaded == NULL || v->is_loaded(v->poll_arg))
+        return true;
+    refuse(req, 503, "this manager has not loaded the cluster's state yet\n");
+    return false;
+}
+
 static void state(struct http_request *req, void *arg)
 {
     struct visualizer *v = arg;
 
-    if (admit(v, req))
+    if (admit_reading(v, req))
         downloads_add(&v->downloads, req, FEED_PRESENT);
 }
 
@@ -130,7 +142,7 @@ static void past(struct http_request *req, void *arg)
     struct sw_err err;
     int64_t at_ms;
 
-    if (!admit(v, req))
+    if (!admit_reading(v, req))
         return;
     if (http_query_int(req, "at", -1, &at_ms, &err) < 0 || at_ms < 0)
         refuse(req, 400, "at: expected a time in milliseconds since 1970\n");
@@ -145,7 +157,7 @@ static void why(struct http_request *req, void *arg)
     struct sw_err err;
     int64_t key;
 
-    if (!admit(v, req))
+    if (!admit_reading(v, req))
         return;
     if (http_query_int(req, "service", 0, &key, &err) < 0 || key <= 0) {
         refuse(req, 400, "service: expected the key of a service in /state.json\n");
@@ -166,7 +178,7 @@ static void events(struct http_request *req, void *arg)
 {
     struct visualizer *v = arg;
 
-    if (!admit(v, req))
+    if (!admit_reading(v, req))
         return;
     if (http_is_head(req))
         http_reply(req, 200, "text/event-stream", NULL, 0);
@@ -303,6 +315,7 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
     if (v == NULL)
         return sw_err_set(err, -ENOMEM, "create the visualizer");
     v->on_poll = o->poll;
+    v->is_loaded = o->is_loaded;
     v->poll_arg = o->arg;
     v->loop = o->loop;
     v->view = o->view;

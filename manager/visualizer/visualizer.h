@@ -30,6 +30,8 @@ struct visualizer_options {
     /** poll() - every VISUALIZER_POLL_MS while somebody watches, and when one begins to: time for
      * visualizer_set_usage(). May be NULL. */
     void (*poll)(void *arg);
+    /** is_loaded() - while this is false, requests for the state get status 503. May be NULL. */
+    bool (*is_loaded)(void *arg);
     void *arg;
 };
 

@@ -68,7 +68,8 @@ static void on_lookup(struct http_request *req, void *arg)
     static const struct api_list_ops by_id = { sizeof(struct api_list), NULL, step_by_id, NULL };
     struct api *a = arg;
     const bool is_name = strchr(http_arg(req, "id"), '.') != NULL;
-    struct api_list *l = api_list_new(a, req, is_name ? &by_name : &by_id);
+    struct api_list *l =
+        api_await_state(a, req) ? api_list_new(a, req, is_name ? &by_name : &by_id) : NULL;
 
     if (l != NULL)
         api_list_start(l, is_name ? 1 : view_count(a->view, VIEW_TASK));
@@ -237,6 +238,8 @@ static void on_request(struct http_request *req, void *arg)
     struct api *a = arg;
     const struct view_task *t = task_of(a, req);
 
+    if (!api_await_state(a, req))
+        return;
     if (t == NULL)
         http_reply_error(req, 404, "No such %s: %s",
                          is_for_exec(req) ? "exec instance" : "container", http_arg(req, "id"));

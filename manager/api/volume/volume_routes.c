@@ -174,6 +174,8 @@ static void on_transfer(struct http_request *req, void *arg)
     struct view_object *o;
     struct sw_err err;
 
+    if (!api_await_state(a, req))
+        return;
     if (api_find_node(a->view, http_arg(req, "id"), false, &o, &err) < 0) {
         http_reply_err(req, &err);
         return;
@@ -194,6 +196,8 @@ static const struct view_node *find_upgraded_node(struct api *a, struct http_req
     struct view_object *o;
     struct sw_err err;
 
+    if (!api_await_state(a, req))
+        return NULL;
     if (api_find_node(a->view, http_arg(req, "id"), false, &o, &err) < 0) {
         http_reply_err(req, &err);
         return NULL;

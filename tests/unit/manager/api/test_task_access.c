@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Finding the task of a container, and the errors of a leader that cannot use the task's node. */
+ * Finding the task of a container, the errors of a leader that cannot use the task's node, and other
+ * reads from a manager's own view. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -21,12 +22,20 @@ static struct {
     struct sw_rpc_conn *conn[2]; /* the leader's end, and that of a node without any method */
     struct view_task *task[2];
     struct sw_id self;
+    bool leaderless;
+    bool loading;
 } t;
 
-static bool yes(void *arg)
+static bool leads(void *arg)
 {
     (void)arg;
-    return true;
+    return !t.leaderless;
+}
+
+static bool is_loaded(void *arg)
+{
+    (void)arg;
+    return !t.loading;
 }
 
 static struct sw_id self(void *arg)
@@ -66,8 +75,9 @@ static int setup(void **state)
     const struct http_router_options ro = { .engine = true };
     const struct api_options o = { .loop = &t.loop,
                                    .control = &f.c,
-                                   .is_leader = yes,
-                                   .has_leader = yes,
+                                   .is_leader = leads,
+                                   .has_leader = leads,
+                                   .is_loaded = is_loaded,
                                    .self = self,
                                    .node_conn = node_conn };
     const struct sw_rpc_end end = { .sees = { .purpose = SW_RPC_NODE, .kind = SW_RPC_MANAGER },
@@ -193,10 +203,60 @@ static void unknown_task_has_no_container(void **state)
     answer_is(&a, 404, "No such container: c");
 }
 
+static void reads_wait_until_the_view_is_loaded(void **state)
+{
+    static const struct {
+        const char *target;
+        int status;
+    } reads[] = {
+        { "/addresses/192.0.2.1", 404 },
+        { "/addresses", 200 },
+        { "/alerts", 200 },
+        { "/certificates", 200 },
+        { "/networks", 200 },
+        { "/volumes", 200 },
+        { "/services/web/why", 200 },
+        { "/containers/0123456789ab0000/tasks", 200 },
+        { "/containers/c/json", 404 },
+        { "/nodes/other/volumes/data", 404 },
+    };
+    struct answer a;
+
+    (void)state;
+    t.leaderless = true;
+    for (size_t i = 0; i < SW_ARRAY_LEN(reads); i++) {
+        t.loading = true;
+        answer_ask(&a, t.router, "GET", reads[i].target, NULL);
+        turns();
+        assert_non_null(a.req);
+        t.loading = false;
+        for (int n = 0; n < 100 && a.req != NULL; n++)
+            (void)uv_run(&t.loop, UV_RUN_ONCE);
+        answer_is(&a, reads[i].status, "");
+    }
+}
+
+static void read_fails_if_the_view_is_not_loaded_in_time(void **state)
+{
+    struct sw_err err;
+    struct answer a;
+
+    (void)state;
+    api_waiting_free(t.api->waiting);
+    assert_int_equal(api_waiting_new(&t.api->waiting, &t.loop, 20, &err), 0);
+    t.leaderless = t.loading = true;
+    answer_ask(&a, t.router, "GET", "/addresses", NULL);
+    for (int n = 0; n < 100 && a.req != NULL; n++)
+        (void)uv_run(&t.loop, UV_RUN_ONCE);
+    answer_is(&a, 503, "has not loaded the cluster's state");
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
+        T(reads_wait_until_the_view_is_loaded),
+        T(read_fails_if_the_view_is_not_loaded_in_time),
         T(container_is_found_by_name_and_by_id),
         T(container_id_that_two_tasks_report_is_ambiguous),
         T(tasks_of_the_managers_own_node_are_not_found),
