@@ -173,6 +173,7 @@ static const struct http_route routes[] = {
     { "*", "/addresses/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/restore", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/restore/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "GET", "/status", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/secrets", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/secrets/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/configs", api_proxy, HTTP_BODY_STREAM, 0 },

@@ -17,6 +17,7 @@
 #include "cli/cmd/swarm/alert.h"
 #include "cli/cmd/system/adopt.h"
 #include "cli/cmd/system/doctor.h"
+#include "cli/cmd/system/status.h"
 #include "cli/cmd/system/system.h"
 #include "common/base/macro.h"
 
@@ -175,6 +176,12 @@ static const struct command own[] = {
       .min = 1,
       .max = 1,
       .run = image_run_search },
+    { .name = "status",
+      .usage = "[OPTIONS]",
+      .summary = "Show the state of the cluster, the protection of its data, and its problems",
+      .options = status_options,
+      .run = status_run,
+      .more = status_more },
     { .name = "tag",
       .usage = "SOURCE_IMAGE[:TAG] TARGET_IMAGE[:TAG]",
       .summary = "Create a tag TARGET_IMAGE that refers to SOURCE_IMAGE",

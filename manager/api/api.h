@@ -17,6 +17,7 @@
 #include "manager/view/view.h"
 
 struct alerts;
+struct Swarm__V1__NodeUsage;
 struct replicator;
 struct json_t;
 struct snapshots;
@@ -62,6 +63,8 @@ struct api_options {
     bool (*images_only_on)(void *arg, uint64_t node, struct sw_strs *out);
     /** image_is_missing() - image_copies_is_missing() of the dispatcher. May be NULL. */
     bool (*image_is_missing)(void *arg, const char *digest);
+    /** node_usage() - dispatcher_node_usage(). May be NULL. */
+    const struct Swarm__V1__NodeUsage *(*node_usage)(void *arg, uint64_t node);
     /** proxy_is_current() - true if @node has acknowledged all HTTPS routes and certificates. */
     bool (*proxy_is_current)(void *arg, uint64_t node);
     /** unpublished_images() - image_copies_unpublished() of the dispatcher. */

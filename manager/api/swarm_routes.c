@@ -6,6 +6,7 @@
 #include "common/base/ip.h"
 #include "common/log/log.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/status/route.h"
 #include "manager/ca/ca.h"
 #include "manager/control/volume_defaults.h"
 #include "manager/leader/rotation.h"
@@ -224,6 +225,7 @@ const struct http_route api_swarm_routes[] = {
     { "POST", "/swarm/update", update, HTTP_BODY_WHOLE, 0 },
     { "GET", "/swarm/unlockkey", unlock_key, HTTP_BODY_WHOLE, 0 },
     { "GET", "/info", info, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/status", api_on_status, HTTP_BODY_WHOLE, 0 },
     { "GET", "/events", api_on_events, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_swarm_routes_n = SW_ARRAY_LEN(api_swarm_routes);

@@ -267,6 +267,11 @@ static json_t *unpublished_images(void *arg)
     return image_copies_unpublished(((struct manager *)arg)->dispatcher);
 }
 
+static const Swarm__V1__NodeUsage *node_usage(void *arg, uint64_t node)
+{
+    return dispatcher_node_usage(((struct manager *)arg)->dispatcher, node);
+}
+
 static bool image_is_missing(void *arg, const char *digest)
 {
     return image_copies_is_missing(((struct manager *)arg)->dispatcher, digest);
@@ -294,6 +299,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .node_conn = node_conn,
                              .images_only_on = images_only_on,
                              .image_is_missing = image_is_missing,
+                             .node_usage = node_usage,
                              .unpublished_images = unpublished_images,
                              .snapshots = m->snapshots,
                              .visualizer_addr = visualizer_addr,

@@ -8,7 +8,7 @@ PLACEHOLDER = re.compile(r"<([a-z]+)>")
 # These commands change nothing, so they are repeated until the cluster has reached the state that the page shows.
 QUERY = re.compile(r"(deploy/lab/lab client -- )?curl "
                    r"|swarm (\w+ )?(ls|ps|runs|why|services|inspect|info|logs|events|exec|unlock-key --quiet)\b"
-                   r"|swarm doctor")
+                   r"|swarm doctor|swarm status")
 
 
 @dataclasses.dataclass

@@ -63,7 +63,7 @@ PURE = ["manager/address", "manager/restore",
         "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/stackfile", "cli/composefile",
         "agent/netd/path", "cli/base", "cli/yaml", "cli/schema", "cli/spec", "agent/net/model", "agent/container/spec",
         "common/rules", "common/template", "common/json", "common/yaml", "agent/dockerd", "cli/doctor",
-        "manager/https/policy",
+        "manager/https/policy", "cli/status",
         "manager/exclusive", "manager/alerts/policy", "manager/certs", "agent/net/nft", "agent/proxy/model"]
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"

@@ -43,6 +43,7 @@ static const struct http_route routes[] = {
     { "GET", "/services/{id}", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/tasks", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/tasks/{id}", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
+    { "GET", "/status", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/nodes", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/nodes/{id}", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },
     { "GET", "/networks", read_only_forward, HTTP_BODY_WHOLE, BODY_MAX_BYTES },

@@ -7,7 +7,9 @@
 #include "cli/cmd/service/service.h"
 #include "common/base/macro.h"
 
-static const struct table_column columns[] = { { "Name", "NAME" }, { "Services", "SERVICES" } };
+static const struct table_column columns[] = { { "Name", "NAME" },
+                                               { "Services", "SERVICES" },
+                                               { "Problems", "PROBLEMS" } };
 static const struct table stack_table = { columns, SW_ARRAY_LEN(columns),
                                           "{{.Name}}\t{{.Services}}", "Name" };
 
@@ -23,6 +25,43 @@ int stack_filter(const struct args *args, const char *stack, json_t **out, struc
     filters_set(filters, "label", label);
     *out = filters;
     return 0;
+}
+
+/* Return: the kinds of the problems of @stack in @list, which may be NULL. Release with sw_free(). */
+static char *problems_of(const json_t *list, const char *stack)
+{
+    SW_CLEANUP(strv_fini) struct strv kinds = { 0 };
+    const json_t *problem;
+    size_t i;
+
+    json_array_foreach(js_get(list, "Problems"), i, problem)
+    {
+        if (strcmp(js_str(problem, "Stack"), stack) == 0 &&
+            !strv_has(&kinds, js_str(problem, "Kind")))
+            strv_add(&kinds, js_str(problem, "Kind"));
+    }
+    if (kinds.n == 0 && (!js_bool(list, "Current") || js_bool(list, "Truncated")))
+        return cli_strdup("unknown");
+    return strv_join(&kinds, ",");
+}
+
+/* Only a template that names the field gets it, so that the other formats stay as in Docker. */
+static void add_problems(struct cli *cli, const struct args *args, json_t *rows)
+{
+    json_auto_t *list = NULL;
+    struct sw_err ignored;
+    json_t *row;
+    size_t i;
+
+    if (strstr(args_str(args, "format"), ".Problems") == NULL)
+        return;
+    (void)cli_get(cli, "/problems", &list, &ignored);
+    json_array_foreach(rows, i, row)
+    {
+        SW_CLEANUP(sw_free_ptr) char *kinds = problems_of(list, js_str(row, "Name"));
+
+        js_set_str(row, "Problems", kinds);
+    }
 }
 
 static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -58,6 +97,7 @@ static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
         json_array_append_new(rows, row);
     }
     natural_sort(rows, "Name");
+    add_problems(cli, args, rows);
     return cmd_table(&stack_table, rows, args, err);
 }
 

@@ -171,6 +171,31 @@ static const struct json_field task[] = {
     END,
 };
 
+/* ---- the summary ----------------------------------------------------------------------------- */
+
+static const struct json_field summary[] = {
+    VALUE("Current"),
+    VALUE("Time"),
+    OBJECT("Nodes", VALUE("Total"), VALUE("Ready"), VALUE("Disconnected"), VALUE("Down"),
+           VALUE("Unknown"), VALUE("Drained"), VALUE("Paused")),
+    OBJECT("Managers", VALUE("Total"), VALUE("Quorum"), VALUE("Leader"), VALUE("Reachable"),
+           VALUE("Joining"), VALUE("MayFail")),
+    OBJECT("FullestDisk", VALUE("NodeID"), VALUE("Hostname"), VALUE("MountPoint"), VALUE("Size"),
+           VALUE("Available"), VALUE("UsedPercent"), VALUE("InodesUsedPercent")),
+    OBJECT("Services", VALUE("Total"), VALUE("Converged"), VALUE("Stopped"), VALUE("Jobs"),
+           OBJECT("Unconverged", VALUE("ID"), VALUE("Name"), VALUE("Stack"), VALUE("RunningTasks"),
+                  VALUE("DesiredTasks"), VALUE("UpdateState"), VALUE("AwaitsPromotion"))),
+    OBJECT("Stacks", VALUE("Total")),
+    OBJECT("Routes", VALUE("Total"), VALUE("Working"), VALUE("Stopped"),
+           OBJECT("Failing", VALUE("Name"), VALUE("ServiceName"), VALUE("Cause"))),
+    OBJECT("Backups", VALUE("State"), VALUE("NextRunAt"), VALUE("LastCompleteAt")),
+    OBJECT("Data", VALUE("IncompleteNodes"),
+           OBJECT("Items", VALUE("Type"), VALUE("Name"), VALUE("NodeID"), VALUE("Hostname"),
+                  VALUE("NodeDown"), VALUE("External"), VALUE("Protection"), VALUE("Replication"),
+                  VALUE("SavedAt"), VALUE("BackupFailed"), VALUE("BackupExcluded"))),
+    END,
+};
+
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
 static const struct json_field node[] = {
@@ -212,6 +237,7 @@ const struct read_only_route read_only_routes[READ_ONLY_ROUTES] = {
     { "/tasks", NAMES("filters"),
       NAMES("id", "name", "service", "node", "desired-state", "label", "runtime"), task, NULL },
     { "/tasks/{id}", none, none, task, NULL },
+    { "/status", none, none, summary, NULL },
     { "/nodes", NAMES("filters"), NAMES("id", "name", "label", "node.label", "role", "membership"),
       node, NULL },
     { "/nodes/{id}", none, none, node, NULL },

@@ -2,6 +2,8 @@
  * route_list.c - GET /routes, an extension: one element for each route label.
  *
  * The stored status (manager/https/policy/status.h) is completed with what follows from the tasks. */
+#include "manager/api/service/route_list.h"
+
 #include <string.h>
 
 #include "common/base/time.h"
@@ -21,15 +23,18 @@ struct route_list {
 };
 
 struct service {
+    const struct view *view;
+    const char *proxy_problem;
     const struct view_service *s;
     size_t wanted;
     size_t serving;   /* of the wanted tasks */
     size_t reachable; /* of the serving ones */
 };
 
-static struct service count_tasks(const struct view_service *s)
+static struct service count_tasks(const struct view *v, const struct view_service *s,
+                                  const char *proxy_problem)
 {
-    struct service c = { .s = s };
+    struct service c = { .view = v, .proxy_problem = proxy_problem, .s = s };
 
     sw_list_each(l, &s->tasks)
     {
@@ -63,9 +68,8 @@ static void describe_tasks(const struct service *c, struct sw_buf *out)
 }
 
 /* Return: the cause, or "". */
-static const char *diagnose(const struct route_list *list, const struct service *c,
-                            const struct route_label *l, const Swarm__V1__RouteStatus *status,
-                            struct sw_buf *out)
+static const char *diagnose(const struct service *c, const struct route_label *l,
+                            const Swarm__V1__RouteStatus *status, struct sw_buf *out)
 {
     const char *stored = status != NULL ? status->cause : "";
 
@@ -73,13 +77,13 @@ static const char *diagnose(const struct route_list *list, const struct service 
         sw_buf_printf(out, "label %s: %s", l->key, l->invalid.msg);
         return "label";
     }
-    if (https_settings(list->list.a->view) == NULL) {
+    if (https_settings(c->view) == NULL) {
         sw_buf_puts(out, "HTTPS is not enabled: run \"swarm https enable\"");
         return "disabled";
     }
     /* Without a proxy, the check of an HTTP-01 challenge would blame the firewall. */
-    if (list->proxy_problem != NULL && (stored[0] == '\0' || strcmp(stored, "certificate") == 0)) {
-        sw_buf_puts(out, list->proxy_problem);
+    if (c->proxy_problem != NULL && (stored[0] == '\0' || strcmp(stored, "certificate") == 0)) {
+        sw_buf_puts(out, c->proxy_problem);
         return "proxy";
     }
     if (stored[0] != '\0') {
@@ -92,8 +96,8 @@ static const char *diagnose(const struct route_list *list, const struct service 
     return "tasks";
 }
 
-static json_t *route_json(const struct route_list *list, const struct service *c,
-                          const struct route_label *l, const Swarm__V1__RouteStatus *status)
+static json_t *route_json(const struct service *c, const struct route_label *l,
+                          const Swarm__V1__RouteStatus *status)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
     bool valid = l->invalid.code == 0;
@@ -112,9 +116,35 @@ static json_t *route_json(const struct route_list *list, const struct service *c
         api_set_time(j, "ExpiresAt",
                      (uint64_t)(SW_MIN(status->expires_s, INT64_MAX / SW_NS_PER_S) * SW_NS_PER_S));
     }
-    text_put(j, "Cause", diagnose(list, c, l, status, &problem), TEXT_MAX);
+    text_put(j, "Cause", diagnose(c, l, status, &problem), TEXT_MAX);
     text_put(j, "Problem", sw_buf_str(&problem), TEXT_MAX);
     return j;
+}
+
+char *api_proxy_problem(const struct view *v)
+{
+    struct proxy_condition proxy = proxy_service_condition(v, 0);
+
+    if (proxy.serving > 0)
+        return NULL;
+    return sw_asprintf("no proxy is running: %s",
+                       proxy.error[0] != '\0' ? proxy.error : "see \"swarm https status\"");
+}
+
+json_t *api_service_routes_json(const struct view *v, const struct view_service *s,
+                                const char *proxy_problem)
+{
+    json_t *routes = json_array();
+    struct service c = { 0 };
+    struct route_label l;
+
+    l.next = 0;
+    for (size_t i = 0; route_label_next(v, s->s->spec, &l); i++) {
+        if (c.s == NULL)
+            c = count_tasks(v, s, proxy_problem);
+        (void)json_array_append_new(routes, route_json(&c, &l, route_label_status(s->s, i, &l)));
+    }
+    return routes;
 }
 
 static int step(struct api_list *list, struct sw_err *err)
@@ -134,11 +164,11 @@ static int step(struct api_list *list, struct sw_err *err)
         if (!docker_filters_match(list->filters, "name", l.route.name))
             continue;
         if (c.s == NULL) {
-            c = count_tasks(s);
+            c = count_tasks(list->a->view, s,
+                            sw_container_of(list, struct route_list, list)->proxy_problem);
             list->work += (size_t)s->n_tasks * API_WORK_OBJECT;
         }
-        api_list_add(list, route_json(sw_container_of(list, struct route_list, list), &c, &l,
-                                      route_label_status(s->s, i, &l)));
+        api_list_add(list, route_json(&c, &l, route_label_status(s->s, i, &l)));
     }
     return API_LIST_MORE;
 }
@@ -154,14 +184,9 @@ void api_list_https_routes(struct http_request *req, void *arg)
     static const struct api_list_ops ops = { sizeof(struct route_list), keys, step, fini };
     struct api *a = arg;
     struct route_list *l = api_enter(a, req) ? api_list_new(a, req, &ops) : NULL;
-    struct proxy_condition proxy;
 
     if (l == NULL)
         return;
-    proxy = proxy_service_condition(a->view, 0);
-    if (proxy.serving == 0)
-        l->proxy_problem =
-            sw_asprintf("no proxy is running: %s",
-                        proxy.error[0] != '\0' ? proxy.error : "see \"swarm https status\"");
+    l->proxy_problem = api_proxy_problem(a->view);
     api_list_start(&l->list, view_count(a->view, VIEW_SERVICE));
 }

@@ -10,6 +10,7 @@
 #include "common/rules/task_status.h"
 #include "manager/api/api_priv.h"
 #include "manager/api/object_name.h"
+#include "manager/api/service/task_counts.h"
 #include "manager/api/service/warnings.h"
 #include "manager/api/service/zones.h"
 #include "manager/control/host_ip.h"
@@ -19,7 +20,6 @@
 #include "manager/problems/diverged.h"
 #include "manager/problems/runs.h"
 #include "manager/scheduler/inspect.h"
-#include "manager/view/job/cron_history.h"
 #include "manager/view/service_labels.h"
 #include "manager/view/status.h"
 #include "manager/volume/local_volume.h"
@@ -52,12 +52,8 @@ struct service_list {
     struct api_list list;
     bool with_status;
     struct view_cursor tasks; /* open while the tasks of a service are being counted */
-    struct task_counts {
-        uint64_t running;
-        uint64_t desired;
-        uint64_t completed;
-        uint64_t waiting_task; /* the key of one that waits for its volume, or 0 */
-    } counts;
+    struct task_counts counts;
+    uint64_t waiting_task;          /* the key of one that waits for its volume, or 0 */
     struct diverged_index diverged; /* loaded at the first service that has a local volume */
 };
 
@@ -79,35 +75,18 @@ static bool waits_for_volume(const Swarm__V1__Task *t)
             strstr(t->status->err, ": " SW_TASK_REPLICA_PLANNED) == NULL);
 }
 
-static void count_task(struct task_counts *c, const struct view_task *t)
+static void count_task(struct service_list *l, const struct view_task *t)
 {
-    const Swarm__V1__JobStatus *job = t->service->s->job_status;
-    Swarm__V1__TaskState desired = api_task_desired(t);
-    Swarm__V1__TaskState state = status_current_state(t->t);
-    bool wanted = desired == SWARM__V1__TASK_STATE__TASK_RUNNING ||
-                  (desired == SWARM__V1__TASK_STATE__TASK_COMPLETE && job != NULL);
-
-    c->running += wanted && state == SWARM__V1__TASK_STATE__TASK_RUNNING;
-    c->desired += wanted && state <= SWARM__V1__TASK_STATE__TASK_RUNNING;
-    c->completed += state == SWARM__V1__TASK_STATE__TASK_COMPLETE && job != NULL &&
-                    t->t->job_iteration == job->iteration;
-    if (c->waiting_task == 0 && waits_for_volume(t->t))
-        c->waiting_task = t->o->key;
+    task_counts_add(&l->counts, t);
+    if (l->waiting_task == 0 && waits_for_volume(t->t))
+        l->waiting_task = t->o->key;
 }
 
 static json_t *status_json(const Swarm__V1__Service *s, const struct task_counts *c)
 {
-    const Swarm__V1__ServiceSpec *spec = s->spec;
-    uint64_t desired = c->desired;
-
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
-        desired = spec->replicated->replicas;
-    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
-        desired = spec->replicated_job->max_concurrent; /* also when all is done */
-    if (s->stopped_ns != 0 || (s->cron != NULL && cron_history_running(s->cron) == 0))
-        desired = 0;
     return json_pack("{s:I,s:I,s:I}", "RunningTasks", (json_int_t)c->running, "DesiredTasks",
-                     (json_int_t)desired, "CompletedTasks", (json_int_t)c->completed);
+                     (json_int_t)task_counts_desired(c, s), "CompletedTasks",
+                     (json_int_t)c->completed);
 }
 
 /* Both members are extensions. */
@@ -116,7 +95,7 @@ static void add_volume_status(const struct service_list *l, const struct view_se
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const struct view *v = l->list.a->view;
-    const struct view_task *t = view_task(v, l->counts.waiting_task);
+    const struct view_task *t = view_task(v, l->waiting_task);
     struct diverged d = diverged_find(&l->diverged, v, s, NULL, 0);
 
     if (t != NULL && waits_for_volume(t->t))
@@ -150,7 +129,7 @@ static void step_status(struct service_list *l)
     json_t *j;
 
     if (o != NULL) {
-        count_task(&l->counts, view_as_task(o));
+        count_task(l, view_as_task(o));
         return;
     }
     s = view_service(l->list.a->view, l->tasks.owner);
@@ -184,6 +163,7 @@ static int step(struct api_list *list, struct sw_err *err)
         return API_LIST_MORE;
     if (l->with_status) {
         l->counts = (struct task_counts){ 0 };
+        l->waiting_task = 0;
         view_cursor_open_tasks(&l->tasks, list->a->view, s->o->key);
     } else {
         api_list_add(list, api_service_json(list->a, s, false));

@@ -52,6 +52,12 @@ static const char *state_of(const struct api *a, const Swarm__V1__SnapshotSchedu
     return s->suspended ? "suspended" : "scheduled";
 }
 
+static void add_times(json_t *j, const struct view *v, int64_t now_ns)
+{
+    set_time(j, "NextRunAt", snapshot_due_ns(v, now_ns) / SW_NS_PER_S * SW_NS_PER_S);
+    set_time(j, "LastCompleteAt", snapshot_status(v)->complete_ns);
+}
+
 static void add_runs(json_t *j, const struct view *v)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf problem = SW_BUF_INIT;
@@ -59,8 +65,7 @@ static void add_runs(json_t *j, const struct view *v)
     int64_t now_ns = sw_now_ns();
     json_t *last;
 
-    set_time(j, "NextRunAt", snapshot_due_ns(v, now_ns) / SW_NS_PER_S * SW_NS_PER_S);
-    set_time(j, "LastCompleteAt", s->complete_ns);
+    add_times(j, v, now_ns);
     set_time(j, "ProblemSince", snapshot_problem(v, now_ns, &problem));
     set_text(j, "Problem", sw_buf_str(&problem));
     if (s->backup_ns == 0)
@@ -92,6 +97,16 @@ json_t *api_snapshot_status_json(const struct api *a)
     for (const struct view_object *o = view_after(a->view, VIEW_NODE, 0); o != NULL;
          o = view_after(a->view, VIEW_NODE, o->key))
         add_volumes(json_object_get(j, "Volumes"), a->view, view_as_node(o));
+    return j;
+}
+
+json_t *api_snapshot_summary_json(const struct api *a)
+{
+    const Swarm__V1__SnapshotSchedule *s = snapshot_schedule(a->view);
+    json_t *j = json_pack("{s:s}", "State", s != NULL ? state_of(a, s) : "off");
+
+    if (s != NULL)
+        add_times(j, a->view, sw_now_ns());
     return j;
 }
 

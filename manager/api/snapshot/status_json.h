@@ -8,6 +8,8 @@
 
 /** api_snapshot_status_json() - the schedule, the last run and each volume; NULL without a schedule. */
 json_t *api_snapshot_status_json(const struct api *a);
+/** api_snapshot_summary_json() - only its State, NextRunAt and LastCompleteAt. State is "off" without a schedule. */
+json_t *api_snapshot_summary_json(const struct api *a);
 /** api_snapshot_node_json() - the local volumes that @node has reported, by name, each with CopyState
  * and CopyID for its entry in a manifest. The replicated volumes of which it is the primary also have Driver. */
 json_t *api_snapshot_node_json(const struct view *v, const struct view_node *node);

@@ -16,3 +16,5 @@ swarm_test(test_api_task_access SOURCES test_task_access.c answer.c ../control/f
 swarm_test(test_api_node_names SOURCES test_node_names.c USES sim_model manager_api PkgConfig::JANSSON)
 swarm_test(test_api_read_only SOURCES test_read_only.c answer.c ../control/fake.c USES sim_model manager_api
     manager_control swarm_http swarm_rpc swarm_tunnel PkgConfig::JANSSON PkgConfig::UV)
+swarm_test(test_api_status SOURCES test_status.c answer.c ../control/fake.c USES sim_model manager_api
+    manager_control swarm_http PkgConfig::JANSSON PkgConfig::UV)

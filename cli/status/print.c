@@ -1,0 +1,537 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * print.c - the report as text. The result is the last line, so that it is visible on any screen. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/render/escape.h"
+#include "cli/render/human.h"
+#include "cli/status/status.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+
+#define LINE_COLUMNS   100u
+#define LABEL_COLUMNS  10u
+#define NAME_COLUMNS   36u /* of the first column of a list; a longer name shifts its own line */
+#define ROWS_SHOWN     4u  /* of services or routes */
+#define DATA_SHOWN     8u  /* rows, without problems */
+#define PROBLEMS_SHOWN 5u
+#define PENDING_SHOWN  2u
+#define NAMES_SHOWN    5u /* on one line */
+#define TEXT_LINES     2u /* of a problem's summary, detail or remedy */
+
+struct page {
+    struct sw_buf *out;
+    const json_t *report;
+    bool all;
+    int64_t now_ns;
+};
+
+/* ---- lines ---- */
+
+static bool is_equal(const json_t *object, const char *path, const char *value)
+{
+    return strcmp(js_str(object, path), value) == 0;
+}
+
+static const char *plural(int64_t n)
+{
+    return n == 1 ? "" : "s";
+}
+
+static size_t shown(const struct page *p, size_t n, size_t most)
+{
+    return p->all || n <= most + 1 ? n : most; /* "and 1 more" would take a line too */
+}
+
+/* Return: how many bytes of @text go on a line with @room columns. */
+static size_t line_length(const char *text, size_t room)
+{
+    size_t n = room;
+
+    if (strnlen(text, room + 1) <= room)
+        return strlen(text);
+    while (n > 0 && text[n] != ' ')
+        n--;
+    if (n >= room / 2)
+        return n;
+    for (n = room; n > 1 && ((unsigned char)text[n] & 0xc0) == 0x80;) /* within a character */
+        n--;
+    return n;
+}
+
+/* Writes @text beside @label, on at most @lines lines. */
+static void print_text(const struct page *p, const char *label, const char *text, size_t lines)
+{
+    const size_t room = LINE_COLUMNS - LABEL_COLUMNS;
+
+    for (size_t line = 1; *text != '\0'; line++) {
+        bool is_cut = !p->all && line == lines && strnlen(text, room + 1) > room;
+        size_t n = line_length(text, is_cut ? room - strlen(" ...") : room);
+
+        sw_buf_printf(p->out, "%-*s%.*s%s\n", (int)LABEL_COLUMNS, line == 1 ? label : "", (int)n,
+                      text, is_cut ? " ..." : "");
+        if (is_cut)
+            return;
+        text += n + strspn(text + n, " ");
+    }
+}
+
+/* Writes and clears @text. */
+static void print_line(const struct page *p, const char *label, struct sw_buf *text)
+{
+    print_text(p, label, sw_buf_str(text), TEXT_LINES);
+    sw_buf_clear(text);
+}
+
+static void print_more(const struct page *p, size_t n)
+{
+    if (n > 0)
+        sw_buf_printf(p->out, "%*s  and %zu more; see \"swarm status --all\"\n", (int)LABEL_COLUMNS,
+                      "", n);
+}
+
+typedef void row_text(const struct page *p, const json_t *item, struct sw_buf *name,
+                      struct sw_buf *state);
+
+static void print_rows(const struct page *p, const json_t *list, size_t most, row_text *describe)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf name = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf state = SW_BUF_INIT;
+    size_t n = shown(p, json_array_size(list), most);
+    size_t columns = 0;
+
+    for (size_t i = 0; i < 2 * n; i++) { /* the first pass finds the width */
+        SW_CLEANUP(sw_free_ptr) char *row = NULL;
+
+        sw_buf_clear(&name);
+        sw_buf_clear(&state);
+        describe(p, json_array_get(list, i % n), &name, &state);
+        columns = SW_MAX(columns, SW_MIN(name.len, NAME_COLUMNS));
+        if (i < n)
+            continue;
+        row = cli_printf("  %-*s  %s", (int)columns, sw_buf_str(&name), sw_buf_str(&state));
+        print_text(p, "", row, 1);
+    }
+    print_more(p, json_array_size(list) - n);
+}
+
+/* Appends "3 ready", after a comma if it is not the first, and nothing for 0. */
+static void add_count(struct sw_buf *text, int64_t n, const char *what)
+{
+    if (n > 0)
+        sw_buf_printf(text, "%s%lld %s", text->len > 0 ? ", " : "", (long long)n, what);
+}
+
+static void add_names(const struct page *p, struct sw_buf *text, const char *before,
+                      const json_t *names)
+{
+    size_t n = shown(p, json_array_size(names), NAMES_SHOWN);
+
+    for (size_t i = 0; i < n; i++)
+        sw_buf_printf(text, "%s%s", i > 0 ? ", " : before, js_text(json_array_get(names, i)));
+    if (n < json_array_size(names))
+        sw_buf_printf(text, " and %zu more", json_array_size(names) - n);
+}
+
+/* Return: 0 if there is no such time. */
+static int64_t time_ns(const json_t *object, const char *path)
+{
+    int64_t ns;
+
+    return sw_rfc3339_parse(js_str(object, path), &ns) && ns > 0 ? ns : 0;
+}
+
+static void add_span(struct sw_buf *text, const char *before, int64_t ns, const char *after)
+{
+    char span[SW_SPAN_MAX];
+
+    sw_span(SW_MAX(ns, 0), span);
+    if (span[0] >= 'A' && span[0] <= 'Z')
+        span[0] = (char)(span[0] - 'A' + 'a');
+    sw_buf_printf(text, "%s%s%s", before, span, after);
+}
+
+/* ---- nodes ---- */
+
+static void print_own_node(const struct page *p, const json_t *node)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int64_t running = js_int(node, "ContainersRunning");
+
+    sw_buf_printf(&text, "%s: %s", js_str(node, "Hostname"),
+                  is_equal(node, "State", "inactive") ? "not in a swarm"
+                  : is_equal(node, "State", "worker")
+                      ? "in a swarm, without a running manager of its own"
+                      : js_str(node, "State"));
+    if (js_get(node, "ContainersRunning") != NULL)
+        sw_buf_printf(&text, "; %lld container%s running", (long long)running, plural(running));
+    print_line(p, "This node", &text);
+    print_text(p, "", js_str(node, "Error"), TEXT_LINES);
+}
+
+static void print_nodes(const struct page *p, const json_t *nodes)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf unavailable = SW_BUF_INIT;
+
+    add_count(&text, js_int(nodes, "Ready"), "ready");
+    add_count(&text, js_int(nodes, "Disconnected"), "disconnected");
+    add_count(&text, js_int(nodes, "Down"), "down");
+    if (js_get(nodes, "Ready") == NULL)
+        add_count(&text, js_int(nodes, "Total"), "in an unknown state");
+    add_count(&text, js_int(nodes, "Unknown"), "in an unknown state");
+    add_count(&unavailable, js_int(nodes, "Drained"), "drained");
+    add_count(&unavailable, js_int(nodes, "Paused"), "paused");
+    if (unavailable.len > 0)
+        sw_buf_printf(&text, " (of these, %s)", sw_buf_str(&unavailable));
+    print_line(p, "Nodes", &text);
+}
+
+static void print_managers(const struct page *p, const json_t *m)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    long long total = js_int(m, "Total"), may_fail = js_int(m, "MayFail");
+
+    if (js_get(m, "Reachable") == NULL) {
+        sw_buf_printf(&text, "%lld", total);
+        if (js_get(m, "Quorum") != NULL)
+            sw_buf_printf(&text, ", and no leader is known; a quorum needs %lld",
+                          (long long)js_int(m, "Quorum"));
+        print_line(p, "Managers", &text);
+        return;
+    }
+    sw_buf_printf(&text, "%lld of %lld reachable", (long long)js_int(m, "Reachable"), total);
+    add_count(&text, js_int(m, "Joining"), "joining");
+    sw_buf_printf(&text, ", the leader is %s; ", js_str(m, "Leader"));
+    if (may_fail > 0)
+        sw_buf_printf(&text, "the quorum survives %lld more failure%s", may_fail, plural(may_fail));
+    else
+        sw_buf_puts(&text, "the quorum survives no failure");
+    print_line(p, "Managers", &text);
+}
+
+static void print_disk(const struct page *p, const json_t *disk)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    sw_buf_printf(&text, "the fullest is %s on %s: %lld%% used, ", js_str(disk, "MountPoint"),
+                  js_str(disk, "Hostname"), (long long)js_int(disk, "UsedPercent"));
+    human_size(&text, (double)js_int(disk, "Available"), 3);
+    sw_buf_puts(&text, " free");
+    if (js_int(disk, "InodesUsedPercent") > js_int(disk, "UsedPercent"))
+        sw_buf_printf(&text, ", %lld%% of the inodes used",
+                      (long long)js_int(disk, "InodesUsedPercent"));
+    print_line(p, "Disks", &text);
+}
+
+/* ---- services and routes ---- */
+
+static void describe_service(const struct page *p, const json_t *s, struct sw_buf *name,
+                             struct sw_buf *state)
+{
+    static const char *const updates[][2] = { { "updating", "updating" },
+                                              { "paused", "update paused" },
+                                              { "rollback_started", "rolling back" },
+                                              { "rollback_paused", "rollback paused" } };
+
+    (void)p;
+    sw_buf_puts(name, js_str(s, "Name"));
+    sw_buf_printf(state, "%lld/%lld running", (long long)js_int(s, "RunningTasks"),
+                  (long long)js_int(s, "DesiredTasks"));
+    for (size_t i = 0; i < SW_ARRAY_LEN(updates); i++) {
+        if (is_equal(s, "UpdateState", updates[i][0]))
+            sw_buf_printf(state, ", %s",
+                          js_bool(s, "AwaitsPromotion") ? "awaiting promotion" : updates[i][1]);
+    }
+}
+
+static void print_services(const struct page *p, const json_t *services)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    add_count(&text, js_int(services, "Converged"), "as specified");
+    add_count(&text, js_int(services, "Jobs"), js_int(services, "Jobs") == 1 ? "job" : "jobs");
+    add_count(&text, js_int(services, "Stopped"), "stopped");
+    add_count(&text, (int64_t)js_len(services, "Unconverged"), "not as specified:");
+    print_text(p, "Services", text.len > 0 ? sw_buf_str(&text) : "none", 1);
+    print_rows(p, js_get(services, "Unconverged"), ROWS_SHOWN, describe_service);
+}
+
+static void print_stacks(const struct page *p, const json_t *stacks)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const json_t *with_problems = js_get(stacks, "WithProblems");
+    json_auto_t *others = json_array();
+    json_t *name;
+    size_t i;
+
+    json_array_foreach(js_get(stacks, "Unconverged"), i, name)
+    {
+        if (!js_array_has(with_problems, js_text(name)))
+            json_array_append(others, name);
+    }
+    sw_buf_printf(&text, "%lld", (long long)js_int(stacks, "Total"));
+    add_names(p, &text, "; with problems: ", with_problems);
+    add_names(p, &text, "; not as specified: ", others);
+    if (json_array_size(with_problems) + json_array_size(others) == 0)
+        sw_buf_puts(&text, " as specified");
+    print_line(p, "Stacks", &text);
+}
+
+static void describe_route(const struct page *p, const json_t *route, struct sw_buf *name,
+                           struct sw_buf *state)
+{
+    (void)p;
+    sw_buf_puts(name, js_str(route, "Name"));
+    if (js_get(route, "Problem") != NULL)
+        sw_buf_puts(state, js_str(route, "Problem"));
+    else /* the read-only API has no messages */
+        sw_buf_printf(state, "cause: %s", js_str(route, "Cause"));
+}
+
+static void print_routes(const struct page *p, const json_t *routes)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    add_count(&text, js_int(routes, "Working"), "working");
+    add_count(&text, js_int(routes, "Stopped"), "of stopped services");
+    add_count(&text, (int64_t)js_len(routes, "Failing"), "not working:");
+    print_text(p, "Routes", text.len > 0 ? sw_buf_str(&text) : "none", 1);
+    print_rows(p, js_get(routes, "Failing"), ROWS_SHOWN, describe_route);
+}
+
+/* ---- data ---- */
+
+static void print_backups(const struct page *p, const json_t *backups)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int64_t complete_ns = time_ns(backups, "LastCompleteAt");
+    int64_t next_ns = time_ns(backups, "NextRunAt");
+
+    sw_buf_puts(&text, js_str(backups, "State"));
+    if (is_equal(backups, "State", "off"))
+        sw_buf_puts(&text, "; see \"swarm snapshot schedule --help\"");
+    else if (complete_ns != 0)
+        add_span(&text, "; the last complete one was ", p->now_ns - complete_ns, " ago");
+    else
+        sw_buf_puts(&text, "; none is complete yet");
+    if (next_ns > p->now_ns)
+        add_span(&text, ", the next is in ", next_ns - p->now_ns, "");
+    print_line(p, "Backups", &text);
+}
+
+/* In the order in which items are shown. */
+enum protection { UNPROTECTED, ONLY_REPLICATED, ONLY_BACKED_UP, BOTH, EXTERNAL, PROTECTIONS };
+
+static enum protection protection_of(const json_t *item)
+{
+    bool replicated = js_array_has(js_get(item, "Protection"), "replication");
+
+    if (js_bool(item, "External"))
+        return EXTERNAL;
+    if (js_array_has(js_get(item, "Protection"), "backup"))
+        return replicated ? BOTH : ONLY_BACKED_UP;
+    return replicated ? ONLY_REPLICATED : UNPROTECTED;
+}
+
+static void describe_backup(const struct page *p, const json_t *item, struct sw_buf *state)
+{
+    int64_t saved_ns = time_ns(item, "SavedAt");
+
+    if (js_bool(item, "BackupExcluded"))
+        sw_buf_puts(state, "excluded from backups");
+    else if (saved_ns != 0)
+        add_span(state, "backed up ", p->now_ns - saved_ns, " ago");
+    else
+        sw_buf_puts(state, "no backup");
+    if (js_bool(item, "BackupFailed"))
+        sw_buf_puts(state, ", the last attempt failed");
+}
+
+static void describe_data(const struct page *p, const json_t *item, struct sw_buf *name,
+                          struct sw_buf *state)
+{
+    if (js_get(item, "Hostname") != NULL)
+        sw_buf_printf(name, "%s%s", js_str(item, "Hostname"),
+                      is_equal(item, "Type", "volume") ? "/" : ":");
+    sw_buf_puts(name, js_str(item, "Name"));
+    if (protection_of(item) == EXTERNAL) {
+        sw_buf_puts(state, "on other storage, which swarm does not protect");
+        return;
+    }
+    if (protection_of(item) == UNPROTECTED)
+        sw_buf_puts(state, "not protected: ");
+    if (js_get(item, "Replication") != NULL)
+        sw_buf_printf(state, "replicated (%s), ", js_str(item, "Replication"));
+    else if (protection_of(item) == UNPROTECTED)
+        sw_buf_puts(state, "one copy, ");
+    describe_backup(p, item, state);
+    if (js_bool(item, "NodeDown"))
+        sw_buf_puts(state, "; its node is down");
+}
+
+static int by_risk(const void *a, const void *b)
+{
+    const json_t *x = *(json_t *const *)a, *y = *(json_t *const *)b;
+    int64_t x_ns = time_ns(x, "SavedAt") / SW_NS_PER_S, y_ns = time_ns(y, "SavedAt") / SW_NS_PER_S;
+    int order = strverscmp(js_str(x, "Name"), js_str(y, "Name"));
+
+    if (x_ns != y_ns)
+        return x_ns < y_ns ? -1 : 1;
+    return order != 0 ? order : strverscmp(js_str(x, "Hostname"), js_str(y, "Hostname"));
+}
+
+/* Appends the @items with @protection to @sorted, the oldest backup first. Return: their number. */
+static size_t select_data(json_t *sorted, const json_t *items, enum protection protection)
+{
+    SW_CLEANUP(sw_free_ptr)
+    json_t **found = cli_alloc((json_array_size(items) + 1) * sizeof(json_t *));
+    size_t n = 0, i;
+    json_t *item;
+
+    json_array_foreach(items, i, item)
+    {
+        if (protection_of(item) == protection)
+            found[n++] = item;
+    }
+    qsort(found, n, sizeof(json_t *), by_risk);
+    for (i = 0; i < n; i++)
+        json_array_append(sorted, found[i]);
+    return n;
+}
+
+/* Return: the number of items that nothing protects. */
+static size_t print_data(const struct page *p, const json_t *items)
+{
+    static const char *const names[PROTECTIONS] = { "not protected", "replicated", "backed up",
+                                                    "replicated and backed up",
+                                                    "on other storage" };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *sorted = json_array();
+    size_t counts[PROTECTIONS];
+
+    for (enum protection i = 0; i < PROTECTIONS; i++) {
+        counts[i] = select_data(sorted, items, i);
+        add_count(&text, (int64_t)counts[i], names[i]);
+    }
+    sw_buf_puts(&text, text.len > 0 ? ":" : "no named volumes");
+    print_line(p, "Data", &text);
+    print_rows(p, sorted, js_len(p->report, "Problems") > 0 ? ROWS_SHOWN : DATA_SHOWN,
+               describe_data);
+    return counts[UNPROTECTED];
+}
+
+/* ---- problems ---- */
+
+static void print_problem(const struct page *p, const json_t *problem)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int64_t since_ns = time_ns(problem, "Since");
+
+    sw_buf_puts(&text, js_str(problem, js_get(problem, "Summary") != NULL ? "Summary" : "Kind"));
+    if (since_ns != 0)
+        add_span(&text, ", for ", p->now_ns - since_ns, "");
+    print_line(p, is_equal(problem, "Severity", "warning") ? "WARNING" : "ERROR", &text);
+    print_text(p, "", js_str(problem, "Detail"), TEXT_LINES);
+    print_text(p, "", js_str(problem, "Remedy"), TEXT_LINES + 1);
+    if (!is_equal(problem, "Command", "")) /* never wrapped, so that it can be copied */
+        sw_buf_printf(p->out, "%*s$ %s\n", (int)LABEL_COLUMNS, "", js_str(problem, "Command"));
+}
+
+static void print_pending(const struct page *p, const json_t *pending)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int64_t until_ns = time_ns(pending, "Until");
+
+    sw_buf_puts(&text, js_str(pending, js_get(pending, "Summary") != NULL ? "Summary" : "Kind"));
+    if (until_ns > p->now_ns)
+        add_span(&text, "; a problem in ", until_ns - p->now_ns, "");
+    print_line(p, "PENDING", &text);
+}
+
+static void print_unchecked(const struct page *p, const json_t *text)
+{
+    print_text(p, "UNKNOWN", js_text(text), TEXT_LINES + 1);
+}
+
+static void print_list(const struct page *p, const char *member, size_t most,
+                       void (*print)(const struct page *p, const json_t *item))
+{
+    const json_t *list = js_get(p->report, member);
+    size_t n = p->all ? json_array_size(list) : SW_MIN(json_array_size(list), most);
+
+    for (size_t i = 0; i < n; i++)
+        print(p, json_array_get(list, i));
+    print_more(p, json_array_size(list) - n);
+}
+
+static void print_result(const struct page *p, size_t unprotected)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int64_t problems = (int64_t)js_len(p->report, "Problems");
+    int64_t services = (int64_t)js_len(p->report, "Services.Unconverged");
+    int64_t routes = (int64_t)js_len(p->report, "Routes.Failing");
+
+    if (problems > 0) {
+        sw_buf_printf(p->out, "%lld problem%s.%s\n", (long long)problems, plural(problems),
+                      js_len(p->report, "Unchecked") > 0 ? " There may be others." : "");
+        return;
+    }
+    if (status_result(p->report) == STATUS_INCOMPLETE) {
+        sw_buf_puts(p->out, "It is not known whether there is a problem.\n");
+        return;
+    }
+    add_count(&text, services,
+              services == 1 ? "service is not as specified" : "services are not as specified");
+    add_count(&text, routes, routes == 1 ? "route is not working" : "routes are not working");
+    add_count(&text, (int64_t)unprotected,
+              unprotected == 1 ? "volume is not protected" : "volumes are not protected");
+    sw_buf_printf(p->out, "No problems%s%s.\n", text.len > 0 ? ", but " : "", sw_buf_str(&text));
+}
+
+/* ---- the page ---- */
+
+/* Return: as print_data(). */
+static size_t print_summary(const struct page *p)
+{
+    const json_t *r = p->report;
+
+    if (js_get(r, "Services") != NULL && !js_bool(r, "Current"))
+        sw_buf_puts(p->out, "The last state that this manager knows, which may be outdated:\n");
+    if (js_get(r, "LocalNode") != NULL)
+        print_own_node(p, js_get(r, "LocalNode"));
+    if (js_get(r, "Nodes") != NULL) {
+        print_nodes(p, js_get(r, "Nodes"));
+        print_managers(p, js_get(r, "Managers"));
+    }
+    if (js_get(r, "FullestDisk") != NULL)
+        print_disk(p, js_get(r, "FullestDisk"));
+    if (js_get(r, "Services") == NULL)
+        return 0;
+    print_services(p, js_get(r, "Services"));
+    if (js_int(r, "Stacks.Total") > 0)
+        print_stacks(p, js_get(r, "Stacks"));
+    print_routes(p, js_get(r, "Routes"));
+    print_backups(p, js_get(r, "Backups"));
+    return print_data(p, js_get(r, "Data.Items"));
+}
+
+void status_print(struct sw_buf *out, json_t *report, bool all, int64_t now_ns)
+{
+    json_auto_t *escaped = escape_json(report);
+    const int64_t time_of_report_ns = time_ns(report, "Time");
+    const struct page p = { out, escaped, all,
+                            time_of_report_ns != 0 ? time_of_report_ns : now_ns };
+    size_t start = out->len;
+    size_t unprotected = print_summary(&p);
+
+    if (out->len > start)
+        sw_buf_putc(out, '\n');
+    start = out->len;
+    print_list(&p, "Problems", PROBLEMS_SHOWN, print_problem);
+    print_list(&p, "Pending", PENDING_SHOWN, print_pending);
+    print_list(&p, "Unchecked", ROWS_SHOWN, print_unchecked);
+    if (out->len > start)
+        sw_buf_putc(out, '\n');
+    print_result(&p, unprotected);
+}

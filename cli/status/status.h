@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * status.h - the report of "swarm status", as JSON and as text. */
+#ifndef SWARM_CLI_STATUS_STATUS_H
+#define SWARM_CLI_STATUS_STATUS_H
+
+#include "cli/base/js.h"
+#include "common/base/err.h"
+
+enum status_result { /* also the exit status */
+                     STATUS_HEALTHY = 0,
+                     STATUS_PROBLEMS = 1,
+                     STATUS_INCOMPLETE = 2, /* no problem is known, but something is unknown */
+};
+
+/* The outcome of a request. */
+struct status_response {
+    json_t *body; /* NULL if it has failed or was not sent */
+    struct sw_err error;
+};
+
+struct status_responses {
+    struct status_response summary;  /* GET /status */
+    struct status_response problems; /* GET /problems */
+    struct status_response info;     /* GET /info; needed only if there is no summary */
+};
+
+/** status_report() - merge @r, which is borrowed. Any member of a body may be absent or have any type.
+ * Return: release with json_decref(). */
+json_t *status_report(const struct status_responses *r);
+enum status_result status_result(const json_t *report);
+/** status_print() - append @report to @out. Without @all, lists and long texts are shortened.
+ * @now_ns: the time for ages, if the report has none of its own */
+void status_print(struct sw_buf *out, json_t *report, bool all, int64_t now_ns);
+
+#endif

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The response is written in slices, like a list. It counts what is as specified and lists only the
+ * rest, so its size depends on the number of volumes, but not on that of nodes, services or tasks. */
+#include "manager/api/status/route.h"
+
+#include "common/base/time.h"
+#include "manager/api/status/sections.h"
+#include "manager/why/text.h"
+
+enum section { SECTION_NODES, SECTION_SERVICES, SECTION_ROUTES, SECTION_DATA, SECTIONS };
+
+struct status {
+    struct api_list list;
+    enum section section;
+    struct status_nodes nodes;
+    struct status_services services;
+    struct status_routes routes;
+    struct status_data data;
+};
+
+void status_write_member(struct api_list *l, const char *name, json_t *value)
+{
+    sw_buf_printf(&l->out, ",\"%s\":", name);
+    api_list_dump(l, value);
+}
+
+void status_open_list(struct api_list *l, const char *name, const char *list)
+{
+    sw_buf_printf(&l->out, ",\"%s\":{\"%s\":[", name, list);
+    l->n_items = 0;
+}
+
+void status_close_list(struct api_list *l, json_t *rest)
+{
+    const char *name;
+    json_t *value;
+
+    sw_buf_putc(&l->out, ']');
+    json_object_foreach(rest, name, value) status_write_member(l, name, json_incref(value));
+    sw_buf_putc(&l->out, '}');
+    json_decref(rest);
+}
+
+void status_set_text(json_t *object, const char *name, const char *text)
+{
+    if (text != NULL && text[0] != '\0')
+        (void)json_object_set_new(object, name, why_text(text));
+}
+
+static bool step_section(struct status *s)
+{
+    if (s->section == SECTION_NODES)
+        return status_nodes_step(&s->nodes, &s->list);
+    if (s->section == SECTION_SERVICES)
+        return status_services_step(&s->services, &s->list);
+    if (s->section == SECTION_ROUTES)
+        return status_routes_step(&s->routes, &s->list);
+    return status_data_step(&s->data, &s->list);
+}
+
+static int step(struct api_list *list, struct sw_err *err)
+{
+    struct status *s = sw_container_of(list, struct status, list);
+
+    (void)err;
+    if (!step_section(s))
+        s->section++;
+    return s->section == SECTIONS ? API_LIST_END : API_LIST_MORE;
+}
+
+static void fini(struct api_list *list)
+{
+    struct status *s = sw_container_of(list, struct status, list);
+
+    status_nodes_fini(&s->nodes);
+    status_services_fini(&s->services);
+    status_routes_fini(&s->routes);
+    status_data_fini(&s->data);
+}
+
+void api_on_status(struct http_request *req, void *arg)
+{
+    static const struct api_list_ops ops = { sizeof(struct status), NULL, step, fini };
+    struct api *a = arg;
+    struct status *s;
+    json_t *head;
+
+    if (!api_enter_reading(a, req))
+        return;
+    s = api_list_new(a, req, &ops);
+    if (s == NULL)
+        return;
+    head = json_pack("{s:b}", "Current", a->o.is_leader(a->o.arg));
+    api_set_time(head, "Time", (uint64_t)sw_now_ns());
+    api_list_set_text(&s->list, "application/json");
+    s->list.suffix = "}\n";
+    api_list_dump_open(&s->list, head);
+    api_list_start(&s->list, view_count(a->view, VIEW_SERVICE) + view_count(a->view, VIEW_NODE));
+}

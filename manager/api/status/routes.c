@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * routes.c - the HTTPS routes that do not work, and the numbers of the others. */
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "manager/api/service/route_list.h"
+#include "manager/api/status/sections.h"
+
+#define WORK_OF_ROUTE (16 * API_WORK_OBJECT)
+
+static void add_route(struct status_routes *s, struct api_list *l, json_t *route)
+{
+    const char *cause = json_string_value(json_object_get(route, "Cause"));
+
+    s->total++;
+    if (cause == NULL || cause[0] == '\0')
+        s->working++;
+    else if (strcmp(cause, "tasks") == 0 &&
+             json_integer_value(json_object_get(route, "DesiredTasks")) == 0)
+        s->stopped++;
+    else
+        api_list_add(l, json_pack("{s:O*,s:O*,s:s,s:O*}", "Name", json_object_get(route, "Name"),
+                                  "ServiceName", json_object_get(route, "ServiceName"), "Cause",
+                                  cause, "Problem", json_object_get(route, "Problem")));
+}
+
+bool status_routes_step(struct status_routes *s, struct api_list *l)
+{
+    const struct view_service *v;
+    json_auto_t *routes = NULL;
+
+    if (s->services.view == NULL) {
+        view_cursor_open(&s->services, l->a->view, VIEW_SERVICE);
+        s->proxy_problem = api_proxy_problem(l->a->view);
+        status_open_list(l, "Routes", "Failing");
+    }
+    v = view_as_service(api_list_advance(l, &s->services));
+    if (v == NULL) {
+        status_close_list(l, json_pack("{s:i,s:i,s:i}", "Total", s->total, "Working", s->working,
+                                       "Stopped", s->stopped));
+        return false;
+    }
+    routes = api_service_routes_json(l->a->view, v, s->proxy_problem);
+    for (size_t i = 0; i < json_array_size(routes); i++)
+        add_route(s, l, json_array_get(routes, i));
+    if (json_array_size(routes) > 0)
+        l->work += json_array_size(routes) * WORK_OF_ROUTE + (size_t)v->n_tasks * API_WORK_OBJECT;
+    return true;
+}
+
+void status_routes_fini(struct status_routes *s)
+{
+    view_cursor_close(&s->services);
+    sw_free(s->proxy_problem);
+}

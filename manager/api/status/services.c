@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * services.c - the services that do not run as specified, and the numbers of the others. */
+#include "common/rules/label.h"
+#include "manager/api/status/sections.h"
+#include "manager/view/status.h"
+
+#define UPDATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
+
+/* Return: the state of an update or rollback that has not ended, as in UpdateStatus; else NULL. */
+static const char *unfinished_update(const Swarm__V1__UpdateStatus *u)
+{
+    if (u == NULL)
+        return NULL;
+    if (u->state == UPDATE(UPDATING))
+        return "updating";
+    if (u->state == UPDATE(PAUSED))
+        return "paused";
+    if (u->state == UPDATE(ROLLBACK_STARTED))
+        return "rollback_started";
+    return u->state == UPDATE(ROLLBACK_PAUSED) ? "rollback_paused" : NULL;
+}
+
+static bool is_job(const Swarm__V1__ServiceSpec *spec)
+{
+    return spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB ||
+           spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB;
+}
+
+static const char *stack_of(const struct view_service *v)
+{
+    return view_label(v->s->spec->annotations, SW_LABEL_STACK);
+}
+
+static void count_service(struct status_services *s, const struct view_service *v)
+{
+    s->total++;
+    if (stack_of(v) != NULL)
+        (void)json_object_set_new_nocheck(s->stacks, stack_of(v), json_true());
+}
+
+/* Tasks wait for a restart with the desired state "ready", which the count of a global service leaves
+ * out. Without this, one whose tasks all crash would be at 0 of 0. */
+static bool awaits_restart(const struct view_task *t)
+{
+    return t->service->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL &&
+           api_task_desired(t) == SWARM__V1__TASK_STATE__TASK_READY && !status_ended(t->t);
+}
+
+static void end_service(struct status_services *s, struct api_list *l, const struct view_service *v)
+{
+    uint64_t desired = task_counts_desired(&s->counts, v->s);
+    const char *update = unfinished_update(v->s->update_status);
+    json_t *o;
+
+    count_service(s, v);
+    if (s->counts.running == desired && update == NULL) {
+        s->converged++;
+        return;
+    }
+    o = json_pack("{s:s,s:I,s:I}", "ID", v->o->id, "RunningTasks", (json_int_t)s->counts.running,
+                  "DesiredTasks", (json_int_t)desired);
+    status_set_text(o, "Name", v->s->spec->annotations->name);
+    status_set_text(o, "Stack", stack_of(v));
+    status_set_text(o, "UpdateState", update);
+    if (update != NULL && v->s->update_status->awaits_promotion)
+        (void)json_object_set_new(o, "AwaitsPromotion", json_true());
+    api_list_add(l, o);
+}
+
+static void step_tasks(struct status_services *s, struct api_list *l)
+{
+    const struct view_task *t = view_as_task(api_list_advance(l, &s->tasks));
+    const struct view_service *v;
+
+    if (t != NULL) {
+        task_counts_add(&s->counts, t);
+        s->counts.desired += awaits_restart(t);
+        return;
+    }
+    v = view_service(l->a->view, s->tasks.owner);
+    view_cursor_close(&s->tasks);
+    if (v != NULL)
+        end_service(s, l, v);
+}
+
+static void begin_service(struct status_services *s, const struct view *view,
+                          const struct view_service *v)
+{
+    if (v->s->stopped_ns != 0 || is_job(v->s->spec)) {
+        count_service(s, v);
+        s->stopped += v->s->stopped_ns != 0;
+        s->jobs += v->s->stopped_ns == 0;
+        return;
+    }
+    s->counts = (struct task_counts){ 0 };
+    view_cursor_open_tasks(&s->tasks, view, v->o->key);
+}
+
+bool status_services_step(struct status_services *s, struct api_list *l)
+{
+    const struct view_service *v;
+
+    if (s->stacks == NULL) {
+        s->stacks = json_object();
+        status_open_list(l, "Services", "Unconverged");
+    }
+    if (s->tasks.view != NULL) {
+        step_tasks(s, l);
+        return true;
+    }
+    v = view_as_service(api_list_next(l, VIEW_SERVICE));
+    if (v != NULL) {
+        begin_service(s, l->a->view, v);
+        return true;
+    }
+    status_close_list(l, json_pack("{s:i,s:i,s:i,s:i}", "Total", s->total, "Converged",
+                                   s->converged, "Stopped", s->stopped, "Jobs", s->jobs));
+    status_write_member(l, "Stacks", json_pack("{s:i}", "Total", (int)json_object_size(s->stacks)));
+    return false;
+}
+
+void status_services_fini(struct status_services *s)
+{
+    view_cursor_close(&s->tasks);
+    json_decref(s->stacks);
+}

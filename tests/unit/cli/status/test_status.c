@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "cli/status/status.h"
+
+static struct status_responses r;
+static struct sw_buf text;
+static json_t *report;
+
+/* JSON with ' for ". */
+__attribute__((format(printf, 1, 2))) static json_t *parse(const char *format, ...)
+{
+    char source[2048];
+    json_t *value;
+    va_list ap;
+
+    va_start(ap, format);
+    (void)vsnprintf(source, sizeof(source), format, ap);
+    va_end(ap);
+    for (char *c = source; (c = strchr(c, '\'')) != NULL;)
+        *c = '"';
+    value = json_loads(source, JSON_DECODE_ANY, NULL);
+    assert_non_null(value);
+    return value;
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    js_setup();
+    r = (struct status_responses){ 0 };
+    r.problems.body = parse("{'Problems':[],'Pending':[],'Current':true}");
+    r.summary.body = parse(
+        "{'Current':true,'Time':'2026-03-02T12:00:00Z','Nodes':{'Total':4,'Ready':4,'Drained':1},"
+        "'Managers':{'Total':3,'Quorum':2,'Leader':'node1','Reachable':3,'MayFail':1},"
+        "'FullestDisk':{'Hostname':'node2','MountPoint':'/','UsedPercent':40,'Available':6e9},"
+        "'Services':{'Unconverged':[],'Converged':5,'Jobs':1},'Stacks':{'Total':2},"
+        "'Routes':{'Failing':[],'Working':2},'Backups':{'State':'scheduled',"
+        "'LastCompleteAt':'2026-03-02T09:00:00Z','NextRunAt':'2026-03-02T15:00:00Z'},'Data':{'"
+        "Items':["
+        "{'Type':'volume','Name':'db','Replication':'protected','SavedAt':'2026-03-02T09:00:00Z',"
+        "'Protection':['replication','backup']},"
+        "{'Type':'volume','Name':'files','Hostname':'node2','SavedAt':'2026-03-02T09:00:00Z',"
+        "'Protection':['backup']}]}}");
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    json_decref(r.summary.body);
+    json_decref(r.problems.body);
+    json_decref(r.info.body);
+    json_decref(sw_steal(report));
+    sw_buf_fini(&text);
+    sw_buf_init(&text);
+    return 0;
+}
+
+static void add(json_t *body, const char *list, json_t *item)
+{
+    json_array_append_new(js_get(body, list), item);
+}
+
+static void fail_with(struct status_response *response, int code, const char *message)
+{
+    json_decref(sw_steal(response->body));
+    (void)sw_err_set(&response->error, code, "%s", message);
+}
+
+static const char *run(enum status_result expected, bool all)
+{
+    json_decref(report);
+    report = status_report(&r);
+    sw_buf_clear(&text);
+    status_print(&text, report, all, 0);
+    assert_int_equal(status_result(report), expected);
+    return sw_buf_str(&text);
+}
+
+static void expect(enum status_result expected, const char *part)
+{
+    if (strstr(run(expected, false), part) == NULL)
+        fail_msg("%s", sw_buf_str(&text));
+    assert_int_equal(strstr(sw_buf_str(&text), "No problems") != NULL, expected == STATUS_HEALTHY);
+}
+
+static void healthy_cluster_is_shown_on_a_few_lines(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        run(STATUS_HEALTHY, false),
+        "Nodes     4 ready (of these, 1 drained)\n"
+        "Managers  3 of 3 reachable, the leader is node1; the quorum survives 1 more failure\n"
+        "Disks     the fullest is / on node2: 40% used, 6GB free\n"
+        "Services  5 as specified, 1 job\n"
+        "Stacks    2 as specified\n"
+        "Routes    2 working\n"
+        "Backups   scheduled; the last complete one was 3 hours ago, the next is in 3 hours\n"
+        "Data      1 backed up, 1 replicated and backed up:\n"
+        "            node2/files  backed up 3 hours ago\n"
+        "            db           replicated (protected), backed up 3 hours ago\n"
+        "\n"
+        "No problems.\n");
+    assert_string_equal(js_str(report, "Status"), "healthy");
+}
+
+static void problem_is_shown_with_its_remedy_and_its_stack(void **state)
+{
+    (void)state;
+    add(r.problems.body, "Problems",
+        parse("{'Severity':'error','Stack':'shop','Since':'2026-03-02T11:55:00Z','Summary':'S',"
+              "'Detail':'D\\u001b[2J','Remedy':'R.','Command':'swarm c'}"));
+    add(r.summary.body, "Services.Unconverged",
+        parse("{'Name':'blog_web','Stack':'blog','RunningTasks':1,'DesiredTasks':2,"
+              "'UpdateState':'paused','AwaitsPromotion':true}"));
+    expect(STATUS_PROBLEMS, "\nERROR     S, for 5 minutes\n"
+                            "          D\\x1b[2J\n"
+                            "          R.\n"
+                            "          $ swarm c\n"
+                            "\n"
+                            "1 problem.\n");
+    expect(STATUS_PROBLEMS, "  blog_web  1/2 running, awaiting promotion\n"
+                            "Stacks    2; with problems: shop; not as specified: blog\n");
+}
+
+static void pending_conditions_and_unprotected_data_are_no_problem(void **state)
+{
+    (void)state;
+    add(r.problems.body, "Pending", parse("{'Summary':'S','Until':'2026-03-02T12:20:00Z'}"));
+    add(r.summary.body, "Data.Items",
+        parse("{'Type':'volume','Name':'new','Replication':'syncing','Protection':[]}"));
+    add(r.summary.body, "Data.Items",
+        parse("{'Type':'volume','Name':'nfs','Hostname':'node1','External':true}"));
+    expect(STATUS_HEALTHY, "PENDING   S; a problem in 20 minutes\n"
+                           "\n"
+                           "No problems, but 1 volume is not protected.\n");
+    expect(STATUS_HEALTHY,
+           "1 on other storage:\n"
+           "            new          not protected: replicated (syncing), no backup\n");
+}
+
+static size_t count_lines(size_t columns)
+{
+    size_t lines = 0;
+
+    for (const char *s = sw_buf_str(&text); *s != '\0'; s += strcspn(s, "\n") + 1, lines++)
+        assert_in_range(strcspn(s, "\n"), 0, columns);
+    return lines;
+}
+
+static void text_is_bounded_unless_all_is_asked_for(void **state)
+{
+    char word[301] = "";
+
+    (void)state;
+    memset(word, 'x', sizeof(word) - 1);
+    for (int i = 0; i < 300; i++) {
+        add(r.problems.body, "Problems",
+            parse("{'Summary':'S','Stack':'s%d','Detail':'%s','Remedy':'R'}", i, word));
+        add(r.problems.body, "Pending", parse("{'Summary':'S'}"));
+        add(r.summary.body, "Services.Unconverged", parse("{'Name':'%s'}", word));
+        add(r.summary.body, "Routes.Failing", parse("{'Name':'r','Problem':'%s'}", word));
+        add(r.summary.body, "Data.Items", parse("{'Name':'v%d'}", i));
+    }
+    expect(STATUS_PROBLEMS, "and 295 more; see \"swarm status --all\"");
+    assert_in_range(count_lines(100), 1, 50);
+    assert_null(strstr(run(STATUS_PROBLEMS, true), " more;"));
+    assert_non_null(strstr(sw_buf_str(&text), "v299 "));
+}
+
+static void outdated_or_partial_state_is_never_healthy(void **state)
+{
+    (void)state;
+    js_set(r.summary.body, "Data.IncompleteNodes", parse("['node2']"));
+    expect(STATUS_INCOMPLETE, "UNKNOWN   Some volumes of node2");
+    js_del(r.summary.body, "Data.IncompleteNodes");
+
+    js_set_bool(r.problems.body, "Current", false);
+    expect(STATUS_INCOMPLETE, "may be outdated");
+    assert_false(js_bool(report, "Current"));
+
+    fail_with(&r.problems, SW_E_UNAVAILABLE, "Error response from daemon: busy");
+    expect(STATUS_INCOMPLETE, "UNKNOWN   The problems: busy\n");
+    assert_null(js_get(report, "Problems"));
+    assert_null(js_get(report, "Stacks.WithProblems"));
+}
+
+static void node_without_a_summary_says_why(void **state)
+{
+    static const char *const cases[][2] = {
+        { "'LocalNodeState':'inactive'", "not part of a swarm" },
+        { "'LocalNodeState':'locked'", "swarm unlock" },
+        { "'LocalNodeState':'active'", "only a running manager knows it" },
+        { "'LocalNodeState':'active','ControlAvailable':true,'Nodes':4", "an earlier version" },
+    };
+
+    (void)state;
+    fail_with(&r.summary, SW_E_NOT_FOUND, "page not found");
+    fail_with(&r.problems, SW_E_NOT_FOUND, "page not found");
+    fail_with(&r.info, SW_E_UNAVAILABLE, "Cannot connect\nsecond line");
+    expect(STATUS_INCOMPLETE, "UNKNOWN   The state of the cluster: Cannot connect\n");
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        json_decref(r.info.body);
+        r.info.body = parse("{'Name':'node4','Swarm':{%s}}", cases[i][0]);
+        expect(STATUS_INCOMPLETE, cases[i][1]);
+        expect(STATUS_INCOMPLETE, "This node node4: ");
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(healthy_cluster_is_shown_on_a_few_lines),
+        TEST(problem_is_shown_with_its_remedy_and_its_stack),
+        TEST(pending_conditions_and_unprotected_data_are_no_problem),
+        TEST(text_is_bounded_unless_all_is_asked_for),
+        TEST(outdated_or_partial_state_is_never_healthy),
+        TEST(node_without_a_summary_says_why),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

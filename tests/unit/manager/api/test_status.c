@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * GET /status. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+#include <jansson.h>
+#include <uv.h>
+
+#include "common/base/alloc.h"
+#include "common/rules/label.h"
+#include "manager/api/api.h"
+#include "manager/snapshot/policy/status.h"
+#include "manager/volume/replicated/record.h"
+#include "proto/pb.h"
+#include "swarm/v1/dispatcher.pb-c.h"
+#include "tests/unit/manager/api/answer.h"
+#include "tests/unit/manager/control/fake.h"
+
+static struct {
+    uv_loop_t loop;
+    struct http_router *router;
+    struct api *api;
+    bool has_no_leader;
+    const char *reachability[6]; /* by Raft ID */
+    Swarm__V1__NodeUsage usage;  /* of every node */
+    json_t *status;
+    unsigned turns;
+} t;
+
+static bool leads(void *arg)
+{
+    (void)arg;
+    return !t.has_no_leader;
+}
+
+static uint64_t leader(void *arg)
+{
+    return leads(arg) ? 1 : 0;
+}
+
+static const char *reachability(void *arg, uint64_t raft_id)
+{
+    (void)arg;
+    return t.reachability[raft_id] != NULL ? t.reachability[raft_id] : "reachable";
+}
+
+static const Swarm__V1__NodeUsage *node_usage(void *arg, uint64_t node)
+{
+    (void)arg;
+    (void)node;
+    return &t.usage;
+}
+
+static int setup(void **state)
+{
+    const struct http_router_options ro = { .engine = true };
+    const struct api_options o = { .loop = &t.loop,
+                                   .control = &f.c,
+                                   .is_leader = leads,
+                                   .has_leader = leads,
+                                   .leader = leader,
+                                   .node_usage = node_usage,
+                                   .reachability = reachability };
+    struct sw_err err;
+
+    memset(&t, 0, sizeof(t));
+    (void)fake_setup(state);
+    assert_int_equal(uv_loop_init(&t.loop), 0);
+    assert_int_equal(http_router_new(&t.router, &ro, &err), 0);
+    assert_int_equal(api_new(&t.api, &o, &err), 0);
+    assert_int_equal(api_add_routes(t.api, t.router, &err), 0);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    json_decref(t.status);
+    api_free(t.api);
+    (void)uv_run(&t.loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&t.loop), 0);
+    http_router_free(t.router);
+    return fake_teardown(state);
+}
+
+static void ask(void)
+{
+    struct answer a;
+
+    answer_ask(&a, t.router, "GET", "/status", NULL);
+    for (t.turns = 0; a.req != NULL && t.turns < 1000; t.turns++)
+        (void)uv_run(&t.loop, UV_RUN_NOWAIT);
+    json_decref(t.status);
+    t.status = json_loads(sw_buf_str(&a.body), JSON_REJECT_DUPLICATES, NULL);
+    assert_non_null(t.status);
+    answer_is(&a, 200, "");
+}
+
+static void remove_ids(json_t *value)
+{
+    const char *key;
+    json_t *item;
+    size_t i;
+
+    (void)json_object_del(value, "ID");
+    (void)json_object_del(value, "NodeID");
+    json_array_foreach(value, i, item) remove_ids(item);
+    json_object_foreach(value, key, item) remove_ids(item);
+}
+
+/* @expected: JSON with sorted members and ' for ", without IDs */
+static void expect(const char *member, const char *expected)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    ask();
+    remove_ids(t.status);
+    text = json_dumps(json_object_get(t.status, member),
+                      JSON_COMPACT | JSON_SORT_KEYS | JSON_ENCODE_ANY);
+    assert_non_null(text);
+    for (char *c = text; (c = strchr(c, '"')) != NULL;)
+        *c = '\'';
+    assert_string_equal(text, expected);
+}
+
+static Swarm__V1__Node *edit_node(struct txn *x, uint64_t key)
+{
+    return txn_edit(x, view_object(f.m.view, key));
+}
+
+static uint64_t add_node(const char *name, uint64_t raft_id)
+{
+    uint64_t key = model_node(&f.m, name, 4000000000, 1 << 30);
+    struct txn *x = model_begin(&f.m);
+    Swarm__V1__Node *n = edit_node(x, key);
+
+    if (raft_id != 0) {
+        n->manager = pb_new(&swarm__v1__manager_status__descriptor);
+        n->manager->raft_id = raft_id;
+    }
+    model_commit(&f.m, x);
+    return key;
+}
+
+static void quorum_counts_only_voters_and_is_unknown_without_a_leader(void **state)
+{
+    (void)state;
+    for (uint64_t i = 1; i <= 4; i++)
+        (void)add_node(i == 1 ? "first" : "other", i);
+    model_node_state(&f.m, add_node("worker", 0), NODE_STATE(DOWN));
+    t.reachability[4] = "unknown";
+    expect("Nodes",
+           "{'Disconnected':0,'Down':1,'Drained':0,'Paused':0,'Ready':4,'Total':5,'Unknown':0}");
+    expect("Managers",
+           "{'Joining':1,'Leader':'first','MayFail':1,'Quorum':2,'Reachable':3,'Total':4}");
+    t.reachability[4] = "unreachable";
+    expect("Managers",
+           "{'Joining':0,'Leader':'first','MayFail':0,'Quorum':3,'Reachable':3,'Total':4}");
+    expect("Current", "true");
+    t.has_no_leader = true;
+    expect("Managers", "{'Quorum':3,'Total':4}");
+    expect("Current", "false");
+}
+
+static void fullest_disk_is_chosen_by_blocks_or_inodes(void **state)
+{
+    char root[] = "/", data[] = "/data";
+    Swarm__V1__FileSystemUsage a = { .mount_point = root,
+                                     .size_bytes = 100,
+                                     .available_bytes = 43 };
+    Swarm__V1__FileSystemUsage b = { .mount_point = data,
+                                     .size_bytes = 1000,
+                                     .available_bytes = 999 };
+
+    (void)state;
+    (void)add_node("node1", 1);
+    t.usage.file_systems = (Swarm__V1__FileSystemUsage *[]){ &a, &b };
+    t.usage.n_file_systems = 2;
+    expect("FullestDisk", "{'Available':43,'Hostname':'node1','InodesUsedPercent':0,"
+                          "'MountPoint':'/','Size':100,'UsedPercent':57}");
+    b.inodes = 10;
+    expect("FullestDisk", "{'Available':999,'Hostname':'node1','InodesUsedPercent':100,"
+                          "'MountPoint':'/data','Size':1000,'UsedPercent':1}");
+}
+
+static void only_services_that_are_not_as_specified_are_listed(void **state)
+{
+    uint64_t node = add_node("node1", 1);
+    Swarm__V1__Service *stuck = build_service("stuck", 2), *global = build_global("agent");
+    uint64_t agent;
+
+    (void)state;
+    build_constraint(stuck, "node.labels.absent==1");
+    build_label(stuck, SW_LABEL_STACK, "shop");
+    build_restart(global, SWARM__V1__RESTART_POLICY__CONDITION__ANY, MODEL_S(5), 0, 0);
+    (void)model_create(&f.m, VIEW_SERVICE, stuck);
+    (void)model_create(&f.m, VIEW_SERVICE, build_service("web", 2));
+    (void)model_create(&f.m, VIEW_SERVICE, build_job("job", 1, 1));
+    agent = model_create(&f.m, VIEW_SERVICE, global);
+    model_run(&f.m);
+    model_report(&f.m, model_on_node(&f.m, agent, node), TASK_STATE(FAILED));
+    model_run(&f.m);
+    expect("Services", "{'Converged':1,'Jobs':1,'Stopped':0,'Total':4,'Unconverged':["
+                       "{'DesiredTasks':2,'Name':'stuck','RunningTasks':0,'Stack':'shop'},"
+                       "{'DesiredTasks':1,'Name':'agent','RunningTasks':0}]}");
+    expect("Stacks", "{'Total':1}");
+}
+
+static void many_tasks_are_counted_over_several_turns(void **state)
+{
+    (void)state;
+    (void)model_create(&f.m, VIEW_SERVICE, build_service("many", 10000));
+    model_run(&f.m);
+    expect("Services", "{'Converged':0,'Jobs':0,'Stopped':0,'Total':1,'Unconverged':["
+                       "{'DesiredTasks':10000,'Name':'many','RunningTasks':0}]}");
+    assert_in_range(t.turns, 2, 10);
+}
+
+static Swarm__V1__NodeVolume *report_volume(Swarm__V1__Node *n, const char *name)
+{
+    Swarm__V1__NodeVolume *volume = pb_new(&swarm__v1__node_volume__descriptor);
+
+    pb_set_string(&volume->name, name);
+    pb_add(&n->description->n_volumes, &n->description->volumes, volume);
+    return volume;
+}
+
+static void add_replicated(struct txn *x, const char *name, uint64_t node, bool paired)
+{
+    Swarm__V1__ReplicaConfig config = SWARM__V1__REPLICA_CONFIG__INIT;
+    Swarm__V1__ReplicatedVolume record = SWARM__V1__REPLICATED_VOLUME__INIT;
+
+    config.state = paired ? REPLICA_STATE(PROTECTED) : REPLICA_STATE(SINGLE);
+    config.primary = node;
+    config.proven = true;
+    record.config = &config;
+    (void)resource_create(x, RESOURCE_REPLICATED_VOLUME, name, &record);
+}
+
+static void each_volume_is_listed_with_what_protects_it(void **state)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__SnapshotNode *saved = pb_new(&swarm__v1__snapshot_node__descriptor);
+    uint64_t key = add_node("node1", 1);
+    struct txn *x = model_begin(&f.m);
+    Swarm__V1__Node *n = edit_node(x, key);
+
+    (void)state;
+    (void)report_volume(n, "new");
+    (void)report_volume(n, "saved");
+    (void)report_volume(n, "saved.replaced-20260302-120000");
+    report_volume(n, "nfs")->mounted = true;
+    add_replicated(x, "paired", key, true);
+    add_replicated(x, "recreated", key, false);
+    snapshot_node_add(saved, "saved")->saved_ns = MODEL_S(4000000000);
+    snapshot_node_add(saved, "paired")->saved_ns = MODEL_S(4000000000);
+    snapshot_node_add(saved, "recreated")->saved_ns = 1;
+    (void)resource_create(x, RESOURCE_BACKUP_VOLUME, id_of(key), saved);
+    model_commit(&f.m, x);
+    expect("Data",
+           "{'IncompleteNodes':[],'Items':["
+           "{'Hostname':'node1','Name':'new','Protection':[],'Type':'volume'},"
+           "{'Hostname':'node1','Name':'saved','Protection':['backup'],"
+           "'SavedAt':'2096-10-02T07:06:40Z','Type':'volume'},"
+           "{'External':true,'Hostname':'node1','Name':'nfs','Protection':[],'Type':'volume'},"
+           "{'Name':'paired','Protection':['replication','backup'],'Replication':'protected',"
+           "'SavedAt':'2096-10-02T07:06:40Z','Type':'volume'},"
+           "{'Name':'recreated','Protection':[],'Replication':'single','Type':'volume'}]}");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(quorum_counts_only_voters_and_is_unknown_without_a_leader),
+        TEST(fullest_disk_is_chosen_by_blocks_or_inodes),
+        TEST(only_services_that_are_not_as_specified_are_listed),
+        TEST(many_tasks_are_counted_over_several_turns),
+        TEST(each_volume_is_listed_with_what_protects_it),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
