@@ -59,11 +59,15 @@ static size_t line_length(const char *text, size_t room)
     return n;
 }
 
-/* Writes @text beside @label, on at most @lines lines. */
-static void print_text(const struct page *p, const char *label, const char *text, size_t lines)
+/* Writes @raw beside @label, escaped, and on at most @lines lines. */
+static void print_text(const struct page *p, const char *label, const char *raw, size_t lines)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf escaped = SW_BUF_INIT;
     const size_t room = LINE_COLUMNS - LABEL_COLUMNS;
+    const char *text;
 
+    escape_value(&escaped, raw);
+    text = sw_buf_str(&escaped);
     for (size_t line = 1; *text != '\0'; line++) {
         bool is_cut = !p->all && line == lines && strnlen(text, room + 1) > room;
         size_t n = line_length(text, is_cut ? room - strlen(" ...") : room);
@@ -434,8 +438,11 @@ static void print_problem(const struct page *p, const json_t *problem)
     print_line(p, is_equal(problem, "Severity", "warning") ? "WARNING" : "ERROR", &text);
     print_text(p, "", js_str(problem, "Detail"), TEXT_LINES);
     print_text(p, "", js_str(problem, "Remedy"), TEXT_LINES + 1);
-    if (!is_equal(problem, "Command", "")) /* never wrapped, so that it can be copied */
-        sw_buf_printf(p->out, "%*s$ %s\n", (int)LABEL_COLUMNS, "", js_str(problem, "Command"));
+    if (is_equal(problem, "Command", ""))
+        return;
+    sw_buf_printf(p->out, "%*s$ ", (int)LABEL_COLUMNS, "");
+    escape_value(p->out, js_str(problem, "Command")); /* not wrapped, so that it can be copied */
+    sw_buf_putc(p->out, '\n');
 }
 
 static void print_pending(const struct page *p, const json_t *pending)
@@ -516,12 +523,10 @@ static size_t print_summary(const struct page *p)
     return print_data(p, js_get(r, "Data.Items"));
 }
 
-void status_print(struct sw_buf *out, json_t *report, bool all, int64_t now_ns)
+void status_print(struct sw_buf *out, const json_t *report, bool all, int64_t now_ns)
 {
-    json_auto_t *escaped = escape_json(report);
     const int64_t time_of_report_ns = time_ns(report, "Time");
-    const struct page p = { out, escaped, all,
-                            time_of_report_ns != 0 ? time_of_report_ns : now_ns };
+    const struct page p = { out, report, all, time_of_report_ns != 0 ? time_of_report_ns : now_ns };
     size_t start = out->len;
     size_t unprotected = print_summary(&p);
 

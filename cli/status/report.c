@@ -127,7 +127,7 @@ static void add_summary(json_t *report, const json_t *summary)
 
     for (i = 0; i < SW_ARRAY_LEN(members); i++) {
         if (js_get(summary, members[i]) != NULL)
-            js_set(report, members[i], json_deep_copy(js_get(summary, members[i])));
+            js_set(report, members[i], json_copy(js_get(summary, members[i])));
     }
     js_set(report, "Stacks.Unconverged", stacks_of(js_get(report, "Services.Unconverged")));
     if (js_get(report, "Problems") != NULL)

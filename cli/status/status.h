@@ -30,6 +30,6 @@ json_t *status_report(const struct status_responses *r);
 enum status_result status_result(const json_t *report);
 /** status_print() - append @report to @out. Without @all, lists and long texts are shortened.
  * @now_ns: the time for ages, if the report has none of its own */
-void status_print(struct sw_buf *out, json_t *report, bool all, int64_t now_ns);
+void status_print(struct sw_buf *out, const json_t *report, bool all, int64_t now_ns);
 
 #endif
