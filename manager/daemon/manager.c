@@ -13,6 +13,7 @@
 #include "manager/ca/cert_status.h"
 #include "manager/daemon/address_loop.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/daemon/observed_loop.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/metrics/metrics.h"
 #include "proto/pb.h"
@@ -250,6 +251,7 @@ static int build_core(struct manager *m, struct sw_err *err)
     manager_https_new(m);
     manager_alerts_new(m);
     m->addresses = address_loop_new(m);
+    m->observed = observed_loop_new(m);
     manager_replicas_init(m);
     manager_certs_new(m);
     driver_set_sessions(m->driver, &(struct orchestrator_sessions){ is_connected, m });
@@ -411,6 +413,7 @@ void manager_stop(struct manager *m)
     snapshots_stop(m->snapshots);
     alerts_stop(m->alerts);
     address_loop_stop(m->addresses);
+    observed_loop_stop(m->observed);
     certs_stop(m->certs);
     roles_stop(m->roles);
     leader_announce_free(m->leader_announce);
@@ -487,6 +490,7 @@ void manager_free(struct manager *m)
     snapshots_free(m->snapshots);
     alerts_free(m->alerts);
     address_loop_free(m->addresses);
+    observed_loop_free(m->observed);
     certs_free(m->certs);
     store_free(m->store);
     control_fini(&m->control);

@@ -84,6 +84,7 @@ struct manager {
     struct snapshots *snapshots;
     struct alerts *alerts;
     struct address_loop *addresses;
+    struct observed_loop *observed;
     struct certs *certs;
     struct leader_link *link;
     struct api *api;

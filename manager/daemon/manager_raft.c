@@ -13,6 +13,7 @@
 #include "manager/daemon/address_loop.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/daemon/observed_loop.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 
@@ -92,6 +93,7 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
     snapshots_set_leading(m->snapshots, is_leader);
     alerts_changed(m->alerts);
     certs_changed(m->certs);
+    observed_loop_restart(m->observed);
     if (is_leader) {
         manager_keys_update(m);
         start_dispatcher(m);

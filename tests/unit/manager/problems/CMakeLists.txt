@@ -1,1 +1,2 @@
+swarm_test(test_observed SOURCES test_observed.c USES manager_problems sim_model)
 swarm_test(test_volume_problems SOURCES test_volume_problems.c USES sim_model manager_problems manager_why manager_volume_move)
