@@ -1,6 +1,6 @@
 set(quick netd unpack)
 # In dependency order.
-foreach(dir problem hook event tls snapshot socket task dockerd dockerfile sandbox cdi logger unpack image registry acme plugin volume move net address netd shim session proxy container replication build
+foreach(dir problem disk hook event tls snapshot socket task dockerd dockerfile sandbox cdi logger unpack image registry acme plugin volume move net address netd shim session proxy container replication build
             buildkit worker plugin/managed diagnose audit member metrics api preflight)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
@@ -15,7 +15,7 @@ swarm_program(swarmd
     USES agent_preflight agent_api agent_audit agent_buildkit agent_build agent_member agent_worker agent_container agent_session agent_registry
          agent_image agent_move agent_address agent_replication agent_net agent_dockerd agent_metrics agent_proxy agent_plugin_managed
          agent_volume agent_plugin agent_netd_client agent_event agent_problem agent_tls agent_acme agent_socket agent_sandbox
-         agent_task swarm_conf swarm_rules swarm_json swarm_http swarm_rpc swarm_crypto swarm_io swarm_log swarm_proto swarm_base
+         agent_disk agent_task swarm_conf swarm_rules swarm_json swarm_http swarm_rpc swarm_crypto swarm_io swarm_log swarm_proto swarm_base
          PkgConfig::JANSSON PkgConfig::UV)
 add_dependencies(swarmd swarm-socket)
 swarm_printed(swarmd.8 man/man8 swarmd --help=man)

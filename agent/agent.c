@@ -18,6 +18,7 @@
 #include "agent/container/ctr.h"
 #include "agent/container/log/log_driver.h"
 #include "agent/container/standalone.h"
+#include "agent/disk/disk.h"
 #include "agent/disk_requests.h"
 #include "agent/event/event.h"
 #include "agent/event/swarm.h"
@@ -705,6 +706,15 @@ static void build_managed_plugins(struct agent *a)
     a->managed_plugins = managed_new(&o);
 }
 
+static void on_disk_usage(void *arg)
+{
+    const struct agent *a = arg;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NodeUsage *usage = disk_monitor_usage(health_disks(a->health));
+
+    session_set_file_systems(member_session(a->member), usage);
+}
+
 static void build_health(struct agent *a)
 {
     const struct health_options o = { .loop = a->loop,
@@ -712,7 +722,11 @@ static void build_health(struct agent *a)
                                       .policy = a->o.policy,
                                       .host = a->host,
                                       .db = ctr_table_db(a->ctr_table),
+                                      .volumes = a->volumes,
+                                      .disk_threshold_percent =
+                                          (unsigned)a->o.disk_warning_threshold,
                                       .on_change = describe_again,
+                                      .on_disk_usage = on_disk_usage,
                                       .arg = a };
 
     a->health = health_new(&o);
@@ -807,6 +821,7 @@ static int build_metrics(struct agent *a, struct sw_err *err)
                                              .events = a->events,
                                              .net = a->net,
                                              .proxy = a->proxy,
+                                             .disks = health_disks(a->health),
                                              .tls = listeners_tls(a->listeners) };
 
     if (a->o.metrics_addr == NULL || a->o.metrics_addr[0] == '\0')

@@ -51,8 +51,9 @@ struct agent_options { /* all borrowed */
     int64_t registry_timeout_ns;
     struct sw_opt_list registry_mirrors;
     struct sw_opt_list insecure_registries;
-    int64_t build_cache;        /* size limit of the build cache in bytes; 0: see build.h */
-    int64_t image_gc_threshold; /* percent of the disk; see image/gc/gc.h */
+    int64_t build_cache;            /* size limit of the build cache in bytes; 0: see build.h */
+    int64_t disk_warning_threshold; /* percent */
+    int64_t image_gc_threshold;     /* percent of the disk; see image/gc/gc.h */
     int64_t image_gc_min_age_ns;
     int64_t audit_log_bytes;        /* see audit/audit.h */
     struct sw_opt_list labels;      /* engine labels, "name=value" */

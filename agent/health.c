@@ -6,12 +6,14 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agent/container/db.h"
+#include "agent/disk/disk.h"
+#include "agent/disk/places.h"
 #include "agent/problem/problem.h"
 #include "agent/sandbox/container.h"
+#include "agent/volume/volume.h"
 #include "agent/worker/policy.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -23,64 +25,32 @@
 #define RUNTIME_TICKS                                                                              \
     5 /* minimum distance between two checks of the runtime, which start a process */
 
-/* A disk counts as full below these, and until it has four times as much again. */
-#define FULL_BYTES  (2u << 20)
-#define FULL_INODES 64u
-
 struct health {
     struct health_options o;
     struct sw_timer timer;
+    struct disk_monitor *disks;
     uint64_t ticks;
     uint64_t runtime_due; /* the first tick at which the runtime may be checked again */
     bool task_failed;     /* since the runtime was last checked */
     bool check_now;
 };
 
-/* Return: true if @dir has a problem, which is then set. Root may use the reserved blocks. */
-static bool check_space(const char *dir, const struct statvfs *fs)
-{
-    uint64_t factor = problem_is_set("disk-full", 0) ? 4 : 1;
-    uint64_t bytes = (uint64_t)fs->f_bfree * fs->f_frsize;
-
-    if (fs->f_blocks != 0 && bytes < factor * FULL_BYTES)
-        problem_set("disk-full", 0, PROBLEM_TASKS,
-                    "the file system of %s is full: free some space, for example with \"swarm "
-                    "system prune\"",
-                    dir);
-    else if (fs->f_files != 0 && fs->f_ffree < factor * FULL_INODES)
-        problem_set("disk-full", 0, PROBLEM_TASKS,
-                    "the file system of %s has no free inodes: delete some files, for example with "
-                    "\"swarm system prune\"",
-                    dir);
-    else
-        return false;
-    return true;
-}
-
 /* The directory of the containers may be a file system of its own. */
-static void check_disk(const struct health *h)
+static void check_writable(const struct health *h)
 {
     static const char *const below[] = { "", "/containers" };
-    bool unwritable = false;
-    bool full = false;
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(below) && !unwritable && !full; i++) {
+    for (size_t i = 0; i < SW_ARRAY_LEN(below); i++) {
         char dir[PATH_MAX];
-        struct statvfs fs;
 
         (void)snprintf(dir, sizeof(dir), "%s%s", h->o.state_dir, below[i]);
-        if (access(dir, W_OK) == 0 && statvfs(dir, &fs) == 0) {
-            full = check_space(dir, &fs);
-        } else if (errno != ENOENT || i == 0) {
-            unwritable = true;
+        if (access(dir, W_OK) < 0 && (errno != ENOENT || i == 0)) {
             problem_set("disk-unwritable", 0, PROBLEM_TASKS, "cannot write to %s: %s", dir,
                         strerror(errno));
+            return;
         }
     }
-    if (!unwritable)
-        problem_clear("disk-unwritable", 0);
-    if (!full)
-        problem_clear("disk-full", 0);
+    problem_clear("disk-unwritable", 0);
 }
 
 /* Return: false if no file can be opened, so that other checks would fail for that reason. */
@@ -126,12 +96,21 @@ static void check_runtime(struct health *h)
 static void check(struct health *h)
 {
     h->check_now = false;
-    check_disk(h);
+    check_writable(h);
     node_db_recheck(h->o.db);
     if (!check_descriptors())
         return;
+    disk_monitor_check(h->disks);
     check_policy(h);
     check_runtime(h);
+}
+
+static void publish(void *arg)
+{
+    const struct health *h = arg;
+
+    if (problem_publish(sw_mono_ns(), sw_now_ns()))
+        h->o.on_change(h->o.arg);
 }
 
 static void on_tick(void *arg)
@@ -141,8 +120,40 @@ static void on_tick(void *arg)
     if (++h->ticks % CHECK_TICKS == 0 || h->check_now)
         check(h);
     sw_timer_start(&h->timer, TICK_MS);
-    if (problem_publish(sw_mono_ns(), sw_now_ns()))
-        h->o.on_change(h->o.arg);
+    publish(h);
+}
+
+static void list_volumes(void *arg, struct disk_places *places)
+{
+    const struct volumes *all = ((const struct health *)arg)->o.volumes;
+
+    for (size_t i = 0; i < volumes_count(all); i++) {
+        const struct volume *v = volumes_at(all, i);
+        const char *dir = volume_host_directory(v);
+
+        if (dir != NULL)
+            disk_places_add_volume(places, v->name, dir);
+    }
+}
+
+static void on_disk_usage(void *arg)
+{
+    const struct health *h = arg;
+
+    h->o.on_disk_usage(h->o.arg);
+}
+
+static struct disk_monitor *watch_disks(struct health *h)
+{
+    const struct disk_monitor_options o = { .loop = h->o.loop,
+                                            .state_dir = h->o.state_dir,
+                                            .threshold_percent = h->o.disk_threshold_percent,
+                                            .list_volumes = list_volumes,
+                                            .on_usage = on_disk_usage,
+                                            .on_judged = publish,
+                                            .arg = h };
+
+    return disk_monitor_new(&o);
 }
 
 struct health *health_new(const struct health_options *o)
@@ -150,6 +161,7 @@ struct health *health_new(const struct health_options *o)
     struct health *h = sw_calloc(1, sizeof(*h));
 
     h->o = *o;
+    h->disks = watch_disks(h);
     sw_timer_init(&h->timer, o->loop, on_tick, h);
     if (!container_host_has(o->host, CONTAINER_HAS_MEMORY))
         problem_set("memory-cgroup", 0, PROBLEM_WARNING,
@@ -166,6 +178,7 @@ void health_free(struct health *h)
     if (h == NULL)
         return;
     sw_timer_fini(&h->timer);
+    disk_monitor_free(h->disks);
     sw_free(h);
 }
 
@@ -173,4 +186,9 @@ void health_task_failed(struct health *h)
 {
     h->task_failed = true;
     h->check_now = true;
+}
+
+const struct disk_monitor *health_disks(const struct health *h)
+{
+    return h->disks;
 }

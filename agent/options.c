@@ -293,6 +293,16 @@ static const struct sw_opt rows[] = {
       .def = "32m",
       .help = "Maximum size of the audit log, which records each change made through the API and "
               "its author; 0 to disable it" },
+    { .name = "disk-warning-threshold",
+      .type = SW_OPT_INT,
+      .at = offsetof(struct options, a.disk_warning_threshold),
+      .arg = "PERCENT",
+      .def = "90",
+      .min = 10,
+      .max = 100,
+      .help =
+          "Usage of blocks or inodes at which a file system with the node's state or volumes is "
+          "reported as disk-filling; 100 turns this off" },
     { .name = "image-gc-threshold",
       .type = SW_OPT_INT,
       .at = offsetof(struct options, a.image_gc_threshold),

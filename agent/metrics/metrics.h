@@ -8,6 +8,7 @@
 #define METRICS_ADDRESS_MAX 64 /* bytes of "[address]:port" with the NUL */
 
 struct ctr_table;
+struct disk_monitor;
 struct event_log;
 struct member;
 struct net;
@@ -23,6 +24,7 @@ struct metrics_sources { /* all borrowed until metrics_server_close() */
     const struct ctr_table *ctr_table;
     const struct event_log *events;
     struct net *net;
+    const struct disk_monitor *disks;
     const struct proxy *proxy;        /* may be NULL */
     const struct tls_supervisor *tls; /* NULL if the API is not served with TLS */
 };

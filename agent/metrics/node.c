@@ -8,9 +8,11 @@
 #include <uv.h>
 
 #include "agent/container/ctr.h"
+#include "agent/disk/disk.h"
 #include "agent/event/event.h"
 #include "agent/member/member.h"
 #include "agent/tls/supervisor.h"
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 #include "common/base/user_ns.h"
@@ -18,6 +20,7 @@
 #include "common/io/loop.h"
 #include "common/io/os_release.h"
 #include "common/metrics/text.h"
+#include "proto/pb.h"
 
 static void write_engine(struct sw_buf *out, const char *engine_id)
 {
@@ -187,11 +190,49 @@ static void write_api_certificates(struct sw_buf *out, const struct tls_supervis
     }
 }
 
+static void write_file_systems(struct sw_buf *out, const struct disk_monitor *disks)
+{
+    static const struct sw_metric metrics[] = {
+        { "swarm_node_filesystem_error", SW_METRIC_GAUGE,
+          "1 if a file system with the node's state or volumes cannot be measured." },
+        { "swarm_node_filesystem_size_bytes", SW_METRIC_GAUGE,
+          "Used plus available space of the file system." },
+        { "swarm_node_filesystem_available_bytes", SW_METRIC_GAUGE,
+          "Space that is available to users other than root." },
+        { "swarm_node_filesystem_inodes", SW_METRIC_GAUGE, "Inodes of the file system." },
+        { "swarm_node_filesystem_available_inodes", SW_METRIC_GAUGE,
+          "Inodes that are available to users other than root." },
+    };
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeUsage *usage = disk_monitor_usage(disks);
+
+    for (size_t m = 0; m < SW_ARRAY_LEN(metrics); m++) {
+        sw_metric_header(out, &metrics[m]);
+        for (size_t i = 0; i < usage->n_file_systems; i++) {
+            const Swarm__V1__FileSystemUsage *fs = usage->file_systems[i];
+            const bool has_size = fs->size_bytes != 0, has_inodes = fs->inodes != 0;
+            const struct {
+                bool exists;
+                uint64_t value;
+            } samples[SW_ARRAY_LEN(metrics)] = { { true, !has_size },
+                                                 { has_size, fs->size_bytes },
+                                                 { has_size, fs->available_bytes },
+                                                 { has_inodes, fs->inodes },
+                                                 { has_inodes, fs->available_inodes } };
+
+            if (samples[m].exists)
+                sw_metric_sample(out, &metrics[m],
+                                 SW_METRIC_LABELS({ "mountpoint", fs->mount_point }),
+                                 samples[m].value);
+        }
+    }
+}
+
 void metrics_write_node(struct sw_buf *out, const struct metrics_sources *from)
 {
     write_engine(out, from->engine_id);
     write_activity(out, from);
     write_process(out);
+    write_file_systems(out, from->disks);
     write_membership(out, from->member);
     write_api_certificates(out, from->tls);
 }

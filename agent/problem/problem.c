@@ -12,7 +12,7 @@
 #include "proto/pb.h"
 
 #define KIND_BYTES    32
-#define MESSAGE_BYTES 320
+#define MESSAGE_BYTES (PROBLEM_MESSAGE_MAX + 1)
 #define ENTRIES_MAX   (4 * PROBLEM_MAX) /* more than are reported, so that an excess is noticed */
 
 struct report {
@@ -27,7 +27,8 @@ struct entry {
     bool set;
     bool seen; /* it was set at some time since the last problem_publish() */
     bool reported;
-    bool exact; /* see problem_publish_exact() */
+    bool exact;     /* see problem_publish_exact() */
+    bool completed; /* problem_complete() has had its effect since the report began */
     struct report latest, sent;
     int64_t since_ns;  /* wall clock */
     int64_t seen_ns;   /* monotonic: when it was last known to be set */
@@ -101,6 +102,20 @@ void problem_set(const char *kind, uint64_t network, unsigned prevents, const ch
     pthread_mutex_unlock(&lock);
 }
 
+void problem_complete(const char *kind)
+{
+    struct entry *e;
+
+    pthread_mutex_lock(&lock);
+    e = find(kind, 0);
+    if (e != NULL && e->reported && !e->completed &&
+        strcmp(e->latest.message, e->sent.message) != 0) {
+        e->completed = true;
+        e->worded_ns -= PROBLEM_REWORD_S * SW_NS_PER_S;
+    }
+    pthread_mutex_unlock(&lock);
+}
+
 void problem_clear(const char *kind, uint64_t network)
 {
     struct entry *e;
@@ -132,6 +147,7 @@ static void begin_report(struct entry *e, int64_t mono_ns, int64_t now_ns)
     e->hold_ns = returned ? SW_MIN(2 * e->hold_ns, longest) : PROBLEM_HOLD_S * SW_NS_PER_S;
     e->since_ns = now_ns;
     e->reported = true;
+    e->completed = false;
     log_warn("node problem kind=%s: %s", e->kind, e->latest.message);
 }
 

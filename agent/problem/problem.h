@@ -21,10 +21,11 @@
 /* Prevents none, but makes the node the last choice for tasks on overlay networks. */
 #define PROBLEM_AVOID_OVERLAYS ((unsigned)SWARM__V1__NODE_PROBLEM__PREVENTS__AVOID_OVERLAYS)
 
-#define PROBLEM_MAX        16  /* reported at one time; at most half of them concern a network */
-#define PROBLEM_HOLD_S     5   /* a cleared problem is still reported for this long */
-#define PROBLEM_HOLD_MAX_S 320 /* the hold time doubles up to this if the problem keeps returning */
-#define PROBLEM_REWORD_S   60  /* minimum time between two reported messages of one problem */
+#define PROBLEM_MAX         16  /* reported at one time; at most half of them concern a network */
+#define PROBLEM_MESSAGE_MAX 319 /* bytes */
+#define PROBLEM_HOLD_S      5   /* a cleared problem is still reported for this long */
+#define PROBLEM_HOLD_MAX_S  320 /* the hold time doubles up to this if the problem keeps returning */
+#define PROBLEM_REWORD_S    60  /* minimum time between two reported messages of one problem */
 
 /**
  * problem_set() - record a problem, or update its message
@@ -37,6 +38,9 @@
  */
 void problem_set(const char *kind, uint64_t network, unsigned prevents, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+/** problem_complete() - the message of this problem of the whole node now has details that took time
+ * to find. It is reported without waiting for PROBLEM_REWORD_S, but only once while the problem lasts. */
+void problem_complete(const char *kind);
 /** problem_clear() - the cause is gone. Does nothing if the problem is not set. */
 void problem_clear(const char *kind, uint64_t network);
 /** problem_is_set() - true between problem_set() and problem_clear(). */

@@ -82,6 +82,9 @@ size_t volumes_count(const struct volumes *all);
 const struct volume *volumes_at(const struct volumes *all, size_t i);          /* sorted by name */
 const struct volume *volume_find(const struct volumes *all, const char *name); /* NULL: none */
 bool volume_is_anonymous(const struct volume *v);
+/** volume_host_directory() - the directory of this machine that has the files of @v, borrowed from it; NULL
+ * if they are on a device or file server that only containers mount. */
+const char *volume_host_directory(const struct volume *v);
 /** volume_users() - the number of containers that mount the volume or are about to. @known is set
  * to false if the number is only a lower bound. */
 size_t volume_users(const struct volumes *all, const char *name, bool *known);

@@ -133,6 +133,23 @@ void volume_forget(struct volumes *all, const char *name)
     memmove(&all->v[at], &all->v[at + 1], (all->n - at) * sizeof(struct volume *));
 }
 
+const char *volume_host_directory(const struct volume *v)
+{
+    const char *device = NULL;
+    bool bind = false;
+
+    if (v->record->n_options == 0)
+        return v->path;
+    for (size_t i = 0; i < v->record->n_options; i++) {
+        const Swarm__V1__Label *option = v->record->options[i];
+
+        bind |= strcmp(option->key, "o") == 0 && strstr(option->value, "bind") != NULL;
+        if (strcmp(option->key, "device") == 0 && option->value[0] == '/')
+            device = option->value;
+    }
+    return bind ? device : NULL;
+}
+
 bool volume_is_anonymous(const struct volume *v)
 {
     for (size_t i = 0; i < v->record->n_labels; i++) {

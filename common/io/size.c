@@ -14,6 +14,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/base/time.h"
 #include "common/io/work.h"
 
 #define SIZE_DEPTH 64 /* each level holds a descriptor open */
@@ -31,13 +32,30 @@ struct sw_sizes {
 /* ---- the thread ------------------------------------------------------------------------------ */
 
 struct counting {
-    const atomic_bool *canceled;
+    const atomic_bool *canceled; /* NULL: the two limits apply instead */
+    uint64_t max_inodes;
+    int64_t deadline_ns;
     dev_t dev;
     struct sw_map linked; /* inodes with several links that were already counted */
     uint64_t bytes;
+    struct sw_tree_usage usage;
 };
 
 static void count_dir(struct counting *c, int fd, int depth);
+
+static void count_inode(struct counting *c, const struct stat *st)
+{
+    c->usage.allocated_bytes += (uint64_t)st->st_blocks * 512;
+    c->usage.inodes++;
+}
+
+static bool must_stop(struct counting *c)
+{
+    if (c->canceled != NULL)
+        return atomic_load(c->canceled);
+    c->usage.incomplete = c->usage.inodes >= c->max_inodes || sw_mono_ns() >= c->deadline_ns;
+    return c->usage.incomplete;
+}
 
 static void count_entry(struct counting *c, int dir, const char *name, int depth)
 {
@@ -47,6 +65,7 @@ static void count_entry(struct counting *c, int dir, const char *name, int depth
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0 || st.st_dev != c->dev)
         return;
     if (S_ISDIR(st.st_mode)) {
+        count_inode(c, &st);
         fd = depth < SIZE_DEPTH ? openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
                                 : -1;
         if (fd >= 0)
@@ -59,6 +78,7 @@ static void count_entry(struct counting *c, int dir, const char *name, int depth
         (void)sw_map_put(&c->linked, st.st_ino, c);
     }
     c->bytes += (uint64_t)st.st_size;
+    count_inode(c, &st);
 }
 
 /* Closes @fd. */
@@ -71,37 +91,47 @@ static void count_dir(struct counting *c, int fd, int depth)
         (void)close(fd);
         return;
     }
-    while (!atomic_load(c->canceled) && (e = readdir(d)) != NULL)
+    while ((e = readdir(d)) != NULL && !must_stop(c))
         if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
             count_entry(c, fd, e->d_name, depth);
     (void)closedir(d);
 }
 
-static uint64_t count(const char *path, const atomic_bool *canceled)
+static void count(struct counting *c, const char *path)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    struct counting c = { .canceled = canceled };
     struct stat st;
+    int fd;
 
+    if (stat(path, &st) < 0)
+        return;
+    count_inode(c, &st);
+    fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
-        return 0;
-    if (fstat(fd, &st) < 0) {
-        (void)close(fd);
-        return 0;
-    }
-    c.dev = st.st_dev;
-    sw_map_init(&c.linked);
-    count_dir(&c, fd, 0);
-    sw_map_fini(&c.linked);
-    return c.bytes;
+        return;
+    c->dev = st.st_dev;
+    sw_map_init(&c->linked);
+    count_dir(c, fd, 0);
+    sw_map_fini(&c->linked);
 }
 
 static void count_all(void *arg)
 {
     const struct sw_sizes *s = arg;
 
-    for (size_t i = 0; i < s->n; i++)
-        s->bytes[i] = count(s->paths[i], &s->canceled);
+    for (size_t i = 0; i < s->n; i++) {
+        struct counting c = { .canceled = &s->canceled };
+
+        count(&c, s->paths[i]);
+        s->bytes[i] = c.bytes;
+    }
+}
+
+struct sw_tree_usage sw_tree_count(const char *path, uint64_t max_inodes, int64_t deadline_ns)
+{
+    struct counting c = { .max_inodes = max_inodes, .deadline_ns = deadline_ns };
+
+    count(&c, path);
+    return c.usage;
 }
 
 /* ---- the loop -------------------------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 #ifndef SWARM_COMMON_IO_SIZE_H
 #define SWARM_COMMON_IO_SIZE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -27,5 +28,14 @@ struct sw_sizes *sw_sizes_start(struct uv_loop_s *loop, const char *const *paths
                                 void (*done)(void *arg, const uint64_t *bytes), void *arg);
 /** sw_sizes_cancel() - stop measuring; @done is not called. @s may be NULL. */
 void sw_sizes_cancel(struct sw_sizes *s);
+
+struct sw_tree_usage {
+    uint64_t allocated_bytes; /* as du(1) counts them */
+    uint64_t inodes;
+    bool incomplete; /* a limit was reached */
+};
+/** sw_tree_count() - walk the tree or file at @path on the calling thread, until @max_inodes have been
+ * counted or the monotonic clock has reached @deadline_ns. */
+struct sw_tree_usage sw_tree_count(const char *path, uint64_t max_inodes, int64_t deadline_ns);
 
 #endif

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node whose disk is full: what it cannot do it says, and others or later attempts can."""
 import os
+import re
+import subprocess
 
 import pytest
 
-from conftest import make_lab, wait_for
+from conftest import Lab, make_lab, wait_for
 from registries import Registry
 
 # The node's state on a disk of its own that is small enough to be filled.
@@ -15,6 +17,11 @@ mount -t tmpfs -o "size=${3:-64m}" swarm-test "$1"
 cd "$1"
 tar -xf "/run/$2.tar"
 rm "/run/$2.tar" """
+# Moves the directory $2 to the file system in the image $1.
+ON_EXT4 = """mkdir "$1.mount"
+mount -o loop "$1" "$1.mount"
+tar -C "$2" --one-file-system --exclude=./netns/overlay -cf - . | tar -C "$1.mount" -xf -
+mount --move "$1.mount" "$2" """
 
 
 @pytest.fixture(scope="module")
@@ -60,6 +67,89 @@ def test_pull_that_fills_the_disk_leaves_no_partial_files(lab, tmp_path):
 
 
 @pytest.fixture(scope="module")
+def ext4(tmp_path_factory):
+    """The state of node 2 and the volume "own" are each on an ext4 with the default reserve for root."""
+    lab = Lab("ext4")
+    lab.env.update(SWARMD_METRICS_ADDR="0.0.0.0:9323")
+    lab.state = f"/var/lib/swarm-lab/{lab.name}/2"
+    images = tmp_path_factory.mktemp("ext4")
+    try:
+        lab.up(2, managers=1)
+        lab.images("busybox")
+        lab.api("POST", "/volumes/create", {"Name": "own"}, node=2)
+        lab.run("kill", 2, "all")
+        lab.own = f"{lab.state}/volumes/own/_data"
+        for name, size, at in (("state", "200M", lab.state), ("own", "20M", lab.own)):
+            subprocess.run(["mkfs.ext4", "-q", "-N", "2000", images / name, size], check=True, timeout=60,
+                           stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+            lab.run("exec", 2, "--", "sh", "-ec", ON_EXT4, "sh", images / name, at)
+        lab.env.update(SWARMD_DISK_WARNING_THRESHOLD="80")
+        lab.run("start", 2)
+        lab.create("db", Placement={"Constraints": ["node.hostname==node2"]}, ContainerSpec={
+            "Image": "busybox:1", "Command": ["sleep", "100000"], "Mounts": [
+                {"Type": "volume", "Source": name, "Target": f"/{name}"} for name in ("data", "own")]})
+        lab.container = lab.wait_running("db", 1)[0]["Status"]["ContainerStatus"]["ContainerID"]
+        write(lab, "chmod 777 /data /own", user=0)
+        yield lab
+    finally:
+        lab.down()
+
+
+def write(lab, script, user=1000):
+    """Runs in the task of "db", and returns the error messages."""
+    return lab.docker("exec", "-u", str(user), lab.container, "sh", "-c", script, node=2, check=False).stderr
+
+
+def disk_problems(lab):
+    found = lab.api("GET", "/nodes/node2")["Status"].get("Problems", [])
+    return {p["Kind"]: p for p in found if p["Kind"].startswith("disk-")}
+
+
+def wait_for_problem(lab, kind, pattern, prevents=()):
+    def matches(p):
+        return p and re.search(pattern, p["Message"]) and p["Prevents"] == list(prevents)
+    try:
+        wait_for(f"{kind}: {pattern}", lambda: matches(disk_problems(lab).get(kind)), 40)
+    except AssertionError as e:
+        raise AssertionError(f"{e}; {disk_problems(lab)}") from None
+
+
+def available_bytes(lab):
+    text = lab.client("curl", "-sS", f"http://{lab.ip(2)}:9323/metrics").stdout
+    found = re.findall(r'^swarm_node_filesystem_available_bytes{mountpoint="(.*)"} (\d+)', text, re.M)
+    return {mount_point: int(value) for mount_point, value in found}
+
+
+def test_ext4_is_reported_as_it_fills_for_users_and_then_for_root(ext4):
+    lab = ext4
+    free = wait_for("both file systems", lambda: len(a := available_bytes(lab)) == 2 and a)
+    assert set(free) == {lab.state, lab.own} and not disk_problems(lab)
+    assert not write(lab, f"fallocate -l {free[lab.state] * 83 // 100} /data/rows")
+    wait_for_problem(lab, "disk-filling", rf"at {lab.state} is 8\d% full; it holds volume data \(1\d\d MiB\): delete")
+    assert "disk-full" not in disk_problems(lab)
+
+    assert "No space left" in write(lab, "dd if=/dev/zero of=/data/more bs=64k")
+    wait_for_problem(lab, "disk-full", "is full; it holds volume data")
+    lab.create("in-the-reserve", Placement={"Constraints": ["node.hostname==node2"]})
+    lab.wait_running("in-the-reserve", 1)
+
+    assert "No space left" in write(lab, "dd if=/dev/zero of=/data/root bs=64k", user=0)
+    wait_for_problem(lab, "disk-full", "is full; it holds volume data", ["tasks"])
+    write(lab, "rm /data/*", user=0)
+    wait_for("the end of the problems", lambda: not disk_problems(lab), 40)
+
+
+@pytest.mark.slow
+def test_volume_on_its_own_ext4_runs_out_of_inodes(ext4):
+    lab = ext4
+    assert "No space left" in write(lab, "cd /own && seq 2100 | xargs touch")
+    wait_for_problem(lab, "disk-full", r"own/_data has no free inodes; it holds volume own \(\d+ files\)")
+    wait_for_problem(lab, "disk-filling", "own/_data uses 100% of its inodes")
+    write(lab, "rm /own/*", user=0)
+    wait_for("the end of the problems", lambda: not disk_problems(lab), 40)
+
+
+@pytest.fixture(scope="module")
 def managers():
     lab = make_lab("disk3", 3, managers=3, images=())
     yield lab
@@ -88,6 +178,8 @@ def test_leader_with_a_full_disk_transfers_leadership(managers):
     lab.run("exec", 1, "--", "dd", "if=/dev/zero", f"of={state}/filler", "bs=64k", check=False)
     wait_for("another manager leads", lambda: status(lab) == (False, "disk nearly full"), 20)
     lab.create("written", replicas=0, node=1)
+    wait_for("the problem", lambda: "manager-disk-low" in [
+        p["Kind"] for p in lab.api("GET", "/nodes/node1")["Status"].get("Problems", [])])
     wait_for("the warning", lambda: "the disk of this manager is nearly full" in lab.log(1))
     lab.run("exec", 1, "--", "rm", f"{state}/filler")
     wait_for("it is well again", lambda: status(lab) == (False, ""), 20)

@@ -53,7 +53,7 @@ AGENT_LAYERS = [
     ["agent/image", "agent/volume", "agent/net"],
     ["agent/event", "agent/session", "agent/task", "agent/dockerfile", "agent/shim", "agent/netd", "agent/unpack",
      "agent/logger", "agent/tls", "agent/socket", "agent/snapshot",
-     "agent/dockerd", "agent/cdi", "agent/plugin"],
+     "agent/dockerd", "agent/cdi", "agent/plugin", "agent/disk"],
     ["agent/sandbox", "agent/problem", "agent/hook"],
 ]
 PURE = ["manager/address", "manager/restore",

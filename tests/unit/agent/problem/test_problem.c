@@ -147,11 +147,25 @@ static void exact_problem_is_neither_delayed_nor_combined(void **state)
     assert_string_equal(described()->problems[14]->kind, "o");
 }
 
+static void completed_message_is_reported_at_once_but_only_once(void **state)
+{
+    (void)state;
+    problem_set("disk-full", 0, PROBLEM_TASKS, "full");
+    assert_int_equal(advance(1), 1);
+    problem_set("disk-full", 0, PROBLEM_TASKS, "full of images");
+    problem_complete("disk-full");
+    assert_int_equal(advance(1), 1);
+    problem_set("disk-full", 0, PROBLEM_TASKS, "full of logs");
+    problem_complete("disk-full");
+    assert_int_equal(advance(59), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_setup_teardown(x, reset, reset)
         T(problem_is_reported_at_once_and_withdrawn_after_the_hold_time),
+        T(completed_message_is_reported_at_once_but_only_once),
         T(problem_that_keeps_returning_does_not_flap),
         T(changing_message_is_reported_once_a_minute),
         T(problems_of_many_networks_leave_room_for_one_of_the_node),
