@@ -27,8 +27,7 @@ void backups_put(json_t *node, const struct view *v, uint64_t key)
         state_put_int(j, "excluded", volume->excluded[0] != '\0');
         (void)json_array_append_new(list, j);
     }
-    if (all->n_volumes > 0)
-        (void)json_object_set(node, "backups", list);
+    (void)json_object_set(node, "backups", list);
 }
 
 void backups_visit_nodes(const struct view *v, const struct view_change *c,

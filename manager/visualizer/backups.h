@@ -8,7 +8,7 @@
 #include "manager/view/view.h"
 
 /** backups_put() - set the member "backups" of @node, the JSON of the node with @key, unless there is no
- * schedule or no volume. Each element has "name", and where they apply "saved" (ms), "failed" and
+ * schedule. Each element has "name", and where they apply "saved" (ms), "failed" and
  * "excluded" (1). */
 void backups_put(json_t *node, const struct view *v, uint64_t key);
 /** backups_visit_nodes() - call @visit with the key of each node whose "backups" depend on @c. */

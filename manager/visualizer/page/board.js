@@ -1,9 +1,11 @@
 // Draws the nodes and their tasks: as cards, as squares when there are many, or collapsed on a
 // phone.
 import * as choice from './choice.js';
+import * as disks from './disks.js';
 import { $, cuttable, glyph, h, onClick, patch } from './dom.js';
 import { colour } from './model.js';
 import { isBad, isLive, tally } from './scene.js';
+import { withTimeLeft } from './volumes.js';
 import { cause, cpus, dotted, duration, memory, order, shortImage } from './words.js';
 
 /** @typedef {import('./scene.js').Scene} Scene */
@@ -25,7 +27,7 @@ function task({ scene, overview, shown }, c) {
   return h('li', { key: c.id }, overview ? h('button', attributes) : h('button', attributes,
     h('span', 'top', h('b', '', cuttable(c.name)), h('span', 'age', duration(scene.model.clock() - c.task.since))),
     h('span', 'line', glyph(c.look), h('span', 'state', c.state), h('span', 'image', cuttable(shortImage(c.task.image)))),
-    c.error && h('span', 'error', cause(c))));
+    c.error && h('span', 'error', withTimeLeft(scene.model, cause(c)))));
 }
 
 /**
@@ -44,14 +46,15 @@ function meter(label, [used, reserved, all], { show, unit }) {
       h('span', { class: 'reserved', style: width(reserved) }), h('span', { class: 'used', style: width(used) })));
 }
 
-/** @param {Scene} scene @param {Node} n */
-export function meters(scene, n) {
+/** @param {Scene} scene @param {Node} n @param {typeof disks.all} diskMeters */
+export function meters(scene, n, diskMeters = disks.all) {
   const live = (scene.byNode.get(n.key) || []).map(c => c.task).filter(isLive);
   const heard = n.state !== 'down' && n.state !== 'disconnected' && !scene.blind;
   /** @param {'cpus' | 'memory'} what */
   const amounts = (what, used = 0) => [heard ? used : 0, live.reduce((sum, t) => sum + (t[what] || 0), 0), n[what] || 0];
   return h('div', 'meters', meter('CPU', amounts('cpus', n.usedCpus), { show: cpus, unit: '' }),
-    meter('Memory', amounts('memory', n.usedMemory), memory(n.memory || 0)));
+    meter('Memory', amounts('memory', n.usedMemory), memory(n.memory || 0)),
+    ...diskMeters(heard && n.disks ? n.disks : []));
 }
 
 /** @param {Scene} scene @param {Node} n */
@@ -99,7 +102,7 @@ function column(view, n) {
     h('p', 'meta', n && h('span', 'word', nodeState(scene, n)), n && h('span', 'addr', n.addr),
       h('span', all.some(isBad) ? 'count bad' : 'count', tally(all))),
     n && n.state !== 'ready' && n.message && h('p', 'why', n.message),
-    open && n && n.state !== 'down' && meters(scene, n),
+    open && n && n.state !== 'down' && meters(scene, n, disks.worst),
     open && (cards.length ? h('ul', { role: 'list' }, ...cards.map(c => task(view, c)))
       : h('p', 'none', all.length ? 'None of the chosen tasks' : 'No tasks')));
 }

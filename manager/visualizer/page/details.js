@@ -37,7 +37,7 @@ export function taskFacts({ model }, t, state, links) {
   return facts({
     State: state,
     Since: `${duration(model.clock() - t.since)} ago, ${time(t.since)}`,
-    Error: !links && t.error, // the panel shows these in the list of attempts
+    Error: !links && volumes.withTimeLeft(model, t.error), // the panel shows these in the list of attempts
     'Exit code': !links && t.exit && String(t.exit),
     Note: t.halted && isLive(t) && 'started again after its node lost power or was restarted',
     Node: links ? link(`node ${t.node}`, node) : node,
@@ -51,7 +51,7 @@ export function taskFacts({ model }, t, state, links) {
 
 /** @param {Scene} scene @param {Task} t */
 function attempt(scene, t) {
-  const away = scene.isAway(t), reason = away ? 'its node is down' : cause(t);
+  const away = scene.isAway(t), reason = away ? 'its node is down' : volumes.withTimeLeft(scene.model, cause(t));
   return h('li', { key: t.key }, glyph(away ? 'lost' : phaseOf(t) || 'stopping'),
     h('span', '', `${away ? 'lost' : stateOf(t)}${t.node ? ` on ${scene.model.nodeName(t.node)}` : ''}`),
     h('span', 'age', time(t.since)), reason && h('span', phaseOf(t) === 'failed' ? 'more bad' : 'more', reason));

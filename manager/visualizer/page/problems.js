@@ -1,5 +1,6 @@
 // Descriptions of problems, and the bar that lists them.
 import { cuttable, fill, glyph, h } from './dom.js';
+import { withTimeLeft } from './volumes.js';
 import { cause, dotted, duration, plural, time } from './words.js';
 
 /** @typedef {import('./model.js').Problem} Problem */
@@ -86,7 +87,7 @@ export function predicate(model, p) {
       if (p.run) return dotted(`run failed ${lasts} ago`, cause(p), lastSuccess(model, p.key));
       return dotted(`stopped ${lasts} ago`, `${tasks} not restarted`, cause(p));
     default:
-      return dotted(`${is} ${lasts}`, tasks, cause(p));
+      return dotted(`${is} ${lasts}`, tasks, withTimeLeft(model, cause(p)));
   }
 }
 

@@ -1,4 +1,5 @@
 // The summary line, and a filter button for each service.
+import * as backups from './backups.js';
 import * as choice from './choice.js';
 import { cuttable, fill, h, onClick } from './dom.js';
 import { colour, serviceName } from './model.js';
@@ -62,10 +63,11 @@ function drawEmpty(scene) {
 export function draw(scene) {
   const { model, cards, services } = scene, overview = choice.isOverview(scene);
   const down = [...model.nodes.values()].filter(n => n.state === 'down').length;
+  const backup = backups.summary(model);
   fill('summary', plural(model.nodes.size, 'node'), down && ', ', down && h('b', 'bad', `${down} down`), ' · ',
     dotted(plural(services.length, 'service'), !scene.blind && `${plural(count(cards, 'running'), 'task')} running`,
       tally(cards.filter(c => c.phase !== 'running' && c.phase !== 'lost')),
-      model.hidden && `${plural(model.hidden, 'more task')} not shown`));
+      model.hidden && `${plural(model.hidden, 'more task')} not shown`), backup && ' · ', backup);
   fill('views', h('button', { 'data-view': 'cards', 'aria-pressed': !overview }, 'Cards'),
     h('button', { 'data-view': 'overview', 'aria-pressed': overview }, 'Overview'));
   fill('filters', services.length &&

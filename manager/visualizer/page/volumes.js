@@ -1,6 +1,7 @@
 // The lists of volumes in the panels of a service and of a node. The fields are explained in volumes.h.
 import { cuttable, h } from './dom.js';
 import { serviceName } from './model.js';
+import { duration } from './words.js';
 
 /** @typedef {import('./model.js').Model} Model */
 /** @typedef {import('./model.js').Volume} Volume */
@@ -12,6 +13,18 @@ export function holderName(model, v) {
   if (!n) return `${v.hostname} (removed)`;
   return model.nodeName(v.node) + (v.lost ? ' (missing)' : n.state === 'down' ? ' (down)' : '');
 }
+
+/** Replaces the whole limit in the error of a task that waits for the node of its volume by what is left of it.
+ * The error is that of manager/volume/claims.c, and the limit counts from when the node went down.
+ * @param {Model} model */
+export const withTimeLeft = (model, error = '') => error.replace(
+  /( on (\S+), which is down; )after (?:(\d+)h)?(?:(\d+)m)?([\d.]+)s(?= the task may start)/,
+  (whole, before, name, hours = 0, minutes = 0, seconds) => {
+    const down = [...model.nodes.values()].filter(n => n.name === name && n.state === 'down');
+    if (down.length !== 1 || !down[0].since) return whole;
+    const left = down[0].since + (hours * 3600 + minutes * 60 + Number(seconds)) * 1000 - model.clock();
+    return before + (left < 60000 ? 'soon' : `in ${duration(left)}`);
+  });
 
 /** @param {Model} model @param {Volume} v */
 function location(model, v) {

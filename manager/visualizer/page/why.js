@@ -3,6 +3,7 @@
 import { glyph, h } from './dom.js';
 import { groups } from './scene.js';
 import { beside } from './stream.js';
+import { withTimeLeft } from './volumes.js';
 import { cause, dotted, duration, order, plain, plural, time } from './words.js';
 
 /** @typedef {{End: string, ExitCode: number, Output?: string}} Probe */
@@ -50,7 +51,7 @@ const lines = (label, text = '') => plain(text) && h('pre', { tabindex: 0, role:
 
 /** @param {Model} model @param {TaskReport} t @param {string | undefined} shownOutput is in the panel already */
 function task(model, t, shownOutput) {
-  const failed = t.State === 'failed' || t.State === 'rejected', reason = cause({ error: t.Reason });
+  const failed = t.State === 'failed' || t.State === 'rejected', reason = withTimeLeft(model, cause({ error: t.Reason }));
   const exit = t.ExitCode !== undefined && !reason.startsWith('exit ') && `exit ${t.ExitCode}`;
   const lost = t.Reason === 'its node is down', pending = t.State === 'pending' || t.State === 'new';
   return h('li', { key: t.ID }, glyph(failed ? 'failed' : lost ? 'lost' : pending ? 'pending' : 'starting'),
