@@ -19,12 +19,13 @@ IMAGES = f"{STATE}/replicated"
 REPORT = """journalctl -b --no-pager -o short-precise -g replication | tail -n 40
 cat /proc/drbd; dmesg --ctime | tail -n 40"""
 OF_INTEREST = r"replication|(conn|disk|role)\(|uuid_compare|: (self|peer) |[Rr]esync |[Vv]erify|in time|EXT4|BUG"
+DISK_SIZE = "2G"  # a node with less than 1 GiB of free space is avoided and reported
 RNDRESEEDCRNG = 0x5207  # random(4)
 
 
 class Node(Machine):
     """Boots from its system disk. The volatile disk is mounted at MOUNT_POINT."""
-    MOUNT_POINT, DISK_SIZE = IMAGES, "2G"
+    MOUNT_POINT = IMAGES
     address: str
     file_system: str
     data: VolatileDisk
@@ -35,7 +36,7 @@ class Node(Machine):
         self.mac = f"52:54:00:00:02:{number}"
         path = f"{self.disk}.data"
         options = ("-b", "4096", "-E", "lazy_itable_init=0") if file_system == "ext4" else ()
-        host("truncate", "--size", self.DISK_SIZE, path)
+        host("truncate", "--size", DISK_SIZE, path)
         host(f"mkfs.{file_system}", "-q", *options, path)
         self.data = VolatileDisk(path)
         host(*SWITCH, "ip", "tuntap", "add", self.name, "mode", "tap")
@@ -120,7 +121,7 @@ class RestoredNode(Node):
 
     The system disk is reset each time, so all of swarmd's state is on the volatile disk. The kernel has no DRBD device,
     /run has no state, and the boot ID and the random numbers are new."""
-    MOUNT_POINT, DISK_SIZE = STATE, "512M"
+    MOUNT_POINT = STATE
     saved: Optional[SavedVm] = None  # None only for the VM that save() is called for
     configured = False
 

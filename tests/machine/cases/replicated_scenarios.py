@@ -30,10 +30,10 @@ def container(node):
     return node.sh(f"swarm ps -q -f name={SERVICE} | grep .")
 
 
-def findings(c, name=VOLUME, ignore="little free disk space"):
-    """Returns the findings of "doctor" that mention a name, as text. The VMs' disks are always below the reserve."""
+def findings(c, name=VOLUME):
+    """Returns the findings of "doctor" that mention a name, as text."""
     found = json.loads(c.attempt("doctor", "--format", "json")[1])["Findings"]
-    return [text for text in map(json.dumps, found) if name in text and not (ignore and ignore in text)]
+    return [text for text in map(json.dumps, found) if name in text]
 
 
 def stays(c, seconds, check):
@@ -284,7 +284,7 @@ def is_corrupt(node, path, block):
 @scenario
 def verify_under_load(c, db):
     """Besides the commits, a process keeps changing pages while they are written."""
-    primary, _ = db.deploy("32M")
+    primary, _ = db.deploy("16M")
     dd = f"dd if=/dev/urandom of={primary.mount_point(VOLUME)}/_data/busy bs=4k count=64 conv=notrunc status=none"
     primary.sh(f"systemd-run --unit load sh -c 'while {dd}; do sync -d {primary.mount_point(VOLUME)}/_data/busy & "
                f"{dd}; wait; done'")
@@ -294,7 +294,9 @@ def verify_under_load(c, db):
         volume = c.volume(VOLUME)
         assert volume["State"] == "protected" and not volume.get("DifferingBlocks"), volume
         times.add(volume["VerifiedAt"])
-    assert len(times) == 3 and c.volume(VOLUME)["Epoch"] == epoch, times
+    assert len(times) == 3, times
+    # A comparison begins and ends with an epoch each. A marked block would add a disconnect and a resync.
+    same(c.volume(VOLUME)["Epoch"], epoch + 3 * 2, "epoch")
     same(findings(c), [])
     primary.sh("systemctl is-active load && systemctl stop load")
 
@@ -323,7 +325,7 @@ def verify_repairs_a_corrupt_standby(c, db):
 
 @scenario
 def resize_during_verify(c, db):
-    primary, standby = db.deploy("128M")
+    primary, standby = db.deploy("16M")
     before = c.volume(VOLUME)["Capacity"]
     # The standby then reads too slowly for the comparison to end before the resize begins.
     standby.data.read_seconds = 0.2
@@ -332,13 +334,13 @@ def resize_during_verify(c, db):
         try:
             primary.until("grep cs:Verify /proc/drbd")
             c.wait_volume(VOLUME, "is being compared", lambda v: v.get("Verifying"), 30)
-            c.swarm("volume", "resize", VOLUME, "160M")
+            c.swarm("volume", "resize", VOLUME, "32M")
             standby.data.read_seconds = 0
             output = client.communicate(timeout=300)[0]
         finally:
             client.kill()
     assert client.returncode == 0, output
-    c.wait_volume(VOLUME, "has grown", lambda v: v.get("Capacity", 0) > before + (24 << 20))
+    c.wait_volume(VOLUME, "has grown", lambda v: v.get("Capacity", 0) > before + (12 << 20))
     verify(c, 0)
 
 
@@ -541,13 +543,24 @@ def takes_the_whole_disk(c, db):
     def free_mib(node):
         return int(node.sh(f"df -m --output=avail {STATE} | tail -n 1"))
 
+    def is_reported_full(node):
+        """A service without tasks gets the warning, but no volume."""
+        status, output = c.attempt(
+            "service", "create", "--detach", "--no-resolve-image", "--name", "probe", "--replicas", "0",
+            "--constraint", f"node.hostname=={node.name}",
+            "--mount", "source=probe,target=/data,volume-driver=replicated,volume-opt=size=32M", "web:1")
+        assert status == 0, output
+        c.swarm("service", "rm", "probe")
+        return f"of free disk space on {node.name}" in output
+
     pair = db.deploy("16M")
-    spare, = c.add_nodes("ext4")  # it has the fewest copies
-    spare.sh(f"fallocate -l {free_mib(spare) - 40}M {STATE}/fill")
-    time.sleep(15)  # nodes report their free space periodically
+    spare, = c.add_nodes("ext4")  # it has the fewest copies, and keeps room for one more
+    spare.sh(f"fallocate -l {free_mib(spare) - 100}M {STATE}/fill")
+    wait_for("the report of its free space", lambda: is_reported_full(spare), 60)
     same({node.name for node in create("small", 32)[0]}, {node.name for node in pair})
-    _, warning = create("whole", min(map(free_mib, pair)) - 8)
-    wait_for("a warning or a problem", lambda: warning or findings(c, "whole", ignore=""), 60)
+    _, warning = create("whole", min(map(free_mib, pair)) - 24)  # nodes report in steps of 16 MiB
+    assert all(f"of free disk space on {node.name}" in warning for node in pair), warning
+    wait_for("the problem", lambda: any("little free disk space" in text for text in findings(c, "whole")), 60)
     c.swarm("volume", "rm", "small", "whole")
 
 
