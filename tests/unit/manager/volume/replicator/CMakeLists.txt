@@ -1,12 +1,13 @@
-swarm_test(test_replicator SOURCES test_replicator.c fixture.c world.c
-           USES sim_model sim_drbd manager_volume_replicator manager_volume_restore manager_control manager_problems manager_visualizer)
-swarm_test(test_replicator_random SOURCES test_replicator_random.c fixture.c world.c
-           USES sim_model sim_drbd manager_volume_replicator)
-swarm_test(test_replicator_reports SOURCES test_replicator_reports.c fixture.c world.c
-           USES sim_model sim_drbd manager_volume_replicator)
-swarm_test(test_replicator_conversion SOURCES test_replicator_conversion.c fixture.c world.c
-           USES sim_model sim_drbd manager_volume_replicator manager_control manager_problems)
-swarm_test(test_replicator_policy SOURCES test_replicator_policy.c fixture.c world.c
-           USES sim_model sim_drbd manager_volume_replicator manager_control)
-swarm_test(test_replicator_health SOURCES test_replicator_health.c fixture.c world.c
-           USES sim_model sim_drbd manager_volume_replicator)
+add_library(test_replicator_lib STATIC fixture.c world.c)
+target_link_libraries(test_replicator_lib PUBLIC sim_model sim_drbd manager_volume_replicator manager_problems
+                      PkgConfig::CMOCKA)
+
+swarm_test(test_replicator SOURCES test_replicator.c USES test_replicator_lib manager_visualizer)
+swarm_test(test_replicator_restore SOURCES test_replicator_restore.c
+           USES test_replicator_lib manager_control manager_volume_restore)
+foreach(subject conversion placement policy)
+    swarm_test(test_replicator_${subject} SOURCES test_replicator_${subject}.c USES test_replicator_lib manager_control)
+endforeach()
+foreach(subject divergence health local_volumes move random reports resize)
+    swarm_test(test_replicator_${subject} SOURCES test_replicator_${subject}.c USES test_replicator_lib)
+endforeach()

@@ -11,6 +11,12 @@
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+#define LOST_VOLUME_S 600 /* the default of swarm.lost-volume */
+
+#define assert_contains(text, part)                                                                \
+    assert_string_equal(strstr(text, part) != NULL ? (part) : (text), part)
+#define assert_volume(name, expected) assert_string_equal(summary(name), expected)
+
 extern struct world w;
 extern struct sw_err request_err; /* of the last request() that failed */
 
@@ -32,5 +38,23 @@ const char *summary(const char *name);
 const Swarm__V1__Task *task(uint64_t service);
 /** runs_on() - the node of that task; -1 if it does not run. */
 int runs_on(uint64_t service);
+
+/** deploy() - create the service @s, which is owned, and run until it has started. Return: its key. */
+uint64_t deploy(Swarm__V1__Service *s);
+/** deploy_db() - the service "db" on n0, with the volume "data" and its standby on n1. */
+uint64_t deploy_db(void);
+/** deploy_db_with_a_local_volume() - likewise, and with the local volume "files". */
+uint64_t deploy_db_with_a_local_volume(void);
+/** deploy_db_whose_second_volume_loses_its_standby() - the service "db" with two volumes, of which only one
+ * can still use the standby. */
+uint64_t deploy_db_whose_second_volume_loses_its_standby(void);
+/** set_replicated() - change the driver of the first mount of @service. */
+void set_replicated(uint64_t service, bool replicated);
+/** power() - world_power(), and then world_run(). */
+void power(int node, bool on, unsigned seconds);
+/** has_files() - true if @node has an image of the first volume. */
+bool has_files(int node);
+/** problem_kinds() - those of all volumes, separated by spaces. Static. */
+const char *problem_kinds(void);
 
 #endif

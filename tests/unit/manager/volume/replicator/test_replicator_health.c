@@ -10,8 +10,6 @@
 #include "proto/pb.h"
 #include "tests/unit/manager/volume/replicator/fixture.h"
 
-#define assert_has(text, part)                                                                     \
-    assert_string_equal(strstr(text, part) != NULL ? (part) : (text), part)
 #define assert_state(expected) assert_string_equal(summary("data"), expected)
 
 #define DAY_S (24 * 3600)
@@ -72,12 +70,6 @@ static int deployed(void **state)
     world_run(&w, 5);
     assert_state("protected n0 n1");
     return 0;
-}
-
-static void power(int node, bool on, unsigned seconds)
-{
-    world_power(&w, node, on);
-    world_run(&w, seconds);
 }
 
 static void skip_ahead(int64_t seconds)
@@ -144,8 +136,8 @@ static void single_primary_that_was_set_back_waits_for_a_promotion(void **state)
     assert_state("unavailable n0 n1");
     assert_int_equal(runs_on(db), -1);
     assert_int_equal(created(1), before);
-    assert_has(record("data")->unavailable, "the disk of n0 has gone back in time");
-    assert_has(record("data")->next_step, "swarm volume promote --accept-data-loss n1/data");
+    assert_contains(record("data")->unavailable, "the disk of n0 has gone back in time");
+    assert_contains(record("data")->next_step, "swarm volume promote --accept-data-loss n1/data");
 }
 
 /* ---- comparisons ---- */
@@ -160,7 +152,7 @@ static void volume_of_an_older_leader_is_unverified_until_it_is_compared(void **
     let_an_older_leader_write();
     world_run(&w, 10);
     assert_state("unverified n0 n1");
-    assert_has(record("data")->next_step, "upgrade n0 and n1");
+    assert_contains(record("data")->next_step, "upgrade n0 and n1");
     assert_int_equal(request(REPLICATOR_VERIFY, "data", -1, 0), SW_E_PRECONDITION);
     faults.is_old[1] = false;
     faults.is_slow = true;
@@ -180,8 +172,8 @@ static void unverified_standby_does_not_take_over(void **state)
     world_run(&w, 5);
     power(0, false, 60);
     assert_state("unavailable n0 n1");
-    assert_has(record("data")->next_step,
-               "start n0; if it is gone for good, run \"swarm volume promote");
+    assert_contains(record("data")->next_step,
+                    "start n0; if it is gone for good, run \"swarm volume promote");
     power(0, true, 30);
     assert_state("protected n0 n1");
     assert_int_equal(runs_on(db), 0);
@@ -279,7 +271,7 @@ static void repair_waits_for_room_to_keep_the_blocks(void **state)
     verify_with_marks(1000);
     world_run(&w, 10);
     assert_state("differing n0 n1");
-    assert_has(record("data")->next_step, "free disk space on n1");
+    assert_contains(record("data")->next_step, "free disk space on n1");
     w.nodes[1].free_bytes = GIB;
     world_run(&w, 10);
     assert_state("protected n0 n1");
@@ -312,7 +304,7 @@ static void unverified_standby_that_is_far_ahead_is_not_overwritten(void **state
     power(0, true, 120);
     assert_state("recovering n0 n1");
     assert_int_equal(created(1), before);
-    assert_has(record("data")->next_step, "swarm volume promote --accept-data-loss n1/data");
+    assert_contains(record("data")->next_step, "swarm volume promote --accept-data-loss n1/data");
 }
 
 static void marks_of_a_comparison_that_nobody_ordered_are_repaired(void **state)
@@ -353,7 +345,7 @@ static void file_system_error_stops_the_tasks_for_a_remount(void **state)
     assert_state("protected n0 n1");
     assert_int_equal(runs_on(db), 0);
     assert_int_not_equal(task(db)->meta->key, before);
-    assert_has(record("data")->incident, "its file system had an error on n0");
+    assert_contains(record("data")->incident, "its file system had an error on n0");
     skip_ahead(3600);
     assert_string_equal(record("data")->incident, "");
 }
@@ -366,7 +358,7 @@ static void damaged_file_system_waits_for_a_repair(void **state)
     w.nodes[0].stuck = REPLICA_MOUNT;
     world_run(&w, 120);
     assert_state("damaged n0 n1");
-    assert_has(record("data")->next_step, "swarm volume repair data");
+    assert_contains(record("data")->next_step, "swarm volume repair data");
     assert_int_equal(request(REPLICATOR_REPAIR, "data", -1, 0), 0);
     world_run(&w, 5);
     assert_state("damaged n0 n1");
@@ -391,12 +383,12 @@ static void hanging_disk_fails_over_but_not_back(void **state)
     hang(0, true);
     assert_state("single n1 n0");
     assert_int_equal(runs_on(db), 1);
-    assert_has(record("data")->incident, "its disk does not answer");
+    assert_contains(record("data")->incident, "its disk does not answer");
     hang(0, false);
     assert_state("protected n1 n0");
     hang(1, true);
     assert_state("unavailable n1 n0");
-    assert_has(record("data")->unavailable, "the disk of n1 does not answer");
+    assert_contains(record("data")->unavailable, "the disk of n1 does not answer");
     hang(1, false);
     skip_ahead(600);
     hang(1, true);
@@ -430,8 +422,8 @@ static void tasks_that_the_node_rejects_move_once(void **state)
         skip_ahead(600);
         assert_state("protected n1 n0");
     }
-    assert_has(record("data")->incident,
-               "n1 cannot start its tasks, and n0 has failed before: write");
+    assert_contains(record("data")->incident,
+                    "n1 cannot start its tasks, and n0 has failed before: write");
     w.nodes[1].start_error = NULL;
     skip_ahead(600);
     assert_int_equal(runs_on(db), 1);
@@ -543,7 +535,7 @@ static void service_that_is_pinned_to_the_primary_is_not_protected(void **state)
     model_update(&w.m, s);
     world_run(&w, 20);
     assert_state("pinned n0 n1");
-    assert_has(record("data")->next_step, "change the constraints");
+    assert_contains(record("data")->next_step, "change the constraints");
 }
 
 static void volume_without_free_inodes_is_nearly_full(void **state)

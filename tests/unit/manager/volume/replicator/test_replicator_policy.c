@@ -11,17 +11,6 @@
 #include "proto/pb.h"
 #include "tests/unit/manager/volume/replicator/fixture.h"
 
-#define assert_contains(text, part)                                                                \
-    assert_string_equal(strstr(text, part) != NULL ? (part) : (text), part)
-
-static uint64_t deploy(Swarm__V1__Service *s)
-{
-    uint64_t key = model_create(&w.m, VIEW_SERVICE, s);
-
-    world_run(&w, 10);
-    return key;
-}
-
 static void set_option(Swarm__V1__Service *s, const char *key, const char *value)
 {
     Swarm__V1__Mount *m = s->spec->task->container->mounts[0];
