@@ -197,6 +197,13 @@ bool update_waits_for(const struct slot_eval *v, const struct entry *e);
  * So does a task that leaves its node while the update is paused by a failure. */
 uint64_t update_restart_version(struct slot_eval *v, const struct entry *newest);
 
+/* ---- failure.c ------------------------------------------------------------------------------- */
+#define FAILURE_MAX 320 /* bytes, with the NUL */
+/** failure_of_task() - why @t, which may be NULL, has ended early; never empty. */
+void failure_of_task(const Swarm__V1__Task *t, char out[FAILURE_MAX]);
+/** failure_of_deadline() - name the deadline of @s, and the latest error of its current tasks. */
+void failure_of_deadline(struct orch_step *x, struct svc *s, char out[FAILURE_MAX]);
+
 /* ---- stop.c ---------------------------------------------------------------------------------- */
 /** stop_evaluate() - for a replicated or global service that has ever been stopped: shut down the
  * tasks from before that, and create the slot's first task after a start.

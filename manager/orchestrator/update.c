@@ -43,6 +43,9 @@ typedef Swarm__V1__UpdateStatus__State update_state; /* a generated name, shorte
 
 #define STATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
 
+#define CAUSE_MAX   (128 + FAILURE_MAX)
+#define MESSAGE_MAX (256 + CAUSE_MAX)
+
 static update_state state_of(const struct svc *s)
 {
     return s->msg->update_status != NULL ? s->msg->update_status->state : STATE(UNKNOWN);
@@ -313,7 +316,7 @@ static void report_in_place(struct orch_step *x, struct svc *s)
     const Swarm__V1__UpdateStatus *u = s->msg->update_status;
     struct view_service *vs = view_service(x->view, s->key);
     Swarm__V1__Service *edit;
-    char message[512];
+    char message[MESSAGE_MAX];
 
     if (!s->in_place || vs == NULL || strstr(u->message, in_place) != NULL)
         return;
@@ -348,9 +351,19 @@ static int keep_in_history(Swarm__V1__Service *s)
     return 0;
 }
 
-static void roll_back(struct orch_step *x, struct svc *s, const char *message)
+static Swarm__V1__Service *set_failed(struct orch_step *x, struct svc *s, update_state state,
+                                      const char *message, const char *failure)
 {
-    Swarm__V1__Service *edit = set_status(x, s, STATE(ROLLBACK_STARTED), message);
+    Swarm__V1__Service *edit = set_status(x, s, state, message);
+
+    if (edit != NULL)
+        pb_set_string(&edit->update_status->failure, failure);
+    return edit;
+}
+
+static void roll_back(struct orch_step *x, struct svc *s, const char *message, const char *failure)
+{
+    Swarm__V1__Service *edit = set_failed(x, s, STATE(ROLLBACK_STARTED), message, failure);
     Swarm__V1__SpecChange change = SWARM__V1__SPEC_CHANGE__INIT;
 
     if (edit == NULL)
@@ -400,14 +413,14 @@ static void make_target_previous(struct orch_step *x, struct svc *s)
     txn_mark(x->txn);
 }
 
-/* Rolls back or pauses. @cause completes "due to". */
-static void fail(struct orch_step *x, struct svc *s, const char *cause)
+/* Rolls back or pauses. @cause completes "due to"; @failure is for UpdateStatus.failure. */
+static void fail(struct orch_step *x, struct svc *s, const char *cause, const char *failure)
 {
     const Swarm__V1__ServiceSpec *target = update_attempt_target(s->msg);
     bool rolling_back = state_of(s) == STATE(ROLLBACK_STARTED);
     bool wants_rollback =
         update_config(s)->failure_action == SWARM__V1__UPDATE_CONFIG__FAILURE_ACTION__ROLLBACK;
-    char message[512];
+    char message[MESSAGE_MAX];
 
     /* A rollback to the same specification would replace no task and be reported as completed. */
     if (wants_rollback && !rolling_back && target != NULL &&
@@ -421,7 +434,7 @@ static void fail(struct orch_step *x, struct svc *s, const char *cause)
         }
         if (missing == NULL) {
             (void)snprintf(message, sizeof(message), "update rolled back due to %s", cause);
-            roll_back(x, s, message);
+            roll_back(x, s, message, failure);
             return;
         }
         (void)snprintf(message, sizeof(message),
@@ -432,17 +445,19 @@ static void fail(struct orch_step *x, struct svc *s, const char *cause)
         (void)snprintf(message, sizeof(message), "%s paused due to %s",
                        wants_rollback && rolling_back ? "rollback" : "update", cause);
     }
-    (void)set_status(x, s, rolling_back ? STATE(ROLLBACK_PAUSED) : STATE(PAUSED), message);
+    (void)set_failed(x, s, rolling_back ? STATE(ROLLBACK_PAUSED) : STATE(PAUSED), message, failure);
 }
 
 static void act_on_failures(struct orch_step *x, struct svc *s)
 {
     const struct view_object *o = view_object(x->view, s->failed_task);
-    char cause[128];
+    char failure[FAILURE_MAX];
+    char cause[CAUSE_MAX];
 
-    (void)snprintf(cause, sizeof(cause), "failure or early termination of task %s",
-                   o != NULL ? o->id : "");
-    fail(x, s, cause);
+    failure_of_task(o != NULL ? o->msg : NULL, failure);
+    (void)snprintf(cause, sizeof(cause), "failure or early termination of task %s: %s",
+                   o != NULL ? o->id : "", failure);
+    fail(x, s, cause, failure);
 }
 
 /* A rollback has no deadline: pausing it would leave the failed specification running.
@@ -451,6 +466,7 @@ static bool enforce_deadline(struct orch_step *x, struct svc *s)
 {
     int64_t deadline_ns = s->update_settings.deadline_ns;
     char duration[SW_DURATION_MAX];
+    char failure[FAILURE_MAX];
     char cause[128];
     int64_t due_ns;
 
@@ -464,7 +480,8 @@ static bool enforce_deadline(struct orch_step *x, struct svc *s)
     }
     sw_duration_format(deadline_ns, duration);
     (void)snprintf(cause, sizeof(cause), "its deadline of %s", duration);
-    fail(x, s, cause);
+    failure_of_deadline(x, s, failure);
+    fail(x, s, cause, failure);
     return true;
 }
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/why/notes.h"
 
+#include <string.h>
+
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/rules/service/depends_on.h"
@@ -27,8 +29,11 @@ static void explain_update(const struct view *v, const struct view_service *s, i
 
     (void)v;
     (void)now_ns;
-    if (u != NULL && u->state != SWARM__V1__UPDATE_STATUS__STATE__COMPLETED)
-        sw_buf_puts(out, u->message);
+    if (u == NULL || u->state == SWARM__V1__UPDATE_STATUS__STATE__COMPLETED)
+        return;
+    sw_buf_puts(out, u->message);
+    if (strstr(u->message, u->failure) == NULL)
+        sw_buf_printf(out, "; the cause: %s", u->failure);
 }
 
 static void explain_stop(const struct view *v, const struct view_service *s, int64_t now_ns,

@@ -28,7 +28,8 @@ static const char template[] =
     "{{- if .Stopped}}\nStopped:\t{{.Stopped}}{{end}}\n"
     "{{- with .UpdateStatus}}\nUpdateStatus:\n State:\t\t{{.State}}\n"
     "{{- if .Started}}\n Started:\t{{.Started}}{{end}}\n"
-    "{{- if .Completed}}\n Completed:\t{{.Completed}}{{end}}\n Message:\t{{.Message}}{{end}}\n"
+    "{{- if .Completed}}\n Completed:\t{{.Completed}}{{end}}\n Message:\t{{.Message}}\n"
+    "{{- if .Failure}}\n Failure:\t{{.Failure}}{{end}}{{end}}\n"
     "Placement:\n"
     "{{- if .Placement.Constraints}}\n Constraints:\t{{.Placement.Constraints}}{{end}}\n"
     "{{- if .Preferences}}\n Preferences:   {{.Preferences}}{{end}}\n"
@@ -157,6 +158,8 @@ static void update_status(json_t *c, const json_t *service)
     u = json_object();
     js_set_str(u, "State", js_str(from, "State"));
     js_set_str(u, "Message", js_str(from, "Message"));
+    if (strstr(js_str(from, "Message"), js_str(from, "Failure")) == NULL)
+        js_set_str(u, "Failure", js_str(from, "Failure"));
     ago(u, "Started", from, "StartedAt");
     if (strcmp(js_str(from, "State"), "completed") == 0)
         ago(u, "Completed", from, "CompletedAt");

@@ -153,6 +153,8 @@ static json_t *update_status_json(const Swarm__V1__UpdateStatus *u)
     (void)json_object_set_new(o, "Message", json_string(u->message));
     if (u->awaits_promotion) /* an extension */
         (void)json_object_set_new(o, "AwaitsPromotion", json_true());
+    if (u->failure[0] != '\0') /* an extension */
+        (void)json_object_set_new(o, "Failure", json_string(u->failure));
     return o;
 }
 

@@ -265,6 +265,9 @@ static void update_is_rolled_back_at_its_deadline(void **state)
     assert_int_equal(running(f, web), 2);
     assert_string_equal(s->spec_history[s->n_spec_history - 1]->change->reason,
                         "update rolled back due to its deadline of 30s");
+    assert_string_equal(s->update_status->failure,
+                        "deadline of 30s exceeded: no suitable node (insufficient resources on 4 "
+                        "nodes): needs 100 CPU; at most 8 CPU free");
     assert_int_equal(s->spec_history[s->n_spec_history - 1]->change->restored, 1);
 }
 

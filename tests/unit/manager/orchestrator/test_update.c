@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/orchestrator/updates.h"
 
@@ -177,7 +178,7 @@ static void the_first_failure_pauses_by_default(void **state)
 {
     struct fixture *f = *state;
     uint64_t web = service(f, 3, 1, 0, MODEL_S(1), ORDER(STOP_FIRST));
-    char expected[128];
+    char expected[160];
     uint64_t failed;
 
     change_image(f, web, "nginx:2");
@@ -186,7 +187,8 @@ static void the_first_failure_pauses_by_default(void **state)
     fail_fresh(f, web);
     assert_int_equal(update_state(f, web), UPDATE(PAUSED));
     (void)snprintf(expected, sizeof(expected),
-                   "update paused due to failure or early termination of task %s",
+                   "update paused due to failure or early termination of task %s: the task has "
+                   "reported no error",
                    view_object(f->m.view, failed)->id);
     assert_string_equal(get(f, web)->update_status->message, expected);
     model_run(&f->m);
@@ -326,6 +328,58 @@ static void update_pauses_instead_of_rolling_back_to_a_removed_secret(void **sta
         strstr(get(f, web)->update_status->message, "cannot be rolled back because secret"));
 }
 
+static void fail_with_error(struct fixture *f, uint64_t key, const char *error)
+{
+    Swarm__V1__TaskStatus *s = pb_new(&swarm__v1__task_status__descriptor);
+    struct txn *x;
+
+    model_settle(&f->m);
+    s->state = TASK_STATE(FAILED);
+    s->applied_ns = (uint64_t)f->m.now_ns;
+    pb_set_string(&s->err, error);
+    x = model_begin(&f->m);
+    txn_task_status(x, model_in_slot(&f->m, key, 1), s);
+    model_commit(&f->m, x);
+    model_settle(&f->m);
+}
+
+static void automatic_rollback_keeps_its_cause_and_a_manual_one_has_none(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web = with_rollback(f);
+    const Swarm__V1__Service *s;
+
+    change_image(f, web, "nginx:2");
+    fail_with_error(f, web, "task: non-zero exit (3)");
+    s = get(f, web);
+    assert_non_null(strstr(s->spec_history[s->n_spec_history - 1]->change->reason,
+                           ": task: non-zero exit (3)"));
+    model_new_leader(&f->m);
+    model_run(&f->m);
+    model_advance(&f->m, MODEL_S(6));
+    assert_int_equal(update_state(f, web), UPDATE(ROLLBACK_COMPLETED));
+    assert_string_equal(get(f, web)->update_status->failure, "task: non-zero exit (3)");
+    change_image(f, web, "nginx:3");
+    model_run(&f->m);
+    model_rollback(&f->m, web);
+    model_run(&f->m);
+    assert_string_equal(get(f, web)->update_status->failure, "");
+}
+
+static void long_error_is_truncated_to_valid_utf8(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web = service(f, 1, 1, 0, MODEL_S(1), ORDER(STOP_FIRST));
+    char error[1001] = "";
+
+    for (size_t i = 0; i < 1000; i += 2)
+        memcpy(error + i, "\xc3\xa4", 2);
+    change_image(f, web, "nginx:2");
+    fail_with_error(f, web, error);
+    assert_int_equal(strlen(get(f, web)->update_status->failure), 319);
+    assert_true(sw_text_is_utf8(get(f, web)->update_status->message));
+}
+
 static void rollback_restores_the_old_specification(void **state)
 {
     struct fixture *f = *state;
@@ -452,6 +506,8 @@ int main(void)
         T(failing_within_the_monitor_period_counts_later_does_not),
         T(the_ratio_is_of_all_slots_to_be_updated),
         T(continue_never_acts),
+        T(automatic_rollback_keeps_its_cause_and_a_manual_one_has_none),
+        T(long_error_is_truncated_to_valid_utf8),
         T(rollback_restores_the_old_specification),
         T(update_pauses_instead_of_rolling_back_to_a_removed_secret),
         T(a_manual_rollback_twice_returns_to_the_newer_specification),
