@@ -31,6 +31,7 @@
 #include "manager/view/spec_compare.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/update/attempt.h"
+#include "manager/view/update/creation.h"
 #include "manager/volume/use/use.h"
 #include "proto/pb.h"
 
@@ -328,6 +329,7 @@ int control_service_create_by(struct control *c, Swarm__V1__ServiceSpec *spec, c
         if (s->cron == NULL)
             s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
     }
+    creation_begin(s, sw_now_ns());
     x = control_txn(c);
     if ((host_ip_is_used(spec) && level_use(c->view, &host_ip_feature, x, err) < 0) ||
         network_settings_use(c->view, spec, NULL, x, err) < 0 ||
@@ -372,6 +374,8 @@ static bool keeps_status(const struct view_service *s, const Swarm__V1__ServiceS
 
     if (u == NULL)
         return false;
+    if (creation_is_pending(s->s))
+        return !is_job(next) && (repeated || spec_same_tasks(s->s->spec, next));
     if (u->state == SWARM__V1__UPDATE_STATUS__STATE__UPDATING ||
         u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED)
         return repeated || spec_same_tasks(s->s->spec, next);
@@ -448,6 +452,9 @@ Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *
     replace_spec(copy, s->s, next, repeated);
     dated.time_ns = (uint64_t)sw_now_ns();
     rollout_record(copy, s, &dated);
+    /* The deadline starts again, because there may be no task for an update to replace. */
+    if (creation_is_pending(s->s) || creation_has_failed(s->s))
+        creation_begin(copy, sw_now_ns());
     if (repeated && s->s->promoted_version == s->s->spec_version)
         copy->promoted_version = copy->spec_version;
     return copy;

@@ -87,14 +87,14 @@ static int promote_make(struct control *c, void *op, const struct view_object *o
                         struct sw_err *err)
 {
     const Swarm__V1__Service *s = o->msg;
+    const char *message = s->update_status != NULL ? s->update_status->message : "";
     Swarm__V1__Service *edit;
 
     (void)c;
     (void)op;
     if (!rollout_awaits_promotion(s))
         return sw_err_set(err, SW_E_CONFLICT, "service %s has no update that awaits promotion%s%s",
-                          s->spec->annotations->name, s->update_status != NULL ? ": " : "",
-                          s->update_status != NULL ? s->update_status->message : "");
+                          s->spec->annotations->name, *message != '\0' ? ": " : "", message);
     edit = txn_edit(x, o);
     rollout_promote(edit);
     return 0;

@@ -211,6 +211,7 @@ static void look_at_svc(struct orch_step *x, struct svc *s)
         job_step(x, s);
     if (s->mode == SVC_REPLICATED)
         drain_advance(x, s);
+    first_start_step(x, s);
     update_step(x, s);
     relation_prune_history(x, s);
 }

@@ -15,7 +15,7 @@
  *   job.c        completions are missing
  *   cron.c       a scheduled run of a job is due, or has ended
  *   dependency.c a task must wait for other services
- *   stop.c       the service is stopped, or was started again
+ *   first_start.c  a new service has a deadline
  *   move.c       the scheduler wants a running task on another node
  *   volume_move.c  a task's volumes are being moved to another node
  *   enforcer.c   a node's tasks no longer fit it

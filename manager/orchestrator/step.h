@@ -197,6 +197,10 @@ bool update_waits_for(const struct slot_eval *v, const struct entry *e);
  * So does a task that leaves its node while the update is paused by a failure. */
 uint64_t update_restart_version(struct slot_eval *v, const struct entry *newest);
 
+/* ---- first_start.c --------------------------------------------------------------------------- */
+/** first_start_step() - end the creation of @s if it has succeeded or exceeded its deadline. */
+void first_start_step(struct orch_step *x, struct svc *s);
+
 /* ---- failure.c ------------------------------------------------------------------------------- */
 #define FAILURE_MAX 320 /* bytes, with the NUL */
 /** failure_of_task() - why @t, which may be NULL, has ended early; never empty. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/rules/service/update.h"
 
+#include "common/rules/service/cron.h"
+
 #define DEADLINE    "swarm.update.deadline"
 #define PAUSE_AFTER "swarm.update.pause-after"
 
@@ -12,10 +14,12 @@ static int parse(const struct sw_labels *l, struct sw_update_settings *out, stru
         sw_setting_read(l, PAUSE_AFTER, &pause_after, e) < 0)
         return SW_E_INVALID;
     out->pause_after = (uint64_t)pause_after;
-    if ((l->mode == SW_SERVICE_REPLICATED_JOB || l->mode == SW_SERVICE_GLOBAL_JOB) &&
-        (out->deadline_ns != 0 || out->pause_after != 0))
-        return sw_label_fail(e, out->deadline_ns != 0 ? DEADLINE : PAUSE_AFTER,
-                             "a job has no rolling updates");
+    if (l->mode != SW_SERVICE_REPLICATED_JOB && l->mode != SW_SERVICE_GLOBAL_JOB)
+        return 0;
+    if (out->pause_after != 0)
+        return sw_label_fail(e, PAUSE_AFTER, "a job has no rolling updates");
+    if (out->deadline_ns != 0 && sw_label_get(l, SW_CRON) != NULL)
+        return sw_label_fail(e, DEADLINE, "a scheduled job has swarm.cron.timeout instead");
     return 0;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * update.h - the labels swarm.update.*: the deadline of an update, and its pause for promotion.
- * Pure. */
+ * update.h - the labels swarm.update.*: the deadline of an update or creation, and the pause for
+ * promotion. Pure. */
 #ifndef SWARM_COMMON_RULES_SERVICE_UPDATE_H
 #define SWARM_COMMON_RULES_SERVICE_UPDATE_H
 

@@ -61,7 +61,7 @@
          "Return to the initial restart delay after a task has run this long",                     \
          SERVICE(SERVICES), GROUP(restart), SECONDS(1, DAY))                                       \
     FLAG("swarm.update.deadline", DURATION, NULL, "update-deadline", "duration",                   \
-         "Fail an update that takes longer than this",                                             \
+         "Fail an update or creation that takes longer than this",                                 \
          SERVICE(SERVICES), GROUP(update), SECONDS(1, 365 * DAY))                                  \
     FLAG("swarm.update.pause-after", NUMBER, NULL, "update-pause-after", "uint",                   \
          "Pause an update after this many tasks until it is promoted",                             \

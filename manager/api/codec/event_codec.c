@@ -141,9 +141,9 @@ static bool service_update(json_t *a, const Swarm__V1__Service *was, const Swarm
     set_replicas(a, was->spec, is->spec);
     set_change(a, "stopped", was->stopped_ns != 0 ? "true" : "false",
                is->stopped_ns != 0 ? "true" : "false");
-    if (is->update_status != NULL)
+    if (is->update_status != NULL && is->update_status->state != 0)
         set_change(a, "updatestate",
-                   was->update_status != NULL
+                   was->update_status != NULL && was->update_status->state != 0
                        ? enum_text(d, (int)was->update_status->state, "", old)
                        : NULL,
                    enum_text(d, (int)is->update_status->state, "", new));

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/view/update/creation.h"
 #include "proto/pb.h"
 #include "tests/sim/system/combination/check.h"
 #include "tests/sim/system/combination/spec.h"
@@ -70,7 +71,7 @@ static void check_unchanged(const Swarm__V1__Service *a, const Swarm__V1__Servic
         return;
     if (a->spec_version != b->spec_version)
         sim_fail("C1: a repeated deploy gives %s a new version", name);
-    if (a->update_status != NULL && b->update_status == NULL &&
+    if (a->update_status != NULL && b->update_status == NULL && !creation_is_pending(a) &&
         update_state(a) != UPDATE(COMPLETED) && update_state(a) != UPDATE(ROLLBACK_COMPLETED))
         sim_fail("C1: a repeated deploy resets the update of %s", name);
     if (awaits_promotion(a) && !awaits_promotion(b) && b->promoted_version != b->spec_version)
