@@ -2,12 +2,11 @@
  * services.c - adopt services. Stacks need no code of their own, since a stack is only a label.
  *
  * translate_hold() is used both to create a draft in swarmd and to stop a service in dockerd. */
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/adopt/item.h"
+#include "cli/client/poll.h"
 #include "cli/client/url.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
@@ -245,24 +244,39 @@ static int make(struct adopt *a, struct item *it, struct sw_err *err)
     return side_post(&a->here, "/services/create", NULL, spec, err);
 }
 
+struct stopping {
+    struct adopt *a;
+    const struct item *it;
+};
+
+static int check_stopped(void *arg, struct sw_err *err)
+{
+    const struct stopping *s = arg;
+    struct tasks t;
+
+    if (find_tasks(s->a, s->it, &t, err) < 0)
+        return poll_request_failed(err);
+    if (!t.running)
+        return 0;
+    (void)sw_err_set(err, SW_E_DEADLINE, "timed out waiting for its tasks to stop");
+    return POLL_PENDING;
+}
+
 static int stop(struct adopt *a, struct item *it, struct sw_err *err)
 {
     json_auto_t *spec = json_deep_copy(js_get(it->object, "Spec"));
     int64_t end_ns = sw_mono_ns() + js_int(spec, CONTAINER "StopGracePeriod") + STOP_EXTRA_NS;
-    struct tasks t;
+    const struct poll_options poll = { .client = a->there.client,
+                                       .check = check_stopped,
+                                       .arg = &(struct stopping){ a, it },
+                                       .interval_ms = POLL_MS,
+                                       .deadline_ns = end_ns };
 
     translate_hold(spec);
     if (!it->gone && !json_equal(spec, js_get(it->object, "Spec")) &&
         update(&a->there, js_str(it->object, "ID"), spec, err) < 0)
         return err->code;
-    while (find_tasks(a, it, &t, err) == 0) {
-        if (!t.running)
-            return 0;
-        if (sw_mono_ns() > end_ns)
-            return sw_err_set(err, -ETIMEDOUT, "timed out waiting for its tasks to stop");
-        (void)usleep(POLL_MS * 1000);
-    }
-    return err->code;
+    return poll_until(&poll, err);
 }
 
 const struct kind kind_service = { "service", list, examine, make, stop };

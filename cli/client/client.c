@@ -69,6 +69,7 @@ void client_free(struct client *c)
     sw_free(c->version);
     sw_free(c->server_version);
     sw_free(c->path_stat);
+    sw_free(c->warning);
     sw_free(c->message);
     sw_free(c);
 }
@@ -228,7 +229,8 @@ static size_t on_header(char *line, size_t size, size_t n, void *arg)
         const char *name;
         char **value;
     } known[] = { { "Api-Version:", &c->server_version },
-                  { "X-Docker-Container-Path-Stat:", &c->path_stat } };
+                  { "X-Docker-Container-Path-Stat:", &c->path_stat },
+                  { "Warning:", &c->warning } };
 
     n *= size;
     for (size_t i = 0; i < SW_ARRAY_LEN(known); i++) {
@@ -312,6 +314,7 @@ static void prepare(struct client *c, struct transfer *t, const struct client_st
 
     sw_free(c->path_stat);
     c->path_stat = NULL;
+    sw_free(sw_steal(c->warning));
     t->c = c;
     t->s = s;
     t->err = err;
@@ -336,6 +339,9 @@ int client_outcome(struct transfer *t, CURLcode rc, struct sw_err *err)
     curl_easy_getinfo(t->c->curl, CURLINFO_RESPONSE_CODE, &status);
     if (rc != CURLE_OK && status < 400)
         return client_fail_transport(t->c, rc, err);
+    /* 110 is "Response is Stale" (RFC 7234, section 5.5.1). */
+    if (t->c->refuses_stale && t->c->warning != NULL && strncmp(t->c->warning, "110 ", 4) == 0)
+        return fail(t->c, err, SW_E_UNAVAILABLE, cli_strdup("the manager has no leader"));
     return status >= 400 ? client_fail_status(t->c, status, &t->body, err) : 0;
 }
 

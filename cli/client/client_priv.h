@@ -20,10 +20,12 @@ struct client {
     struct ssh_proxy *ssh; /* shared with clones; NULL for other transports */
     bool ssh_runs_swarm;   /* the remote command is "swarm", not "docker" */
     unsigned timeout_ms;   /* of each request; 0: none */
+    bool refuses_stale;    /* an answer that is marked as stale is an error; see poll.h */
     char *product;
     char *version; /* negotiated, NULL before */
     char *server_version;
     char *path_stat; /* path stat header of the last response, or NULL */
+    char *warning;   /* Warning header of the last response, or NULL */
     char *message;
     char curl_error[CURL_ERROR_SIZE];
 };

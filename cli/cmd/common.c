@@ -15,6 +15,11 @@
 #include "cli/spec/parts.h"
 #include "common/base/time.h"
 
+int cmd_check_timeout(const char *value, struct sw_err *err)
+{
+    return value[0] == '-' ? sw_err_set(err, SW_E_INVALID, "must not be negative") : 0;
+}
+
 int cmd_filters(const struct args *args, json_t **out, struct sw_err *err)
 {
     const struct strv *given = args_list(args, "filter");

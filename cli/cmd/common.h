@@ -48,6 +48,8 @@
             NULL, false                                                                            \
     }
 
+/** cmd_check_timeout() - an option.check that refuses a negative duration. */
+int cmd_check_timeout(const char *value, struct sw_err *err);
 /** cmd_filters() - the --filter options as the API's object. Returned. */
 int cmd_filters(const struct args *args, json_t **out, struct sw_err *err);
 /** cmd_list() - GET @path with @filters. */

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/cert/cert.h"
 
-#include <poll.h>
-
+#include "cli/client/poll.h"
 #include "cli/cmd/cert/files.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/natural.h"
 #include "common/base/macro.h"
+#include "common/base/time.h"
 
-#define CA_POLL_MS 100
-#define CA_POLLS   300
+#define CA_POLL_MS    100
+#define CA_TIMEOUT_NS (30 * SW_NS_PER_S)
 
 static const struct table_column columns[] = {
     { "Name", "NAME" },
@@ -108,22 +108,38 @@ static int cert_renew(struct cli *cli, const struct args *args, struct sw_err *e
     return cmd_each(cli, args, renew_one);
 }
 
+static int print_ca(const json_t *ca, struct sw_err *err)
+{
+    if (js_str(ca, "Certificate")[0] == '\0') {
+        (void)sw_err_set(err, SW_E_DEADLINE, "the leader has not created the CA yet");
+        return POLL_PENDING;
+    }
+    printf("%s", js_str(ca, "Certificate"));
+    return 0;
+}
+
+static int check_ca(void *cli, struct sw_err *err)
+{
+    json_auto_t *ca = NULL;
+
+    return cli_get(cli, "/certificates/ca", &ca, err) < 0 ? poll_request_failed(err)
+                                                          : print_ca(ca, err);
+}
+
 static int cert_ca(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    if (args_bool(args, "rotate") && cmd_post(cli, "/certificates/ca/rotate", NULL, err) < 0)
-        return err->code;
-    for (int i = 0; i < CA_POLLS; i++) {
-        json_auto_t *ca = NULL;
+    struct poll_options poll = { .check = check_ca, .arg = cli, .interval_ms = CA_POLL_MS };
+    json_auto_t *ca = NULL;
 
-        if (cli_get(cli, "/certificates/ca", &ca, err) < 0)
-            return err->code;
-        if (js_str(ca, "Certificate")[0] != '\0') {
-            printf("%s", js_str(ca, "Certificate"));
-            return 0;
-        }
-        (void)poll(NULL, 0, CA_POLL_MS);
-    }
-    return sw_err_set(err, SW_E_DEADLINE, "the leader has not created the CA yet");
+    /* This is mostly a plain read, which works without a leader and fails at once without a daemon. */
+    if (args_bool(args, "rotate") ? cmd_post(cli, "/certificates/ca/rotate", NULL, err) < 0
+                                  : cli_get(cli, "/certificates/ca", &ca, err) < 0)
+        return err->code;
+    if (print_ca(ca, err) == 0)
+        return 0;
+    poll.client = cli->client;
+    poll.deadline_ns = poll_deadline(CA_TIMEOUT_NS);
+    return poll_until(&poll, err);
 }
 
 static const struct option ca_options[] = {

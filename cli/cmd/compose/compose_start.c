@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/compose/compose.h"
 #include "cli/cmd/container/container.h"
 #include "cli/render/escape.h"
@@ -11,7 +12,6 @@
 #include "common/base/time.h"
 
 #define POLL_MS   100
-#define NOT_YET   1
 #define COMPLETED "service_completed_successfully"
 #define RUNNING   "running_or_healthy" /* the condition of --wait */
 
@@ -48,7 +48,7 @@ int compose_hooks(struct composing *x, const json_t *container, const char *whic
 
 /* ---- conditions ------------------------------------------------------------------------------ */
 
-/* Checks a depends_on condition. Return: 0 if it is met; NOT_YET; SW_E_PRECONDITION if it cannot be
+/* Checks a depends_on condition. Return: 0 if it is met; POLL_PENDING; SW_E_PRECONDITION if it cannot be
  * met any more. */
 static int check_condition(const json_t *state, const char *name, const char *condition,
                            struct sw_err *err)
@@ -58,7 +58,7 @@ static int check_condition(const json_t *state, const char *name, const char *co
     int status = (int)js_int(state, "ExitCode");
 
     if (strcmp(condition, COMPLETED) == 0 && (!over || status == 0))
-        return over ? 0 : NOT_YET;
+        return over ? 0 : POLL_PENDING;
     if (over || js_bool(state, "Restarting"))
         return sw_err_set(err, SW_E_PRECONDITION, "container %s exited (%d)", name, status);
     if (*health == '\0' && strcmp(condition, RUNNING) != 0)
@@ -66,7 +66,7 @@ static int check_condition(const json_t *state, const char *name, const char *co
                           name);
     if (strcmp(health, "unhealthy") == 0)
         return sw_err_set(err, SW_E_PRECONDITION, "container %s is unhealthy", name);
-    return strcmp(health, "starting") == 0 ? NOT_YET : 0;
+    return strcmp(health, "starting") == 0 ? POLL_PENDING : 0;
 }
 
 static int check(struct composing *x, const char *service, const char *condition,
@@ -101,7 +101,8 @@ static int check_dependencies(struct composing *x, const char *service, const st
 
         if (!strv_has(&x->chosen, other))
             continue;
-        r = strv_has(started, other) ? check(x, other, js_str(how, "condition"), err) : NOT_YET;
+        r = strv_has(started, other) ? check(x, other, js_str(how, "condition"), err)
+                                     : POLL_PENDING;
         if (r == SW_E_PRECONDITION && !js_bool(how, "required")) {
             escape_printf(stderr, "WARNING: optional dependency \"%s\" failed to start: %s\n",
                           other, err->msg);
@@ -113,25 +114,49 @@ static int check_dependencies(struct composing *x, const char *service, const st
     return 0;
 }
 
-static int wait_or_time_out(struct composing *x, int64_t begun_ns, struct sw_err *err)
-{
-    int64_t limit_s = args_int(x->args, "wait-timeout");
+struct waiting {
+    struct composing *x;
+    const char *service;
+    enum compose_action action;
+    struct strv started;
+    size_t ready; /* of x->chosen */
+};
 
-    if (limit_s > 0 && (sw_mono_ns() - begun_ns) / SW_NS_PER_S >= limit_s)
-        return sw_err_set(err, SW_E_DEADLINE, "application not healthy after %llds",
-                          (long long)limit_s);
-    return compose_poll(x, POLL_MS, err);
+static int serve_streams(void *arg, unsigned ms, struct sw_err *err)
+{
+    const struct waiting *w = arg;
+
+    return compose_poll(w->x, (int)ms, err);
+}
+
+/* The requests get no timeout, because some of them start containers. */
+static int wait_for(struct waiting *w, int (*condition)(void *arg, struct sw_err *err),
+                    int64_t deadline_ns, struct sw_err *err)
+{
+    const struct poll_options poll = { .check = condition,
+                                       .sleep = serve_streams,
+                                       .arg = w,
+                                       .interval_ms = POLL_MS,
+                                       .deadline_ns = deadline_ns };
+
+    if (poll_until(&poll, err) == 0)
+        return 0;
+    if (err->code != SW_E_DEADLINE || deadline_ns == 0)
+        return err->code;
+    return sw_err_set(err, SW_E_DEADLINE, "application not healthy after %llds",
+                      (long long)args_int(w->x->args, "wait-timeout"));
+}
+
+static int dependencies_are_met(void *arg, struct sw_err *err)
+{
+    const struct waiting *w = arg;
+
+    return check_dependencies(w->x, w->service, &w->x->chosen, err);
 }
 
 int compose_await_dependencies(struct composing *x, const char *service, struct sw_err *err)
 {
-    int r;
-
-    while ((r = check_dependencies(x, service, &x->chosen, err)) == NOT_YET) {
-        if (compose_poll(x, POLL_MS, err) < 0)
-            return err->code;
-    }
-    return r;
+    return wait_for(&(struct waiting){ .x = x, .service = service }, dependencies_are_met, 0, err);
 }
 
 /* A service that another one waits for with service_completed_successfully is expected to exit. */
@@ -146,14 +171,16 @@ static const char *goal_of(const struct composing *x, const char *service)
     return RUNNING;
 }
 
-static int await_all(struct composing *x, int64_t begun_ns, struct sw_err *err)
+static int all_are_ready(void *arg, struct sw_err *err)
 {
-    for (size_t i = 0; i < x->chosen.n;) {
-        int r = check(x, x->chosen.v[i], goal_of(x, x->chosen.v[i]), err);
+    struct waiting *w = arg;
 
-        if (r < 0 || (r == NOT_YET && wait_or_time_out(x, begun_ns, err) < 0))
-            return err->code;
-        i += r == 0;
+    for (; w->ready < w->x->chosen.n; w->ready++) {
+        const char *service = w->x->chosen.v[w->ready];
+        int r = check(w->x, service, goal_of(w->x, service), err);
+
+        if (r != 0)
+            return r;
     }
     return 0;
 }
@@ -172,12 +199,12 @@ static int start_ready(struct composing *x, enum compose_action action, struct s
         json_auto_t *replicas = compose_replicas(
             x, x->chosen.v[i], action == ACT_START ? "created exited paused" : NULL);
         int r = strv_has(started, x->chosen.v[i])
-                    ? NOT_YET
+                    ? POLL_PENDING
                     : check_dependencies(x, x->chosen.v[i], started, err);
 
         if (r < 0)
             return r;
-        if (r == NOT_YET)
+        if (r == POLL_PENDING)
             continue;
         json_array_extend(wave, replicas);
         strv_add(&ready, x->chosen.v[i]);
@@ -187,19 +214,30 @@ static int start_ready(struct composing *x, enum compose_action action, struct s
     return compose_act(x, action, wave, err);
 }
 
+static int start_what_can_start(void *arg, struct sw_err *err)
+{
+    struct waiting *w = arg;
+
+    while (w->started.n < w->x->chosen.n && compose_interrupts() == 0) {
+        size_t before = w->started.n;
+
+        if (start_ready(w->x, w->action, &w->started, err) < 0)
+            return err->code;
+        if (w->started.n == before)
+            return POLL_PENDING;
+    }
+    return 0;
+}
+
 static int start_all(struct composing *x, enum compose_action action, struct sw_err *err)
 {
-    int64_t begun_ns = sw_mono_ns();
-    SW_CLEANUP(strv_fini) struct strv started = { 0 };
+    int64_t limit_s = SW_MIN(args_int(x->args, "wait-timeout"), INT32_MAX);
+    int64_t deadline_ns = poll_deadline(limit_s > 0 ? limit_s * SW_NS_PER_S : 0);
+    struct waiting w = { .x = x, .action = action };
+    int r = wait_for(&w, start_what_can_start, deadline_ns, err);
 
-    while (started.n < x->chosen.n && compose_interrupts() == 0) {
-        size_t before = started.n;
-
-        if (start_ready(x, action, &started, err) < 0 ||
-            (started.n == before && wait_or_time_out(x, begun_ns, err) < 0))
-            return err->code;
-    }
-    return args_bool(x->args, "wait") ? await_all(x, begun_ns, err) : 0;
+    strv_fini(&w.started);
+    return r == 0 && args_bool(x->args, "wait") ? wait_for(&w, all_are_ready, deadline_ns, err) : r;
 }
 
 int compose_start_chosen(struct composing *x, struct sw_err *err)

@@ -2,8 +2,8 @@
 #include "cli/cmd/https/https.h"
 
 #include <string.h>
-#include <unistd.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/cert/acme_options.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/natural.h"
@@ -12,7 +12,7 @@
 #include "common/base/time.h"
 
 #define START_TIMEOUT_S 60
-#define POLL_US         100000
+#define POLL_MS         100
 
 static const struct table_column columns[] = {
     { "Hostname", "NODE" },
@@ -103,18 +103,38 @@ static size_t count_proxies(const json_t *s, const char *state)
     return n;
 }
 
+struct starting {
+    struct cli *cli;
+    json_t **status; /* the last answer */
+    unsigned checks;
+};
+
+static int check_proxies(void *arg, struct sw_err *err)
+{
+    struct starting *w = arg;
+
+    if (w->checks++ == 0) /* the leader needs a moment to apply the new settings */
+        return POLL_PENDING;
+    json_decref(sw_steal(*w->status));
+    if (cli_get(w->cli, "/https", w->status, err) < 0)
+        return poll_request_failed(err);
+    return count_proxies(*w->status, "starting") + count_proxies(*w->status, "updating") > 0
+               ? POLL_PENDING
+               : 0;
+}
+
 static int wait_for_proxies(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    int64_t deadline_ns = sw_mono_ns() + START_TIMEOUT_S * SW_NS_PER_S;
     json_auto_t *s = NULL;
+    const struct poll_options poll = { .client = cli->client,
+                                       .check = check_proxies,
+                                       .arg = &(struct starting){ cli, &s, 0 },
+                                       .interval_ms = POLL_MS,
+                                       .deadline_ns =
+                                           poll_deadline(START_TIMEOUT_S * SW_NS_PER_S) };
 
-    do {
-        json_decref(sw_steal(s));
-        (void)usleep(POLL_US);
-        if (cli_get(cli, "/https", &s, err) < 0)
-            return err->code;
-    } while (count_proxies(s, "starting") + count_proxies(s, "updating") > 0 &&
-             sw_mono_ns() < deadline_ns);
+    if (poll_until(&poll, err) < 0 && err->code != SW_E_DEADLINE)
+        return err->code;
     if (print_status(s, args, err) < 0)
         return err->code;
     if (count_proxies(s, "serving") + count_proxies(s, "updating") == 0)

@@ -2,10 +2,11 @@
 #include "cli/cmd/resource/volume_copy.h"
 
 #include <string.h>
-#include <unistd.h>
 
+#include "cli/client/poll.h"
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
+#include "common/base/time.h"
 
 #define POLL_MS           100
 #define REMOVAL_REPORT_MS 10000
@@ -62,17 +63,33 @@ static int locate(struct cli *cli, const char *ref, json_t **out, struct sw_err 
     return call(cli, "GET", sw_buf_str(&url), NULL, out, err);
 }
 
+struct report {
+    struct cli *cli;
+    const char *ref;
+    bool exists;
+};
+
+static int check_report(void *arg, struct sw_err *err)
+{
+    const struct report *r = arg;
+    json_auto_t *found = NULL;
+
+    if (locate(r->cli, r->ref, &found, err) < 0)
+        return poll_request_failed(err);
+    return js_bool(found, "Reported") == r->exists ? 0 : POLL_PENDING;
+}
+
 /* A node reports its volumes a moment after a change. Errors are left to the next request. */
 static void wait_for_report(struct cli *cli, const char *ref, bool exists, unsigned timeout_ms)
 {
-    for (unsigned waited_ms = 0; waited_ms < timeout_ms; waited_ms += POLL_MS) {
-        json_auto_t *found = NULL;
-        struct sw_err ignored;
+    const struct poll_options poll = { .client = cli->client,
+                                       .check = check_report,
+                                       .arg = &(struct report){ cli, ref, exists },
+                                       .interval_ms = POLL_MS,
+                                       .deadline_ns = poll_deadline(timeout_ms * SW_NS_PER_MS) };
+    struct sw_err ignored;
 
-        if (locate(cli, ref, &found, &ignored) < 0 || js_bool(found, "Reported") == exists)
-            return;
-        (void)usleep(POLL_MS * 1000);
-    }
+    (void)poll_until(&poll, &ignored);
 }
 
 static const char *path_of(const json_t *found, const char *query, struct sw_buf *url)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/resource/volume_replicated.h"
@@ -15,12 +16,10 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-#define MOVES_PATH         "/nodes/volumes/moves"
-#define POLL_US            100000
-#define REQUEST_TIMEOUT_MS 30000
-#define OUTAGE_NS          (120 * SW_NS_PER_S) /* how long the swarm may be unreachable */
-#define TASKS_TIMEOUT_NS   (30 * SW_NS_PER_S)  /* as the leader waits in a move of a local volume */
-#define BAR_CELLS          20
+#define MOVES_PATH       "/nodes/volumes/moves"
+#define POLL_MS          100
+#define TASKS_TIMEOUT_NS (30 * SW_NS_PER_S) /* as the leader waits in a move of a local volume */
+#define BAR_CELLS        20
 
 /* ---- text ------------------------------------------------------------------------------------ */
 
@@ -190,32 +189,47 @@ static void on_interrupt(int signal)
     _exit(128 + signal);
 }
 
-/* Requests fail while the managers elect a leader, and the move goes on regardless. */
-static int follow(struct client *c, const char *id, bool quiet, struct sw_err *err)
+struct following {
+    struct cli *cli;
+    const char *id;
+    struct progress *progress;
+    json_t *move; /* the last answer */
+};
+
+static int check_move(void *arg, struct sw_err *err)
+{
+    struct following *f = arg;
+
+    json_decref(sw_steal(f->move));
+    if (cmd_get(f->cli, MOVES_PATH "/", f->id, &f->move, err) < 0)
+        return poll_request_failed(err);
+    show(f->progress, f->move);
+    return is_decided(f->move) ? 0 : POLL_PENDING;
+}
+
+static int follow(struct cli *cli, const char *id, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(progress_fini) struct progress p = { 0 };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    int64_t answered_ns = sw_mono_ns();
+    struct following f = { cli, id, &p, NULL };
+    const struct poll_options poll = { .client = cli->client,
+                                       .check = check_move,
+                                       .arg = &f,
+                                       .interval_ms = POLL_MS,
+                                       .deadline_ns =
+                                           poll_deadline(args_ns(args, "wait-timeout")) };
+    json_auto_t *move = NULL;
+    int r;
 
-    progress_init(&p, stdout, quiet);
+    progress_init(&p, stdout, args_bool(args, "quiet"));
     p.once = true;
-    url_path(&url, MOVES_PATH "/", id, "");
-    client_set_timeout(c, REQUEST_TIMEOUT_MS);
     (void)signal(SIGINT, on_interrupt);
-    for (;; (void)usleep(POLL_US)) {
-        json_auto_t *move = NULL;
-        int r = client_call(c, "GET", sw_buf_str(&url), NULL, &move, err);
-
-        if (r == SW_E_NOT_FOUND || (r < 0 && sw_mono_ns() - answered_ns > OUTAGE_NS))
-            return sw_err_wrap(err, "cannot follow the move %s, which may still be in progress",
-                               id);
-        if (r < 0)
-            continue;
-        answered_ns = sw_mono_ns();
-        show(&p, move);
-        if (is_decided(move))
-            return report(&p, move, err);
-    }
+    r = poll_until(&poll, err);
+    move = f.move;
+    if (r == SW_E_DEADLINE)
+        return sw_err_wrap(err, "the move %s continues in the background", id);
+    if (r < 0)
+        return sw_err_wrap(err, "cannot follow the move %s, which may still be in progress", id);
+    return report(&p, move, err);
 }
 
 /* ---- the commands ---------------------------------------------------------------------------- */
@@ -307,9 +321,8 @@ int volume_move_run(struct cli *cli, const struct args *args, struct sw_err *err
     if (cli_client(cli, &c, err) < 0 || client_call(c, "POST", MOVES_PATH, body, &answer, err) < 0)
         return err->code;
     if (!args_bool(args, "detach"))
-        return follow(c, js_str(answer, "ID"), args_bool(args, "quiet"), err) < 0
-                   ? err->code
-                   : wait_for_tasks(&tasks, cli, 0);
+        return follow(cli, js_str(answer, "ID"), args, err) < 0 ? err->code
+                                                                : wait_for_tasks(&tasks, cli, 0);
     printf("%s\n", js_str(answer, "ID"));
     return 0;
 }
@@ -397,6 +410,7 @@ const struct option volume_move_options[] = {
       "Abort if the tasks would be stopped for longer (default 5m plus their stop grace period)",
       NULL, NULL, false },
     { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    VOLUME_OPTION_WAIT_TIMEOUT,
     OPTION_END,
 };
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/resource/volume_copy.h"
 #include "cli/cmd/resource/volume_tasks.h"
 #include "cli/cmd/system/all_nodes.h"
@@ -15,9 +16,7 @@
 #include "common/rules/task_status.h"
 
 #define VOLUMES_PATH       "/replicated-volumes"
-#define POLL_US            200000
 #define REQUEST_TIMEOUT_MS 30000
-#define OUTAGE_NS          (120 * SW_NS_PER_S) /* how long the swarm may be unreachable */
 #define ERROR_NS           (3 * SW_NS_PER_S) /* an error must last this long, because steps are retried */
 
 /* ---- requests -------------------------------------------------------------------------------- */
@@ -112,36 +111,54 @@ static void on_interrupt(int signal)
     _exit(128 + signal);
 }
 
-/* Requests fail while the managers elect a leader, and the operation goes on regardless. */
+struct following {
+    struct cli *cli;
+    struct operation *op;
+    struct progress *progress;
+    int64_t failing_ns; /* monotonic; 0: it is not failing */
+};
+
+static int check_operation(void *arg, struct sw_err *err)
+{
+    struct following *f = arg;
+    struct operation *op = f->op;
+    json_auto_t *volume = NULL;
+    int r = get(f->cli, op->name, &volume, err);
+    SW_CLEANUP(sw_free_ptr) char *activity = activity_of(volume);
+
+    if ((r == 0 || r == SW_E_NOT_FOUND) && op->is_done(volume))
+        return 0;
+    if (r < 0 || op->failure(volume)[0] == '\0')
+        f->failing_ns = 0;
+    else if (f->failing_ns == 0)
+        f->failing_ns = sw_mono_ns();
+    if (r < 0)
+        return poll_request_failed(err);
+    progress_put(f->progress, op->name, activity, 0, 0);
+    op->has_failed = f->failing_ns != 0 && sw_mono_ns() - f->failing_ns > ERROR_NS;
+    return op->has_failed ? sw_err_set(err, SW_E_PRECONDITION, "%s", op->failure(volume))
+                          : POLL_PENDING;
+}
+
 static int follow(struct cli *cli, const struct args *args, struct operation *op,
                   struct sw_err *err)
 {
     SW_CLEANUP(progress_fini) struct progress p = { 0 };
-    int64_t answered_ns = sw_mono_ns();
-    int64_t healthy_ns = answered_ns;
+    const struct poll_options poll = { .client = cli->client,
+                                       .check = check_operation,
+                                       .arg = &(struct following){ cli, op, &p, 0 },
+                                       .deadline_ns =
+                                           poll_deadline(args_ns(args, "wait-timeout")) };
+    int r;
 
     progress_init(&p, stdout, args_bool(args, "quiet"));
     p.once = true;
     (void)signal(SIGINT, on_interrupt);
-    for (; !args_bool(args, "detach"); (void)usleep(POLL_US)) {
-        json_auto_t *volume = NULL;
-        int r = get(cli, op->name, &volume, err);
-        SW_CLEANUP(sw_free_ptr) char *activity = activity_of(volume);
-
-        if ((r == 0 || r == SW_E_NOT_FOUND) && op->is_done(volume))
-            break;
-        if (r == SW_E_NOT_FOUND || (r < 0 && sw_mono_ns() - answered_ns > OUTAGE_NS))
-            return sw_err_wrap(err, "cannot follow volume %s", op->name);
-        if (r < 0)
-            continue;
-        answered_ns = sw_mono_ns();
-        progress_put(&p, op->name, activity, 0, 0);
-        if (op->failure(volume)[0] == '\0')
-            healthy_ns = answered_ns;
-        op->has_failed = answered_ns - healthy_ns > ERROR_NS;
-        if (op->has_failed)
-            return sw_err_set(err, SW_E_PRECONDITION, "%s", op->failure(volume));
-    }
+    r = args_bool(args, "detach") ? 0 : poll_until(&poll, err);
+    if (r == SW_E_DEADLINE)
+        return sw_err_wrap(err, "the operation on volume %s continues in the background", op->name);
+    if (r < 0)
+        return op->has_failed ? r : sw_err_wrap(err, "cannot follow volume %s", op->name);
     escape_printf(stdout, "%s\n", op->name);
     return 0;
 }
@@ -399,35 +416,52 @@ static const json_t *first_unprotected(const json_t *volumes)
     return NULL;
 }
 
+struct protecting {
+    struct cli *cli;
+    struct poll_options poll;
+    struct progress *progress;
+    json_t *furthest; /* name -> the highest SyncedPercent so far */
+    int64_t timeout_ns;
+};
+
+static int check_protected(void *arg, struct sw_err *err)
+{
+    struct protecting *w = arg;
+    json_auto_t *volumes = NULL;
+    int r = volume_replicated_list(w->cli, &volumes, err);
+    const json_t *volume = first_unprotected(volumes);
+    const char *name = js_str(volume, "Name");
+    SW_CLEANUP(sw_free_ptr) char *activity = activity_of(volume);
+
+    if (r < 0)
+        return poll_request_failed(err);
+    if (volume == NULL)
+        return 0;
+    if (js_int(volume, "SyncedPercent") > json_integer_value(json_object_get(w->furthest, name))) {
+        (void)json_object_set(w->furthest, name, js_get(volume, "SyncedPercent"));
+        w->poll.deadline_ns = sw_mono_ns() + w->timeout_ns;
+    }
+    progress_put(w->progress, name, activity, 0, 0);
+    (void)sw_err_set(err, SW_E_DEADLINE, "volume %s does not have two current copies: %s", name,
+                     activity);
+    return POLL_PENDING;
+}
+
 int volume_replicated_wait(struct cli *cli, int64_t timeout_ns, struct sw_err *err)
 {
     SW_CLEANUP(progress_fini) struct progress p = { 0 };
     json_auto_t *furthest = json_object();
-    int64_t progress_ns = sw_mono_ns();
+    struct protecting w = {
+        .cli = cli, .progress = &p, .furthest = furthest, .timeout_ns = timeout_ns
+    };
 
+    w.poll = (struct poll_options){ .client = cli->client,
+                                    .check = check_protected,
+                                    .arg = &w,
+                                    .deadline_ns = sw_mono_ns() + timeout_ns };
     progress_init(&p, stdout, false);
     p.once = true;
-    for (;; (void)usleep(POLL_US)) {
-        json_auto_t *volumes = NULL;
-        int r = volume_replicated_list(cli, &volumes, err);
-        const json_t *volume = first_unprotected(volumes);
-        const char *name = js_str(volume, "Name");
-        SW_CLEANUP(sw_free_ptr) char *activity = activity_of(volume);
-
-        if (r == 0 && volume == NULL)
-            return 0;
-        if (js_int(volume, "SyncedPercent") > json_integer_value(json_object_get(furthest, name))) {
-            (void)json_object_set(furthest, name, js_get(volume, "SyncedPercent"));
-            progress_ns = sw_mono_ns();
-        }
-        if (sw_mono_ns() - progress_ns > timeout_ns)
-            return r < 0 ? r
-                         : sw_err_set(err, SW_E_PRECONDITION,
-                                      "volume %s does not have two current copies: %s", name,
-                                      activity);
-        if (r == 0)
-            progress_put(&p, name, activity, 0, 0);
-    }
+    return poll_until(&w.poll, err);
 }
 
 #define OPTION_DETACH_VOLUME                                                                       \
@@ -460,6 +494,7 @@ const struct option volume_verify_options[] = {
     { "discard", 0, OPT_BOOL, NULL, "Instead, delete the blocks that repairs have overwritten",
       NULL, NULL, false },
     OPTION_QUIET_VOLUME,
+    VOLUME_OPTION_WAIT_TIMEOUT,
     OPTION_END,
 };
 

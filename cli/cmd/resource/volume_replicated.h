@@ -6,6 +6,13 @@
 
 #include "cli/cmd/common.h"
 
+#define VOLUME_OPTION_WAIT_TIMEOUT                                                                 \
+    {                                                                                              \
+        "wait-timeout", 0, OPT_DURATION, NULL,                                                     \
+            "Stop waiting and fail after this time (default no limit)", NULL, cmd_check_timeout,   \
+            false                                                                                  \
+    }
+
 extern const struct option volume_convert_options[];
 extern const struct option volume_promote_options[];
 extern const struct option volume_repair_options[];

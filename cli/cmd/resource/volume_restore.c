@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/names.h"
 #include "cli/cmd/resource/volume_tasks.h"
@@ -13,10 +14,8 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-#define RESTORES_PATH      "/nodes/volumes/restores"
-#define POLL_US            100000
-#define REQUEST_TIMEOUT_MS 30000
-#define OUTAGE_NS          (120 * SW_NS_PER_S) /* how long the swarm may be unreachable */
+#define RESTORES_PATH "/nodes/volumes/restores"
+#define POLL_MS       100
 
 static bool is_at(const json_t *restore, const char *stage)
 {
@@ -78,39 +77,47 @@ static void on_interrupt(int signal)
     _exit(128 + signal);
 }
 
-/* Requests fail while the managers elect a leader, and the restore goes on regardless.
- * @out: returned; the restore, which has ended. */
-static int follow(struct client *c, const char *id, const struct args *args, json_t **out,
+struct following {
+    struct cli *cli;
+    const char *id, *volume;
+    struct progress *progress;
+    json_t **ended;
+};
+
+static int check_restore(void *arg, struct sw_err *err)
+{
+    const struct following *f = arg;
+    json_auto_t *answer = NULL;
+    json_auto_t *restore = NULL;
+
+    if (cmd_get(f->cli, RESTORES_PATH "/", f->id, &answer, err) < 0)
+        return poll_request_failed(err);
+    restore = escape_json(answer);
+    progress_put(f->progress, f->volume, activity_of(restore),
+                 js_int(restore, "Progress.progressDetail.current"),
+                 js_int(restore, "Progress.progressDetail.total"));
+    if (!has_ended(restore))
+        return POLL_PENDING;
+    *f->ended = sw_steal(restore);
+    return 0;
+}
+
+/* @out: returned; the restore, which has ended. */
+static int follow(struct cli *cli, const char *id, const struct args *args, json_t **out,
                   struct sw_err *err)
 {
     SW_CLEANUP(progress_fini) struct progress p = { 0 };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-    int64_t answered_ns = sw_mono_ns();
+    struct following f = { cli, id, args->pos.v[0], &p, out };
+    const struct poll_options poll = {
+        .client = cli->client, .check = check_restore, .arg = &f, .interval_ms = POLL_MS
+    };
 
     progress_init(&p, stdout, args_bool(args, "quiet"));
     p.once = true;
-    url_path(&url, RESTORES_PATH "/", id, "");
-    client_set_timeout(c, REQUEST_TIMEOUT_MS);
     (void)signal(SIGINT, on_interrupt);
-    for (;; (void)usleep(POLL_US)) {
-        json_auto_t *answer = NULL;
-        const int r = client_call(c, "GET", sw_buf_str(&url), NULL, &answer, err);
-        json_auto_t *restore = escape_json(answer);
-
-        if (r == SW_E_NOT_FOUND || (r < 0 && sw_mono_ns() - answered_ns > OUTAGE_NS))
-            return sw_err_wrap(err, "cannot follow the restore %s, which may still be in progress",
-                               id);
-        if (r < 0)
-            continue;
-        answered_ns = sw_mono_ns();
-        progress_put(&p, args->pos.v[0], activity_of(restore),
-                     js_int(restore, "Progress.progressDetail.current"),
-                     js_int(restore, "Progress.progressDetail.total"));
-        if (has_ended(restore)) {
-            *out = sw_steal(restore);
-            return 0;
-        }
-    }
+    if (poll_until(&poll, err) < 0)
+        return sw_err_wrap(err, "cannot follow the restore %s, which may still be in progress", id);
+    return 0;
 }
 
 /* ---- the commands ---------------------------------------------------------------------------- */
@@ -191,7 +198,7 @@ int volume_restore_run(struct cli *cli, const struct args *args, struct sw_err *
         printf("%s\n", js_str(answer, "ID"));
         return 0;
     }
-    if (follow(c, js_str(answer, "ID"), args, &restore, err) < 0 || report(restore, err) < 0)
+    if (follow(cli, js_str(answer, "ID"), args, &restore, err) < 0 || report(restore, err) < 0)
         return err->code;
     return volume_tasks_wait(&tasks, cli, js_str(restore, "NodeID"),
                              args_set(args, "wait-timeout") ? args_ns(args, "wait-timeout")

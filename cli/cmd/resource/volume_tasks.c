@@ -3,15 +3,13 @@
 
 #include <signal.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/common.h"
 #include "cli/render/escape.h"
 #include "cli/render/gojson.h"
 #include "cli/render/progress.h"
 #include "common/base/time.h"
-
-#define POLL_US 250000
 
 static bool has(const json_t *task, const char *path, const char *value)
 {
@@ -114,17 +112,28 @@ static const char *service_name(struct volume_tasks *t, struct cli *cli, const c
     return js_text(json_object_get(t->slots, key));
 }
 
-/* Return: 0 if all tasks run; SW_E_PRECONDITION if one will not; otherwise another error. */
-static int check(struct volume_tasks *t, struct cli *cli, const char *node_id, struct progress *p,
-                 struct sw_err *err)
+struct waiting {
+    struct volume_tasks *tasks;
+    struct cli *cli;
+    const char *node_id;
+    struct progress *progress;
+};
+
+/* Return: as for poll_until(); SW_E_PRECONDITION if a task will not run. */
+static int check(void *arg, struct sw_err *err)
 {
+    const struct waiting *w = arg;
+    struct volume_tasks *t = w->tasks;
+    struct cli *cli = w->cli;
     json_auto_t *slots = NULL;
     const char *key;
     json_t *task;
     int r = 0;
 
-    if (list_slots(t, cli, &slots, err) < 0)
-        return sw_err_wrap(err, "the tasks cannot be listed");
+    if (list_slots(t, cli, &slots, err) < 0) {
+        (void)sw_err_wrap(err, "the tasks cannot be listed");
+        return poll_request_failed(err);
+    }
     json_object_foreach(slots, key, task)
     {
         const json_t *known = json_object_get(t->slots, key);
@@ -132,13 +141,15 @@ static int check(struct volume_tasks *t, struct cli *cli, const char *node_id, s
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
         const char *service;
 
-        if (known == NULL && !(*node_id != '\0' && has(task, "NodeID", node_id) && is_wanted(task)))
+        if (known == NULL &&
+            !(*w->node_id != '\0' && has(task, "NodeID", w->node_id) && is_wanted(task)))
             continue;
         if (is_running(task) && *js_text(known) == '\0') /* it has no progress line to update */
             continue;
         service = service_name(t, cli, key, task);
         name = slot_name(service, task);
-        progress_put(p, name, is_running(task) ? "running" : "waiting for the task to run", 0, 0);
+        progress_put(w->progress, name,
+                     is_running(task) ? "running" : "waiting for the task to run", 0, 0);
         if (!is_running(task) && r != SW_E_PRECONDITION)
             r = sw_err_set(
                 err, has_failed_permanently(task) ? SW_E_PRECONDITION : SW_E_UNAVAILABLE,
@@ -146,14 +157,17 @@ static int check(struct volume_tasks *t, struct cli *cli, const char *node_id, s
                 cli->program, service, js_str(task, "Status.State"), *error != '\0' ? ": " : "",
                 error);
     }
-    return r;
+    return r == SW_E_UNAVAILABLE ? POLL_PENDING : r;
 }
 
 int volume_tasks_wait(struct volume_tasks *t, struct cli *cli, const char *node_id,
                       int64_t timeout_ns, const char *operation, struct sw_err *err)
 {
     SW_CLEANUP(progress_fini) struct progress p = { 0 };
-    const int64_t began_ns = sw_mono_ns();
+    const struct poll_options poll = { .client = cli->client,
+                                       .check = check,
+                                       .arg = &(struct waiting){ t, cli, node_id, &p },
+                                       .deadline_ns = sw_mono_ns() + timeout_ns };
     struct sw_err why;
 
     if (t->url.len == 0 || (json_object_size(t->slots) == 0 && *node_id == '\0'))
@@ -162,11 +176,8 @@ int volume_tasks_wait(struct volume_tasks *t, struct cli *cli, const char *node_
     (void)signal(SIGINT, SIG_DFL); /* the callers' handlers say that the operation continues */
     progress_init(&p, stdout, t->quiet || timeout_ns == 0);
     p.once = true;
-    for (; check(t, cli, node_id, &p, &why) < 0; (void)usleep(POLL_US)) {
-        if (why.code == SW_E_PRECONDITION || sw_mono_ns() - began_ns >= timeout_ns)
-            return sw_err_set(err, SW_E_PRECONDITION, "the %s succeeded, but %s", operation,
-                              why.msg);
-    }
+    if (poll_until(&poll, &why) < 0)
+        return sw_err_set(err, SW_E_PRECONDITION, "the %s succeeded, but %s", operation, why.msg);
     return 0;
 }
 

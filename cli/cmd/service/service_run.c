@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/service/run_result.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/task_output.h"
@@ -14,7 +15,6 @@
 #define POLL_MS    250
 #define IDLE_POLLS 8 /* in a row, after which an idle run has ended */
 #define REQUEST_MS 30000
-#define OUTAGE_NS  (120 * SW_NS_PER_S) /* how long the cluster may be unavailable */
 /* How long to wait for more output after the end of a run, beyond the grace period of its tasks. */
 #define OUTPUT_WAIT_NS (20 * SW_NS_PER_S)
 
@@ -28,8 +28,7 @@ struct run {
     json_t *reported; /* task id -> the last error that was printed */
     struct run_result result;
     unsigned idle_polls;
-    int64_t answered_ns; /* of the last successful poll; monotonic */
-    int64_t active_ns;   /* when the run was last active or had output; monotonic */
+    int64_t active_ns; /* when the run was last active or had output; monotonic */
 };
 
 static volatile sig_atomic_t interrupted;
@@ -100,9 +99,8 @@ static int poll_run(struct run *r, struct sw_err *err)
 
     if (cmd_get(r->cli, "/services/", r->id, &service, err) < 0 || list_tasks(r, &tasks, err) < 0)
         return err->code;
-    r->answered_ns = sw_mono_ns();
     if (r->result.progress != RUN_ENDED) {
-        r->active_ns = r->answered_ns;
+        r->active_ns = sw_mono_ns();
         r->result = run_result(service, r->iteration, tasks);
         r->idle_polls = r->result.progress == RUN_IDLE ? r->idle_polls + 1 : 0;
         if (r->idle_polls >= IDLE_POLLS)
@@ -125,20 +123,40 @@ static bool is_finished(const struct run *r)
             sw_mono_ns() - r->active_ns - OUTPUT_WAIT_NS > r->grace_ns);
 }
 
-static int wait_for_end(struct run *r, struct sw_err *err)
+static int check_run(void *arg, struct sw_err *err)
 {
-    int64_t poll_ns = r->answered_ns = sw_mono_ns();
+    struct run *r = arg;
 
-    while (!interrupted && !is_finished(r)) {
-        if (sw_mono_ns() >= poll_ns) {
-            if (poll_run(r, err) < 0 && r->result.progress != RUN_ENDED &&
-                (err->code == SW_E_NOT_FOUND || sw_mono_ns() - r->answered_ns > OUTAGE_NS))
-                return sw_err_wrap(err, "the result of run %lld is unknown", r->iteration);
-            poll_ns = sw_mono_ns() + POLL_MS * SW_NS_PER_MS;
-        }
-        if (task_output_poll(r->output, POLL_MS))
+    if (interrupted || is_finished(r))
+        return 0;
+    if (poll_run(r, err) < 0 && r->result.progress != RUN_ENDED)
+        return poll_request_failed(err);
+    return is_finished(r) ? 0 : POLL_PENDING;
+}
+
+static int print_output(void *arg, unsigned ms, struct sw_err *err)
+{
+    const int64_t until_ns = sw_mono_ns() + ms * SW_NS_PER_MS;
+    struct run *r = arg;
+
+    (void)err;
+    while (!interrupted && !is_finished(r) && sw_mono_ns() < until_ns) {
+        if (task_output_poll(r->output, (int)ms))
             r->active_ns = sw_mono_ns();
     }
+    return 0;
+}
+
+static int wait_for_end(struct run *r, struct sw_err *err)
+{
+    const struct poll_options poll = { .client = r->cli->client,
+                                       .check = check_run,
+                                       .sleep = print_output,
+                                       .arg = r,
+                                       .interval_ms = POLL_MS };
+
+    if (poll_until(&poll, err) < 0)
+        return sw_err_wrap(err, "the result of run %lld is unknown", r->iteration);
     return 0;
 }
 

@@ -2,14 +2,13 @@
  *
  * service stop, start, restart and promote. */
 #include <string.h>
-#include <time.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/service/service.h"
 #include "cli/cmd/service/wait.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-#define POLL_MS 200
 /* how long a node may take, beyond the grace period, to report that a task has ended */
 #define STOP_SLACK_NS (60 * SW_NS_PER_S)
 #define STOP_GRACE_NS (10 * SW_NS_PER_S)
@@ -66,28 +65,42 @@ static int count_remaining(struct cli *cli, const char *id, struct remaining *ou
     return 0;
 }
 
+struct stopping {
+    struct cli *cli;
+    const char *name;
+    int64_t since_ns;
+    struct remaining left;
+};
+
+static int check_stopped(void *arg, struct sw_err *err)
+{
+    struct stopping *s = arg;
+    json_auto_t *service = NULL;
+
+    if (cmd_get(s->cli, "/services/", s->name, &service, err) < 0 ||
+        count_remaining(s->cli, js_str(service, "ID"), &s->left, err) < 0) {
+        s->since_ns = sw_mono_ns(); /* without a leader, no node can report */
+        return poll_request_failed(err);
+    }
+    if (js_get(service, "StoppedAt") == NULL)
+        return sw_err_set(err, SW_E_CONFLICT, "the service has been started again");
+    if (s->left.reachable == 0)
+        return 0;
+    if (sw_mono_ns() - s->since_ns - STOP_SLACK_NS > s->left.grace_ns)
+        return sw_err_set(err, SW_E_INTERNAL, "tasks that have not stopped in time: %ld",
+                          s->left.reachable);
+    return POLL_PENDING;
+}
+
 static int wait_stopped(struct cli *cli, const char *name, bool quiet, struct sw_err *err)
 {
-    const struct timespec pause = { 0, POLL_MS * SW_NS_PER_MS };
-    int64_t since_ns = sw_mono_ns();
-    struct remaining left = { 0 };
+    struct stopping s = { .cli = cli, .name = name, .since_ns = sw_mono_ns() };
+    const struct poll_options poll = { .client = cli->client, .check = check_stopped, .arg = &s };
 
     (void)quiet;
-    for (;; nanosleep(&pause, NULL)) {
-        json_auto_t *service = NULL;
-
-        if (cmd_get(cli, "/services/", name, &service, err) < 0 ||
-            count_remaining(cli, js_str(service, "ID"), &left, err) < 0)
-            return err->code;
-        if (js_get(service, "StoppedAt") == NULL)
-            return sw_err_set(err, SW_E_CONFLICT, "the service has been started again");
-        if (left.reachable == 0)
-            break;
-        if (sw_mono_ns() - since_ns - STOP_SLACK_NS > left.grace_ns)
-            return sw_err_set(err, SW_E_INTERNAL, "tasks that have not stopped in time: %ld",
-                              left.reachable);
-    }
-    if (left.unreachable > 0)
+    if (poll_until(&poll, err) < 0)
+        return err->code;
+    if (s.left.unreachable > 0)
         fprintf(stderr,
                 "WARNING: %s has tasks on nodes that are down or disconnected. They stop when "
                 "their nodes return.\n",

@@ -1,21 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How it works: every POLL_MS the service, its tasks and the nodes are read. Once all tasks are as
+ * How it works: at each poll the service, its tasks and the nodes are read. Once all tasks are as
  * asked a clock starts; when they stay so for the monitor time (5 s, or the update's) the service
  * has converged. A failure in between stops the clock. The update's own verdict ends it at once. */
 #include "cli/cmd/service/wait.h"
 
 #include <signal.h>
 #include <string.h>
-#include <time.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/service/converge.h"
 #include "cli/render/escape.h"
 #include "common/base/time.h"
 #include "common/rules/port_conflict.h"
 
-#define POLL_MS    200
 #define MONITOR_NS (5 * SW_NS_PER_S)
 /* A task list is not a snapshot, and the next task of a job is created a moment after the last one
  * has ended. So a failure counts as final only when it has been seen this often in a row. */
@@ -37,6 +36,7 @@ struct wait {
     bool until_complete;
     bool rollback;
     bool converged;
+    bool finished;
     bool saw_update; /* the state has been other than "completed" */
     unsigned failure_polls;
     int64_t since_ns; /* monotonic; 0: not converged */
@@ -189,7 +189,15 @@ static int check_final_failure(struct wait *w, const struct converge_input *in, 
                                                           : js_str(task, "Status.State"));
 }
 
-/* Return: 0 go on, 1 finished, < 0 failed. */
+/* Tasks may fail unseen during an outage, so the monitor time starts again. */
+static int request_failed(struct wait *w, const struct sw_err *err)
+{
+    w->converged = false;
+    w->since_ns = 0;
+    return poll_request_failed(err);
+}
+
+/* Return: 0 go on, 1 finished, POLL_NO_ANSWER, < 0 failed. */
 static int round_of(struct wait *w, struct sw_err *err)
 {
     json_auto_t *service = NULL;
@@ -200,7 +208,7 @@ static int round_of(struct wait *w, struct sw_err *err)
     int r;
 
     if (cmd_get(w->cli, "/services/", w->service, &service, err) < 0)
-        return err->code;
+        return request_failed(w, err);
     if (js_get(service, "CronStatus") != NULL) {
         say_scheduled(w, service);
         return 1;
@@ -216,7 +224,7 @@ static int round_of(struct wait *w, struct sw_err *err)
         return 1;
     }
     if (get_tasks(w, service, &tasks, err) < 0 || cmd_list(w->cli, "/nodes", NULL, &nodes, err) < 0)
-        return err->code;
+        return request_failed(w, err);
     active = active_nodes(nodes);
     sw_free(w->port_conflict);
     w->port_conflict = find_port_conflict(service, nodes);
@@ -259,40 +267,48 @@ static void warn_of_automatic_rollback(const struct wait *w)
                   js_str(last, "Spec.Name"), js_str(last, "Reason"));
 }
 
+static int check(void *arg, struct sw_err *err)
+{
+    struct wait *w = arg;
+    int r;
+
+    if (interrupted) {
+        say_interrupted(w);
+        return 0;
+    }
+    r = round_of(w, err);
+    w->finished = r == 1;
+    if (w->finished)
+        return 0;
+    return r == 0 ? POLL_PENDING : r;
+}
+
 static int wait_until(struct cli *cli, const char *service, bool quiet, bool complete,
                       struct sw_err *err)
 {
-    const struct timespec pause = { 0, POLL_MS * SW_NS_PER_MS };
     struct sigaction act = { .sa_handler = on_interrupt };
     struct sigaction old;
     struct wait w = {
         .cli = cli, .service = service, .until_complete = complete, .monitor_ns = MONITOR_NS
     };
-    int r = 0;
+    const struct poll_options poll = { .client = cli->client, .check = check, .arg = &w };
+    int r;
 
     progress_init(&w.progress, stdout, quiet);
     w.progress.once = strcmp(cli->program, "swarm") == 0; /* docker repeats itself in a log */
     interrupted = 0;
     sigaction(SIGINT, &act, &old);
-    while (r == 0) {
-        r = round_of(&w, err);
-        if (r == 0)
-            nanosleep(&pause, NULL);
-        if (r == 0 && interrupted) {
-            say_interrupted(&w);
-            break;
-        }
-    }
+    r = poll_until(&poll, err);
     sigaction(SIGINT, &old, NULL);
     progress_fini(&w.progress);
-    if (r > 0 && w.rollback)
+    if (w.finished && w.rollback)
         warn_of_automatic_rollback(&w);
     converge_fini(&w.converge);
     sw_free(w.last_word);
     if (w.port_conflict != NULL)
         escape_printf(stderr, "WARNING: %s\n", w.port_conflict);
     sw_free(w.port_conflict);
-    return r < 0 ? r : 0;
+    return r;
 }
 
 int wait_service(struct cli *cli, const char *service, bool quiet, struct sw_err *err)

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/snapshot/call.h"
 #include "cli/cmd/snapshot/restore_data.h"
@@ -15,7 +16,6 @@
 #include "common/base/time.h"
 #include "common/io/hostport.h"
 
-#define POLL_US      100000
 #define JOIN_WAIT_NS (3600 * SW_NS_PER_S) /* for machines that the user joins by hand */
 #define BASE_FDS     64
 #define LOGIN_FDS    3 /* the pipes to its ssh */
@@ -244,30 +244,40 @@ static bool is_ready(const json_t *node)
             strcmp(js_str(node, "ManagerStatus.Reachability"), "reachable") == 0);
 }
 
+struct joining {
+    struct cli *cli;
+    size_t count;
+};
+
+static int check_nodes(void *arg, struct sw_err *err)
+{
+    const struct joining *j = arg;
+    json_auto_t *nodes = NULL;
+    size_t ready = 0;
+
+    if (cli_get(j->cli, "/nodes", &nodes, err) < 0)
+        return poll_request_failed(err);
+    while (ready < json_array_size(nodes) && is_ready(json_array_get(nodes, ready)))
+        ready++;
+    if (ready < json_array_size(nodes))
+        (void)sw_err_set(err, SW_E_DEADLINE, "node %s is not ready",
+                         js_str(json_array_get(nodes, ready), "Description.Hostname"));
+    else if (ready < j->count)
+        (void)sw_err_set(err, SW_E_DEADLINE, "only %zu of %zu machines have joined", ready,
+                         j->count);
+    else
+        return 0;
+    return POLL_PENDING;
+}
+
 /* Waits until there are at least @count nodes, and all are ready in their roles. */
 static int wait_for_nodes(struct restore *r, size_t count, int64_t timeout_ns, struct sw_err *err)
 {
-    const int64_t deadline_ns = sw_mono_ns() + timeout_ns;
+    const struct poll_options poll = { .check = check_nodes,
+                                       .arg = &(struct joining){ r->cli, count },
+                                       .deadline_ns = sw_mono_ns() + timeout_ns };
 
-    do {
-        json_auto_t *nodes = NULL;
-        size_t ready = 0;
-
-        if (node_wait_list(r->cli, r->setup.timeout_ns, &nodes, err) < 0)
-            return err->code;
-        while (ready < json_array_size(nodes) && is_ready(json_array_get(nodes, ready)))
-            ready++;
-        if (ready < json_array_size(nodes))
-            (void)sw_err_set(err, SW_E_DEADLINE, "node %s is not ready",
-                             js_str(json_array_get(nodes, ready), "Description.Hostname"));
-        else if (ready < count)
-            (void)sw_err_set(err, SW_E_DEADLINE, "only %zu of %zu machines have joined", ready,
-                             count);
-        else
-            return 0;
-        (void)usleep(POLL_US);
-    } while (sw_mono_ns() < deadline_ns);
-    return err->code;
+    return poll_until(&poll, err);
 }
 
 /* The logins stay open, because only the plan tells which programs each machine needs. */

@@ -3,8 +3,8 @@
  * stack rm. A network cannot go while tasks of the stack still run on it, hence its removal is
  * tried again until they are gone. */
 #include <string.h>
-#include <time.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/stack/stack.h"
 #include "common/base/time.h"
@@ -17,6 +17,7 @@ struct removal {
     struct client *client;
     const char *stack;
     bool failed;
+    bool unavailable;
 };
 
 static bool is_busy(const char *message)
@@ -24,21 +25,40 @@ static bool is_busy(const char *message)
     return strstr(message, "active endpoints") != NULL || strstr(message, "in use") != NULL;
 }
 
-/* DELETE until it works or the time is up. Objects that are gone already are gone. */
+struct deletion {
+    struct client *client;
+    const char *path;
+};
+
+/* Objects that are gone already are gone, so the request can be repeated. */
+static int try_delete(void *arg, struct sw_err *err)
+{
+    const struct deletion *d = arg;
+    int r = client_call(d->client, "DELETE", d->path, NULL, NULL, err);
+
+    if (r == 0 || r == SW_E_NOT_FOUND)
+        return 0;
+    if (is_busy(err->msg))
+        return POLL_PENDING;
+    return r == SW_E_UNAVAILABLE ? POLL_NO_ANSWER : r; /* Docker refuses with status 500 too */
+}
+
+/* DELETE until it works or the time is up. */
 static int delete_path(struct removal *x, const char *path, struct sw_err *err)
 {
-    const struct timespec pause = { 0, RETRY_MS * SW_NS_PER_MS };
-    int64_t end = sw_mono_ns() + RETRY_MAX_NS;
+    const struct poll_options poll = { .client = x->client,
+                                       .check = try_delete,
+                                       .arg = &(struct deletion){ x->client, path },
+                                       .interval_ms = RETRY_MS,
+                                       .deadline_ns = poll_deadline(RETRY_MAX_NS) };
+    int r;
 
-    for (;;) {
-        int r = client_call(x->client, "DELETE", path, NULL, NULL, err);
-
-        if (r == 0 || r == SW_E_NOT_FOUND)
-            return 0;
-        if (!is_busy(err->msg) || sw_mono_ns() > end)
-            return r;
-        nanosleep(&pause, NULL);
-    }
+    /* One outage must not be waited out again for each of the remaining objects. */
+    if (x->unavailable)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "the daemon does not answer");
+    r = poll_until(&poll, err);
+    x->unavailable = r == SW_E_UNAVAILABLE;
+    return r;
 }
 
 static void remove_list(struct removal *x, json_t *list, const char *before, const char *kind,
@@ -64,38 +84,36 @@ static void remove_list(struct removal *x, json_t *list, const char *before, con
     }
 }
 
-/* Wait until no task of the stack runs any more. */
-static int wait_tasks(struct removal *x, struct sw_err *err)
+/* Pending while a task of the stack runs. */
+static int check_tasks(void *arg, struct sw_err *err)
 {
-    const struct timespec pause = { 0, RETRY_MS * SW_NS_PER_MS };
+    const struct removal *x = arg;
     json_auto_t *filters = NULL;
+    json_auto_t *tasks = NULL;
+    bool running = false;
+    size_t i;
+    json_t *t;
 
     if (stack_filter(NULL, x->stack, &filters, err) < 0)
         return err->code;
-    for (;;) {
-        json_auto_t *tasks = NULL;
-        bool running = false;
-        size_t i;
-        json_t *t;
+    if (cmd_list(x->cli, "/tasks", filters, &tasks, err) < 0)
+        return poll_request_failed(err);
+    json_array_foreach(tasks, i, t)
+    {
+        const char *s = js_str(t, "Status.State");
 
-        if (cmd_list(x->cli, "/tasks", filters, &tasks, err) < 0)
-            return err->code;
-        json_array_foreach(tasks, i, t)
-        {
-            const char *s = js_str(t, "Status.State");
-
-            running |= strcmp(s, "complete") != 0 && strcmp(s, "shutdown") != 0 &&
-                       strcmp(s, "failed") != 0 && strcmp(s, "rejected") != 0 &&
-                       strcmp(s, "orphaned") != 0 && strcmp(s, "remove") != 0;
-        }
-        if (!running)
-            return 0;
-        nanosleep(&pause, NULL);
+        running |= strcmp(s, "complete") != 0 && strcmp(s, "shutdown") != 0 &&
+                   strcmp(s, "failed") != 0 && strcmp(s, "rejected") != 0 &&
+                   strcmp(s, "orphaned") != 0 && strcmp(s, "remove") != 0;
     }
+    return running ? POLL_PENDING : 0;
 }
 
 static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
 {
+    const struct poll_options poll = {
+        .client = x->client, .check = check_tasks, .arg = x, .interval_ms = RETRY_MS
+    };
     json_auto_t *filters = NULL;
     json_auto_t *services = NULL;
     json_auto_t *networks = NULL;
@@ -114,7 +132,7 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
         fprintf(stderr, "Nothing found in stack: %s\n", x->stack);
         return 0;
     }
-    x->failed = false;
+    x->failed = x->unavailable = false;
     remove_list(x, services, "/services/", "service", "Spec.Name");
     remove_list(x, secrets, "/secrets/", "secret", "Spec.Name");
     remove_list(x, configs, "/configs/", "config", "Spec.Name");
@@ -122,7 +140,7 @@ static int remove_stack(struct removal *x, bool wait, struct sw_err *err)
     if (x->failed)
         return sw_err_set(err, SW_E_INTERNAL, "failed to remove some resources from stack: %s",
                           x->stack);
-    return wait ? wait_tasks(x, err) : 0;
+    return wait ? poll_until(&poll, err) : 0;
 }
 
 int stack_run_rm(struct cli *cli, const struct args *args, struct sw_err *err)

@@ -2,8 +2,8 @@
 #include "cli/cmd/swarm/address.h"
 
 #include <string.h>
-#include <unistd.h>
 
+#include "cli/client/poll.h"
 #include "cli/cmd/common.h"
 #include "cli/cmd/natural.h"
 #include "common/base/macro.h"
@@ -11,7 +11,7 @@
 #include "common/rules/floating_address.h"
 #include "common/rules/shown_text.h"
 
-#define POLL_US 100000
+#define POLL_MS 100
 #define WAIT_NS (300 * SW_NS_PER_S)
 
 static const struct table_column columns[] = {
@@ -109,24 +109,46 @@ static int show_outcome(const json_t *address, const char *node_id, struct sw_er
     return 0;
 }
 
+struct activation {
+    struct cli *cli;
+    const char *name;
+    json_t *address; /* the last answer */
+};
+
+static int check_address(void *arg, struct sw_err *err)
+{
+    struct activation *a = arg;
+
+    json_decref(sw_steal(a->address));
+    if (cmd_get(a->cli, "/addresses/", a->name, &a->address, err) < 0)
+        return poll_request_failed(err);
+    if (strcmp(js_str(a->address, "State"), "pending") != 0 ||
+        *js_str(a->address, "Problem") != '\0')
+        return 0;
+    return POLL_PENDING;
+}
+
 /* @node_id: the expected holder; NULL for any. */
 static int wait_until_active(struct cli *cli, const struct args *args, const char *node_id,
                              struct sw_err *err)
 {
-    const int64_t deadline_ns = sw_mono_ns() + WAIT_NS;
+    struct activation a = { cli, args->pos.v[0], NULL };
+    const struct poll_options poll = { .client = cli->client,
+                                       .check = check_address,
+                                       .arg = &a,
+                                       .interval_ms = POLL_MS,
+                                       .deadline_ns = poll_deadline(WAIT_NS) };
+    int r;
 
-    while (!args_bool(args, "detach")) {
-        json_auto_t *address = NULL;
-
-        if (cmd_get(cli, "/addresses/", args->pos.v[0], &address, err) < 0)
-            return err->code;
-        if (strcmp(js_str(address, "State"), "pending") != 0 ||
-            *js_str(address, "Problem") != '\0' || sw_mono_ns() > deadline_ns)
-            return show_outcome(address, node_id, err);
-        (void)usleep(POLL_US);
+    if (args_bool(args, "detach")) {
+        printf("%s\n", a.name);
+        return 0;
     }
-    printf("%s\n", args->pos.v[0]);
-    return 0;
+    r = poll_until(&poll, err);
+    if (r == 0 || r == SW_E_DEADLINE)
+        r = show_outcome(a.address, node_id, err);
+    json_decref(a.address);
+    return r;
 }
 
 static int address_add(struct cli *cli, const struct args *args, struct sw_err *err)

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/client/poll.h"
 #include "cli/provision/destination.h"
 #include "cli/provision/package.h"
 #include "cli/provision/password.h"
@@ -12,7 +13,6 @@
 
 #define DEFAULT_TIMEOUT_NS (120 * SW_NS_PER_S)
 #define LABEL_TIMEOUT_NS   (30 * SW_NS_PER_S)
-#define LABEL_RETRY_US     200000
 #define REQUEST_TIMEOUT_MS 60000
 #define LOGIN_TIMEOUT_MS   300000 /* the user may have to answer ssh's prompts */
 
@@ -221,16 +221,31 @@ static int label_once(struct cli *cli, const char *id, const char *destination,
     return cmd_post(cli, sw_buf_str(&url), spec, err);
 }
 
+struct labeling {
+    struct cli *cli;
+    const char *id, *destination;
+    const struct strv *labels;
+    bool promote;
+};
+
+/* A node that has just joined changes its own record, and a new manager may cause an election. */
+static int try_label(void *arg, struct sw_err *err)
+{
+    const struct labeling *l = arg;
+    int r = label_once(l->cli, l->id, l->destination, l->labels, l->promote, err);
+
+    return r == 0 || r == SW_E_INVALID ? r : POLL_PENDING;
+}
+
 int setup_label_node(struct cli *cli, const char *id, const char *destination,
                      const struct strv *labels, bool promote, struct sw_err *err)
 {
-    int64_t deadline_ns = sw_mono_ns() + LABEL_TIMEOUT_NS;
+    struct labeling l = { cli, id, destination, labels, promote };
+    const struct poll_options poll = { .check = try_label,
+                                       .arg = &l,
+                                       .deadline_ns = poll_deadline(LABEL_TIMEOUT_NS) };
 
-    /* A node that has just joined changes its own record, and a new manager may cause an election. */
-    while (label_once(cli, id, destination, labels, promote, err) < 0) {
-        if (err->code == SW_E_INVALID || sw_mono_ns() >= deadline_ns)
-            return sw_err_wrap(err, "the node has joined, but could not be updated");
-        (void)usleep(LABEL_RETRY_US);
-    }
+    if (poll_until(&poll, err) < 0)
+        return sw_err_wrap(err, "the node has joined, but could not be updated");
     return 0;
 }

@@ -100,7 +100,7 @@ struct node_wait {
 
 /** node_wait() - wait until the node is Ready, its manager answers if it has one, and its data path
  * works. Return: 0; SW_E_DEADLINE with the last reason why not. */
-int node_wait(struct cli *cli, const struct node_wait *w, struct sw_err *err);
+int node_wait(struct cli *cli, const struct node_wait *node, struct sw_err *err);
 
 /** node_wait_paths() - wait until the data path of the node @id reaches another node, if it has one
  * to probe. Prints nothing. Return: as node_wait(). */

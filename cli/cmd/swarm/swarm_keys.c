@@ -3,10 +3,10 @@
  * The keys of a cluster: unlock key and root certificate. */
 #include <errno.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "cli/base/text.h"
+#include "cli/client/poll.h"
 #include "cli/cmd/swarm/key_input.h"
 #include "cli/cmd/swarm/swarm.h"
 #include "cli/render/progress.h"
@@ -157,29 +157,39 @@ static void put_count(struct progress *p, const char *what, size_t n, const json
     progress_put(p, what, text, 0, 0);
 }
 
+struct rotating {
+    struct cli *cli;
+    struct progress *progress;
+};
+
+static int check_rotation(void *arg, struct sw_err *err)
+{
+    const struct rotating *w = arg;
+    json_auto_t *cluster = NULL;
+    json_auto_t *nodes = NULL;
+    struct rotation r = { 0 };
+
+    if (swarm_inspect(w->cli, &cluster, err) < 0 ||
+        cmd_list(w->cli, "/nodes", NULL, &nodes, err) < 0)
+        return poll_request_failed(err);
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        count_node(&r, w->progress, cluster, json_array_get(nodes, i));
+    put_count(w->progress, "rotated TLS certificates", r.certs, nodes);
+    put_count(w->progress, "rotated CA certificates", r.roots, nodes);
+    return r.waits || js_bool(cluster, "RootRotationInProgress") ? POLL_PENDING : 0;
+}
+
 /* Waits until the rotation has finished and no ready node trusts the old root any more. */
 static int wait_rotation(struct cli *cli, bool quiet, struct sw_err *err)
 {
-    const struct timespec pause = { 0, 200 * SW_NS_PER_MS };
     SW_CLEANUP(progress_fini) struct progress p = { 0 };
+    const struct poll_options poll = { .client = cli->client,
+                                       .check = check_rotation,
+                                       .arg = &(struct rotating){ cli, &p } };
 
     progress_init(&p, stdout, quiet);
     p.once = true;
-    for (;;) {
-        json_auto_t *cluster = NULL;
-        json_auto_t *nodes = NULL;
-        struct rotation r = { 0 };
-
-        nanosleep(&pause, NULL);
-        if (swarm_inspect(cli, &cluster, err) < 0 || cmd_list(cli, "/nodes", NULL, &nodes, err) < 0)
-            return err->code;
-        for (size_t i = 0; i < json_array_size(nodes); i++)
-            count_node(&r, &p, cluster, json_array_get(nodes, i));
-        put_count(&p, "rotated TLS certificates", r.certs, nodes);
-        put_count(&p, "rotated CA certificates", r.roots, nodes);
-        if (!r.waits && !js_bool(cluster, "RootRotationInProgress"))
-            return 0;
-    }
+    return poll_until(&poll, err);
 }
 
 static int print_root(const json_t *cluster, struct sw_err *err)

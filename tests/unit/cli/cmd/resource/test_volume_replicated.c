@@ -15,6 +15,7 @@ int __wrap_cli_get(struct cli *cli, const char *path, json_t **out, struct sw_er
 int __wrap_usleep(unsigned us);
 int64_t __wrap_sw_mono_ns(void);
 
+static struct cli no_daemon;
 static int64_t now_ns;
 static const char *final_state = "protected";
 
@@ -52,7 +53,7 @@ static void wait_outlasts_an_election_and_a_long_resynchronization(void **state)
     will_return(__wrap_cli_get, SW_E_UNAVAILABLE);
     for (int percent = 0; percent <= 100; percent += 20)
         will_return(__wrap_cli_get, percent);
-    assert_int_equal(volume_replicated_wait(NULL, TIMEOUT_NS, &err), 0);
+    assert_int_equal(volume_replicated_wait(&no_daemon, TIMEOUT_NS, &err), 0);
 }
 
 static void wait_fails_without_progress(void **state)
@@ -60,8 +61,8 @@ static void wait_fails_without_progress(void **state)
     struct sw_err err;
 
     (void)state;
-    will_return_count(__wrap_cli_get, 30, 4);
-    assert_int_equal(volume_replicated_wait(NULL, TIMEOUT_NS, &err), SW_E_PRECONDITION);
+    will_return_count(__wrap_cli_get, 30, 3);
+    assert_int_equal(volume_replicated_wait(&no_daemon, TIMEOUT_NS, &err), SW_E_DEADLINE);
     assert_string_equal(err.msg,
                         "volume db does not have two current copies: synchronizing node2: 30%");
 }
@@ -72,7 +73,7 @@ static void earlier_leader_causes_no_wait(void **state)
 
     (void)state;
     will_return(__wrap_cli_get, SW_E_NOT_FOUND);
-    assert_int_equal(volume_replicated_wait(NULL, TIMEOUT_NS, &err), 0);
+    assert_int_equal(volume_replicated_wait(&no_daemon, TIMEOUT_NS, &err), 0);
 }
 
 static void unverified_and_pinned_volumes_cause_no_wait(void **state)
@@ -82,9 +83,9 @@ static void unverified_and_pinned_volumes_cause_no_wait(void **state)
     (void)state;
     will_return_count(__wrap_cli_get, 100, 2);
     final_state = "unverified";
-    assert_int_equal(volume_replicated_wait(NULL, TIMEOUT_NS, &err), 0);
+    assert_int_equal(volume_replicated_wait(&no_daemon, TIMEOUT_NS, &err), 0);
     final_state = "pinned";
-    assert_int_equal(volume_replicated_wait(NULL, TIMEOUT_NS, &err), 0);
+    assert_int_equal(volume_replicated_wait(&no_daemon, TIMEOUT_NS, &err), 0);
     final_state = "protected";
 }
 
