@@ -209,7 +209,9 @@ def test_a_wrong_port_is_explained_and_alerted(https):
         assert "nothing listens on port 8000" in problem(https, "wrong", "port")
         alert, = wait_for("the alert", lambda: [r.body for r in server.requests if "route-failing" in r.body], 60)
         assert "wrong.test: nothing listens" in alert
-        update(https, "--route-add", "wrong.test", "wrong")
+        waited = https.swarm("service", "update", "--wait-timeout", "2s", "wrong", ok=False)
+        assert "route wrong.test: nothing listens on port 8000" in waited
+        assert "1 route working" in https.swarm("service", "update", "--wait", "--route-add", "wrong.test", "wrong")
         https.expect("wrong.test", "wrong")
         assert problem(https, "wrong", "") == ""
         wait_for("its end", lambda: len([r for r in server.requests if "route-failing" in r.body]) == 2, 90)

@@ -57,9 +57,9 @@ def test_move_keeps_every_committed_transaction(lab, db):
 def test_drain_moves_the_volume_of_a_service_that_asks_for_it(lab, db):
     source = db.wait_ready()
     db.start_bench()
-    lab.docker("node", "update", "--availability", "drain", f"node{source}")
     try:
-        wait_for("the move", lambda: [m for m in moves(lab) if m["Drain"] and m["Stage"] == "complete"], 120)
+        swarm(lab, "node", "update", "--availability", "drain", "--wait", f"node{source}")
+        assert [m for m in moves(lab) if m["Drain"] and m["Stage"] == "complete"]
         assert_arrived(db, 3 - source)
     finally:
         lab.docker("node", "update", "--availability", "active", f"node{source}")

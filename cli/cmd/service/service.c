@@ -69,7 +69,13 @@ static const struct option run_options[] = {
 };
 static const struct option runs_options[] = { OPTION_FORMAT, OPTION_END };
 static const struct option inspect_options[] = { OPTION_INSPECT_FORMAT, OPTION_PRETTY, OPTION_END };
-static const struct option detach_options[] = {
+static const struct option scale_options[] = {
+    { "detach", 'd', OPT_BOOL, NULL,
+      "Exit immediately instead of waiting for the service to converge", NULL, NULL, false },
+    VERDICT_SERVICE_OPTIONS,
+    OPTION_END,
+};
+static const struct option stop_options[] = {
     { "detach", 'd', OPT_BOOL, NULL,
       "Exit immediately instead of waiting for the service to converge", NULL, NULL, false },
     OPTION_END,
@@ -78,6 +84,7 @@ static const struct option wait_options[] = {
     { "detach", 'd', OPT_BOOL, NULL,
       "Exit immediately instead of waiting for the service to converge", NULL, NULL, false },
     { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    VERDICT_SERVICE_OPTIONS,
     OPTION_END,
 };
 static const struct option rollback_options[] = {
@@ -86,6 +93,7 @@ static const struct option rollback_options[] = {
     { "detach", 'd', OPT_BOOL, NULL,
       "Exit immediately instead of waiting for the service to converge", NULL, NULL, false },
     { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    VERDICT_SERVICE_OPTIONS,
     OPTION_END,
 };
 const struct option service_logs_options[] = {
@@ -215,7 +223,7 @@ const struct command cmd_service[] = {
     { .name = "scale",
       .usage = "SERVICE=REPLICAS [SERVICE=REPLICAS...]",
       .summary = "Scale one or multiple replicated services",
-      .options = detach_options,
+      .options = scale_options,
       .min = 1,
       .max = CMD_ANY,
       .run = service_run_scale },
@@ -236,7 +244,7 @@ const struct command cmd_service[] = {
     { .name = "stop",
       .usage = "[OPTIONS] SERVICE [SERVICE...]",
       .summary = "Stop all tasks of one or more services",
-      .options = detach_options,
+      .options = stop_options,
       .min = 1,
       .max = CMD_ANY,
       .run = service_run_stop },

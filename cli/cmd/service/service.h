@@ -5,10 +5,12 @@
 
 #include "cli/cmd/common.h"
 #include "cli/cmd/service/service_labels.h"
+#include "cli/cmd/verdict/verdict.h"
 
 /* Options create and update have in common. STD(x): the default its help shows, create only. */
 /* clang-format off */
 #define SERVICE_OPTIONS(STD)                                                                       \
+    VERDICT_SERVICE_OPTIONS,                                                                       \
     SERVICE_LABEL_OPTIONS                                                                          \
     { "cap-add", 0, OPT_LIST, NULL, "Add Linux capabilities", NULL, NULL, false },                 \
     { "cap-drop", 0, OPT_LIST, NULL, "Drop Linux capabilities", NULL, NULL, false },               \

@@ -300,9 +300,10 @@ int service_run_create(struct cli *cli, const struct args *args, struct sw_err *
     SW_CLEANUP(sw_free_ptr) char *tagged = NULL;
     SW_CLEANUP(sw_free_ptr) char *auth = NULL;
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
     bool resolved = true;
 
-    if (build(cli, args, spec, err) < 0)
+    if (verdict_check_options(args, err) < 0 || build(cli, args, spec, err) < 0)
         return err->code;
     set_image(spec);
     tagged = cli_strdup(js_str(spec, CONTAINER "Image"));
@@ -316,6 +317,11 @@ int service_run_create(struct cli *cli, const struct args *args, struct sw_err *
         service_warn_unresolved(tagged);
     printf("%s\n", id);
     fflush(stdout);
+    verdict_expect(&verdict, cli, args,
+                   &(struct verdict_request){
+                       .id = id, .name = args_set(args, "name") ? args_str(args, "name") : id });
+    if (verdict_is_requested(args))
+        return verdict_wait(&verdict, cli, args);
     if (args_bool(args, "detach"))
         return 0;
     return wait_service(cli, id, args_bool(args, "quiet"), err);

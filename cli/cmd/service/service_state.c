@@ -129,14 +129,22 @@ int service_explain_missing_route(struct cli *cli, const char *name, const char 
 static int act(struct cli *cli, const struct args *args, const char *verb, wait_function *wait)
 {
     SW_CLEANUP(strv_fini) struct strv accepted = { 0 };
+    SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
     struct sw_err err;
     int status = 0;
 
+    if (verdict_check_options(args, &err) < 0) {
+        cli_report(cli, &err);
+        return 1;
+    }
     for (size_t i = 0; i < args->pos.n; i++) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+        json_auto_t *before = NULL;
 
         url_path(&url, "/services/", args->pos.v[i], verb);
-        if (cmd_post(cli, sw_buf_str(&url), NULL, &err) < 0) {
+        if ((verdict_is_requested(args) &&
+             cmd_get(cli, "/services/", args->pos.v[i], &before, &err) < 0) ||
+            cmd_post(cli, sw_buf_str(&url), NULL, &err) < 0) {
             (void)service_explain_missing_route(cli, args->pos.v[i], verb + strlen("/"), &err);
             cli_report(cli, &err);
             status = 1;
@@ -145,7 +153,12 @@ static int act(struct cli *cli, const struct args *args, const char *verb, wait_
         printf("%s\n", args->pos.v[i]);
         fflush(stdout);
         strv_add(&accepted, args->pos.v[i]);
+        verdict_expect(&verdict, cli, args,
+                       &(struct verdict_request){
+                           .id = js_str(before, "ID"), .name = args->pos.v[i], .before = before });
     }
+    if (verdict_is_requested(args))
+        return verdict_wait(&verdict, cli, args) | status;
     for (size_t i = 0; i < accepted.n && !args_bool(args, "detach"); i++) {
         if (wait(cli, accepted.v[i], args_bool(args, "quiet"), &err) < 0) {
             fflush(stdout);

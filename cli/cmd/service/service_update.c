@@ -98,13 +98,35 @@ static int post_update(struct cli *cli, const json_t *service, const char *auth,
     return service_send(cli, sw_buf_str(&url), js_get(service, "Spec"), auth, NULL, err);
 }
 
+/* @before: the service as it was read for the request, which has succeeded. */
+static void expect(struct verdict *v, struct cli *cli, const struct args *args,
+                   const json_t *before, bool is_rollback)
+{
+    verdict_expect(v, cli, args,
+                   &(struct verdict_request){ .id = js_str(before, "ID"),
+                                              .name = js_str(before, "Spec.Name"),
+                                              .before = before,
+                                              .is_rollback = is_rollback });
+}
+
+static int wait_as_requested(struct verdict *v, struct cli *cli, const struct args *args,
+                             struct sw_err *err)
+{
+    if (verdict_is_requested(args))
+        return verdict_wait(v, cli, args);
+    if (args_bool(args, "detach"))
+        return 0;
+    return wait_service(cli, args->pos.v[0], args_bool(args, "quiet"), err);
+}
+
 static int check_rollback(const struct args *args, struct sw_err *err)
 {
     for (size_t i = 0; i < args->n_options; i++) {
         const char *name = args->options[i].name;
 
         if (args->values[i].set && strcmp(name, "rollback") != 0 && strcmp(name, "detach") != 0 &&
-            strcmp(name, "quiet") != 0)
+            strcmp(name, "quiet") != 0 && strcmp(name, "wait") != 0 &&
+            strcmp(name, "wait-timeout") != 0)
             return sw_err_set(err, SW_E_INVALID, "other flags may not be combined with --rollback");
     }
     return 0;
@@ -151,17 +173,19 @@ static int new_command(json_t *spec, const struct args *args, struct sw_err *err
 /* Read, change, write: once. @unresolved: the image the registry knows nothing of, returned, or
  * NULL. */
 static int update_once(struct cli *cli, const struct args *args, char **unresolved,
-                       struct sw_err *err)
+                       struct verdict *verdict, struct sw_err *err)
 {
     const char *name = args->pos.v[0];
     SW_CLEANUP(sw_free_ptr) char *auth = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf extra = SW_BUF_INIT;
     json_auto_t *service = NULL;
+    json_auto_t *before = NULL;
     json_t *spec;
 
     if (cmd_get(cli, "/services/", name, &service, err) < 0 ||
         (args_bool(args, "rollback") && check_rollback(args, err) < 0))
         return err->code;
+    before = json_deep_copy(service);
     spec = js_obj(service, "Spec");
     if (new_command(spec, args, err) < 0 || service_flags(spec, args, err) < 0 ||
         new_mode(spec, args, err) < 0 || service_edit(cli, spec, args, err) < 0 ||
@@ -179,18 +203,24 @@ static int update_once(struct cli *cli, const struct args *args, char **unresolv
         sw_buf_puts(&extra, "&registryAuthFrom=spec");
     if (args_bool(args, "rollback"))
         sw_buf_puts(&extra, "&rollback=previous");
-    return post_update(cli, service, auth, sw_buf_str(&extra), err);
+    if (post_update(cli, service, auth, sw_buf_str(&extra), err) < 0)
+        return err->code;
+    expect(verdict, cli, args, before, args_bool(args, "rollback"));
+    return 0;
 }
 
 int service_run_update(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     const char *name = args->pos.v[0];
     SW_CLEANUP(sw_free_ptr) char *unresolved = NULL;
+    SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
     unsigned tries = 0;
     int r;
 
+    if (verdict_check_options(args, err) < 0)
+        return err->code;
     do
-        r = update_once(cli, args, &unresolved, err);
+        r = update_once(cli, args, &unresolved, &verdict, err);
     while (cmd_lost_race(r, err, &tries));
     if (r < 0)
         return r;
@@ -198,18 +228,7 @@ int service_run_update(struct cli *cli, const struct args *args, struct sw_err *
         service_warn_unresolved(unresolved);
     printf("%s\n", name);
     fflush(stdout);
-    if (args_bool(args, "detach"))
-        return 0;
-    return wait_service(cli, name, args_bool(args, "quiet"), err);
-}
-
-static int rollback_once(struct cli *cli, const char *name, struct sw_err *err)
-{
-    json_auto_t *service = NULL;
-
-    if (cmd_get(cli, "/services/", name, &service, err) < 0)
-        return err->code;
-    return post_update(cli, service, NULL, "&rollback=previous", err);
+    return wait_as_requested(&verdict, cli, args, err);
 }
 
 static int rollback_to(struct cli *cli, const char *name, uint64_t version, struct sw_err *err)
@@ -228,23 +247,39 @@ static int rollback_to(struct cli *cli, const char *name, uint64_t version, stru
     return 0;
 }
 
-int service_run_rollback(struct cli *cli, const struct args *args, struct sw_err *err)
+static int rollback_once(struct cli *cli, const struct args *args, struct verdict *verdict,
+                         struct sw_err *err)
 {
     const char *name = args->pos.v[0];
+    json_auto_t *service = NULL;
+    int r;
+
+    if ((!args_set(args, "to") || verdict_is_requested(args)) &&
+        cmd_get(cli, "/services/", name, &service, err) < 0)
+        return err->code;
+    r = args_set(args, "to") ? rollback_to(cli, name, args_uint(args, "to"), err)
+                             : post_update(cli, service, NULL, "&rollback=previous", err);
+    if (r == 0)
+        expect(verdict, cli, args, service, true);
+    return r;
+}
+
+int service_run_rollback(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
     unsigned tries = 0;
     int r;
 
+    if (verdict_check_options(args, err) < 0)
+        return err->code;
     do
-        r = args_set(args, "to") ? rollback_to(cli, name, args_uint(args, "to"), err)
-                                 : rollback_once(cli, name, err);
+        r = rollback_once(cli, args, &verdict, err);
     while (cmd_lost_race(r, err, &tries));
     if (r < 0)
         return r;
-    printf("%s\n", name);
+    printf("%s\n", args->pos.v[0]);
     fflush(stdout);
-    if (args_bool(args, "detach"))
-        return 0;
-    return wait_service(cli, name, args_bool(args, "quiet"), err);
+    return wait_as_requested(&verdict, cli, args, err);
 }
 
 static bool is_autoscaled(const json_t *spec)
@@ -256,9 +291,11 @@ static bool is_autoscaled(const json_t *spec)
     return sw_autoscale_parse(&labels, &settings, &ignored) == 0;
 }
 
-static int scale_once(struct cli *cli, const char *name, uint64_t n, struct sw_err *err)
+static int scale_once(struct cli *cli, const struct args *args, const char *name, uint64_t n,
+                      struct verdict *verdict, struct sw_err *err)
 {
     json_auto_t *service = NULL;
+    json_auto_t *before = NULL;
 
     if (cmd_get(cli, "/services/", name, &service, err) < 0)
         return sw_err_wrap(err, "%s", name);
@@ -267,6 +304,7 @@ static int scale_once(struct cli *cli, const char *name, uint64_t n, struct sw_e
                           "%s: the service is autoscaled; change its bounds with \"service update "
                           "--autoscale-min\" or \"--autoscale-max\"",
                           name);
+    before = json_deep_copy(service);
     if (js_get(service, "Spec.Mode.Replicated") != NULL)
         js_set_int(service, "Spec.Mode.Replicated.Replicas", (int64_t)n);
     else if (js_get(service, "Spec.Mode.ReplicatedJob") != NULL)
@@ -277,10 +315,12 @@ static int scale_once(struct cli *cli, const char *name, uint64_t n, struct sw_e
                           name);
     if (post_update(cli, service, NULL, "", err) < 0)
         return sw_err_wrap(err, "%s", name);
+    expect(verdict, cli, args, before, false);
     return 0;
 }
 
-static int scale_one(struct cli *cli, const char *name, const char *count, struct sw_err *err)
+static int scale_one(struct cli *cli, const struct args *args, const char *name, const char *count,
+                     struct verdict *verdict, struct sw_err *err)
 {
     struct sw_err why;
     unsigned tries = 0;
@@ -291,7 +331,7 @@ static int scale_one(struct cli *cli, const char *name, const char *count, struc
         return sw_err_set(err, SW_E_INVALID, "%s: invalid replicas value %s: %s", name, count,
                           why.msg);
     do
-        r = scale_once(cli, name, n, err);
+        r = scale_once(cli, args, name, n, verdict, err);
     while (cmd_lost_race(r, err, &tries));
     if (r < 0)
         return r;
@@ -304,7 +344,11 @@ int service_run_scale(struct cli *cli, const struct args *args, struct sw_err *e
 {
     SW_CLEANUP(strv_fini) struct strv scaled = { 0 };
     SW_CLEANUP(strv_fini) struct strv failures = { 0 };
+    SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
+    bool converges = !args_bool(args, "detach") && !verdict_is_requested(args);
 
+    if (verdict_check_options(args, err) < 0)
+        return err->code;
     for (size_t i = 0; i < args->pos.n; i++) {
         const char *arg = args->pos.v[i];
         const char *eq = strchr(arg, '=');
@@ -321,16 +365,16 @@ int service_run_scale(struct cli *cli, const struct args *args, struct sw_err *e
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
         const char *count = text_cut(args->pos.v[i], '=', &name);
 
-        if (scale_one(cli, name, count, err) < 0)
+        if (scale_one(cli, args, name, count, &verdict, err) < 0)
             strv_add(&failures, err->msg);
         else
             strv_add(&scaled, name);
     }
-    for (size_t i = 0; i < scaled.n && !args_bool(args, "detach"); i++) {
+    for (size_t i = 0; i < scaled.n && converges; i++) {
         if (wait_service(cli, scaled.v[i], false, err) < 0)
             strv_take(&failures, cli_printf("%s: %s", scaled.v[i], err->msg));
     }
     for (size_t i = 0; i < failures.n; i++)
         fprintf(stderr, "%s\n", failures.v[i]);
-    return failures.n > 0;
+    return verdict_wait(&verdict, cli, args) != 0 || failures.n > 0;
 }

@@ -74,7 +74,7 @@ static void put_task_title(struct sw_buf *out, const json_t *t, int64_t now_ns)
     sw_buf_putc(out, '\n');
 }
 
-static void put_task(struct sw_buf *out, const json_t *t, int64_t now_ns)
+void service_why_task(struct sw_buf *out, const json_t *t, int64_t now_ns)
 {
     put_task_title(out, t, now_ns);
     sw_buf_puts(out, "  Reason: ");
@@ -147,7 +147,7 @@ void service_why_text(struct sw_buf *out, json_t *report, int64_t now_ns)
         put_safe(out, js_text(item), strlen(js_text(item)));
         sw_buf_putc(out, '\n');
     }
-    json_array_foreach(js_get(report, "Tasks"), i, item) put_task(out, item, now_ns);
+    json_array_foreach(js_get(report, "Tasks"), i, item) service_why_task(out, item, now_ns);
     if (omitted > 0)
         sw_buf_printf(out, "\nNot shown: %lld older task%s with other reasons.\n",
                       (long long)omitted, plural(omitted));

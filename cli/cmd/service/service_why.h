@@ -13,5 +13,7 @@ int service_why_run(struct cli *cli, const struct args *args, struct sw_err *err
 /** service_why_text() - append @report, the answer of GET /services/{id}/why, as text for a
  * terminal. Its nodes are sorted in place. @now_ns: since 1970. */
 void service_why_text(struct sw_buf *out, json_t *report, int64_t now_ns);
+/** service_why_task() - append an empty line and @t, one of the tasks of such a report. */
+void service_why_task(struct sw_buf *out, const json_t *t, int64_t now_ns);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "cli/cmd/natural.h"
 #include "cli/cmd/service/service.h"
+#include "cli/cmd/verdict/verdict.h"
 #include "common/base/macro.h"
 
 static const struct table_column columns[] = { { "Name", "NAME" },
@@ -197,6 +198,7 @@ static const struct option deploy_options[] = {
       "Exit immediately instead of waiting for the stack services to converge", "true", NULL,
       false },
     { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
+    VERDICT_SERVICE_OPTIONS,
     OPTION_END,
 };
 static const struct option ls_options[] = { OPTION_FORMAT, OPTION_END };

@@ -222,9 +222,23 @@ static int send_service(const struct deploy *d, struct stack_post post, char **i
     return r;
 }
 
+/* @before: the service as it was read for the request; NULL if that has created it. */
+static void expect(struct deploy *d, struct verdict *v, const char *id, const json_t *spec,
+                   const json_t *before)
+{
+    const char *name = js_str(spec, "Name");
+
+    verdict_expect(v, d->cli, d->args,
+                   &(struct verdict_request){ .id = id,
+                                              .name = name,
+                                              .before = before,
+                                              .until_complete = compose_must_complete(
+                                                  js_get(d->wanted, "services"), name) });
+}
+
 /* The whole spec is ours: when the service changed meanwhile only its version has to be new. */
 static int update_service(struct deploy *d, json_t *spec, const json_t *old, const char *auth,
-                          struct sw_err *err)
+                          struct verdict *verdict, struct sw_err *err)
 {
     json_auto_t *now = json_incref((json_t *)(uintptr_t)old);
     bool force = stack_restarts_with(d, js_str(spec, "Name")) != NULL;
@@ -244,6 +258,8 @@ static int update_service(struct deploy *d, json_t *spec, const json_t *old, con
         url_query(&url, "version", version);
         r = send_service(
             d, (struct stack_post){ sw_buf_str(&url), spec, js_get(now, "Spec"), auth }, NULL, err);
+        if (r == 0)
+            expect(d, verdict, js_str(old, "ID"), spec, now);
         if (!cmd_lost_race(r, err, &tries))
             return r;
         json_decref(now);
@@ -253,7 +269,7 @@ static int update_service(struct deploy *d, json_t *spec, const json_t *old, con
     }
 }
 
-static int put_service(struct deploy *d, json_t *spec, struct sw_err *err)
+static int put_service(struct deploy *d, json_t *spec, struct verdict *verdict, struct sw_err *err)
 {
     const char *name = js_str(spec, "Name");
     const json_t *old = json_object_get(d->services, name);
@@ -271,6 +287,7 @@ static int put_service(struct deploy *d, json_t *spec, struct sw_err *err)
             0)
             return stack_fail(d, "service", name, "create", err);
         strv_add(&d->ids, id);
+        expect(d, verdict, id, spec, NULL);
         return 0;
     }
     printf("Updating service %s (id: %s)\n", name, js_str(old, "ID"));
@@ -278,13 +295,13 @@ static int put_service(struct deploy *d, json_t *spec, struct sw_err *err)
     stack_pin_image(d, spec, old, auth);
     if ((js_len(d->wanted, "restart_with") > 0 &&
          stack_compare_service(d, spec, old, &changes, err) < 0) ||
-        update_service(d, spec, old, auth, err) < 0)
+        update_service(d, spec, old, auth, verdict, err) < 0)
         return stack_fail(d, "service", name, "update", err);
     strv_add(&d->ids, js_str(old, "ID"));
     return 0;
 }
 
-static int put_services(struct deploy *d, struct sw_err *err)
+static int put_services(struct deploy *d, struct verdict *verdict, struct sw_err *err)
 {
     size_t i;
     json_t *spec;
@@ -295,7 +312,7 @@ static int put_services(struct deploy *d, struct sw_err *err)
 
         if (service_refs(d->cli, "Secret", js_get(container, "Secrets"), err) < 0 ||
             service_refs(d->cli, "Config", js_get(container, "Configs"), err) < 0 ||
-            put_service(d, spec, err) < 0)
+            put_service(d, spec, verdict, err) < 0)
             return err->code;
     }
     return 0;
@@ -351,13 +368,15 @@ static int run(struct deploy *d, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv secrets = { 0 };
     SW_CLEANUP(strv_fini) struct strv configs = { 0 };
+    SW_CLEANUP(verdict_fini) struct verdict verdict = { 0 };
     bool wait = args_set(d->args, "detach") && !args_bool(d->args, "detach");
 
     if (stack_build(d, err) < 0 || (args_bool(d->args, "prune") && prune(d, err) < 0))
         return err->code;
     if (create_networks(d, err) < 0 ||
         put_file_objects(d, "secrets", "secret", &secrets, err) < 0 ||
-        put_file_objects(d, "configs", "config", &configs, err) < 0 || put_services(d, err) < 0) {
+        put_file_objects(d, "configs", "config", &configs, err) < 0 ||
+        put_services(d, &verdict, err) < 0) {
         if (d->ids.n == 0)
             remove_created(d);
         return err->code;
@@ -365,10 +384,14 @@ static int run(struct deploy *d, struct sw_err *err)
     if (update_other_services(d, "secret", &secrets, err) < 0 ||
         update_other_services(d, "config", &configs, err) < 0)
         return err->code;
+    if (verdict_is_requested(d->args))
+        return verdict_wait(&verdict, d->cli, d->args);
     return wait ? wait_all(d, err) : 0;
 }
 
 int stack_run_deploy(struct cli *cli, const struct args *args, struct sw_err *err)
 {
+    if (verdict_check_options(args, err) < 0)
+        return err->code;
     return stack_with_deploy(cli, args, run, err);
 }

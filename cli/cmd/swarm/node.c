@@ -11,6 +11,8 @@
 #include "cli/cmd/swarm/node_ping.h"
 #include "cli/cmd/swarm/node_programs.h"
 #include "cli/cmd/swarm/setup.h"
+#include "cli/cmd/verdict/drain.h"
+#include "cli/cmd/verdict/verdict.h"
 #include "cli/render/escape.h"
 #include "cli/render/human.h"
 #include "cli/spec/labels.h"
@@ -277,14 +279,21 @@ static int run_update(struct cli *cli, const struct args *args, struct sw_err *e
 {
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    const bool drains = strcasecmp(args_str(args, "availability"), "drain") == 0;
+    const bool waits = verdict_is_requested(args);
+    json_auto_t *recorded = NULL;
 
+    if (waits && !drains)
+        return sw_err_set(err, SW_E_INVALID, "--wait and --wait-timeout need --availability drain");
     if (names_self(cli, args->pos.v[0], &name, err) < 0 ||
+        (waits && drain_record(cli, name, &recorded, err) < 0) ||
         edit(cli, name, args, change_spec, &id, err) < 0)
         return err->code;
     printf("%s\n", args->pos.v[0]);
-    if (strcasecmp(args_str(args, "availability"), "drain") == 0)
+    (void)fflush(stdout);
+    if (drains)
         volume_move_warn_drain(cli, id);
-    return 0;
+    return waits ? drain_wait(cli, args, id, recorded) : 0;
 }
 
 static int to_manager(json_t *spec, const struct args *args, struct sw_err *err)
@@ -383,6 +392,7 @@ static const struct option update_options[] = {
     { "label-rm", 0, OPT_LIST, NULL, "Remove a node label if exists", NULL, NULL, false },
     { "role", 0, OPT_STRING, NULL, "Role of the node (\"worker\", \"manager\")", NULL, NULL,
       false },
+    VERDICT_OPTIONS("Fail unless the drain ends and the replacements of the tasks run"),
     OPTION_END,
 };
 static const struct option ping_options[] = { OPTION_FORMAT, OPTION_END };

@@ -1,3 +1,5 @@
 foreach(t url frames auth api_fields mux)
     swarm_test(test_cli_${t} SOURCES test_${t}.c USES cli_client)
 endforeach()
+swarm_test(test_cli_poll SOURCES test_poll.c USES cli_client)
+target_link_options(test_cli_poll PRIVATE -Wl,--wrap=usleep,--wrap=sw_mono_ns)

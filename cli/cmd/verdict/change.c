@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/verdict/change.h"
+
+#include <string.h>
+
+#include "cli/base/text.h"
+
+static bool is_in(const json_t *service, const char *state)
+{
+    return strcmp(js_str(service, "UpdateStatus.State"), state) == 0;
+}
+
+static bool is_rolled_back(const json_t *service)
+{
+    return text_prefix(js_str(service, "UpdateStatus.State"), "rollback_");
+}
+
+static json_t *without_autoscaling(const json_t *spec)
+{
+    json_t *copy = json_deep_copy(spec);
+
+    if (json_object_get(js_get(copy, "Labels"), "swarm.autoscale.max") != NULL)
+        js_del(copy, "Mode.Replicated.Replicas");
+    return copy;
+}
+
+/* Either may be NULL. */
+static bool is_same_spec(const json_t *a, const json_t *b)
+{
+    json_auto_t *x = without_autoscaling(a);
+    json_auto_t *y = without_autoscaling(b);
+
+    return x == y || json_equal(x, y);
+}
+
+/* A request that repeats the restored specification, or promotes the rollback, keeps its status. */
+static bool continues_rollback(const json_t *before, const json_t *after)
+{
+    if (is_in(before, "rollback_paused"))
+        return js_bool(before, "UpdateStatus.AwaitsPromotion") &&
+               is_same_spec(js_get(before, "Spec"), js_get(after, "Spec"));
+    return is_in(before, "rollback_started") &&
+           strcmp(js_str(before, "UpdateStatus.StartedAt"),
+                  js_str(after, "UpdateStatus.StartedAt")) == 0;
+}
+
+/* True if a further change has come between the request and the first read. The request itself
+ * either keeps the previous specification or makes that of @before the previous one. */
+static bool is_second_change(const json_t *before, const json_t *after)
+{
+    const json_t *previous = js_get(after, "PreviousSpec");
+
+    return previous != NULL && !is_same_spec(previous, js_get(after, "Spec")) &&
+           !is_same_spec(previous, js_get(before, "Spec")) &&
+           !is_same_spec(previous, js_get(before, "PreviousSpec"));
+}
+
+static bool is_overtaken(const struct change *c, const json_t *service, const json_t *last)
+{
+    if (c->version != 0 && last != NULL)
+        return js_int(last, "Version") != c->version;
+    return !is_same_spec(js_get(c->after, "Spec"), js_get(service, "Spec"));
+}
+
+/* An earlier leader has no "Failure". */
+static const char *rollback_cause(const json_t *service, const json_t *last)
+{
+    if (*js_str(service, "UpdateStatus.Failure") != '\0')
+        return js_str(service, "UpdateStatus.Failure");
+    if (js_bool(last, "Automatic"))
+        return js_str(last, "Reason");
+    return is_in(service, "rollback_started") ? js_str(service, "UpdateStatus.Message") : "";
+}
+
+static enum finding_state judge_status(const json_t *service, struct finding *out)
+{
+    const char *message = js_str(service, "UpdateStatus.Message");
+    const char *failure = js_str(service, "UpdateStatus.Failure");
+
+    if (js_bool(service, "UpdateStatus.AwaitsPromotion") ||
+        (!is_in(service, "paused") && !is_in(service, "rollback_paused")))
+        return finding_set(out, FINDING_READY, "%s", message);
+    if (strstr(message, failure) != NULL)
+        return finding_set(out, FINDING_FAILED, "%s", message);
+    return finding_set(out, FINDING_FAILED, "%s (%s)", message, failure);
+}
+
+enum finding_state change_judge(struct change *c, json_t *service, const json_t *last,
+                                struct finding *out)
+{
+    const bool first = c->after == NULL;
+    const char *author = js_str(last, "Author");
+    const char *cause = rollback_cause(service, last);
+    bool overtaken;
+
+    if (first) {
+        c->after = json_incref(service);
+        c->version = js_int(last, "Version");
+        c->own_rollback =
+            is_rolled_back(service) && (c->is_rollback || continues_rollback(c->before, service));
+    }
+    overtaken = first ? is_second_change(c->before, service) : is_overtaken(c, service, last);
+    /* Another deploy of the restored specification may already have cleared the status. */
+    if ((is_rolled_back(service) && !c->own_rollback) || (overtaken && js_bool(last, "Automatic")))
+        return finding_set(out, FINDING_FAILED, "the update was rolled back%s%s",
+                           *cause != '\0' ? ": " : "", cause);
+    if (overtaken)
+        return finding_set(out, FINDING_FAILED, "overtaken by a later change%s%s",
+                           *author != '\0' && !first ? " from " : "", !first ? author : "");
+    return judge_status(service, out);
+}
+
+bool change_is_empty(const struct change *c)
+{
+    return is_same_spec(js_get(c->before, "Spec"), js_get(c->after, "Spec"));
+}
+
+void change_fini(struct change *c)
+{
+    json_decref(c->before);
+    json_decref(c->after);
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * replicas.h - whether the tasks of a service are as its specification asks. Pure.
+ *
+ * A replica is a slot, or a node of a global service. A task with a health check is "running" only
+ * once it is healthy. The limits of a crash loop are those of manager/problems/failures.h, but only
+ * failures during the wait end it, because the command may have removed the cause of earlier ones. */
+#ifndef SWARM_CLI_CMD_VERDICT_REPLICAS_H
+#define SWARM_CLI_CMD_VERDICT_REPLICAS_H
+
+#include "cli/base/js.h"
+#include "cli/cmd/verdict/finding.h"
+
+struct replicas { /* initialize with zeros, and release with replicas_fini() */
+    /* A task that explains why the service is not ready, or NULL; owned. */
+    json_t *suspect;
+    int64_t uptime_ns; /* of the youngest running task */
+    /* private */
+    json_t *tasks;    /* task ID -> what the last call knew of it */
+    json_t *failures; /* replica -> the number of its failures since the first call */
+    json_t *earlier;  /* replica -> the number of its failures shortly before that */
+    bool suspect_has_failed;
+    int64_t unreplaced_ns;
+};
+
+struct replicas_input { /* all borrowed */
+    const json_t *service;
+    const json_t *current;  /* its tasks with the current specification */
+    const json_t *outdated; /* its other tasks */
+    const json_t *nodes;    /* node ID -> node */
+    bool until_complete;    /* a service that runs once must have completed */
+    bool only_these;        /* only the replicas in @current are examined, and no update */
+    int64_t now_ns;         /* monotonic */
+};
+
+enum finding_state replicas_judge(struct replicas *r, const struct replicas_input *in,
+                                  struct finding *out);
+void replicas_fini(struct replicas *r);
+
+#endif

@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/verdict/verdict.h"
+
+#include <string.h>
+
+#include "cli/client/poll.h"
+#include "cli/cmd/verdict/change.h"
+#include "cli/cmd/verdict/replicas.h"
+#include "cli/cmd/verdict/routes.h"
+#include "cli/cmd/verdict/snapshot.h"
+#include "cli/cmd/verdict/task_report.h"
+#include "cli/render/escape.h"
+#include "common/base/macro.h"
+
+#define DEFAULT_TIMEOUT_NS (600 * SW_NS_PER_S)
+/* The interval grows with the number of services, because each takes three requests. */
+#define POLL_MS         200
+#define POLL_SERVICE_MS 20
+#define POLL_MAX_MS     900
+
+struct awaited {
+    char *id, *name;
+    bool until_complete;
+    struct change change;
+    json_t *last_change; /* the end of the history; NULL if the leader has none */
+    int64_t index;       /* the version of the service for which that was read */
+    int64_t began_ns;    /* monotonic */
+    struct replicas replicas;
+    int64_t route_refused_ns;
+    struct finding finding;
+};
+
+struct waiting {
+    struct verdict *verdict;
+    struct cli *cli;
+    struct progress progress;
+    int64_t ready_ns;
+};
+
+/* ---- options --------------------------------------------------------------------------------- */
+
+bool verdict_is_requested(const struct args *args)
+{
+    return args_set(args, "wait") ? args_bool(args, "wait") : args_set(args, "wait-timeout");
+}
+
+int verdict_check_options(const struct args *args, struct sw_err *err)
+{
+    if (verdict_is_requested(args) && args_set(args, "detach") && args_bool(args, "detach"))
+        return sw_err_set(err, SW_E_INVALID, "--wait and --wait-timeout conflict with --detach");
+    return 0;
+}
+
+int64_t verdict_timeout_ns(const struct args *args)
+{
+    return args_set(args, "wait-timeout") ? args_ns(args, "wait-timeout") : DEFAULT_TIMEOUT_NS;
+}
+
+/* ---- output ---------------------------------------------------------------------------------- */
+
+void verdict_show(struct progress *p, const char *name, const struct finding *f)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf line = SW_BUF_INIT;
+    size_t used = strlen(name) + 4;
+    size_t room = p->width > used + 20 ? p->width - used : 20;
+
+    escape_value(&line, f->text);
+    if (p->terminal && line.len > room) /* a line that wraps cannot be rewritten */
+        line.data[room] = '\0';
+    progress_put(p, name, sw_buf_str(&line), 0, 0);
+}
+
+void verdict_explain(struct cli *cli, const struct args *args, const char *name,
+                     const struct finding *f, const json_t *task)
+{
+    char duration[SW_DURATION_MAX];
+
+    sw_duration_format(verdict_timeout_ns(args), duration);
+    if (f->state == FINDING_FAILED)
+        escape_print_line(stderr, "%s: %s", name, f->text);
+    else
+        escape_print_line(stderr, "%s: timed out after %s: %s", name, duration, f->text);
+    task_report(cli, task);
+}
+
+/* ---- one service ----------------------------------------------------------------------------- */
+
+static int read_history(struct cli *cli, struct awaited *a, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *history = NULL;
+
+    url_path(&url, "/services/", a->id, "/history");
+    if (snapshot_extension(cli, sw_buf_str(&url), NULL, &history, err) < 0)
+        return err->code;
+    json_decref(a->last_change);
+    a->last_change = json_incref(json_array_get(history, json_array_size(history) - 1));
+    return 0;
+}
+
+/* Sets a->finding by change_judge(). @out: returned. */
+static int examine_change(struct cli *cli, struct awaited *a, json_t **out, struct sw_err *err)
+{
+    const bool first = a->change.after == NULL;
+    json_auto_t *service = NULL;
+
+    if ((first && read_history(cli, a, err) < 0) ||
+        cmd_get(cli, "/services/", a->id, &service, err) < 0)
+        return err->code;
+    if (!first && js_int(service, "Version.Index") != a->index) {
+        if (read_history(cli, a, err) < 0)
+            return err->code;
+        a->index = js_int(service, "Version.Index");
+    }
+    (void)change_judge(&a->change, service, a->last_change, &a->finding);
+    *out = sw_steal(service);
+    return 0;
+}
+
+static int examine_tasks(struct cli *cli, struct awaited *a, const json_t *service,
+                         const json_t *nodes, struct finding *out, struct sw_err *err)
+{
+    json_auto_t *current = NULL;
+    json_auto_t *outdated = NULL;
+    struct replicas_input in = { .service = service, .nodes = nodes };
+
+    if (snapshot_tasks(cli, "service", a->id, "true", &current, err) < 0 ||
+        snapshot_tasks(cli, "service", a->id, "false", &outdated, err) < 0)
+        return err->code;
+    in.current = current;
+    in.outdated = outdated;
+    in.until_complete = a->until_complete;
+    in.now_ns = sw_mono_ns();
+    (void)replicas_judge(&a->replicas, &in, out);
+    return 0;
+}
+
+/* The tasks are ready, as a->finding says. */
+static int examine_routes(struct cli *cli, struct awaited *a, const json_t *service,
+                          struct sw_err *err)
+{
+    struct routes_input in = { .service = service, .unchanged_ns = a->replicas.uptime_ns };
+    const struct finding tasks = a->finding;
+    json_auto_t *filters = json_object();
+    json_auto_t *routes = NULL;
+    json_auto_t *https = NULL;
+    struct finding found;
+
+    filters_set(filters, "service", js_str(service, "Spec.Name"));
+    if (snapshot_extension(cli, "/routes", filters, &routes, err) < 0 ||
+        snapshot_extension(cli, "/https", NULL, &https, err) < 0)
+        return err->code;
+    if (routes == NULL) {
+        (void)finding_set(&a->finding, FINDING_FAILED,
+                          "it has a route, but the leader does not support HTTPS");
+        return 0;
+    }
+    in.routes = routes;
+    in.https = https;
+    in.now_ns = sw_mono_ns();
+    if (!change_is_empty(&a->change))
+        in.unchanged_ns = SW_MIN(in.unchanged_ns, in.now_ns - a->began_ns);
+    (void)routes_judge(&a->route_refused_ns, &in, &found);
+    (void)finding_set(&a->finding, found.state, "%s; %s", tasks.text, found.text);
+    return 0;
+}
+
+/* Sets a->finding. Return: 0; the error of a request. */
+static int examine(struct cli *cli, struct awaited *a, const json_t *nodes, struct sw_err *err)
+{
+    json_auto_t *service = NULL;
+    struct finding tasks;
+
+    if (examine_change(cli, a, &service, err) < 0)
+        return err->code;
+    if (a->finding.state == FINDING_FAILED) {
+        (void)examine_tasks(cli, a, service, nodes, &tasks, err); /* to find the task that failed */
+        return 0;
+    }
+    if (js_get(service, "StoppedAt") != NULL) {
+        (void)finding_set(&a->finding, FINDING_FAILED,
+                          "the service is stopped, so nothing runs until \"service start\"");
+        return 0;
+    }
+    if (js_get(service, "CronStatus") != NULL) {
+        const char *next = js_str(service, "CronStatus.NextRunAt");
+
+        (void)finding_set(&a->finding, FINDING_READY, "%s%s",
+                          *next != '\0' ? "scheduled, next run at " : "no next run", next);
+        return 0;
+    }
+    a->finding.state = FINDING_PENDING;
+    if (examine_tasks(cli, a, service, nodes, &a->finding, err) < 0)
+        return err->code;
+    if (a->finding.state != FINDING_READY || !routes_are_requested(service))
+        return 0;
+    return examine_routes(cli, a, service, err);
+}
+
+void verdict_expect(struct verdict *v, struct cli *cli, const struct args *args,
+                    const struct verdict_request *request)
+{
+    json_auto_t *service = NULL;
+    struct sw_err ignored; /* the first poll reads it again */
+    struct awaited *a;
+
+    if (!verdict_is_requested(args))
+        return;
+    v->services = sw_realloc(v->services, (v->n + 1) * sizeof(*v->services));
+    a = &v->services[v->n++];
+    *a = (struct awaited){
+        .id = cli_strdup(request->id),
+        .name = cli_strdup(request->name),
+        .until_complete = request->until_complete,
+        .change = { .before = json_deep_copy(request->before),
+                    .is_rollback = request->is_rollback },
+        .began_ns = sw_mono_ns(),
+    };
+    (void)examine_change(cli, a, &service, &ignored);
+    if (a->finding.state != FINDING_FAILED)
+        (void)finding_set(&a->finding, FINDING_PENDING, "not examined");
+}
+
+/* ---- all services ---------------------------------------------------------------------------- */
+
+static int check(void *arg, struct sw_err *err)
+{
+    struct waiting *w = arg;
+    json_auto_t *nodes = NULL;
+    bool failed = false;
+    bool ready = true;
+    int r = snapshot_nodes(w->cli, &nodes, err);
+
+    for (size_t i = 0; r == 0 && i < w->verdict->n; i++) {
+        struct awaited *a = &w->verdict->services[i];
+
+        if (a->finding.state != FINDING_FAILED)
+            r = examine(w->cli, a, nodes, err);
+        if (r == SW_E_NOT_FOUND) {
+            (void)finding_set(&a->finding, FINDING_FAILED, "the service has been removed");
+            json_decref(sw_steal(a->replicas.suspect));
+            r = 0;
+        }
+        if (r == 0 && a->finding.state != FINDING_FAILED)
+            verdict_show(&w->progress, a->name, &a->finding);
+        failed |= a->finding.state == FINDING_FAILED;
+        ready &= a->finding.state == FINDING_READY;
+    }
+    if (failed || finding_lasts(&w->ready_ns, r == 0 && ready, sw_mono_ns(), FINDING_SETTLE_NS))
+        return 0;
+    return r < 0 ? poll_request_failed(err) : POLL_PENDING;
+}
+
+/* Return: the number of services in @state. */
+static size_t explain_all(const struct verdict *v, struct cli *cli, const struct args *args,
+                          enum finding_state state)
+{
+    size_t n = 0;
+
+    for (const struct awaited *a = v->services; a < v->services + v->n; a++) {
+        if (a->finding.state != state)
+            continue;
+        verdict_explain(cli, args, a->name, &a->finding, a->replicas.suspect);
+        n++;
+    }
+    return n;
+}
+
+int verdict_wait(struct verdict *v, struct cli *cli, const struct args *args)
+{
+    struct waiting w = { .verdict = v, .cli = cli };
+    const struct poll_options poll = { .client = cli->client,
+                                       .check = check,
+                                       .arg = &w,
+                                       .interval_ms = (unsigned)SW_MIN(
+                                           POLL_MS + POLL_SERVICE_MS * v->n, POLL_MAX_MS),
+                                       .deadline_ns = poll_deadline(verdict_timeout_ns(args)) };
+    struct sw_err err;
+    int r;
+
+    if (v->n == 0)
+        return 0;
+    progress_init(&w.progress, stdout, args_bool(args, "quiet"));
+    w.progress.once = true;
+    r = poll_until(&poll, &err);
+    progress_fini(&w.progress);
+    (void)fflush(stdout);
+    if (r == 0)
+        return explain_all(v, cli, args, FINDING_FAILED) > 0;
+    if (r != SW_E_DEADLINE || explain_all(v, cli, args, FINDING_PENDING) == 0)
+        cli_report(cli, &err);
+    return 1;
+}
+
+void verdict_fini(struct verdict *v)
+{
+    for (size_t i = 0; i < v->n; i++) {
+        struct awaited *a = &v->services[i];
+
+        sw_free(a->id);
+        sw_free(a->name);
+        change_fini(&a->change);
+        json_decref(a->last_change);
+        replicas_fini(&a->replicas);
+    }
+    sw_free(v->services);
+}
