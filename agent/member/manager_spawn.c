@@ -45,7 +45,9 @@ static int prepare_dirs(const struct manager_process *p, struct sw_helper_option
                           "--system %s\" or start swarmd with --manager-user ''",
                           p->o.user, p->o.user);
     o->user = pw;
-    if (chown(dir, pw->pw_uid, pw->pw_gid) < 0 || chown(run, pw->pw_uid, pw->pw_gid) < 0)
+    /* On a read-only file system the manager is started nevertheless, because it sends the alert. */
+    if ((chown(dir, pw->pw_uid, pw->pw_gid) < 0 && errno != EROFS) ||
+        chown(run, pw->pw_uid, pw->pw_gid) < 0)
         return sw_err_errno(err, errno, "chown %s", dir);
     return 0;
 }

@@ -12,7 +12,7 @@ struct registry_post { /* all copied */
     const char *url;
     char *const *headers; /* "Name: value" */
     size_t n_headers;
-    const char *body;
+    const char *body; /* if it is empty, the method is GET */
 };
 
 /** registry_post() - the answer has the response's "status", whatever it is, and "retry_after" in

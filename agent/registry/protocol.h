@@ -30,7 +30,7 @@
  *   {"do": "put", "repo": .., "what": tag or digest, "type": media type, "size": bytes, "pass": ..}
  *   {"do": "get", "what": URL}
  *   {"do": "post", "what": URL, "headers": ["Name: value"], "body": ..}
- *       Yields {"status": .., "retry_after": seconds}.
+ *       With an empty body the method is GET. Yields {"status": .., "retry_after": seconds}.
  *   {"do": "clone", "what": URL, "repo": branch, tag, commit or ""}
  *
  * A report consists of frames (agent/unpack/frame.h): any number of ALIVE and DATA, and then DONE

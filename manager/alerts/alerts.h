@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * alerts.h - send the begin and the end of the cluster's problems to webhooks.
+ * alerts.h - send the begin and the end of the cluster's problems to webhooks, and ping heartbeats.
  *
  * Every manager has one struct alerts. While the cluster has no webhook, it has no timer and does not
  * observe the view. Loop thread only. */
@@ -19,7 +19,11 @@ struct alerts_options { /* all borrowed */
     struct view *view;
     struct proposer *proposer;
     bool (*is_leader)(void *arg);
-    /** self() - this manager's node; NULL while the view has not caught up after the start. */
+    /** read_barrier() - consensus_read_barrier(). */
+    int (*read_barrier)(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err);
+    /** swarm_id() - the cluster's ID, which is known even while the view is empty. */
+    struct sw_id (*swarm_id)(void *arg);
+    /** self() - this manager's node; NULL while the view is not loaded. */
     const struct view_node *(*self)(void *arg);
     /** agent_conn() - a connection to a swarmd that can post a message; NULL if there is none.
      * @attempts: how often the message has failed so far */
@@ -31,6 +35,10 @@ struct alerts_options { /* all borrowed */
     const Swarm__V1__Alerts *(*own_state)(void *arg);
     /** save_own_state() - replace that state with @state, which is owned and may be NULL. */
     void (*save_own_state)(void *arg, Swarm__V1__Alerts *state);
+    /** own_webhooks(), save_own_webhooks() - likewise for the result of alert_local_webhooks(), which
+     * is secret. */
+    const Swarm__V1__Alerts *(*own_webhooks)(void *arg);
+    void (*save_own_webhooks)(void *arg, Swarm__V1__Alerts *webhooks);
     void *arg;
 };
 
@@ -44,7 +52,19 @@ void alerts_free(struct alerts *a);
 /** alerts_changed() - the cluster object has changed, or this manager has gained or lost the
  * leadership. It may be called from an observer of the view. */
 void alerts_changed(struct alerts *a);
-/** alerts_set_leader() - whether this manager knows of a leader, which may be itself. */
+/** alerts_set_leader() - whether this manager knows of a leader, which may be itself. The first call
+ * begins the wait for one. */
 void alerts_set_leader(struct alerts *a, bool has_leader);
+/** alerts_set_unwritable() - this manager has been unable to store changes since @since_ms, because of
+ * @error, which is copied. With 0 it can store them. Until the first call, that is unknown: no
+ * heartbeat is pinged, and an earlier alert does not end. */
+void alerts_set_unwritable(struct alerts *a, int64_t since_ms, const char *error);
+/** alerts_is_reporting() - true if this manager has yet to announce that it cannot write, or is due to
+ * post a message of its own. */
+bool alerts_is_reporting(const struct alerts *a);
+
+/** alerts_describe() - add what only the leader knows of its pings to @w, a copy of a stored
+ * webhook. */
+void alerts_describe(const struct alerts *a, Swarm__V1__AlertWebhook *w);
 
 #endif

@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/base/time.h"
 #include "manager/alerts/policy/format.h"
+#include "manager/alerts/policy/heartbeat.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -47,12 +48,12 @@ static void on_reply(const uint8_t *bytes, size_t len, const struct sw_err *fail
     p->done(p->arg);
 }
 
-bool alert_post_start(struct alert_post *p, struct sw_rpc_conn *agent, const struct view *v,
+bool alert_post_start(struct alert_post *p, struct sw_rpc_conn *agent, const char *swarm_id,
                       const Swarm__V1__AlertWebhook *w, const Swarm__V1__AlertMessage *m)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__WebhookRequest *request =
-        alert_format(w, m, view_object(v, view_cluster(v)->meta->key)->id);
+        alert_is_heartbeat(w) ? alert_ping_request(w) : alert_format(w, m, swarm_id);
     const struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_WEBHOOK,
                                       .deadline_ms = DEADLINE_MS,
                                       .msg = &request->base,

@@ -5,7 +5,6 @@
 
 #include "common/rpc/rpc.h"
 #include "manager/alerts/policy/outbox.h"
-#include "manager/view/view.h"
 
 struct alert_post {
     /* Set by the caller. */
@@ -16,14 +15,14 @@ struct alert_post {
 };
 
 /**
- * alert_post_start() - post @m to @w
- * @agent: the connection to a swarmd; NULL if there is none, which is a failure
- * @v:     has the cluster object; borrowed for the call, as are @w and @m
+ * alert_post_start() - post @m to @w, or ping @w if it is a heartbeat; @m may then be NULL
+ * @agent:    the connection to a swarmd; NULL if there is none, which is a failure
+ * @swarm_id: the cluster's ID as text; borrowed for the call, as are @w and @m
  *
  * The error in the result never contains a part of the address or of the server's response.
  * Return: true if done() will run; false if the post has failed at once and the result is set.
  */
-bool alert_post_start(struct alert_post *p, struct sw_rpc_conn *agent, const struct view *v,
+bool alert_post_start(struct alert_post *p, struct sw_rpc_conn *agent, const char *swarm_id,
                       const Swarm__V1__AlertWebhook *w, const Swarm__V1__AlertMessage *m);
 /** alert_post_cancel() - done() will not run. Legal if no post is in flight. */
 void alert_post_cancel(struct alert_post *p);

@@ -5,10 +5,12 @@
 #include "common/base/time.h"
 #include "common/http/object_name.h"
 #include "common/json/member.h"
+#include "manager/alerts/alerts.h"
 #include "manager/alerts/policy/format.h"
 #include "manager/alerts/post.h"
 #include "manager/api/api_priv.h"
 #include "manager/control/webhook.h"
+#include "proto/pb.h"
 
 static void set_time(json_t *o, const char *name, int64_t ms)
 {
@@ -16,13 +18,20 @@ static void set_time(json_t *o, const char *name, int64_t ms)
         api_set_time(o, name, (uint64_t)(ms * SW_NS_PER_MS));
 }
 
-static json_t *webhook_json(const Swarm__V1__Alerts *state, const Swarm__V1__AlertWebhook *w)
+static json_t *webhook_json(const struct api *a, const Swarm__V1__Alerts *state,
+                            const Swarm__V1__AlertWebhook *stored)
 {
-    json_t *j =
-        json_pack("{s:s,s:s?,s:I,s:I,s:s*}", "Name", w->name, "Type", alert_type_name(w->type),
-                  "Pending", (json_int_t)(state->sequence - w->finished), "Dropped",
-                  (json_int_t)w->dropped, "LastError", w->error[0] != '\0' ? w->error : NULL);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__AlertWebhook *w = pb_clone(stored);
+    uint64_t pending = alert_is_heartbeat(w) ? 0 : state->sequence - w->finished;
+    json_t *j;
 
+    if (a->o.alerts != NULL)
+        alerts_describe(a->o.alerts, w);
+    j = json_pack("{s:s,s:s?,s:I,s:I,s:s*}", "Name", w->name, "Type", alert_type_name(w->type),
+                  "Pending", (json_int_t)pending, "Dropped", (json_int_t)w->dropped, "LastError",
+                  w->error[0] != '\0' ? w->error : NULL);
+    if (alert_is_heartbeat(w))
+        (void)json_object_set_new(j, "Interval", json_integer(w->interval_s * SW_NS_PER_S));
     set_time(j, "CreatedAt", w->created_ms);
     set_time(j, "DeliveredAt", w->delivered_ms);
     set_time(j, "LastErrorAt", w->error_ms);
@@ -41,7 +50,7 @@ static void list(struct http_request *req, void *arg)
     c = view_cluster(a->view);
     all = json_array();
     for (size_t i = 0; c != NULL && c->alerts != NULL && i < c->alerts->n_webhooks; i++)
-        (void)json_array_append_new(all, webhook_json(c->alerts, c->alerts->webhooks[i]));
+        (void)json_array_append_new(all, webhook_json(a, c->alerts, c->alerts->webhooks[i]));
     http_reply_json(req, 200, all);
 }
 
@@ -77,10 +86,12 @@ static void create(struct http_request *req, void *arg)
     if (read_member(body, "Name", &hook.name, &err) < 0 ||
         read_member(body, "Type", &hook.type, &err) < 0 ||
         read_member(body, "URL", &hook.url, &err) < 0 ||
-        read_member(body, "Token", &hook.token, &err) < 0) {
+        read_member(body, "Token", &hook.token, &err) < 0 ||
+        docker_json_check(body, "Interval", JSON_INTEGER, "Interval", &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
+    hook.interval_ns = docker_json_int(body, "Interval", 0);
     http_set_object_name(req, hook.name);
     w = api_write_new(a, req, ok_created);
     if (w != NULL && control_webhook_add(a->control, &hook, api_done, w, &err) < 0)
@@ -145,7 +156,8 @@ static void test(struct http_request *req, void *arg)
     m.time_ms = sw_now_ns() / SW_NS_PER_MS;
     t->req = req;
     t->post = (struct alert_post){ .result = &t->result, .done = on_tested, .arg = t };
-    if (alert_post_start(&t->post, a->o.webhook_conn(a->o.arg, 0), a->view, w, &m))
+    if (alert_post_start(&t->post, a->o.webhook_conn(a->o.arg, 0),
+                         view_object(a->view, view_cluster(a->view)->meta->key)->id, w, &m))
         http_on_close(req, on_client_gone, t);
     else
         on_tested(t);

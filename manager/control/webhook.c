@@ -7,13 +7,32 @@
 #include "common/base/time.h"
 #include "common/rules/name.h"
 #include "manager/alerts/policy/format.h"
-#include "manager/alerts/policy/outbox.h"
+#include "manager/alerts/policy/heartbeat.h"
 #include "manager/control/submit.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
 
 static const struct level_feature feature = { "an alert webhook", SW_LEVEL_OPERATIONS, false };
 static const struct level_feature discord = { "a Discord webhook", SW_LEVEL_PLUGINS, false };
+static const struct level_feature heartbeat = { "a heartbeat webhook", SW_LEVEL_HEARTBEAT, false };
+
+static const struct level_feature *feature_of(const Swarm__V1__AlertWebhook *w)
+{
+    if (alert_is_heartbeat(w))
+        return &heartbeat;
+    return w->type == SWARM__V1__ALERT_WEBHOOK__TYPE__DISCORD ? &discord : &feature;
+}
+
+static int set_interval(Swarm__V1__AlertWebhook *w, int64_t ns, struct sw_err *err)
+{
+    if (!alert_is_heartbeat(w))
+        return ns == 0 ? 0 : sw_err_set(err, SW_E_INVALID, "only a heartbeat has an interval");
+    if (ns < 0 || ns % SW_NS_PER_S != 0 || ns / SW_NS_PER_S > ALERT_PING_MAX_S)
+        return sw_err_set(err, SW_E_INVALID,
+                          "a heartbeat's interval must be whole seconds, from 1s to 24h");
+    w->interval_s = ns == 0 ? ALERT_PING_DEFAULT_S : (uint32_t)(ns / SW_NS_PER_S);
+    return 0;
+}
 
 /* Both end up in the head of an HTTP request. */
 static int check_text(const char *what, const char *s, struct sw_err *err)
@@ -54,7 +73,7 @@ static int build(const struct control_webhook *from, Swarm__V1__AlertWebhook *w,
         type++;
     if (alert_type_name(type) == NULL)
         return sw_err_set(err, SW_E_INVALID,
-                          "a webhook's type must be json, slack, ntfy or discord");
+                          "a webhook's type must be json, slack, ntfy, discord or heartbeat");
     if (check_text("URL", from->url, err) < 0 || check_text("token", from->token, err) < 0)
         return err->code;
     if (!is_http_url(from->url))
@@ -62,6 +81,8 @@ static int build(const struct control_webhook *from, Swarm__V1__AlertWebhook *w,
                           "the webhook's URL must begin with https:// or http:// and a host");
     sw_id_random(&id);
     w->type = (Swarm__V1__AlertWebhook__Type)type;
+    if (set_interval(w, from->interval_ns, err) < 0)
+        return err->code;
     w->created_ms = sw_now_ns() / SW_NS_PER_MS;
     pb_set_bytes(&w->id, id.b, sizeof(id.b));
     pb_set_string(&w->name, from->name);
@@ -82,8 +103,7 @@ static int add_make(struct control *c, void *op, const struct view_object *o, st
     if (cur->alerts != NULL && cur->alerts->n_webhooks >= ALERT_WEBHOOKS_MAX)
         return sw_err_set(err, SW_E_PRECONDITION, "a swarm can have at most %d webhooks",
                           ALERT_WEBHOOKS_MAX);
-    if (level_use(c->view, w->type == SWARM__V1__ALERT_WEBHOOK__TYPE__DISCORD ? &discord : &feature,
-                  x, err) < 0)
+    if (level_use(c->view, feature_of(w), x, err) < 0)
         return err->code;
     copy = txn_edit(x, o);
     if (copy->alerts == NULL)

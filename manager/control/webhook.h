@@ -12,9 +12,10 @@
 
 struct control_webhook { /* all copied */
     const char *name;
-    const char *type; /* "json", "slack", "ntfy" or "discord" */
+    const char *type; /* see alert_type_name() */
     const char *url;
-    const char *token; /* "" for none */
+    const char *token;   /* "" for none */
+    int64_t interval_ns; /* of a heartbeat; 0 for the default */
 };
 
 /** control_webhook_add() - Return: 0, and done() follows; SW_E_INVALID; SW_E_CONFLICT if the name is

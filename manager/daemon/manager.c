@@ -86,7 +86,7 @@ static struct sw_rpc_conn *leader_conn(void *arg, struct sw_err *err)
     return NULL;
 }
 
-static int read_barrier(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err)
+int manager_read_barrier(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err)
 {
     return consensus_read_barrier(((struct manager *)arg)->consensus, done, done_arg, err);
 }
@@ -293,7 +293,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .has_leader = has_leader,
                              .is_loaded = manager_is_loaded,
                              .leader_conn = leader_conn,
-                             .read_barrier = read_barrier,
+                             .read_barrier = manager_read_barrier,
                              .reachability = reachability,
                              .trouble = trouble,
                              .leader = leader,
@@ -304,6 +304,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .node_usage = node_usage,
                              .unpublished_images = unpublished_images,
                              .snapshots = m->snapshots,
+                             .alerts = m->alerts,
                              .visualizer_addr = visualizer_addr,
                              .lock = manager_autolock_state,
                              .unlock_key = manager_autolock_fetch,
@@ -408,6 +409,7 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->retired);
     sw_timer_fini(&m->restored_timer);
     sw_timer_fini(&m->keys.timer);
+    sw_timer_fini(&m->write_timer);
     discovery_free(sw_steal(m->discovery));
     https_stop(m->https);
     snapshots_stop(m->snapshots);
@@ -496,6 +498,7 @@ void manager_free(struct manager *m)
     control_fini(&m->control);
     view_free(m->view);
     pb_free(m->file);
+    pb_free(m->alert_files.webhooks);
     sw_identity_unref(m->identity);
     sealer_free(m->keys.sealer);
     vault_free(m->keys.secrets);

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_alerts.c - connect manager/alerts to Raft, the manager's file and the node agents. */
-#include "common/base/alloc.h"
-#include "common/log/log.h"
+ * manager_alerts.c - connect manager/alerts to Raft, the manager's files and the node agents. */
 #include "manager/alerts/alerts.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/view/node_index.h"
-#include "proto/pb.h"
 
 static bool is_leader(void *arg)
 {
@@ -16,7 +13,7 @@ static const struct view_node *self(void *arg)
 {
     struct manager *m = arg;
 
-    return manager_is_current(m) ? view_node_by_id(m->view, m->identity->cert.node_id.b) : NULL;
+    return manager_is_loaded(m) ? view_node_by_id(m->view, m->identity->cert.node_id.b) : NULL;
 }
 
 static void take_conn(struct sw_rpc_conn *conn, void *arg)
@@ -75,23 +72,9 @@ static bool reports_quorum(void *arg)
     return true;
 }
 
-static const Swarm__V1__Alerts *own_state(void *arg)
+static struct sw_id swarm_id(void *arg)
 {
-    const struct manager *m = arg;
-
-    return m->file != NULL ? m->file->quorum_alerts : NULL;
-}
-
-/* A full disk can be the cause of the lost quorum, so the state stays in memory if saving fails. */
-static void save_own_state(void *arg, Swarm__V1__Alerts *state)
-{
-    struct manager *m = arg;
-    struct sw_err err;
-
-    pb_free(m->file->quorum_alerts);
-    m->file->quorum_alerts = state;
-    if (manager_file_save(m->state_dir, m->file, &err) < 0)
-        log_error("%s", err.msg);
+    return ((struct manager *)arg)->identity->cert.cluster_id;
 }
 
 void manager_alerts_new(struct manager *m)
@@ -101,11 +84,15 @@ void manager_alerts_new(struct manager *m)
                                       .view = m->view,
                                       .proposer = m->proposer,
                                       .is_leader = is_leader,
+                                      .read_barrier = manager_read_barrier,
+                                      .swarm_id = swarm_id,
                                       .self = self,
                                       .agent_conn = manager_webhook_conn,
                                       .reports_quorum = reports_quorum,
-                                      .own_state = own_state,
-                                      .save_own_state = save_own_state,
+                                      .own_state = manager_own_alerts,
+                                      .save_own_state = manager_save_own_alerts,
+                                      .own_webhooks = manager_own_webhooks,
+                                      .save_own_webhooks = manager_save_own_webhooks,
                                       .arg = m };
 
     m->alerts = alerts_new(&o);

@@ -292,6 +292,8 @@ int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, 
 
 int manager_keys_start(struct manager *m, struct sw_err *err)
 {
+    if (m->keys.sealer != NULL)
+        return 0;
     m->keys.edition = 1;
     sw_timer_init(&m->keys.timer, m->loop, manager_keys_update, m);
     m->keys.sealer = sealer_new(&m->identity->cert.cluster_id);

@@ -15,6 +15,7 @@
 #include "manager/consensus/peer.h"
 #include "manager/daemon/discovery.h"
 #include "manager/daemon/manager.h"
+#include "manager/daemon/write_check.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/image/pull_queue.h"
 #include "manager/https/https.h"
@@ -49,6 +50,14 @@ struct manager_keys {
     int trouble;  /* result of the last manager_keys_update(), to log an error only once */
 };
 
+struct manager_alert_files {
+    Swarm__V1__Alerts *webhooks; /* see alert_local_webhooks(); may be NULL */
+    uint64_t keys_edition;       /* manager_keys.edition when that was written */
+    bool webhooks_changed;       /* since then */
+    bool state_changed;          /* ManagerFile.quorum_alerts has not been written to the disk */
+    int64_t failed_ns;           /* CLOCK_MONOTONIC; 0 unless the last write has failed */
+};
+
 struct manager {
     uv_loop_t *loop;
     const char *state_dir;
@@ -62,6 +71,9 @@ struct manager {
     struct sw_identity *identity;
     Swarm__V1__ManagerFile *file;
     struct manager_keys keys;
+    struct manager_alert_files alert_files;
+    struct write_check write_check;
+    struct sw_timer write_timer; /* runs while Raft does */
 
     struct view *view;
     struct view_observer observer;
@@ -120,9 +132,15 @@ struct manager {
     size_t join_next; /* which of setup->managers is asked */
     struct sw_err join_err;
     struct sw_timer join_timer;
+    struct sw_timer report_timer; /* runs while the log is not opened because an alert is due */
+    unsigned report_polls;
     bool bootstrapping;      /* the first transaction was proposed */
     struct sw_err setup_err; /* FAILED: why */
 };
+
+/* manager.c */
+/* manager_read_barrier() - consensus_read_barrier(); @arg is the manager. */
+int manager_read_barrier(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err);
 
 /* manager_force_new_cluster.c */
 /* manager_force_new_cluster() - make this manager the only Raft member. Call it before Raft is
@@ -150,6 +168,26 @@ void manager_alerts_new(struct manager *m);
 /* manager_webhook_conn() - agent_conn() of struct alerts_options; @arg is the manager. */
 struct sw_rpc_conn *manager_webhook_conn(void *arg, uint32_t attempts);
 
+/* manager_alert_files.c */
+/* manager_alert_files_load() - call it once m->file is loaded and the keys are started. */
+void manager_alert_files_load(struct manager *m);
+/* manager_alert_files_flush() - write what has changed to the state directory. It blocks. */
+void manager_alert_files_flush(struct manager *m);
+/* For struct alerts_options; @arg is the manager. */
+const Swarm__V1__Alerts *manager_own_alerts(void *arg);
+void manager_save_own_alerts(void *arg, Swarm__V1__Alerts *state);
+const Swarm__V1__Alerts *manager_own_webhooks(void *arg);
+void manager_save_own_webhooks(void *arg, Swarm__V1__Alerts *webhooks);
+
+/* manager_writable.c */
+/* manager_writable_load() - report it if the previous process could not write. */
+void manager_writable_load(struct manager *m);
+/* manager_writable_start() - Raft has started: check it from now on. */
+void manager_writable_start(struct manager *m);
+/* manager_writable_failed() - this process ends because of @err. If that is a disk error, the next one
+ * reports it. */
+void manager_writable_failed(struct manager *m, const struct sw_err *err);
+
 /* manager_certs.c */
 /* manager_certs_new() - create m->certs. */
 void manager_certs_new(struct manager *m);
@@ -174,7 +212,8 @@ int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struc
  * manager_keys_hand_out(). */
 int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, struct sw_err *err);
 int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply);
-/* manager_keys_start() - call this before Raft is opened and before any of the functions below. */
+/* manager_keys_start() - call this before Raft is opened and before any of the functions below. A
+ * second call does nothing. */
 int manager_keys_start(struct manager *m, struct sw_err *err);
 /* manager_keys_follow() - update the keyring from the store and the Raft membership. */
 int manager_keys_follow(struct manager *m, struct sw_err *err);

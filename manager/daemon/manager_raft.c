@@ -150,8 +150,8 @@ static void on_removed(void *arg)
 
 static void on_fatal(void *arg, const struct sw_err *err)
 {
-    (void)arg;
     log_error("raft can't go on, ending: %s", err->msg);
+    manager_writable_failed(arg, err);
     _Exit(70); /* nothing more may be written: a restart is safe, going on is not */
 }
 
@@ -340,6 +340,8 @@ static void on_started(void *arg, const struct sw_err *err)
     update_discovery(m);
     manager_raft_configure(m);
     proposer_attach(m->proposer, m->consensus);
+    manager_writable_start(m);
+    alerts_set_leader(m->alerts, m->leader_id != 0);
 }
 
 /* The history has names, errors and output from the log, so it is encrypted with the same keys. */

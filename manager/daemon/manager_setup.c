@@ -24,6 +24,9 @@
 #define JOIN_AGAIN_MS 1000
 #define JOIN_VOTE_MS  5000 /* the longest that an answer waits for the vote */
 
+#define REPORT_POLL_MS 100
+#define REPORT_POLLS   200 /* a post times out sooner */
+
 /* ---- answering ------------------------------------------------------------------------------- */
 
 static void setup_clear(struct manager *m)
@@ -33,6 +36,7 @@ static void setup_clear(struct manager *m)
     m->setup_stream = NULL;
     m->joining = false;
     sw_timer_fini(&m->join_timer);
+    sw_timer_fini(&m->report_timer);
 }
 
 void manager_setup_failed(struct manager *m, const struct sw_err *err)
@@ -40,6 +44,7 @@ void manager_setup_failed(struct manager *m, const struct sw_err *err)
     struct sw_rpc_stream *s = m->setup_stream;
 
     log_error("setup failed: %s", err->msg);
+    manager_writable_failed(m, err);
     m->state = MANAGER_FAILED;
     m->setup_err = *err;
     if (s != NULL) {
@@ -390,16 +395,11 @@ static int join(struct manager *m, struct sw_err *err)
 
 /* ---- open ------------------------------------------------------------------------------------ */
 
-static int reopen(struct manager *m, struct sw_err *err)
+static int open_state(struct manager *m, struct sw_err *err)
 {
-    int r = manager_file_load(m->state_dir, &m->file, err);
+    int r = 0;
 
-    if (r == SW_E_NOT_FOUND && m->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__OPEN &&
-        m->setup->n_managers > 0)
-        return join(m, err); /* promoted, and its last try to join broke off */
-    if (r == 0)
-        r = manager_autolock_open(m, NULL, err);
-    if (r == 0 && m->setup->listen_addr[0] != '\0' &&
+    if (m->setup->listen_addr[0] != '\0' &&
         pb_set_string(&m->file->listen_addr, m->setup->listen_addr) < 0)
         r = sw_err_set(err, -ENOMEM, "open the manager");
     if (r == 0 && m->setup->advertise_addr[0] != '\0' &&
@@ -420,6 +420,37 @@ static int reopen(struct manager *m, struct sw_err *err)
     if (r == 0)
         r = manager_raft_open(m, err);
     return r;
+}
+
+static void on_report_timer(void *arg)
+{
+    struct manager *m = arg;
+    struct sw_err err;
+
+    if (alerts_is_reporting(m->alerts) && ++m->report_polls < REPORT_POLLS)
+        sw_timer_start(&m->report_timer, REPORT_POLL_MS);
+    else if (open_state(m, &err) < 0)
+        manager_setup_failed(m, &err);
+}
+
+static int reopen(struct manager *m, struct sw_err *err)
+{
+    bool is_restart = m->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__OPEN;
+    int r = manager_file_load(m->state_dir, &m->file, err);
+
+    if (r == SW_E_NOT_FOUND && is_restart && m->setup->n_managers > 0)
+        return join(m, err); /* promoted, and its last try to join broke off */
+    if (r < 0 || manager_autolock_open(m, NULL, err) < 0 || manager_keys_start(m, err) < 0)
+        return err->code;
+    manager_alert_files_load(m);
+    manager_writable_load(m);
+    if (!is_restart || !alerts_is_reporting(m->alerts))
+        return open_state(m, err);
+    /* The previous process could not write. Opening the log may end this one too, so the alert is
+     * sent first. */
+    sw_timer_init(&m->report_timer, m->loop, on_report_timer, m);
+    sw_timer_start(&m->report_timer, REPORT_POLL_MS);
+    return 0;
 }
 
 /* ---- the call -------------------------------------------------------------------------------- */

@@ -584,7 +584,7 @@ def test_backup_is_partial_until_the_workers_are_upgraded(mixed, commit, tmp_pat
 
 
 @pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
-def test_features_of_level_10_name_the_manager_to_upgrade(mixed, commit, tmp_path):
+def test_features_of_levels_10_and_11_name_the_manager_to_upgrade(mixed, commit, tmp_path):
     mixed.docker("node", "promote", "node2")
     wait_for("the manager", lambda: "Reachable" in snapshots.swarm(mixed, "node", "ls", check=False).stdout, 60)
     for command in (("https", "enable"), ("address", "add", "192.168.150.100"),
@@ -592,6 +592,8 @@ def test_features_of_level_10_name_the_manager_to_upgrade(mixed, commit, tmp_pat
         r = snapshots.swarm(mixed, *command, check=False)
         assert r.returncode == 1 and "level 10" in r.stderr and "node2" in r.stderr, r.stderr
     assert not (tmp_path / "repository").exists()
+    r = snapshots.swarm(mixed, "alert", "add", "--type", "heartbeat", "alive", "http://192.168.150.250/", check=False)
+    assert r.returncode == 1 and "level 11" in r.stderr and "node2" in r.stderr, r.stderr
 
 
 @pytest.mark.parametrize("commit", [earlier.SECOND])

@@ -33,6 +33,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         with contextlib.suppress(OSError):
             self.wfile.write(self.path.encode())
 
+    def do_GET(self):
+        self.server.pings.append(Request(self.path, self.headers, "", self.server.ping_status))
+        self.send_response(self.server.pings[-1].status)
+        self.end_headers()
+
     def log_message(self, *_):
         pass
 
@@ -45,7 +50,7 @@ def serve(lab, port, tls=None):
     server.server_activate()
     if tls:
         server.socket = tls.wrap_socket(server.socket, server_side=True)
-    server.requests, server.statuses = [], []
+    server.requests, server.statuses, server.pings, server.ping_status = [], [], [], 200
     threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
     try:
         yield server
@@ -145,6 +150,34 @@ def test_certificate_is_verified_proxy_is_used_and_redirect_is_not_followed(lab,
         assert proxy.requests[0].path == f"http://{HOST}:9/{SECRET}"
 
 
+def test_heartbeat_is_pinged_and_only_a_changed_outcome_is_stored(lab, alert, tmp_path):
+    def version():
+        return lab.api("GET", "/swarm")["Version"]["Index"]
+
+    def after_pings(n):
+        n += len(server.pings)
+        wait_for("pings", lambda: len(server.pings) >= n)
+        return lab.api("GET", "/alerts")[0]
+
+    path = f"/api/push/{SECRET}?status=up&msg=OK&ping="
+    url = f"http://{HOST}:9005{path}"
+    (tmp_path / "token").write_text("tk")
+    with serve(lab, 9005) as server:
+        assert "needs --type heartbeat" in alert("add", "--interval", "1s", "alive", url, ok=False)
+        assert "whole seconds" in alert("add", "--type", "heartbeat", "--interval", "10ms", "alive", url, ok=False)
+        alert("add", "--type", "heartbeat", "--interval", "1s", "--token-file", tmp_path / "token", "alive", url)
+        first, stored = after_pings(2), version()
+        assert after_pings(2)["DeliveredAt"] != first["DeliveredAt"] and version() == stored
+        assert alert("ls", "--format", "{{.Type}} {{.Interval}} {{.Pending}}") == "heartbeat 1s 0\n"
+        alert("test", "alive")
+        server.ping_status = 404
+        assert "status 404" in alert("test", "alive", ok=False)
+        wait_for("the stored failure", lambda: version() != stored)
+        assert "status 404" in alert("ls")
+        assert {(r.path, r.headers["Authorization"]) for r in server.pings} == {(path, "Bearer tk")}
+        assert server.requests == []
+
+
 def test_problems_begin_and_end_once_across_a_leader_change_and_lost_quorum(lab, alert):
     def events(kind, name):
         messages = (json.loads(r.body) for r in list(server.requests) if r.status == 200)
@@ -166,18 +199,25 @@ def test_problems_begin_and_end_once_across_a_leader_change_and_lost_quorum(lab,
         assert server.requests[0].body == server.requests[1].body
         assert "the server responded with status 503" in alert("ls")
 
+        alert("add", "--type", "heartbeat", "--interval", "1s", "alive", f"http://{HOST}:9004/alive")
+        wait_for("a ping", lambda: server.pings)
         first = wait_for("a leader", lab.leader)
         second, last = (n for n in (1, 2, 3) if n != first)
         for node in (first, second):
             lab.run("kill", node, "all")
         wait_for("lost quorum", lambda: events("quorum-lost", f"node{last}"), 120)
         # The end is reported even though the manager that reported the loss has restarted.
+        pid, pings = lab.manager_pid(last), len(server.pings)
         lab.run("kill", last, "swarm-manager")
+        wait_for("another process", lambda: lab.manager_pid(last) not in (None, pid))
+        assert [hook["Name"] for hook in lab.api("GET", "/alerts", node=last)] == ["ops", "alive"]
+        assert len(server.pings) == pings
         for node in (first, second):
             lab.run("start", node)
         wait_for("the service's removal", remove_service, 120)
         wait_for("both ends", lambda: events("quorum-lost", f"node{last}")[-1] == "end" and
                  events("replicas-waiting", "stuck")[-1] == "end", 120)
+        assert len(server.pings) > pings
 
         delivered = {r.headers["Idempotency-Key"]: json.loads(r.body) for r in server.requests}  # without repetitions
         assert [m["event"] for m in delivered.values() if any(p["name"] == "stuck" for p in m["problems"])] == [
@@ -189,3 +229,25 @@ def test_problems_begin_and_end_once_across_a_leader_change_and_lost_quorum(lab,
         assert found.stdout == b""
         for path in ("/alerts", "/swarm", "/info", "/nodes"):
             assert SECRET not in json.dumps(wait_for(path, lambda: lab.api("GET", path, node=last), 60))
+
+
+@pytest.mark.slow
+def test_manager_that_starts_without_a_quorum_reports_it(lab, alert):
+    def events():
+        return [m["event"] for m in (json.loads(r.body) for r in list(server.requests))
+                if m["problems"][0]["kind"] == "quorum-lost"]
+
+    with serve(lab, 9006) as server:
+        copy = f"/var/lib/swarm-lab/{lab.name}/3/manager/webhooks"
+        wait_for("no copy of earlier webhooks", lambda: not os.path.exists(copy))
+        alert("add", "ops", f"http://{HOST}:9006/")
+        wait_for("the copy", lambda: os.path.exists(copy))
+        for node in (3, 1, 2):
+            lab.run("kill", node, "all")
+        lab.run("start", 3)
+        try:
+            wait_for("the begin", events, 90)
+        finally:
+            for node in (1, 2):
+                lab.run("start", node)
+        wait_for("the end", lambda: events() == ["begin", "end"], 120)

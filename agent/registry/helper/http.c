@@ -517,7 +517,8 @@ int http_client_post(struct http_client *w, const struct endpoints *s, struct ht
     set_common_options(w->easy, s, p->url, NULL);
     set_trust(w->easy, &s->ends[0], true);
     (void)curl_easy_setopt(w->easy, CURLOPT_TIMEOUT_MS, (long)s->timeout_ms);
-    (void)curl_easy_setopt(w->easy, CURLOPT_POSTFIELDS, p->body);
+    if (p->body[0] != '\0')
+        (void)curl_easy_setopt(w->easy, CURLOPT_POSTFIELDS, p->body);
     (void)curl_easy_setopt(w->easy, CURLOPT_HTTPHEADER, list);
     (void)curl_easy_setopt(w->easy, CURLOPT_WRITEFUNCTION, refuse_data);
     code = curl_easy_perform(w->easy);

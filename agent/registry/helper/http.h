@@ -77,9 +77,9 @@ int http_client_send(struct http_client *w, const struct endpoints *s, const str
 struct http_client_post { /* all borrowed */
     const char *url;
     const json_t *headers; /* an array of "Name: value" */
-    const char *body;
-    long status;        /* this and the following field describe the response */
-    long retry_after_s; /* 0 if absent */
+    const char *body;      /* if it is empty, the method is GET */
+    long status;           /* this and the following field describe the response */
+    long retry_after_s;    /* 0 if absent */
 };
 /** http_client_post() - send one POST to a secret URL, and block until the response begins or the
  * timeout of @s has passed. No redirect is followed, and the response's body is ignored.

@@ -7,14 +7,15 @@
 #include "cli/cmd/natural.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
+#include "common/base/time.h"
 #include "common/rules/name.h"
 
 #define FILE_MAX_BYTES 16384
 
 static const struct table_column columns[] = {
-    { "Name", "NAME" },         { "Type", "TYPE" },       { "DeliveredAt", "LAST DELIVERY" },
-    { "Pending", "PENDING" },   { "Dropped", "DROPPED" }, { "LastError", "LAST ERROR" },
-    { "CreatedAt", "CREATED" },
+    { "Name", "NAME" },         { "Type", "TYPE" },         { "DeliveredAt", "LAST DELIVERY" },
+    { "Pending", "PENDING" },   { "Dropped", "DROPPED" },   { "LastError", "LAST ERROR" },
+    { "CreatedAt", "CREATED" }, { "Interval", "INTERVAL" },
 };
 static const struct table table = {
     columns,
@@ -32,8 +33,12 @@ static json_t *row_of(const json_t *o)
     SW_CLEANUP(sw_free_ptr) char *error = cli_printf("%s: %s", failed, js_str(o, "LastError"));
     SW_CLEANUP(sw_free_ptr) char *pending = cli_printf("%lld", (long long)js_int(o, "Pending"));
     SW_CLEANUP(sw_free_ptr) char *dropped = cli_printf("%lld", (long long)js_int(o, "Dropped"));
+    char interval[SW_DURATION_MAX] = "";
     json_t *row = json_object();
 
+    if (js_int(o, "Interval") != 0)
+        sw_duration_format(js_int(o, "Interval"), interval);
+    js_set_str(row, "Interval", interval);
     js_set_str(row, "Name", js_str(o, "Name"));
     js_set_str(row, "Type", js_str(o, "Type"));
     js_set_str(row, "DeliveredAt", delivered_ns != 0 ? delivered : "never");
@@ -80,6 +85,18 @@ static int set_from_file(json_t *body, const char *member, const struct args *ar
     return 0;
 }
 
+static int set_interval(json_t *body, const struct args *args, struct sw_err *err)
+{
+    int64_t ns;
+
+    if (strcmp(args_str(args, "type"), "heartbeat") != 0)
+        return sw_err_set(err, SW_E_INVALID, "--interval needs --type heartbeat");
+    if (!sw_duration_parse(args_str(args, "interval"), &ns) || ns == 0) /* 0 is the API's default */
+        return sw_err_set(err, SW_E_INVALID, "--interval must be a duration of at least 1s");
+    json_object_set_new(body, "Interval", json_integer(ns));
+    return 0;
+}
+
 static int alert_add(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *body = json_object();
@@ -90,6 +107,8 @@ static int alert_add(struct cli *cli, const struct args *args, struct sw_err *er
         strcmp(args_str(args, "token-file"), "-") == 0)
         return sw_err_set(err, SW_E_INVALID,
                           "only one of --url-file and --token-file can read standard input");
+    if (args_set(args, "interval") && set_interval(body, args, err) < 0)
+        return err->code;
     js_set_str(body, "Name", args->pos.v[0]);
     js_set_str(body, "Type", args_str(args, "type"));
     if (args->pos.n > 1)
@@ -142,10 +161,14 @@ static int alert_test(struct cli *cli, const struct args *args, struct sw_err *e
 }
 
 static const struct option add_options[] = {
+    { "interval", 0, OPT_DURATION, NULL, "Time between the pings of a heartbeat", "1m", NULL,
+      false },
     { "token-file", 0, OPT_STRING, "file", "Read a bearer token from a file (\"-\" for STDIN)",
       NULL, NULL, false },
     { "type", 0, OPT_STRING, NULL,
-      "Format of the messages (\"json\", \"slack\", \"ntfy\", \"discord\")", "json", NULL, false },
+      "Format of the messages (\"json\", \"slack\", \"ntfy\", \"discord\"), or \"heartbeat\" for "
+      "periodic pings instead",
+      "json", NULL, false },
     { "url-file", 0, OPT_STRING, "file", "Read the URL from a file (\"-\" for STDIN)", NULL, NULL,
       false },
     OPTION_END,
@@ -159,7 +182,8 @@ static const struct option ls_options[] = {
 const struct command cmd_alert[] = {
     { .name = "add",
       .usage = "[OPTIONS] NAME [URL]",
-      .summary = "Add a webhook that is notified when a problem begins or ends",
+      .summary =
+          "Add a webhook that is notified when a problem begins or ends, or is pinged periodically",
       .options = add_options,
       .min = 1,
       .max = 2,

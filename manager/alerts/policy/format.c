@@ -33,6 +33,7 @@ static const struct kind {
     const char *predicate;
 } kinds[] = {
     { "cut", "quorum-lost", "Manager", "has lost quorum" },
+    { "manager-unwritable", "manager-unwritable", "Manager", "cannot write" },
     { "down", "node-down", "Node", "is down" },
     { "impaired", "node-impaired", "Node", "cannot run some tasks" },
     { "warning", "node-warning", "Node", "has a warning" },
@@ -84,10 +85,8 @@ static const struct kind *kind_of(const Swarm__V1__AlertProblem *p)
 const char *alert_type_name(unsigned type)
 {
     static const char *const names[] = {
-        [TYPE(JSON)] = "json",
-        [TYPE(SLACK)] = "slack",
-        [TYPE(NTFY)] = "ntfy",
-        [TYPE(DISCORD)] = "discord",
+        [TYPE(JSON)] = "json",       [TYPE(SLACK)] = "slack",         [TYPE(NTFY)] = "ntfy",
+        [TYPE(DISCORD)] = "discord", [TYPE(HEARTBEAT)] = "heartbeat",
     };
 
     return type < SW_ARRAY_LEN(names) ? names[type] : NULL;

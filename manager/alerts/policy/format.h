@@ -15,7 +15,8 @@
 Swarm__V1__WebhookRequest *alert_format(const Swarm__V1__AlertWebhook *w,
                                         const Swarm__V1__AlertMessage *m, const char *swarm_id);
 
-/** alert_type_name() - "json", "slack", "ntfy" or "discord"; static. NULL for any other @type. */
+/** alert_type_name() - "json", "slack", "ntfy", "discord" or "heartbeat"; static. NULL for any
+ * other @type. */
 const char *alert_type_name(unsigned type);
 
 #endif

@@ -6,6 +6,15 @@
 #include "common/base/macro.h"
 #include "proto/pb.h"
 
+bool alert_has_receiver(const Swarm__V1__Alerts *state)
+{
+    for (size_t i = 0; state != NULL && i < state->n_webhooks; i++) {
+        if (!alert_is_heartbeat(state->webhooks[i]))
+            return true;
+    }
+    return false;
+}
+
 static void finish(Swarm__V1__AlertWebhook *w, uint64_t sequence)
 {
     w->finished = sequence;
@@ -18,7 +27,7 @@ static void remove_oldest(Swarm__V1__Alerts *state)
     uint64_t sequence = state->outbox[0]->sequence;
 
     for (size_t i = 0; i < state->n_webhooks; i++) {
-        if (state->webhooks[i]->finished < sequence) {
+        if (!alert_is_heartbeat(state->webhooks[i]) && state->webhooks[i]->finished < sequence) {
             state->webhooks[i]->dropped++;
             finish(state->webhooks[i], sequence);
         }
@@ -44,7 +53,7 @@ const Swarm__V1__AlertMessage *alert_outbox_next(const Swarm__V1__Alerts *state,
     /* A later time was stored by a clock that was ahead of this one. */
     bool plausible = w->retry_ms <= now_ms + ALERT_RETRY_MAX_MS;
 
-    if (plausible && !alert_is_due(w->retry_ms, now_ms, due_ms))
+    if (alert_is_heartbeat(w) || (plausible && !alert_is_due(w->retry_ms, now_ms, due_ms)))
         return NULL;
     for (size_t i = 0; i < state->n_outbox; i++) {
         if (state->outbox[i]->sequence == w->finished + 1)
@@ -91,8 +100,10 @@ void alert_outbox_trim(Swarm__V1__Alerts *state)
 {
     uint64_t finished = state->sequence;
 
-    for (size_t i = 0; i < state->n_webhooks; i++)
-        finished = SW_MIN(finished, state->webhooks[i]->finished);
+    for (size_t i = 0; i < state->n_webhooks; i++) {
+        if (!alert_is_heartbeat(state->webhooks[i]))
+            finished = SW_MIN(finished, state->webhooks[i]->finished);
+    }
     while (state->n_outbox > 0 && state->outbox[0]->sequence <= finished)
         remove_oldest(state);
 }
@@ -128,4 +139,10 @@ void alert_webhook_remove(Swarm__V1__Alerts *state, Swarm__V1__AlertWebhook *w)
     }
     state->n_webhooks = kept;
     pb_free(w);
+    if (alert_has_receiver(state))
+        return;
+    alert_outbox_trim(state);
+    while (state->n_problems > 0)
+        pb_free(state->problems[--state->n_problems]);
+    state->refilled_ms = 0;
 }

@@ -28,6 +28,15 @@ struct alert_result {
     char error[SW_ERR_MSG_MAX]; /* "" if the message was delivered */
 };
 
+/** alert_is_heartbeat() - such a webhook gets pings (heartbeat.h), and has no part in the outbox. */
+static inline bool alert_is_heartbeat(const Swarm__V1__AlertWebhook *w)
+{
+    return w->type == SWARM__V1__ALERT_WEBHOOK__TYPE__HEARTBEAT;
+}
+
+/** alert_has_receiver() - true if a webhook of @state, which may be NULL, gets messages. */
+bool alert_has_receiver(const Swarm__V1__Alerts *state);
+
 /** alert_outbox_add() - append @m, which is owned, and give it the next sequence number. */
 void alert_outbox_add(Swarm__V1__Alerts *state, Swarm__V1__AlertMessage *m);
 /** alert_outbox_next() - the message to post to @w now, borrowed from @state. NULL if there is none,
@@ -48,7 +57,8 @@ void alert_outbox_trim(Swarm__V1__Alerts *state);
 Swarm__V1__AlertWebhook *alert_webhook_by_id(const Swarm__V1__Alerts *state,
                                              const ProtobufCBinaryData *id);
 Swarm__V1__AlertWebhook *alert_webhook_by_name(const Swarm__V1__Alerts *state, const char *name);
-/** alert_webhook_remove() - remove @w from @state and free it. */
+/** alert_webhook_remove() - remove @w from @state and free it. With the last receiver, the problems
+ * and messages are removed too, so that a later one is told of the problems that exist then. */
 void alert_webhook_remove(Swarm__V1__Alerts *state, Swarm__V1__AlertWebhook *w);
 
 #endif

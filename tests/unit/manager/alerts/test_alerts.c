@@ -12,8 +12,8 @@
 #include "common/base/alloc.h"
 #include "manager/alerts/policy/findings.h"
 #include "manager/alerts/policy/format.h"
+#include "manager/alerts/policy/local.h"
 #include "manager/alerts/policy/notifier.h"
-#include "manager/alerts/policy/quorum.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
 
@@ -575,18 +575,57 @@ static void combined_message_has_no_incomplete_advice(void **state)
     assert_string_equal(t.stored->outbox[0]->problems[4]->error, "the disk is full [...]");
 }
 
-static void quorum_state_has_no_address(void **state)
+static void local_state_has_no_address(void **state)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Alerts *own = alert_quorum_state(NULL, t.stored);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Alerts *own = alert_local_state(NULL, t.stored);
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Alerts *later = NULL;
 
     (void)state;
     assert_int_equal(own->n_webhooks, SERVERS);
     assert_string_equal(own->webhooks[0]->url, "");
     alert_webhook_remove(t.stored, t.stored->webhooks[0]);
-    later = alert_quorum_state(own, t.stored);
+    later = alert_local_state(own, t.stored);
     assert_int_equal(later->n_webhooks, SERVERS - 1);
     assert_int_equal(later->webhooks[0]->id.data[0], 1);
+}
+
+static void local_copy_has_the_receivers_and_ignores_their_progress(void **state)
+{
+    const struct view_node *self = view_node(t.m.view, model_node(&t.m, "m1", 1, 1));
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__AlertProblem *p = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Alerts *later = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Alerts *copy = NULL;
+
+    (void)state;
+    t.stored->webhooks[1]->type = SWARM__V1__ALERT_WEBHOOK__TYPE__HEARTBEAT;
+    copy = alert_local_webhooks(t.stored, self);
+    assert_int_equal(copy->n_webhooks, SERVERS - 1);
+    assert_string_equal(copy->webhooks[1]->url, "https://secret.example");
+    p = alert_local_problem(copy, ALERT_UNWRITABLE_KIND, 5, "full");
+    assert_string_equal(p->name, "m1");
+    assert_int_equal(p->key, self->o->key);
+    set_down(0, true);
+    pass(SECONDS(10));
+    later = alert_local_webhooks(t.stored, self);
+    assert_true(pb_equal(copy, later));
+    assert_null(alert_local_webhooks(NULL, self));
+}
+
+static void heartbeat_gets_no_message_and_holds_none_back(void **state)
+{
+    (void)state;
+    t.stored->webhooks[1]->type = SWARM__V1__ALERT_WEBHOOK__TYPE__HEARTBEAT;
+    set_down(0, true);
+    pass(SECONDS(10));
+    expect(1, 0);
+    assert_int_equal(t.servers[1].requests, 0);
+    assert_int_equal(t.stored->n_outbox, 0);
+    assert_int_equal(t.stored->webhooks[1]->dropped, 0);
+
+    alert_webhook_remove(t.stored, t.stored->webhooks[2]);
+    assert_true(alert_problem_is_open(t.stored, "down", 0));
+    alert_webhook_remove(t.stored, t.stored->webhooks[0]);
+    assert_false(alert_problem_is_open(t.stored, "down", 0)); /* the next receiver is told again */
 }
 
 /* ---- formats --------------------------------------------------------------------------------- */
@@ -702,7 +741,9 @@ int main(void)
         TEST(path_warning_is_sent_while_another_node_keeps_reconnecting),
         TEST(combined_message_has_no_incomplete_advice),
         TEST(late_discord_message_has_times_and_no_markup_and_fits),
-        TEST(quorum_state_has_no_address),
+        TEST(local_state_has_no_address),
+        TEST(local_copy_has_the_receivers_and_ignores_their_progress),
+        TEST(heartbeat_gets_no_message_and_holds_none_back),
         TEST(names_stay_text_in_every_format),
     };
 
