@@ -57,7 +57,6 @@ struct heartbeats {
 
 struct alerts {
     struct alerts_options o;
-    bool stopped;
     struct sw_timer timer; /* the timer and the turn are created on first use */
     int64_t timer_at_ms;   /* monotonic */
     struct sw_turn turn;
@@ -65,17 +64,19 @@ struct alerts {
     struct alert_findings
         *findings;           /* NULL unless this manager leads and a webhook gets messages */
     struct channel *cluster; /* likewise */
-    bool proposing;
 
     struct heartbeats *heartbeats; /* NULL unless this manager leads and there is a webhook */
-    bool confirming;               /* a read barrier is pending */
 
     struct channel *local; /* NULL until it is needed */
-    bool had_leader;       /* at some time since the start */
     int64_t leaderless_ms; /* since when there has been no leader; 0 if there is one */
-    bool knows_writable;
     int64_t unwritable_ms; /* since when this manager cannot write; 0 if it can */
     char unwritable[SW_ERR_MSG_MAX];
+
+    bool stopped;
+    bool proposing;
+    bool confirming; /* a read barrier is pending */
+    bool had_leader; /* at some time since the start */
+    bool knows_writable;
 };
 
 static void on_timer(void *arg);

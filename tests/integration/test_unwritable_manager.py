@@ -46,7 +46,8 @@ class Cluster(Lab):
 
     def messages(self):
         """Those about a manager that cannot write, as (event, node, error)."""
-        return [(m["event"], p["name"], p.get("error")) for m in (json.loads(r.body) for r in list(self.server.requests))
+        bodies = [json.loads(r.body) for r in list(self.server.requests)]
+        return [(m["event"], p["name"], p.get("error")) for m in bodies
                 for p in m["problems"] if p["kind"] == "manager-unwritable"]
 
     def wait_begin(self, node, cause):

@@ -157,7 +157,7 @@ static void ping_in_flight_is_not_repeated(void **state)
 static void entries_of_removed_webhooks_are_used_again(void **state)
 {
     (void)state;
-    for (uint8_t id = 10; id < 10 + 2 * ALERT_WEBHOOKS_MAX; id++) {
+    for (int id = 10; id < 10 + 2 * ALERT_WEBHOOKS_MAX; id++) {
         add(id, SWARM__V1__ALERT_WEBHOOK__TYPE__HEARTBEAT);
         pass(1);
         alert_webhook_remove(t.stored, t.stored->webhooks[2]);
