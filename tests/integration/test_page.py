@@ -63,8 +63,9 @@ def test_an_empty_cluster_says_what_to_do(chrome, page):
 def test_card_shows_the_fullest_disk_and_the_details_show_all(chrome, page):
     root = {"path": "/", "size": 100 * 2**30, "free": 60 * 2**30, "inodes": 1000, "freeInodes": 900}
     data = {"path": "/data", "size": 2**30, "free": 2**29, "inodes": 1000, "freeInodes": 70}
-    page(ps.cluster([ps.node(1, disks=[root]), ps.node(2, disks=[root, data]), ps.node(3, disks=[data, {"path": "/nfs"}]),
-                     ps.node(4, disks=[root], state="disconnected"), ps.node(5)]))
+    page(ps.cluster([ps.node(1, disks=[root]), ps.node(2, disks=[root, data]),
+                     ps.node(3, disks=[data, {"path": "/nfs"}]), ps.node(4, disks=[root], state="disconnected"),
+                     ps.node(5)]))
     assert chrome.texts(".disk .value") == ["40% used, 60 GiB free of 100 GiB", "93% of the inodes used",
                                             "cannot be measured"]
     assert len(chrome.texts(".disk.over")) == 2
@@ -74,7 +75,8 @@ def test_card_shows_the_fullest_disk_and_the_details_show_all(chrome, page):
 
 @pytest.mark.parametrize("backups, says", [
     (None, "no backups scheduled"), ([{"name": "data"}], "1 volume not backed up"),
-    ([{"name": "data", "saved": 3}, {"name": "more", "saved": 1}, {"name": "cache", "excluded": 1}], "backed up 3 h ago")])
+    ([{"name": "data", "saved": 3}, {"name": "more", "saved": 1}, {"name": "cache", "excluded": 1}],
+     "backed up 3 h ago")])
 def test_summary_says_whether_volumes_are_backed_up(chrome, page, backups, says):
     saved = backups and [{**b, "saved": ps.now() - b["saved"] * 3700000} if "saved" in b else b for b in backups]
     page(ps.cluster([ps.node(1, backups=saved)], [ps.service(100, "db", volumes=[{"name": "data", "node": 1}])]))
@@ -84,7 +86,8 @@ def test_summary_says_whether_volumes_are_backed_up(chrome, page, backups, says)
 def test_wait_for_the_node_of_a_volume_counts_down(chrome, page):
     error = "waiting for volume data: it is on node2, which is down; after 10m0s the task may start elsewhere"
     page(ps.cluster([ps.node(1), ps.node(2, state="down", since=ps.now() - 121000)], [ps.service(100, "db")],
-                    [ps.task(1000, 100, 1, 0, "pending", error=error)], problems=[ps.problem("waiting", 100, "db", 60, error=error)]))
+                    [ps.task(1000, 100, 1, 0, "pending", error=error)],
+                    problems=[ps.problem("waiting", 100, "db", 60, error=error)]))
     assert chrome.texts(".task .error") == [error.replace("after 10m0s", "in 7 min")]
     assert "in 7 min the task may start" in chrome.texts(".problem")[0]
 
