@@ -165,7 +165,8 @@ static int teardown(void **state)
     SW_CLEANUP(sw_free_ptr) char *command = sw_asprintf("rm -rf %s", top);
 
     (void)state;
-    other_disk.statvfs_hangs = other_disk.statx_hangs = false;
+    other_disk.statvfs_hangs = false;
+    other_disk.statx_hangs = false;
     uv_run(&loop, UV_RUN_DEFAULT);
     disk_monitor_free(monitor);
     assert_int_equal(uv_loop_close(&loop), 0);
@@ -364,7 +365,8 @@ static void hanging_measurement_is_unknown_and_delays_no_other(void **state)
 static void volume_that_hangs_at_the_start_does_not_hide_the_state(void **state)
 {
     (void)state;
-    has_other_disk = other_disk.statx_hangs = true;
+    has_other_disk = true;
+    other_disk.statx_hangs = true;
     check_while_hanging();
     expect("disk-unknown", PROBLEM_WARNING, OTHER_MOUNT ": it does not respond");
 }
