@@ -38,11 +38,11 @@ struct session {
     int64_t hurried_ns; /* monotonic time at which a call last skipped the back-off */
     struct usage usage;
     Swarm__V1__NodeUsage *disks; /* only its file systems are used; may be NULL */
-    bool disks_sent;             /* in this session */
     uint64_t sequence;
     uint64_t to_acknowledge; /* the sequence number of the leader's unanswered request; 0: none */
     bool acknowledging;      /* the request has been passed to the owner */
     bool leader_announces;   /* SessionInfo.announces */
+    bool disks_sent;         /* in this session */
     struct table_receiver tables;
     struct task_receiver tasks;
     struct sw_turn slice;           /* passes on the next slice of @tasks */
