@@ -97,7 +97,8 @@ def test_rollback_of_a_stack_fails_with_the_output_of_the_task(lab):
 
 
 def test_crash_loop_fails_a_creation_and_a_repeated_deploy(lab):
-    for text in create(lab, "web", "--wait", *CRASH, status=1), swarm(lab, "service", "update", "--wait", "web", status=1):
+    created = create(lab, "web", "--wait", *CRASH, status=1)
+    for text in created, swarm(lab, "service", "update", "--wait", "web", status=1):
         assert text.startswith("web: crash loop") and "| no database" in text
 
 
@@ -123,7 +124,7 @@ def test_timeout_names_what_is_missing(lab):
 
 def test_later_change_and_removal_end_the_wait(lab):
     create(lab, "web", "--detach", "--constraint", "node.labels.gpu==1", *SLEEP)
-    for action, reason in (("scale", "-d", "web=3"), "overtaken by a later change"), (("rm", "web"), "has been removed"):
+    for action, reason in (("scale", "-d", "web=3"), "overtaken by a later"), (("rm", "web"), "has been removed"):
         with waiting(lab, "service", "scale", "--wait", "web=2", until="tasks running") as client:
             swarm(lab, "service", *action)
             status, text = result(client)

@@ -173,7 +173,8 @@ static int examine_replacements(struct drain *d, const char *id, const json_t *n
     if (js_get(service, "StoppedAt") != NULL)
         return 0;
     in.service = service;
-    in.current = tasks = tasks_in(all, json_object_get(d->slots, id));
+    tasks = tasks_in(all, json_object_get(d->slots, id));
+    in.current = tasks;
     in.now_ns = sw_mono_ns();
     (void)replicas_judge(replicas, &in, &found);
     (void)finding_set(&named, found.state, "service %s: %s", js_str(service, "Spec.Name"),
