@@ -163,6 +163,7 @@ static const struct http_route routes[] = {
     { "POST", "/https/enable", api_proxy, HTTP_BODY_STREAM, 0 },
     { "POST", "/https/disable", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/routes", api_proxy, HTTP_BODY_STREAM, 0 },
+    { "GET", "/problems", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/alerts", api_proxy, HTTP_BODY_STREAM, 0 },
     { "*", "/alerts/{rest:.*}", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/certificates", api_proxy, HTTP_BODY_STREAM, 0 },

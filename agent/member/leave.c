@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * leave.c - "swarm leave": stop the tasks, stop the manager, remove the networks, and remove the
- * membership files, in this order.
+ * leave.c - "swarm leave": tell the leader, stop the tasks, stop the manager, remove the networks, and
+ * remove the membership files, in this order.
  *
  * On a manager this erases what may be the last copy of the swarm's state, so it requires
  * --force. */
@@ -85,10 +85,16 @@ static void on_tasks_gone(void *arg)
     manager_process_end(m->manager, on_manager_ended);
 }
 
+static void stop_tasks(struct member *m)
+{
+    worker_forget_all(m->with.worker, TASKS_MS, on_tasks_gone, m);
+}
+
 /* @force is the JSON value true or false. */
 static void leave(struct member *m, const json_t *force, member_answer *answer, void *arg)
 {
     struct sw_err err = { 0 };
+    bool was_connected;
 
     if (member_active_belongs(m) && member_request_defer(m, leave, force, answer, arg))
         return;
@@ -109,8 +115,12 @@ static void leave(struct member *m, const json_t *force, member_answer *answer, 
     m->member_request.answer_arg = arg;
     duplicate_reset(m);
     net_announce_stopping(m->with.net);
+    was_connected = session_is_up(m->session);
     member_active_end(m);
-    worker_forget_all(m->with.worker, TASKS_MS, on_tasks_gone, m);
+    if (was_connected)
+        withdraw(m, stop_tasks);
+    else
+        stop_tasks(m);
 }
 
 void member_leave(struct member *m, bool force, member_answer *answer, void *arg)

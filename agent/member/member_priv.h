@@ -265,9 +265,8 @@ void find_managers_start(struct member *m);
 
 /* ---- withdraw.c ---- */
 
-/** withdraw() - remove this node's record from the cluster after a failed join, using the current
- * identity and manager list of @m. @done is called once whatever the result, possibly before the
- * function returns. */
+/** withdraw() - tell the leader after a failed join or during a leave that this node is gone, using the
+ * current identity. @done is called once, possibly at once, whether or not that has succeeded. */
 void withdraw(struct member *m, void (*done)(struct member *m));
 void withdraw_cancel(struct member *m); /* @done is not called; a no-op without a withdrawal */
 

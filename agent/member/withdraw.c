@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * withdraw.c - remove this node's record from the cluster after it was admitted but failed to
- * start.
+ * withdraw.c - tell the leader that this node is gone. It removes the record of a node that was
+ * admitted but failed to start, and notes in that of any other that it has left.
  *
- * The managers are tried for at most LIMIT_MS in total, because the user is waiting for the error
- * of the join. If none is reachable, the leader later removes the record of a node that never
- * connected (manager/leader/roles.h). */
+ * The managers are tried for at most LIMIT_MS in total, because the user is waiting. If none is
+ * reachable, the leader later removes the record of a node that never connected
+ * (manager/leader/roles.h), and marks any other as down. */
 #include <string.h>
 
 #include "agent/member/member_priv.h"
@@ -23,7 +23,7 @@ static void on_asked(const uint8_t *bytes, size_t len, const struct sw_err *err,
     (void)len;
     m->member_request.withdrawal = NULL;
     if (err != NULL && err->code != SW_E_PRECONDITION)
-        log_warn("could not remove this node's record from the swarm in time: %s", err->msg);
+        log_warn("could not tell the managers in time that this node is gone: %s", err->msg);
     done(m);
 }
 

@@ -321,7 +321,7 @@ static Swarm__V1__Alerts *step_cluster(struct alerts *a, int64_t now_ms, int64_t
         return NULL;
     }
     if (a->findings == NULL)
-        a->findings = alert_findings_new(a->o.view, on_problems_changed, a);
+        a->findings = alert_findings_new(a->o.view, a->o.problems, on_problems_changed, a);
     if (a->cluster == NULL)
         a->cluster = channel_new(a);
     r = alert_findings_update(a->findings, now_ms, &in, &search_ms);

@@ -10,6 +10,7 @@
 #include "manager/leader/proposer.h"
 #include "manager/view/view.h"
 
+struct problem_monitor;
 struct sw_turn_queue;
 struct alerts; /* opaque */
 
@@ -17,6 +18,7 @@ struct alerts_options { /* all borrowed */
     struct uv_loop_s *loop;
     struct sw_turn_queue *turns; /* may be NULL */
     struct view *view;
+    struct problem_monitor *problems;
     struct proposer *proposer;
     bool (*is_leader)(void *arg);
     /** read_barrier() - consensus_read_barrier(). */

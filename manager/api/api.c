@@ -122,6 +122,7 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
         { api_network_routes, api_network_routes_n },
         { api_swarm_routes, api_swarm_routes_n },
         { api_https_routes, api_https_routes_n },
+        { api_problem_routes, api_problem_routes_n },
         { api_alert_routes, api_alert_routes_n },
         { api_address_routes, api_address_routes_n },
         { api_restore_routes, api_restore_routes_n },

@@ -18,6 +18,7 @@
 
 struct alerts;
 struct Swarm__V1__NodeUsage;
+struct problem_monitor;
 struct replicator;
 struct json_t;
 struct snapshots;
@@ -69,8 +70,9 @@ struct api_options {
     bool (*proxy_is_current)(void *arg, uint64_t node);
     /** unpublished_images() - image_copies_unpublished() of the dispatcher. */
     struct json_t *(*unpublished_images)(void *arg);
-    struct snapshots *snapshots; /* borrowed */
-    const struct alerts *alerts; /* borrowed; may be NULL */
+    struct snapshots *snapshots;      /* borrowed */
+    const struct alerts *alerts;      /* borrowed; may be NULL */
+    struct problem_monitor *problems; /* borrowed */
     /** webhook_conn() - a connection to a swarmd that can post an alert; NULL if there is none.
      * @attempts: how often the message has failed so far */
     struct sw_rpc_conn *(*webhook_conn)(void *arg, uint32_t attempts);

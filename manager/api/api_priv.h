@@ -154,6 +154,8 @@ extern const struct http_route api_https_routes[];
 extern const size_t api_https_routes_n;
 /** api_list_https_routes() - the handler of GET /routes. */
 void api_list_https_routes(struct http_request *req, void *arg);
+extern const struct http_route api_problem_routes[];
+extern const size_t api_problem_routes_n;
 extern const struct http_route api_alert_routes[];
 extern const size_t api_alert_routes_n;
 extern const struct http_route api_certificate_routes[];

@@ -9,6 +9,7 @@
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
 #include "common/rpc/node_list.h"
+#include "common/rules/node_status.h"
 #include "manager/ca/cert_status.h"
 #include "manager/ca/subnet_check.h"
 #include "manager/leader/rotation.h"
@@ -462,7 +463,7 @@ void ca_on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void
     grant_free(g);
 }
 
-/* ---- a joiner that could not finish ---------------------------------------------------------- */
+/* ---- a node that leaves or could not join ---------------------------------------------------- */
 
 /* Never had a session: nothing but its join is known of it. */
 static bool was_never_here(const Swarm__V1__Node *n)
@@ -485,6 +486,16 @@ static void on_withdrawn(void *arg, uint64_t index, const struct sw_err *err)
     sw_free(g);
 }
 
+/* As in Docker, the record stays until "node rm". The lease of the node ends as usual. */
+static int note_leave(struct ca *ca, struct grant *g, const struct view_node *n, struct sw_err *err)
+{
+    struct txn *x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
+
+    log_info("node has left node=%s", n->o->id);
+    pb_set_string(&txn_edit_node(x, n)->status->message, SW_NODE_LEFT);
+    return proposer_propose_all(ca->o.proposer, x, on_withdrawn, g, err);
+}
+
 static int withdraw(struct ca *ca, struct grant *g, struct sw_err *err)
 {
     const struct view_node *n = view_node_by_id(ca->o.view, g->node_id.b);
@@ -492,8 +503,10 @@ static int withdraw(struct ca *ca, struct grant *g, struct sw_err *err)
 
     if (!ca->o.is_leader(ca->o.arg))
         return sw_err_set(err, SW_E_NO_LEADER, "this manager does not lead");
-    if (n == NULL || !was_never_here(n->n))
-        return sw_err_set(err, SW_E_PRECONDITION, "only a node that never took part may withdraw");
+    if (n == NULL)
+        return sw_err_set(err, SW_E_PRECONDITION, "the node is not a member");
+    if (!was_never_here(n->n))
+        return note_leave(ca, g, n, err);
     log_info("node=%s could not finish joining: its record goes", n->o->id);
     x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
     cert_status_revoke(ca->o.view, n->n, sw_now_ns(), x);

@@ -38,7 +38,7 @@ void ca_on_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void 
 void ca_on_join_forward(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 void ca_on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /** ca_on_leave() - on_call of METHOD_LEAVE: a node that was admitted and could not begin takes its
- * record back. One that ever had a session is refused. */
+ * record back. The record of one that ever had a session stays, and says that it has left. */
 void ca_on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 
 /**

@@ -16,6 +16,7 @@
 #include "manager/daemon/observed_loop.h"
 #include "manager/dispatcher/image/copies.h"
 #include "manager/metrics/metrics.h"
+#include "manager/problems/monitor.h"
 #include "proto/pb.h"
 
 /* ---- what the modules ask of each other ------------------------------------------------------ */
@@ -249,6 +250,8 @@ static int build_core(struct manager *m, struct sw_err *err)
                                  &(struct snapshot_sessions){ m->view, self, node_conn, m });
     m->leader_announce = leader_announce_new(&y);
     manager_https_new(m);
+    m->problems = problem_monitor_new(m->view);
+    problem_monitor_set_leader(m->problems, false, sw_now_ns() / SW_NS_PER_MS);
     manager_alerts_new(m);
     m->addresses = address_loop_new(m);
     m->observed = observed_loop_new(m);
@@ -305,6 +308,7 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .unpublished_images = unpublished_images,
                              .snapshots = m->snapshots,
                              .alerts = m->alerts,
+                             .problems = m->problems,
                              .visualizer_addr = visualizer_addr,
                              .lock = manager_autolock_state,
                              .unlock_key = manager_autolock_fetch,
@@ -326,6 +330,7 @@ static int build_metrics(struct manager *m, struct sw_err *err)
 {
     const struct metrics_options o = { .view = m->view,
                                        .api = m->api,
+                                       .problems = m->problems,
                                        .proposer = m->proposer,
                                        .driver = m->driver,
                                        .consensus = &m->consensus,
@@ -491,6 +496,7 @@ void manager_free(struct manager *m)
     https_free(m->https);
     snapshots_free(m->snapshots);
     alerts_free(m->alerts);
+    problem_monitor_free(m->problems);
     address_loop_free(m->addresses);
     observed_loop_free(m->observed);
     certs_free(m->certs);

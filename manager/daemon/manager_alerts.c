@@ -82,6 +82,7 @@ void manager_alerts_new(struct manager *m)
     const struct alerts_options o = { .loop = m->loop,
                                       .turns = m->turns,
                                       .view = m->view,
+                                      .problems = m->problems,
                                       .proposer = m->proposer,
                                       .is_leader = is_leader,
                                       .read_barrier = manager_read_barrier,

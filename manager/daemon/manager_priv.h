@@ -94,6 +94,7 @@ struct manager {
     struct ca *ca;
     struct https *https;
     struct snapshots *snapshots;
+    struct problem_monitor *problems;
     struct alerts *alerts;
     struct address_loop *addresses;
     struct observed_loop *observed;

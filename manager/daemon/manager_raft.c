@@ -14,6 +14,7 @@
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/daemon/observed_loop.h"
+#include "manager/problems/monitor.h"
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 
@@ -123,6 +124,7 @@ static void on_leader_changed(void *arg, uint64_t member, const char *address)
     update_discovery(m);
     (void)snprintf(m->leader_addr, sizeof(m->leader_addr), "%s", address);
     leader_link_set(m->link, self ? "" : address);
+    problem_monitor_set_leader(m->problems, member != 0, sw_now_ns() / SW_NS_PER_MS);
     alerts_set_leader(m->alerts, member != 0);
     visualizer_set_raft(m->visualizer, m->file->raft_id, member);
     dispatcher_managers_changed(m->dispatcher);

@@ -189,7 +189,17 @@ static void on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, 
 
 static void on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
-    ca_on_leave(s, bytes, len, ((struct manager *)arg)->ca);
+    struct manager *m = arg;
+    const struct view_node *n = view_node_by_id(m->view, sw_rpc_stream_peer(s)->node_id.b);
+    struct sw_err err;
+
+    /* The caller has ended its session. If one remains, a clone of its machine may have it. */
+    if (n != NULL && dispatcher_conn(m->dispatcher, n->o->key) != NULL) {
+        (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the node still has a session");
+        sw_rpc_stream_fail(s, &err);
+        return;
+    }
+    ca_on_leave(s, bytes, len, m->ca);
 }
 
 static void on_raft_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)

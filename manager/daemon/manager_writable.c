@@ -10,6 +10,7 @@
 #include "common/io/file.h"
 #include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/problems/monitor.h"
 #include "proto/pb.h"
 
 #define CHECK_MS       1000
@@ -51,6 +52,8 @@ static void report(struct manager *m)
 {
     const struct write_check *w = &m->write_check;
 
+    problem_monitor_set_unwritable(m->problems, w->since_ms, w->error);
+    visualizer_set_unwritable(m->visualizer, w->since_ms, w->error);
     alerts_set_unwritable(m->alerts, w->since_ms, w->error);
 }
 

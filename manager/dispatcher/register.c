@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "common/rules/node_status.h"
 #include "manager/ca/cert_status.h"
 #include "manager/dispatcher/reboot.h"
 #include "manager/dispatcher/session.h"
@@ -368,6 +369,8 @@ void register_down(struct session *s)
         lease_retry(s);
         return;
     }
+    if (n->n->status != NULL && strcmp(n->n->status->message, SW_NODE_LEFT) == 0)
+        message = SW_NODE_LEFT;
     pb_free(sw_steal(s->request)); /* a deferred update would mark the node ready again */
     pb_free(sw_steal(s->said));
     image_index_update(s->d, s->node);

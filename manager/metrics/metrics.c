@@ -8,8 +8,10 @@
 #include "common/metrics/text.h"
 #include "manager/api/list.h"
 #include "manager/metrics/cluster.h"
+#include "manager/metrics/problems.h"
 #include "manager/metrics/raft.h"
 #include "manager/metrics/target.h"
+#include "manager/problems/monitor.h"
 
 #define WORK_PER_BYTE 4 /* of text; see API_WORK_SLICE */
 
@@ -33,7 +35,10 @@ static bool refuse_while_starting(const struct metrics *m, struct http_request *
 
 struct scrape {
     struct api_list list;
-    bool leading; /* when the scrape began */
+    const struct metrics *metrics;
+    struct sw_id self;
+    bool leading;      /* when the scrape began */
+    bool has_problems; /* they have been written */
     struct cluster_report report;
 };
 
@@ -73,13 +78,30 @@ static void write_own_series(const struct metrics *m, struct sw_buf *out)
         (struct sw_buckets){ sw_loop_bounds_ns, wall->turns, SW_LOOP_BUCKETS, wall->total_ns });
 }
 
+static void step_problems(struct scrape *s)
+{
+    const struct metrics_options *o = &s->metrics->o;
+
+    s->list.work += API_WORK_SLICE;
+    if (problem_monitor_update(o->problems, sw_now_ns() / SW_NS_PER_MS) == PROBLEMS_MORE)
+        return;
+    problem_metrics_write(o->view, problem_monitor_list(o->problems),
+                          view_node_by_id(o->view, s->self.b), s->leading, &s->list.out);
+    s->has_problems = true;
+}
+
 static int scrape_step(struct api_list *list, struct sw_err *err)
 {
     struct scrape *s = sw_container_of(list, struct scrape, list);
     size_t before = list->out.len;
-    int r = s->leading ? cluster_report_step(&s->report, &list->out) : CLUSTER_REPORT_END;
+    int r;
 
     (void)err;
+    if (!s->has_problems) {
+        step_problems(s);
+        return API_LIST_MORE;
+    }
+    r = s->leading ? cluster_report_step(&s->report, &list->out) : CLUSTER_REPORT_END;
     list->work += (list->out.len - before) * WORK_PER_BYTE;
     return r == CLUSTER_REPORT_END ? API_LIST_END : API_LIST_MORE;
 }
@@ -106,6 +128,8 @@ static void on_metrics(struct http_request *req, void *arg)
         return;
     api_list_set_text(&s->list, SW_METRICS_CONTENT_TYPE);
     write_own_series(m, &s->list.out);
+    s->metrics = m;
+    s->self = m->o.self(m->o.arg);
     s->leading = *m->o.leading;
     if (s->leading) {
         cluster_report_init(&s->report, v, m->tally, sw_now_ns());

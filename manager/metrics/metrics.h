@@ -11,6 +11,7 @@ struct metrics; /* opaque */
 struct metrics_options { /* all borrowed until metrics_free() */
     struct view *view;
     struct api *api;
+    struct problem_monitor *problems;
     struct proposer *proposer;
     struct driver *driver;
     struct consensus *const *consensus; /* points to NULL while Raft is not open */

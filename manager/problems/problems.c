@@ -7,7 +7,7 @@
  *
  *   NODES     find the nodes that are down, and the replicas that were on them
  *   MOVES     find the newest task of each such replica, in the tasks of its service
- *   RESOURCES see resources.h
+ *   RESOURCES see resources.h; before them, the problems of the whole cluster (cluster.h)
  *   VOLUMES   only after a reset: find the records that have a diverged copy
  *   SERVICES  for each dirty service, find the newest task of each replica that has failed, and
  *             then group the tasks by problem
@@ -16,10 +16,16 @@
  * so the next round corrects the result. */
 #include "manager/problems/problems.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "manager/problems/cluster.h"
 #include "manager/problems/diverged.h"
+#include "manager/problems/entry.h"
 #include "manager/problems/failed_drain.h"
+#include "manager/problems/nodes.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/redact.h"
 #include "manager/problems/resources.h"
@@ -28,7 +34,6 @@
 #include "manager/problems/text.h"
 #include "manager/problems/waits.h"
 #include "manager/view/cursor.h"
-#include "manager/view/problems.h"
 #include "manager/view/status.h"
 #include "manager/volume/moving_volume.h"
 
@@ -71,6 +76,7 @@ struct scan {
     struct group loop, failed, waiting;
     struct group latest; /* only the error of the latest failure */
     int64_t due_ms;
+    int64_t stalled_ms; /* when the first task that waits without a reason becomes a problem */
 };
 
 /* Exists for each service that has a problem, may get one at a known time, or is dirty. */
@@ -78,6 +84,8 @@ struct finding {
     json_t *problems;
     int64_t due_ms;
     bool dirty;
+    bool
+        is_unwell; /* it has a problem or is about to, other than by a task that is slow to start */
 };
 
 struct problems {
@@ -85,6 +93,8 @@ struct problems {
     struct failures *failures;
     int64_t now_ms;
     int64_t cut_ms;
+    int64_t unwritable_ms;
+    char unwritable[SW_ERR_MSG_MAX];
     int64_t due_ms; /* when the result changes by itself; 0 for never */
     bool dirty;     /* a round is needed */
     bool nodes_dirty;
@@ -93,7 +103,12 @@ struct problems {
     struct diverged_index diverged;
     struct resource_problems *resources;
 
+    struct cluster_problems cluster;
+    json_t *of_cluster; /* NULL if it must be searched again */
+    int64_t cluster_due_ms;
+
     json_t *of_nodes;
+    int64_t nodes_due_ms;
     bool watches_drain; /* failed_drain_is_possible() for some node */
     struct down_node down[PROBLEMS_MAX];
     size_t n_down;
@@ -105,37 +120,17 @@ struct problems {
     struct view_cursor tasks;  /* of the current owner; closed between two owners */
     struct scan scan;
     json_t *found; /* the result so far */
+    bool was_full; /* the last result */
     size_t n_replicas;
     size_t steps;
 };
-
-static void note_due(int64_t *due_ms, int64_t at_ms)
-{
-    if (at_ms != 0 && (*due_ms == 0 || at_ms < *due_ms))
-        *due_ms = at_ms;
-}
 
 /* Return: true if @at_ms has been reached. Otherwise it is noted in @due_ms. */
 static bool has_come(const struct problems *p, int64_t *due_ms, int64_t at_ms)
 {
     if (at_ms > p->now_ms)
-        note_due(due_ms, at_ms);
+        problem_note_due(due_ms, at_ms);
     return at_ms <= p->now_ms;
-}
-
-/* Return: the new problem, borrowed from @list; NULL if the list is full. jansson's setters accept
- * NULL. */
-static json_t *add(json_t *list, const char *kind, uint64_t key, const char *name, int64_t since_ms)
-{
-    json_t *j;
-
-    if (json_array_size(list) >= PROBLEMS_MAX)
-        return NULL;
-    j = json_pack("{s:s,s:I,s:I}", "kind", kind, "key", (json_int_t)key, "since",
-                  (json_int_t)since_ms);
-    text_put(j, "name", name, STATE_NAME_MAX);
-    (void)json_array_append_new(list, j);
-    return j;
 }
 
 static void add_to_result(struct problems *p, const json_t *list)
@@ -148,28 +143,38 @@ static void add_to_result(struct problems *p, const json_t *list)
     }
 }
 
+static bool is_due(const struct problems *p, int64_t due_ms)
+{
+    return due_ms != 0 && due_ms <= p->now_ms;
+}
+
+static void add_cluster(struct problems *p)
+{
+    if (p->of_cluster == NULL || is_due(p, p->cluster_due_ms)) {
+        json_decref(p->of_cluster);
+        p->of_cluster = json_array();
+        p->cluster_due_ms = 0;
+        cluster_problems_find(&p->cluster, p->view, p->of_cluster, p->now_ms, &p->cluster_due_ms);
+    }
+    add_to_result(p, p->of_cluster);
+    problem_note_due(&p->due_ms, p->cluster_due_ms);
+}
+
 static void enter_services(struct problems *p)
 {
     add_to_result(p, p->of_nodes);
+    problem_note_due(&p->due_ms, p->nodes_due_ms);
+    add_cluster(p);
     p->phase = PHASE_RESOURCES;
     view_cursor_open(&p->owners, p->view, VIEW_SERVICE);
 }
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-static bool is_down(const Swarm__V1__Node *n)
-{
-    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
-}
-
-static bool node_has_problem(const Swarm__V1__Node *n)
-{
-    return n != NULL && (is_down(n) || node_problem_worst(n) != NULL);
-}
-
 static void forget_nodes(struct problems *p)
 {
     json_decref(sw_steal(p->of_nodes));
+    p->nodes_due_ms = 0;
     p->n_down = 0;
     p->watches_drain = false;
     sw_map_fini(&p->stranded);
@@ -180,22 +185,13 @@ static void forget_nodes(struct problems *p)
 
 static void add_node(struct problems *p, const struct view_node *n)
 {
-    const char *name = n->n->description != NULL ? n->n->description->hostname : n->o->id;
-    const Swarm__V1__NodeProblem *worst = node_problem_worst(n->n);
+    json_t *j = nodes_examine(p->view, n, p->of_nodes, p->now_ms, &p->nodes_due_ms);
     struct down_node *d;
-    json_t *j;
 
     p->steps += PROBLEM_STEPS;
-    if (!is_down(n->n)) {
-        text_put(add(p->of_nodes, node_problem_prevents_tasks(worst) ? "impaired" : "warning",
-                     n->o->key, name, state_ms(worst->since_ns)),
-                 "error", worst->message, PROBLEMS_ERROR_MAX);
-        return;
-    }
-    j = add(p->of_nodes, "down", n->o->key, name, state_ms(n->n->status->since_ns));
     if (j == NULL)
         return;
-    text_put(j, "error", n->n->status->message, PROBLEMS_ERROR_MAX);
+    p->steps += view_count(p->view, VIEW_NODE) / 4;
     d = &p->down[p->n_down++];
     d->problem = j;
     for (size_t i = 0; i < MOVES; i++)
@@ -211,9 +207,9 @@ static void add_drain(struct problems *p, const struct view_node *n)
     p->watches_drain = true;
     p->steps += PROBLEM_STEPS;
     if (move != NULL)
-        text_put(
-            add(p->of_nodes, "drain", n->o->key, move->source_hostname, state_ms(move->stage_ns)),
-            "error", sw_buf_str(&text), PROBLEMS_ERROR_MAX);
+        text_put(problem_add(p->of_nodes, "drain", n->o->key, move->source_hostname,
+                             state_ms(move->stage_ns)),
+                 "error", sw_buf_str(&text), PROBLEMS_ERROR_MAX);
 }
 
 static void count_replica(struct problems *p, const Swarm__V1__Task *t, struct tally *in)
@@ -252,7 +248,7 @@ static void step_nodes(struct problems *p)
     }
     n = view_as_node(view_cursor_next(&p->owners));
     if (n != NULL && json_array_size(p->of_nodes) < PROBLEMS_MAX) {
-        if (node_has_problem(n->n))
+        if (nodes_has_problem(n->n))
             add_node(p, n);
         if (failed_drain_is_possible(p->view, n))
             add_drain(p, n);
@@ -351,6 +347,14 @@ static void group_add(const struct problems *p, struct group *g, const Swarm__V1
                     r != NULL ? r->exit_code : 0);
 }
 
+/* A reason that another replica gives says more, so it takes precedence. */
+static void group_add_stalled(const struct problems *p, struct group *g, const Swarm__V1__Task *t)
+{
+    group_add(p, g, t, NULL, waits_start_ms(t), 0);
+    if (g->last_ms == 0)
+        waits_describe_stalled(t, &g->error);
+}
+
 static void add_group(json_t *list, const char *kind, const struct view_service *v,
                       const struct group *g)
 {
@@ -358,7 +362,7 @@ static void add_group(json_t *list, const char *kind, const struct view_service 
 
     if (g->count == 0)
         return;
-    j = add(list, kind, v->o->key, state_service_name(v->s), g->since_ms);
+    j = problem_add(list, kind, v->o->key, state_service_name(v->s), g->since_ms);
     (void)json_object_set(j, "replicas", g->replicas);
     state_put_int(j, "count", g->count);
     state_put_int(j, "failures", g->failures);
@@ -381,15 +385,40 @@ static bool is_paused(const Swarm__V1__Service *s)
  * @latest. Its time is 0 if there was no failure since the update began. */
 static void add_paused(json_t *list, const struct view_service *v, const struct group *latest)
 {
+    const Swarm__V1__UpdateStatus *u = v->s->update_status;
     bool failed = latest->last_ms != 0;
     json_t *j;
 
     if (!is_paused(v->s))
         return;
-    j = add(list, "paused", v->o->key, state_service_name(v->s), state_ms(v->s->meta->updated_ns));
-    redact_put(j, "error", failed ? sw_buf_str(&latest->error) : v->s->update_status->message,
+    j = problem_add(list, "paused", v->o->key, state_service_name(v->s),
+                    state_ms(v->s->meta->updated_ns));
+    redact_put(j, "error",
+               failed                  ? sw_buf_str(&latest->error)
+               : u->failure[0] != '\0' ? u->failure
+                                       : u->message,
                PROBLEMS_ERROR_MAX);
     state_put_int(j, "exit", failed ? latest->exit_code : 0);
+}
+
+/* By the leader. A rollback that a user has asked for has no failure. */
+static bool was_rolled_back(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__UpdateStatus *u = s->update_status;
+
+    return u != NULL && u->failure[0] != '\0' &&
+           (u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED ||
+            u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_COMPLETED);
+}
+
+static void add_rolled_back(json_t *list, const struct view_service *v)
+{
+    const Swarm__V1__UpdateStatus *u = v->s->update_status;
+
+    if (was_rolled_back(v->s))
+        redact_put(problem_add(list, "update-rolled-back", v->o->key, state_service_name(v->s),
+                               state_ms(u->started_ns)),
+                   "error", u->failure, PROBLEMS_ERROR_MAX);
 }
 
 static void add_diverged(struct problems *p, json_t *list, const struct view_service *v)
@@ -403,7 +432,8 @@ static void add_diverged(struct problems *p, json_t *list, const struct view_ser
         return;
     p->steps += d.n_copies + d.n_slots;
     diverged_describe(p->view, v, &d, &text);
-    j = add(list, "volume", v->o->key, state_service_name(v->s), state_ms(d.copy->departed_ns));
+    j = problem_add(list, "volume", v->o->key, state_service_name(v->s),
+                    state_ms(d.copy->departed_ns));
     (void)json_object_set(j, "replicas", slots);
     state_put_int(j, "count", (int64_t)d.n_slots);
     text_put(j, "error", sw_buf_str(&text), DIVERGED_TEXT_MAX);
@@ -416,7 +446,7 @@ static void add_failed_run(json_t *list, const struct view_service *v, const str
 
     if (run == NULL)
         return;
-    j = add(list, "failed", v->o->key, state_service_name(v->s), state_ms(run->ended_ns));
+    j = problem_add(list, "failed", v->o->key, state_service_name(v->s), state_ms(run->ended_ns));
     state_put_int(j, "run", state_ms(run->started_ns));
     state_put_int(j, "last", state_ms(run->ended_ns));
     state_put_int(j, "exit", run->exit_code != 0 ? run->exit_code : replicas->exit_code);
@@ -431,8 +461,8 @@ static void add_skipped(struct problems *p, json_t *list, const struct view_serv
     int64_t since_ms = runs_skipped_ms(v->s, &why);
 
     if (since_ms != 0 && has_come(p, &p->scan.due_ms, since_ms))
-        text_put(add(list, "skipped", v->o->key, state_service_name(v->s), since_ms), "error",
-                 sw_buf_str(&why), PROBLEMS_ERROR_MAX);
+        text_put(problem_add(list, "skipped", v->o->key, state_service_name(v->s), since_ms),
+                 "error", sw_buf_str(&why), PROBLEMS_ERROR_MAX);
 }
 
 static void add_routes(json_t *list, const struct view_service *v)
@@ -441,7 +471,7 @@ static void add_routes(json_t *list, const struct view_service *v)
     int64_t since_ms = routes_failing_since_ms(v->s, &why);
 
     if (since_ms != 0)
-        text_put(add(list, "route", v->o->key, state_service_name(v->s), since_ms), "error",
+        text_put(problem_add(list, "route", v->o->key, state_service_name(v->s), since_ms), "error",
                  sw_buf_str(&why), PROBLEMS_ERROR_MAX);
 }
 
@@ -451,6 +481,7 @@ static void add_service(struct problems *p, json_t *list, const struct view_serv
     if (v->s->stopped_ns != 0)
         return;
     add_paused(list, v, &p->scan.latest);
+    add_rolled_back(list, v);
     add_group(list, "loop", v, &p->scan.loop);
     if (v->s->cron != NULL)
         add_failed_run(list, v, &p->scan.failed);
@@ -484,6 +515,8 @@ static void group_task(struct problems *p, const Swarm__V1__Task *t)
         (status_state(t) < STATE(ASSIGNED) || r == NULL || r->in_loop == 0) &&
         has_come(p, &s->due_ms, waits_since_ms(t) + waits_limit_ms(p->view, t)))
         group_add(p, &s->waiting, t, NULL, waits_since_ms(t), waits_since_ms(t));
+    if (waits_has_no_reason(p->view, t) && has_come(p, &s->stalled_ms, waits_stalled_ms(t)))
+        group_add_stalled(p, &s->waiting, t);
     if (r == NULL || r->newest != t->meta->key)
         return;
     if (r->at_ms[0] > s->latest.last_ms)
@@ -523,7 +556,7 @@ static struct finding *finding_of(struct problems *p, uint64_t service)
 static void use_finding(struct problems *p, const struct finding *f)
 {
     add_to_result(p, f->problems);
-    note_due(&p->due_ms, f->due_ms);
+    problem_note_due(&p->due_ms, f->due_ms);
 }
 
 static void end_scan(struct problems *p, uint64_t key)
@@ -536,6 +569,8 @@ static void end_scan(struct problems *p, uint64_t key)
         f->problems = json_array();
         add_service(p, f->problems, v);
         f->due_ms = p->scan.due_ms;
+        f->is_unwell = f->due_ms != 0 || json_array_size(f->problems) > 0;
+        problem_note_due(&f->due_ms, p->scan.stalled_ms);
         p->steps += PROBLEM_STEPS * json_array_size(f->problems);
         use_finding(p, f);
         if (!f->dirty && f->due_ms == 0 && json_array_size(f->problems) == 0)
@@ -607,7 +642,7 @@ static void step_resources(struct problems *p)
     if (list == NULL)
         return;
     add_to_result(p, list);
-    note_due(&p->due_ms, due_ms);
+    problem_note_due(&p->due_ms, due_ms);
     p->phase = PHASE_VOLUMES;
 }
 
@@ -618,8 +653,11 @@ static void begin_round(struct problems *p)
     p->due_ms = 0;
     p->n_replicas = 0;
     if (p->cut_ms != 0 && has_come(p, &p->due_ms, p->cut_ms + PROBLEMS_GRACE_MS))
-        (void)add(p->found, "cut", 0, NULL, p->cut_ms);
-    if (!p->nodes_dirty) {
+        (void)problem_add(p->found, "cut", 0, NULL, p->cut_ms);
+    if (p->unwritable_ms != 0)
+        text_put(problem_add(p->found, "manager-unwritable", 0, NULL, p->unwritable_ms), "error",
+                 p->unwritable, PROBLEMS_ERROR_MAX);
+    if (!p->nodes_dirty && !is_due(p, p->nodes_due_ms)) {
         enter_services(p);
         return;
     }
@@ -654,8 +692,24 @@ int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **o
         else if (diverged_index_load(&p->diverged, p->view))
             p->phase = PHASE_SERVICES;
     }
+    p->was_full = json_array_size(p->found) >= PROBLEMS_MAX;
     *out = sw_steal(p->found);
     return 0;
+}
+
+void problems_set_unwritable(struct problems *p, int64_t since_ms, const char *error)
+{
+    if (since_ms == 0)
+        error = "";
+    p->dirty |= since_ms != p->unwritable_ms ||
+                strncmp(error, p->unwritable, sizeof(p->unwritable) - 1) != 0;
+    p->unwritable_ms = since_ms;
+    (void)snprintf(p->unwritable, sizeof(p->unwritable), "%s", error);
+}
+
+bool problems_are_truncated(const struct problems *p)
+{
+    return p->was_full || resource_problems_are_truncated(p->resources, NULL);
 }
 
 bool problems_is_dirty(const struct problems *p)
@@ -686,21 +740,37 @@ static void mark_nodes(struct problems *p)
     p->dirty = p->nodes_dirty = true;
 }
 
+/* Most tasks start in time, so this only makes sure that the service is searched once it is late. */
+static void expect_start(struct problems *p, const Swarm__V1__Task *t)
+{
+    int64_t at_ms = waits_stalled_ms(t);
+
+    if (p->tasks.view != NULL && p->tasks.owner == t->service)
+        problem_note_due(&p->scan.stalled_ms, at_ms);
+    problem_note_due(&finding_of(p, t->service)->due_ms, at_ms);
+    p->dirty |= p->due_ms == 0 || at_ms < p->due_ms;
+}
+
 static void task_changed(struct problems *p, const Swarm__V1__Task *before,
                          const Swarm__V1__Task *after)
 {
     const Swarm__V1__Task *t = after != NULL ? after : before;
     /* Another task may have been waiting for this one to end. */
-    bool ends = status_ended(t) && sw_map_get(&p->findings, t->service) != NULL;
+    const struct finding *f = sw_map_get(&p->findings, t->service);
+    bool ends = status_ended(t) && f != NULL && (f->dirty || f->is_unwell);
+    bool was_stalled = f != NULL && json_array_size(f->problems) > 0 && before != NULL &&
+                       waits_has_no_reason(p->view, before);
 
-    if ((ends || waits_has_reason(before) || waits_has_reason(after) ||
+    if (after != NULL && waits_has_no_reason(p->view, after))
+        expect_start(p, after);
+    if ((ends || was_stalled || waits_has_reason(before) || waits_has_reason(after) ||
          failures_of(p->failures, t) != NULL) &&
         view_service(p->view, t->service) != NULL)
         mark_service(p, t->service);
     if (p->n_down > 0 && !p->nodes_dirty) {
         const struct view_node *n = view_node(p->view, t->node);
 
-        if ((n != NULL && is_down(n->n)) ||
+        if ((n != NULL && nodes_is_down(n->n)) ||
             sw_map_get(&p->stranded, failures_replica(p->view, t)) != NULL)
             mark_nodes(p);
     }
@@ -725,12 +795,18 @@ static void mark_departed(struct problems *p, const Swarm__V1__Volume *record)
 static void node_changed(struct problems *p, const Swarm__V1__Node *before,
                          const Swarm__V1__Node *after)
 {
+    const bool is_new_to_others = before == NULL || after == NULL ||
+                                  before->spec_base != after->spec_base ||
+                                  (before->status != NULL ? before->status->since_ns : 0) !=
+                                      (after->status != NULL ? after->status->since_ns : 0);
     const char *service;
 
-    if (node_has_problem(before) || node_has_problem(after))
+    /* A node that is down may have joined again as this one. */
+    if (nodes_has_problem(before) || nodes_has_problem(after) ||
+        (p->n_down > 0 && is_new_to_others))
         mark_nodes(p);
     if (before == NULL || after == NULL ||
-        (is_down(before) == is_down(after) && before->spec_base == after->spec_base))
+        (nodes_is_down(before) == nodes_is_down(after) && before->spec_base == after->spec_base))
         return;
     /* The advice for a diverged copy depends on the state of its node. */
     for (size_t it = 0; (service = diverged_index_next(&p->diverged, &it)) != NULL;)
@@ -751,8 +827,8 @@ static bool stops_or_starts(const Swarm__V1__Service *before, const Swarm__V1__S
 
 static bool needs_search(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
 {
-    return is_paused(after) || after->cron != NULL || after->n_routes > 0 ||
-           stops_or_starts(before, after);
+    return is_paused(after) || was_rolled_back(after) || after->cron != NULL ||
+           after->n_routes > 0 || stops_or_starts(before, after);
 }
 
 /* Every service with a waiting task has a finding. */
@@ -767,6 +843,10 @@ static void mark_findings(struct problems *p)
 void problems_note(struct problems *p, const struct view_change *c)
 {
     p->dirty |= resource_problems_note(p->resources, c);
+    if (cluster_problems_depend_on(c)) {
+        json_decref(sw_steal(p->of_cluster));
+        p->dirty = true;
+    }
     if ((p->watches_drain && c->kind != VIEW_TASK) ||
         (c->kind == VIEW_CLUSTER && moving_volume_changed(c->before, c->after)))
         mark_nodes(p);
@@ -803,6 +883,7 @@ void problems_reset(struct problems *p)
     diverged_index_fini(&p->diverged);
     resource_problems_free(p->resources);
     p->resources = resource_problems_new(p->view);
+    json_decref(sw_steal(p->of_cluster));
     forget_nodes(p);
     scan_clear(&p->scan);
     view_cursor_close(&p->owners);

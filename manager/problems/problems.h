@@ -1,27 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
  * problems.h - derive the current problems from the cluster state. Pure.
  *
- * A problem is identified by its kind and the key of its node or service. It has a "name" and
- * "since" (ms), and where available the "error" and "exit" code of the task that explains it.
+ * A problem is identified by its "kind", a code of common/rules/problem_kinds.h, and the "key" of its
+ * node, service, resource or cluster. That is 0 for a problem that a manager knows only of itself. It
+ * has a "name" and "since" (ms), and where available an "error" and the "exit" code of a task. While a
+ * problem is pending, it has "until" (ms). Some kinds have further members:
  *
- *   cut      this manager has no leader; it has neither key nor name
- *   down     a node is down. moved: its replicas that have a task on another node; running: those
- *            of them that run; pending: its replicas whose new task has no node
- *   impaired a node has a problem that prevents tasks (manager/view/problems.h)
- *   warning  a node has only problems that prevent none
- *   drain    the drain of a node cannot move a volume (failed_drain.h)
- *   paused   a service's update or rollback is paused, other than for a promotion
- *   route    an HTTPS route of a service does not work (routes.h)
- *   skipped  firings of a schedule do not start runs (runs.h)
- *   loop     replicas in a crash loop (failures.h). failures: their total; last: the latest, in ms;
- *            completed: 1 if the latest was an exit with 0
- *   failed   replicas that failed and will not be restarted, or a failed run of a job with a schedule.
- *            run: when that run started, in ms
- *   waiting  replicas that cannot be scheduled or prepared (waits.h)
- *   volume   replicas that have left data in another copy of a volume (diverged.h)
- *
- * The last four also have "count" and "replicas", which lists slots, or node keys for a global
- * service. Stored resources, such as certificates, have further kinds (resources.h). */
+ *   down, node-left  moved: its replicas that have a task on another node; running: those of them that
+ *            run; pending: its replicas whose new task has no node
+ *   loop     failures: their total; last: the latest, in ms; completed: 1 if that was an exit with 0
+ *   failed   run: when the failed run of a job with a schedule started, in ms
+ *   loop, failed, waiting, volume
+ *            count and replicas, which lists slots, or node keys for a global service */
 #ifndef SWARM_MANAGER_PROBLEMS_PROBLEMS_H
 #define SWARM_MANAGER_PROBLEMS_PROBLEMS_H
 
@@ -56,6 +46,11 @@ void problems_reset(struct problems *p);
  * Return: 0; PROBLEMS_MORE if the round is not finished.
  */
 int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **out);
+/** problems_set_unwritable() - this manager has been unable to store changes since @since_ms, because of
+ * @error, which is copied. 0 means that it can. */
+void problems_set_unwritable(struct problems *p, int64_t since_ms, const char *error);
+/** problems_are_truncated() - true if the last result may lack problems, because there are many. */
+bool problems_are_truncated(const struct problems *p);
 /** problems_is_dirty() - true if a change since the start of the last round needs another one. */
 bool problems_is_dirty(const struct problems *p);
 /** problems_may_omit() - true if the result may lack a problem of @r, because its type has many. */

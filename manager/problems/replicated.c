@@ -5,6 +5,8 @@
 
 #include "common/base/alloc.h"
 #include "common/rules/task_status.h"
+#include "manager/problems/entry.h"
+#include "manager/problems/nodes.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/waits.h"
 #include "manager/volume/record.h"
@@ -12,6 +14,8 @@
 #include "manager/volume/replicated/record.h"
 
 #define FAILOVER_MS 15000 /* a failover or a short resynchronization needs nobody */
+/* Large volumes take days, and those of one node are compared in turn. */
+#define OVERDUE_MS ((REPLICATED_COMPARE_S + 7 * 24 * 3600) * INT64_C(1000))
 
 /* "it is being created", but not with an error after it. */
 static bool is_planned(const char *reason)
@@ -58,6 +62,36 @@ static void add_difference(struct resource_search *s, const Swarm__V1__Resource 
     resource_problem_add(s, "differed", r->name, state_ms(record->differing_ns), text);
 }
 
+/* A volume of an earlier release has never been compared. */
+static void add_overdue(struct resource_search *s, const Swarm__V1__Resource *r)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(s->view, r);
+    const int64_t due_ms =
+        state_ms(record->verified_ns != 0 ? record->verified_ns : r->meta->created_ns) + OVERDUE_MS;
+
+    if (record->config->standby != 0 && resource_problem_is_due(s, due_ms))
+        resource_problem_add(s, "volume-not-compared", r->name, due_ms, record->next_step);
+}
+
+static void add_degraded(struct resource_search *s, const Swarm__V1__Resource *r, int64_t since_ms)
+{
+    const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(s->view, r);
+    json_t *problem = resource_problem_add(s, "degraded", r->name, since_ms, record->degraded);
+
+    if (record->config != NULL &&
+        nodes_is_in_maintenance(view_node(s->view, record->config->standby)))
+        resource_problem_defer(s, problem, since_ms + PROBLEM_MAINTENANCE_MS);
+}
+
+bool replicated_depends_on(const struct view_change *c)
+{
+    const Swarm__V1__Node *before = c->before;
+    const Swarm__V1__Node *after = c->after;
+
+    return c->kind == VIEW_NODE && before != NULL &&
+           (after == NULL || before->spec_base != after->spec_base);
+}
+
 void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
 {
     const Swarm__V1__ReplicatedVolume *record = replicated_volume_of(s->view, r);
@@ -71,11 +105,12 @@ void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)
                                        (is_planned(stopped) ? WAITS_PLANNED_MS : FAILOVER_MS)))
         add_with_advice(s, "unavailable", r, stopped_ms, stopped);
     if (degraded_ms != 0 && resource_problem_is_due(s, degraded_ms + FAILOVER_MS))
-        resource_problem_add(s, "degraded", r->name, degraded_ms, record->degraded);
+        add_degraded(s, r, degraded_ms);
     if (blocked_ms != 0 && resource_problem_is_due(s, blocked_ms + FAILOVER_MS))
         resource_problem_add(s, "unmoved", r->name, blocked_ms, record->move_error);
     add_conflict(s, r->name, record);
     add_difference(s, r);
+    add_overdue(s, r);
     if (record->incident_ns != 0)
         resource_problem_add(s, "faulty", r->name, state_ms(record->incident_ns), record->incident);
     if (replicated_conversion_volume(r) != NULL)

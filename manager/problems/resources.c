@@ -7,6 +7,7 @@
 #include "manager/address/address.h"
 #include "manager/certs/summary.h"
 #include "manager/problems/backups.h"
+#include "manager/problems/entry.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/problems.h"
 #include "manager/problems/replicated.h"
@@ -61,7 +62,7 @@ static const struct source {
     bool (*depends_on)(const struct view_change *c); /* besides its own resources; may be NULL */
 } sources[] = {
     { RESOURCE_HOLD, examine_holds, NULL },
-    { RESOURCE_REPLICATED_VOLUME, replicated_examine, NULL },
+    { RESOURCE_REPLICATED_VOLUME, replicated_examine, replicated_depends_on },
     { RESOURCE_FLOATING_ADDRESS, examine_address, holds_changed },
     { RESOURCE_BACKUP_SCHEDULE, backups_examine, snapshot_changed },
     { RESOURCE_CERTIFICATE, examine_certificate, cert_issuers_changed },
@@ -72,17 +73,21 @@ struct resource_problems {
     size_t current;
 };
 
-void resource_problem_add(struct resource_search *s, const char *kind, const char *name,
-                          int64_t since_ms, const char *error)
+json_t *resource_problem_add(struct resource_search *s, const char *kind, const char *name,
+                             int64_t since_ms, const char *error)
 {
-    json_t *j = json_pack("{s:s,s:I,s:I}", "kind", kind, "key", (json_int_t)s->key, "since",
-                          (json_int_t)since_ms);
+    json_t *j;
 
-    text_put(j, "name", name, STATE_NAME_MAX);
-    text_put(j, "error", error, PROBLEMS_ERROR_MAX);
     if (s->found == NULL)
         s->found = json_array();
-    (void)json_array_append_new(s->found, j);
+    j = problem_add(s->found, kind, s->key, name, since_ms);
+    text_put(j, "error", error, PROBLEMS_ERROR_MAX);
+    return j;
+}
+
+void resource_problem_defer(struct resource_search *s, json_t *problem, int64_t until_ms)
+{
+    problem_defer(problem, until_ms, s->now_ms, &s->due_ms);
 }
 
 bool resource_problem_is_due(struct resource_search *s, int64_t at_ms)
@@ -154,7 +159,7 @@ bool resource_problems_are_truncated(const struct resource_problems *p,
                                      const Swarm__V1__Resource *r)
 {
     for (size_t i = 0; i < SW_ARRAY_LEN(sources); i++) {
-        if (sources[i].type == r->type && is_full(&p->searches[i]))
+        if ((r == NULL || sources[i].type == r->type) && is_full(&p->searches[i]))
             return true;
     }
     return false;

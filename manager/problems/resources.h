@@ -22,9 +22,12 @@ struct resource_search {
     bool dirty;
 };
 
-/** resource_problem_add() - report a problem of the current resource. The texts are copied. */
-void resource_problem_add(struct resource_search *s, const char *kind, const char *name,
-                          int64_t since_ms, const char *error);
+/** resource_problem_add() - report a problem of the current resource, of the kind with the code @kind. The
+ * texts are copied. Return: the problem, borrowed. */
+json_t *resource_problem_add(struct resource_search *s, const char *kind, const char *name,
+                             int64_t since_ms, const char *error);
+/** resource_problem_defer() - make that problem pending until @until_ms. */
+void resource_problem_defer(struct resource_search *s, json_t *problem, int64_t until_ms);
 /** resource_problem_is_due() - true if @at_ms has been reached. Otherwise search again at that time. */
 bool resource_problem_is_due(struct resource_search *s, int64_t at_ms);
 
@@ -39,7 +42,8 @@ bool resource_problems_note(struct resource_problems *p, const struct view_chang
  * Return: NULL if there is more to do. Otherwise an array of all problems, for json_decref(); @due_ms
  * is then set to when they change by themselves, or to 0. */
 json_t *resource_problems_step(struct resource_problems *p, int64_t now_ms, int64_t *due_ms);
-/** resource_problems_are_truncated() - true if problems of the type of @r may have been left out. */
+/** resource_problems_are_truncated() - true if problems of the type of @r may have been left out.
+ * @r: NULL for any type. */
 bool resource_problems_are_truncated(const struct resource_problems *p,
                                      const Swarm__V1__Resource *r);
 

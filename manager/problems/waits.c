@@ -8,8 +8,11 @@
 #include "common/base/macro.h"
 #include "common/rules/service/depends_on.h"
 #include "common/rules/task_status.h"
+#include "manager/problems/nodes.h"
 #include "manager/problems/object_state.h"
 #include "manager/view/status.h"
+
+#define MINUTE_MS 60000
 
 /* The reason is stored only as text, and nodes of every release write it. The first match applies. */
 static const struct {
@@ -69,4 +72,36 @@ int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t)
             return reasons[i].limit_ms;
     }
     return WAITS_DEFAULT_MS;
+}
+
+bool waits_has_no_reason(const struct view *v, const Swarm__V1__Task *t)
+{
+    const struct view_node *n = view_node(v, t->node);
+
+    return status_wanted(t) && t->desired >= SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           status_current_state(t) < SWARM__V1__TASK_STATE__TASK_RUNNING &&
+           state_task_error(t)[0] == '\0' && view_service(v, t->service) != NULL &&
+           (n == NULL || !nodes_is_down(n->n));
+}
+
+int64_t waits_start_ms(const Swarm__V1__Task *t)
+{
+    /* The time of its status, because it may have had a reason to wait until then. */
+    return SW_MAX(state_task_ms(t), state_ms(t->start_after_ns));
+}
+
+int64_t waits_stalled_ms(const Swarm__V1__Task *t)
+{
+    return (waits_start_ms(t) + WAITS_PLANNED_MS + MINUTE_MS - 1) / MINUTE_MS * MINUTE_MS;
+}
+
+void waits_describe_stalled(const Swarm__V1__Task *t, struct sw_buf *out)
+{
+    const Swarm__V1__TaskState state = status_current_state(t);
+
+    sw_buf_puts(out, state == SWARM__V1__TASK_STATE__TASK_STARTING
+                         ? "the container has not started, or has not passed its health check"
+                     : state == SWARM__V1__TASK_STATE__TASK_PREPARING
+                         ? "the node is still pulling the image or preparing the mounts"
+                         : "the task has not been started");
 }

@@ -379,6 +379,12 @@ void feed_set_raft(struct feed *f, uint64_t self, uint64_t leader)
     f->o.changed(f->o.arg);
 }
 
+void feed_set_unwritable(struct feed *f, int64_t since_ms, const char *error)
+{
+    problems_set_unwritable(f->problems, since_ms, error);
+    f->o.changed(f->o.arg);
+}
+
 /* ---- usage ----------------------------------------------------------------------------------- */
 
 static bool moved(int64_t was, int64_t is, int64_t of)

@@ -62,6 +62,8 @@ void feed_free(struct feed *f);
 
 /** feed_set_raft() - Raft ids of this manager and of the leader, 0: unknown. */
 void feed_set_raft(struct feed *f, uint64_t self, uint64_t leader);
+/** feed_set_unwritable() - see problems_set_unwritable(). */
+void feed_set_unwritable(struct feed *f, int64_t since_ms, const char *error);
 /** feed_set_usage() - what a node uses now; told when it moved by a hundredth of what it has, or
  * when a file system has changed. @usage is copied. */
 void feed_set_usage(struct feed *f, const Swarm__V1__NodeUsage *usage);

@@ -15,7 +15,7 @@ struct span {
     json_int_t key;
     int64_t from_ms;
     int64_t changed_ms; /* when its problem last changed or ended */
-    char kind[12];
+    char kind[32];
     char name[STATE_NAME_MAX + 1];
 };
 

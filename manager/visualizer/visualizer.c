@@ -381,6 +381,12 @@ void visualizer_set_raft(struct visualizer *v, uint64_t self, uint64_t leader)
         feed_set_raft(v->feed, self, leader);
 }
 
+void visualizer_set_unwritable(struct visualizer *v, int64_t since_ms, const char *error)
+{
+    if (v != NULL)
+        feed_set_unwritable(v->feed, since_ms, error);
+}
+
 void visualizer_set_usage(struct visualizer *v, const Swarm__V1__NodeUsage *usage)
 {
     if (v != NULL)

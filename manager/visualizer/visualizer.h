@@ -69,6 +69,8 @@ void visualizer_keep_history(struct visualizer *v, const struct visualizer_stora
 
 /** visualizer_set_raft() - Raft ids of this manager and of the leader, 0: unknown. NULL is fine. */
 void visualizer_set_raft(struct visualizer *v, uint64_t self, uint64_t leader);
+/** visualizer_set_unwritable() - see problems_set_unwritable(). NULL is fine. */
+void visualizer_set_unwritable(struct visualizer *v, int64_t since_ms, const char *error);
 /** visualizer_set_usage() - what a node uses; @usage is copied. @v may be NULL. */
 void visualizer_set_usage(struct visualizer *v, const Swarm__V1__NodeUsage *usage);
 uint16_t visualizer_port(const struct visualizer *v);

@@ -224,14 +224,14 @@ def test_prometheus_discovers_all_nodes_and_its_sums_are_right(query):
         ('swarm_container_pids_limit{service="web"}', "hostname", each(50)),
         ('swarm_container_cpu_usage_seconds_total{service="web"} > bool 0', "hostname", each(1)),
         ('swarm_overlay_peer_receive_bytes_total{hostname="node3"} > bool 0', "peer", {"node1": 1, "node2": 1}),
-        ('count by (hostname) (swarm_overlay_peer_path and on (peer_id) '  # the join of SwarmOverlayPeerUnreachable
+        ('count by (hostname) (swarm_overlay_peer_path and on (peer_id) '
          'label_replace(swarm_cluster_node_ready, "peer_id", "$1", "node_id", "(.*)"))', "hostname", each(2)),
         ("round(swarm_cluster_node_certificate_remaining_seconds / 86400, 30)", "node", each(90)),
         ("round(swarm_node_certificate_remaining_seconds / 86400, 30)", "hostname", each(90)),
     ]:
         wait_for(f"{expr} == {wanted}", lambda: query(expr, label) == wanted, 90, 0.2)
     for expr in dashboard_queries():
-        if "ALERTS" not in expr:
+        if "ALERTS" not in expr and "swarm_problem" not in expr:
             wait_for(f"a result of {expr}", lambda: query(expr), 90, 0.2)
 
 

@@ -201,7 +201,7 @@ def test_a_dead_node_causes_partial_backups_and_an_alert(lab, tmp_path):
         page = browser.start(webdriver)
         try:
             page.open(f"http://127.0.0.1:{lab.forward(1, 8080)}/")
-            wait_for("the problem", lambda: "has a backup problem" in page.texts("body")[0], 10)
+            wait_for("the problem", lambda: "Backup schedule is failing" in page.texts("body")[0], 10)
             page.js("[...document.querySelectorAll('.node [data-show^=node]')]"
                     ".find(e => e.textContent.includes('node4')).click()")
             assert re.fullmatch(r"db\d+ \w+ ago · failing",

@@ -79,6 +79,7 @@ def test_sole_manager_reports_its_full_disk_and_stops_the_heartbeat(tmp_path):
         lab.shell(1, FILL)
         lab.wait_begin(1, "/manager is full")
         pings = len(lab.server.pings)
+        assert "manager-unwritable" in [p["Kind"] for p in lab.api("GET", "/problems")["Problems"]]
         with pytest.raises(ApiError, match="nearly full"):
             lab.api("DELETE", "/alerts/alive")
         lab.restart_manager(1)

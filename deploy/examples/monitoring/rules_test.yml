@@ -20,88 +20,31 @@ tests:
             exp_annotations:
               summary: No manager is the leader, so tasks are not scheduled or restarted.
 
-  - name: a shortage is one alert across a change of the leader
+  - name: a problem is one alert across a change of the leader
     interval: 1m
     input_series:
-      - series: swarm_service_replicas_desired{service="web",hostname="a"}
-        values: 3 3 3 stale
-      - series: swarm_service_replicas_running{service="web",hostname="a"}
-        values: 2 2 2 stale
-      - series: swarm_service_replicas_desired{service="web",hostname="b"}
-        values: _ _ 3x10
-      - series: swarm_service_replicas_running{service="web",hostname="b"}
-        values: _ _ 2 2 2 2 2 3x5
+      - series: swarm_problem{kind="crash-loop",severity="error",object="service",name="web",id="x",hostname="a"}
+        values: 1 1 1 stale
+      - series: swarm_problem{kind="crash-loop",severity="error",object="service",name="web",id="x",hostname="b"}
+        values: _ _ _ 1 1 stale
+      - series: swarm_problem{kind="disk-filling",severity="warning",object="node",name="c",id="z",hostname="b"}
+        values: _ _ _ 1x5
     alert_rule_test:
-      - alertname: SwarmServiceDegraded
-        eval_time: 4m
+      - alertname: SwarmError
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, kind: crash-loop, object: service, name: web, id: x}
+            exp_annotations:
+              summary: 'service web: crash-loop. See "swarm status".'
+      - alertname: SwarmError
+        eval_time: 6m
         exp_alerts: []
-      - alertname: SwarmServiceDegraded
+      - alertname: SwarmWarning
         eval_time: 6m
         exp_alerts:
-          - exp_labels: {severity: critical, service: web}
+          - exp_labels: {severity: warning, kind: disk-filling, object: node, name: c, id: z}
             exp_annotations:
-              summary: Service web runs fewer tasks than it should.
-      - alertname: SwarmServiceDegraded
-        eval_time: 8m
-        exp_alerts: []
-
-  - name: restarts under two leaders add up
-    interval: 1m
-    input_series:
-      - series: swarm_service_restarts_total{service="web",hostname="a"}
-        values: 0 1 2 2 2 stale
-      - series: swarm_service_restarts_total{service="web",hostname="b"}
-        values: _ _ _ _ _ 0 1 2 2 2 2
-    alert_rule_test:
-      - alertname: SwarmServiceRestarting
-        eval_time: 4m
-        exp_alerts: []
-      - alertname: SwarmServiceRestarting
-        eval_time: 10m
-        exp_alerts:
-          - exp_labels: {severity: warning, service: web}
-            exp_annotations:
-              summary: Tasks of web have restarted more than three times in 15 minutes.
-
-  - name: an update that awaits promotion is not paused
-    interval: 1m
-    input_series:
-      - series: swarm_service_update_state{service="web",state="paused"}
-        values: 1x10
-      - series: swarm_service_update_state{service="api",state="awaiting_promotion"}
-        values: 1x10
-    alert_rule_test:
-      - alertname: SwarmUpdatePaused
-        eval_time: 6m
-        exp_alerts:
-          - exp_labels: {severity: warning, service: web}
-            exp_annotations:
-              summary: The update of web is paused after a failure.
-
-  - name: volumes
-    interval: 1m
-    input_series:
-      - series: swarm_service_diverged_volume_copies{service="db"}
-        values: 1x10
-      - series: swarm_service_diverged_volume_copies{service="web"}
-        values: 0x10
-      - series: swarm_cluster_node_drain_blocked{node="a",node_id="1"}
-        values: 1x10
-      - series: swarm_cluster_node_drain_blocked{node="b",node_id="2"}
-        values: 0x10
-    alert_rule_test:
-      - alertname: SwarmVolumeDiverged
-        eval_time: 1m
-        exp_alerts:
-          - exp_labels: {severity: critical, service: db}
-            exp_annotations:
-              summary: Service db has left data behind in another copy of a volume.
-      - alertname: SwarmDrainBlocked
-        eval_time: 6m
-        exp_alerts:
-          - exp_labels: {severity: warning, node: a, node_id: "1"}
-            exp_annotations:
-              summary: The drain of a cannot move a volume.
+              summary: 'node c: disk-filling. See "swarm status".'
 
   - name: managers
     interval: 1m
@@ -109,10 +52,6 @@ tests:
       - series: swarm_raft_term{hostname="a"}
         values: 1 1 1 2 3 4 5 5
       - series: swarm_node_manager_up{hostname="b"}
-        values: 0x10
-      - series: swarm_raft_member_reachable{node="a",node_id="x"}
-        values: 1x10
-      - series: swarm_raft_member_reachable{node="b",node_id="z"}
         values: 0x10
       - series: swarm_raft_transaction_latency_seconds_bucket{hostname="a",le="0.5"}
         values: 0+1x20
@@ -136,12 +75,6 @@ tests:
           - exp_labels: {severity: critical, hostname: b}
             exp_annotations:
               summary: The manager on b is locked or does not answer.
-      - alertname: SwarmManagerUnreachable
-        eval_time: 3m
-        exp_alerts:
-          - exp_labels: {severity: critical, node: b, node_id: z}
-            exp_annotations:
-              summary: The leader cannot reach the manager on b.
       - alertname: SwarmManagerSlow
         eval_time: 15m
         exp_alerts:
@@ -149,44 +82,22 @@ tests:
             exp_annotations:
               summary: Changes take the leader on a more than half a second.
 
-  - name: a node that is down is not also an unreachable peer
+  - name: a node that cannot be scraped
     interval: 1m
     input_series:
-      - series: swarm_cluster_node_ready{node="b",node_id="x"}
-        values: 1x10
-      - series: swarm_cluster_node_ready{node="c",node_id="z"}
-        values: 0x10
-      - series: swarm_overlay_peer_path{hostname="a",peer="b",peer_id="x",path="unreachable"}
-        values: 1x10
-      - series: swarm_overlay_peer_path{hostname="a",peer="c",peer_id="z",path="unreachable"}
-        values: 1x10
       - series: up{job="swarm",hostname="c"}
         values: 0x10
     alert_rule_test:
-      - alertname: SwarmNodeDown
-        eval_time: 3m
-        exp_alerts:
-          - exp_labels: {severity: critical, node: c, node_id: z}
-            exp_annotations:
-              summary: Node c is not ready.
       - alertname: SwarmNodeNotScraped
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: warning, job: swarm, hostname: c}
             exp_annotations:
               summary: Prometheus cannot scrape c.
-      - alertname: SwarmOverlayPeerUnreachable
-        eval_time: 6m
-        exp_alerts:
-          - exp_labels: {severity: warning, hostname: a, peer: b, peer_id: x, path: unreachable}
-            exp_annotations:
-              summary: Overlay packets from a do not reach b.
 
-  - name: problems, certificates and memory
+  - name: certificates and memory
     interval: 1m
     input_series:
-      - series: swarm_cluster_node_problem{node="a",node_id="x",kind="disk-full"}
-        values: 1x15
       - series: swarm_node_certificate_lifetime_seconds{hostname="a"}
         values: 3600x15
       - series: swarm_node_certificate_remaining_seconds{hostname="a"}
@@ -198,12 +109,6 @@ tests:
       - series: swarm_container_memory_working_set_bytes{name="unlimited"}
         values: 95x15
     alert_rule_test:
-      - alertname: SwarmNodeProblem
-        eval_time: 6m
-        exp_alerts:
-          - exp_labels: {severity: warning, node: a, node_id: x, kind: disk-full}
-            exp_annotations:
-              summary: Node a has the problem disk-full.
       - alertname: SwarmCertificateNotRenewed
         eval_time: 4m
         exp_alerts: []
@@ -259,17 +164,3 @@ tests:
           - exp_labels: {severity: warning, hostname: b, option: tlscacert-read-only}
             exp_annotations:
               summary: A certificate in tlscacert-read-only on b expires soon or has expired.
-
-  - interval: 1m
-    input_series:
-      - series: swarm_certificate_problem{name="a.test"}
-        values: 1x10
-      - series: swarm_certificate_problem{name="b.test"}
-        values: 0x10
-    alert_rule_test:
-      - alertname: SwarmRouteCertificateFailing
-        eval_time: 6m
-        exp_alerts:
-          - exp_labels: {severity: warning, name: a.test}
-            exp_annotations:
-              summary: The TLS certificate of a.test needs attention. See "swarm cert ls".

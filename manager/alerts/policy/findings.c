@@ -4,7 +4,10 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "manager/problems/entry.h"
 #include "manager/problems/failed_drain.h"
+#include "manager/problems/nodes.h"
 #include "manager/problems/object_state.h"
 #include "manager/problems/problems.h"
 #include "manager/problems/runs.h"
@@ -29,10 +32,11 @@ struct alert_findings {
     struct view_observer observer;
     void (*changed)(void *arg);
     void *arg;
-    struct failures failures;
-    struct problems *problems;
+    struct problem_monitor *monitor;
+    const struct failures *failures; /* the monitor's, like the following */
+    const struct problems *problems;
     int64_t counting_since_ms; /* all failures since then are known; 0 before the first update */
-    json_t *result;            /* of the last search, until it is converted to @found */
+    json_t *result;            /* the monitor's list that @found was made from */
     Swarm__V1__AlertProblem *found[PROBLEMS_MAX];
     size_t n_found;
     Swarm__V1__AlertProblem *reported[PROBLEMS_MAX]; /* those of @found that are not delayed */
@@ -55,15 +59,39 @@ static uint64_t task_spec_hash(const struct view_service *s)
 
 /* ---- problems that are held open ------------------------------------------------------------- */
 
-static int64_t hold_node(const Swarm__V1__Node *n, const char *kind)
+static bool is_full(const struct alert_findings *f)
 {
-    const Swarm__V1__NodeProblem *worst = node_problem_worst(n);
+    return json_array_size(f->result) >= PROBLEMS_MAX;
+}
 
-    if (n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
+static bool is_pending(const struct alert_findings *f, const Swarm__V1__AlertProblem *p)
+{
+    for (size_t i = 0; i < json_array_size(f->result); i++) {
+        const json_t *j = json_array_get(f->result, i);
+
+        if ((uint64_t)problem_number(j, "key") == p->key && problem_is_pending(j) &&
+            strcmp(problem_text(j, "kind"), p->kind) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int64_t hold_node(const struct alert_findings *f, const struct view_node *n,
+                         const char *kind)
+{
+    const Swarm__V1__NodeProblem *worst = nodes_worst_general(n->n);
+
+    if (nodes_is_down(n->n))
         return ALERT_NEVER;
-    if (worst == NULL || strcmp(kind, "down") == 0 || strcmp(kind, "drain") == 0)
+    if (strcmp(kind, "warning") == 0)
+        return worst != NULL ? ALERT_NEVER : 0;
+    if (strcmp(kind, "impaired") == 0)
+        return worst != NULL && node_problem_prevents_tasks(worst) ? ALERT_NEVER : 0;
+    if (!is_full(f) || strcmp(kind, "down") == 0)
         return 0;
-    return strcmp(kind, "warning") == 0 || node_problem_prevents_tasks(worst) ? ALERT_NEVER : 0;
+    if (strcmp(kind, "drain") == 0)
+        return failed_drain_find(f->view, n, NULL) != NULL ? ALERT_NEVER : 0;
+    return nodes_has_problem(n->n) ? ALERT_NEVER : 0;
 }
 
 /* The store keeps only a few failed tasks, or none. A crash loop is therefore over only when this
@@ -75,7 +103,7 @@ static int64_t hold_loop(const struct alert_findings *f, const struct view_servi
     int64_t last_ms = task_spec_hash(s) == p->task_spec ? f->counting_since_ms : 0;
     const struct failed_replica *r;
 
-    for (size_t it = 0; (r = sw_map_next(&f->failures.replicas, &it)) != NULL;) {
+    for (size_t it = 0; (r = sw_map_next(&f->failures->replicas, &it)) != NULL;) {
         if (r->service == p->key)
             last_ms = SW_MAX(last_ms, r->at_ms[0]);
     }
@@ -85,7 +113,7 @@ static int64_t hold_loop(const struct alert_findings *f, const struct view_servi
 /* A job has recovered only when it has no task left to run. */
 static bool is_recovering(const struct alert_findings *f, const struct view_task *t)
 {
-    const struct failed_replica *r = failures_of(&f->failures, t->t);
+    const struct failed_replica *r = failures_of(f->failures, t->t);
     bool has_failed = r != NULL && f->now_ms - r->at_ms[0] < FAILURES_WINDOW_MS;
     int64_t running_ms;
 
@@ -112,10 +140,16 @@ static bool has_recovered(const struct alert_findings *f, const struct view_serv
     return true;
 }
 
-/* A diverged volume and a wrong route are independent of the state of the tasks, and may last for days. */
+/* The other problems of a service are independent of the state of its tasks, and may last for days. */
 static bool is_about_tasks(const char *kind)
 {
-    return strcmp(kind, "volume") != 0 && strcmp(kind, "route") != 0;
+    static const char *const kinds[] = { "paused", "loop", "failed", "skipped", "waiting" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++) {
+        if (strcmp(kind, kinds[i]) == 0)
+            return true;
+    }
+    return false;
 }
 
 static int64_t hold_service(const struct alert_findings *f, const struct view_service *s,
@@ -127,6 +161,10 @@ static int64_t hold_service(const struct alert_findings *f, const struct view_se
         if (f->found[i]->key == p->key && is_about_tasks(f->found[i]->kind))
             return ALERT_NEVER;
     }
+    /* An earlier release has announced a canary that awaits promotion as a paused update. */
+    if (strcmp(p->kind, "paused") == 0 && s->s->update_status != NULL &&
+        s->s->update_status->awaits_promotion)
+        return ALERT_NEVER;
     if (s->s->cron == NULL && !has_recovered(f, s))
         return f->now_ms + STABLE_POLL_MS;
     if (strcmp(p->kind, "loop") != 0 || (job != NULL && !runs_is_active(s->s, job->iteration)))
@@ -141,50 +179,36 @@ static int64_t hold_until(const void *arg, const Swarm__V1__AlertProblem *p)
     const struct view_service *s = view_service(f->view, p->key);
     const struct view_object *o = view_object(f->view, p->key);
 
-    if (o != NULL && o->kind == VIEW_RESOURCE)
-        return f->n_found == PROBLEMS_MAX || problems_may_omit(f->problems, o->msg) ? ALERT_NEVER
-                                                                                    : 0;
-    if (n != NULL && f->n_found == PROBLEMS_MAX && failed_drain_find(f->view, n, NULL) != NULL &&
-        strcmp(p->kind, "drain") == 0)
+    if (o == NULL)
+        return 0;
+    if (sw_problem_kind_by_code(p->kind) == NULL || is_pending(f, p))
         return ALERT_NEVER;
     if (n != NULL)
-        return hold_node(n->n, p->kind);
+        return hold_node(f, n, p->kind);
+    if (is_full(f) || (o->kind == VIEW_RESOURCE && problems_may_omit(f->problems, o->msg)))
+        return ALERT_NEVER;
     if (s == NULL)
         return 0;
-    if (f->n_found == PROBLEMS_MAX)
-        return ALERT_NEVER;
     return s->s->stopped_ns == 0 && is_about_tasks(p->kind) ? hold_service(f, s, p) : 0;
 }
 
 /* ---- the search ------------------------------------------------------------------------------ */
 
-static const char *text_of(const json_t *problem, const char *member)
-{
-    const char *s = json_string_value(json_object_get(problem, member));
-
-    return s != NULL ? s : "";
-}
-
-static json_int_t number_of(const json_t *problem, const char *member)
-{
-    return json_integer_value(json_object_get(problem, member));
-}
-
 static Swarm__V1__AlertProblem *convert(const struct view *v, const json_t *j)
 {
     Swarm__V1__AlertProblem *p = pb_new(&swarm__v1__alert_problem__descriptor);
-    uint64_t key = (uint64_t)number_of(j, "key");
+    uint64_t key = (uint64_t)problem_number(j, "key");
     const struct view_object *o = view_object(v, key);
 
-    pb_set_string(&p->kind, text_of(j, "kind"));
+    pb_set_string(&p->kind, problem_text(j, "kind"));
     pb_set_string(&p->id, o != NULL ? o->id : "");
-    pb_set_string(&p->name, text_of(j, "name"));
-    pb_set_string(&p->error, text_of(j, "error"));
+    pb_set_string(&p->name, problem_text(j, "name"));
+    pb_set_string(&p->error, problem_text(j, "error"));
     p->key = key;
-    p->since_ms = number_of(j, "since");
-    p->exit_code = (int32_t)number_of(j, "exit");
-    p->replicas = (uint32_t)number_of(j, "count");
-    p->of_run = number_of(j, "run") != 0;
+    p->since_ms = problem_number(j, "since");
+    p->exit_code = (int32_t)problem_number(j, "exit");
+    p->replicas = (uint32_t)problem_number(j, "count");
+    p->of_run = problem_number(j, "run") != 0;
     if (strcmp(p->kind, "loop") == 0)
         p->task_spec = task_spec_hash(view_service(v, key));
     return p;
@@ -196,12 +220,17 @@ static void clear_found(struct alert_findings *f)
         pb_free(f->found[--f->n_found]);
 }
 
-static void take_result(struct alert_findings *f)
+static void take_result(struct alert_findings *f, json_t *result)
 {
     clear_found(f);
-    for (size_t i = 0; i < json_array_size(f->result) && i < PROBLEMS_MAX; i++)
-        f->found[f->n_found++] = convert(f->view, json_array_get(f->result, i));
-    json_decref(sw_steal(f->result));
+    json_decref(f->result);
+    f->result = json_incref(result);
+    for (size_t i = 0; i < json_array_size(result) && i < PROBLEMS_MAX; i++) {
+        const json_t *j = json_array_get(result, i);
+
+        if (!problem_is_pending(j) && problem_kind(j)->source != SW_PROBLEM_LOCAL)
+            f->found[f->n_found++] = convert(f->view, j);
+    }
 }
 
 static bool is_within(const struct alert_findings *f, int64_t from_ms, int64_t length_ms,
@@ -215,7 +244,7 @@ static bool is_delayed(const struct alert_findings *f, const Swarm__V1__AlertPro
                        int64_t *due_ms)
 {
     const struct view_node *n = strcmp(p->kind, "warning") == 0 ? view_node(f->view, p->key) : NULL;
-    const Swarm__V1__NodeProblem *worst = n != NULL ? node_problem_worst(n->n) : NULL;
+    const Swarm__V1__NodeProblem *worst = n != NULL ? nodes_worst_general(n->n) : NULL;
 
     return worst != NULL && (is_within(f, f->counting_since_ms, WARNINGS_AFTER_MS, due_ms) ||
                              (strncmp(worst->kind, "data-path", strlen("data-path")) == 0 &&
@@ -235,12 +264,10 @@ int alert_findings_update(struct alert_findings *f, int64_t now_ms, struct alert
     f->node_returned = false;
     if (f->counting_since_ms == 0)
         f->counting_since_ms = now_ms;
-    if (failures_recount(&f->failures, PROBLEMS_SLICE_STEPS))
+    if (problem_monitor_update(f->monitor, now_ms) == PROBLEMS_MORE)
         return ALERT_FINDINGS_MORE;
-    if (f->result == NULL && problems_find(f->problems, now_ms, 0, &f->result) == PROBLEMS_MORE)
-        return ALERT_FINDINGS_MORE;
-    if (f->result != NULL)
-        take_result(f);
+    if (problem_monitor_list(f->monitor) != f->result)
+        take_result(f, problem_monitor_list(f->monitor));
     alert_note_due(due_ms, problems_due_ms(f->problems));
     *out = (struct alert_input){ now_ms, f->reported, 0, hold_until, f };
     for (size_t i = 0; i < f->n_found; i++) {
@@ -263,8 +290,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
 {
     struct alert_findings *f = arg;
 
-    failures_add(&f->failures, v, c);
-    problems_note(f->problems, c);
+    (void)v;
     f->node_returned |= c->kind == VIEW_NODE && is_away(c->before) && !is_away(c->after);
     if (c->kind == VIEW_SERVICE || f->node_returned) /* a service's change may end a hold */
         f->changed(f->arg);
@@ -283,24 +309,25 @@ static void on_reset(void *arg, const struct view *v)
 {
     struct alert_findings *f = arg;
 
-    failures_reset(&f->failures, v);
-    problems_reset(f->problems);
+    (void)v;
     f->counting_since_ms = 0;
     f->changed(f->arg);
 }
 
-struct alert_findings *alert_findings_new(struct view *v, void (*changed)(void *arg), void *arg)
+struct alert_findings *alert_findings_new(struct view *v, struct problem_monitor *monitor,
+                                          void (*changed)(void *arg), void *arg)
 {
     struct alert_findings *f = sw_calloc(1, sizeof(*f));
 
-    f->problems = problems_new(v, &f->failures);
+    f->monitor = monitor;
+    f->failures = problem_monitor_failures(monitor);
+    f->problems = problem_monitor_search(monitor);
     f->view = v;
     f->changed = changed;
     f->arg = arg;
     f->observer = (struct view_observer){
         .on_change = on_change, .on_commit = on_commit, .on_reset = on_reset, .arg = f
     };
-    failures_reset(&f->failures, v);
     view_observe(v, &f->observer);
     return f;
 }
@@ -310,8 +337,6 @@ void alert_findings_free(struct alert_findings *f)
     if (f == NULL)
         return;
     view_unobserve(&f->observer);
-    problems_free(f->problems);
-    failures_fini(&f->failures);
     json_decref(f->result);
     clear_found(f);
     sw_free(f);

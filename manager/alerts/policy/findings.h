@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0
- * findings.h - the problems of nodes and services (manager/problems) as the input of
- * alert_announce(). Pure.
+ * findings.h - the cluster's problems (manager/problems) as the input of alert_announce(). Pure.
+ *
+ * Those that are pending, or that a manager knows only of itself, are left out.
  *
  * A problem can be missing from the search's result although it has not ended: the result is full, a
  * worse problem of the node replaces it, or this leader has not yet counted enough failures to
- * recognize a crash loop. Such a problem is held open. So is a problem of a service that has
+ * recognize a crash loop, or does not know its kind. Such a problem is held open, like one that has
+ * become pending again. So is a problem of a service that has
  * another one, or whose tasks have not yet run for long enough to show that they work. */
 #ifndef SWARM_MANAGER_ALERTS_POLICY_FINDINGS_H
 #define SWARM_MANAGER_ALERTS_POLICY_FINDINGS_H
 
 #include "manager/alerts/policy/announce.h"
-#include "manager/view/view.h"
+#include "manager/problems/monitor.h"
 
 #define ALERT_FINDINGS_MORE 1
 
@@ -18,11 +20,13 @@ struct alert_findings; /* opaque */
 
 /**
  * alert_findings_new() - start to observe @v, which is borrowed. Not from an observer of @v.
+ * @monitor: of the same view; borrowed
  * @changed: called from the view's observer when a change may affect the problems
  *
  * Return: release with alert_findings_free().
  */
-struct alert_findings *alert_findings_new(struct view *v, void (*changed)(void *arg), void *arg);
+struct alert_findings *alert_findings_new(struct view *v, struct problem_monitor *monitor,
+                                          void (*changed)(void *arg), void *arg);
 void alert_findings_free(struct alert_findings *f); /* NULL is legal */
 
 /**

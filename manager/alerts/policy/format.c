@@ -12,6 +12,7 @@
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/time.h"
+#include "manager/problems/describe.h"
 #include "manager/problems/text.h"
 #include "proto/pb.h"
 
@@ -26,40 +27,6 @@
 #define DISCORD_TEXT_BYTES      1990 /* the limit is 2000 characters, including the code fences */
 #define DISCORD_SUPPRESS_EMBEDS 4
 
-static const struct kind {
-    const char *name;
-    const char *shown; /* in JSON */
-    const char *subject;
-    const char *predicate;
-} kinds[] = {
-    { "cut", "quorum-lost", "Manager", "has lost quorum" },
-    { "manager-unwritable", "manager-unwritable", "Manager", "cannot write" },
-    { "down", "node-down", "Node", "is down" },
-    { "impaired", "node-impaired", "Node", "cannot run some tasks" },
-    { "warning", "node-warning", "Node", "has a warning" },
-    { "drain", "drain-blocked", "Node", "cannot be drained" },
-    { "paused", "update-paused", "Service", "has a paused update" },
-    { "loop", "crash-loop", "Service", "is in a crash loop" },
-    { "failed", "replicas-failed", "Service", "has failed replicas" },
-    { "route", "route-failing", "Service", "has a route that does not work" },
-    { "skipped", "runs-skipped", "Job", "has skipped runs" },
-    { "waiting", "replicas-waiting", "Service", "has replicas that cannot start" },
-    { "volume", "volume-diverged", "Service", "has left data behind" },
-    { "unavailable", "volume-unavailable", "Volume", "is not available" },
-    { "degraded", "volume-degraded", "Volume", "has only one current copy" },
-    { "unmoved", "volume-not-drained", "Volume", "cannot leave its drained node" },
-    { "unconverted", "volume-not-converted", "Volume", "was not converted" },
-    { "conflict", "volume-conflict", "Volume", "has a diverged copy" },
-    { "differed", "volume-differed", "Volume", "had copies that differed" },
-    { "faulty", "volume-primary-failed", "Volume", "had a primary that could not serve" },
-    { "full", "volume-full", "Volume", "is nearly full" },
-    { "address", "address-failing", "Address", "has a problem" },
-    { "held", "restore-held", "The", "is not fully in service after a restore" },
-    { "backup", "backup-failing", "Backup", "is failing" },
-    { "certificate", "certificate-failing", "Host", "has a certificate problem" },
-    { "", "other", "Object", "has a problem" }, /* stored by a later version */
-};
-
 /* What all formats share. */
 struct content {
     const Swarm__V1__AlertMessage *m;
@@ -69,17 +36,10 @@ struct content {
     struct sw_buf text;      /* one line for each problem */
 };
 
-static const struct kind *kind_of(const Swarm__V1__AlertProblem *p)
+static struct problem_summary summary_of(const Swarm__V1__AlertProblem *p)
 {
-    static const struct kind failed_run = { "failed", "replicas-failed", "Job",
-                                            "has a failed run" };
-    size_t i = 0;
-
-    if (p->of_run)
-        return &failed_run;
-    while (i < SW_ARRAY_LEN(kinds) - 1 && strcmp(kinds[i].name, p->kind) != 0)
-        i++;
-    return &kinds[i];
+    return (struct problem_summary){ sw_problem_kind_by_code(p->kind), p->name, p->replicas,
+                                     p->of_run };
 }
 
 const char *alert_type_name(unsigned type)
@@ -93,14 +53,6 @@ const char *alert_type_name(unsigned type)
 }
 
 /* ---- text ------------------------------------------------------------------------------------ */
-
-/* Replaces control characters with spaces, so that @s cannot add a line that looks like another
- * problem. */
-static void put_inline(struct sw_buf *out, const char *s)
-{
-    for (; *s != '\0'; s++)
-        sw_buf_add(out, (unsigned char)*s < ' ' || *s == 0x7f ? " " : s, 1);
-}
 
 static void put_time(struct sw_buf *out, const char *before, int64_t ms)
 {
@@ -130,17 +82,14 @@ static const char *prefix_of(const Swarm__V1__AlertProblem *p)
 
 static void put_problem(struct content *c, const Swarm__V1__AlertProblem *p, bool with_error)
 {
-    const struct kind *k = kind_of(p);
+    const struct problem_summary summary = summary_of(p);
     struct sw_buf *out = &c->text;
 
-    sw_buf_printf(out, "%s%s ", prefix_of(p), k->subject);
-    put_inline(out, p->name);
-    sw_buf_printf(out, " %s", k->predicate);
-    if (p->replicas > 0 && !p->of_run)
-        sw_buf_printf(out, " (%" PRIu32 " replica%s)", p->replicas, p->replicas > 1 ? "s" : "");
+    sw_buf_puts(out, prefix_of(p));
+    problem_summarize(&summary, out);
     if (with_error && p->error[0] != '\0') {
         sw_buf_puts(out, ": ");
-        put_inline(out, p->error);
+        problem_put_inline(out, p->error);
     }
     put_times(out, p, c->m->time_ms);
 }
@@ -161,6 +110,16 @@ static void write_problems(struct content *c, size_t n_listed, size_t n_errors)
         sw_buf_printf(&c->text, "\nand %zu more", n - n_listed);
 }
 
+static void write_title(struct content *c, const Swarm__V1__AlertProblem *p)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct problem_summary summary = summary_of(p);
+
+    summary.name = NULL;
+    problem_summarize(&summary, &text);
+    (void)snprintf(c->title, sizeof(c->title), "%s%s", prefix_of(p), sw_buf_str(&text));
+}
+
 /* To fit into @max_bytes, whole errors are left out, and then whole problems. */
 static void write_text(struct content *c, size_t max_bytes)
 {
@@ -178,8 +137,7 @@ static void write_text(struct content *c, size_t max_bytes)
         (void)snprintf(c->title, sizeof(c->title), "%zu problems%s", n,
                        m->event == EVENT(END) ? " resolved" : "");
     else
-        (void)snprintf(c->title, sizeof(c->title), "%s%s %s", prefix_of(m->problems[0]),
-                       kind_of(m->problems[0])->subject, kind_of(m->problems[0])->predicate);
+        write_title(c, m->problems[0]);
     write_problems(c, n_listed, n_errors);
     while (c->text.len > max_bytes && n_errors > 0)
         write_problems(c, n_listed, --n_errors);
@@ -235,12 +193,16 @@ static json_t *time_json(int64_t ms)
 
 static json_t *problem_json(const Swarm__V1__AlertProblem *p)
 {
-    return json_pack("{s:s,s:s,s:o,s:o*,s:o*,s:o*,s:o*,s:o*}", "kind", kind_of(p)->shown, "id",
-                     p->id, "name", string_json(p->name), "since", time_json(p->since_ms), "ended",
-                     time_json(p->ended_ms), "error",
-                     p->error[0] != '\0' ? string_json(p->error) : NULL, "exitCode",
-                     p->exit_code != 0 ? json_integer(p->exit_code) : NULL, "replicas",
-                     p->replicas != 0 ? json_integer(p->replicas) : NULL);
+    const struct sw_problem_kind *k = sw_problem_kind_by_code(p->kind);
+
+    return json_pack(
+        "{s:s,s:s*,s:s,s:o,s:o*,s:o*,s:o*,s:o*,s:o*,s:s*}", "kind", k != NULL ? k->name : "other",
+        "severity", k != NULL ? sw_problem_severity_name(k->severity) : NULL, "id", p->id, "name",
+        string_json(p->name), "since", time_json(p->since_ms), "ended", time_json(p->ended_ms),
+        "error", p->error[0] != '\0' ? string_json(p->error) : NULL, "exitCode",
+        p->exit_code != 0 ? json_integer(p->exit_code) : NULL, "replicas",
+        p->replicas != 0 ? json_integer(p->replicas) : NULL, "remedy",
+        k != NULL && p->ended_ms == 0 ? k->remedy : NULL);
 }
 
 static void format_json(Swarm__V1__WebhookRequest *r, const struct content *c)

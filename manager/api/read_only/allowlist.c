@@ -211,6 +211,28 @@ static const struct json_field node[] = {
     END,
 };
 
+/* ---- problems -------------------------------------------------------------------------------- */
+
+static const struct json_field problem[] = {
+    VALUE("Kind"),
+    VALUE("Severity"),
+    VALUE("Object"),
+    VALUE("ID"),
+    VALUE("Name"),
+    VALUE("Stack"),
+    VALUE("Since"),
+    VALUE("Until"),
+    VALUE("RunStartedAt"),
+    VALUE("Summary"),
+    VALUE("Remedy"),
+    VALUE("Command"),
+    END,
+};
+
+static const struct json_field problems[] = {
+    { "Problems", problem }, { "Pending", problem }, VALUE("Current"), VALUE("Truncated"), END,
+};
+
 /* ---- events, in the format of agent/event/swarm.h -------------------------------------------- */
 
 #define CHANGE(name) VALUE(name ".old"), VALUE(name ".new")
@@ -244,6 +266,7 @@ const struct read_only_route read_only_routes[READ_ONLY_ROUTES] = {
     { "/networks", NAMES("filters"),
       NAMES("id", "name", "driver", "scope", "label", "type", "dangling"), network, NULL },
     { "/networks/{id}", NAMES("verbose", "scope"), none, network, NULL },
+    { "/problems", none, none, problems, NULL },
     { "/events", NAMES("after"), none, event_line, NAMES("service", "node", "network") },
 };
 

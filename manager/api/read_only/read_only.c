@@ -369,7 +369,7 @@ static const struct http_route *find_ordinary(const char *pattern)
     } tables[] = {
         { api_service_routes, api_service_routes_n }, { api_task_routes, api_task_routes_n },
         { api_node_routes, api_node_routes_n },       { api_network_routes, api_network_routes_n },
-        { api_swarm_routes, api_swarm_routes_n },
+        { api_swarm_routes, api_swarm_routes_n },     { api_problem_routes, api_problem_routes_n },
     };
 
     for (size_t t = 0; t < SW_ARRAY_LEN(tables); t++) {

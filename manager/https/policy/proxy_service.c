@@ -134,7 +134,7 @@ struct proxy_condition proxy_service_condition(const struct view *v, uint64_t no
     return c;
 }
 
-void proxy_service_warn(const struct view *v, struct sw_strs *out)
+size_t proxy_service_count_nodes(const struct view *v)
 {
     size_t n = 0;
 
@@ -146,6 +146,13 @@ void proxy_service_warn(const struct view *v, struct sw_strs *out)
              node->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE &&
              node->status != NULL && node->status->state != SWARM__V1__NODE_STATE__NODE_DOWN;
     }
+    return n;
+}
+
+void proxy_service_warn(const struct view *v, struct sw_strs *out)
+{
+    size_t n = proxy_service_count_nodes(v);
+
     if (n < SW_MIN(view_count(v, VIEW_NODE), (size_t)2))
         sw_strs_take(
             out, sw_asprintf(

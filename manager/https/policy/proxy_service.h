@@ -26,6 +26,8 @@ struct proxy_condition {
 
 /** proxy_service_condition() - of the proxy's tasks on @node, or on all nodes if that is 0. */
 struct proxy_condition proxy_service_condition(const struct view *v, uint64_t node);
+/** proxy_service_count_nodes() - how many active nodes can run the proxy. */
+size_t proxy_service_count_nodes(const struct view *v);
 /** proxy_service_warn() - append a warning if fewer than two active nodes can run the proxy. */
 void proxy_service_warn(const struct view *v, struct sw_strs *out);
 /** proxy_task_serves() - true if @t, a task of any service, gets new connections. */

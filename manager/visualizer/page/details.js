@@ -2,7 +2,7 @@
 import { meters, nodeState } from './board.js';
 import { cuttable, glyph, h } from './dom.js';
 import { colour, serviceName, taskName } from './model.js';
-import { idOf, predicate, subject, toneIn } from './problems.js';
+import { idOf, kindOf, predicate, subject, toneIn } from './problems.js';
 import { groups, isBad, isLive, phaseOf, stateOf, tally } from './scene.js';
 import * as backups from './backups.js';
 import * as routes from './routes.js';
@@ -28,7 +28,8 @@ const command = text => h('p', 'command', h('code', '', text),
   h('button', { class: 'small', 'data-copy': '', 'aria-label': 'Copy the command' }, 'Copy'));
 /** @param {Scene} scene @param {import('./model.js').Problem[]} list */
 const problems = (scene, list) =>
-  h('div', '', ...list.map(p => h('p', { key: idOf(p), class: `note ${toneIn(scene, p)}` }, predicate(scene.model, p))));
+  h('div', '', ...list.map(p => h('p', { key: idOf(p), class: `note ${toneIn(scene, p)}` }, predicate(scene.model, p),
+    h('span', 'remedy', kindOf(p).remedy))));
 
 /** @param {Scene} scene @param {Task} t @param {string} state @param {boolean} links */
 export function taskFacts({ model }, t, state, links) {

@@ -1,7 +1,7 @@
 // Notifications for users who are not looking at the page: the tab's title and icon, screen reader
 // announcements, and a summary of what happened while the tab was hidden.
 import { $, fill, h, onClick } from './dom.js';
-import { KINDS, idOf, predicate, spanText, subject, tone } from './problems.js';
+import { idOf, kindOf, predicate, spanText, subject, tone } from './problems.js';
 import { FAILED } from './scene.js';
 import { cause, dotted, duration, plural } from './words.js';
 
@@ -69,10 +69,10 @@ export function update(model, lost) {
   const now = new Map(model.problems.map(p => [idOf(p), p]));
   if (lost !== wasLost) say(lost ? 'Connection lost' : 'Connected again');
   say(...[...now].filter(([id]) => !announced.has(id)).map(([, p]) => `${subject(p)} ${predicate(model, p)}`),
-    ...[...announced].filter(([id]) => !now.has(id)).map(([, p]) => `${subject(p)} ${KINDS[p.kind].over}`));
+    ...[...announced].filter(([id]) => !now.has(id)).map(([, p]) => `${subject(p)} ${kindOf(p).over}`));
   announced = now;
   wasLost = lost;
-  setTab(lost ? '?' : String(now.size || ''));
+  setTab(lost ? '?' : String(model.problems.filter(p => !p.until).length || ''));
 
   if (document.hidden) leftAt ||= model.clock();
   if (!leftAt) return;

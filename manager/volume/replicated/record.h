@@ -6,7 +6,8 @@
 #include "manager/view/resource/resource.h"
 #include "manager/volume/replicated/protocol.h"
 
-#define REPLICATED_DRIVER "replicated"
+#define REPLICATED_COMPARE_S (30 * 24 * 3600) /* each comparison reads both disks in full */
+#define REPLICATED_DRIVER    "replicated"
 /* Each costs its nodes two loop devices and several kernel threads, and a node's orders are built
  * by reading all records. */
 #define REPLICATED_VOLUMES_MAX   1000

@@ -4,7 +4,7 @@
 #include "manager/volume/replicator/loop.h"
 #include "proto/replica_config.h"
 
-#define INTERVAL_NS (30 * 24 * 3600 * SW_NS_PER_S) /* each comparison reads both disks in full */
+#define INTERVAL_NS (REPLICATED_COMPARE_S * SW_NS_PER_S)
 /* A page that has changed while it was written is dirty, and Linux writes it again within 35 s. */
 #define SAMPLES_NS    (40 * SW_NS_PER_S)
 #define NO_SAMPLES_NS (120 * SW_NS_PER_S)

@@ -27,6 +27,7 @@ struct record {
 };
 
 static struct sw_map records; /* by the key of the service */
+static struct problem_monitor *monitor;
 static struct alert_findings *findings;
 
 static struct record *record_of(uint64_t service)
@@ -281,6 +282,7 @@ void check_problems_start(void)
     static struct view_observer observer = { .on_change = on_change };
 
     view_observe(cluster.committed, &observer);
-    findings = alert_findings_new(cluster.committed, on_findings_changed, NULL);
+    monitor = problem_monitor_new(cluster.committed);
+    findings = alert_findings_new(cluster.committed, monitor, on_findings_changed, NULL);
     search_every_second(NULL);
 }

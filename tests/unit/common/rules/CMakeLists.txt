@@ -18,3 +18,7 @@ set_tests_properties(test_calendar PROPERTIES TIMEOUT 300)
 add_executable(print_settings print_settings.c)
 target_link_libraries(print_settings PRIVATE swarm_rules)
 add_test(NAME test_settings_page COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_settings_page.py $<TARGET_FILE:print_settings>)
+
+add_executable(print_problem_kinds print_problem_kinds.c)
+target_link_libraries(print_problem_kinds PRIVATE swarm_rules)
+add_test(NAME test_problem_kinds COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_problem_kinds.py $<TARGET_FILE:print_problem_kinds>)

@@ -40,6 +40,7 @@ static struct {
     struct model m;
     Swarm__V1__Alerts *stored;
     struct alert_notifier notifier;
+    struct problem_monitor *monitor;
     struct alert_findings *findings; /* NULL: @down is the input */
     bool down[NODES];
     unsigned commit_failure_percent;
@@ -104,7 +105,9 @@ static void new_leader(void)
         t.servers[i].may_repeat |= t.servers[i].last > t.stored->webhooks[i]->finished;
     if (t.findings != NULL) {
         alert_findings_free(t.findings);
-        t.findings = alert_findings_new(t.m.view, on_changed, NULL);
+        problem_monitor_free(t.monitor);
+        t.monitor = problem_monitor_new(t.m.view);
+        t.findings = alert_findings_new(t.m.view, t.monitor, on_changed, NULL);
     }
     t.woken = true;
 }
@@ -196,6 +199,7 @@ static int teardown(void **state)
 {
     (void)state;
     alert_findings_free(t.findings);
+    problem_monitor_free(t.monitor);
     alert_notifier_fini(&t.notifier);
     pb_free(t.stored);
     model_fini(&t.m);
@@ -323,7 +327,8 @@ static uint64_t start_service(void)
 {
     uint64_t key;
 
-    t.findings = alert_findings_new(t.m.view, on_changed, NULL);
+    t.monitor = problem_monitor_new(t.m.view);
+    t.findings = alert_findings_new(t.m.view, t.monitor, on_changed, NULL);
     (void)model_node(&t.m, "n1", 4000000000ll, 4ll << 30);
     key = model_create(&t.m, VIEW_SERVICE, build_service("web", 1));
     model_run(&t.m);

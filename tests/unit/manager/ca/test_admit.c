@@ -249,7 +249,7 @@ static void one_that_never_took_part_may_withdraw(void **state)
     assert_false(is_stored(f));
 }
 
-static void one_that_did_may_not(void **state)
+static void record_of_a_node_that_has_left_stays_and_says_so(void **state)
 {
     Swarm__V1__LeaveRequest req = SWARM__V1__LEAVE_REQUEST__INIT;
     struct fixture *f = *state;
@@ -265,8 +265,9 @@ static void one_that_did_may_not(void **state)
     model_commit(&f->m, x);
     dial(f, &f->cert.node_id, SW_ROLE_WORKER);
     call(f, SWARM__V1__METHOD__METHOD_LEAVE, &req.base);
-    assert_int_equal(f->err.code, SW_E_PRECONDITION);
+    assert_int_equal(f->err.code, 0);
     assert_true(is_stored(f));
+    assert_string_equal(stored_node(f)->n->status->message, "has left the swarm");
 }
 
 /* ---- tokens ---------------------------------------------------------------------------------- */
@@ -318,7 +319,7 @@ int main(void)
         T(a_renewal_gives_the_role_of_the_store),
         T(a_removed_node_gets_no_other),
         T(one_that_never_took_part_may_withdraw),
-        T(one_that_did_may_not),
+        T(record_of_a_node_that_has_left_stays_and_says_so),
         T(there_is_no_token_before_there_is_a_cluster),
         T(a_rotated_token_admits_nobody),
     };
