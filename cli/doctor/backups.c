@@ -31,13 +31,6 @@ static void judge_restic(struct judge *j, const json_t *node)
 
 void judge_backups(struct judge *j)
 {
-    static const struct finding failing = { SEVERITY_WARNING, "backups",
-                                            "Scheduled backups are failing",
-                                            .inspect = "swarm snapshot status",
-                                            .on_manager = true };
-
-    if (js_get(j->facts, "Backups.Problem") != NULL)
-        report_add(j, &failing, NULL, "%s", js_str(j->facts, "Backups.Problem"));
     for (size_t i = 0; i < json_array_size(j->nodes); i++)
         judge_restic(j, json_array_get(j->nodes, i));
 }

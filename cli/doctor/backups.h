@@ -5,7 +5,7 @@
 
 #include "cli/doctor/judge.h"
 
-/** judge_backups() - report the problem in the facts' "Backups", and managers that cannot run restic. */
+/** judge_backups() - report the managers that cannot run restic. */
 void judge_backups(struct judge *j);
 /** doctor_add_backups() - set "Backups" of @report, unless there is no schedule. */
 void doctor_add_backups(json_t *report, const json_t *facts);

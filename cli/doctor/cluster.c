@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * cluster.c - the checks that compare nodes: quorum, nodes that are down, clocks and versions. */
-#include <math.h>
-#include <stdlib.h>
+ * cluster.c - the checks that compare nodes: quorum, nodes that are down, and versions.
+ *
+ * The list of problems has the last two as well. These checks add the cause and the nodes, and also
+ * work with a leader that has no such list. */
 #include <string.h>
 
 #include "cli/doctor/judge.h"
 
-#define CLOCK_WARNING_S 2.0
-#define CLOCK_ERROR_S   3600.0 /* certificates are backdated by this much */
-
 /* ---- quorum ---- */
 
-/* Return: false if the facts are those of one node only. */
-static bool judge_scope(struct judge *j)
+static void judge_scope(struct judge *j)
 {
     static const struct finding no_leader = {
         SEVERITY_ERROR, "quorum", "The swarm has no leader",
@@ -34,16 +31,10 @@ static bool judge_scope(struct judge *j)
                    (long long)js_int(j->facts, "Info.Swarm.Managers"));
     if (js_get(j->facts, "ClusterError") != NULL)
         report_add(j, &others, NULL, "%s", js_str(j->facts, "ClusterError"));
-    return js_get(json_array_get(j->nodes, 0), "Status") != NULL;
 }
 
 static void judge_quorum(struct judge *j)
 {
-    static const struct finding unreachable = { SEVERITY_ERROR, "quorum",
-                                                "A manager does not take part in Raft",
-                                                .inspect = SHOW_LOG };
-    static const struct finding trouble = { SEVERITY_WARNING, "quorum",
-                                            "A manager reports a problem", .inspect = SHOW_LOG };
     static const struct finding at_risk = {
         SEVERITY_WARNING, "quorum", "The swarm loses its quorum if one more manager fails",
         .advice = "Bring the other managers back, or demote them and promote other nodes.",
@@ -69,10 +60,6 @@ static void judge_quorum(struct judge *j)
         managers++;
         follower = js_bool(m, "Leader") ? follower : node;
         reachable += !is_equal(m, "Reachability", "unreachable");
-        if (is_equal(m, "Reachability", "unreachable") && !node_is_down(node))
-            report_add(j, &unreachable, node, "%s", js_str(m, "Message"));
-        else if (!is_equal(m, "Message", ""))
-            report_add(j, &trouble, node, "%s", js_str(m, "Message"));
     }
     if (reachable < managers && reachable <= managers / 2 + 1)
         report_add(j, &at_risk, NULL, "%zu of %zu managers are reachable", reachable, managers);
@@ -88,20 +75,12 @@ static void judge_quorum(struct judge *j)
 
 static void judge_keys(struct judge *j)
 {
-    static const struct finding rotation = { SEVERITY_WARNING, "certificates",
-                                             "A rotation of the root CA is not finished",
-                                             .advice =
-                                                 "It ends when every node has a new certificate. "
-                                                 "Start or remove the nodes that are down.",
-                                             .inspect = "swarm node ls" };
     static const struct finding warning = { SEVERITY_WARNING, "certificates",
                                             "The managers report a warning",
                                             .inspect = "swarm info" };
     json_t *text;
     size_t i;
 
-    if (js_bool(j->facts, "Info.Swarm.Cluster.RootRotationInProgress"))
-        report_add(j, &rotation, NULL, "%s", "");
     json_array_foreach(js_get(j->facts, "Info.Swarm.Warnings"), i, text)
         report_add(j, &warning, NULL, "%s", js_text(text));
 }
@@ -173,61 +152,23 @@ static void judge_down(struct judge *j, const json_t *node, bool *suspected)
     };
     bool autolock = js_bool(j->facts, "Info.Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers");
     const struct finding *f = replicated_waits_for_node(j, node) ? &awaited : &silent;
+    bool is_pending = false;
+    struct finding found;
 
     if (ports_saw(j, node, false, "open"))
         f = &running;
     else if (ports_saw(j, node, false, "refused"))
         f = autolock && js_get(node, "ManagerStatus") != NULL ? &locked : &stopped;
-    report_add(j, node_is_disconnected(node) && f != &locked ? disconnected_finding(j, node) : f,
-               node, "%s", js_str(node, "Status.Addr"));
+    found = node_is_disconnected(node) && f != &locked ? *disconnected_finding(j, node) : *f;
+    (void)problem_of_node(j, node, node_is_disconnected(node) ? "node-disconnected" : "node-down",
+                          &is_pending);
+    if (is_pending)
+        found.severity = SEVERITY_WARNING;
+    report_add(j, &found, node, "%s", js_str(node, "Status.Addr"));
     if (f == &running && !*suspected) {
         suspect_leader(j, node);
         *suspected = true;
     }
-}
-
-/* ---- clocks ---- */
-
-static int by_value(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-
-    return (x > y) - (x < y);
-}
-
-/* The median, so that a leader with a wrong clock does not make all others look wrong. Of two
- * middle values, the one nearer to the leader's clock is used. */
-static double usual_offset(const json_t *nodes)
-{
-    SW_CLEANUP(sw_free_ptr)
-    double *offsets = cli_alloc((json_array_size(nodes) + 1) * sizeof(double));
-    size_t n = 0;
-    json_t *node;
-    size_t i;
-
-    json_array_foreach(nodes, i, node)
-    {
-        if (js_get(node, "Clock") != NULL)
-            offsets[n++] = js_num(node, "Clock.Offset");
-    }
-    if (n == 0)
-        return 0;
-    qsort(offsets, n, sizeof(*offsets), by_value);
-    return fabs(offsets[(n - 1) / 2]) < fabs(offsets[n / 2]) ? offsets[(n - 1) / 2]
-                                                             : offsets[n / 2];
-}
-
-static void judge_clock(struct judge *j, const json_t *node, double usual)
-{
-    double offset = js_num(node, "Clock.Offset") - usual;
-    double at_least = fabs(offset) - js_num(node, "Clock.Uncertainty");
-    const struct finding f = { at_least >= CLOCK_ERROR_S ? SEVERITY_ERROR : SEVERITY_WARNING,
-                               "clocks", "The clock differs from those of the other nodes",
-                               .advice = "From an hour on, new certificates are refused.",
-                               .fix = "timedatectl set-ntp true" };
-
-    if (js_get(node, "Clock") != NULL && at_least > CLOCK_WARNING_S)
-        report_add(j, &f, node, "%.0f s %s", fabs(offset), offset > 0 ? "ahead" : "behind");
 }
 
 /* ---- versions ---- */
@@ -261,18 +202,19 @@ void judge_cluster(struct judge *j)
                                           .fix = "swarm node upgrade --all PACKAGE",
                                           .on_manager = true };
     const char *newest = newest_version(j->nodes);
-    double usual = usual_offset(j->nodes);
     bool suspected = false;
     json_t *node;
     size_t i;
 
-    if (!judge_scope(j))
+    judge_scope(j);
+    if (!has_cluster(j))
         return;
     json_array_foreach(j->nodes, i, node)
     {
+        if (node_has_left(j, node))
+            continue;
         if (node_is_down(node))
             judge_down(j, node, &suspected);
-        judge_clock(j, node, usual);
         if (version_of(node)[0] != '\0' && strcmp(version_of(node), newest) != 0)
             report_add(j, &older, node, "%s, and the newest is %s", version_of(node), newest);
     }

@@ -21,6 +21,10 @@ static const struct {
     { "Doctor", "Status NodesChecked", "" },
     { "Doctor.Findings", "Severity Check Summary Command Nodes.Hostname", "Detail Nodes.Detail" },
     { "Doctor.Unchecked", "Check Summary Nodes.Hostname", "Detail Nodes.Detail" },
+    { "Problems",
+      "Current Truncated Problems.Kind Problems.ID Problems.Since Pending.Kind Pending.ID "
+      "Pending.Since",
+      "" },
     { "Info",
       "Name ServerVersion KernelVersion OperatingSystem Architecture NCPU MemTotal Driver "
       "CgroupVersion LoggingDriver SecurityOptions Containers ContainersRunning Images",
@@ -116,6 +120,32 @@ static void deny_values(struct redactor *r, json_t *value, bool denied)
         redactor_deny(r, json_string_value(value));
     json_array_foreach(value, i, item) deny_values(r, item, denied);
     json_object_foreach(value, key, item) deny_values(r, item, denied || is_confidential(key));
+}
+
+/* Return: a copy of @facts without the labels and the names of hosts and webhooks that problems
+ * have, because a short one could pass for a word of our messages. Release with json_decref(). */
+static json_t *without_private_names(json_t *facts)
+{
+    json_t *copy = json_copy(facts);
+    json_t *list, *problem;
+    const char *key;
+    size_t i;
+
+    if (js_get(facts, "Problems") != NULL)
+        js_set(copy, "Problems", json_deep_copy(js_get(facts, "Problems")));
+    json_object_foreach(js_get(copy, "Problems"), key, list)
+    {
+        json_array_foreach(list, i, problem)
+        {
+            (void)json_object_del(problem, "Command"); /* its words are not confidential */
+            (void)json_object_del(problem, "Summary");
+            if (is_equal(problem, "Object", "host") || is_equal(problem, "Object", "webhook"))
+                (void)json_object_del(problem, "Name");
+            if (is_equal(problem, "Object", "webhook") || is_equal(problem, "Kind", "node-left"))
+                (void)json_object_del(problem, "Detail");
+        }
+    }
+    return copy;
 }
 
 /* ---- copying --------------------------------------------------------------------------------- */
@@ -239,6 +269,7 @@ static json_t *list_missing(const json_t *facts, const json_t *nodes)
 
 json_t *fault_report_new(json_t *facts)
 {
+    json_auto_t *shown = without_private_names(facts);
     SW_CLEANUP(redactor_free_ptr) struct redactor *r = redactor_new();
     json_auto_t *source = json_object();
     json_t *nodes = js_arr(source, "Nodes");
@@ -254,9 +285,9 @@ json_t *fault_report_new(json_t *facts)
             json_array_append(nodes, node);
     }
     js_set(source, "Missing", list_missing(facts, nodes));
-    js_set(source, "Doctor", doctor_judge(facts));
-    json_object_update_missing(source, facts);
-    deny_values(r, facts, false);
+    js_set(source, "Doctor", doctor_judge(shown));
+    json_object_update_missing(source, shown);
+    deny_values(r, shown, false);
     copy_fields(&(struct copy){ r, false }, source, report);
     copy_fields(&(struct copy){ r, true }, source, report);
     return report;

@@ -168,6 +168,8 @@ static void judge_without_facts(struct judge *j, const json_t *node)
 
 static void judge_node(struct judge *j, const json_t *node)
 {
+    if (node_has_left(j, node))
+        return;
     judge_problems(j, node);
     if (js_get(node, "Facts") == NULL) {
         judge_without_facts(j, node);
@@ -190,14 +192,8 @@ static void judge_failed_requests(struct judge *j)
         const char *summary;
         const char *inspect;
     } requests[] = {
-        { "Services", "volumes", "The volumes and scheduled runs of the services",
-          "swarm service ls" },
         { "ReplicatedVolumes", "volumes", "The replicated volumes", "swarm volume ls --all-nodes" },
-        { "HTTPS", "https", "The HTTPS proxies and routes", "swarm https status" },
-        { "Routes", "https", "The routes", "swarm route ls" },
         { "Backups", "backups", "The scheduled backups", "swarm snapshot status" },
-        { "Addresses", "addresses", "The floating addresses", "swarm address ls" },
-        { "Restore", "restore", "The holds of a restored cluster", SHOW_LOG },
     };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(requests); i++) {
@@ -231,11 +227,9 @@ json_t *doctor_judge(const json_t *facts)
     judge_ports(&j);
     judge_cluster(&j);
     judge_overlay(&j);
-    judge_volumes(&j);
-    judge_jobs(&j);
-    judge_https(&j);
+    judge_problem_list(&j);
+    judge_replicated(&j);
     judge_backups(&j);
-    judge_recovery(&j);
     judge_failed_requests(&j);
     json_array_foreach(j.nodes, i, node) judge_node(&j, node);
     return report_finish(&j);

@@ -5,7 +5,8 @@
 
 #include "cli/base/js.h"
 
-#define SHOW_LOG "journalctl -u swarmd -n 50"
+#define SHOW_LOG  "journalctl -u swarmd -n 50"
+#define SHOW_DISK "swarm system df"
 #define KEEP_RULES                                                                                 \
     "Rules added with nft or iptables are lost at a reboot; add them to your firewall's "          \
     "configuration too."
@@ -48,6 +49,10 @@ bool is_word(const char *s);
 /** is_equal() - true if the member @path of @object is the string @value. */
 bool is_equal(const json_t *object, const char *path, const char *value);
 const char *node_name(const json_t *node); /* borrowed */
+/** has_cluster() - false if the facts are those of one node only. */
+bool has_cluster(const struct judge *j);
+/** node_has_left() - true if the list of problems says so of @node. */
+bool node_has_left(const struct judge *j, const json_t *node);
 /** node_is_down() - true if the leader has no session with @node. */
 bool node_is_down(const json_t *node);
 /** node_is_disconnected() - true if @node has no session but keeps its tasks. Implies node_is_down(). */
@@ -69,12 +74,22 @@ void judge_forwarding(struct judge *j, const json_t *node);
 
 /* ---- replicated.c ---- */
 
-/** judge_replicated() - check @volume, an element of the facts' "ReplicatedVolumes". */
-void judge_replicated(struct judge *j, const json_t *volume);
-/** replicated_explains_wait() - true if the status @wait of a task names a volume that is reported as not working. */
-bool replicated_explains_wait(const struct judge *j, const char *wait);
+/** judge_replicated() - check the facts' "ReplicatedVolumes". */
+void judge_replicated(struct judge *j);
 /** replicated_waits_for_node() - true if @node has a copy of a volume that is unavailable or frozen. */
 bool replicated_waits_for_node(const struct judge *j, const json_t *node);
+
+/* ---- problems.c ---- */
+
+/** judge_problem_list() - report the facts' "Problems", except for what other checks diagnose. */
+void judge_problem_list(struct judge *j);
+/** judge_reported_problem() - report the node problem @reported as the list would, if the list has a
+ * kind of that name. Return: false if it has none. */
+bool judge_reported_problem(struct judge *j, const json_t *node, const json_t *reported);
+/** problem_of_node() - Return: the listed problem of @node with @kind, borrowed; NULL if there is none.
+ * @is_pending: set if there is one */
+const json_t *problem_of_node(const struct judge *j, const json_t *node, const char *kind,
+                              bool *is_pending);
 
 /* ---- the other checks, one per file ---- */
 
@@ -83,11 +98,7 @@ void judge_problems(struct judge *j, const json_t *node); /* node problems */
 void judge_ports(struct judge *j);                        /* TCP ports; fills j->inbound */
 void judge_overlay(struct judge *j);                      /* the UDP port and the MTU */
 void judge_vxlan(struct judge *j, const json_t *node);    /* the port of unencrypted networks */
-void judge_cluster(struct judge *j);  /* quorum, nodes that are down, clocks, versions */
-void judge_volumes(struct judge *j);  /* the volumes of services, and drains */
-void judge_https(struct judge *j);    /* proxies and routes */
-void judge_jobs(struct judge *j);     /* the runs of scheduled jobs */
-void judge_recovery(struct judge *j); /* floating addresses and the holds after a restore */
+void judge_cluster(struct judge *j); /* quorum, nodes that are down, versions */
 
 /** ports_report_closed() - report that @port of @node is closed in @directions (INBOUND, OUTBOUND), with
  * the commands for its firewall. @detail may contain any text. */

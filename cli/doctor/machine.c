@@ -7,10 +7,9 @@
 #include "cli/doctor/judge.h"
 #include "common/base/macro.h"
 
-#define PRUNE "swarm image prune --all"
-#define PRUNE_ADVICE                                                                               \
-    "The command asks before it deletes unused images. \"swarm system df\" shows what else uses "  \
-    "space."
+#define DISK_ADVICE                                                                                \
+    "Delete what fills it, or enlarge it. \"swarm image prune --all\" helps only if that is "      \
+    "images."
 
 /* Both a startup check and a node problem report this. */
 #define MEMORY_CGROUP                                                                              \
@@ -71,12 +70,12 @@ static const struct remedy of_startup[] = {
     { "memory-cgroup", .finding = MEMORY_CGROUP },
     { "disk-space", .finding = { .check = "disk",
                                  .summary = "The disk is nearly full",
-                                 .advice = PRUNE_ADVICE,
-                                 .fix = PRUNE } },
+                                 .advice = DISK_ADVICE,
+                                 .inspect = SHOW_DISK } },
     { "disk-inodes", .finding = { .check = "disk",
                                   .summary = "The disk has few free inodes",
-                                  .advice = PRUNE_ADVICE,
-                                  .fix = PRUNE } },
+                                  .advice = DISK_ADVICE,
+                                  .inspect = SHOW_DISK } },
     { "directory", .finding = { .check = "disk",
                                 .summary = "swarmd cannot write to its directory",
                                 .inspect = "findmnt --options ro" } },
@@ -111,8 +110,8 @@ static const struct remedy of_startup[] = {
 };
 
 static const struct remedy of_problems[] = {
-    { "disk-full", .finding = { SEVERITY_ERROR, "disk", "The disk is full", .advice = PRUNE_ADVICE,
-                                .fix = PRUNE } },
+    { "disk-full", .finding = { SEVERITY_ERROR, "disk", "The disk is full", .advice = DISK_ADVICE,
+                                .inspect = SHOW_DISK } },
     { "disk-unwritable",
       .finding = { SEVERITY_ERROR, "disk", "swarmd cannot write to its directory",
                    .inspect = "findmnt --options ro" } },
@@ -156,7 +155,8 @@ static const struct remedy of_problems[] = {
     { "drbd-module", .finding = { SEVERITY_WARNING, "kernel", "The newest kernel has no DRBD",
                                   .inspect = "ls /lib/modules/*/kernel/drivers/block/drbd" } },
     { "image-list", .finding = { SEVERITY_WARNING, "disk", "The node has too many images",
-                                 .advice = PRUNE_ADVICE, .fix = PRUNE } },
+                                 .advice = "The command asks before it deletes unused images.",
+                                 .fix = "swarm image prune --all" } },
     { "volume-list", .finding = { SEVERITY_WARNING, "disk", "The node has too many volumes",
                                   .inspect = "swarm volume ls --filter dangling=true" } },
     { "volume-plugin", .finding = { SEVERITY_WARNING, "disk", "A volume plugin does not answer",
@@ -202,18 +202,40 @@ static void judge_item(struct judge *j, const json_t *node, const json_t *item)
     report_add(j, &f, node, "%s", js_str(item, "Message"));
 }
 
+/* The node's problem says the same as the startup check, and also what fills the disk. */
+static bool is_reported_as_problem(const json_t *node, const json_t *item)
+{
+    const json_t *p;
+    size_t i;
+
+    if (!is_equal(item, "Kind", "disk-space") && !is_equal(item, "Kind", "disk-inodes"))
+        return false;
+    json_array_foreach(js_get(node, "Facts.Problems"), i, p)
+    {
+        if (is_equal(p, "Kind", "disk-filling") || is_equal(p, "Kind", "disk-full"))
+            return true;
+    }
+    return false;
+}
+
 void judge_machine(struct judge *j, const json_t *node)
 {
     json_t *item;
     size_t i;
 
-    json_array_foreach(js_get(node, "Facts.Machine.Items"), i, item) judge_item(j, node, item);
+    json_array_foreach(js_get(node, "Facts.Machine.Items"), i, item)
+    {
+        if (!is_reported_as_problem(node, item))
+            judge_item(j, node, item);
+    }
 }
 
 static void judge_problem(struct judge *j, const json_t *node, const json_t *problem)
 {
     if (strncmp(js_str(problem, "Kind"), "data-path", strlen("data-path")) == 0)
         return; /* see overlay.c */
+    if (judge_reported_problem(j, node, problem))
+        return;
     report_add(j, &find_remedy(of_problems, SW_ARRAY_LEN(of_problems), problem)->finding, node,
                "%s", js_str(problem, "Message"));
 }

@@ -33,6 +33,18 @@ const char *node_name(const json_t *node)
     return name[0] != '\0' ? name : js_str(node, "ID");
 }
 
+bool has_cluster(const struct judge *j)
+{
+    return js_get(json_array_get(j->nodes, 0), "Status") != NULL;
+}
+
+bool node_has_left(const struct judge *j, const json_t *node)
+{
+    bool ignored;
+
+    return problem_of_node(j, node, "node-left", &ignored) != NULL;
+}
+
 bool node_is_down(const json_t *node)
 {
     return is_equal(node, "Reason", "disconnected") ||

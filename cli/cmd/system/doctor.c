@@ -36,11 +36,11 @@ const struct option doctor_options[] = {
 };
 
 const char doctor_more[] =
-    "Checks the kernel, cgroups, disk, firewall, ports between nodes, MTU, clocks,\n"
-    "certificates, quorum, versions and volumes. Each finding comes with a command\n"
-    "that fixes it or shows more. The checks change nothing. On a manager, it also\n"
-    "shows what the failure of each node would affect, which does not change the exit\n"
-    "status.\n"
+    "Checks the kernel, cgroups, disk, firewall, ports between nodes, MTU,\n"
+    "certificates, quorum and versions, and lists the problems that \"swarm status\"\n"
+    "shows. Each finding comes with a command that fixes it or shows more. The checks\n"
+    "change nothing. On a manager, it also shows what the failure of each node would\n"
+    "affect, which does not change the exit status.\n"
     "\n"
     "On a manager, it checks the whole swarm or the given nodes. On a worker, without\n"
     "a leader, or without a running swarmd, it checks what it can of this node and\n"
@@ -264,26 +264,30 @@ static void collect_restic(struct client *c, json_t *facts)
     }
 }
 
-static void collect_cluster_state(struct client *c, bool details, json_t *facts)
+static void collect_problems(struct client *c, json_t *facts)
 {
-    json_t *services = NULL;
-    struct sw_err err;
+    collect_optional(c, facts, "Problems", "/problems");
+    if (js_get(facts, "Problems") == NULL && js_get(facts, "Errors.Problems") == NULL)
+        js_set_bool(facts, "Problems.Unsupported", true);
+}
 
-    if (client_call(c, "GET", "/services?status=true", NULL, &services, &err) == 0)
-        js_set(facts, "Services", services);
-    else
-        js_set_str(facts, "Errors.Services", err.msg);
-    collect_optional(c, facts, "HTTPS", "/https");
-    if (js_bool(facts, "HTTPS.Enabled"))
-        collect_optional(c, facts, "Routes", "/routes");
+static void collect_data(struct client *c, json_t *facts)
+{
     collect_optional(c, facts, "Backups", "/snapshots/schedule");
     if (js_get(facts, "Backups") != NULL)
         collect_restic(c, facts);
     collect_optional(c, facts, "ReplicatedVolumes", "/replicated-volumes?unconverted=1");
+}
+
+/* No check reads these. */
+static void collect_for_report(struct client *c, json_t *facts)
+{
+    collect_optional(c, facts, "Services", "/services?status=true");
+    collect_optional(c, facts, "HTTPS", "/https");
+    if (js_bool(facts, "HTTPS.Enabled"))
+        collect_optional(c, facts, "Routes", "/routes");
     collect_optional(c, facts, "Addresses", "/addresses");
     collect_optional(c, facts, "Restore", "/restore");
-    if (!details)
-        return;
     collect_optional(c, facts, "Certificates", "/certificates");
     collect_optional(c, facts, "VolumeMoves", "/nodes/volumes/moves");
     collect_optional(c, facts, "VolumeRestores", "/nodes/volumes/restores");
@@ -344,9 +348,13 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
         js_set(facts, "Nodes", nodes);
         if (collect_nodes(cli, &args->pos, details, nodes, err) < 0)
             return err->code;
+        js_set_bool(facts, "OnlyNamedNodes", args->pos.n > 0 && !details);
+        collect_problems(c, facts);
         if (args->pos.n == 0 || details)
-            collect_cluster_state(c, details, facts);
-        if (!details)
+            collect_data(c, facts);
+        if (details)
+            collect_for_report(c, facts);
+        else
             collect_node_failure(c, facts, args->pos.n == 1);
         return 0;
     }
@@ -354,6 +362,8 @@ static int collect(struct cli *cli, const struct args *args, json_t *facts, stru
         return sw_err_set(err, SW_E_INVALID,
                           "this node is not part of a swarm, so it knows no nodes");
     collect_own_node(c, details, facts);
+    if (js_bool(facts, "NoLeader") && !details && !args_bool(args, "local"))
+        collect_problems(c, facts);
     return 0;
 }
 

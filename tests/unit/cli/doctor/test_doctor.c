@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "cli/doctor/doctor.h"
+#include "common/rules/problem_kinds.h"
 
 #define NOW       INT64_C(1800000000000000000)
 #define DAY       INT64_C(86400000000000)
@@ -65,7 +66,7 @@ static void make_swarm(int nodes, int managers)
     size_t i, k;
 
     json_decref(facts);
-    facts = parse("{'Nodes':[]}");
+    facts = parse("{'Nodes':[],'Problems':{'Problems':[],'Pending':[],'Current':true}}");
     for (int n = 1; n <= nodes; n++) {
         json_array_append_new(
             js_get(facts, "Nodes"),
@@ -158,6 +159,11 @@ static void expect(const char *list, const char *expected)
         sw_buf_printf(&text, ": %s", js_str(f, "Command"));
     }
     assert_string_equal(sw_buf_str(&text), expected);
+}
+
+static void add_problem(const char *list, const char *members)
+{
+    json_array_append_new(js_get(js_get(facts, "Problems"), list), parse("{%s}", members));
 }
 
 static int setup(void **state)
@@ -320,23 +326,6 @@ static void narrow_path_is_found_when_it_keeps_the_node_from_answering(void **st
                        "'{print $2}')\" mtu 1400");
 }
 
-static void wrong_clock_of_the_leader_is_attributed_to_the_leader(void **state)
-{
-    (void)state;
-    for (int n = 2; n <= 4; n++)
-        set(n, "Clock.Offset", "-7200.0");
-    expect("Findings", "error clocks node1: timedatectl set-ntp true");
-}
-
-static void slow_answer_is_not_a_clock_offset(void **state)
-{
-    (void)state;
-    set(2, "Clock", "{'Offset':4.0,'Uncertainty':4.0}");
-    set(3, "Clock", "{'Offset':4.0,'Uncertainty':0.1}");
-    set(4, "Clock", "{'Offset':0.0,'Uncertainty':0.1}");
-    expect("Findings", "warning clocks node3: timedatectl set-ntp true");
-}
-
 static void expired_and_overdue_certificates_are_found(void **state)
 {
     (void)state;
@@ -404,23 +393,8 @@ static void old_node_is_unchecked_but_its_problems_are_shown(void **state)
     for (int n = 1; n <= 3; n++)
         set(n, "Description.Engine.EngineVersion", "'1.10.0'");
     set(4, "Status.Problems", "[{'Kind':'disk-full','Message':'full'}]");
-    expect("Findings", "error disk node4: swarm image prune --all\n"
+    expect("Findings", "error disk node4: swarm system df\n"
                        "warning versions node4: swarm node upgrade --all PACKAGE");
-}
-
-static void diverged_and_awaited_volumes_and_blocked_drains_are_findings(void **state)
-{
-    (void)state;
-    js_set(facts, "Services",
-           parse("[{'Spec':{'Name':'db'},'ServiceStatus':{'VolumeDiverged':'x'}},"
-                 "{'Spec':{'Name':'queue'},'ServiceStatus':{'VolumeWait':'x'}},"
-                 "{'Spec':{'Name':'web'},'ServiceStatus':{}}]"));
-    set(4, "Status.DrainError", "'x'");
-    expect("Findings", "error volumes: swarm service why db\n"
-                       "error volumes: swarm service why queue\n"
-                       "warning volumes node4: swarm volume moves");
-    js_set_str(facts, "Errors.Services", "timeout");
-    expect("Unchecked", "unchecked volumes: swarm service ls");
 }
 
 static void expect_member(size_t finding, const char *member, const char *expected)
@@ -429,19 +403,99 @@ static void expect_member(size_t finding, const char *member, const char *expect
                         expected);
 }
 
-static void unavailable_volume_is_reported_once_with_its_next_step(void **state)
+static void every_kind_of_problem_is_one_finding_with_a_command_of_the_client(void **state)
 {
     (void)state;
-    js_set(facts, "Services",
-           parse("[{'Spec':{'Name':'db'},'ServiceStatus':{'VolumeWait':'waiting for replicated "
-                 "volume data: x'}}]"));
-    js_set(facts, "ReplicatedVolumes",
-           parse("[{'Name':'data','State':'unavailable','Unavailable':'x','Degraded':'y','NextStep'"
-                 ":'z'}]"));
-    expect("Findings", "error volumes: swarm volume inspect data");
-    expect_member(0, "Detail", "data: x; z");
-    js_set(facts, "ReplicatedVolumes", parse("[{'Name':'data','State':'protected'}]"));
-    expect("Findings", "error volumes: swarm service why db");
+    for (const struct sw_problem_kind *k = sw_problem_kinds; k->name != NULL; k++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *members =
+            cli_printf("'Kind':'%s','Object':'%s','ID':'%s','Name':'a;b','Summary':'evil',"
+                       "'Remedy':'evil','Command':'evil'",
+                       k->name, sw_problem_object_name(k->object),
+                       k->object == SW_PROBLEM_OF_NODE ? "id4" : "other");
+        SW_CLEANUP(sw_free_ptr) char *text = NULL;
+        const char *command;
+
+        make_swarm(4, 3);
+        add_problem("Problems", members);
+        if (strcmp(k->name, "versions-mixed") == 0)
+            set(4, "Description.Engine.EngineVersion", "'1.8.0'");
+        json_decref(report);
+        report = doctor_judge(facts);
+        text = json_dumps(report, 0);
+        assert_int_equal(js_len(report, "Findings"), 1);
+        expect_member(0, "Severity", sw_problem_severity_name(k->severity));
+        expect_member(0, "Check", k->check);
+        command = js_str(json_array_get(js_get(report, "Findings"), 0), "Command");
+        assert_null(strstr(command, "swarm doctor"));
+        assert_null(strstr(command, "a;b"));
+        assert_null(strstr(text, "evil"));
+    }
+}
+
+static void problems_keep_the_checks_that_they_had_before_the_list(void **state)
+{
+    (void)state;
+    add_problem("Problems", "'Kind':'crash-loop','Name':'web','Detail':'exit 1'");
+    add_problem("Problems", "'Kind':'replicas-failed','Name':'dump','RunStartedAt':'x'");
+    add_problem("Problems",
+                "'Kind':'replicas-waiting','Name':'db','Detail':'waiting for volume v'");
+    add_problem("Problems", "'Kind':'clock-wrong','Object':'node','ID':'id2'");
+    add_problem("Pending", "'Kind':'of-a-later-version','Severity':'error','Summary':'S'");
+    expect("Findings", "error services: swarm service why web\n"
+                       "error jobs: swarm service why dump\n"
+                       "warning volumes: swarm service why db\n"
+                       "warning clocks node2: timedatectl set-ntp true\n"
+                       "warning problems: swarm status");
+    expect_member(0, "Summary", "A service is in a crash loop");
+    expect_member(0, "Detail", "web: exit 1");
+    js_set_bool(facts, "OnlyNamedNodes", true);
+    expect("Findings", "warning clocks node2: timedatectl set-ntp true");
+}
+
+static void problem_that_a_check_diagnoses_is_one_finding(void **state)
+{
+    (void)state;
+    take_down(4, "refused");
+    add_problem("Pending", "'Kind':'node-down','Object':'node','ID':'id4'");
+    set(3, "Facts.Problems",
+        "[{'Kind':'disk-filling','Message':'volume db'},{'Kind':'netd-down'}]");
+    set(3, "Facts.Machine.Items", "[{'Kind':'disk-space'}]");
+    add_problem("Problems", "'Kind':'node-impaired','Object':'node','ID':'id3'");
+    add_problem("Problems",
+                "'Kind':'disk-filling','Object':'node','ID':'id3','Detail':'volume db'");
+    expect("Findings", "error daemon node3: journalctl -u swarmd -n 50\n"
+                       "warning nodes node4: systemctl start swarmd\n"
+                       "warning disk node3: swarm system df");
+}
+
+static void node_that_has_left_is_to_be_removed(void **state)
+{
+    (void)state;
+    take_down(4, "open");
+    set(1, "Facts.Network.Chains", NFT_INPUT);
+    set(4, "Description.Engine.EngineVersion", "'1.8.0'");
+    add_problem("Pending", "'Kind':'node-left','Object':'node','ID':'id4'");
+    expect("Findings", "warning nodes node4: swarm node rm id4");
+    expect("Unchecked", "");
+}
+
+static void list_that_is_absent_outdated_or_truncated_is_unchecked(void **state)
+{
+    static const char *const cases[][2] = {
+        { "{'Unsupported':true}", "unchecked problems: swarm node upgrade --all PACKAGE" },
+        { "null", "unchecked problems: swarm status" },
+        { "{'Problems':[],'Current':false}", "unchecked problems: swarm status" },
+        { "{'Problems':[],'Current':true,'Truncated':true}",
+          "unchecked problems: swarm service ls" },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        js_set(facts, "Problems", parse("%s", cases[i][0]));
+        expect("Unchecked", cases[i][1]);
+        assert_int_equal(doctor_status(report), DOCTOR_INCOMPLETE);
+    }
 }
 
 static void node_that_a_volume_waits_for_is_not_to_be_removed(void **state)
@@ -452,8 +506,7 @@ static void node_that_a_volume_waits_for_is_not_to_be_removed(void **state)
         facts, "ReplicatedVolumes",
         parse(
             "[{'Name':'data','State':'recovering','Unavailable':'x','Standby':{'NodeID':'id4'}}]"));
-    expect("Findings", "error nodes node4: systemctl start swarmd\n"
-                       "error volumes: swarm volume inspect data");
+    expect("Findings", "error nodes node4: systemctl start swarmd");
     expect_member(0, "Summary", "A node is down, and a replicated volume waits for it");
     js_set(facts, "ReplicatedVolumes", parse("[{'Name':'data','Standby':{'NodeID':'id4'}}]"));
     expect("Findings", "error nodes node4: systemctl start swarmd");
@@ -463,15 +516,8 @@ static void node_that_a_volume_waits_for_is_not_to_be_removed(void **state)
 static void each_condition_of_a_replicated_volume_is_one_finding(void **state)
 {
     static const char *const cases[][3] = {
-        { "'State':'frozen'", "error", "a: its writes are frozen" },
-        { "'State':'damaged','NextStep':'z'", "error", "a: its file system is damaged; z" },
-        { "'State':'differing','DifferingBlocks':3,'NextStep':'z'", "error", "a: z" },
         { "'State':'unverified'", "warning", "a" },
         { "'State':'pinned','NextStep':'z'", "warning", "a: z" },
-        { "'State':'single','Degraded':'y'", "warning", "a: y" },
-        { "'State':'protected','DifferingBlocks':3", "warning", "a: 3 blocks" },
-        { "'State':'protected','Incident':'x'", "warning", "a: x" },
-        { "'State':'local','ConversionError':'x'", "warning", "a: x" },
         { "'State':'protected','LowDiskSpace':true", "warning", "a" },
     };
 
@@ -484,17 +530,6 @@ static void each_condition_of_a_replicated_volume_is_one_finding(void **state)
         expect_member(0, "Severity", cases[i][1]);
         expect_member(0, "Detail", cases[i][2]);
     }
-}
-
-static void failed_and_skipped_runs_are_findings(void **state)
-{
-    (void)state;
-    js_set(facts, "Services",
-           parse("[{'Spec':{'Name':'backup'},'ServiceStatus':{'RunFailed':''}},"
-                 "{'Spec':{'Name':'a;b'},'ServiceStatus':{'RunSkipped':'x'}},"
-                 "{'Spec':{'Name':'report'},'ServiceStatus':{}}]"));
-    expect("Findings", "warning jobs: swarm service runs backup\n"
-                       "warning jobs: swarm service runs SERVICE");
 }
 
 static void part_that_failed_is_not_called_healthy(void **state)
@@ -652,19 +687,19 @@ int main(void)
         TEST(path_problem_counts_unless_all_pairs_were_probed),
         TEST(narrow_path_is_fixed_by_lowering_one_interface),
         TEST(narrow_path_is_found_when_it_keeps_the_node_from_answering),
-        TEST(wrong_clock_of_the_leader_is_attributed_to_the_leader),
-        TEST(slow_answer_is_not_a_clock_offset),
         TEST(expired_and_overdue_certificates_are_found),
         TEST(node_that_is_down_causes_no_findings_on_others),
         TEST(disconnected_node_is_not_called_down),
         TEST(closed_port_of_the_only_manager_is_inferred),
         TEST(two_managers_are_a_warning),
-        TEST(diverged_and_awaited_volumes_and_blocked_drains_are_findings),
         TEST(old_node_is_unchecked_but_its_problems_are_shown),
-        TEST(unavailable_volume_is_reported_once_with_its_next_step),
+        TEST(every_kind_of_problem_is_one_finding_with_a_command_of_the_client),
+        TEST(problems_keep_the_checks_that_they_had_before_the_list),
+        TEST(problem_that_a_check_diagnoses_is_one_finding),
+        TEST(node_that_has_left_is_to_be_removed),
+        TEST(list_that_is_absent_outdated_or_truncated_is_unchecked),
         TEST(node_that_a_volume_waits_for_is_not_to_be_removed),
         TEST(each_condition_of_a_replicated_volume_is_one_finding),
-        TEST(failed_and_skipped_runs_are_findings),
         TEST(part_that_failed_is_not_called_healthy),
         TEST(own_manager_that_is_locked_or_silent_is_found_without_a_leader),
         TEST(startup_checks_are_shown_without_a_daemon),

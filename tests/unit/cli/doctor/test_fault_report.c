@@ -133,6 +133,9 @@ static void credentials_are_left_out(void **state)
         "'Warnings':['@'],'Proxies':[{'State':'failed','Error':'@'}]},"
         "'Routes':[{'Name':'@','Label':'@','Redirect':'@','Problem':'@'}],"
         "'Certificates':[{'Name':'@','LastError':'invalid token @','Problem':'@'}],"
+        "'Problems':{'Problems':[{'Kind':'certificate-failing','Name':'@','Detail':'@','Summary':'@"
+        "'},"
+        "{'Kind':'new','Summary':'@','Remedy':'@','Command':'@'}]},"
         "'Errors':{'Backups':'@'}}";
 
     (void)state;
@@ -152,6 +155,24 @@ static void credentials_are_left_out(void **state)
         assert_null(strstr(text, credentials[i]));
         assert_string_equal(js_str(report, "Backups.Problem"), "invalid key ***");
     }
+}
+
+static void problems_show_neither_labels_nor_names_of_hosts_and_webhooks(void **state)
+{
+    json_auto_t *report = report_of(
+        "{'Services':[{'Spec':{'Name':'shop'}}],'Problems':{'Problems':["
+        "{'Kind':'crash-loop','Name':'shop','Detail':'service failed','Command':'service shop'},"
+        "{'Kind':'certificate-failing','Object':'host','Name':'web','Detail':'timeout'},"
+        "{'Kind':'webhook-failing','Object':'webhook','Name':'log','Detail':'also "
+        "web'}],'Pending':["
+        "{'Kind':'node-left','Detail':'lacks the labels node=1'}]}}");
+    static const char *const details[] = { "shop: service failed", "timeout", "", "" };
+
+    (void)state;
+    assert_int_equal(js_len(report, "Doctor.Findings"), SW_ARRAY_LEN(details));
+    for (size_t i = 0; i < SW_ARRAY_LEN(details); i++)
+        assert_string_equal(js_str(json_array_get(js_get(report, "Doctor.Findings"), i), "Detail"),
+                            details[i]);
 }
 
 static void nodes_without_a_log_are_named(void **state)
@@ -183,6 +204,7 @@ int main(void)
         cmocka_unit_test(unlisted_fields_and_values_of_variables_are_left_out),
         cmocka_unit_test(state_of_volumes_backups_addresses_and_https_is_kept),
         cmocka_unit_test(credentials_are_left_out),
+        cmocka_unit_test(problems_show_neither_labels_nor_names_of_hosts_and_webhooks),
         cmocka_unit_test(nodes_without_a_log_are_named),
     };
 
