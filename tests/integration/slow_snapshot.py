@@ -197,7 +197,7 @@ def test_a_dead_node_causes_partial_backups_and_an_alert(lab, tmp_path):
         assert status(lab)["Volumes"][0]["SavedAt"] == saved
         assert "is partial" in swarm(lab, "snapshot", "verify", check=False).stderr
         assert "ago (failing)" in swarm(lab, "volume", "ls", "--all-nodes", check=False).stdout
-        assert "Scheduled backups are failing" in swarm(lab, "doctor", check=False).stdout
+        assert "The backup schedule is failing" in swarm(lab, "doctor", check=False).stdout
         page = browser.start(webdriver)
         try:
             page.open(f"http://127.0.0.1:{lab.forward(1, 8080)}/")

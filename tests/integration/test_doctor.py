@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """swarm doctor finds real faults, and the commands that it prints remove them. A run takes seconds, so each test
-causes several faults at once."""
+causes several faults at once. swarm status shows the same problems."""
 import http.server
 import json
 import os
@@ -38,6 +38,11 @@ def lab():
 def doctor(lab, *args, node=1):
     return subprocess.run([SWARM, "-H", "unix://" + lab.sock(node), "doctor", *args], text=True, capture_output=True,
                           timeout=90, stdin=subprocess.DEVNULL)
+
+
+def status(lab, *args, node=1, socket="swarm.sock"):
+    return subprocess.run([SWARM, "-H", "unix://" + lab.sock(node).replace("swarm.sock", socket), "status", *args],
+                          text=True, capture_output=True, timeout=60, stdin=subprocess.DEVNULL)
 
 
 def listed(entries):
@@ -83,10 +88,12 @@ def test_printed_commands_fix_the_faults(lab):
                                ("ports", "node4"), ("firewall", "node4"), ("disk", "node4"), ("clocks", "node4")])
 
     for finding in report["Findings"]:
-        assert finding["Fixes"] and finding["RunOn"] == "node", finding
+        assert finding["Fixes"] == (finding["Check"] != "disk") and finding["RunOn"] == "node", finding
         if finding["Check"] == "clocks":  # the command would set the clock of the machine
-            assert (finding["Command"], finding["Nodes"][0]["Detail"]) == ("timedatectl set-ntp true", "30 s ahead")
+            assert finding["Command"] == "timedatectl set-ntp true" and "ahead of" in finding["Nodes"][0]["Detail"]
             lab.clocks.set(4, 0)
+        elif finding["Check"] == "disk":
+            shell(lab, 4, finding["Command"] + "; swarm rmi big:1")
         else:
             shell(lab, finding["Nodes"][0]["Hostname"][-1], "echo y | { " + finding["Command"] + "; }")
     wait_report(lab, [])
@@ -108,6 +115,40 @@ def test_closed_port_of_unencrypted_networks_is_found(lab):
     lab.docker("service", "rm", "plain")
 
 
+def test_status_and_doctor_show_five_problems_and_then_none(lab):
+    lab.images("busybox")
+    services = {"crash-loop": "--restart-delay 100ms --label com.docker.stack.namespace=shop busybox:1 false",
+                "replicas-failed": "--restart-condition none busybox:1 false",
+                "replicas-waiting": "--constraint node.labels.absent==1 busybox:1 true",
+                "update-paused": "--restart-condition none --mount source=rows,target=/data busybox:1 sleep 900"}
+    for name, options in services.items():
+        shell(lab, 1, f"swarm service create -d --name {name} --stop-signal KILL --constraint node.hostname==node1 "
+                      + options)
+    lab.wait_running("update-paused", 1)
+    shell(lab, 1, "swarm service update -d --args false update-paused")
+    expected = sorted([(name, name) for name in services] + [("replicas-failed", "update-paused")])
+
+    def problems(**where):
+        return sorted((p["Kind"], p["Name"]) for p in json.loads(status(lab, "--format", "json", **where).stdout)
+                      ["Problems"] if p["Object"] == "service")
+
+    try:
+        wait_for("the problems", lambda: problems() == expected, 45, every=0.5)
+        assert problems(node=2, socket="read-only.sock") == expected
+        r = status(lab, node=2)
+        print(r.stdout)
+        assert r.returncode == 1 and len(r.stdout.splitlines()) < 45
+        for text in "with problems: shop", "node1/rows  not protected", "$ swarm service why crash-loop":
+            assert text in r.stdout
+        shell(lab, 1, "swarm stack ls --format '{{.Name}} {{.Problems}}' | grep -x 'shop crash-loop'")
+        wait_report(lab, [("services",)] * 5)
+    finally:
+        lab.docker("service", "rm", *services)
+    assert "No problems" in wait_for("no problem", lambda: (r := status(lab)).returncode == 0 and r.stdout)
+    r = status(lab, node=4)
+    assert r.returncode == 2 and "only a running manager knows it" in r.stdout
+
+
 @pytest.mark.slow
 def test_stopped_managers_are_named_with_and_without_a_quorum(lab):
     stopped = []
@@ -122,10 +163,25 @@ def test_stopped_managers_are_named_with_and_without_a_quorum(lab):
         lab.run("kill", 2, "all")
         stopped.append(2)
         wait_report(lab, [("quorum",), ("quorum", f"{lab.ip(2)}:2377", f"{lab.ip(3)}:2377")], args=["--local"])
+        r = wait_for("the lost quorum", lambda: "has lost quorum" in (r := status(lab)).stdout and r)
+        assert r.returncode == 1 and "may be outdated" in r.stdout
+        r = status(lab, node=3)
+        assert r.returncode == 2 and "Cannot connect" in r.stdout
     finally:
         for i in stopped:
             lab.run("start", i)
     wait_report(lab, [], [("nodes",)], node=4)  # a worker cannot check the others
+
+
+@pytest.mark.slow
+def test_old_entry_of_a_node_that_has_joined_again_is_to_be_removed(lab):
+    shell(lab, 1, "swarm node update --label-add disk=ssd node4")
+    token = lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
+    shell(lab, 4, f"swarm leave; swarm join --token {token} {lab.ip(1)}:2377")
+    (finding,) = wait_report(lab, [("nodes", "node4")])["Findings"]
+    assert finding["Summary"] == "A node has left the swarm" and "disk=ssd" in finding["Nodes"][0]["Detail"]
+    shell(lab, 1, finding["Command"])
+    wait_report(lab, [])
 
 
 def test_startup_checks_run_without_a_daemon(tmp_path):
@@ -167,7 +223,8 @@ def run_with_mock(tmp_path, respond, *args):
 def mock_outcome(tmp_path, responses):
     """Returns the exit status, the unchecked topics, and what the fault report lists as missing."""
     def respond(path, _):
-        defaults = {"/info": {"Swarm": {"ControlAvailable": True}}, "/https": {"Enabled": True}}
+        defaults = {"/info": {"Swarm": {"ControlAvailable": True}}, "/https": {"Enabled": True},
+                    "/problems": {"Problems": [], "Current": True}}
         return (defaults | responses).get(path, [])
 
     r = run_with_mock(tmp_path, respond, "--format", "json")
@@ -175,15 +232,20 @@ def mock_outcome(tmp_path, responses):
     return r.returncode, [u["Check"] for u in json.loads(r.stdout)["Unchecked"]], [m["What"] for m in report["Missing"]]
 
 
-OPTIONAL_ROUTES = [("/https", "https", "HTTPS"), ("/routes", "https", "Routes"), ("/restore", "restore", "Restore"),
-                   ("/snapshots/schedule", "backups", "Backups"), ("/addresses", "addresses", "Addresses"),
-                   ("/replicated-volumes", "volumes", "ReplicatedVolumes")]
+OPTIONAL_ROUTES = [("/https", [], "HTTPS"), ("/routes", [], "Routes"), ("/restore", [], "Restore"),
+                   ("/snapshots/schedule", ["backups"], "Backups"), ("/addresses", [], "Addresses"),
+                   ("/replicated-volumes", ["volumes"], "ReplicatedVolumes")]
 
 
-@pytest.mark.parametrize("path, check, member", OPTIONAL_ROUTES)
-def test_failed_request_is_reported_unless_the_route_is_absent(tmp_path, path, check, member):
+def test_problems_that_cannot_be_listed_are_unchecked(tmp_path):
+    assert mock_outcome(tmp_path, {"/problems": 503}) == (2, ["problems"], ["Problems"])
+    assert mock_outcome(tmp_path, {"/problems": 404}) == (2, ["problems"], [])
+
+
+@pytest.mark.parametrize("path, checks, member", OPTIONAL_ROUTES)
+def test_failed_request_is_reported_unless_the_route_is_absent(tmp_path, path, checks, member):
     for failure in 503, None:
-        assert mock_outcome(tmp_path, {path: failure}) == (2, [check], [member])
+        assert mock_outcome(tmp_path, {path: failure}) == (2 if checks else 0, checks, [member])
     for absent in 404, 501:
         assert mock_outcome(tmp_path, {path: absent}) == (0, [], [])
 
@@ -204,6 +266,8 @@ def test_large_swarm_is_asked_in_batches(tmp_path):
         if path == "/nodes/diagnose":
             batches.append(body["Nodes"])
             return {"Nodes": [{"ID": n["ID"], "Reason": "unsupported"} for n in body["Nodes"]]}
+        if path == "/problems":
+            return {"Problems": [], "Current": True}
         return nodes if path == "/nodes" else {"Swarm": {"ControlAvailable": True}}
 
     r = run_with_mock(tmp_path, respond)

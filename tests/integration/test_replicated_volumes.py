@@ -70,7 +70,8 @@ def test_changing_the_driver_in_a_stack_file_gives_no_advice_that_loses_data(lab
     wait_error(lab, "book_db", "swarm volume convert book_data replicated")
     why = swarm(lab, "service", "why", "book_db").stdout
     assert "volume convert" in why and "volume import" not in why and "remove" not in why
-    assert "book_db: waiting for replicated volume book_data" in swarm(lab, "doctor", check=False).stdout
+    (service,) = [s for s in lab.api("GET", "/services?status=true") if s["Spec"]["Name"] == "book_db"]
+    assert service["ServiceStatus"]["VolumeWait"].startswith("waiting for replicated volume book_data")
     assert "WARNING" not in deploy("{}")
     wait_for("the removal of the pending task", lambda: [t["ID"] for t in lab.tasks("book_db")] == [task["ID"]])
     assert pathlib.Path(inside(task, "/data/file")).read_text() == "kept"
@@ -139,7 +140,7 @@ def test_unavailable_volume_is_reported_and_survives_a_restore(lab, tmp_path):
         swarm(lab, "alert", "add", "hook", f"http://{HOST}:9001/")
         assert "is not available" in wait_alert(server, "begin", "volume-unavailable")
         swarm(lab, "alert", "rm", "hook")
-    assert "A replicated volume is not available" in swarm(lab, "doctor", check=False).stdout
+    assert "A volume is not available" in swarm(lab, "doctor", check=False).stdout
     (tmp_path / "key").write_text(swarm(lab, "backup", str(tmp_path / "state")).stdout)
     swarm(lab, "leave", "--force")
     swarm(lab, "restore", "--key-file", str(tmp_path / "key"), str(tmp_path / "state"))

@@ -225,12 +225,11 @@ def test_doctor_names_a_broken_route_and_its_report_hides_the_label(https, tmp_p
                               capture_output=True, timeout=90).stdout
 
     https.create("broken", "-l", "swarm.route=xq7host.test,xq7option")
-    text = doctor()
-    print(text)
-    assert "xq7host.test of broken" in text and "Too few nodes can run the HTTPS proxy" in text
+    text = wait_for("the finding", lambda: "broken: xq7host.test" in (text := doctor()) and text)
+    assert "too few HTTPS proxies" in text
     doctor("--report", tmp_path / "report")
     report = (tmp_path / "report").read_text()
-    assert "A route has a problem" in report and "xq7" not in report
+    assert "has a route that does not work" in report and "xq7" not in report
 
 
 @pytest.mark.slow

@@ -65,7 +65,7 @@ def test_volume_problems_are_reported_until_they_are_resolved(lab: Any) -> None:
         swarm(lab, "node update --availability pause node1")
         swarm(lab, "node update --availability drain node2")
         assert "volume queue-data of service queue" in wait_alert(server, "begin", "drain-blocked")
-        assert "A drain cannot move a volume" in swarm(lab, "doctor", 1)
+        assert "A node cannot be drained" in swarm(lab, "doctor", 1)
         assert "WARNING: service db has left data behind" in swarm(lab, "service ls")
         assert "started with an empty volume" in swarm(lab, "service ps --no-trunc db")
         assert 'swarm_service_diverged_volume_copies{service="db"} 1' in metrics(lab)
