@@ -8,6 +8,7 @@
 #include "common/base/macro.h"
 #include "manager/https/policy/proxy_service.h"
 #include "manager/problems/entry.h"
+#include "manager/problems/nodes.h"
 #include "manager/problems/problems.h"
 #include "manager/problems/text.h"
 #include "manager/view/description.h"
@@ -158,7 +159,7 @@ void cluster_problems_find(struct cluster_problems *p, const struct view *v, jso
 
 static bool node_differs(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 {
-    return a->spec_base != b->spec_base || a->role != b->role ||
+    return nodes_spec_differs(a, b) || a->role != b->role ||
            strcmp(version_of(a), version_of(b)) != 0 ||
            (a->status != NULL ? (int)a->status->state : -1) !=
                (b->status != NULL ? (int)b->status->state : -1);

@@ -13,6 +13,7 @@
 #include "manager/view/description.h"
 #include "manager/view/problems.h"
 #include "manager/view/status.h"
+#include "proto/pb.h"
 
 /* The leader marks a disconnected node as down after 90 s, but a new leader begins that time again. */
 #define DISCONNECTED_MS 300000
@@ -46,6 +47,11 @@ bool nodes_is_in_maintenance(const struct view_node *n)
 {
     return n != NULL && n->n->spec != NULL &&
            n->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN;
+}
+
+bool nodes_spec_differs(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
+{
+    return a->spec != NULL && b->spec != NULL ? !pb_equal(a->spec, b->spec) : a->spec != b->spec;
 }
 
 static json_t *add(json_t *list, const char *code, const struct view_node *n, uint64_t since_ns,

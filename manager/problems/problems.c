@@ -796,7 +796,7 @@ static void node_changed(struct problems *p, const Swarm__V1__Node *before,
                          const Swarm__V1__Node *after)
 {
     const bool is_new_to_others = before == NULL || after == NULL ||
-                                  before->spec_base != after->spec_base ||
+                                  nodes_spec_differs(before, after) ||
                                   (before->status != NULL ? before->status->since_ns : 0) !=
                                       (after->status != NULL ? after->status->since_ns : 0);
     const char *service;

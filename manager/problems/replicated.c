@@ -89,7 +89,7 @@ bool replicated_depends_on(const struct view_change *c)
     const Swarm__V1__Node *after = c->after;
 
     return c->kind == VIEW_NODE && before != NULL &&
-           (after == NULL || before->spec_base != after->spec_base);
+           (after == NULL || nodes_spec_differs(before, after));
 }
 
 void replicated_examine(struct resource_search *s, const Swarm__V1__Resource *r)

@@ -155,8 +155,7 @@ def test_rules_dashboard_and_manual_name_the_metrics_that_exist(scrapes):
     sampled = set(re.findall(r"^\w+", text, re.M))
     used = set(METRIC.findall((EXAMPLE / "rules.yml").read_text() + (EXAMPLE / "dashboard.json").read_text()))
     # A healthy, active node has no sample of these.
-    assert used - sampled <= {"swarm_cluster_node_problem", "swarm_cluster_node_drain_blocked",
-                              "swarm_certificate_problem"} <= declared
+    assert used - sampled <= {"swarm_problem"} <= declared
     manual = pathlib.Path(TOP, "deploy/docs/reference/metrics.md").read_text()
     assert set(METRIC.findall("".join(re.findall(r"^\| `[^|]*", manual, re.M)))) == declared
 
