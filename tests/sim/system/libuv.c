@@ -47,7 +47,8 @@ int uv_loop_close(uv_loop_t *loop)
 
 uint64_t uv_hrtime(void)
 {
-    return (uint64_t)host_mono_ns(sim.current->host);
+    /* A scenario or a check asks a manager for its status from outside any process. */
+    return sim.current != NULL ? (uint64_t)host_mono_ns(sim.current->host) : 0;
 }
 
 uint64_t uv_now(const uv_loop_t *loop)

@@ -173,12 +173,33 @@ static enum expectation expect_skipped(const struct view_service *s)
     return FORBIDDEN;
 }
 
+static enum expectation expect_rolled_back(const struct view_service *s)
+{
+    const Swarm__V1__UpdateStatus *u = s->s->update_status;
+
+    /* A user may have asked for the rollback. */
+    return u != NULL && (u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_STARTED ||
+                         u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_COMPLETED)
+               ? OPTIONAL
+               : FORBIDDEN;
+}
+
+static enum expectation expect_down(const struct node *n)
+{
+    if (n->host.powered)
+        return FORBIDDEN;
+    return node_object(n)->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN
+               ? OPTIONAL
+               : REQUIRED;
+}
+
 static const struct {
     const char *kind;
     enum expectation (*expect)(const struct view_service *s);
 } service_kinds[] = {
-    { "paused", expect_paused }, { "waiting", expect_waiting }, { "failed", expect_failed },
-    { "loop", expect_loop },     { "skipped", expect_skipped },
+    { "paused", expect_paused },   { "waiting", expect_waiting },
+    { "failed", expect_failed },   { "loop", expect_loop },
+    { "skipped", expect_skipped }, { "update-rolled-back", expect_rolled_back },
 };
 
 /* ---- what the product reports ---------------------------------------------------------------- */
@@ -227,8 +248,7 @@ void check_problems(void)
     for (unsigned i = 0; i < cluster.n_nodes; i++) {
         const struct node *n = cluster.nodes[i];
 
-        explained += compare(&in, node_object(n)->o->key, n->host.name, "down",
-                             n->host.powered ? FORBIDDEN : REQUIRED);
+        explained += compare(&in, node_object(n)->o->key, n->host.name, "down", expect_down(n));
     }
     each_service(s)
     {
