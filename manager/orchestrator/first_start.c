@@ -89,9 +89,11 @@ static void enforce_deadline(struct orch_step *x, struct svc *s)
 {
     int64_t due_ns =
         step_later((int64_t)s->msg->update_status->started_ns, s->update_settings.deadline_ns);
+    /* A task that has started in time may fail at any point of its monitoring period. */
+    int64_t last_ns = step_later(due_ns, update_attempt_monitor_ns(s->msg->spec->update));
     char failure[FAILURE_MAX];
 
-    if (s->update_settings.deadline_ns == 0 || x->now_ns - due_ns > OVERDUE_NS) {
+    if (s->update_settings.deadline_ns == 0 || x->now_ns - last_ns > OVERDUE_NS) {
         remove_status(x, s);
     } else if (due_ns > x->now_ns) {
         cache_wake_svc(x->o, s, due_ns);

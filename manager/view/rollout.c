@@ -10,6 +10,7 @@
 #include "manager/view/spec_history.h"
 #include "manager/view/status.h"
 #include "manager/view/update/attempt.h"
+#include "manager/view/update/creation.h"
 #include "proto/pb.h"
 
 #define STATE(x) SWARM__V1__UPDATE_STATUS__STATE__##x
@@ -117,7 +118,8 @@ static bool needs_promotion(const Swarm__V1__Service *s)
 bool rollout_is_unpromoted(const Swarm__V1__Service *s)
 {
     return state_of(s) != STATE(UNKNOWN) && state_of(s) != STATE(COMPLETED) &&
-           state_of(s) != STATE(ROLLBACK_COMPLETED) && needs_promotion(s);
+           state_of(s) != STATE(ROLLBACK_COMPLETED) && !creation_has_failed(s) &&
+           needs_promotion(s);
 }
 
 void rollout_promote(Swarm__V1__Service *edit)

@@ -3,6 +3,7 @@
 #include "tests/unit/manager/orchestrator/updates.h"
 
 #include "manager/control/submit.h"
+#include "manager/view/rollout.h"
 #include "manager/view/spec_history.h"
 #include "manager/view/update/creation.h"
 
@@ -88,6 +89,22 @@ static void monitoring_period_may_end_after_the_deadline(void **state)
     assert_true(creation_is_pending(get(f, web)));
     pass(f, 1);
     assert_int_equal(update_state(f, web), -1);
+}
+
+static void failure_late_in_a_long_monitoring_period_fails_the_creation(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__Service *s = build_service("web", 1);
+    uint64_t web;
+
+    (void)build_update(s, 1, 0, MODEL_S(1800));
+    build_label(s, "swarm.update.pause-after", "1");
+    web = create(f, s);
+    pass(f, 1);
+    pass(f, 900);
+    crash(f, web);
+    assert_true(creation_has_failed(get(f, web)));
+    assert_false(rollout_is_unpromoted(get(f, web)));
 }
 
 static void failure_after_the_first_start_is_no_failed_creation(void **state)
@@ -180,6 +197,7 @@ int main(void)
         T(service_that_fits_nowhere_fails_and_recovers),
         T(task_that_runs_briefly_does_not_end_the_creation),
         T(monitoring_period_may_end_after_the_deadline),
+        T(failure_late_in_a_long_monitoring_period_fails_the_creation),
         T(failure_after_the_first_start_is_no_failed_creation),
         T(service_of_an_earlier_release_is_not_affected),
         T(deadline_that_passed_under_an_earlier_leader_is_dropped),
