@@ -348,7 +348,8 @@ const struct sw_problem_kind sw_problem_kinds[] = {
       .subject = "Service",
       .predicate = "has replicas that cannot start",
       .meaning = "Replicas cannot be scheduled or prepared, wait for the node that has their "
-                 "volume, or have not started within 10 minutes. A wait for a dependency, a "
+                 "volume, or have not started within 10 minutes and the start period of their "
+                 "health check. A wait for a dependency, a "
                  "stopping task, a lease or a volume move counts after 10 minutes, and one for a "
                  "dependency that is missing or stopped after 1 minute.",
       .remedy = "Provide what they wait for, or change the service.",

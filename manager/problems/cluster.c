@@ -134,6 +134,16 @@ static const struct {
 };
 static_assert(SW_ARRAY_LEN(conditions) == CLUSTER_CONDITIONS, "one time for each condition");
 
+static bool is_announced(const Swarm__V1__Cluster *c, const char *code)
+{
+    for (size_t i = 0; c->alerts != NULL && i < c->alerts->n_problems; i++) {
+        if (c->alerts->problems[i]->ended_ms == 0 &&
+            strcmp(c->alerts->problems[i]->kind, code) == 0)
+            return true;
+    }
+    return false;
+}
+
 void cluster_problems_find(struct cluster_problems *p, const struct view *v, json_t *list,
                            int64_t now_ms, int64_t *due_ms)
 {
@@ -149,7 +159,8 @@ void cluster_problems_find(struct cluster_problems *p, const struct view *v, jso
                 p->seen_ms[i] = now_ms;
             j = problem_add(list, conditions[i].code, c->meta->key, f.name, p->seen_ms[i]);
             text_put(j, "error", sw_buf_str(&f.text), PROBLEMS_ERROR_MAX);
-            problem_defer(j, p->seen_ms[i] + f.pending_ms, now_ms, due_ms);
+            if (!is_announced(c, conditions[i].code))
+                problem_defer(j, p->seen_ms[i] + f.pending_ms, now_ms, due_ms);
         } else {
             p->seen_ms[i] = 0;
         }

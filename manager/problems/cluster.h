@@ -2,7 +2,7 @@
  * cluster.h - the problems of the cluster as a whole, which have the key of the cluster object. Pure.
  *
  * The state does not say when these conditions began, so they count from when this manager first saw
- * them. After its restart they are pending again, and an alert that was sent stays open. */
+ * them. After its restart they may be pending again, unless their alert has been sent. */
 #ifndef SWARM_MANAGER_PROBLEMS_CLUSTER_H
 #define SWARM_MANAGER_PROBLEMS_CLUSTER_H
 

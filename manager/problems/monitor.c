@@ -23,6 +23,12 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     problems_note(m->problems, c);
 }
 
+static void on_commit(void *arg, const struct view *v)
+{
+    (void)v;
+    problems_note_commit(((struct problem_monitor *)arg)->problems);
+}
+
 static void on_reset(void *arg, const struct view *v)
 {
     struct problem_monitor *m = arg;
@@ -37,7 +43,9 @@ struct problem_monitor *problem_monitor_new(struct view *v)
 
     m->problems = problems_new(v, &m->failures);
     m->list = json_array();
-    m->observer = (struct view_observer){ .on_change = on_change, .on_reset = on_reset, .arg = m };
+    m->observer = (struct view_observer){
+        .on_change = on_change, .on_commit = on_commit, .on_reset = on_reset, .arg = m
+    };
     failures_reset(&m->failures, v);
     view_observe(v, &m->observer);
     return m;

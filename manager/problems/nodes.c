@@ -145,8 +145,8 @@ static const struct view_node *successor_of(const struct view *v, const struct v
     for (const struct sw_list *l = old->o->link.next; l != view_list(v, VIEW_NODE); l = l->next) {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (n->n->status != NULL && !nodes_is_down(n->n) && !has_left(n->n) &&
-            hostname[0] != '\0' && strcmp(description_hostname(n->n->description), hostname) == 0 &&
+        if (n->n->status != NULL && hostname[0] != '\0' &&
+            strcmp(description_hostname(n->n->description), hostname) == 0 &&
             strcmp(n->n->status->addr, old->n->status->addr) == 0 &&
             (has_left(old->n) || n->n->meta->created_ns + NOTICED_NS >= old->n->status->since_ns))
             return n;
@@ -154,7 +154,8 @@ static const struct view_node *successor_of(const struct view *v, const struct v
     return NULL;
 }
 
-/* Return: true if @now lacks a label of @old. Those labels are then appended to @text. */
+/* Return: true if @now lacks a label of @old. The keys of those labels are then appended to @text.
+ * Their values are not, because the visualizer needs no login. */
 static bool describe_lost_labels(const struct view_node *old, const struct view_node *now,
                                  struct sw_buf *text)
 {
@@ -165,8 +166,7 @@ static bool describe_lost_labels(const struct view_node *old, const struct view_
     for (size_t i = 0; had != NULL && i < had->n_labels; i++) {
         if (view_label(has, had->labels[i]->key) != NULL)
             continue;
-        sw_buf_printf(text, "%s%s=%s", lost ? ", " : ", which lacks the labels ",
-                      had->labels[i]->key, had->labels[i]->value);
+        sw_buf_printf(text, "%s%s", lost ? ", " : ", which lacks the labels ", had->labels[i]->key);
         lost = true;
     }
     return lost;

@@ -106,6 +106,7 @@ struct problems {
     struct cluster_problems cluster;
     json_t *of_cluster; /* NULL if it must be searched again */
     int64_t cluster_due_ms;
+    bool cluster_changed; /* in the current transaction */
 
     json_t *of_nodes;
     int64_t nodes_due_ms;
@@ -515,7 +516,8 @@ static void group_task(struct problems *p, const Swarm__V1__Task *t)
         (status_state(t) < STATE(ASSIGNED) || r == NULL || r->in_loop == 0) &&
         has_come(p, &s->due_ms, waits_since_ms(t) + waits_limit_ms(p->view, t)))
         group_add(p, &s->waiting, t, NULL, waits_since_ms(t), waits_since_ms(t));
-    if (waits_has_no_reason(p->view, t) && has_come(p, &s->stalled_ms, waits_stalled_ms(t)))
+    if (waits_has_no_reason(p->view, t) &&
+        has_come(p, &s->stalled_ms, waits_stalled_ms(p->view, t)))
         group_add_stalled(p, &s->waiting, t);
     if (r == NULL || r->newest != t->meta->key)
         return;
@@ -743,7 +745,7 @@ static void mark_nodes(struct problems *p)
 /* Most tasks start in time, so this only makes sure that the service is searched once it is late. */
 static void expect_start(struct problems *p, const Swarm__V1__Task *t)
 {
-    int64_t at_ms = waits_stalled_ms(t);
+    int64_t at_ms = waits_stalled_ms(p->view, t);
 
     if (p->tasks.view != NULL && p->tasks.owner == t->service)
         problem_note_due(&p->scan.stalled_ms, at_ms);
@@ -845,7 +847,7 @@ void problems_note(struct problems *p, const struct view_change *c)
     p->dirty |= resource_problems_note(p->resources, c);
     if (cluster_problems_depend_on(c)) {
         json_decref(sw_steal(p->of_cluster));
-        p->dirty = true;
+        p->dirty = p->cluster_changed = true;
     }
     if ((p->watches_drain && c->kind != VIEW_TASK) ||
         (c->kind == VIEW_CLUSTER && moving_volume_changed(c->before, c->after)))
@@ -870,6 +872,19 @@ void problems_note(struct problems *p, const struct view_change *c)
                 sw_map_get(&p->findings, c->key) != NULL)) {
         mark_service(p, c->key);
     }
+}
+
+void problems_note_commit(struct problems *p)
+{
+    json_auto_t *ignored = NULL;
+    int64_t due_ms = 0;
+
+    if (!p->cluster_changed)
+        return;
+    p->cluster_changed = false;
+    ignored = json_array();
+    cluster_problems_find(&p->cluster, p->view, ignored, state_ms((uint64_t)view_time(p->view)),
+                          &due_ms);
 }
 
 void problems_reset(struct problems *p)

@@ -35,6 +35,9 @@ void problems_free(struct problems *p); /* NULL is legal */
 /** problems_note() - look at one applied change, after failures_add(). It must get the changes
  * of all kinds of object, and searches nothing. */
 void problems_note(struct problems *p, const struct view_change *c);
+/** problems_note_commit() - after the changes of a transaction: note when the conditions of cluster.h begin
+ * and end. An owner that searches after each change need not call it. */
+void problems_note_commit(struct problems *p);
 /** problems_reset() - everything was replaced: the next round searches all objects. */
 void problems_reset(struct problems *p);
 /**

@@ -90,9 +90,23 @@ int64_t waits_start_ms(const Swarm__V1__Task *t)
     return SW_MAX(state_task_ms(t), state_ms(t->start_after_ns));
 }
 
-int64_t waits_stalled_ms(const Swarm__V1__Task *t)
+static int64_t start_period_ms(const struct view *v, const Swarm__V1__Task *t)
 {
-    return (waits_start_ms(t) + WAITS_PLANNED_MS + MINUTE_MS - 1) / MINUTE_MS * MINUTE_MS;
+    const struct view_task *vt = view_task(v, t->meta->key);
+    const Swarm__V1__TaskSpec *spec = vt != NULL ? view_task_spec(vt, NULL) : NULL;
+
+    if (spec == NULL || spec->container == NULL || spec->container->health == NULL)
+        return 0;
+    return state_ms((uint64_t)SW_MAX(spec->container->health->start_period_ns, 0));
+}
+
+int64_t waits_stalled_ms(const struct view *v, const Swarm__V1__Task *t)
+{
+    int64_t at_ms = waits_start_ms(t) + WAITS_PLANNED_MS;
+
+    if (status_current_state(t) == SWARM__V1__TASK_STATE__TASK_STARTING)
+        at_ms += start_period_ms(v, t);
+    return (at_ms + MINUTE_MS - 1) / MINUTE_MS * MINUTE_MS;
 }
 
 void waits_describe_stalled(const Swarm__V1__Task *t, struct sw_buf *out)

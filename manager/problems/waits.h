@@ -22,9 +22,9 @@ int64_t waits_limit_ms(const struct view *v, const Swarm__V1__Task *t);
 bool waits_has_no_reason(const struct view *v, const Swarm__V1__Task *t);
 /** waits_start_ms() - since when such a task should have run, in ms since 1970. */
 int64_t waits_start_ms(const Swarm__V1__Task *t);
-/** waits_stalled_ms() - when it becomes a problem: WAITS_PLANNED_MS later, rounded up to a whole minute so
- * that many tasks cause few searches. */
-int64_t waits_stalled_ms(const Swarm__V1__Task *t);
+/** waits_stalled_ms() - when it becomes a problem: WAITS_PLANNED_MS after that and the start period of its
+ * health check, rounded up to a whole minute so that many tasks cause few searches. */
+int64_t waits_stalled_ms(const struct view *v, const Swarm__V1__Task *t);
 /** waits_describe_stalled() - append how far it has come. */
 void waits_describe_stalled(const Swarm__V1__Task *t, struct sw_buf *out);
 

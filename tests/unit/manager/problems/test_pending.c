@@ -98,10 +98,13 @@ static void reinstalled_node_names_the_labels_that_it_has_lost(void **state)
     outlets_pass(10);
     assert_int_equal(outlets_showing("node-left"), OUTLET_ALL);
     assert_int_equal(outlets_showing("node-down"), 0);
-    assert_non_null(strstr(outlets_detail("node-left"), "lacks the labels disk=ssd; remove its"));
+    assert_non_null(strstr(outlets_detail("node-left"), "lacks the labels disk; remove its"));
     model_node_label(&world.m, again, "disk", "ssd");
     outlets_pass(10);
     assert_null(strstr(outlets_detail("node-left"), "lacks"));
+    drain_and_stop(again);
+    outlets_pass(10);
+    assert_int_equal(outlets_showing("node-down"), OUTLET_PENDING);
 }
 
 static void another_machine_with_the_same_hostname_is_no_successor(void **state)
@@ -150,6 +153,46 @@ static void task_that_does_not_start_is_a_problem_after_10_minutes(void **state)
     world.nodes_obey = true;
     outlets_pass(30);
     assert_int_equal(outlets_showing("replicas-waiting"), 0);
+}
+
+static void start_period_of_a_health_check_is_not_counted(void **state)
+{
+    Swarm__V1__Service *s = build_service("db", 1);
+    uint64_t db;
+
+    (void)state;
+    s->spec->task->container->health = pb_new(&swarm__v1__health_config__descriptor);
+    s->spec->task->container->health->start_period_ns = MODEL_S(1800);
+    world.nodes_obey = false;
+    db = model_create(&world.m, VIEW_SERVICE, s);
+    outlets_pass(1);
+    model_report(&world.m, model_in_slot(&world.m, db, 1), TASK_STATE(STARTING));
+    outlets_pass(2390);
+    assert_int_equal(world.messages, 0);
+    outlets_pass(80);
+    assert_int_equal(outlets_showing("replicas-waiting"), OUTLET_ALL);
+}
+
+static void set_version(size_t node, const char *version)
+{
+    pb_set_string(&edit_node(world.nodes[node])->description->engine_version, version);
+    commit();
+}
+
+static void pending_time_follows_the_state_while_nobody_asks(void **state)
+{
+    (void)state;
+    set_version(0, "1.6");
+    set_version(1, "1.7");
+    outlets_pass(1);
+    set_version(0, "1.7");
+    model_advance(&world.m, MODEL_S(30 * 86400));
+    set_version(1, "1.8");
+    model_advance(&world.m, MODEL_S(6 * 86400));
+    outlets_pass(10);
+    assert_int_equal(outlets_showing("versions-mixed") & OUTLET_API, 0);
+    outlets_pass(86400);
+    assert_int_equal(outlets_showing("versions-mixed") & OUTLET_API, OUTLET_API);
 }
 
 static void rollback_by_a_user_is_no_problem(void **state)
@@ -203,6 +246,8 @@ int main(void)
         TEST(another_machine_with_the_same_hostname_is_no_successor),
         TEST(new_leader_does_not_resolve_what_is_pending_again),
         TEST(task_that_does_not_start_is_a_problem_after_10_minutes),
+        TEST(start_period_of_a_health_check_is_not_counted),
+        TEST(pending_time_follows_the_state_while_nobody_asks),
         TEST(rollback_by_a_user_is_no_problem),
         TEST(paused_update_is_not_resolved_while_it_awaits_promotion),
     };
