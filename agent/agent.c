@@ -291,7 +291,8 @@ static void on_worker_started(void *arg)
     socket_mounts_repair(&a->socket_repair, a->loop, a->ctr_table, a->sockets);
     standalone_table_ready(a->standalone_table);
     node_backup_start(a->backup);
-    a->addresses = floating_addresses_start(a->loop, &a->o, a->member);
+    a->addresses =
+        floating_addresses_start(a->loop, a->o.state_dir, a->o.hook_dir, a->o.policy, a->member);
     member_start(a->member);
     release_api(a);
     sw_timer_start(&a->tidy, TIDY_MS);

@@ -27,13 +27,14 @@ static void release(void *all)
     addresses_assign(all, NULL);
 }
 
-struct addresses *floating_addresses_start(struct uv_loop_s *loop, const struct agent_options *o,
+struct addresses *floating_addresses_start(struct uv_loop_s *loop, const char *state_dir,
+                                           const char *hook_dir, const char *policy,
                                            struct member *member)
 {
     const struct addresses_options options = { .loop = loop,
-                                               .state_dir = o->state_dir,
-                                               .hook_dir = o->hook_dir,
-                                               .policy = o->policy,
+                                               .state_dir = state_dir,
+                                               .hook_dir = hook_dir,
+                                               .policy = policy,
                                                .check_policy = policy_check_floating_address,
                                                .is_connected = is_connected,
                                                .report = report,

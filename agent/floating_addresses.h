@@ -4,13 +4,15 @@
 #define SWARM_AGENT_FLOATING_ADDRESSES_H
 
 #include "agent/address/address.h"
-#include "agent/agent.h"
 
 struct member;
 
-/** floating_addresses_start() - call it just before member_start(). @o and @member are borrowed.
+/** floating_addresses_start() - call it just before member_start(). All arguments are borrowed.
+ * @policy: the path of the node's policy file.
+ *
  * Return: release with addresses_free(), after member_stop(). */
-struct addresses *floating_addresses_start(struct uv_loop_s *loop, const struct agent_options *o,
+struct addresses *floating_addresses_start(struct uv_loop_s *loop, const char *state_dir,
+                                           const char *hook_dir, const char *policy,
                                            struct member *member);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * manager_https.c - connect manager/https to the nodes' sessions and to the certificates. */
+#include "manager/control/https/settings.h"
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/topic.h"
 
@@ -34,6 +35,8 @@ void manager_https_new(struct manager *m)
                                      .proposer = m->proposer,
                                      .node_conn = node_conn,
                                      .want_certificate = want_certificate,
+                                     .resize_proxy = control_https_resize,
+                                     .attach_service = control_https_attach,
                                      .arg = m };
 
     m->https = https_new(&o);

@@ -1,2 +1,2 @@
 swarm_library(manager_https
-    USES swarm_base swarm_log swarm_io swarm_rpc swarm_proto manager_view manager_leader manager_control manager_https_policy)
+    USES swarm_base swarm_log swarm_io swarm_rpc swarm_proto manager_view manager_leader manager_https_policy)

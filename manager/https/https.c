@@ -9,7 +9,6 @@
 #include "common/io/timer.h"
 #include "common/io/turn_queue.h"
 #include "common/log/log.h"
-#include "manager/control/https/settings.h"
 #include "manager/https/nodes.h"
 #include "manager/https/policy/status.h"
 #include "manager/view/https/settings.h"
@@ -123,7 +122,7 @@ static void write_batch(struct leader *l)
     struct sw_err err;
     uint64_t key;
 
-    control_https_resize(h->o.view, route_table_backends(l->table), x);
+    h->o.resize_proxy(h->o.view, route_table_backends(l->table), x);
     for (h->n_batch = 0; h->n_batch < BATCH_SERVICES && keys_pop(&l->unwritten, &key);) {
         const struct view_service *s = view_service(h->o.view, key);
 
@@ -132,7 +131,7 @@ static void write_batch(struct leader *l)
         if (s == NULL)
             continue;
         txn_mark(x);
-        control_https_attach(h->o.view, s, x);
+        h->o.attach_service(h->o.view, s, x);
         route_status_update(&in, s, x);
     }
     l->may_write = l->unwritten_set.len > 0;
